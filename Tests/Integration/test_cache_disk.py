@@ -11,6 +11,7 @@ import shutil
 import signal
 import subprocess
 import tempfile
+import tempfile
 import threading
 import unittest
 
@@ -265,6 +266,17 @@ class OneNode(DiskCase):
         for path in ("/s/u/100", "/s/t/500000", "/s/stays/100"):
             self.is_missed(self.gateway, path)
 
+    def test_a_life_without_the_disk_ends_what_lay_there(self):
+        self.fill(self.gateway, "/s/x/100")
+        self.again()
+        config = self.gateway.config
+        self.gateway.stop()
+        self.gateway.write({**config, "cache": {}})
+        self.gateway.start()
+        self.gateway.write(config)
+        self.restart(self.gateway)
+        self.is_missed(self.gateway, "/s/x/100")
+
     def test_an_unsafe_request_removes_it_from_disk(self):
         self.fill(self.gateway, "/s/x/100", "/s/x/600000")
         self.again()
@@ -460,10 +472,28 @@ class Kills(DiskCase):
 
 @unittest.skipUnless(os.geteuid() == 0 and shutil.which("mount"), "needs a file system of its own")
 class FullDisk(DiskCase):
-    def test_a_full_disk_turns_it_off_and_room_brings_it_back(self):
-        folder = pathlib.Path(self.enterContext(__import__("tempfile").TemporaryDirectory(prefix="tidegate-full-")))
+    def setUp(self):
+        super().setUp()
+        self.folder = folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="tidegate-full-")))
         subprocess.run(["mount", "-t", "tmpfs", "-o", "size=160m", "tidegate-test", folder], check=True)
         self.addCleanup(subprocess.run, ["umount", "-l", folder], check=True)
+
+    def test_a_node_starts_on_a_full_disk_and_knows_what_quotas_have_used(self):
+        key = [("x-api-key", "k" * 20)]
+        config = settings(self.upstream.port, "a", free_port(), [], data=str(self.folder))
+        config["apis"][0]["routes"]["GET /q"] = {"mock": 200, "api_key_required": True}
+        config["usage_plans"] = {"few": {"apis": ["test"], "quota": {"limit": 3, "period": "month"}}}
+        config["api_keys"] = {"k": {"value": key[0][1], "plans": ["few"]}}
+        gateway = self.start({**config, "cache": {}})
+        self.assertEqual([gateway.get("/q", key).status for _ in range(2)], [200, 200])
+        gateway.stop()
+        with self.assertRaises(OSError):
+            (self.folder / "other").write_bytes(bytes(160 << 20))
+        gateway.start()
+        self.assertEqual([gateway.get("/q", key).status for _ in range(2)], [200, 429])
+
+    def test_a_full_disk_turns_it_off_and_room_brings_it_back(self):
+        folder = self.folder
         gateway = self.start(settings(self.upstream.port, disk="256MiB", data=str(folder)))
         self.is_on(gateway)
         self.fill(gateway, "/s/a/200000")
@@ -549,6 +579,26 @@ class ThreeNodes(DiskCase):
         missed = [p for i, p in enumerate(paths) if "; hit" not in self.get(self.nodes[i % 2], p)[1]]
         # A few may be late: a disk that is asked too much is a miss.
         self.assertLessEqual(len(missed), 5, missed)
+
+    def test_a_purge_that_was_answered_outlives_all_who_know_of_it(self):
+        paths = [f"/s/{number}/500" for number in range(24)]
+        self.fill(self.nodes[0], *paths)
+        self.is_written(self.nodes[2])
+        self.nodes[2].stop()
+        wait_until(lambda: states(self.nodes[0]).get("c") != "alive", "c is gone")
+        self.origin.version = 2
+        # The second one, which no periodic write of the log has met.
+        for prefix in ("other", "s"):
+            self.purge(self.nodes[0], {"prefix": f"http://a.test/{prefix}/"})
+        for node in self.nodes[:2]:
+            node.process.kill()
+        self.nodes[2].start()
+        wait_until(lambda: self.nodes[2].metrics()[("tidegate_uptime_seconds", ())] > 4, "c has given up looking for the others")
+        self.assertEqual({self.get(self.nodes[2], path)[0].get("x-version") for path in paths[:12]}, {"2"})
+        for node in self.nodes[:2]:
+            node.start()
+        self.agree()
+        self.assertEqual({self.get(self.nodes[2], path)[0].get("x-version") for path in paths[12:]}, {"2"})
 
     def test_what_was_purged_or_changed_while_a_node_was_down(self):
         paths = [f"/s/{number}/{size}" for number in range(12) for size in (500, 300000)]

@@ -56,7 +56,7 @@ final class DiskSettings: @unchecked Sendable {
   private func setFiles(_ options: DiskOptions) {
     rocksdb_options_set_create_if_missing(base, 1)
     // A tail of the log that a crash cut off is no damage; a hole in it is.
-    rocksdb_options_set_wal_recovery_mode(base, Int32(rocksdb_point_in_time_recovery))
+    rocksdb_options_set_wal_recovery_mode(base, Int32(rocksdb_tolerate_corrupted_tail_records_recovery))
     rocksdb_options_set_max_total_wal_size(base, UInt64(options.writeBufferBytes) * 2)
     rocksdb_options_set_max_open_files(base, 1024)
     rocksdb_options_set_skip_stats_update_on_db_open(base, 1)

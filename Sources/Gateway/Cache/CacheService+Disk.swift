@@ -12,6 +12,9 @@ public struct CacheDisk: Sendable, Equatable {
   /// Seals what is stored; nil: it lies there in the clear.
   public var cipher: DiskCipher?
 
+  /// The file with the history of purges.
+  public static func purges(beside folder: String) -> String { folder + "-purges" }
+
   /// The least that a disk tier can be made of.
   public static let bytesMin: UInt64 = 32 << 20
 
@@ -28,6 +31,8 @@ extension CacheService {
 
   /// Whether this node may have kept something over a restart.
   public var mayHaveKept: Bool { disk?.purges.isContinued ?? false }
+
+  public var hasDisk: Bool { disk != nil }
 
   /// This node hears the others; often.
   public func isAmongOthers() { disk?.touch() }

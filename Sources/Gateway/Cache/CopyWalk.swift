@@ -138,8 +138,9 @@ extension CacheService {
     guard let placement else { return done() }
     let all = placement.members + placement.leaving.filter { $0.endpoint == nil }
     guard let me = all.first(where: { $0.endpoint == nil }) else { return done() }
+    // While copies are still on their way after another change, nobody is known to have any.
     let moves = CopyMoves(
-      before: CachePlacement(all, me: me.node),
+      before: CachePlacement(copies.walkCount > 0 ? [me] : all, me: me.node),
       after: CachePlacement(placement.members.filter { $0.endpoint != nil }, leaving: [me], me: me.node), count: 1 + copies.replicaCount)
     copies.beginHandingOver()
     walk(moves, CopyWalk.Bounds(entries: 256, bytes: 64 << 20, pause: 1_000_000, patience: nanoseconds), isCurrent: { true }, done)

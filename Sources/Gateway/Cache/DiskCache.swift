@@ -78,7 +78,7 @@ final class DiskCache: Sendable {
     self.news = news
     var random = SystemRandomNumberGenerator()
     purges = DiskPurges(
-      path: place.folder + "-purges", fresh: random.next(), silenceMax: isInCluster ? DiskCache.silenceMax : nil)
+      path: CacheDisk.purges(beside: place.folder), fresh: random.next(), silenceMax: isInCluster ? DiskCache.silenceMax : nil)
     var options = DiskOptions(path: place.folder, bytesMax: place.bytes)
     options.cipher = place.cipher
     tier = DiskTier(options) { change in

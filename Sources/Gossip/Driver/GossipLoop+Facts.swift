@@ -110,7 +110,7 @@ extension GossipLoop {
     }
   }
 
-  /// What is to survive a restart, when the loop ends.
+  /// What is to survive a restart, now: when the loop ends, or somebody relies on it.
   public func keepFacts() { if facts.isDirty { onKeep?(facts.takeState()) } }
 
   /// Probes and their answers say as well how this node's facts stand.

@@ -71,7 +71,7 @@ public final class GossipLoop: @unchecked Sendable {
   /// What the log protects may be dropped, and an entry applied, later and elsewhere, in the order in which they came; what is kept
   /// (`onKeep`) and that all is settled then take effect behind them, and `applied` is called when an entry is applied.
   public var onFact: (@Sendable (FactEffect) -> Void)?
-  /// Called on the loop's thread, at most once a second, with what is to survive a restart.
+  /// Called on the loop's thread, once a second and at `keepFacts`, with what is to survive a restart.
   public var onKeep: (@Sendable (FactState) -> Void)?
   /// Called on the loop's thread with what `status` shows from now on, some twenty times a second at most.
   public var onView: (@Sendable (GossipStatus) -> Void)?

@@ -31,7 +31,14 @@ extension ClusterService {
       case .drop: purges.missed()
       case .settled: purges.settled()
       case .undoubted(let number): purges.undoubted(number)
-      case .acknowledged(let receipt): purges.acknowledged(receipt, self?.loop.status.members ?? [])
+      case .acknowledged(let receipt):
+        let members = self?.loop.status.members ?? []
+        guard purges.outlivesRestarts else { return purges.acknowledged(receipt, members) }
+        // A node that is down has to hear of it, even if all who know are killed the moment it is answered.
+        self?.loop.post { loop in
+          loop.keepFacts()
+          purges.after { store.after { purges.acknowledged(receipt, members) } }
+        }
       case .send, .exchange, .probe, .makeTicketKey: break
       }
     }

@@ -13,6 +13,8 @@ final class ClusterStore: Sendable {
   private let log: NodeLog
   private let queue = DispatchQueue(label: "cluster state")
   private let hasFailed = Locked(false)
+  /// Of states that wait the last alone is written.
+  private let newest = Locked<FactState?>(nil)
 
   /// - Parameter folder: the node's data folder, which is there.
   init(folder: String, log: NodeLog) {
@@ -36,7 +38,9 @@ final class ClusterStore: Sendable {
 
   /// Keeps a state, soon.
   func keep(_ state: FactState) {
+    newest.withLock { $0 = state }
     queue.async { [self] in
+      guard let state = newest.withLock({ $0.take() }) else { return }
       if NamedFile.replace(path, state.bytes) {
         hasFailed.withLock { $0 = false }
         return
@@ -49,6 +53,9 @@ final class ClusterStore: Sendable {
       if isNews { log.error("the cluster state cannot be written", ["file": .string(path), "reason": .string(cause)]) }
     }
   }
+
+  /// Calls `work` once everything so far is kept, or has failed to be.
+  func after(_ work: @escaping @Sendable () -> Void) { queue.async(execute: work) }
 
   /// Waits until everything is kept.
   func flush() { queue.sync {} }

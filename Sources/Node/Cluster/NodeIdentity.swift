@@ -43,7 +43,9 @@ final class NodeIdentity {
     id = known?.id ?? MemberID(fresh)
     generation = max((known?.generation ?? 0) + 1, wall.nanoseconds / 1_000_000)
     let text = "id \(id)\ngeneration \(generation)\n"
-    guard NamedFile.replace(path, Array(text.utf8)) else {
+    // A full disk keeps no known node from starting, as long as the clock makes its next generation a greater one.
+    let isByClock = known != nil && generation == wall.nanoseconds / 1_000_000
+    guard NamedFile.replace(path, Array(text.utf8)) || isByClock else {
       let cause = String(cString: strerror(errno))
       close(lock)
       throw Fault(description: "\(path) cannot be written: \(cause)")

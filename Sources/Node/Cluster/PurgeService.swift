@@ -219,6 +219,9 @@ final class PurgeService: PurgeSpreader, @unchecked Sendable {
   /// Whether there is something that purges may have missed while the node was down.
   var mayHaveMissed: Bool { cache.mayHaveKept }
 
+  /// Whether what they mean lies on disks too.
+  var outlivesRestarts: Bool { cache.hasDisk }
+
   /// Waits until what was heard so far is applied.
   func flush() {
     let done = DispatchSemaphore(value: 0)

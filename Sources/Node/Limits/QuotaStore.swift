@@ -55,7 +55,9 @@ final class QuotaStore: @unchecked Sendable {
 
   private func read() -> [QuotaFact] {
     do throws(DiskFault) {
-      guard let database = try open() else { return [] }
+      var database = try? RecordDatabase(folder: folder, .readOnly)
+      if database == nil { database = try open() }
+      guard let database else { return [] }
       var facts: [QuotaFact] = []
       for key in try database.keys() {
         if let value = try database.record(key) { facts += QuotaStore.facts(value) }
@@ -99,7 +101,7 @@ final class QuotaStore: @unchecked Sendable {
     do {
       try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
     } catch { throw DiskFault(.io, "\(folder) cannot be made: \(error.localizedDescription)") }
-    do throws(DiskFault) { database = try RecordDatabase(folder: folder) } catch {
+    do throws(DiskFault) { database = try RecordDatabase(folder: folder, .strict) } catch {
       guard error.kind == .corrupt else { throw error }
       let path = try DiskFolder.setAside(folder)
       log.error(

@@ -7,11 +7,16 @@ import Runtime
 extension CacheDisk {
   /// nil: nothing is kept on disk.
   init?(_ configuration: Configuration) throws {
-    guard let bytes = configuration.cache.diskBytes, bytes > 0 else { return nil }
+    let folder = configuration.node.data + "/cache"
+    guard let bytes = configuration.cache.diskBytes, bytes > 0 else {
+      // What an earlier life has left there hears of no purge from now on; without its history it counts as gone.
+      unlink(CacheDisk.purges(beside: folder))
+      return nil
+    }
     try FileManager.default.createDirectory(atPath: configuration.node.data, withIntermediateDirectories: true)
     // Checked with the configuration: 32 bytes in base64.
     let key = configuration.cache.diskKey.flatMap { Data(base64Encoded: $0) }
-    self.init(folder: configuration.node.data + "/cache", bytes: UInt64(bytes), cipher: key.map { DiskCipher(key: Array($0)) })
+    self.init(folder: folder, bytes: UInt64(bytes), cipher: key.map { DiskCipher(key: Array($0)) })
   }
 }
 

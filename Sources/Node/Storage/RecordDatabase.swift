@@ -13,14 +13,23 @@ final class RecordDatabase: @unchecked Sendable {
   private let writingSoon: OpaquePointer
   private let database: OpaquePointer
 
+  enum Opening {
+    /// With what its log holds before any damage.
+    case lenient
+    /// A tail of the log that a crash cut off was never acknowledged; any other damage is a fault.
+    case strict
+    /// As `lenient`, and nothing is written, so that it works on a full disk.
+    case readOnly
+  }
+
   /// Opens the database of a folder, or makes one.
-  init(folder: String) throws(DiskFault) {
+  init(folder: String, _ opening: Opening = .lenient) throws(DiskFault) {
     let options = rocksdb_options_create()!
     let reading = rocksdb_readoptions_create()!
     let (writing, writingSoon) = (rocksdb_writeoptions_create()!, rocksdb_writeoptions_create()!)
     rocksdb_options_set_create_if_missing(options, 1)
-    // A tail of the log that a crash cut off was never acknowledged; anything else is damage.
-    rocksdb_options_set_wal_recovery_mode(options, Int32(rocksdb_point_in_time_recovery))
+    let recovery = opening == .strict ? rocksdb_tolerate_corrupted_tail_records_recovery : rocksdb_point_in_time_recovery
+    rocksdb_options_set_wal_recovery_mode(options, Int32(recovery))
     rocksdb_options_set_compression(options, Int32(rocksdb_lz4_compression))
     rocksdb_options_set_write_buffer_size(options, 8 << 20)
     rocksdb_options_set_max_open_files(options, 64)
@@ -31,7 +40,10 @@ final class RecordDatabase: @unchecked Sendable {
     tg_rocksdb_drop_log(options)
     rocksdb_writeoptions_set_sync(writing, 1)
     do throws(DiskFault) {
-      guard let database = try RecordDatabase.check(isOpening: true, { rocksdb_open(options, folder, $0) }) else {
+      let opened = try RecordDatabase.check(isOpening: true) {
+        opening == .readOnly ? rocksdb_open_for_read_only(options, folder, 0, $0) : rocksdb_open(options, folder, $0)
+      }
+      guard let database = opened else {
         throw DiskFault(.io, "RocksDB opened \(folder) without a database")
       }
       self.database = database

@@ -38,7 +38,7 @@ import Testing
     arguments: [
       ("?b=2&a=1&x=9", "?a=1&b=2"), ("?a=1", "?a=1"), ("?x=1", ""), ("", ""), ("?a=2&a=1", "?a=2&a=1"), ("?a", "?a"), ("?a=", "?a="),
       ("?A=1", ""),
-      ("?aa=1&b=&b", "?b=&b"), ("?&&a=1", "?a=1"), ("?%61=1", "?%61=1"), ("?%6=1", ""),
+      ("?aa=1&b=&b", "?b=&b"), ("?&&a=1", "?a=1"), ("?%61=1", "?%61=1"), ("?%6=1", ""), ("?x=1;a=2", "?x=1;a=2"), ("?x=1;y=2", ""),
     ])
   func chosen(query: String, expected: String) throws {
     let key = key("a", "/", query, rules: CacheKeyRules(query: .named(["a", "b"])))

@@ -152,7 +152,21 @@ struct QuotaBookTests {
     #expect(desk.take(of: 5, from: 20_001) == "denied 0")
     #expect(desk.take(of: 5) == "denied 0")
     desk.now += day - 30 * second
-    #expect(desk.take(of: 5, from: 20_001) == "allowed 4")
+    // With the one that the other node has counted for this day.
+    #expect(desk.take(of: 5, from: 20_001) == "allowed 3")
+  }
+
+  @Test("what is heard or read while this node's clock is wrong counts once it is right", arguments: [[-40], [40], [40, 80, -3]])
+  func ownClock(jumps: [Int]) {
+    let desk = Desk()
+    let right = desk.now
+    for (member, jump) in zip(UInt64(2)..., jumps) {
+      desk.now = UInt64(Int(right) + jump * Int(day))
+      _ = desk.take(of: 50, from: UInt32(20_000 + jump))
+      _ = desk.hear(10, of: member)
+    }
+    desk.now = right
+    #expect(desk.take(of: 50) == "allowed \(49 - 10 * jumps.count)")
   }
 
   @Test("what is kept is what was there")

@@ -142,6 +142,8 @@ public struct SharedFacts: Sendable {
   public internal(set) var counts = FactCounts()
   /// Whether something has changed that is to survive a restart: see `state`.
   public internal(set) var isDirty = false
+  /// It has kept something, and has had others, who may have purged that since: alone it is no cluster of one.
+  private let needsPeer: Bool
   /// When the register last agreed with another's, milliseconds by the hybrid clock.
   public internal(set) var lastAgreed: UInt64
   /// The register has not agreed with another's for so long that it may hold names which the others have deleted and
@@ -200,6 +202,7 @@ public struct SharedFacts: Sendable {
     }
     verdicts = VerdictBoard(me: me, generation: generation, limits: limits.verdicts)
     ticketKeys = TicketKeys(me: me, limits: limits.tickets)
+    needsPeer = !isSettled && log.synced.contains { $0.member != me }
     wasSettled = log.isSettled
     startedAt = now.monotonic
     changedAt = now.monotonic
@@ -273,7 +276,7 @@ public struct SharedFacts: Sendable {
     verdicts.expire(at: time)
     ticketKeys.expire(clock: clock, now: now.wall)
     let isLonely = members.isEmpty && now.monotonic &- startedAt >= limits.lonelyAfter
-    if isLonely || !members.isEmpty { _ = log.settle(live: members.map(\.id)) }
+    if isLonely && !needsPeer || !members.isEmpty { _ = log.settle(live: members.map(\.id)) }
     if Register.mustAdopt(lastAgreed: lastAgreed, time: time, limits: limits.register) { isStale = true }
     turnTicketKeys(isLonely, time, &effects)
     noteSettled(&effects)

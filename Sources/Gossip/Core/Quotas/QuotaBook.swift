@@ -38,6 +38,19 @@ public struct QuotaBook: Sendable {
     var slice: UInt64 = 0
     var now: UInt32 = 0
     var before: UInt32 = 0
+
+    /// - Returns: the row that has grown.
+    mutating func merge(_ fact: QuotaFact) -> Int? {
+      let row = rows.firstIndex { $0.member == fact.member } ?? rows.count
+      if row == QuotaBook.rowsMax { return nil }
+      if row == rows.count { rows.append(Row(member: fact.member, used: 0, added: 0)) }
+      let known = rows[row]
+      guard fact.used > known.used || fact.added > known.added else { return nil }
+      (rows[row].used, rows[row].added) = (max(known.used, fact.used), max(known.added, fact.added))
+      used += rows[row].used - known.used
+      added += rows[row].added - known.added
+      return row
+    }
   }
 
   /// Quotas at once; requests of others pass uncounted.
@@ -70,8 +83,10 @@ public struct QuotaBook: Sendable {
   /// When this node's clock was read last to sweep by, and since when it has not jumped.
   private var readAt: UInt64 = 0
   private var steadySince: UInt64 = 0
-  /// What was counted in the periods that held before those of `entries`, for reports and for a clock that has jumped; lookup only.
-  private var beside: [UInt64: Entry] = [:]
+  /// What was counted in other periods than those of `entries`, for reports and for a clock that has jumped; lookup only.
+  private var beside: [UInt64: [Entry]] = [:]
+  /// Such periods of one quota: those in which most was used.
+  private static let besideMax = 4
 
   public init(me: MemberID) { self.me = me }
 
@@ -124,7 +139,7 @@ public struct QuotaBook: Sendable {
 
   /// What was used of it in the period that ended when a day began; nil where nobody used any, or it is forgotten.
   public func level(of key: UInt64, endingAt day: UInt32) -> QuotaLevel? {
-    let entry = [index.find(key).map { entries[$0] }, beside[key]].compactMap(\.self).first { $0.firstDay + $0.days == day }
+    let entry = ((index.find(key).map { [entries[$0]] } ?? []) + beside[key, default: []]).first { $0.firstDay + $0.days == day }
     return entry.map { QuotaLevel(used: $0.used, added: $0.added, firstDay: $0.firstDay, days: $0.days) }
   }
 
@@ -158,25 +173,18 @@ public struct QuotaBook: Sendable {
   // MARK: facts
 
   /// Takes what a member, or this node's disk, says.
-  /// - Parameter now: wall nanoseconds: what has not begun comes from a clock that is wrong, and is nobody's.
-  /// - Returns: whether it was news.
+  /// - Parameter now: wall nanoseconds: what lies in another period is put aside, for the clock that is wrong may be this one.
+  /// - Returns: whether it was news of the present period.
   @discardableResult
   public mutating func merge(_ fact: QuotaFact, now: UInt64) -> Bool {
-    if QuotaBook.isFuture(fact.firstDay, now) { return false }
-    guard let slot = slot(fact.key, fact.firstDay, fact.days), entries[slot].firstDay == fact.firstDay else { return false }
-    var row = entries[slot].rows.firstIndex { $0.member == fact.member }
-    if row == nil {
-      if entries[slot].rows.count >= QuotaBook.rowsMax { return false }
-      row = entries[slot].rows.count
-      entries[slot].rows.append(Row(member: fact.member, used: 0, added: 0))
+    let slot = QuotaBook.isFuture(fact.firstDay, now) ? index.find(fact.key) : slot(fact.key, fact.firstDay, fact.days)
+    guard let slot, entries[slot].firstDay == fact.firstDay else {
+      var entry = takeUp(fact.key, fact.firstDay, fact.days)
+      _ = entry.merge(fact)
+      putAside(entry)
+      return false
     }
-    guard let row, fact.used > entries[slot].rows[row].used || fact.added > entries[slot].rows[row].added else { return false }
-    let known = entries[slot].rows[row]
-    let (used, added) = (max(known.used, fact.used), max(known.added, fact.added))
-    entries[slot].used += used - known.used
-    entries[slot].added += added - known.added
-    entries[slot].rows[row].used = used
-    entries[slot].rows[row].added = added
+    guard let row = entries[slot].merge(fact) else { return false }
     noteChange(slot, row)
     noteUnsaved(slot)
     return true
@@ -199,10 +207,9 @@ public struct QuotaBook: Sendable {
 
   /// Goes over to another period: from nothing, unless it was the present one before a clock jumped.
   private mutating func turn(_ slot: Int, to firstDay: UInt32, _ days: UInt32) {
-    let key = entries[slot].key
-    let known = beside.updateValue(entries[slot], forKey: key)
-    entries[slot] = known.flatMap { $0.firstDay == firstDay ? $0 : nil } ?? fresh(key, firstDay, days)
-    (entries[slot].isUntold, entries[slot].isUnsaved) = (false, false)
+    let next = takeUp(entries[slot].key, firstDay, days)
+    putAside(entries[slot])
+    entries[slot] = next
     for row in entries[slot].rows.indices where entries[slot].rows[row].used > 0 { noteChange(slot, row) }
     noteUnsaved(slot)
   }
@@ -216,18 +223,28 @@ public struct QuotaBook: Sendable {
     let slot: Int
     if let reused = free.popLast() {
       slot = reused
-      entries[slot] = fresh(key, firstDay, days)
+      entries[slot] = takeUp(key, firstDay, days)
     } else {
       guard entries.count < QuotaBook.entriesMax else { return nil }
       slot = entries.count
-      entries.append(fresh(key, firstDay, days))
+      entries.append(takeUp(key, firstDay, days))
     }
     index.insert(key, slot)
     return slot
   }
 
-  private func fresh(_ key: UInt64, _ firstDay: UInt32, _ days: UInt32) -> Entry {
-    Entry(key: key, firstDay: firstDay, days: days, rows: [Row(member: me, used: 0, added: 0)])
+  /// What was put aside of a period, or else nothing used.
+  private mutating func takeUp(_ key: UInt64, _ firstDay: UInt32, _ days: UInt32) -> Entry {
+    guard let at = beside[key]?.firstIndex(where: { $0.firstDay == firstDay }), var entry = beside[key]?.remove(at: at) else {
+      return Entry(key: key, firstDay: firstDay, days: days, rows: [Row(member: me, used: 0, added: 0)])
+    }
+    (entry.isUntold, entry.isUnsaved) = (false, false)
+    return entry
+  }
+
+  private mutating func putAside(_ entry: Entry) {
+    guard beside[entry.key] != nil || beside.count < QuotaBook.entriesMax else { return }
+    beside[entry.key] = Array((beside[entry.key, default: []] + [entry]).sorted { $0.used > $1.used }.prefix(QuotaBook.besideMax))
   }
 
   /// Forgets quotas whose period has been over for as long as it lasted, by a clock that has not jumped for an hour.
@@ -238,7 +255,7 @@ public struct QuotaBook: Sendable {
     guard now >= steadySince + 3_600_000_000_000, now >= sweptAt + 60_000_000_000 || now < sweptAt else { return [] }
     sweptAt = now
     let today = now / QuotaTerms.nanosecondsPerDay
-    beside = beside.filter { UInt64($0.value.firstDay) + 2 * UInt64($0.value.days) >= today }
+    beside = beside.mapValues { $0.filter { UInt64($0.firstDay) + 2 * UInt64($0.days) >= today } }.filter { !$0.value.isEmpty }
     var gone: [UInt64] = []
     for slot in entries.indices where entries[slot].days > 0 {
       guard UInt64(entries[slot].firstDay) + 2 * UInt64(entries[slot].days) <= today else { continue }
@@ -268,8 +285,8 @@ public struct QuotaBook: Sendable {
       guard entries[slot].isUnsaved else { return nil }
       entries[slot].isUnsaved = false
       let entry = entries[slot]
-      // A node that starts again before its clock is right needs both.
-      return (entry.key, [beside[entry.key], entry].compactMap { $0 }.flatMap { entry in entry.rows.map { QuotaBook.fact(entry, $0) } })
+      // A node that starts again before its clock is right needs them all.
+      return (entry.key, (beside[entry.key, default: []] + [entry]).flatMap { entry in entry.rows.map { QuotaBook.fact(entry, $0) } })
     }
   }
 
