@@ -63,6 +63,8 @@ public enum MetricKind: Hashable, Sendable {
 public enum MetricValue: Hashable, Sendable {
   case counter(UInt64)
   case gauge(Int64)
+  /// Of a counter or a gauge whose unit is not a whole one: seconds.
+  case real(Double)
   case histogram(HistogramSnapshot)
 }
 

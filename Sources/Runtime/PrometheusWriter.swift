@@ -47,6 +47,7 @@ public struct PrometheusWriter: Sendable {
       switch series.value {
       case .counter(let value): putSample(family.name, "", series.labels, nil, String(value))
       case .gauge(let value): putSample(family.name, "", series.labels, nil, String(value))
+      case .real(let value): putSample(family.name, "", series.labels, nil, String(value))
       case .histogram(let snapshot): putHistogram(family, series, snapshot)
       }
     }

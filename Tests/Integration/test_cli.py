@@ -108,9 +108,10 @@ class Glances(unittest.TestCase):
         with Origin() as origin, Gateway(configuration(origin.port, routes={"GET /ok": {"mock": 200}, "GET /up": {"upstream": "main"}})) as gateway:
             for _ in range(3):
                 gateway.get("/ok")
+            gateway.get("/nowhere")
             code, said = tidegate("status", "--config", gateway.path)
             self.assertEqual(code, 0, said)
-            for wanted in ("under-test", "GET /ok"):
+            for wanted in ("under-test", "GET /ok", "(others)"):
                 self.assertIn(wanted, said)
             self.assertNotIn("\x1b", said, "colours are for terminals")
             code, said = tidegate("top", "--config", gateway.path, "--count", 2, "--interval", "0.1")
@@ -121,7 +122,8 @@ class Glances(unittest.TestCase):
 
     def test_commands_show_a_certificate_where_the_listener_asks_for_one(self):
         authority = self.enterContext(Authority())
-        server, ann, bob = authority.issue("a", "IP:127.0.0.1"), authority.issue("ann", client=True), authority.issue("bob", client=True)
+        server = authority.issue("a", "IP:127.0.0.1", "DNS:gw.test")
+        ann, bob = authority.issue("ann", client=True), authority.issue("bob", client=True)
         config = configuration(upstreams={}, routes={"GET /ok": {"mock": 200}})
         client = {"mode": "optional", "trust": str(authority.certificate)}
         config["admin"] |= {"operators": ["CN=ann"], **secure([server], client=client)}
@@ -139,6 +141,13 @@ class Glances(unittest.TestCase):
                     wait_until(lambda: tidegate("healthcheck", "--config", path)[0] == 0, "the node is ready")
                 asked[name] = [tidegate(*words, "--config", path)[0] for words in (("status",), ("purge", "--all"))]
             self.assertEqual(asked, {"ann": [0, 0], "bob": [0, 1], "nobody": [1, 1]})
+            port = config["admin"]["listen"].rpartition(":")[2]
+            by_name = ["curl", "-sSf", "--noproxy", "*", "--cacert", authority.certificate, "--cert", ann[0], "--key", ann[1],
+                       "--resolve", f"gw.test:{port}:127.0.0.1", f"https://gw.test:{port}/stats"]
+            self.assertEqual(subprocess.run(by_name, capture_output=True).stderr, b"")
+            for renewed, file in zip(authority.issue("renewed", "IP:127.0.0.1"), server):
+                pathlib.Path(renewed).replace(file)
+            self.assertEqual([tidegate(verb, "--config", f"{folder}/ann.yaml")[0] for verb in ("reload", "healthcheck")], [0, 0])
 
     @staticmethod
     def written(folder, name, config):

@@ -47,8 +47,7 @@ class Monitoring(unittest.TestCase):
             for path in ("/metrics", "/metrics?scope=cluster"):
                 done = subprocess.run(
                     ["promtool", "check", "metrics"], input=gateway.admin(path).text, capture_output=True, text=True, timeout=60)
-                # Exit code 3: it reads, and there are matters of taste.
-                self.assertIn(done.returncode, (0, 3), (path, done.stderr[:2000]))
+                self.assertEqual(done.returncode, 0, (path, done.stderr[:2000]))
 
     def test_the_reference_has_every_metric(self):
         with Gateway(everything(ROOT / "var")) as gateway:

@@ -1,6 +1,7 @@
 """The web page for operators, in a real browser. TIDEGATE_SCREENSHOTS=docs/images has it photographed for the docs."""
 import os
 import pathlib
+import signal
 import unittest
 
 import test_metrics
@@ -65,7 +66,7 @@ class ThePage(unittest.TestCase):
 
     def test_it_shows_what_operators_have_changed(self):
         with Gateway(configuration(upstreams={}, routes=ROUTES)) as gateway, Browser() as browser:
-            changed = gateway.admin("/purge", "POST", {"Content-Type": "application/json"}, b'{"tag":"product-17"}')
+            changed = gateway.admin("/purge", "POST", {"Content-Type": "application/json"}, b" " * 2000 + b'{"tag":"product-17"}')
             self.assertEqual(changed.status, 200, changed.text)
             gateway.admin("/purge", "POST", {"Content-Type": "application/json"}, b'{"bad":1}')
             browser.open(f"http://127.0.0.1:{gateway.admin_port}/ui")
@@ -84,6 +85,18 @@ class ThePage(unittest.TestCase):
             self.assertFalse(browser.value("document.getElementById('nodes')"))
             browser.value(say % "the token")
             wait_until(lambda: browser.value("document.getElementById('nodes')?.textContent.includes('under-test')"), "the page opens")
+            self.assertIn("1 node alive", browser.value(STATE))
+
+    def test_it_says_when_its_own_node_hangs(self):
+        with Gateway(configuration(upstreams={}, routes=ROUTES)) as gateway, Browser() as browser:
+            browser.open(f"http://127.0.0.1:{gateway.admin_port}/ui")
+            serving = gateway.serving_pid
+            os.kill(serving, signal.SIGSTOP)
+            try:
+                wait_until(lambda: "does not answer" in browser.value(STATE), "the page says that it is old")
+            finally:
+                os.kill(serving, signal.SIGCONT)
+            wait_until(lambda: "1 node alive" in browser.value(STATE), "and goes on")
 
 
 if __name__ == "__main__":

@@ -323,9 +323,11 @@ class ThreeNodes(unittest.TestCase):
         nodes = self.start({"path": "/"}, {"cache": {"invalidation": "allow"}})
         self.upstream.on("/", lambda x: x.respond(200, [("X-oDD", "1"), ("x-Odd", "2")], b"body"))
         answers = [n.get("/dev/a", [("X-tENant", "a"), *fresh]) for n in nodes for fresh in (FRESH, [])]
-        for messages in (answers[0::2], answers[1::2], self.upstream.seen):
-            names = [sorted(field[0] for field in message.fields) for message in messages]
-            self.assertEqual(names, names[:1] * 3)
+        for messages, odd in ((answers, b"X-oDD"), (self.upstream.seen, b"X-tENant")):
+            # The names of framing and date are the engine's.
+            names = [sorted(n.lower() if n.lower() in (b"content-length", b"date") else n for n in m.spelled) for m in messages]
+            self.assertEqual(names, names[:1] * len(messages))
+            self.assertIn(odd, names[0])
 
     def test_clients_behind_a_proxy_are_told_apart_at_the_owner_too(self):
         name = "integration.request.querystring.ip"

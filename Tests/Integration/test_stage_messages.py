@@ -4,7 +4,8 @@ import json
 import threading
 import unittest
 
-from test_stages import ANY, REST, StageTestCase, document, to
+from test_stages import ANY, REST, StageTestCase, document, serve, to
+from upstream import Upstream
 from wire import head
 
 
@@ -96,6 +97,52 @@ class Messages(StageTestCase):
         for api, target in (("rest", "/dev/any/a"), ("http", "/plain")):
             self.to(api, "GET", target)
             self.assertRegex(self.upstream.last().get("x-amzn-trace-id"), "^Root=1-")
+
+
+class Settings(unittest.TestCase):
+    def setUp(self):
+        self.upstream = self.enterContext(Upstream())
+
+    def test_a_stream_goes_past_the_stages_cache(self):
+        paths = {"/events": {"get": to(self.upstream.port, "/", responseTransferMode="STREAM")}}
+        with serve({"pets": (document(paths), {"stages": {"dev": {"cache": {}}}})}) as gateway:
+            self.assertEqual([gateway.get("/dev/events").status for _ in range(2)], [200, 200])
+        self.assertEqual(len(self.upstream.seen), 2)
+
+    def test_a_long_timeout_outlasts_what_the_upstream_allows_for_a_first_byte(self):
+        late = threading.Event()
+        self.upstream.on("/", lambda x: (late.wait(30), x.respond()))
+        private = to(self.upstream.port, "/", connectionType="VPC_LINK", connectionId="stock")
+        paths = {"/long": {"get": {**private, "timeoutInMillis": 120000}}, "/usual": {"get": private}}
+        stock = {"endpoints": [f"127.0.0.1:{self.upstream.port}"], "timeouts": {"first_byte": "100ms"}}
+        with serve({"pets": (document(paths), REST)}, upstreams={"stock": stock}) as gateway, gateway.wire() as wire:
+            wire.send(head("GET", "/dev/long"))
+            self.assertEqual([gateway.get("/dev/usual").status for _ in range(2)], [504, 504])
+            late.set()
+            self.assertEqual(wire.read().status, 200)
+
+    def test_a_name_is_not_verified_by_an_upstream_that_verifies_nothing(self):
+        private = to(1, "/", connectionType="VPC_LINK", connectionId="stock", tlsConfig={"serverNameToVerify": "stock.test"})
+        stock = {"endpoints": ["127.0.0.1:1"], "tls": {"server_name": "stock.test", "verify": False}}
+        with self.assertRaisesRegex(Exception, "does not verify this name"):
+            self.enterContext(serve({"pets": (document({"/a": {"get": private}}), REST)}, upstreams={"stock": stock}))
+
+    def test_a_model_refers_to_a_part_of_another(self):
+        text = document({"/a": {"post": to(self.upstream.port, "/")}}, request_validator="body",
+                        request_validators={"body": {"validateRequestBody": True}})
+        text["paths"]["/a"]["post"]["requestBody"] = {"content": {"application/json": {"schema": {"$ref": "#/components/schemas/A"}}}}
+        text["components"] = {"schemas": {"A": {"items": {"$ref": "#/components/schemas/B/properties/n"}},
+                                          "B": {"properties": {"n": {"type": "integer"}}}}}
+        with serve({"pets": (text, REST)}) as gateway:
+            answers = [gateway.get("/dev/a", [("Content-Type", "application/json")], "POST", body) for body in (b"[1]", b'["1"]')]
+        self.assertEqual([answer.status for answer in answers], [200, 400])
+
+    def test_a_path_without_a_mapping_is_forbidden_unless_there_is_one_for_all(self):
+        domains = [{"name": "some.test", "mappings": {"v1": "pets/dev"}}, {"name": "all.test", "mappings": {"(none)": "pets/dev"}}]
+        apis = {"pets": (document({"/a": {"get": to(self.upstream.port, "/")}}), REST)}
+        with serve(apis, domains=domains) as gateway, gateway.wire() as wire:
+            wire.send(head("GET", "/a", host="some.test") + head("GET", "/a", host="all.test"))
+            self.assertEqual([wire.read().body for _ in range(2)], [b'{"message":"Forbidden"}', b"ok"])
 
 
 if __name__ == "__main__":

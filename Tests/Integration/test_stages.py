@@ -347,17 +347,20 @@ class AccessLogs(unittest.TestCase):
         upstream = self.enterContext(Upstream())
         text = document({"/pets/{id}": {"get": to(upstream.port, "/pets/{id}")}, "/food": {"get": to(upstream.port, "/food")}})
         stages = {
-            "dev": {"methods": {"GET /food": {"detailed_metrics": True}}, "variables": {"a": "1"}, "throttle": {"rate": 100}},
+            "dev": {"methods": {"GET /food": {"detailed_metrics": True}}, "variables": {"a": "1", "dbPassword": "hunter2"},
+                    "throttle": {"rate": 100}},
             "prod": {"detailed_metrics": True, "canary": {"percent": 10}, "access_log": "json", "execution_log": "error"}}
         domains = [{"name": "pets.test", "mappings": {"v1": "pets/prod", "any": "pets"}}]
         with serve({"pets": (text, {"protocol": "rest", "stages": stages})}, domains=domains, metrics={"by_route": False},
                    log={"execution": "execution.log", "access": "access.log"}) as gateway:
             for target in ("/dev/pets/1", "/dev/food", "/prod/pets/1"):
                 gateway.get(target)
+            self.assertNotIn("hunter2", gateway.admin("/config").text)
             dev, prod = json.loads(gateway.admin("/stages").text)["stages"]
             counted = {(dict(labels)["stage"], dict(labels)["route"]) for name, labels in gateway.metrics()
                        if name == "tidegate_api_requests_total"}
-        self.assertEqual((dev["variables"], [limit["units"] for limit in dev["limits"]], dev["operations"]), ({"a": "1"}, [100], 2))
+        self.assertEqual((dev["variables"], [limit["units"] for limit in dev["limits"]], dev["operations"]),
+                         ({"a": "1", "dbPassword": "***"}, [100], 2))
         self.assertEqual((prod["canary"]["percent"], prod["access_log"], prod["execution_log"]), (10, "own format", "error"))
         self.assertEqual(prod["urls"][-2:], ["pets.test/v1", "pets.test/any/prod"])
         self.assertEqual(counted, {("dev", ""), ("dev", "GET /food"), ("prod", ""), ("prod", "GET /food"), ("prod", "GET /pets/{id}")})

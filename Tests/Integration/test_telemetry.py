@@ -137,18 +137,21 @@ class Traces(unittest.TestCase):
             self.assertEqual([int(point["asInt"]) for point in points if "2xx" in str(point["attributes"])], [20])
 
     def test_a_backend_of_a_document_is_told_of_the_trace_once(self):
-        integration = {"type": "http_proxy", "httpMethod": "GET"}
-        for share, flag in ((1, "01"), (0, "00")):
-            with self.subTest(share=share), Collector() as collector, Upstream() as upstream:
+        proxy = {"type": "http_proxy", "httpMethod": "GET"}
+        mapped = {"type": "http", "httpMethod": "GET", "responses": {"default": {"statusCode": "200"}}}
+        for integration, share, flag in ((proxy, 1, "01"), (proxy, 0, "00"), (mapped, 1, "01"), (mapped, 0, "00")):
+            with self.subTest(integration["type"], share=share), Collector() as collector, Upstream() as upstream:
                 collector.seen = {"/otlp/v1/traces", "/otlp/v1/metrics"}
-                paths = {"/pets": {"get": {"responses": {}, "x-amazon-apigateway-integration": {
+                paths = {"/pets": {"get": {"responses": {"200": {"description": ""}}, "x-amazon-apigateway-integration": {
                     **integration, "uri": f"http://{loopback(upstream.port)}/pets"}}}}
                 document = {"openapi": "3.0.1", "info": {"title": "pets", "version": "1"}, "paths": paths}
                 config = configuration(upstreams={}, opentelemetry=telemetry(collector, traces=share))
                 config["apis"] = [{"openapi": "pets.json", "hosts": ["*"], "stages": {"prod": {}}}]
                 with Gateway(config, files={"pets.json": json.dumps(document).encode()}) as gateway:
                     self.assertEqual(gateway.get("/prod/pets").status, 200)
-                    self.assertEqual(gateway.get("/prod/pets", [("traceparent", f"00-{TRACE}-{PARENT}-{flag}")]).status, 200)
+                    context = [("traceparent", f"00-{TRACE}-{PARENT}-{flag}"), ("tracestate", "a=b")]
+                    self.assertEqual(gateway.get("/prod/pets", context).status, 200)
+                self.assertEqual(upstream.seen[1].all("tracestate"), ["a=b"])
                 begun, joined = [request.all("traceparent") for request in upstream.seen]
                 self.assertEqual((len(begun), len(joined)), (1, 1))
                 self.assertRegex(begun[0], f"^00-[0-9a-f]{{32}}-[0-9a-f]{{16}}-{flag}$")

@@ -112,6 +112,7 @@ class _Connection:
         method, target, version = first.decode("latin-1").split(" ")
         fields = [self.field(line) for line in rest]
         request = Request(method, target, version, fields, self.number)
+        request.spelled = [line.partition(b":")[0] for line in rest]
         lengths, codings = request.all("content-length"), request.all("transfer-encoding")
         if len(lengths) > 1 or len(codings) > 1 or (lengths and codings):
             raise ValueError(f"the gateway sent ambiguous framing: {raw!r}")

@@ -10,7 +10,7 @@ class Response:
     def __init__(self, version, status, fields, reason=""):
         self.version, self.status, self.fields, self.reason = version, status, fields, reason
         self.body, self.trailers, self.framing, self.interim = b"", [], "none", []
-        self.chunks = []
+        self.chunks, self.spelled = [], []
 
     def get(self, name, default=None):
         """The values of a field, joined."""
@@ -133,7 +133,9 @@ class Wire:
         version, status, *reason = lines[0].split(b" ", 2)
         if version not in (b"HTTP/1.1", b"HTTP/1.0") or len(status) != 3 or not status.isdigit():
             raise ValueError(f"bad status line {lines[0]!r}")
-        return Response(version.decode(), int(status), parse_fields(lines[1:]), b"".join(reason).decode("latin-1"))
+        response = Response(version.decode(), int(status), parse_fields(lines[1:]), b"".join(reason).decode("latin-1"))
+        response.spelled = [line.partition(b":")[0] for line in lines[1:]]
+        return response
 
     def read(self, method="GET"):
         """The next final response, with its body."""

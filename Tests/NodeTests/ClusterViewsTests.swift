@@ -44,7 +44,11 @@ struct ClusterViewsTests {
     }
     #expect(firsts.count { $0 == "edge-1" } > 60 && firsts.count { $0 == "edge-2" } > 60)
     #expect(try fixture.get("/ring?key=k%20%2f").json()["key"] == "k /")
-    #expect(fixture.get("/ring").status == 400 && fixture.get("/ring?key=").status == 400)
+    #expect(fixture.get("/ring?key=").status == 400)
+  }
+
+  @Test func withoutAKeyTheRingSaysWhoOwnsHowMuch() throws {
+    #expect(try AdminFixture().get("/ring").json()["shares"] == ["edge-1": JSONValue(0.5), "edge-2": JSONValue(0.5)])
   }
 
   @Test func keysAreShownByTheirIdsOnly() throws {
@@ -59,7 +63,7 @@ struct ClusterViewsTests {
       #expect(text.contains("tidegate_gossip_packets_dropped_total{reason=\"\(reason.label)\"} 0"))
     }
     #expect(text.contains("tidegate_cluster_members{state=\"dead\"} 1"))
-    #expect(text.contains("tidegate_gossip_round_trip_microseconds{member=\"edge-2\"} 250"))
+    #expect(text.contains("tidegate_gossip_round_trip_seconds{member=\"edge-2\"} 0.00025"))
   }
 }
 

@@ -27,7 +27,7 @@ import Testing
   @Test func aServerThatADocumentNamesHasTheTimeThatItsIntegrationsSay() throws {
     let upstream = try Configuration.Upstream(Backend.Server(isSecure: false, host: "backend.test", port: 80))
     let timeouts = upstream.timeouts
-    #expect(timeouts.firstByte == .zero && timeouts.idle == .zero && timeouts.connect > .zero)
+    #expect(timeouts.firstByte == .zero && timeouts.idle == .seconds(300) && timeouts.connect > .zero)
   }
 
   @Test func theContractOfTheKeysLoads() throws {

@@ -76,4 +76,16 @@ struct NodeLogTests {
     log.info("heard again")
     #expect(try lines().first?["lines_dropped"] == nil)
   }
+
+  @Test("what has to be on record waits for a reader that is behind", .timeLimit(.minutes(1)))
+  func recorded() async throws {
+    let log = NodeLog(descriptor: descriptor)
+    for number in 0..<500 { log.record("changed", ["number": JSONValue(number), "text": .string(String(repeating: "x", count: 900))]) }
+    var numbers: [Int64] = []
+    while numbers.count < 500 && !Task.isCancelled {
+      numbers += try lines().compactMap { $0["number"]?.intValue }
+      await Task.yield()
+    }
+    withExtendedLifetime(log) { #expect(numbers == Array(0..<500)) }
+  }
 }

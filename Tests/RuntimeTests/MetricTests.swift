@@ -83,6 +83,7 @@ struct MetricTests {
         switch series.value {
         case .counter(let value): #expect(value == 0)
         case .gauge(let value): #expect(value == 0)
+        case .real(let value): #expect(value == 0)
         case .histogram(let snapshot): #expect(snapshot.total == 0)
         }
       }

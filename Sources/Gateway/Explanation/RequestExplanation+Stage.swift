@@ -4,9 +4,10 @@ import Runtime
 extension RequestExplanation {
   mutating func explain(_ request: RequestText, _ circumstances: Circumstances, _ sites: DeployedSites, _ site: Int) {
     switch sites.match(request, at: site, draw: DeployedSites.draw(isCanary: circumstances.choosesCanary)) {
-    case .unmapped:
+    case .unmapped(let api):
       let path = String(decoding: request.path, as: UTF8.self)
       add("why", .string("mapping"), "no mapping of the domain has \(path)")
+      if let refused = api?.refusal(request, circumstances.origin) { add(refused.invocation.failed(refused.error)) }
     case .unstaged(let api):
       add(api)
       let stages = api.stages.map(\.plan.identity.stage)

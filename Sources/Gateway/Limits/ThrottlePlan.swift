@@ -282,7 +282,7 @@ final class ThrottlePlan: @unchecked Sendable {
 
   private static func shown(_ name: String, _ find: (UnsafeBufferPointer<UInt8>) -> ByteView?) -> String {
     var name = name
-    let isSecret = ExecutionLines.isSecret(name)
+    let isSecret = SecretName.matches(name)
     return name.withUTF8 { name in
       find(name).map { value in
         let text = ByteView(value.start, min(value.count, 64)).text

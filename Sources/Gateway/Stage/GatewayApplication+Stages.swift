@@ -34,6 +34,7 @@ extension RequestOrigin {
       client: (question?.client ?? exchange.clientAddress).hostText,
       port: question?.listenerPort ?? request.listenerPort, isSecure: question?.isSecure ?? request.isSecure,
       certificate: question == nil ? request.clientCertificate : nil)
+    isTracing = request.isTracing
   }
 }
 
@@ -101,6 +102,7 @@ final class StageRoutes: @unchecked Sendable {
         }
         var forward = ForwardPlan(upstream: upstream ?? -1, requestTimeout: operation.integration.timeout)
         forward.isVerbatim = true
+        forward.isPatient = operation.integration.timeout > UInt64(APIDefinition.defaultTimeoutMilliseconds(.http)) * 1_000_000
         forward.priority = operation.admission.priority
         forwards.append(forward)
         admissions.append(admission(operation, plan.identity))
@@ -140,8 +142,8 @@ final class StageRoutes: @unchecked Sendable {
     // Who asks for a client of its own has drawn there.
     if case .stage(let key, let isCanary, _) = question?.subject { (draw, asked) = (DeployedSites.draw(isCanary: isCanary), key) }
     switch sites.match(text, at: host, draw: draw) {
-    case .unmapped: return .fault(question == nil ? .routeNotFound : .misdirected)
-    case .unstaged(let api):
+    case .unmapped(nil): return .fault(question == nil ? .routeNotFound : .misdirected)
+    case .unstaged(let api), .unmapped(let api?):
       if question != nil { return .fault(.misdirected) }
       guard let refused = api.refusal(text, RequestOrigin(request)) else { return .fault(.routeNotFound) }
       return StageRequest(refused.invocation, nil, request.hold(), refusal: .error(refused.error)).step(request, isOfStage: false)

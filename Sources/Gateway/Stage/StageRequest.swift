@@ -104,17 +104,23 @@ final class StageRequest {
 
   private static func text(_ status: Int, _ fields: [MessageField], _ worker: Worker) -> TextBuffer {
     var head = TextBuffer()
-    let reason = ReasonPhrase.bytes(status)
-    head.append("HTTP/1.1 ")
-    head.append(decimal: UInt64(status))
-    head.append(0x20)
-    head.append(UnsafeBufferPointer(start: reason.start, count: reason.count))
-    head.append("\r\n")
+    head.append(statusLine: status)
     // How long the body is the engine says, whatever a backend said or a definition maps.
     head.append(lines: fields.place(of: "content-length") == nil ? fields : fields.filter { !$0.isNamed("content-length") })
     // SAFETY: the line is the worker's, bounded by its count, and copied at once.
     if fields.place(of: "date") == nil { head.append(worker.dateLine.assumingMemoryBound(to: UInt8.self)) }
     return head
+  }
+}
+
+extension TextBuffer {
+  mutating func append(statusLine status: Int) {
+    let reason = ReasonPhrase.bytes(status)
+    append("HTTP/1.1 ")
+    append(decimal: UInt64(status))
+    append(0x20)
+    append(UnsafeBufferPointer(start: reason.start, count: reason.count))
+    append("\r\n")
   }
 }
 

@@ -164,7 +164,7 @@ final class StageSink: ResponseSink {
     if request.store == nil && !isWhole {
       return request.send(invocation.answer(status: status, fields: fields, body: body[...]))
     }
-    if isKept, let store = request.store { store.keep(status: status, fields: fields, body: body, worker) }
+    if isKept, let store = request.store { store.keep(status: status, fields: fields, body: body) }
     // It was collected whether it would have passed or not.
     request.send(invocation.answer(toWhole: StageAnswer(status: status, fields: fields, body: body[...])))
   }

@@ -150,10 +150,14 @@ final class StageStore {
   private static let lengthField = Array("content-length".utf8)[...]
 
   /// Keeps a whole response, unless the stage was flushed meanwhile, or another request has invalidated it.
-  func keep(status: Int, fields: [MessageField], body: [UInt8], _ worker: Worker) {
+  func keep(status: Int, fields: [MessageField], body: [UInt8]) {
     let terms = CacheTerms(requestTime: fetchedAt, responseTime: service.now, freshFor: plan.settings.lifetime(of: status))
+    // As they came: mappings are to find in a hit what they find in a miss.
+    var text = TextBuffer()
+    text.append(statusLine: status)
+    text.append(lines: [tag] + fields)
     let head = Fill.Head(
-      status: status, text: StageRequest.head(status, [tag] + fields, worker), terms: terms, length: body.count, variance: .none,
+      status: status, text: text.bytes, terms: terms, length: body.count, variance: .none,
       variant: [])
     // Both times are this node's, so that the margin between clocks is given back; its own invalidation may be of the same millisecond.
     _ = service.copies.pass([key], fetchedAt: fetchedAt + PurgeLedger.clockMargin + (isRefresh ? 1 : 0)) {

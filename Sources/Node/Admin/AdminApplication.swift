@@ -98,7 +98,9 @@ final class AdminApplication: Application, @unchecked Sendable {
     case .certificate, .readCertificate: admission = "certificate \(request.clientSubject ?? "")"
     case .refused: return nil
     }
-    let body = path.question == nil ? "" : String(decoding: request.body.prefix(1024), as: UTF8.self)
+    // Written anew, so that no padding hides what was asked.
+    let asked = (try? JSONValue.parse(request.body))?.serialized() ?? request.body
+    let body = path.question == nil ? "" : String(decoding: asked.prefix(1024), as: UTF8.self)
     return OperatorRequest(target: request.target, body: body, client: request.clientAddress, admission: admission, status: 0)
   }
 
@@ -221,9 +223,10 @@ final class AdminApplication: Application, @unchecked Sendable {
     case .members:
       return .now(ClusterViews.members(identity, source.cluster(), format))
     case .ring:
-      guard let key = AdminPath.value(of: "key", in: request.query), !key.isEmpty else {
-        return .now(.message(400, "/ring needs a key: /ring?key=…"))
+      guard let key = AdminPath.value(of: "key", in: request.query) else {
+        return .now(ClusterViews.shares(source.placement(of: []), source.cluster(), identity, format))
       }
+      if key.isEmpty { return .now(.message(400, "`key` is empty: /ring?key=URL")) }
       // A URL has the cache's key; so has what an answer of /cache has shown.
       let question = source.cacheQuestion(url: key, request: CacheQuestion.plain) ?? CacheQuestion(key: key)
       return .now(ClusterViews.ring(key: key, source.placement(of: question?.keys.first ?? Array(key.utf8)), identity, format))

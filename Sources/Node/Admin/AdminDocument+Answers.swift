@@ -19,7 +19,7 @@ extension AdminPath {
     case .upstreams: [("revision", "integer"), ("upstreams", "array")]
     case .connections: [("open", "integer"), ("connections", "array")]
     case .members: [("members", "array")]
-    case .ring: [("key", "string"), ("nodes", "array")]
+    case .ring: [("key", "string?"), ("nodes", "array")]
     case .keys, .usage, .apiKeys: [("keys", "array")]
     case .limits: [("requests", "object"), ("refused_lately", "array")]
     case .deployments: [("deployments", "array"), ("kept_on_disk", "boolean"), ("reason", "string?")]

@@ -7,10 +7,9 @@ struct AdminParameter {
   let summary: String
   /// JSON Schema of its value.
   let schema: JSONValue
-  let isRequired: Bool
 
-  init(_ name: String, _ summary: String, _ schema: JSONValue, isRequired: Bool = false) {
-    (self.name, self.summary, self.schema, self.isRequired) = (name, summary, schema, isRequired)
+  init(_ name: String, _ summary: String, _ schema: JSONValue) {
+    (self.name, self.summary, self.schema) = (name, summary, schema)
   }
 }
 
@@ -27,7 +26,7 @@ extension AdminPath {
     let wait = AdminParameter(
       "wait", "How long to wait for the other nodes, 5s at most.", ["type": "string", "pattern": "^(0|[1-5]s|[1-9][0-9]{0,2}ms)$"])
     switch self {
-    case .ring: result.append(AdminParameter("key", "A URL, or a key of the cache.", ["type": "string", "minLength": 1], isRequired: true))
+    case .ring: result.append(AdminParameter("key", "A URL, or a key of the cache.", ["type": "string", "minLength": 1]))
     case .cache:
       result.append(AdminParameter("url", "The URL whose entries are wanted.", ["type": "string", "format": "uri"]))
       result.append(
@@ -157,7 +156,7 @@ enum AdminDocument {
 
   private static func parameter(_ parameter: AdminParameter) -> JSONValue {
     [
-      "name": .string(parameter.name), "in": "query", "description": .string(parameter.summary), "required": .bool(parameter.isRequired),
+      "name": .string(parameter.name), "in": "query", "description": .string(parameter.summary),
       "schema": parameter.schema,
     ]
   }

@@ -26,6 +26,7 @@ struct AdminGate: Sendable {
   private let trustsCertificates: Bool
   private let operators: [String]
   private let accessKeys: [String: String]
+  private let certifiedNames: [String]
 
   init(_ options: AdminOptions) {
     port = options.listen.port
@@ -36,6 +37,7 @@ struct AdminGate: Sendable {
     trustsCertificates = options.trustsCertificates
     operators = options.operators
     accessKeys = options.accessKeys
+    certifiedNames = options.certifiedNames.map { $0.lowercased() }
   }
 
   // MARK: who asks
@@ -139,7 +141,8 @@ struct AdminGate: Sendable {
     let literal = SocketAddress(host: name, port: 0)
     let isLocal = name == "localhost" || literal?.isLoopback == true
     let listensEverywhere = address?.isUnspecified == true
-    let isConfigured = name == host || (literal != nil && (literal == address || listensEverywhere))
+    let isCertified = isSecure && certifiedNames.contains { $0 == name || $0 == "*" + name.drop { $0 != "." } }
+    let isConfigured = name == host || isCertified || (literal != nil && (literal == address || listensEverywhere))
     if (isLocal || isConfigured) && (given ?? (isSecure ? 443 : 80)) == port { return .own }
     return isLocal || isConfigured || literal != nil ? .literal : .foreign
   }

@@ -77,7 +77,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
     case .upstreams: "Every endpoint in detail."
     case .connections: "Clients' connections, those with the longest running requests first: /connections?limit=100."
     case .members: "Every node that this one knows, and how it is said to be."
-    case .ring: "Which nodes keep a response, the owner first: /ring?key= with a URL, or a key as /cache shows it."
+    case .ring: "Each node's share of the keys; with ?key= and a URL, or a key as /cache shows it, its nodes, the owner first."
     case .keys: "Ids of the cluster's keys, the one that seals first."
     case .cache:
       "The response cache of this node: sizes, evictions, hits and misses, purges; with ?url= or ?key=, single entries and their owner."

@@ -202,6 +202,8 @@ public struct AdminOptions: Sendable {
   public var operators: [String]
   /// Secrets of AWS clients by their ids.
   public var accessKeys: [String: String]
+  /// The names of the certificates that the listener shows; `*.` stands for one label.
+  public var certifiedNames: [String] = []
 
   public init(
     listen: HostPort, token: String? = nil, readToken: String? = nil, trustsCertificates: Bool = false, operators: [String] = ["*"],

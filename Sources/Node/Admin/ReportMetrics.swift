@@ -25,8 +25,8 @@ enum ReportMetrics {
       return MetricFamily(name: name, help: help, kind: kind, series: series)
     }
     return [
-      family("tidegate_worker_busy_milliseconds_total", "Time that the worker's thread has spent on a processor.", .counter) {
-        .counter($0.busy / 1_000_000)
+      family("tidegate_worker_busy_seconds_total", "Time that the worker's thread has spent on a processor.", .counter) {
+        .real(Double($0.busy) / 1e9)
       },
       family("tidegate_worker_connections", "Downstream connections of the worker.", .gauge(.sum)) { .gauge(Int64($0.connections)) },
     ]

@@ -49,7 +49,7 @@ enum StageViews {
   }
 
   private static func variables(_ plan: StagePlan) -> JSONValue {
-    .object(plan.variables.map { JSONMember($0.name, .string($0.value)) })
+    .object(plan.variables.map { JSONMember($0.name, .string(SecretName.matches($0.name) ? "***" : $0.value)) })
   }
 
   /// The only stage of an API of routes.

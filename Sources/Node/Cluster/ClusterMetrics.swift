@@ -74,10 +74,10 @@ enum ClusterMetrics {
 
   private static func roundTrips(_ status: GossipStatus) -> MetricFamily {
     let series = status.members.compactMap { member in
-      member.roundTrip.map { MetricSeries(labels: ["member": member.record.name], value: .gauge(Int64($0 / 1_000))) }
+      member.roundTrip.map { MetricSeries(labels: ["member": member.record.name], value: .real(Double($0) / 1e9)) }
     }
     return MetricFamily(
-      name: "tidegate_gossip_round_trip_microseconds", help: "Smoothed time of a probe and its answer.", kind: .gauge(.sum), series: series)
+      name: "tidegate_gossip_round_trip_seconds", help: "Smoothed time of a probe and its answer.", kind: .gauge(.sum), series: series)
   }
 
   private static func dropped(_ status: GossipStatus) -> MetricFamily {

@@ -92,6 +92,24 @@ enum ClusterViews {
     }
   }
 
+  /// Which part of all keys each node owns: by rendezvous hashing that of its weight.
+  /// - Parameter nodes: that keys are placed on; none where there is no cluster.
+  static func shares(_ nodes: [String], _ view: ClusterView?, _ identity: AdminIdentity, _ format: AdminFormat) -> LocalResponse {
+    let names = nodes.isEmpty ? [identity.name] : nodes.sorted()
+    let weights = names.map { name in
+      Double(view?.status.members.first { $0.record.name == name && $0.state == .alive }?.record.weightPercent ?? 100)
+    }
+    let whole = max(weights.reduce(0, +), 1)
+    let shares = zip(names, weights.map { ($0 / whole * 10_000).rounded() / 10_000 })
+    switch format {
+    case .json:
+      return AdminViews.response([
+        "key": .null, "nodes": .array(names.map { .string($0) }), "shares": .object(shares.map { JSONMember($0, JSONValue($1)) }),
+      ])
+    case .text: return LocalResponse(text: table([["NAME", "SHARE"]] + shares.map { [$0, "\($1)"] }))
+    }
+  }
+
   // MARK: keys
 
   static func keys(_ view: ClusterView?, _ format: AdminFormat) -> LocalResponse {

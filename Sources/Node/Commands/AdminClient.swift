@@ -2,7 +2,7 @@
 // and the token come from the same configuration file that the node runs by.
 import CEpoll
 import COpenSSL
-import Glibc
+import Foundation
 import Proxy
 import Runtime
 
@@ -20,6 +20,7 @@ public struct AdminClient {
   private let listen: HostPort
   private let token: String?
   private let certificate: String?
+  private let certificateInUse: String
   /// What it shows where it is asked.
   private let own: Configuration.Certificate?
   private let timeoutSeconds: Int
@@ -28,8 +29,20 @@ public struct AdminClient {
     listen = configuration.admin.listen
     token = configuration.admin.token
     certificate = configuration.admin.tls?.certificates.first?.certificate
+    certificateInUse = AdminClient.certificateInUse(configuration)
     own = configuration.admin.client
     self.timeoutSeconds = timeoutSeconds
+  }
+
+  private static func certificateInUse(_ configuration: Configuration) -> String { configuration.node.data + "/admin.pem" }
+
+  /// Notes what a node shows, so that commands reach it between a certificate's renewal and the reload. Where that cannot be written they
+  /// go by the configured file alone.
+  static func trust(_ shown: [TLSCertificate], _ configuration: Configuration) {
+    if shown.isEmpty { return }
+    try? FileManager.default.createDirectory(
+      atPath: configuration.node.data, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
+    try? shown.map(\.pem).joined().write(toFile: certificateInUse(configuration), atomically: true, encoding: .utf8)
   }
 
   /// The address that is asked: an unspecified listen address is reached by loopback.
@@ -92,9 +105,10 @@ public struct AdminClient {
     defer { SSL_free(session) }
     SSL_set_fd(session, fd)
     guard SSL_connect(session) == 1 else { throw Failure(description: "\(address): \(TLSFault.ofSession(session))") }
-    guard let shown = TLSSession.peerCertificate(session), let pem = try? NamedFile.read(trust, bytesMax: 1 << 20).get(),
-      String(decoding: pem, as: UTF8.self).contains(shown.pem.trimmed)
-    else { throw Failure(description: "\(address) shows another certificate than \(trust)") }
+    let trusted = [trust, certificateInUse].compactMap { try? NamedFile.read($0, bytesMax: 1 << 20).get() }
+    guard let shown = TLSSession.peerCertificate(session),
+      String(decoding: Array(trusted.joined()), as: UTF8.self).contains(shown.pem.trimmed)
+    else { throw Failure(description: "\(address) shows another certificate than \(trust); SIGHUP has a node read its files anew") }
     guard SSL_write(session, request, Int32(request.count)) > 0 else { return [] }
     return readAll { Int(SSL_read(session, $0, Int32($1))) }
   }

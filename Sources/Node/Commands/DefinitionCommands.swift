@@ -81,6 +81,11 @@ public enum DefinitionCommands {
     guard let definition = read(reading)?.definition else { return 1 }
     // ExportApi has no other format (API Gateway V2 reference).
     if definition.kind == .http && form == .swagger { return refuse("an HTTP API is exported as oas30 alone") }
+    for resource in definition.resources where form == .swagger {
+      for method in resource.methods where Set(method.operation.requestModels.map(\.value)).count > 1 {
+        complain("warning: \(resource.path): Swagger has one body model for all media types, here the first; oas30 keeps them")
+      }
+    }
     let server = host.map { DefinitionExportOptions.Server(host: $0, stage: stage) }
     let options = DefinitionExportOptions(format: form, extensions: chosen, server: server, version: SystemTime().wall().rfc3339)
     print(definition.exported(options).text())

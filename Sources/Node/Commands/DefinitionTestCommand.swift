@@ -38,7 +38,7 @@ extension DefinitionCommands {
   /// The stage as the server would compile it. What protects an API is not asked offline, and any upstream may be named.
   private static func plan(_ test: StageTest) throws(StageTestFaults) -> StagePlan {
     let source: DefinitionSource
-    switch DefinitionFile.read(test.api, test.flavour, .ignore) {
+    switch DefinitionFile.read(test.api, test.flavour, test.basePath) {
     case .failure(let fault): throw StageTestFaults(lines: [fault.description])
     case .success(let read): source = read
     }

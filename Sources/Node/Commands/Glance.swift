@@ -10,6 +10,8 @@ struct Glance {
   /// `/apis`
   var apis: JSONValue
   var isColoured = false
+  /// Of the terminal: names are shortened to fit.
+  var columns = Int.max
 
   private enum Colour: String {
     case good = "32"
@@ -72,37 +74,23 @@ struct Glance {
   }
 
   private func routes(_ most: Int) -> String {
-    var rows: [(requests: Double, row: [String])] = []
-    for api in apis["apis"]?.arrayValue ?? [] {
-      for stage in api["stages"]?.arrayValue ?? [] {
-        for route in stage["routes"]?.arrayValue ?? [] {
-          func number(_ name: String) -> Double { route[name]?.doubleValue ?? 0 }
-          func latency(_ name: String) -> String { Figures.milliseconds(route["latency_ms"]?[name]?.doubleValue) }
-          let place = stage["name"]?.stringValue == "$default" ? "" : "/\(stage["name"]?.stringValue ?? "")"
-          let hits = number("cache_hits")
-          rows.append(
-            (
-              number("requests"),
-              [
-                "\(api["name"]?.stringValue ?? "")\(place) \(route["name"]?.stringValue ?? "")", Figures.count(number("requests")),
-                Figures.count(number("errors_4xx")), Figures.count(number("errors_5xx")), latency("p50"), latency("p99"),
-                Figures.percent(hits, of: hits + number("cache_misses")),
-              ]
-            ))
-        }
-      }
+    let rows = RouteTraffic.rows(apis).map { route in
+      let counts = ["requests", "errors_4xx", "errors_5xx"].map { Figures.count(route.number($0)) }
+      return ["\(route.api) \(route.name)"] + counts + [route.latency("p50"), route.latency("p99"), route.hitRatio]
     }
     if rows.isEmpty { return painted("no requests in the last \(apis["minutes"]?.intValue ?? 5) minutes\n", .dim) }
-    rows.sort { ($0.requests, $1.row[0]) > ($1.requests, $0.row[0]) }
     let head = "\(apis["minutes"]?.intValue ?? 5) MINUTES BY ROUTE"
     let rest = rows.count > most ? painted("and \(rows.count - most) more\n", .dim) : ""
-    return table([[head, "REQUESTS", "4XX", "5XX", "P50", "P99", "CACHE HITS"]] + rows.prefix(most).map(\.row)) + rest
+    return table([[head, "REQUESTS", "4XX", "5XX", "P50", "P99", "CACHE HITS"]] + rows.prefix(most)) + rest
   }
 
   /// The first column to the left, the others to the right but for words.
   private func table(_ rows: [[String]]) -> String {
-    let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max()! }
+    var widths = rows[0].indices.map { column in rows.map { $0[column].count }.max()! }
+    widths[0] = min(widths[0], max(9, widths.dropFirst().reduce(columns) { $0 - $1 - 2 }))
     return rows.enumerated().map { i, row in
+      var row = row
+      if row[0].count > widths[0] { row[0] = "\(row[0].prefix((widths[0] - 1) / 2))…\(row[0].suffix(widths[0] / 2))" }
       let cells = zip(row, widths).enumerated().map { column, cell -> String in
         let room = String(repeating: " ", count: cell.1 - cell.0.count)
         let isLeft = column == 0 || rows[0][column] == "STATE"

@@ -31,7 +31,8 @@ extension NodeCommands {
       let rows = isTerminal && ioctl(STDOUT_FILENO, UInt(TIOCGWINSZ), &size) == 0 && size.ws_row > 0 ? Int(size.ws_row) : 60
       let text: String
       do throws(AdminClient.Failure) {
-        let glance = try glance(client)
+        var glance = try glance(client)
+        if size.ws_col > 0 { glance.columns = Int(size.ws_col) }
         let others = glance.text(routesMax: 0).split(separator: "\n", omittingEmptySubsequences: false).count
         text = glance.text(routesMax: max(1, rows - others - 1))
       } catch {

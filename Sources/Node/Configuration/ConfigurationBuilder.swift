@@ -17,7 +17,7 @@ struct ConfigurationBuilder {
       admin: admin(root.child("admin")),
       upstreams: (root["upstreams"]?.map ?? []).map { UpstreamBuilder(name: $0.key, section: $0.value.mustBeSection).upstream() },
       apis: root.sections("apis").map { api($0, isOnly: root.sections("apis").count == 1) },
-      domains: root.sections("domains").map { .init(name: $0.needText("name").lowercased(), mappings: fields($0["mappings"])) },
+      domains: root.sections("domains").map(domain),
       executeAPI: executeAPI(root.child("execute_api")),
       cache: cache(root.child("cache")),
       throttles: throttles(root) ?? [],
@@ -181,6 +181,12 @@ struct ConfigurationBuilder {
 
   private func fields(_ value: CheckedValue?) -> [Configuration.Field] {
     (value?.map ?? []).map { .init(name: $0.key, value: $0.value.text ?? "") }
+  }
+
+  private func domain(_ section: ConfigurationSection) -> Configuration.Domain {
+    // The service's name for the empty base path (API Gateway API reference, "CreateBasePathMapping").
+    let mappings = fields(section["mappings"]).map { Configuration.Field(name: $0.name == "(none)" ? "" : $0.name, value: $0.value) }
+    return .init(name: section.needText("name").lowercased(), mappings: mappings)
   }
 
   private func mock(_ section: ConfigurationSection) -> Configuration.Mock {

@@ -70,7 +70,7 @@ extension ConfigurationTable {
       .required("name", .text(.hostPattern), "Host, or `*.example.com`."),
       .required(
         "mappings", .map(keys: .any, .text(.nonEmpty)),
-        "First parts of paths, the empty one for all others, and what they lead to: `API/stage`, or `API` where a stage follows."
+        "First parts of paths, empty or `(none)` for all others, and what they lead to: `API/stage`, or `API` where a stage follows."
       ),
     ])
 

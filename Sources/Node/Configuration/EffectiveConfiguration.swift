@@ -1,4 +1,6 @@
-// Owns how a configuration is shown to operators: every effective value, secrets hidden by the table's own mark.
+// Owns how a configuration is shown to operators: every effective value, secrets hidden by the table's own mark, or by the name
+// that an operator has given them.
+import Runtime
 
 enum EffectiveConfiguration {
   /// - Parameter names: the sections to show; nil for all.
@@ -26,7 +28,8 @@ enum EffectiveConfiguration {
     case .duration(let duration): .text(Quantities.written(duration))
     case .size(let bytes): .text(Quantities.written(bytes))
     case .list(let items): .list(items.map(json))
-    case .map(let members): .object(members.map { ($0.key, json($0.value)) })
+    case .map(let members):
+      .object(members.map { ($0.key, $0.value.text != nil && SecretName.matches($0.key) ? hidden($0.value) : json($0.value)) })
     case .section(let section): object(section)
     case .faulty: preconditionFailure("`\(value.path)` is faulty in a configuration without faults")
     }

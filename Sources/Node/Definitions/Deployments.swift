@@ -10,7 +10,7 @@ struct CompiledAPI {
   struct Key: Hashable {
     let digest: RevisionDigest
     let pools: Set<String>
-    let securePools: [String: String]
+    let securePools: [String: StageOptions.PoolTLS]
     let shared: Configuration.ExecuteAPI
   }
 
@@ -29,7 +29,7 @@ struct Deployments {
   private var faults: [String] = []
   private let places: ConfigurationPlaces
   /// As `StageOptions` has them.
-  private var securePools: [String: String] = [:]
+  private var securePools: [String: StageOptions.PoolTLS] = [:]
   /// As `DeployedSites` has them.
   private var listeners: [Int?] = []
 
@@ -44,7 +44,9 @@ struct Deployments {
   ) throws(CompileFault) {
     places = configuration.places
     let pools = Set(configuration.upstreams.map(\.name))
-    for upstream in configuration.upstreams { securePools[upstream.name] = upstream.tls.map { $0.serverName ?? "" } }
+    for upstream in configuration.upstreams {
+      securePools[upstream.name] = upstream.tls.map { $0.verify ? .verified(name: $0.serverName?.lowercased()) : .unverified }
+    }
     var served: [CompiledAPI.Key: CompiledAPI] = [:]
     for source in sources {
       let key = CompiledAPI.Key(digest: source.digest, pools: pools, securePools: securePools, shared: configuration.executeAPI)
@@ -272,7 +274,8 @@ extension Configuration.Upstream {
   init(_ server: Backend.Server) throws(CompileFault) {
     let host = server.host.contains(":") ? "[\(server.host)]" : server.host
     var members: [(String, OrderedJSON)] = [("endpoints", .list([.text("\(host):\(server.port)")]))]
-    members.append(("timeouts", .object([("first_byte", .text("0")), ("idle", .text("0"))])))
+    // A pause as long as the service allows a stream (API Gateway developer guide, "Stream the integration response").
+    members.append(("timeouts", .object([("first_byte", .text("0")), ("idle", .text("5m"))])))
     if server.isSecure {
       var tls: [(String, OrderedJSON)] = [("verify", .flag(!server.skipsVerification))]
       if let name = server.serverName { tls.append(("server_name", .text(name))) }

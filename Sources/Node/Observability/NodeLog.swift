@@ -1,5 +1,6 @@
 // Owns: the serving process's own log: one JSON line a state change, on standard error. Never on a request's path, never a secret.
 import CEpoll
+import Dispatch
 import Glibc
 import Runtime
 import Synchronization
@@ -15,6 +16,9 @@ public final class NodeLog: Sendable {
   private let time: any TimeSource
   private let least: Atomic<UInt8>
   private let dropped = Atomic<Int>(0)
+  /// Lines that have to be on record, and that the reader has not taken yet.
+  private let records = Locked<[[UInt8]]>([])
+  private static let recordsMax = 1000
 
   /// - Parameters:
   ///   - from: who speaks.
@@ -42,17 +46,29 @@ public final class NodeLog: Sendable {
   public func warning(_ message: StaticString, _ fields: Fields = [:]) { write(.warning, message, fields) }
   public func error(_ message: StaticString, _ fields: Fields = [:]) { write(.error, message, fields) }
 
-  /// Writes what has to be on record, whatever the least severity is.
-  public func record(_ message: StaticString, _ fields: Fields) { put(.info, message, fields) }
+  /// Writes what has to be on record, whatever the least severity is. A thousand such lines wait for a reader that is behind.
+  public func record(_ message: StaticString, _ fields: Fields) {
+    let bytes = LogLine.bytes(time.wall(), level: Level.info.word, from: from, message.description, fields.map { ($0.key, $0.value) })
+    let isFirst = records.withLock { records in
+      if records.count < NodeLog.recordsMax { records.append(bytes) } else { dropped.wrappingAdd(1, ordering: .relaxed) }
+      return records.count == 1
+    }
+    if isFirst { sendRecords() }
+  }
+
+  private func sendRecords() {
+    let isDone = records.withLock { records in
+      while let first = records.first, send(first) { records.removeFirst() }
+      return records.isEmpty
+    }
+    if !isDone { DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(100)) { [weak self] in self?.sendRecords() } }
+  }
 
   /// - Parameters:
   ///   - message: a short sentence; what varies goes into the fields.
   ///   - fields: in the order in which they are to appear.
   public func write(_ level: Level, _ message: StaticString, _ fields: Fields) {
-    if writes(level) { put(level, message, fields) }
-  }
-
-  private func put(_ level: Level, _ message: StaticString, _ fields: Fields) {
+    guard writes(level) else { return }
     let lost = dropped.exchange(0, ordering: .relaxed)
     var all = fields.map { (key: $0.key, value: $0.value) }
     if lost > 0 { all.append((key: "lines_dropped", value: JSONValue(lost))) }

@@ -68,7 +68,7 @@ final class SyslogSink: LineSink {
     let header = Array(header.utf8)
     var (taken, lost) = (0, 0)
     while let line = SyslogSink.line(first, second, from: taken) {
-      switch send(header, line) {
+      switch send(header, line, &lost) {
       case 0: break
       // Longer than a datagram can be: nobody will ever take it.
       case EMSGSIZE: lost += 1
@@ -124,7 +124,7 @@ final class SyslogSink: LineSink {
   }
 
   /// - Returns: 0, or the cause as errno has it.
-  private func send(_ header: [UInt8], _ line: (Piece, Piece)) -> Int32 {
+  private func send(_ header: [UInt8], _ line: (Piece, Piece), _ lost: inout Int) -> Int32 {
     header.withUnsafeBufferPointer { header in
       // SAFETY: sendmsg only reads what the pieces name, before it returns.
       var pieces = [header, line.0, line.1].map { iovec(iov_base: UnsafeMutableRawPointer(mutating: $0.baseAddress), iov_len: $0.count) }
@@ -136,9 +136,10 @@ final class SyslogSink: LineSink {
         var tries = 0
         while sendmsg(socket, &message, flags) < 0 {
           tries += 1
-          // A server on the network that was not there a moment ago says so now: of this line that means nothing.
+          // A server on the network that was not there a moment ago says so now: it is an earlier line that is lost.
           let isLate = errno == ECONNREFUSED && isOnNetwork && tries < 3
           if errno != EINTR && !isLate { return errno }
+          if isLate { lost += 1 }
         }
         return 0
       }

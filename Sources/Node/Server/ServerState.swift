@@ -166,8 +166,11 @@ final class ServerState: AdminSource, @unchecked Sendable {
   func adminSnapshot(_ compiled: CompiledConfiguration) -> Snapshot {
     let identity = AdminIdentity(
       name: compiled.configuration.node.name, version: Version.number, workers: workers.count, started: started)
-    let application = AdminApplication(
-      AdminOptions(compiled.configuration.admin, port: compiled.admin.port), identity: identity, statistics: statistics, source: self)
+    let shown = compiled.admin.tls?.certificates ?? []
+    var options = AdminOptions(compiled.configuration.admin, port: compiled.admin.port)
+    options.certifiedNames = shown.flatMap(\.names)
+    AdminClient.trust(shown, compiled.configuration)
+    let application = AdminApplication(options, identity: identity, statistics: statistics, source: self)
     admin.withLock { $0 = application }
     let certificates = (compiled.listeners + [compiled.admin]).flatMap { listener in
       (listener.tls?.certificates ?? []).map { (listener.address, $0) }

@@ -7,6 +7,7 @@ struct StageTest {
   /// The document's file.
   let api: String
   let flavour: Configuration.API.Flavour?
+  let basePath: DefinitionImportOptions.BasePath
   let stage: StageDefinition
   let cases: [Case]
 

@@ -39,12 +39,14 @@ struct StageTestReader {
 
   private mutating func test() -> StageTest? {
     let root = DocumentPointer()
-    guard let members = members(document.root, root, ["api", "protocol", "stage", "variables", "cases"]) else { return nil }
+    guard let members = members(document.root, root, ["api", "protocol", "basepath", "stage", "variables", "cases"]) else { return nil }
     var stage = StageDefinition(name: text(members["stage"], root.appending("stage")) ?? "test")
     for (name, value) in fields(members["variables"], root.appending("variables")) { stage.variables[name] = value ?? "" }
     let word = text(members["protocol"], root.appending("protocol"))
     let flavour = word.flatMap { Configuration.API.Flavour(rawValue: $0) }
     if word != nil && flavour == nil { fail(root.appending("protocol"), "a protocol is rest or http") }
+    let basePath = DefinitionImportOptions.BasePath(rawValue: text(members["basepath"], root.appending("basepath")) ?? "ignore")
+    if basePath == nil { fail(root.appending("basepath"), "write ignore, prepend or split") }
     let path = text(members["api"], root.appending("api"))
     if members["api"] == nil { fail(root, "`api` is missing: the OpenAPI document that is tested") }
     var cases: [StageTest.Case] = []
@@ -55,7 +57,8 @@ struct StageTestReader {
       if let one = self.case(value, root.appending("cases").appending(index), positions[index]) { cases.append(one) }
     }
     return path.map {
-      StageTest(api: NamedFile.resolve($0, besides: document.file), flavour: flavour, stage: stage, cases: cases)
+      StageTest(
+        api: NamedFile.resolve($0, besides: document.file), flavour: flavour, basePath: basePath ?? .ignore, stage: stage, cases: cases)
     }
   }
 

@@ -14,6 +14,8 @@ public struct ForwardPlan {
   public var hostCount: Int
   /// The head goes to the upstream as it is: whoever made it has said all that is to be said of client and gateway.
   public var isVerbatim = false
+  /// The head may take all of `requestTimeout`, whatever the upstream allows for a first byte.
+  public var isPatient = false
   /// Who goes first where an upstream has too much to do.
   public var priority = RequestPriority.normal
 

@@ -113,6 +113,9 @@ extension RequestView {
 
   public func addLines(_ bytes: Int) { exchange.pointee.added.extend(bytes) }
 
+  /// Whether the node takes part in traces.
+  public var isTracing: Bool { owner._withUnsafeGuaranteedRef { $0.forwarding.isTracing } }
+
   /// The SHA-256 of something that clients send again and again.
   public func digest(of value: ByteView) -> SHA256Digest {
     owner._withUnsafeGuaranteedRef { $0.hasher.recalledDigest(UnsafeRawBufferPointer(start: value.start, count: value.count)) }

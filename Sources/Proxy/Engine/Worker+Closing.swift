@@ -54,6 +54,7 @@ extension Worker {
 
   func closeDownstream(_ c: ConnectionRef) {
     downstreamCount &-= 1
+    if c.pointee.isPeerLink { peerLinkCount &-= 1 }
     cells.add(metrics.connectionsClosed, 1)
     close(c)
   }

@@ -203,7 +203,7 @@ extension Worker {
     x.pointee.requestHeadSent = true
     x.pointee.upstreamStarted = now
     if x.pointee.asked == 0 { x.pointee.asked = now }
-    setDeadline(u, u.pointee.endpoint!.pointee.pool.pointee.options.timeouts.firstByte)
+    setDeadline(u, x.firstByteTimeout(at: u))
     let length = x.pointee.requestIsComplete ? x.pointee.collected.count : request.pointee.contentLength
     if x.pointee.requestIsComplete || !chunked && available >= length { sendWithCohort(u, bodyBytes: length) }
     var taken = 0
@@ -235,7 +235,7 @@ extension Worker {
     // An upstream's time begins when it has what it needs to answer: a slow client does not make it look slow.
     if x.pointee.firstByte == 0 { x.pointee.upstreamStarted = now }
     if x.pointee.upstreamID != 0 { return sendHTTP2Body(x, u, p, n, end: end) }
-    setDeadline(u, u.pointee.endpoint!.pointee.pool.pointee.options.timeouts.firstByte)
+    setDeadline(u, x.firstByteTimeout(at: u))
     sendFramed(u, p, n, chunked: x.pointee.requestChunked, end: end, inPlace: inPlace, trailers: x.pointee.requestTrailers)
     if end { x.pointee.requestTrailers.release(pool) }
   }

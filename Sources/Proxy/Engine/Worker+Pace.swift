@@ -29,3 +29,12 @@ extension Worker {
     pool.pointee.unanswered &-= 1
   }
 }
+
+extension ExchangeRef {
+  /// Nanoseconds that the upstream at the other end of a connection has for its head; 0: no limit but that of the whole request.
+  @inline(__always)
+  func firstByteTimeout(at u: ConnectionRef) -> UInt64 {
+    if let plan = pointee.plan, plan.pointee.isPatient { return 0 }
+    return u.pointee.endpoint!.pointee.pool.pointee.options.timeouts.firstByte
+  }
+}

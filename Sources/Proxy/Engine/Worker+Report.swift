@@ -149,7 +149,12 @@ extension EndpointReport {
 extension Worker {
   /// This moment as values. On the worker's thread only: `post` asks for it from elsewhere.
   public func report() -> WorkerReport {
-    var report = WorkerReport(connections: downstreamCount, exchanges: exchanges.inUse, bufferBytes: pool.lentBytes)
+    // Of clients alone: not what nodes ask of each other, nor what the application asks by itself.
+    var requests = 0
+    exchanges.forEach { x in
+      if let c = x.pointee.downstream, c.pointee.role == .downstream, !c.pointee.isPeerLink, !x.pointee.isFinished { requests += 1 }
+    }
+    var report = WorkerReport(connections: downstreamCount - peerLinkCount, exchanges: requests, bufferBytes: pool.lentBytes)
     report.loads = [WorkerLoad(index: index, connections: downstreamCount, busy: tg_now(CLOCK_THREAD_CPUTIME_ID))]
     guard let live else { return report }
     report.revision = live.pointee.snapshot._withUnsafeGuaranteedRef { $0.revision }

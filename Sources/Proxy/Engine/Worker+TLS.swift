@@ -86,6 +86,7 @@ extension Worker {
     flushTLS(c)
     if r == 1 {
       c.pointee.isPeerLink = TLSSession.isPeerLink(c.pointee.tls!)
+      if c.pointee.isPeerLink && c.pointee.role == .downstream { peerLinkCount &+= 1 }
       return TLSSession.isAcceptable(c.pointee.tls!) ? 1 : -1
     }
     return reason == SSL_ERROR_WANT_READ || reason == SSL_ERROR_WANT_WRITE ? 0 : -1

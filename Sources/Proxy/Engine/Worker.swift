@@ -101,6 +101,8 @@ public final class Worker: @unchecked Sendable {
   var flushCapacity = 256
   var flushCount = 0
   var downstreamCount = 0
+  /// Those of them that other nodes have opened.
+  var peerLinkCount = 0
   var acceptPaused = false
   private var lastBatch = 0
   private let sharesProcessor: Bool

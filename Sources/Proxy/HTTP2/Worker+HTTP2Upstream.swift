@@ -109,7 +109,7 @@ extension Worker {
       x = y.pointee.upstreamNext
       // Nobody can be blamed for silence while the other side does not take, or does not send.
       if responseIsBlocked(y) || !y.pointee.requestIsComplete && y.pointee.upstreamOutput.isEmpty { y.pointee.upstreamProgress = now }
-      let bound = y.pointee.responseHeadSent ? timeouts.idle : timeouts.firstByte
+      let bound = y.pointee.responseHeadSent ? timeouts.idle : y.firstByteTimeout(at: u)
       if bound == 0 { continue }
       let due = y.pointee.upstreamProgress &+ bound
       if due <= now { late.append((y, y.pointee.serial)) } else { next = min(next, due) }

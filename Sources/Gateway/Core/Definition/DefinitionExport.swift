@@ -116,6 +116,8 @@ struct DefinitionExporter {
     root.add("paths", definition.kind == .rest ? resources() : routes())
     addComponents(&root)
     if hasAll { addExtensions(&root) }
+    // By this alone a document is known as an HTTP API's.
+    if definition.kind == .http { root.add(AWSExtension.importExportVersion, "1.0") }
     return root.object
   }
 
@@ -206,7 +208,6 @@ struct DefinitionExporter {
     root.add(AWSExtension.minimumCompressionSize, definition.minimumCompressionSize.map { JSONValue($0) })
     root.add(AWSExtension.binaryMediaTypes, definition.binaryMediaTypes)
     root.add(AWSExtension.documentation, definition.documentation)
-    if definition.kind == .http { root.add(AWSExtension.importExportVersion, "1.0") }
   }
 
   private func gatewayResponse(_ response: APIDefinition.GatewayResponse) -> JSONValue {

@@ -191,12 +191,19 @@ extension SchemaIndex {
       if let anchor = resources[resource].anchors[ExactText(fragment)] { return anchor }
       throw fault(location, "the reference '\(reference)' leads nowhere: there is no anchor '\(fragment)'")
     }
-    let root = resources[resource].root
-    let place = SchemaLocation(root.document, root.pointer.text + fragment)
-    if sites[place] != nil { return place }
-    if try discover(place) { return place }
-    if let model = registry.model(atPointer: fragment) { return resources[try self.resource(model, for: reference, from: location)].root }
+    if let place = try place(fragment, in: resource) { return place }
+    if let model = registry.model(atPointer: fragment) {
+      let resource = try self.resource(model.address, for: reference, from: location)
+      if let place = try place(model.rest, in: resource) { return place }
+    }
     throw fault(location, "the reference '\(reference)' leads nowhere: there is no '\(fragment)'")
+  }
+
+  private mutating func place(_ pointer: String, in resource: Int) throws(SchemaError) -> SchemaLocation? {
+    let root = resources[resource].root
+    let place = SchemaLocation(root.document, root.pointer.text + pointer)
+    if sites[place] != nil { return place }
+    return try discover(place) ? place : nil
   }
 
   private mutating func resource(

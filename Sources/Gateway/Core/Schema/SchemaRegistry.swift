@@ -33,11 +33,12 @@ public struct SchemaRegistry: Sendable {
     return Self.address(ofModel: name)
   }
 
-  /// The address of the model that a pointer means which leads nowhere in its own document.
-  func model(atPointer pointer: String) -> String? {
+  /// The model that a pointer means which leads nowhere in its own document: its address, and the pointer within it.
+  func model(atPointer pointer: String) -> (address: String, rest: String)? {
     for folder in ["/definitions/", "/components/schemas/"] where pointer.hasPrefix(folder) {
-      let name = String(pointer.dropFirst(folder.count)).replacing("~1", with: "/").replacing("~0", with: "~")
-      if models[name] != nil { return Self.address(ofModel: name) }
+      let token = pointer.dropFirst(folder.count).prefix { $0 != "/" }
+      let name = String(token).replacing("~1", with: "/").replacing("~0", with: "~")
+      if models[name] != nil { return (Self.address(ofModel: name), String(pointer[token.endIndex...])) }
     }
     return nil
   }

@@ -19,8 +19,8 @@ public struct DeployedSites: Sendable {
 
   /// What a request meets.
   public enum Match {
-    /// The domain has no mapping for the path.
-    case unmapped
+    /// The domain has no mapping for the path. Its first API refuses the request as it does one without a stage.
+    case unmapped(DeployedAPI?)
     /// The path names none of the API's stages.
     case unstaged(api: DeployedAPI)
     case stage(StageMatch)
@@ -42,7 +42,7 @@ public struct DeployedSites: Sendable {
       } else {
         let domain = domains[site - apis.count]
         if let closed = domain.closedAPI { return .unstaged(api: apis[closed]) }
-        guard let mapping = domain.match(start, count) else { return .unmapped }
+        guard let mapping = domain.match(start, count) else { return .unmapped(domain.mappings.first.map { apis[$0.api] }) }
         api = apis[mapping.api]
         basePath = request.path.prefix(mapping.rest).dropFirst()
         if let stage = mapping.stage {

@@ -164,21 +164,12 @@ extension Invocation {
 struct ExecutionLines {
   static let apiKey = Array("x-api-key".utf8)[...]
   static let host = Array("host".utf8)[...]
-  /// Fields whose names end so have values that nobody is to read in a log: `x-amzn-Remapped-Authorization` is one.
-  private static let secrets = [
-    "authorization", "cookie", "api-key", "apikey", "api_key", "token", "secret", "password", "passwd", "signature", "credential",
-  ]
-
-  static func isSecret(_ name: String) -> Bool {
-    let name = name.lowercased()
-    return secrets.contains { name.hasSuffix($0) }
-  }
 
   /// A URI whose query keeps what is nobody's to read.
   static func masked(_ uri: String) -> String {
     guard let mark = uri.firstIndex(of: "?") else { return uri }
     let parts = uri[uri.index(after: mark)...].split(separator: "&", omittingEmptySubsequences: false).map { part -> String in
-      guard let equals = part.firstIndex(of: "="), isSecret(String(part[..<equals])) else { return String(part) }
+      guard let equals = part.firstIndex(of: "="), SecretName.matches(String(part[..<equals])) else { return String(part) }
       return part[...equals] + masked(Array(part[part.index(after: equals)...].utf8)[...], showing: 0)
     }
     return uri[...mark] + parts.joined(separator: "&")
@@ -228,7 +219,7 @@ struct ExecutionLines {
     let members = fields.map { field in
       let name = String(decoding: field.name, as: UTF8.self)
       return name + "="
-        + (ExecutionLines.isSecret(name) ? ExecutionLines.masked(field.value, showing: 0) : String(decoding: field.value, as: UTF8.self))
+        + (SecretName.matches(name) ? ExecutionLines.masked(field.value, showing: 0) : String(decoding: field.value, as: UTF8.self))
     }
     add("\(name): {\(members.joined(separator: ", "))}")
   }

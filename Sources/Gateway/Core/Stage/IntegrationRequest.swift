@@ -121,6 +121,10 @@ extension Invocation {
     gateway.traceID = identifiers.trace
     var sent = BackendFields.request(integration.kind, client: text.fields, mapped: mapped.headers, hasBody: !isBodyless, gateway)
     if integration.kind == .httpProxy { addForwarded(to: &sent) }
+    // W3C trace context §3.4, §3.5: who takes part passes both on, also of a trace that is not sampled.
+    if origin.isTracing, !integration.kind.isProxy, sent.value("traceparent") == nil {
+      sent += text.fields.filter { $0.isNamed("traceparent") || $0.isNamed("tracestate") }
+    }
     // A body that passes as the client coded it has to say so.
     if integration.kind == .httpProxy, !isDecoded, !body.isEmpty, let codings = field(ContentCoding.encodingField) {
       sent.append(MessageField(name: ContentCoding.encodingField, value: codings))

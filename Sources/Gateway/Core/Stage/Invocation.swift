@@ -19,6 +19,8 @@ public struct RequestOrigin: Sendable {
   public var isSecure: Bool
   /// The client's, where a listener asks for one.
   public var certificate: TLSPeerCertificate?
+  /// Whether this node takes part in traces, so that every backend is told of them.
+  var isTracing = false
 
   public init(
     id: (UInt64, UInt64), trace: (UInt64, UInt64), time: WallTime, client: String, port: UInt16, isSecure: Bool,

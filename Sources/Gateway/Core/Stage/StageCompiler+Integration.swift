@@ -106,11 +106,14 @@ extension StageCompiler {
   ) {
     guard let secure = options.securePools else { return }
     let address = uri.flatMap { BackendAddress($0.render(path: []) { variables[$0].map { Array($0.utf8)[...] } }[...]) }
-    if let name = integration.tls?.serverNameToVerify, secure[pool]?.lowercased() != name.lowercased() {
-      let setting = "`tls: { server_name: \(Shown.text(name)) }`"
+    if let name = integration.tls?.serverNameToVerify, secure[pool] != .verified(name: name.lowercased()) {
+      let setting = "`tls: { server_name: \(Shown.text(name)), verify: true }`"
       fail(pointer.appending("tlsConfig"), "the upstream \"\(pool)\" does not verify this name; give it \(setting)")
     } else if address?.server.isSecure ?? false, secure[pool] == nil {
       fail(pointer.appending("uri"), "the upstream \"\(pool)\" speaks no TLS; give it `tls: {}`, or write http://")
+    } else if integration.tls?.skipsVerification ?? false, integration.tls?.serverNameToVerify == nil, case .verified = secure[pool] {
+      let remedy = "give it `tls: { verify: false }`, or take insecureSkipVerification out"
+      fail(pointer.appending("tlsConfig"), "the upstream \"\(pool)\" verifies certificates; \(remedy)")
     }
   }
 

@@ -8,8 +8,8 @@ public struct StageOptions: Equatable, Sendable {
   public var accountID = "000000000000"
   /// Names the documents together with their settings: another revision may ask another backend for the same.
   public var revision = ""
-  /// The upstreams that speak TLS, each with the name that it verifies, empty for its endpoints' own; nil: not known.
-  public var securePools: [String: String]?
+  /// The upstreams that speak TLS; nil: not known.
+  public var securePools: [String: PoolTLS]?
   /// False leaves headers their names that AWS gives others (`x-amzn-Remapped-…`).
   public var remapsHeaders = true
   /// The service's bound is 10 MiB (API Gateway developer guide, "Amazon API Gateway quotas").
@@ -152,6 +152,7 @@ struct StageCompiler {
     _ integration: APIDefinition.Integration, of name: String, id: String, at pointer: DocumentPointer
   ) -> StageCachingPlan? {
     guard let settings = options.cachings[name] ?? options.caching, settings.seconds > 0, integration.kind != .mock,
+      integration.transferMode != .stream,
       name.hasPrefix("GET ") || name.hasPrefix("ANY ") || name == "$default"
     else { return nil }
     var parameters: [(name: String, source: ParameterSource)] = []
@@ -236,5 +237,14 @@ extension StagePlan {
       cors: definition.kind == .http ? definition.cors.map { PreflightRules($0) } : nil, remapsHeaders: options.remapsHeaders,
       payloadBytesMax: options.payloadBytesMax, compressionBytesMin: definition.minimumCompressionSize, isCanary: isCanary,
       accessLog: options.accessLog.flatMap { try? AccessLogFormat($0, definition.kind) }, execution: options.execution)
+  }
+}
+
+extension StageOptions {
+  /// What an upstream asks of its endpoints' certificates.
+  public enum PoolTLS: Hashable, Sendable {
+    case unverified
+    /// - Parameter name: in lower case; nil for each endpoint's own.
+    case verified(name: String?)
   }
 }

@@ -89,10 +89,11 @@ extension OverviewPage {
     if refused.isEmpty { return "<h2>Limits</h2><p class=\"dim\">Nobody was refused lately.</p>" }
     let rows = refused.sorted { $0.1["refused"]?.doubleValue ?? 0 > $1.1["refused"]?.doubleValue ?? 0 }.prefix(20).map {
       node, record -> Markup in
-      """
-      <tr><th scope="row" class="wide">\(record["client"]?.stringValue ?? "")</th><td>\(record["of"]?.stringValue ?? "")</td>
-      <td class="n">\(Figures.count(record["refused"]?.doubleValue))</td><td>\(node)</td></tr>
-      """
+      let client = record["client"]?.stringValue ?? ""
+      return """
+        <tr><th scope="row" class="wide">\(client.isEmpty ? "everybody" : client)</th><td>\(record["of"]?.stringValue ?? "")</td>
+        <td class="n">\(Figures.count(record["refused"]?.doubleValue))</td><td>\(node)</td></tr>
+        """
     }
     return table("Limits", ["Refused", "Limit of", "*Times", "By"], Array(rows))
   }

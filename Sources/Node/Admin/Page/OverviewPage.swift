@@ -163,32 +163,20 @@ struct OverviewPage {
   }
 
   private var routeTable: Markup {
-    var rows: [(requests: Double, row: Markup)] = []
-    for api in apis["apis"]?.arrayValue ?? [] {
-      for stage in api["stages"]?.arrayValue ?? [] {
-        for route in stage["routes"]?.arrayValue ?? [] {
-          func number(_ name: String) -> Double { route[name]?.doubleValue ?? 0 }
-          func latency(_ name: String) -> String { Figures.milliseconds(route["latency_ms"]?[name]?.doubleValue) }
-          let (requests, broken, hits) = (number("requests"), number("errors_5xx"), number("cache_hits"))
-          let stageName = stage["name"]?.stringValue ?? ""
-          let errors: Markup = broken > 0 ? "<span class=\"bad\">\(Figures.count(broken))</span>" : "0"
-          rows.append(
-            (
-              requests,
-              """
-              <tr><th scope="row" class="wide">\(route["name"]?.stringValue ?? "")</th>
-              <td>\(api["name"]?.stringValue ?? "")\(stageName == "$default" ? "" : "/" + stageName)</td>
-              <td class="n">\(Figures.count(requests))</td>
-              <td class="n">\(Figures.count(number("errors_4xx")))</td><td class="n">\(errors)</td>
-              <td class="n">\(latency("p50"))</td><td class="n">\(latency("p99"))</td>
-              <td class="n">\(Figures.percent(hits, of: hits + number("cache_misses")))</td></tr>
-              """
-            ))
-        }
-      }
-    }
+    let rows = RouteTraffic.rows(apis)
     if rows.isEmpty { return "<p class=\"dim\">No requests yet.</p>" }
-    let shown = rows.sorted { $0.requests > $1.requests }.prefix(500).map(\.row)
+    let shown = rows.prefix(500).map { route -> Markup in
+      let broken = route.number("errors_5xx")
+      let errors: Markup = broken > 0 ? "<span class=\"bad\">\(Figures.count(broken))</span>" : "0"
+      return """
+        <tr><th scope="row" class="wide">\(route.name)</th>
+        <td>\(route.api)</td>
+        <td class="n">\(Figures.count(route.number("requests")))</td>
+        <td class="n">\(Figures.count(route.number("errors_4xx")))</td><td class="n">\(errors)</td>
+        <td class="n">\(route.latency("p50"))</td><td class="n">\(route.latency("p99"))</td>
+        <td class="n">\(route.hitRatio)</td></tr>
+        """
+    }
     let rest: Markup = rows.count > 500 ? "<p class=\"dim\">The 500 busiest of \(rows.count); <code>/apis</code> has all.</p>" : ""
     return "\(table(nil, ["Route", "API", "*Requests", "*4xx", "*5xx", "*p50", "*p99", "*Cache hits"], shown))\(rest)"
   }

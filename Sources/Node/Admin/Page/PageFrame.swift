@@ -51,25 +51,37 @@ enum PageFrame {
       for (const row of document.querySelectorAll('#routes tbody tr'))
         row.hidden = !wanted.every(word => row.textContent.toLowerCase().includes(word));
     }
+    function renew(part, next) {
+      const was = part.querySelector('.scroll'), left = was?.scrollLeft, hadFocus = was === document.activeElement;
+      part.innerHTML = next.innerHTML;
+      const now = part.querySelector('.scroll');
+      if (left) now?.scrollTo(left, 0);
+      if (hadFocus) now?.focus({ preventScroll: true });
+    }
     async function refresh() {
       if (document.hidden || (form && !token)) return;
       const state = document.getElementById('state');
+      const lost = () => { state.innerHTML = '<span class="bad">This node does not answer.</span> What stands below is old.'; };
+      const late = setTimeout(lost, 3000);
       try {
-        const answer = await fetch('/ui', { headers: token ? { Authorization: 'Bearer ' + token } : {}, cache: 'no-store' });
+        const headers = token ? { Authorization: 'Bearer ' + token } : {};
+        const answer = await fetch('/ui', { headers, cache: 'no-store', signal: AbortSignal.timeout(30000) });
         const fresh = new DOMParser().parseFromString(await answer.text(), 'text/html');
         if (answer.ok && form) { sessionStorage.setItem('tidegate-token', token); form.hidden = true; }
         if (answer.ok && !document.getElementById('nodes')) {
-          document.querySelector('main').replaceWith(fresh.querySelector('main'));
+          for (const name of ['header', 'main']) document.querySelector(name).replaceWith(fresh.querySelector(name));
           return;
         }
         if (answer.status === 401 && state) { token = ''; state.textContent = 'That token is not the right one.'; return; }
         for (const part of document.querySelectorAll('[data-live]')) {
           const next = fresh.getElementById(part.id);
-          if (next && next.innerHTML !== part.innerHTML) part.innerHTML = next.innerHTML;
+          if (next && next.innerHTML !== part.innerHTML) renew(part, next);
         }
         sift();
       } catch (fault) {
-        if (state) state.innerHTML = '<span class="bad">This node does not answer.</span> What stands below is old.';
+        lost();
+      } finally {
+        clearTimeout(late);
       }
     }
     document.addEventListener('input', event => { if (event.target.id === 'filter') sift(); });
@@ -104,7 +116,7 @@ enum PageFrame {
     thead th { border-top: 0; color: var(--dim); font-size: .85rem; font-weight: 400; }
     tbody th { font-weight: 600; }
     .n { text-align: right; }
-    .wide { white-space: normal; overflow-wrap: anywhere; min-width: 14rem; }
+    .wide { white-space: normal; overflow-wrap: anywhere; min-width: min(14rem, 35vw); }
     svg { display: block; width: 100%; height: 5rem; }
     .bar { fill: var(--wave); } .bar.now { fill: var(--tide); } .err { fill: var(--bad); }
     .axis { display: flex; justify-content: space-between; font-size: .85rem; }

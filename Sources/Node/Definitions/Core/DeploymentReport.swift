@@ -60,8 +60,8 @@ extension DeploymentReport.API {
       self.node = ruling?.node ?? node
       switch why {
       case .same: reason = nil
-      case .unchanged: reason = "the file has not changed since it was deployed"
-      case .replaced: reason = "the file holds a revision that was replaced"
+      case .unchanged: reason = "the file has not changed since it was last read; `reload --force` deploys it"
+      case .replaced: reason = "the file holds a revision that was replaced; `reload --force` deploys it"
       case .unreadable: reason = "the file cannot be read"
       case .absent: reason = "the configuration does not name it"
       }

@@ -37,6 +37,7 @@ enum MetricText {
     switch value {
     case .counter(let count): return [JSONMember("asInt", .string(String(count)))]
     case .gauge(let level): return [JSONMember("asInt", .string(String(level)))]
+    case .real(let value): return [JSONMember("asDouble", JSONValue(value))]
     case .histogram(let snapshot):
       guard case .histogram(_, let ladder) = kind else { return [] }
       let unit = Double(ladder.unitsPerExported)
