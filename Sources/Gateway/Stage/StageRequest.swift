@@ -59,11 +59,13 @@ final class StageRequest {
   }
 
   func begin() {
-    invocation.body = Array(reply.requestBody)[...]
+    invocation.body = reply.takeRequestBody()[...]
     switch invocation.begin() {
     case .answer(let answer): send(answer)
     case .send(let request): send(request)
     }
+    // Nothing on the way back reads it, and the engine has what it may have to send again.
+    invocation.body = []
   }
 
   private func send(_ request: BackendRequest) {

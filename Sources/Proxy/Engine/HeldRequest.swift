@@ -194,10 +194,11 @@ extension LocalReply {
     exchange?.wholeHead ?? UnsafeRawBufferPointer(start: nil, count: 0)
   }
 
-  /// The body that a held request came with; it stays until the exchange ends.
-  public var requestBody: UnsafeRawBufferPointer {
-    guard let x = exchange, !x.pointee.collected.isEmpty else { return UnsafeRawBufferPointer(start: nil, count: 0) }
-    return UnsafeRawBufferPointer(start: x.pointee.collected.start, count: x.pointee.collected.count)
+  /// Hands over the body that a held request came with, once it is whole.
+  public func takeRequestBody() -> [UInt8] {
+    guard let x = exchange, !x.pointee.collected.isEmpty else { return [] }
+    defer { x.pointee.collected.release(worker.pool) }
+    return Array(UnsafeBufferPointer(start: x.pointee.collected.start, count: x.pointee.collected.count))
   }
 
   /// Adds field lines, each with its line end, to the response, which has not begun.

@@ -51,7 +51,8 @@ final class Renderer {
     limits = template.limits
     printer = ValuePrinter(bytesMax: limits.outputBytesMax, capacity: template.source.count + 128)
     steps = limits.stepsMax
-    slots = Array(repeating: .null, count: template.names.count)
+    // `init(repeating:count:)` looks the type up at each call.
+    slots = (0..<template.names.count).map { _ in .null }
     slots[NameTable.input] = .input
     slots[NameTable.util] = .util
     slots[NameTable.context] = .context

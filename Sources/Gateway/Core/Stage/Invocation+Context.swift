@@ -7,11 +7,12 @@ import VTL
 extension RequestOrigin {
   /// The names of the request, which share one text.
   var identifiers: RequestIdentifiers {
-    var text = [UInt8](repeating: UInt8(ascii: "-"), count: 92)
-    text.withUnsafeMutableBufferPointer { text in
+    let text = withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 92) { text in
+      text.initialize(repeating: UInt8(ascii: "-"))
       putRequestID(text)
       putExtendedID(text.extracting(36..<52))
       putTraceID(text.extracting(52..<92))
+      return Array(UnsafeBufferPointer(text))
     }
     return RequestIdentifiers(request: text[..<36], extended: text[36..<52], trace: text[52...])
   }

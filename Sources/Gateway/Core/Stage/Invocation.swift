@@ -87,7 +87,7 @@ public struct RequestText {
   /// The lines behind the first one. The engine has refused what is no field line (RFC 9112 section 5).
   static func fields(_ head: [UInt8]) -> [MessageField] {
     var fields: [MessageField] = []
-    fields.reserveCapacity(14)
+    fields.reserveCapacity(min(head.count / 24, 14))
     // SAFETY: every offset lies between the beginning of a line and its end, which were found within the head.
     head.withUnsafeBufferPointer { text in
       guard var start = text.firstIndex(of: 0x0A).map({ $0 + 1 }) else { return }
