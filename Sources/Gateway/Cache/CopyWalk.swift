@@ -133,14 +133,17 @@ extension CacheService {
   /// What this node has is offered to the nodes that own it when this one is gone, what is asked for most first.
   /// - Parameters:
   ///   - nanoseconds: how long that may take.
+  ///   - announce: tells the others that this node drains, and returns when they know.
   ///   - done: called once, on any thread.
-  public func handOver(within nanoseconds: UInt64, _ done: @escaping @Sendable () -> Void) {
+  public func handOver(within nanoseconds: UInt64, after announce: () -> Void, _ done: @escaping @Sendable () -> Void) {
+    // While copies are still on their way after another change, nobody is known to have any.
+    let isMoving = copies.walkCount > 0
+    announce()
     guard let placement else { return done() }
     let all = placement.members + placement.leaving.filter { $0.endpoint == nil }
     guard let me = all.first(where: { $0.endpoint == nil }) else { return done() }
-    // While copies are still on their way after another change, nobody is known to have any.
     let moves = CopyMoves(
-      before: CachePlacement(copies.walkCount > 0 ? [me] : all, me: me.node),
+      before: CachePlacement(isMoving ? [me] : all, me: me.node),
       after: CachePlacement(placement.members.filter { $0.endpoint != nil }, leaving: [me], me: me.node), count: 1 + copies.replicaCount)
     copies.beginHandingOver()
     walk(moves, CopyWalk.Bounds(entries: 256, bytes: 64 << 20, pause: 1_000_000, patience: nanoseconds), isCurrent: { true }, done)

@@ -9,10 +9,9 @@ extension ClusterService {
   /// Tells all that this node wants no new work. Then what the cache has goes to the nodes that own it from now on; requests are served
   /// meanwhile.
   func announceDrain(givingAway cache: CacheService, within nanoseconds: UInt64) {
-    announceDrain()
     let most = min(nanoseconds, ClusterService.handOverMax)
     let done = DispatchSemaphore(value: 0)
-    cache.handOver(within: most) { done.signal() }
+    cache.handOver(within: most, after: { announceDrain() }) { done.signal() }
     // The workers end it by themselves; this is for one that does not come to it.
     _ = done.wait(timeout: .now() + .nanoseconds(Int(most)) + .milliseconds(500))
   }

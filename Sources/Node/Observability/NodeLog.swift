@@ -56,12 +56,15 @@ public final class NodeLog: Sendable {
     if isFirst { sendRecords() }
   }
 
-  private func sendRecords() {
-    let isDone = records.withLock { records in
+  private func hasSentRecords() -> Bool {
+    records.withLock { records in
       while let first = records.first, send(first) { records.removeFirst() }
       return records.isEmpty
     }
-    if !isDone { DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(100)) { [weak self] in self?.sendRecords() } }
+  }
+
+  private func sendRecords() {
+    if !hasSentRecords() { DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(100)) { [weak self] in self?.sendRecords() } }
   }
 
   /// - Parameters:
@@ -69,6 +72,7 @@ public final class NodeLog: Sendable {
   ///   - fields: in the order in which they are to appear.
   public func write(_ level: Level, _ message: StaticString, _ fields: Fields) {
     guard writes(level) else { return }
+    _ = hasSentRecords()
     let lost = dropped.exchange(0, ordering: .relaxed)
     var all = fields.map { (key: $0.key, value: $0.value) }
     if lost > 0 { all.append((key: "lines_dropped", value: JSONValue(lost))) }

@@ -33,6 +33,21 @@ import Testing
     #expect(again.compareNow() == [], "it knows already")
   }
 
+  @Test("alone after a restart, who has had others settles only by dropping what it kept", arguments: [false, true])
+  func forsaken(hadOthers: Bool) throws {
+    func time(_ seconds: UInt64) -> FactTime { FactTime(monotonic: seconds * second, wall: (1_700_000_000 + seconds) * second) }
+    let world = World(hadOthers ? 2 : 1)
+    world.run(5 * second)
+    var before = try #require(world.nodes[0].facts)
+    var facts = SharedFacts(me: before.me, generation: 1 << 60, isSettled: false, restoring: before.takeState(), seed: 1, now: time(0))
+    var drops = 0
+    for seconds in UInt64(1)...70 {
+      for case .drop in facts.tick(now: time(seconds)) { drops += 1 }
+      if seconds == 50 { #expect(facts.log.isSettled == !hadOthers) }
+    }
+    #expect(facts.log.isSettled && drops == (hadOthers ? 1 : 0))
+  }
+
   @Test func whoFoundedTheClusterTellsWhatItWroteWhileAlone() throws {
     func time(_ seconds: UInt64) -> FactTime {
       FactTime(monotonic: seconds * second, wall: (1_700_000_000 + seconds) * second)

@@ -102,6 +102,8 @@ public struct FactLimits: Sendable, Equatable {
   public var patienceMost: UInt64 = 2_000_000_000
   /// Nanoseconds after the start before a node that has met nobody takes itself for a cluster of one.
   public var lonelyAfter: UInt64 = 3_000_000_000
+  /// The same for one that has had others. It then drops what it has kept.
+  public var forsakenAfter: UInt64 = 60_000_000_000
 
   public init() {}
 }
@@ -143,7 +145,9 @@ public struct SharedFacts: Sendable {
   /// Whether something has changed that is to survive a restart: see `state`.
   public internal(set) var isDirty = false
   /// It has kept something, and has had others, who may have purged that since: alone it is no cluster of one.
-  private let needsPeer: Bool
+  private var needsPeer: Bool
+  /// Of how many members the log knew when it was looked at last: a restart has to know that there were some.
+  private var syncedCount = 0
   /// When the register last agreed with another's, milliseconds by the hybrid clock.
   public internal(set) var lastAgreed: UInt64
   /// The register has not agreed with another's for so long that it may hold names which the others have deleted and
@@ -276,6 +280,10 @@ public struct SharedFacts: Sendable {
     verdicts.expire(at: time)
     ticketKeys.expire(clock: clock, now: now.wall)
     let isLonely = members.isEmpty && now.monotonic &- startedAt >= limits.lonelyAfter
+    if isLonely && needsPeer && !log.isSettled && now.monotonic &- startedAt >= limits.forsakenAfter {
+      needsPeer = false
+      effects.append(.drop(log.summary))
+    }
     if isLonely && !needsPeer || !members.isEmpty { _ = log.settle(live: members.map(\.id)) }
     if Register.mustAdopt(lastAgreed: lastAgreed, time: time, limits: limits.register) { isStale = true }
     turnTicketKeys(isLonely, time, &effects)
@@ -285,6 +293,7 @@ public struct SharedFacts: Sendable {
   }
 
   mutating func noteSettled(_ effects: inout [FactEffect]) {
+    if log.synced.count != syncedCount { (syncedCount, isDirty) = (log.synced.count, true) }
     if log.isSettled && !wasSettled { effects.append(.settled) }
     wasSettled = log.isSettled
   }
