@@ -67,8 +67,9 @@ def launch(command, cpus, log, environment=None, **options):
 @contextlib.contextmanager
 def awake(cpus):
     """Keeps these CPUs from halting while the block runs, by processes that run only where nothing else wants to: a virtual CPU that has halted
-    waits for its host, and a tail shows more of that than of any gateway."""
-    spin = 'import os\nos.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))\nwhile True: pass'
+    waits for its host, and a tail shows more of that than of any gateway. They yield all the time: the scheduler owes even them a share, and
+    one that has the CPU for it would keep it until the next tick, which is the tail of one request in a hundred."""
+    spin = 'import os\nos.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))\nwhile True: os.sched_yield()'
     idlers = [launch([sys.executable, '-c', spin], {cpu}, os.devnull) for cpu in cpus]
     try:
         # Sessions share a CPU evenly, whatever the policies of their processes (sched(7), "The autogroup feature").
