@@ -46,7 +46,9 @@ let package = Package(
 
     .target(name: "Runtime", dependencies: ["CEpoll"], swiftSettings: acrossRooms),
     .target(name: "Proxy", dependencies: ["Runtime", "CVector", "COpenSSL", "CNghttp2", "CCares"], swiftSettings: acrossRooms),
-    .target(name: "Cache", dependencies: ["Runtime", "CEpoll", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4"], swiftSettings: acrossRooms),
+    .target(
+      name: "Cache", dependencies: ["Runtime", "CEpoll", "CVector", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4"],
+      swiftSettings: acrossRooms),
     .target(name: "VTL", dependencies: ["Runtime", "CPCRE2", "CVector"], swiftSettings: acrossRooms),
     .target(name: "Gateway", dependencies: ["Runtime", "Proxy", "Cache", "VTL", "CPCRE2", "CZlib", "CBrotli"], swiftSettings: acrossRooms),
     .target(name: "Gossip", dependencies: ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"], swiftSettings: acrossRooms),

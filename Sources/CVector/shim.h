@@ -50,4 +50,33 @@ static inline void tg_hex16(uint8_t *out, uint64_t value) {
   digits += '0' + ((tg_bytes16)(digits > 9) & ('a' - '0' - 10));
   __builtin_memcpy(out, &digits, sizeof digits);
 }
+
+enum { TG_STRIPE = 256 };
+
+#ifdef __x86_64__
+#include <cpuid.h>
+
+/// Whether the processor does rounds of AES on 32 bytes at once (VAES: CPUID leaf 7, bit 9 of ECX). Slow to ask.
+static inline _Bool tg_can_condense(void) {
+  unsigned a, b, c, d;
+  return __builtin_cpu_supports("avx2") && __get_cpuid_count(7, 0, &a, &b, &c, &d) && c & 1 << 9;
+}
+
+/// Makes one stripe of one or more: each 16 bytes of it go through a round of AES for each further stripe, whose bytes there are the key.
+__attribute__((target("avx2,vaes"))) static inline void tg_condense(void *out, const void *bytes, long stripes) {
+  typedef long long lane __attribute__((vector_size(32), aligned(1), may_alias));
+  enum { lanes = TG_STRIPE / sizeof(lane) };
+  const lane *in = bytes;
+  lane state[lanes];
+  for (int i = 0; i < lanes; i++) state[i] = *in++;
+  while (--stripes > 0) {
+#pragma unroll
+    for (int i = 0; i < lanes; i++) state[i] = __builtin_ia32_aesenc256(state[i], *in++);
+  }
+  __builtin_memcpy(out, state, sizeof state);
+}
+#else
+static inline _Bool tg_can_condense(void) { return 0; }
+static inline void tg_condense(void *out, const void *bytes, long stripes) { __builtin_trap(); }
+#endif
 #endif

@@ -9,7 +9,7 @@ enum House {
   static let rooms: [String: Set<String>] = [
     "Runtime": ["CEpoll"],
     "Proxy": ["Runtime", "CEpoll", "CVector", "COpenSSL", "CNghttp2", "CCares"],
-    "Cache": ["Runtime", "CEpoll", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4"],
+    "Cache": ["Runtime", "CEpoll", "CVector", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4"],
     "VTL": ["Runtime", "CPCRE2", "CVector"],
     "Gossip": ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"],
     "Gateway": ["Runtime", "Proxy", "Cache", "VTL", "CPCRE2", "CZlib", "CBrotli", "JWTKit"],

@@ -2,7 +2,6 @@
 // it is in the machine's page cache, reading it never waits for the disk. Which responses are read so is the caller's.
 import CEpoll
 import CLZ4
-import Runtime
 
 /// The place of a body. What is read there is checked, so that an outdated one gives nothing.
 public struct DiskPlace: BitwiseCopyable, Sendable, Equatable {
@@ -15,7 +14,7 @@ public struct DiskPlace: BitwiseCopyable, Sendable, Equatable {
   var headBytes: UInt32?
   /// Bytes of the body.
   var bodyBytes: UInt32
-  /// `DiskPlace.check` of what is stored.
+  /// `DiskCheck` of what is stored.
   var check: UInt64
 
   /// Reads a place back from its bytes; nil for any other count of them.
@@ -39,36 +38,6 @@ public struct DiskPlace: BitwiseCopyable, Sendable, Equatable {
 
   /// What a body with its head has at most, to be read so: a worker reads it in one go.
   static let plainBytesMax = 160 << 10
-}
-
-extension DiskPlace {
-  /// A checksum for this process alone, of which a hit pays each cycle: folded products as in wyhash (Wang Yi, "Modern Non-Cryptographic
-  /// Hash Function and Pseudorandom Number Generator", 2020), four of them side by side.
-  // SAFETY: every load lies within `bytes`, since its end is compared before.
-  static func check(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
-    var a = UInt64(bytes.count) ^ 0xA076_1D64_78BD_642F
-    var (b, c, d): (UInt64, UInt64, UInt64) = (0xE703_7ED1_A0B4_28DB, 0x8EBC_6AF0_9C88_C6E3, 0x5899_65CC_7537_4CC3)
-    guard var at = bytes.baseAddress else { return a }
-    let end = at + bytes.count
-    while end - at >= 64 {
-      a = folded(word(at) ^ 0x2D35_8DCC_AA6C_78A5, word(at + 8) ^ a)
-      b = folded(word(at + 16) ^ 0x8BB8_4B93_962E_ACC9, word(at + 24) ^ b)
-      c = folded(word(at + 32) ^ 0x4B33_A62E_D433_D4A3, word(at + 40) ^ c)
-      d = folded(word(at + 48) ^ 0x4D5A_2DA5_1DE1_AA47, word(at + 56) ^ d)
-      at += 64
-    }
-    let rest = StableHash.hash(at, count: end - at, seed: a ^ b)
-    return folded(rest ^ c, d ^ 0xA076_1D64_78BD_642F)
-  }
-
-  @inline(__always)
-  private static func word(_ pointer: UnsafeRawPointer) -> UInt64 { pointer.loadUnaligned(as: UInt64.self) }
-
-  @inline(__always)
-  private static func folded(_ x: UInt64, _ y: UInt64) -> UInt64 {
-    let product = x.multipliedFullWidth(by: y)
-    return product.high ^ product.low
-  }
 }
 
 /// One thread's way to bodies in the page cache.
@@ -116,7 +85,7 @@ public final class DiskPageReader: @unchecked Sendable {
     pinned = place.slot
     if place.headBytes == nil && count >= DiskPageReader.fileBytesMin { file = descriptor }
     guard files.read(place, into: start, from: descriptor) else { return nil }
-    guard DiskPlace.check(UnsafeRawBufferPointer(start: start, count: count)) == place.check else { return nil }
+    guard DiskCheck.of(UnsafeRawBufferPointer(start: start, count: count)) == place.check else { return nil }
     let bytes = Int(place.bodyBytes)
     guard let head = place.headBytes.map({ Int($0) }) else { return UnsafeRawBufferPointer(start: start, count: bytes) }
     guard head + bytes <= plain.count, let out = plain.baseAddress else { return nil }

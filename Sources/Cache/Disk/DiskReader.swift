@@ -106,7 +106,7 @@ struct DiskReader: Sendable {
     let stored = UnsafeRawBufferPointer(rebasing: payload[skipped...])
     return DiskPlace(
       slot: file.slot, serial: file.serial, offset: read.offset + UInt64(first - start + skipped), storedBytes: UInt32(stored.count),
-      headBytes: record.isCompressed ? record.headBytes : nil, bodyBytes: UInt32(record.firstBytes), check: DiskPlace.check(stored))
+      headBytes: record.isCompressed ? record.headBytes : nil, bodyBytes: UInt32(record.firstBytes), check: DiskCheck.of(stored))
   }
   /// A shorter body takes no more memory than its place would.
   private static let placedBytesMin = 4096
