@@ -140,7 +140,7 @@ extension CacheService {
 
   /// Where the place of a response's body on disk is kept, with its head: no other key ends so.
   static func placeKey(_ key: [UInt8]) -> [UInt8] { key + [placeMark] }
-  static let placeMark: UInt8 = 2
+  static var placeMark: UInt8 { 2 }
 
   private func insertPlace(_ key: [UInt8], _ response: DiskResponse, _ place: DiskPlace, _ tags: [UInt64]) {
     CacheService.placeKey(key).withUnsafeBytes { key in

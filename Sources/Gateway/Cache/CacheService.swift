@@ -145,7 +145,9 @@ public final class CacheService: @unchecked Sendable {
   var now: Int64 { Int64(SystemTime().wall().nanoseconds / 1_000_000) }
 
   func hash(_ key: UnsafeRawBufferPointer) -> EntryHash {
-    EntryHash(high: StableHash.hash(key, seed: seed.0), low: StableHash.hash(key, seed: seed.1))
+    // The place of a body shares the bucket of its key, in which a request has just looked.
+    let bucketed = key.last == CacheService.placeMark ? UnsafeRawBufferPointer(rebasing: key.dropLast()) : key
+    return EntryHash(high: StableHash.hash(bucketed, seed: seed.0), low: StableHash.hash(key, seed: seed.1))
   }
 
   // MARK: looking up
