@@ -61,9 +61,10 @@ static inline ssize_t tg_send2(int fd, const void *first, size_t first_count, co
   message.msg_iovlen = 2;
   return syscall(SYS_sendmsg, fd, &message, MSG_NOSIGNAL);
 }
-/// Sends a head, which waits for a part of a file, and that: how many of both were taken, or -1. Whoever calls ignores SIGPIPE.
-static inline ssize_t tg_send_file(int fd, const void *head, size_t head_count, int file, uint64_t at, size_t count) {
-  ssize_t first = syscall(SYS_sendto, fd, head, head_count, MSG_NOSIGNAL | MSG_MORE, (void *)0, 0);
+/// Sends a head and a part of a file: how many of both were taken, or -1. Whoever calls ignores SIGPIPE.
+/// A head that `leads` leaves in a packet of its own; else it waits for the file's bytes.
+static inline ssize_t tg_send_file(int fd, const void *head, size_t head_count, _Bool leads, int file, uint64_t at, size_t count) {
+  ssize_t first = syscall(SYS_sendto, fd, head, head_count, MSG_NOSIGNAL | (leads ? 0 : MSG_MORE), (void *)0, 0);
   if (first != (ssize_t)head_count) return first;
   off_t offset = (off_t)at;
   ssize_t second = syscall(SYS_sendfile, fd, file, &offset, count);

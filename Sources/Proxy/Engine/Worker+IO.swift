@@ -44,13 +44,15 @@ extension Worker {
       write(c, p, n)
       return write(c, q, m)
     }
-    let file: (descriptor: Int32, offset: UInt64)? =
+    // A head that leads wakes its client while the file's pages are gathered. That costs a packet: too much where others wait for their
+    // turn, or for the bodies that are sent most.
+    let file: (descriptor: Int32, offset: UInt64, headLeads: Bool)? =
       switch source {
       case .unknown: nil
-      case .numbered(let body): bodyFiles.file(of: body, q, m).map { ($0, 0) }
-      case .file(let descriptor, let offset): (descriptor, offset)
+      case .numbered(let body): bodyFiles.file(of: body, q, m).map { ($0, 0, false) }
+      case .file(let descriptor, let offset): (descriptor, offset, lastBatch == 1)
       }
-    let w = file.map { tg_send_file(c.pointee.fd, p, n, $0.descriptor, $0.offset, m) } ?? tg_send2(c.pointee.fd, p, n, q, m)
+    let w = file.map { tg_send_file(c.pointee.fd, p, n, $0.headLeads, $0.descriptor, $0.offset, m) } ?? tg_send2(c.pointee.fd, p, n, q, m)
     if w == n &+ m { return }
     // A file may fall short for other reasons than a full socket, which no event would follow.
     if file != nil && w >= n { return send(c, q + (w &- n), m &- (w &- n)) }

@@ -105,7 +105,7 @@ public final class Worker: @unchecked Sendable {
   /// Those of them that other nodes have opened.
   var peerLinkCount = 0
   var acceptPaused = false
-  private var lastBatch = 0
+  private(set) var lastBatch = 0
   private let sharesProcessor: Bool
   var isDraining = false
   var isStopped = false
