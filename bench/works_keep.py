@@ -14,7 +14,8 @@ from works_cache import CACHES, own_nodes
 PURGE_NODES, PURGES, PURGE_TAGS, PURGE_RATE = 5, 200, 8, 400    # of each round; the rate is that of each node
 NOISE = 65536
 KEPT_TRIES = 6
-DISK_RAM, DISK_OBJECTS, DISK_RATE, DISK_TIMES = '16MiB', 4096, 1000, 3
+DISK_RAM, DISK_OBJECTS, DISK_RATE = '16MiB', 4096, 1000
+COLD_TIMES, WARM_TIMES = 3, 9    # turns, as multiples of those of other works
 RESTART_OBJECTS = 17500    # of 64 KiB each: beyond 1 GiB
 RESTART_SECONDS = 60
 
@@ -103,7 +104,7 @@ def disk_hit(bench):
         # A tail swings with the host: it takes many turns to tell one gateway's from another's.
         with awake(bench.settings.client_cpus | bench.settings.gateway_cpus):
             if is_cold:
-                in_turns(bench, row, gateways, sample, fault, times=DISK_TIMES)
+                in_turns(bench, row, gateways, sample, fault, times=COLD_TIMES)
             else:
                 together(bench, interleaved(row, gateways, 0, None, fault), [g for g in gateways if g.name in row.rounds])
         yield row
@@ -111,7 +112,7 @@ def disk_hit(bench):
 
 def together(bench, row, gateways):
     """Hits from the page cache, request by request in turn: their tail is mostly the host's, whose every stall so meets all gateways."""
-    for _ in range(bench.settings.rounds * bench.settings.seconds * DISK_TIMES if gateways else 0):
+    for _ in range(bench.settings.rounds * bench.settings.seconds * WARM_TIMES if gateways else 0):
         before = bench.house.fetches()
         each, failed = bench.client.pace_each(DISK_RATE, 1, f'/noise/{{{DISK_OBJECTS}}}', [gateway.plain for gateway in gateways])
         failed += bench.house.fetches() - before
