@@ -1,7 +1,10 @@
 """The works of what a cache keeps: how fast what is purged is gone everywhere, hits from disk beside nginx's, and how soon a node serves
 from its disk after a restart. Rows of the cache's table, as those of works_cache.py are."""
+import contextlib
+import ctypes
 import http.client
 import json
+import mmap
 import os
 import random
 import statistics
@@ -106,7 +109,9 @@ def disk_hit(bench):
             if is_cold:
                 in_turns(bench, row, gateways, sample, fault, times=COLD_TIMES)
             else:
-                together(bench, interleaved(row, gateways, 0, None, fault), [g for g in gateways if g.name in row.rounds])
+                interleaved(row, gateways, 0, None, fault)
+                with held(gateway.folder for gateway in gateways):
+                    together(bench, row, [g for g in gateways if g.name in row.rounds])
         yield row
 
 
@@ -146,17 +151,44 @@ def not_kept(bench, gateway, paths):
     return 'does not keep the set'
 
 
-def let_go(folder):
-    """Takes the files below a folder out of the page cache."""
-    os.sync()
-    for place, _, files in os.walk(folder):
-        for name in files:
+def files_below(folder):
+    """A descriptor of each, open until the next."""
+    for place, _, names in os.walk(folder):
+        for name in names:
             try:
                 file = os.open(f'{place}/{name}', os.O_RDONLY)
             except OSError:
                 continue
-            os.posix_fadvise(file, 0, 0, os.POSIX_FADV_DONTNEED)
-            os.close(file)
+            try:
+                yield file
+            finally:
+                os.close(file)
+
+
+def let_go(folder):
+    """Takes the files below a folder out of the page cache."""
+    os.sync()
+    for file in files_below(folder):
+        os.posix_fadvise(file, 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+@contextlib.contextmanager
+def held(folders):
+    """Keeps the files below these folders in the page cache while the block runs: a machine that reclaims memory ahead of need (DAMON)
+    takes some of them out, now more of this gateway's and now of that one's, and a tail shows the device."""
+    libc = ctypes.CDLL(None, use_errno=True)
+    libc.mmap.restype = ctypes.c_void_p
+    mapped = []
+    try:
+        for file in (file for folder in folders for file in files_below(folder)):
+            if size := ctypes.c_size_t(os.fstat(file).st_size):
+                mapped.append((ctypes.c_void_p(libc.mmap(None, size, mmap.PROT_READ, mmap.MAP_SHARED, file, ctypes.c_long(0))), size))
+                if libc.mlock(*mapped[-1]) != 0:
+                    raise Failure(f'files cannot be held in the page cache: {os.strerror(ctypes.get_errno())}; be root, or raise ulimit -l')
+        yield
+    finally:
+        for mapping in mapped:
+            libc.munmap(*mapping)
 
 
 def restart(bench):
