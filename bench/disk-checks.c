@@ -2,7 +2,7 @@
 //   none        sendfile, which may wait for the device
 //   head-none   the same with the head in a packet of its own, so that the client wakes meanwhile: what nginx does
 //   resident    mincore first, so that it would not wait; no checksum
-//   copy        read and checked, then sendfile: what Tidegate does
+//   copy        read and checked, then sendfile: what Tidegate does while others wait; else its head leads
 //   copy-write  read and checked, and sent from that copy
 //   map         mincore, the mapped pages checked, then sendfile
 //   head-map    the same with the head sent before the check
@@ -34,7 +34,7 @@ static char *mapped;
 static uint64_t copied[body / 8];
 static volatile uint64_t sum;
 
-// As dear as the cache's: folded products, four side by side.
+// As dear as the cache's on a processor without VAES: folded products, four side by side.
 static void check(const uint64_t *words) {
   uint64_t lanes[4] = {1, 2, 3, 4};
   for (int i = 0; i < body / 32; i += 2) {
