@@ -1,5 +1,5 @@
 // Sixteen bytes at once, in the compiler's own vectors (SSE2 on x86-64, Advanced SIMD on arm64): what Swift's SIMD types cannot say is
-// "which of these lanes", as the bits of a number. Bit i stands for byte i.
+// "which of these lanes", as the bits of a number. Bit i stands for byte i. Nor can they say a round of AES, which is at the end.
 #ifndef TIDEGATE_CVECTOR_H
 #define TIDEGATE_CVECTOR_H
 #include <stdint.h>
