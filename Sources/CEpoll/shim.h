@@ -61,13 +61,18 @@ static inline ssize_t tg_send2(int fd, const void *first, size_t first_count, co
   message.msg_iovlen = 2;
   return syscall(SYS_sendmsg, fd, &message, MSG_NOSIGNAL);
 }
-/// Sends a head and a part of a file: how many of both were taken, or -1. Whoever calls ignores SIGPIPE.
-/// A head that `leads` leaves in a packet of its own; else it waits for the file's bytes.
-static inline ssize_t tg_send_file(int fd, const void *head, size_t head_count, _Bool leads, int file, uint64_t at, size_t count) {
-  ssize_t first = syscall(SYS_sendto, fd, head, head_count, MSG_NOSIGNAL | (leads ? 0 : MSG_MORE), (void *)0, 0);
-  if (first != (ssize_t)head_count) return first;
-  off_t offset = (off_t)at;
-  ssize_t second = syscall(SYS_sendfile, fd, file, &offset, count);
+/// Sends a head and a body that also stands in a file: how many of both were taken, or -1. Whoever calls ignores SIGPIPE.
+/// The first `copied` bytes of the body go with the head, the others from the file, where the body begins `at`. A head that `leads` leaves
+/// at once; else it waits for the file's bytes.
+static inline ssize_t tg_send_file(
+    int fd, const void *head, size_t head_count, const void *body, size_t count, size_t copied, _Bool leads, int file, uint64_t at) {
+  struct iovec parts[2] = {{(void *)head, head_count}, {(void *)body, copied}};
+  struct msghdr message = {.msg_iov = parts, .msg_iovlen = 2};
+  int flags = MSG_NOSIGNAL | (leads ? 0 : MSG_MORE);
+  ssize_t first = copied ? syscall(SYS_sendmsg, fd, &message, flags) : syscall(SYS_sendto, fd, head, head_count, flags, (void *)0, 0);
+  if (first != (ssize_t)(head_count + copied)) return first;
+  off_t offset = (off_t)(at + copied);
+  ssize_t second = syscall(SYS_sendfile, fd, file, &offset, count - copied);
   return second < 0 ? first : first + second;
 }
 /// Reading a file writes no time of access from here on, where it is this user's (O_NOATIME, which the GNU library hides from this view).

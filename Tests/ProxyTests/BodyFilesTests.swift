@@ -24,6 +24,12 @@ import Testing
     #expect(send(first) == nil)
   }
 
+  @Test(
+    arguments: [(0, 65536, 0), (8192, 65536, 0), (1, 65536, 4095), (8191, 65536, 1), (4000, 97, 96), (4000, 96, 0)] as [(UInt64, Int, Int)])
+  func whatLiesBeforeTheFirstWholePageGoesWithTheHead(offset: UInt64, count: Int, bytes: Int) {
+    #expect(Worker.bytesBeforePage(at: offset, of: count) == bytes)
+  }
+
   @Test func bodiesThatTakeTurnsInOnePlaceGetNone() {
     #expect((0..<200).allSatisfy { send(UInt64(1 + $0 % 2 * BodyFiles.places)) == nil })
   }

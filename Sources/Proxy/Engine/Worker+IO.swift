@@ -52,7 +52,10 @@ extension Worker {
       case .numbered(let body): bodyFiles.file(of: body, q, m).map { ($0, 0, false) }
       case .file(let descriptor, let offset): (descriptor, offset, lastBatch == 1)
       }
-    let w = file.map { tg_send_file(c.pointee.fd, p, n, $0.headLeads, $0.descriptor, $0.offset, m) } ?? tg_send2(c.pointee.fd, p, n, q, m)
+    let fd = c.pointee.fd
+    let w =
+      file.map { tg_send_file(fd, p, n, q, m, Worker.bytesBeforePage(at: $0.offset, of: m), $0.headLeads, $0.descriptor, $0.offset) }
+      ?? tg_send2(fd, p, n, q, m)
     if w == n &+ m { return }
     // A file may fall short for other reasons than a full socket, which no event would follow.
     if file != nil && w >= n { return send(c, q + (w &- n), m &- (w &- n)) }
@@ -62,6 +65,13 @@ extension Worker {
     } else {
       sendRest(c, q, m, w &- n)
     }
+  }
+
+  /// How much of a body in a file goes with its head: what lies before its first whole page. The kernel passes a file on sixteen pages at a
+  /// time, and the odd one would often cost a round and a packet more. Some byte is left for the file, since the head may wait for it.
+  static func bytesBeforePage(at offset: UInt64, of count: Int) -> Int {
+    let bytes = Int((0 &- offset) % 4096)
+    return bytes < count ? bytes : 0
   }
 
   @inline(never)
