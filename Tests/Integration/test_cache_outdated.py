@@ -1,7 +1,13 @@
 """What is known to be out of date is served no more: not by a replica, not as a part, not under a key that lacks the host."""
+import fcntl
+import itertools
 import json
+import os
+import random
 import resource
+import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from cache_nodes import get
 from harness import configuration, wait_until
@@ -69,6 +75,80 @@ class OneNode(DiskCase):
         wait_until(lambda: not self.disk(gateway)["on"], "the disk tier is off")
         self.get(gateway, "/s/y/300000")
         self.assertEqual(gateway.serving_pids, [pid])
+
+    def test_a_head_on_its_way_does_not_undo_a_purge(self):
+        gateway = self.start(settings(self.upstream.port))
+        self.is_on(gateway)
+        answered, is_free = threading.Semaphore(0), threading.Semaphore(0)
+
+        def late(exchange):
+            if exchange.request.method != "HEAD":
+                return self.origin.respond(exchange)
+            tag = f'"{self.origin.version}"'
+            answered.release()
+            is_free.acquire(timeout=10)
+            exchange.respond(200, [("Cache-Control", "max-age=3600"), ("ETag", tag)], bytes(size))
+        self.upstream.on(None, late)
+        for size, is_soft in itertools.product((100, 600000), (False, True)):
+            with self.subTest(size=size, is_soft=is_soft), ThreadPoolExecutor(1) as pool:
+                path = f"/s/{is_soft}/{size}"
+                self.fill(gateway, path)
+                self.is_written(gateway)
+                head = pool.submit(gateway.get, path, [("Cache-Control", "no-cache")], "HEAD")
+                self.assertTrue(answered.acquire(timeout=10))
+                self.origin.version += 1
+                self.purge(gateway, {"prefix": "http://a.test" + path, "soft": is_soft})
+                is_free.release()
+                self.assertEqual(head.result().status, 200)
+                self.is_written(gateway)
+                self.assertEqual(self.get(gateway, path)[0].get("x-version"), str(self.origin.version))
+
+    def test_a_successor_that_turns_out_too_long_to_be_stored(self):
+        gateway = self.start(settings(self.upstream.port, body_max="64KiB"))
+        self.fill(gateway, "/s/x/100")
+        head = b"HTTP/1.1 200 OK\r\nCache-Control: max-age=3600\r\nTransfer-Encoding: chunked\r\n\r\n"
+        self.upstream.on(None, lambda x: x.send(head + b"20000\r\n" + bytes(0x20000) + b"\r\n0\r\n\r\n"))
+        for fields in ([("Cache-Control", "no-cache")], []):
+            self.assertEqual(len(gateway.get("/s/x/100", fields).body), 0x20000)
+
+    def test_a_life_in_which_the_disk_tier_did_not_open_ends_what_lay_there(self):
+        gateway = self.start(settings(self.upstream.port))
+        self.is_on(gateway)
+        self.fill(gateway, "/s/x/100")
+        self.is_written(gateway)
+        gateway.stop()
+        with open(gateway.folder / "var/cache/LOCK", "w") as lock:
+            fcntl.lockf(lock, fcntl.LOCK_EX)
+            gateway.start()
+            wait_until(lambda: "in use" in (self.disk(gateway).get("reason") or ""), "the disk tier has failed to open")
+            gateway.get("/s/x/100", method="POST", body=b"x")
+            gateway.stop()
+        gateway.start()
+        self.is_on(gateway)
+        self.is_missed(gateway, "/s/x/100")
+
+    def test_a_request_that_forbids_a_hit_gets_none_beside_one_that_waits_for_the_device(self):
+        gateway = self.start(settings(self.upstream.port))
+        self.is_on(gateway)
+        paths = [f"/noise/{i}" for i in range(450)]
+        self.upstream.on(None, lambda x: x.respond(200, [], random.Random(x.request.target).randbytes(60000)))
+        for path in paths:
+            gateway.get(path)
+        self.is_written(gateway)
+        self.restart(gateway)
+        for path in paths:
+            gateway.get(path)
+        os.sync()
+        for blob in (gateway.folder / "var/cache").glob("*.blob"):
+            with open(blob) as file:
+                os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        with gateway.wire() as plain, gateway.wire() as strict:
+            for path in paths[-150:]:
+                head = f"GET {path} HTTP/1.1\r\nHost: a.test\r\n".encode()
+                plain.send(head + b"\r\n")
+                strict.send(head + b"Cache-Control: no-cache\r\n\r\n")
+                self.assertNotIn("; hit", strict.read().get("cache-status"))
+                self.assertEqual(plain.read().status, 200)
 
     def test_an_inspection_begins_with_the_key_of_the_route(self):
         routes = {

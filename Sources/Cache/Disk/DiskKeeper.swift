@@ -171,9 +171,10 @@ final class DiskKeeper {
     shut()
     var fault = fault
     if fault.kind == .locked { fault.message = "\(shared.options.path) is in use by another process or tier: \(fault.message)" }
-    var isRepaired = false
+    var (isRepaired, hasFiles) = (false, true)
     do throws(DiskFault) {
-      switch fault.remedy(isOpening: isOpening) {
+      let remedy = fault.remedy(isOpening: isOpening)
+      switch remedy {
       case .keep: break
       case .wipe:
         try DiskFolder.wipe(shared.options.path)
@@ -189,6 +190,7 @@ final class DiskKeeper {
         shared.report(.setAside(path: path, fault))
         isRepaired = true
       }
+      hasFiles = remedy == .keep
     } catch {
       fault.message += "; and then: \(error.message)"
     }
@@ -196,7 +198,7 @@ final class DiskKeeper {
     // An empty database in place of a damaged one is worth a try at once, but not over and over.
     if isRepaired && retry.failures == 1 { wait = 0 }
     wakeAt = now().advanced(byNanoseconds: wait)
-    shared.report(.off(fault, retryAfter: wait))
+    shared.report(.off(fault, retryAfter: wait, hasFiles: hasFiles))
   }
 
   private func endWaiting(isMissing: Bool) {

@@ -50,8 +50,8 @@ public struct DiskOptions: Sendable {
 public enum DiskReport: Sendable, Equatable {
   /// It serves. `isEmpty` says that nothing was there or nothing could be kept.
   case on(isEmpty: Bool)
-  /// It is off, requests miss, and it tries again after so many nanoseconds.
-  case off(DiskFault, retryAfter: UInt64)
+  /// It is off, requests miss, and it tries again after so many nanoseconds. `hasFiles`: what it had may still lie there.
+  case off(DiskFault, retryAfter: UInt64, hasFiles: Bool)
   /// A database that could not be used lies in `path` now.
   case setAside(path: String, DiskFault)
 }

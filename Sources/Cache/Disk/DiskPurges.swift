@@ -5,7 +5,7 @@ import Runtime
 
 /// Purges that records on disk are judged against.
 ///
-/// SAFETY: (@unchecked Sendable) the history is behind its lock; the descriptor is used by whoever purges, one thread at a time.
+/// SAFETY: (@unchecked Sendable) the history is behind its lock; the descriptor and the counts of bytes are used under `writing`.
 public final class DiskPurges: @unchecked Sendable {
   /// Bytes of a file that is read: twice the longest history.
   private static let fileBytesMax = 1 << 28
@@ -22,6 +22,7 @@ public final class DiskPurges: @unchecked Sendable {
 
   public let path: String
   private let state: Locked<State>
+  private let writing = Locked(())
   private var descriptor: Int32 = -1
   private var wholeBytes = 0
   private var fileBytes = 0
@@ -76,13 +77,22 @@ public final class DiskPurges: @unchecked Sendable {
 
   public func raiseFloor(to position: UInt64) { state.withLock { $0.history.raiseFloor(to: position) } }
 
-  // MARK: from the thread that purges
+  // MARK: from threads that may wait for the disk
 
   /// Notes purges; when it returns, they are kept, or else what was stored so far is gone.
   /// - Parameter fresh: the id of the history that begins if this one cannot be kept.
   /// - Returns: false when a new history had to begin.
   @discardableResult
-  public func note(_ purges: [Purge], fresh: UInt64) -> Bool {
+  public func note(_ purges: [Purge], fresh: UInt64) -> Bool { writing.withLock { _ in write(purges, fresh: fresh) } }
+
+  /// Tries to write what could not be written.
+  public func retry() { writing.withLock { _ in keep() } }
+
+  /// All that was stored so far is gone, also for later lives.
+  /// - Parameter fresh: the id of the history that begins.
+  public func end(fresh: UInt64) { writing.withLock { _ in begin(fresh) } }
+
+  private func write(_ purges: [Purge], fresh: UInt64) -> Bool {
     let (lines, wasKept) = state.withLock { state in
       state.noted += UInt64(purges.count)
       var lines: [UInt8] = []
@@ -97,8 +107,7 @@ public final class DiskPurges: @unchecked Sendable {
     return false
   }
 
-  /// Tries to write what could not be written.
-  public func retry() {
+  private func keep() {
     if isKept { return }
     let history = state.withLock { $0.history }
     guard rewrite(history) else { return }
@@ -117,7 +126,7 @@ public final class DiskPurges: @unchecked Sendable {
     if descriptor >= 0 { close(descriptor) }
     descriptor = -1
     unlink(path)
-    retry()
+    keep()
   }
 
   private func append(_ lines: [UInt8]) -> Bool {

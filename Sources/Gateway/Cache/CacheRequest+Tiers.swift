@@ -77,8 +77,8 @@ extension CacheRequest {
     diskQuestion += 1
     worker.cancel(alarm: diskAlarm)
     if case .loaded = found {
-      if !reply.isOpen || answerFromPages() { return }
-      // Something has come between.
+      if !reply.isOpen || wantsWhatIsShared && answerFromPages() { return }
+      // Something has come between, or the lookup was that of a plainer request.
       hasLoaded = true
       return askDisk(wanted)
     }

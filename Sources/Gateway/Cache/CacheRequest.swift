@@ -21,6 +21,8 @@ final class CacheRequest: @unchecked Sendable {
   let fields: HeadFields
   let directives: RequestDirectives
   let isHead: Bool
+  /// Of a HEAD: a purge beyond this overtakes what its answer renews.
+  let headPosition: UInt64?
   /// What a tier gave, and may be served stale or has to be validated.
   var candidate: CachedResponse?
   /// Where the candidate was found.
@@ -77,6 +79,7 @@ final class CacheRequest: @unchecked Sendable {
     fields = question != nil && plan.operation != nil ? HeadFields(head: FetchHead.ofStage(head)) : head
     directives = RequestDirectives(fields)
     self.isHead = isHead
+    headPosition = isHead ? service.purgePosition : nil
   }
 
   var now: Int64 { service.now }

@@ -35,7 +35,10 @@ extension CacheService {
   public var hasDisk: Bool { disk != nil }
 
   /// This node hears the others; often.
-  public func isAmongOthers() { disk?.touch() }
+  public func isAmongOthers() {
+    // Whoever calls must not wait for the disk.
+    if let disk, disk.isSignOfLifeDue() { purges.after { disk.purges.touch() } }
+  }
 
   /// Writes what waits to be written. After the workers have ended; nobody uses the cache after this.
   public func close() {
@@ -78,7 +81,17 @@ extension CacheService {
       drop(found, lookup)
       found = .nothing
     }
+    // Who has joined since it passed the gate may have come behind a purge. Nobody joins any more.
+    if purgePosition != position, isOvertaken(found, lookup, since: position) { found = .nothing }
     for each in waiting { each(found) }
+  }
+
+  private func isOvertaken(_ found: DiskFound, _ lookup: DiskLookup, since position: UInt64) -> Bool {
+    switch found {
+    case .nothing, .loaded, .index: false
+    case .response(let response), .part(let response):
+      !purges.gate.pass(lookup.primary, CacheTags.hashes(HeadFields(head: response.text)), since: position) {}
+    }
   }
 
   private func take(_ entry: DiskEntry, _ lookup: DiskLookup, since position: UInt64) -> DiskFound {
@@ -98,9 +111,7 @@ extension CacheService {
       let response = DiskResponse(lookup.key, entry, judged, status: Int(terms.flags & 0xffff))
       found = response.status == 206 ? .part(response) : .response(response)
     }
-    var isPassed = false
-    purges.gate.pass(lookup.primary, tags, since: position) {
-      isPassed = true
+    let isPassed = purges.gate.pass(lookup.primary, tags, since: position) {
       disk.unlessExpired(lookup) { promote(found, lookup, tags) }
     }
     // The members may have changed since it was judged.
@@ -214,9 +225,7 @@ extension CacheService {
       expireLookups(primary)
     }
     guard let disk, let packed = self.terms(terms, flags: UInt32(status)) else { return done(false) }
-    var isPassed = false
-    purges.gate.pass(primary, CacheTags.hashes(HeadFields(head: head)), since: position) {
-      isPassed = true
+    let isPassed = purges.gate.pass(primary, CacheTags.hashes(HeadFields(head: head)), since: position) {
       disk.tier.refresh(DiskCache.key(key), number: number, terms: packed, head: head, keepUntil: CacheService.keepUntil(terms), done)
     }
     if isPassed { return }

@@ -94,9 +94,10 @@ extension CacheService {
   /// RFC 9111 §4.3.5: a HEAD that shows another representation makes the stored one stale; one that shows the same renews it.
   /// - Parameters:
   ///   - sent: when the HEAD was, wall milliseconds.
-  ///   - onDisk: what is stored, where that is known to lie on disk alone.
+  ///   - onDisk: what is stored, where that is known to lie on disk alone, and `purgePosition` before it was looked up.
   func freshen(
-    _ key: [UInt8], _ request: HeadFields, _ response: HeadFields, _ plan: CachePlan, sent: Int64, onDisk: CachedResponse? = nil
+    _ key: [UInt8], _ request: HeadFields, _ response: HeadFields, _ plan: CachePlan, sent: Int64,
+    onDisk: (stored: CachedResponse, position: UInt64)? = nil
   ) {
     // What was said to somebody's credentials is no word on what all share (RFC 9111 §3.5).
     let alone = Storing.judge(
@@ -125,18 +126,10 @@ extension CacheService {
     guard case .store(let terms) = judgement else { return drop(entry) }
     // Copies would outlive it. Ages count in whole seconds.
     if terms.remaining(now) < CacheTerms(entry.terms).remaining(now) - 1 { outdateCopies(Array(entry.key)) }
-    renewCopy(of: entry, merged, terms)
+    // The one on disk has the older head. Written anew from here it could come behind whatever is ending this entry, and outlive it.
+    removeFromDisk(Array(entry.key))
     expireLookups(key)
     _ = merged.withUnsafeBytes { memory.freshen(entry, head: $0, terms: terms.packed, flags: entry.flags) }
-  }
-
-  /// The copy on disk has the older head; while that may be marked stale, it is not worth a second look.
-  private func renewCopy(of entry: MemoryEntry, _ text: [UInt8], _ terms: CacheTerms) {
-    if disk == nil { return }
-    if entry.isMarkedStale { return removeFromDisk(Array(entry.key)) }
-    let head = Fill.Head(
-      status: Int(entry.flags & 0xffff), text: text, terms: terms, length: entry.body.count, variance: .none, variant: [])
-    storeOnDisk(Array(entry.key), head, [FillPiece(Array(entry.body))])
   }
 
   private func drop(_ entry: MemoryEntry) {
@@ -149,18 +142,18 @@ extension CacheService {
 
   /// The same for what is not in memory; of what may be on disk unseen nothing is known to be still good.
   private func freshenOnDisk(
-    _ stored: CachedResponse?, _ keys: [[UInt8]], _ request: HeadFields, _ response: HeadFields, _ plan: CachePlan
+    _ found: (stored: CachedResponse, position: UInt64)?, _ keys: [[UInt8]], _ request: HeadFields, _ response: HeadFields,
+    _ plan: CachePlan
   ) {
     defer { for key in keys { expireLookups(key) } }
-    guard let stored, let disk = stored.disk, Validation.headAgrees(stored: stored.fields, head: response, bodyBytes: stored.bodyCount)
+    guard let (stored, position) = found, let disk = stored.disk,
+      Validation.headAgrees(stored: stored.fields, head: response, bodyBytes: stored.bodyCount)
     else { return keys.forEach(supersede) }
     let merged = Validation.merge(stored: stored.fields, with: response, receivedAt: now)
     let judgement = Storing.judgeFreshened(
       request: request, merged: HeadFields(head: merged), update: response, rules: plan.caching.rules, requestTime: now, responseTime: now)
     guard case .store(let terms) = judgement, !stored.terms.flags.contains(.wasMarkedStale) else { return supersede(disk.key) }
     if terms.remaining(now) < stored.terms.remaining(now) - 1 { outdateCopies(disk.key) }
-    renewOnDisk(
-      disk.key, of: keys[0], number: disk.number, head: merged, terms, status: stored.status, since: purgePosition
-    ) { _ in }
+    renewOnDisk(disk.key, of: keys[0], number: disk.number, head: merged, terms, status: stored.status, since: position) { _ in }
   }
 }

@@ -81,7 +81,9 @@ final class DiskCache: Sendable {
       path: CacheDisk.purges(beside: place.folder), fresh: random.next(), silenceMax: isInCluster ? DiskCache.silenceMax : nil)
     var options = DiskOptions(path: place.folder, bytesMax: place.bytes)
     options.cipher = place.cipher
-    tier = DiskTier(options) { change in
+    tier = DiskTier(options) { [purges] change in
+      // What lies there hears of no removal from now on, and the next life would not know.
+      if case .off(_, _, hasFiles: true) = change { purges.end(fresh: .random(in: 0 ... .max)) }
       news.standing.withLock { DiskCache.note(change, &$0) }
       report(change)
     }
@@ -92,7 +94,7 @@ final class DiskCache: Sendable {
   private static func note(_ news: DiskReport, _ standing: inout DiskStanding) {
     switch news {
     case .on: (standing.isOn, standing.reason) = (true, nil)
-    case .off(let fault, _): (standing.isOn, standing.reason) = (false, fault.description)
+    case .off(let fault, _, _): (standing.isOn, standing.reason) = (false, fault.description)
     case .setAside(let path, _): standing.setAside = path
     }
   }
@@ -115,15 +117,14 @@ final class DiskCache: Sendable {
   }
   private static let retryAfter: UInt64 = 5_000_000_000
 
-  /// This node runs, and hears the others.
-  func touch() {
+  /// Whether it is time to leave a sign that this node runs, and hears the others; true once in a while.
+  func isSignOfLifeDue() -> Bool {
     let now = SystemTime().monotonic()
-    let isDue = touchedAt.withLock { last in
+    return touchedAt.withLock { last in
       guard now.nanoseconds(since: last) > DiskCache.touchAfter else { return false }
       last = now
       return true
     }
-    if isDue { purges.touch() }
   }
   private static let touchAfter: UInt64 = 30_000_000_000
   /// Seconds: below the hour for which the cluster's log reaches back.

@@ -256,6 +256,8 @@ final class FillSink: FillingSink {
   }
 
   private func stopStoring() {
+    // As where the head has said so at once (`declined`).
+    if candidate != nil { service.supersede(candidateKey) }
     isStoring = false
     streamed?.disk.abort()
     streamed = nil

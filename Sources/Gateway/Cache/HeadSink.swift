@@ -24,7 +24,8 @@ final class HeadSink: ResponseSink {
       request.failed(.upstreamReset, status: status)
       return .drop
     }
-    request.service.freshen(request.key, request.fields, HeadFields(head: head), request.plan, sent: sent, onDisk: stored)
+    request.service.freshen(
+      request.key, request.fields, HeadFields(head: head), request.plan, sent: sent, onDisk: request.headPosition.map { (stored, $0) })
     let line = CacheStatusLine(.fwd(request.reason), fwdStatus: status)
     request.service.note(line, worker, request.reply.request)
     request.reply.add(request.lines(line))

@@ -32,17 +32,19 @@ final class PurgeGate: Sendable {
   /// - Parameters:
   ///   - position: as it was when the fetch began.
   ///   - store: puts it where look-ups find it, before it returns; calls nothing that comes back here.
-  func pass(_ key: [UInt8], _ tags: [UInt64], since position: UInt64, _ store: () -> Void) {
+  /// - Returns: whether it has passed.
+  @discardableResult
+  func pass(_ key: [UInt8], _ tags: [UInt64], since position: UInt64, _ store: () -> Void) -> Bool {
     pass(key, { $0.isOvertaken(key, tags, since: position) }, store)
   }
 
   /// Stores what another node fetched, unless a purge that was made since, by the clocks of those nodes, means it.
   /// - Parameter fetched: milliseconds since the epoch.
   func pass(_ key: [UInt8], _ tags: [UInt64], fetchedAt fetched: Int64, _ store: () -> Void) {
-    pass(key, { $0.isOvertaken(key, tags, fetchedAt: fetched) }, store)
+    _ = pass(key, { $0.isOvertaken(key, tags, fetchedAt: fetched) }, store)
   }
 
-  private func pass(_ key: [UInt8], _ isOvertaken: (PurgeLedger) -> Bool, _ store: () -> Void) {
+  private func pass(_ key: [UInt8], _ isOvertaken: (PurgeLedger) -> Bool, _ store: () -> Void) -> Bool {
     let stripe = stripes[Int(truncatingIfNeeded: key.withUnsafeBytes { StableHash.hash($0) } % UInt64(PurgeGate.stripeCount))]
     let isPassed = stripe.ledger.withLock { ledger in
       if isOvertaken(ledger) { return false }
@@ -50,5 +52,6 @@ final class PurgeGate: Sendable {
       return true
     }
     if !isPassed { refused.wrappingAdd(1, ordering: .relaxed) }
+    return isPassed
   }
 }

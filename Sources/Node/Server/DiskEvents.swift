@@ -25,7 +25,7 @@ enum DiskEvents {
     { report in
       switch report {
       case .on(let isEmpty): log.info("the cache's disk tier is on", ["empty": .bool(isEmpty)])
-      case .off(let fault, let wait):
+      case .off(let fault, let wait, _):
         log.error(
           "the cache's disk tier is off; requests go on without it",
           ["reason": .string(fault.description), "retry_after_seconds": JSONValue(Double(wait) / 1e9)])

@@ -83,7 +83,7 @@ import Testing
     let reports = Reports()
     let second = DiskTier(disk.options) { reports.add($0) }
     let off = reports.first { if case .off = $0 { true } else { false } }
-    guard case .off(let fault, _)? = off else {
+    guard case .off(let fault, _, _)? = off else {
       Issue.record("a second tier opened the same folder")
       return
     }

@@ -47,7 +47,7 @@ private final class SmallDevice {
 
   private func firstFault(_ disk: DiskFixture) -> DiskFault.Kind? {
     let off = disk.reports.first { if case .off = $0 { true } else { false } }
-    if case .off(let fault, _)? = off { return fault.kind }
+    if case .off(let fault, _, _)? = off { return fault.kind }
     return nil
   }
 
