@@ -2,15 +2,18 @@
 //   none        sendfile, which may wait for the device
 //   head-none   the same with the head in a packet of its own, so that the client wakes meanwhile: what nginx does
 //   resident    mincore first, so that it would not wait; no checksum
-//   copy        read and checked, then sendfile: what Tidegate does while others wait; else its head leads
+//   copy        read and checked, then sendfile
 //   copy-write  read and checked, and sent from that copy
 //   map         mincore, the mapped pages checked, then sendfile
 //   head-map    the same with the head sent before the check
 //   hold-back   all but the last page sent unchecked, that one behind the check
+//   copy-head   as copy, with the head in a packet of its own
+//   copy-page   and with it what lies before the first whole page: what Tidegate does
+//   halves      the first half read, checked and sent with the head, then the second
 //
 //   cc -O2 bench/disk-checks.c -o disk-checks && cc -O2 bench/pace.c -o pace && head -c 256M /dev/urandom > noise
 //   taskset -c 1 ./disk-checks noise 19100 &                        # a port for each way, in the order above
-//   taskset -c 0 ./pace 3000 30 '/{4096}' '' $(seq 19100 19107)     # its lines `port …` have the medians
+//   taskset -c 0 ./pace 3000 30 '/{4096}' '' $(seq 19100 19110)     # its lines `port …` have the medians
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -24,7 +27,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-enum way { none, head_none, resident, copy, copy_write, map, head_map, hold_back, ways };
+enum way { none, head_none, resident, copy, copy_write, map, head_map, hold_back, copy_head, copy_page, halves, ways };
 // A body begins anywhere in a page, as one in a database does.
 enum { page = 4096, body = 65536, bodies = 4095, skew = 1000, listens = 1 << 8 };
 
@@ -35,12 +38,12 @@ static uint64_t copied[body / 8];
 static volatile uint64_t sum;
 
 // As dear as the cache's on a processor without VAES: folded products, four side by side.
-static void check(const uint64_t *words) {
+static void check(const uint64_t *words, int bytes) {
   uint64_t lanes[4] = {1, 2, 3, 4};
-  for (int i = 0; i < body / 32; i += 2) {
+  for (int i = 0; i < bytes / 32; i += 2) {
 #pragma GCC unroll 4
     for (int lane = 0; lane < 4; lane++) {
-      const uint64_t *at = words + lane * (body / 32) + i;
+      const uint64_t *at = words + lane * (bytes / 32) + i;
       __uint128_t product = (__uint128_t)(at[0] ^ 5) * (at[1] ^ lanes[lane]);
       lanes[lane] = (uint64_t)(product >> 64) ^ (uint64_t)product;
     }
@@ -48,27 +51,41 @@ static void check(const uint64_t *words) {
   sum = lanes[0] ^ lanes[1] ^ lanes[2] ^ lanes[3];
 }
 
-static void check_copy(off_t at) {
-  if (pread(file, copied, body, at) != body) abort();
-  check(copied);
+static void check_copy(off_t at, int bytes) {
+  if (pread(file, copied, bytes, at) != bytes) abort();
+  check(copied, bytes);
+}
+
+static void send_head_with(int client, int bytes, int flags) {
+  struct iovec parts[] = {{(void *)head, sizeof head - 1}, {copied, bytes}};
+  sendmsg(client, &(struct msghdr){.msg_iov = parts, .msg_iovlen = 2}, flags);
+}
+
+// The ways in which something that is checked leaves before the rest.
+static void answer_in_two(int client, enum way way, off_t at) {
+  int led = way == copy_head ? 0 : page - skew, first = way == halves ? body / 2 + led : body;
+  check_copy(at, first);
+  send_head_with(client, led, way == halves ? MSG_MORE : 0);
+  sendfile(client, file, &(off_t){at + led}, first - led);
+  if (way != halves) return;
+  check_copy(at + first, body - first);
+  sendfile(client, file, &(off_t){at + first}, body - first);
 }
 
 static void answer(int client, enum way way, off_t at) {
+  if (way >= copy_head) return answer_in_two(client, way, at);
   unsigned char pages[body / page + 1];
   int is_mapped = way == map || way == head_map, is_early = way == head_none || way == head_map;
   for (int i = 0; is_mapped && i <= body; i += page) __builtin_prefetch(mapped + at + i);
   if (is_mapped || way == resident || way == hold_back) mincore(mapped + at - skew, body + skew, pages);
-  if (way == copy || way == copy_write) check_copy(at);
-  if (way == copy_write) {
-    if (writev(client, (struct iovec[]){{(void *)head, sizeof head - 1}, {copied, body}}, 2) < 0) abort();
-    return;
-  }
+  if (way == copy || way == copy_write) check_copy(at, body);
+  if (way == copy_write) return send_head_with(client, body, 0);
   if (is_early) send(client, head, sizeof head - 1, 0);
-  if (is_mapped) check((uint64_t *)(mapped + at));
+  if (is_mapped) check((uint64_t *)(mapped + at), body);
   if (!is_early) send(client, head, sizeof head - 1, MSG_MORE);
   sendfile(client, file, &(off_t){at}, way == hold_back ? body - page : body);
   if (way != hold_back) return;
-  check_copy(at);
+  check_copy(at, body);
   send(client, (char *)copied + body - page, page, 0);
 }
 
