@@ -24,8 +24,10 @@ public struct CacheFlags: OptionSet, Sendable, Equatable {
   /// Purged softly: stale from that moment on.
   public static let wasMarkedStale = CacheFlags(rawValue: 1 << 7)
   public static let hasVary = CacheFlags(rawValue: 1 << 8)
+  /// The body, or some of it, came before `requestTime`: it has been renewed, or joined from parts.
+  public static let hasOlderBody = CacheFlags(rawValue: 1 << 9)
 
-  static let known: UInt32 = (1 << 9) - 1
+  static let known: UInt32 = (1 << 10) - 1
 }
 
 /// What a stored response may be used for. Wall times in milliseconds since the epoch, spans in seconds.

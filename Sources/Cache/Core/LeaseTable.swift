@@ -36,11 +36,8 @@ public struct LeaseTable: Sendable {
     return true
   }
 
-  /// Who may still use a copy; they are forgotten.
-  public mutating func take(_ key: UInt64, now: Int64) -> [UInt64] {
-    guard let known = holders.removeValue(forKey: key) else { return [] }
-    return known.filter { $0.until > now }.map(\.node)
-  }
+  /// Who may still use a copy. Whoever asks has to tell them all: that another one is about to says nothing of when they will know.
+  public func holders(of key: UInt64, now: Int64) -> [UInt64] { holders[key, default: []].filter { $0.until > now }.map(\.node) }
 
   public var count: Int { holders.count }
 }

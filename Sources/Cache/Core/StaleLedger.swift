@@ -26,9 +26,8 @@ public struct StaleLedger: Sendable {
   }
 
   /// Whether a key may have become stale after another node fetched its response.
-  /// - Parameter fetched: when, by that node's clock.
-  public func isOvertaken(_ key: UInt64, fetchedAt fetched: Int64) -> Bool {
-    let bound = Seconds.difference(fetched, PurgeLedger.clockMargin)
-    return bound <= forgotten || stamps[key].map { bound <= $0 } ?? false
+  public func isOvertaken(_ key: UInt64, fetchedAt fetched: FetchTime) -> Bool {
+    let stamp = max(forgotten, stamps[key] ?? .min)
+    return fetched.mayBeBefore(stamp, heard: stamp)
   }
 }

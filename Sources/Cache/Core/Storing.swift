@@ -31,7 +31,10 @@ public enum Storing {
     request: HeadFields, merged: HeadFields, update: HeadFields, rules: CacheRules, requestTime: Int64, responseTime: Int64
   ) -> StoreJudgement {
     if update.isBroken { return .refuse(.brokenHead) }
-    return judge(.get, request, merged, ageSource: update, rules, requestTime, responseTime)
+    let judgement = judge(.get, request, merged, ageSource: update, rules, requestTime, responseTime)
+    guard case .store(var terms) = judgement else { return judgement }
+    terms.flags.insert(.hasOlderBody)
+    return .store(terms)
   }
 
   private static func judge(

@@ -135,11 +135,12 @@ public final class Fill: Sendable {
   }
 
   /// The body is larger than what is stored: what all followers have is let go.
-  public func stopKeeping() {
+  /// - Parameter mayBeHandedBack: even a follower that is alone may have to go on elsewhere.
+  public func stopKeeping(mayBeHandedBack: Bool = false) {
     change { state in
       state.keepsAll = false
       state.isStoring = false
-      if state.listeners.count > 1 { state.beginMarks() }
+      if mayBeHandedBack || state.listeners.count > 1 { state.beginMarks() }
     }
   }
 

@@ -22,7 +22,8 @@ public final class FillTable: Sendable {
     var fills: [[UInt8]: Fill] = [:]
     /// Without further followers, and still on their way.
     var withdrawn: [ObjectIdentifier: Fill] = [:]
-    var unshared: [[UInt8]: Int64] = [:]
+    /// By the hashes of keys, whose length is the client's choice. One that is mistaken for another only does not wait.
+    var unshared: [Int: Int64] = [:]
   }
 
   private let state = Locked(State())
@@ -81,7 +82,7 @@ public final class FillTable: Sendable {
         state.fills[key] = nil
       }
       for fill in state.withdrawn.values where fill.primary == primary { fill.expire() }
-      state.unshared[primary] = nil
+      state.unshared[primary.hashValue] = nil
     }
   }
 
@@ -116,17 +117,17 @@ public final class FillTable: Sendable {
     state.withLock { state in
       // All at once: to forget one too early costs one request that waits for another.
       if state.unshared.count >= FillTable.unsharedMax { state.unshared.removeAll(keepingCapacity: true) }
-      state.unshared[key] = until
+      state.unshared[key.hashValue] = until
     }
   }
 
-  public func noteShared(_ key: [UInt8]) { state.withLock { _ = $0.unshared.removeValue(forKey: key) } }
+  public func noteShared(_ key: [UInt8]) { state.withLock { _ = $0.unshared.removeValue(forKey: key.hashValue) } }
 
   public func isUnshared(_ key: [UInt8], now: Int64) -> Bool {
     state.withLock { state in
-      guard let until = state.unshared[key] else { return false }
+      guard let until = state.unshared[key.hashValue] else { return false }
       if until > now { return true }
-      state.unshared[key] = nil
+      state.unshared[key.hashValue] = nil
       return false
     }
   }

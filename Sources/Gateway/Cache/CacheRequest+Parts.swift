@@ -50,7 +50,7 @@ extension CacheService {
   static func partKey(_ key: [UInt8]) -> [UInt8] { key + [1] }
 
   /// Keeps a part, joined with what is kept of the same representation; all of it together is the whole.
-  func storePart(_ key: [UInt8], _ head: Fill.Head, _ pieces: [FillPiece], since position: UInt64) {
+  func storePart(_ key: [UInt8], _ head: Fill.Head, _ pieces: [FillPiece], since position: UInt64, of fill: Fill) {
     let fields = HeadFields(head: head.text)
     // What a part says of itself is the origin's word; its bytes are what has come.
     guard var part = StoredPart(fields), case .none = head.variance, pieces.reduce(0, { $0 + $1.bytes.count }) == part.range.count
@@ -64,18 +64,22 @@ extension CacheService {
       let (before, after) = stored.withBody { (FillPiece(Array($0[joined.before])), FillPiece(Array($0[joined.after]))) }
       body = [before] + body + [after]
       part = joined.part
-      // RFC 9111 §3.4: what the new part says replaces what the stored one said; the rest stays.
-      whole = StoredPart.headOfWhole(HeadFields(head: Validation.merge(stored: stored.fields, with: fields)))
+      // RFC 9111 §3.4: what the new part says replaces what the stored one said; the rest stays, where that does not make a head that only
+      // ever grows.
+      let merged = HeadFields(head: Validation.merge(stored: stored.fields, with: fields))
+      if merged.count <= Storing.fieldsMax && merged.bytes.count <= Storing.headBytesMax { whole = StoredPart.headOfWhole(merged) }
     }
     if part.isWhole {
       var kept = head
       (kept.status, kept.text) = (200, whole)
-      return store(key, kept, body, since: position)
+      kept.terms.flags.insert(.hasOlderBody)
+      return store(key, kept, body, since: position, of: fill)
     }
     var kept = head
     kept.text = ByteRanges.partialHead(HeadFields(head: whole), part.range, completeLength: part.completeLength)
     let tags = CacheTags.hashes(fields)
     purges.gate.pass(key, tags, since: position) {
+      if fill.isExpired { return }
       // On disk it has the place of the whole, so that it goes when that comes, or is removed.
       storeOnDisk(key, kept, body)
       expireLookups(key)

@@ -106,19 +106,19 @@ extension CacheRequest {
 }
 
 /// Takes the answer of a replica, if it is one.
-final class ReplicaSink: ResponseSink {
-  private let request: CacheRequest
+final class ReplicaSink: CarryingSink {
   private var otherwise: (() -> Void)?
 
   init(_ request: CacheRequest, _ otherwise: (() -> Void)?) {
-    self.request = request
     self.otherwise = otherwise
-    super.init()
+    super.init(request, isOfNode: true)
   }
+
+  override func attached(to fetch: Fetch) { self.fetch = fetch }
 
   override func head(_ head: UnsafeRawBufferPointer, status: Int, hasBody: Bool, _ worker: Worker) -> Choice {
     // The owner may have begun to answer meanwhile.
-    guard request.reply.isOpen, !request.reply.hasBegun, request.follow == nil else { return .drop }
+    guard request.isUnanswered, request.follow == nil else { return .drop }
     // What is stored says how it came; without that it is no answer.
     let answer = HeadFields(head: head)
     guard answer.has("cache-status") else {
@@ -126,14 +126,21 @@ final class ReplicaSink: ResponseSink {
       return .take
     }
     request.account(for: answer)
+    let isAlone = otherwise != nil
     otherwise = nil
     request.service.metrics.note(.peerAnswered, worker)
     request.noteSlowOwner()
     request.cancelQuestion()
-    return .graft(request.reply)
+    // Where the request is on another way as well, a graft ends that.
+    guard isAlone else { return .graft(request.reply) }
+    let choice = take(answer, status, hasBody: hasBody, isStored: true, worker)
+    if carried != nil, let fetch { request.endWithRequest(fetch) }
+    return choice
   }
 
-  override func end(_ fault: Fault?, _ worker: Worker) { goOn() }
+  override func end(_ fault: Fault?, _ worker: Worker) {
+    if let carried { endCarrying(carried, fault) } else { goOn() }
+  }
 
   func goOn() {
     guard let action = otherwise else { return }

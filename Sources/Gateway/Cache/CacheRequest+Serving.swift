@@ -65,6 +65,9 @@ extension CacheRequest {
     if !stored.isInHand {
       return isHead ? send(status, head, added, length: stored.bodyCount) : stream(head, added, stored, range)
     }
+    if let exchange = reply.request, MemoryStreaming.isWanted(for: range?.count ?? stored.bodyCount, exchange) {
+      return MemoryStreaming(reply, stored, range: range ?? 0..<stored.bodyCount).begin(head + added)
+    }
     stored.withBody { body in
       let part = range.map { UnsafeRawBufferPointer(rebasing: body[$0]) } ?? body
       send(status, head, added, part)

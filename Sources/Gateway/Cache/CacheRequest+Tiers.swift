@@ -110,7 +110,7 @@ extension CacheRequest {
     DiskStreaming(reply, first: disk.first, rest: rest, range: part, behind: BodyPrefix()) { [self] streaming in
       if streaming.isWhole { return reply.finish() }
       // Its generation had to go, or a chunk is damaged. The length has been told, so that a client sees it where the rest cannot be had.
-      if directives.onlyIfCached { reply.fail(.upstreamReset) } else { resume(sent, behind: streaming.taken) }
+      resume(sent, behind: streaming.taken)
     }.begin(head + added)
   }
 }

@@ -21,8 +21,8 @@ final class CacheRequest: @unchecked Sendable {
   let fields: HeadFields
   let directives: RequestDirectives
   let isHead: Bool
-  /// Of a HEAD: a purge beyond this overtakes what its answer renews.
-  let headPosition: UInt64?
+  /// A purge beyond this may mean the candidate, which the origin's word on it then does not bring back.
+  private(set) var candidatePosition: UInt64
   /// What a tier gave, and may be served stale or has to be validated.
   var candidate: CachedResponse?
   /// Where the candidate was found.
@@ -79,7 +79,7 @@ final class CacheRequest: @unchecked Sendable {
     fields = question != nil && plan.operation != nil ? HeadFields(head: FetchHead.ofStage(head)) : head
     directives = RequestDirectives(fields)
     self.isHead = isHead
-    headPosition = isHead ? service.purgePosition : nil
+    candidatePosition = service.purges.sweptPosition
   }
 
   var now: Int64 { service.now }
@@ -92,8 +92,7 @@ final class CacheRequest: @unchecked Sendable {
     let hidesCredentials = client?.has("authorization") ?? false && !fields.has("authorization")
     let isBypassed = hidesCredentials || question == nil && plan.bypassHeaders.contains { (client ?? fields).has(named: $0[...]) }
     if question?.kind == .stored { return answerFromStore() }
-    // RFC 9111 §5.2.1.7 knows no other answer to what must not come from the origin.
-    if directives.noStore || isForTheOrigin || isBypassed { return directives.onlyIfCached ? answerGatewayTimeout() : pass(.bypass) }
+    if directives.noStore || isForTheOrigin || isBypassed { return pass(.bypass) }
     if isMisleading(client) && !directives.onlyIfCached { return takeStored() }
     askOwner()
   }
@@ -152,6 +151,8 @@ final class CacheRequest: @unchecked Sendable {
 
   /// The request goes on to the origin as it came, and its response to nobody else.
   func pass(_ reason: CacheStatusLine.Forward) {
+    // RFC 9111 §5.2.1.7 knows no other answer to what must not come from the origin.
+    if directives.onlyIfCached { return answerGatewayTimeout() }
     if question?.kind == .several {
       reply.add(Array("\(PeerQuestion.aloneField): 1\r\n".utf8))
       return reply.fail(.misdirected)
@@ -290,6 +291,7 @@ final class CacheRequest: @unchecked Sendable {
     turns += 1
     if turns >= CacheRequest.turnsMax { return pass(reason) }
     onDisk = []
+    candidatePosition = service.purges.sweptPosition
     lookUp()
   }
 

@@ -46,7 +46,8 @@ extension CacheService {
   func outdateCopies(_ key: [UInt8]) { tellReplicas(.stale, key, [], 0) }
 
   private func tellReplicas(_ message: PeerMessage, _ key: [UInt8], _ variant: [UInt8], _ edition: UInt32) {
-    let count = copies.replicaCount
+    // Who takes over may have been the owner, whatever is said of replicas.
+    let count = message == .stale ? keepers - 1 : copies.replicaCount
     guard count > 0, let placement else { return }
     let rank = placement.rank(key, count: 1 + count)
     // Only the owner: whoever stands in for one that it cannot reach keeps what it has for itself.
@@ -112,8 +113,9 @@ extension CacheService {
   ) -> CopyOutcome {
     let tags = CacheTags.hashes(HeadFields(head: record.head))
     let whole = key + variant
-    // By the clock of the node that fetched it, as are purges and what is stale by those of others: a margin covers the difference.
-    let fetched = record.terms.requestTime
+    // A node that had not heard of a purge yet may have renewed what that means: there only the margin helps.
+    let here = record.terms.flags.contains(.hasOlderBody) ? .min : CacheTerms(terms).requestTime
+    let fetched = FetchTime(there: record.terms.requestTime, here: here)
     var isKept = false
     let isPassed = copies.pass(variant.isEmpty ? [key] : [key, whole], fetchedAt: fetched) {
       purges.gate.pass(key, tags, fetchedAt: fetched) {

@@ -12,7 +12,7 @@ extension CacheService {
 
   /// Purges what a request makes stale, and waits a while for that. A node that still looks for the others tells them later.
   private func purge(_ purges: [Purge], _ worker: Worker, then: @escaping () -> Void) {
-    let waiting = WorkerWait(worker, within: 2 * CacheService.removalPatience, then)
+    let waiting = WorkerWait(worker, within: CacheService.patience, then)
     let left = Atomic(purges.count)
     for purge in purges {
       let done: @Sendable () -> Void = {
@@ -22,11 +22,10 @@ extension CacheService {
         apply(purge, done: done)
         continue
       }
-      spreader.purge(purge, within: CacheService.removalPatience) { [self] report in
+      spreader.purge(purge, within: CacheService.patience) { [self] report in
         if report != nil { return done() }
         // Too many wait. An operator is refused then; a change has happened, and the others have to hear of it.
-        apply(purge)
-        spreader.note([purge], done)
+        spreader.note([purge]) { [self] in apply(purge, done: done) }
       }
     }
   }
@@ -94,7 +93,7 @@ extension CacheService {
   /// RFC 9111 §4.3.5: a HEAD that shows another representation makes the stored one stale; one that shows the same renews it.
   /// - Parameters:
   ///   - sent: when the HEAD was, wall milliseconds.
-  ///   - onDisk: what is stored, where that is known to lie on disk alone, and `purgePosition` before it was looked up.
+  ///   - onDisk: what is stored, where that is known to lie on disk alone, and `CacheRequest.candidatePosition`.
   func freshen(
     _ key: [UInt8], _ request: HeadFields, _ response: HeadFields, _ plan: CachePlan, sent: Int64,
     onDisk: (stored: CachedResponse, position: UInt64)? = nil

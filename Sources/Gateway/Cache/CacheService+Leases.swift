@@ -21,7 +21,7 @@ extension CacheService {
 
   /// The nodes that may use a copy, which are to be told that it is stale.
   func holders(_ key: [UInt8], _ placement: CachePlacement) -> [CacheMember] {
-    let nodes = copies.takeHolders(key, now: CacheService.monotonic)
+    let nodes = copies.holders(key, now: CacheService.monotonic)
     if nodes.isEmpty { return [] }
     return (placement.members + placement.leaving).filter { nodes.contains($0.node) }
   }
@@ -42,12 +42,12 @@ extension CacheService {
     for (node, endpoint) in holders {
       var onward = question
       onward.to = node
-      let head = PeerMessage.stale.head(onward, key: key)
+      let head = PeerMessage.stale.head(onward, key: key, [(PeerMessage.fromField, PeerMessage.digits(placement.me))])
       let sink = KnownSink {
         left -= 1
         if left == 0 { end() }
       }
-      if worker.fetch(head, by: peers, pinned: endpoint, like: exchange, sink) == nil { sink.end(.internalError, worker) }
+      _ = worker.fetch(head, by: peers, pinned: endpoint, like: exchange, sink)
     }
     // By then nobody uses it any more, told or not.
     worker.after(UInt64(LeaseTable.milliseconds) * 1_000_000) { end() }
@@ -89,18 +89,17 @@ extension CacheService {
   }
 }
 
-/// Hears that a node knows, or that it cannot be told.
+/// Hears that a node knows.
 private final class KnownSink: ResponseSink {
-  private var told: (() -> Void)?
+  private let told: () -> Void
 
   init(_ told: @escaping () -> Void) {
     self.told = told
     super.init()
   }
 
-  override func end(_ fault: Fault?, _ worker: Worker) {
-    let action = told
-    told = nil
-    action?()
+  override func head(_ head: UnsafeRawBufferPointer, status: Int, hasBody: Bool, _ worker: Worker) -> Choice {
+    if status == CopyOutcome.kept.rawValue { told() }
+    return .take
   }
 }

@@ -167,12 +167,14 @@ public final class CacheService: @unchecked Sendable {
   // MARK: storing
 
   /// Keeps a whole response, unless a purge has overtaken it; the one before is gone in any other case.
-  /// - Parameter position: `purgePosition` when its fetch began.
-  func store(_ key: [UInt8], _ head: Fill.Head, _ pieces: [FillPiece], since position: UInt64) {
+  /// - Parameters:
+  ///   - position: `purgePosition` when its fetch began.
+  ///   - fill: that has brought it; of one that has expired nothing is kept.
+  func store(_ key: [UInt8], _ head: Fill.Head, _ pieces: [FillPiece], since position: UInt64, of fill: Fill? = nil) {
     let tags = CacheTags.hashes(head.text.withUnsafeBytes { HeadFields(head: $0) })
     var variant: [UInt8]?
     let edition = UInt32.random(in: 1 ... .max)
-    purges.gate.pass(key, tags, since: position) { variant = put(key, head, pieces, tags, edition) }
+    purges.gate.pass(key, tags, since: position) { if fill?.isExpired != true { variant = put(key, head, pieces, tags, edition) } }
     dropIfMoved(key)
     if let variant { offer(key, variant: variant, edition: edition) }
   }
@@ -230,7 +232,7 @@ public final class CacheService: @unchecked Sendable {
   func knownIndex(_ key: [UInt8]) -> VariantIndex? { peek(key) { VariantIndex($0) } }
 
   /// Whether what was asked for later has come first: requests that do not wait for one another may overtake one another.
-  private func hasNewer(_ key: [UInt8], than terms: CacheTerms) -> Bool {
+  func hasNewer(_ key: [UInt8], than terms: CacheTerms) -> Bool {
     let stored = peek(key) { $0.flags & (CopyMark.any | VariantIndex.flag) == 0 && !$0.isMarkedStale ? CacheTerms($0.terms) : nil }
     // One from the future is of a clock that has been set back since.
     return stored.map { $0.requestTime > terms.requestTime && $0.requestTime <= now && $0.isFresh(now) } ?? false
@@ -283,6 +285,7 @@ public final class CacheService: @unchecked Sendable {
     copies.noteStale(key, now: now)
     // Fills first: one that is stored before it hears of this is removed below, one that is stored later has heard.
     fills.detach(key)
+    purges.gate.awaitStores(of: key)
     remove(key, removal)
   }
 

@@ -19,6 +19,24 @@ class CarryingSink: ResponseSink {
     super.init()
   }
 
+  /// Carries another node's response that takes so long to come that the node may be lost meanwhile. Others, and those that nobody could go
+  /// on with, the client gets as they come.
+  func take(_ answer: HeadFields, _ status: Int, hasBody: Bool, isStored: Bool, _ worker: Worker) -> Choice {
+    let length = Framing.length(answer, hasBody: hasBody)
+    guard status == 200 || status == 206, answer.bytes.count < CarryingSink.headBytesMax, !answer.has("trailer"),
+      length.map({ $0 > CarryingSink.atOnce }) ?? isStored
+    else { return .graft(request.reply) }
+    let never = CacheTerms(requestTime: 0, responseTime: 0, freshFor: 0)
+    let head = Fill.Head(status: status, text: StoredHead.unframed(answer), terms: never, length: length, variance: .none, variant: [])
+    worker.account(fetch, to: request.reply.request)
+    carried = head
+    head.text.withUnsafeBytes { request.reply.begin($0, length: length) }
+    return .take
+  }
+  /// Bytes of a body that are there with its head, as a rule.
+  private static let atOnce = 64 << 10
+  private static let headBytesMax = 64 << 10
+
   override func body(_ bytes: UnsafeRawBufferPointer, _ worker: Worker) {
     // No more than was said: the next response would begin with it.
     guard let carried, carried.length.map({ sent.count + bytes.count <= $0 }) ?? true else { return }

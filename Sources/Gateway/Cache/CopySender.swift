@@ -28,7 +28,7 @@ final class CopySender: @unchecked Sendable {
   static let underWayMax = 64
   /// Nanoseconds for which a node may take to fetch what it was offered.
   private static let patience: UInt64 = 2_000_000_000
-  /// Nanoseconds until a node that does not know yet whether what it was offered is stale is asked again: beyond `PurgeLedger.clockMargin`.
+  /// Nanoseconds until a node is asked again: by then one that has refused a copy may be given a newer one.
   private static let pause: UInt64 = 2_500_000_000
   private static let triesMax = 3
 
@@ -107,7 +107,7 @@ final class CopySender: @unchecked Sendable {
     var more: [(name: StaticString, value: [UInt8])] = []
     if !offer.variant.isEmpty { more.append((PeerMessage.variantField, PeerMessage.digits(offer.variant))) }
     if offer.edition != 0 { more.append((PeerMessage.editionField, PeerMessage.digits(UInt64(offer.edition)))) }
-    more.append((PeerMessage.fromField, PeerMessage.digits(offer.from)))
+    if offer.message != .stale { more.append((PeerMessage.fromField, PeerMessage.digits(offer.from))) }
     let head = offer.message.head(question, key: offer.key, more)
     let sink = OfferSink { [self] status in ended(offer, status, worker) }
     guard let endpoint = offer.to.endpoint, let fetch = worker.fetchAlone(head, by: plan, pinned: endpoint, sink) else {
@@ -117,7 +117,8 @@ final class CopySender: @unchecked Sendable {
   }
 
   private func ended(_ offer: Offer, _ status: Int, _ worker: Worker) {
-    let mayBeLater = status == 409 && offer.tries + 1 < CopySender.triesMax
+    // An offer that is lost costs a fetch; that something is stale has to arrive.
+    let mayBeLater = (offer.message == .stale ? status != 204 : status == 409) && offer.tries + 1 < CopySender.triesMax
     let pauses = state.withLock { state in
       state.underWay -= 1
       guard mayBeLater, state.pausing < CopySender.waitingMax else { return false }

@@ -52,7 +52,7 @@ final class CopyState: @unchecked Sendable {
   ///   - keys: under which it would be found.
   ///   - keep: keeps it, before it returns; calls nothing that comes back here.
   /// - Returns: whether it was kept.
-  func pass(_ keys: [[UInt8]], fetchedAt fetched: Int64, _ keep: () -> Void) -> Bool {
+  func pass(_ keys: [[UInt8]], fetchedAt fetched: FetchTime, _ keep: () -> Void) -> Bool {
     let hashes = keys.map { key in key.withUnsafeBytes { StableHash.hash($0) } }
     return stale.withLock { ledger in
       if hashes.contains(where: { ledger.isOvertaken($0, fetchedAt: fetched) }) { return false }
@@ -68,9 +68,9 @@ final class CopyState: @unchecked Sendable {
     return leases.withLock { $0.grant(hash, to: node, now: now) }
   }
 
-  func takeHolders(_ key: [UInt8], now: Int64) -> [UInt64] {
+  func holders(_ key: [UInt8], now: Int64) -> [UInt64] {
     let hash = key.withUnsafeBytes { StableHash.hash($0) }
-    return leases.withLock { $0.take(hash, now: now) }
+    return leases.withLock { $0.holders(of: hash, now: now) }
   }
 
   // MARK: walks

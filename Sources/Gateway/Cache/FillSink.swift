@@ -17,7 +17,8 @@ final class FillSink: FillingSink {
   /// The request was for a part, and so may the response be.
   private let isPart: Bool
   /// A purge beyond this overtakes the response.
-  private let purgePosition: UInt64
+  private var purgePosition: UInt64
+  private let candidatePosition: UInt64
   /// Whose client may get the response as it comes; nil behind the back of one that is already served.
   private weak var leader: CacheRequest?
   /// Held until the response is through.
@@ -47,6 +48,7 @@ final class FillSink: FillingSink {
     self.candidateKey = candidateKey
     requestTime = request.service.now
     purgePosition = request.service.purgePosition
+    candidatePosition = request.candidatePosition
     leader = isBehind ? nil : request
     super.init(fill)
   }
@@ -110,6 +112,8 @@ final class FillSink: FillingSink {
       service.fills.refuse(fill, .renewed)
       return .take
     }
+    // The body is older than this fetch.
+    purgePosition = candidatePosition
     _ = takeOwnLines(response, withCookies: !Validation.sharesCookies(stored: stored.fields, update: response))
     let now = service.now
     var merged = Validation.merge(stored: stored.fields, with: response, receivedAt: now)
@@ -267,6 +271,11 @@ final class FillSink: FillingSink {
     place = nil
   }
 
+  override func mayBeCutShort() {
+    if isStoring && candidate != nil { service.supersede(candidateKey) }
+    isStoring = false
+  }
+
   override func end(_ fault: Fault?, _ worker: Worker) {
     hasEnded = true
     guard head != nil else {
@@ -290,11 +299,11 @@ final class FillSink: FillingSink {
       let pieces = fill.pieces + (last.map { [$0] } ?? [])
       if let streamed {
         let isWhole = fill.isStoredAsItComes && last.map { $0.bytes.withUnsafeBytes { streamed.disk.append($0) } } ?? true
-        if isWhole { service.finish(streamed, key, head, since: purgePosition) }
+        if isWhole { service.finish(streamed, key, head, since: purgePosition, of: fill) }
       } else if head.status == 206 {
-        service.storePart(key, head, pieces, since: purgePosition)
+        service.storePart(key, head, pieces, since: purgePosition, of: fill)
       } else {
-        service.store(key, head, pieces, since: purgePosition)
+        service.store(key, head, pieces, since: purgePosition, of: fill)
       }
       // It may have been overtaken while it was stored.
       if fill.isExpired { service.remove(key) }

@@ -38,7 +38,7 @@ extension GatewayApplication {
       query: request.query.bytes, method: request.knownMethod == .head ? .head : .get, request: fields, rules: plan.caching.key,
       listenerPort: port)
     guard plan.isPlain && !request.hasCachingFields else { return nil }
-    return part.hit(service, request.worker, request.exchange).map { .stored($0) }
+    return part.hit(service, request)
   }
 
   /// Goes the long way, under the key just written.
@@ -81,11 +81,20 @@ extension CacheService {
 extension CacheWorker {
   /// Answers with what memory has under the key just written, where a glance at it is enough.
   @inline(__always)
-  func hit(_ service: CacheService, _ worker: Worker, _ exchange: ExchangeRef) -> StoredAnswer? {
+  func hit(_ service: CacheService, _ request: RequestView) -> Step? {
+    let exchange = request.exchange
     guard let entry = key.withUnsafeBytes({ reader.find(service.hash($0), $0) }) else {
-      return pages == nil ? nil : hitOnDisk(service, worker, exchange)
+      return pages == nil ? nil : hitOnDisk(service, request.worker, exchange).map { .stored($0) }
     }
-    return answer(entry, entry.body, .numbered(entry.serial), "memory", service, worker, exchange)
+    guard let answer = answer(entry, entry.body, .numbered(entry.serial), "memory", service, request.worker, exchange) else { return nil }
+    return MemoryStreaming.isWanted(for: answer.bodyCount, exchange) ? stream(entry, answer, to: request) : .stored(answer)
+  }
+
+  @inline(never)
+  private func stream(_ entry: MemoryEntry, _ answer: StoredAnswer, to request: RequestView) -> Step {
+    let head = Array(entry.head) + UnsafeBufferPointer(start: answer.added, count: answer.addedCount)
+    MemoryStreaming(request.hold(), CachedResponse(entry), range: 0..<answer.bodyCount).begin(head)
+    return .held
   }
 
   /// The same where memory has only the head, and knows where the body lies on disk: good if that is in the page cache.

@@ -68,9 +68,9 @@ extension GatewayApplication {
     // SAFETY: used on its worker's thread alone; the disk only posts to that.
     nonisolated(unsafe) let reply = request.hold()
     let worker = reply.worker
-    cache.tellHolders(key, question, reply) {
-      removal.whenDone { worker.post { _ in GatewayApplication.answer(reply, .kept) } }
-    }
+    let done = { removal.whenDone { worker.post { _ in GatewayApplication.answer(reply, .kept) } } }
+    // What an owner passes on goes no further: two that have lately owned the key in turn would tell one another for ever.
+    if fields.has(PeerMessage.fromField) { done() } else { cache.tellHolders(key, question, reply, then: done) }
     return .held
   }
 

@@ -5,6 +5,9 @@ import Proxy
 import Runtime
 
 extension CacheRequest {
+  /// Its client is there, and has nothing yet: a replica may have begun to answer while the owner was silent.
+  var isUnanswered: Bool { reply.isOpen && !reply.hasBegun }
+
   /// Has the client's request accounted for by what another node says of its answer.
   func account(for answer: HeadFields) {
     reply.request?.pointee.cacheOutcome = CacheStatusLine.read(answer)?.outcome == .hit ? .hit : .miss
@@ -18,7 +21,7 @@ final class OwnerSink: CarryingSink, PeerAwaited {
   init(_ request: CacheRequest) { super.init(request, isOfNode: true) }
 
   override func head(_ head: UnsafeRawBufferPointer, status: Int, hasBody: Bool, _ worker: Worker) -> Choice {
-    if isAnswered || !request.reply.isOpen { return .drop }
+    if isAnswered || !request.isUnanswered { return .drop }
     isAnswered = true
     if OwnerSink.isRefusal(head, status) {
       request.ticket?.end(worker, isShared: true)
@@ -30,30 +33,14 @@ final class OwnerSink: CarryingSink, PeerAwaited {
     request.ticket?.end(worker, isShared: isStored)
     request.account(for: answer)
     request.service.metrics.note(.peerAnswered, worker)
-    guard let long = OwnerSink.long(answer, status, hasBody: hasBody, isStored: isStored) else { return .graft(request.reply) }
-    worker.account(fetch, to: request.reply.request)
-    carried = long
-    long.text.withUnsafeBytes { request.reply.begin($0, length: long.length) }
-    return .take
+    return take(answer, status, hasBody: hasBody, isStored: isStored, worker)
   }
-
-  /// A response that takes so long to come that its node may be lost meanwhile; nil for others, and for those that nobody could go on with.
-  private static func long(_ answer: HeadFields, _ status: Int, hasBody: Bool, isStored: Bool) -> Fill.Head? {
-    let length = Framing.length(answer, hasBody: hasBody)
-    guard status == 200 || status == 206, answer.bytes.count < headBytesMax, !answer.has("trailer"), length.map({ $0 > atOnce }) ?? isStored
-    else { return nil }
-    let never = CacheTerms(requestTime: 0, responseTime: 0, freshFor: 0)
-    return Fill.Head(status: status, text: StoredHead.unframed(answer), terms: never, length: length, variance: .none, variant: [])
-  }
-  /// Bytes of a body that are there with its head, as a rule.
-  private static let atOnce = 64 << 10
-  private static let headBytesMax = 64 << 10
 
   override func interim(_ head: UnsafeRawBufferPointer, _ worker: Worker) { request.reply.interim(head) }
 
   override func end(_ fault: Fault?, _ worker: Worker) {
     if let carried { return endCarrying(carried, fault) }
-    if isAnswered || !request.reply.isOpen { return }
+    if isAnswered || !request.isUnanswered { return }
     isAnswered = true
     if fault == .connectTimeout, let endpoint = request.askedEndpoint {
       request.service.part(of: worker).load.noteLost(endpoint, now: request.now)

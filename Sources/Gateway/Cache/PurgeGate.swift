@@ -25,7 +25,8 @@ final class PurgeGate: Sendable {
 
   /// Notes purges; from its return on nothing passes that they overtake. On one thread at a time.
   func note(_ purges: [Purge]) {
-    for stripe in stripes { stripe.ledger.withLock { ledger in for purge in purges { ledger.append(purge) } } }
+    let now = Int64(SystemTime().wall().nanoseconds / 1_000_000)
+    for stripe in stripes { stripe.ledger.withLock { ledger in for purge in purges { ledger.append(purge, now: now) } } }
   }
 
   /// Stores a response unless a purge since the beginning of its fetch means it.
@@ -38,11 +39,13 @@ final class PurgeGate: Sendable {
     pass(key, { $0.isOvertaken(key, tags, since: position) }, store)
   }
 
-  /// Stores what another node fetched, unless a purge that was made since, by the clocks of those nodes, means it.
-  /// - Parameter fetched: milliseconds since the epoch.
-  func pass(_ key: [UInt8], _ tags: [UInt64], fetchedAt fetched: Int64, _ store: () -> Void) {
+  /// Stores what another node fetched, unless a purge that may have been made since means it.
+  func pass(_ key: [UInt8], _ tags: [UInt64], fetchedAt fetched: FetchTime, _ store: () -> Void) {
     _ = pass(key, { $0.isOvertaken(key, tags, fetchedAt: fetched) }, store)
   }
+
+  /// Returns when whatever has begun to pass under a key is through.
+  func awaitStores(of key: [UInt8]) { _ = pass(key, { _ in false }) {} }
 
   private func pass(_ key: [UInt8], _ isOvertaken: (PurgeLedger) -> Bool, _ store: () -> Void) -> Bool {
     let stripe = stripes[Int(truncatingIfNeeded: key.withUnsafeBytes { StableHash.hash($0) } % UInt64(PurgeGate.stripeCount))]

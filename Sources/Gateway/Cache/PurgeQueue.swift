@@ -47,6 +47,7 @@ public final class PurgeQueue: @unchecked Sendable {
   private let jobs: Mailbox<Job>
   private let waiting = Atomic<Int>(0)
   private let counts = Locked(PurgeCounts())
+  private let swept = Atomic<UInt64>(0)
   private let settled = Atomic<Bool>(true)
   private var removeKey: (([UInt8]) -> Void)?
 
@@ -72,6 +73,7 @@ public final class PurgeQueue: @unchecked Sendable {
   /// Takes purges for known that were applied before this process began. Before anything is stored.
   public func restore(_ purges: [Purge]) {
     gate.note(purges)
+    swept.store(gate.position, ordering: .releasing)
     disk?.purges.count(restored: purges.count)
   }
 
@@ -80,6 +82,9 @@ public final class PurgeQueue: @unchecked Sendable {
 
   /// Ends `run` when all that came before is done.
   public func stop() { jobs.post(.stop) }
+
+  /// The gate's position up to which purges are through: what is looked up from now on is meant by none of them.
+  var sweptPosition: UInt64 { swept.load(ordering: .acquiring) }
 
   public var isFull: Bool { waiting.load(ordering: .relaxed) >= PurgeQueue.waitingMax }
 
@@ -168,6 +173,7 @@ public final class PurgeQueue: @unchecked Sendable {
   }
 
   private func note(purges: Int, removed: Int, marked: Int) {
+    swept.store(gate.position, ordering: .releasing)
     waiting.wrappingSubtract(purges, ordering: .relaxed)
     counts.withLock {
       $0.purges += UInt64(purges)

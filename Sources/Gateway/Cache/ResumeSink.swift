@@ -66,6 +66,7 @@ final class ResumeSink: CarryingSink {
   }
 
   override func body(_ bytes: UnsafeRawBufferPointer, _ worker: Worker) {
+    if carried == nil { return }
     let missing = min(hadAlready.count - seen.count, bytes.count)
     if missing > 0 {
       seen.extend(UnsafeRawBufferPointer(rebasing: bytes[..<missing]))
@@ -94,6 +95,7 @@ extension CacheRequest {
       return resume(sink, worker.fetch(text, by: service.peers, pinned: endpoint, like: exchange, sink))
     }
     owners = []
+    if directives.onlyIfCached { return reply.fail(.upstreamReset) }
     let sink = ResumeSink(self, head, taken: taken, isOfNode: false)
     let rest = ByteRanges.askingForRest(of: HeadFields(head: head.text), behind: taken.count)
     let text = isPart ? FetchHead.whole(fields) : FetchHead.make(fields, validating: nil, also: rest)

@@ -24,7 +24,7 @@ final class SharedQuestion: FillingSink, PeerAwaited {
   }
 
   private var first: CacheRequest { askers[0] }
-  private var open: [CacheRequest] { askers.filter(\.reply.isOpen) }
+  private var open: [CacheRequest] { askers.filter(\.isUnanswered) }
 
   /// Sends the question, or has everybody ask alone where the owner is better left in peace.
   func send() {
@@ -76,10 +76,10 @@ final class SharedQuestion: FillingSink, PeerAwaited {
     let variance = Variance(answer)
     let variant = variance.key(of: first.fields)
     guard isShared, let said = CacheStatusLine.read(answer), case let takers = open.filter({ variance.isMatch($0.fields, variant) }),
-      takers.count > 1
+      !takers.isEmpty
     else {
-      // As it comes for one whom it suits; who has lent the question its head always is.
-      let taker = open.first { $0 === first } ?? open.first { variance.isMatch($0.fields, variant) && isShared }
+      // As it comes for who has lent the question its head, whom it always suits.
+      let taker = open.first { $0 === first }
       later(open.filter { $0 !== taker }, worker) { $0.askAgain() }
       taker?.account(for: answer)
       return taker.map { .graft($0.reply) } ?? .drop
@@ -101,7 +101,7 @@ final class SharedQuestion: FillingSink, PeerAwaited {
       text.withUnsafeBytes { taker.reply.begin($0, length: length) }
       taker.follow = Following(fill, isLeader: false, hasBegun: true, taker)
     }
-    fill.stopKeeping()
+    fill.stopKeeping(mayBeHandedBack: true)
     return .take
   }
 

@@ -27,9 +27,9 @@ final class BackendCache {
     let part = service.part(of: request.worker)
     part.key = key
     if plan.isPlain, !request.hasCachingFields, !(client?.has("authorization") ?? false),
-      let answer = part.hit(service, request.worker, request.exchange)
+      let step = part.hit(service, request)
     {
-      return .stored(answer)
+      return step
     }
     let isHead = request.knownMethod == .head
     CacheRequest(service, plan, forward, request.hold(), key: key, isHead: isHead, question: question).begin(for: client)

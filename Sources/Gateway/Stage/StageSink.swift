@@ -162,6 +162,8 @@ final class StageSink: ResponseSink {
     return true
   }
 
+  override func mayBeCutShort() { isKept = false }
+
   override func end(_ fault: Fault?, _ worker: Worker) {
     let (reply, invocation) = (request.reply, request.invocation)
     request.fetch = nil

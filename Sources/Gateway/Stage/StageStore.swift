@@ -160,7 +160,7 @@ final class StageStore {
       status: status, text: text.bytes, terms: terms, length: body.count, variance: .none,
       variant: [])
     // Both times are this node's, so that the margin between clocks is given back; its own invalidation may be of the same millisecond.
-    _ = service.copies.pass([key], fetchedAt: fetchedAt + PurgeLedger.clockMargin + (isRefresh ? 1 : 0)) {
+    _ = service.copies.pass([key], fetchedAt: FetchTime(there: fetchedAt + PurgeLedger.clockMargin + (isRefresh ? 1 : 0))) {
       guard staysHere else { return service.store(key, head, [FillPiece(body)], since: position) }
       let tags = CacheTags.hashes(HeadFields(head: head.text))
       service.purges.gate.pass(key, tags, since: position) { service.insert(key, head, [FillPiece(body)], tags) }

@@ -192,6 +192,8 @@ extension UnsafeMutablePointer where Pointee == Exchange {
   public var listener: Int { Int(pointee.downstream?.pointee.listener ?? -1) }
   /// The port of the listener that it came to; 0 once the client has gone.
   public var listenerPort: UInt16 { pointee.downstream?.pointee.listenerPort ?? 0 }
+  /// Whether it is one of many on its connection, or the gateway's own.
+  @inline(__always) public var isStream: Bool { pointee.downstreamID != 0 }
   /// Whether the client spoke TLS.
   public var isSecure: Bool { pointee.downstream.map { $0.pointee.tls != nil || $0.pointee.isSecure } ?? false }
   /// The client's address: the connection's, what PROXY protocol says, or what trusted hops say.

@@ -13,7 +13,7 @@ open class ResponseSink {
     case graft(LocalReply)
     /// As `graft`, under another head: status line and field lines with the blank one, without framing.
     case graftUnder([UInt8], LocalReply)
-    /// Nobody wants it: the fetch is cut off, and the sink hears no more.
+    /// Nobody wants it: the fetch is cut off after this turn; until then the sink hears what has come already.
     case drop
   }
 
@@ -39,6 +39,9 @@ open class ResponseSink {
 
   /// Field lines that the application has added to a response that does not come: a fault follows. For this call only.
   open func added(_ lines: UnsafeRawBufferPointer) {}
+
+  /// Nothing proves that the body, which is about to end without a fault, is all of it (RFC 9112 §9.8).
+  open func mayBeCutShort() {}
 
   /// The response is whole, or the fault has ended it, before or behind its head. Nothing follows.
   open func end(_ fault: Fault?, _ worker: Worker) {}

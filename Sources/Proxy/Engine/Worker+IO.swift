@@ -19,8 +19,10 @@ extension Worker {
     if c.pointee.tls != nil { return readTLS(c, p, n) }
     let r = tg_receive(c.pointee.fd, p, n)
     c.pointee.drained = r < n
-    if r < 0 { return errno == EAGAIN ? ReadResult.again : ReadResult.failed }
-    return r
+    if r >= 0 { return r }
+    if errno == EAGAIN { return ReadResult.again }
+    c.pointee.isBroken = true
+    return ReadResult.failed
   }
 
   /// Writes `n` bytes in order behind what already waits.

@@ -15,6 +15,8 @@ struct TLSTransport {
   var connection: ConnectionRef?
   /// The socket had no more in the call under way.
   var blocked = false
+  /// The socket's last word in the call under way was that the other side has closed.
+  var isAtEnd = false
   let bio: OpaquePointer
 
   init() {
@@ -42,6 +44,7 @@ nonisolated(unsafe) private let tlsMethod: OpaquePointer = {
       io.pointee.blocked = true
       tg_bio_retry_read(bio)
     }
+    io.pointee.isAtEnd = r == 0
     return Int32(truncatingIfNeeded: r)
   }
   BIO_meth_set_write(m) { bio, buffer, n in
@@ -73,6 +76,7 @@ extension Worker {
   private func enterTLS(_ c: ConnectionRef) {
     tlsIO.pointee.connection = c
     tlsIO.pointee.blocked = false
+    tlsIO.pointee.isAtEnd = false
   }
 
   /// 1: done; 0: needs more; -1: failed.
@@ -126,8 +130,13 @@ extension Worker {
   private func endOfTLS(_ c: ConnectionRef, _ r: Int32) -> Int {
     let reason = SSL_get_error(c.pointee.tls, r)
     ERR_clear_error()
-    return reason == SSL_ERROR_ZERO_RETURN ? ReadResult.end : ReadResult.failed
+    if reason == SSL_ERROR_ZERO_RETURN { return ReadResult.end }
+    if c.pointee.role == .upstream && !tlsIO.pointee.isAtEnd { c.pointee.isBroken = true }
+    return ReadResult.failed
   }
+
+  /// Whether it has TLS, and the other side has not said that nothing follows.
+  func lacksClosureAlert(_ c: ConnectionRef) -> Bool { c.pointee.tls.map { SSL_get_shutdown($0) & SSL_RECEIVED_SHUTDOWN == 0 } ?? false }
 
   @inline(never)
   func writeTLS(_ c: ConnectionRef, _ p: Bytes, _ n: Int) {

@@ -93,6 +93,10 @@ extension Worker {
   private func responseEnded(_ u: ConnectionRef, _ x: ExchangeRef) {
     if u.pointee.reading == .body && x.pointee.responseBody.framing == .untilClose && !u.pointee.isBroken {
       u.pointee.persists = false
+      // RFC 9112 §9.8. So many servers leave close_notify out that what has come is passed on all the same.
+      if x.pointee.downstreamID < 0 && lacksClosureAlert(u) {
+        x.pointee.downstream!.pointee.sink!._withUnsafeGuaranteedRef { $0.mayBeCutShort() }
+      }
       deliverResponseBody(x, receive, 0, end: true, inPlace: false)
       return responseCompleted(x, u)
     }

@@ -38,8 +38,8 @@ import Testing
     gate.pass(key, [tag], since: before) { passed.append("before") }
     gate.pass(key, [], since: before) { passed.append("another") }
     gate.pass(key, [tag], since: gate.position) { passed.append("after") }
-    gate.pass(key, [tag], fetchedAt: 50_000) { passed.append("copy of before") }
-    gate.pass(key, [tag], fetchedAt: 60_000) { passed.append("copy of after") }
+    gate.pass(key, [tag], fetchedAt: FetchTime(there: 50_000)) { passed.append("copy of before") }
+    gate.pass(key, [tag], fetchedAt: FetchTime(there: 60_000)) { passed.append("copy of after") }
     #expect(passed == ["another", "after", "copy of after"])
     #expect(gate.refusals == 2)
   }

@@ -50,8 +50,10 @@ import Testing
     let made = service.now
     service.purges.restore([try tag("t")])
     var passed: [String] = []
-    service.purges.gate.pass(key("/x"), [CacheTags.hash(Array("t".utf8))], fetchedAt: made - 60_000) { passed.append("purged") }
-    service.purges.gate.pass(key("/x"), [], fetchedAt: made - 60_000) { passed.append("another") }
+    service.purges.gate.pass(key("/x"), [CacheTags.hash(Array("t".utf8))], fetchedAt: FetchTime(there: made - 60_000)) {
+      passed.append("purged")
+    }
+    service.purges.gate.pass(key("/x"), [], fetchedAt: FetchTime(there: made - 60_000)) { passed.append("another") }
     #expect(passed == ["another"])
   }
 
