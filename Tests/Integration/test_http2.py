@@ -159,6 +159,23 @@ class HeldBodies(unittest.TestCase):
         self.assertEqual(client.finish(stream).body, b"hello world")
         self.assertEqual(client.request("POST", "/", body=b"next").body, b"next", "nothing was left on the connection")
 
+    def test_arrive_behind_another_request_that_makes_the_connection(self):
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(*self.enterContext(Authority()).issue("origin", "IP:127.0.0.1"))
+        context.set_alpn_protocols(["h2"])
+        gate = Gate(context)
+        upstream = self.enterContext(http2.Upstream(tls=gate))
+        config = configuration(upstream.port, upstream={"protocol": "http2", "tls": {"verify": False}})
+        client = self.enterContext(http2.Client(self.enterContext(Gateway(config)).port()))
+        streams = [client.start("POST", "/", end=False) for _ in range(3)]
+        for stream in streams:
+            client.send(stream, b"hello", end=True)
+        client.h2.ping(b"all read")
+        client.flush()
+        client.until(lambda: client.pings, "the ping was answered")
+        gate.opened.set()
+        self.assertEqual([client.finish(stream).body for stream in streams], [b"hello"] * 3)
+
     def test_arrive_once_in_chunks(self):
         self.check("http1")
 

@@ -42,6 +42,8 @@ struct Connection {
   var sawEnd = false
   /// Both directions are gone: nothing more can be written.
   var isBroken = false
+  /// Its client takes an orderly close for the end of the body under way (RFC 9112 §6.3).
+  var endsBodyByClose = false
   /// The last read took all there was.
   var drained = false
   /// An edge was seen but not read out: whoever removes the obstacle must read.

@@ -92,6 +92,8 @@ public struct Exchange {
   var isPaused = false
   var isFinished = false
   var minor: UInt8 = 1
+  /// Interim responses that were passed on.
+  var interims: UInt8 = 0
   /// Whom trusted hops name as the client; nil: the connection's peer.
   var client: SocketAddress?
   var downstreamWire = Wire.http1

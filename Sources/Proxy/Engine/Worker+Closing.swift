@@ -11,7 +11,7 @@ extension Worker {
     case .http1:
       if !c.pointee.output.isEmpty && !c.pointee.isGathering || c.pointee.closesWhenFlushed || c.pointee.reading == .linger {
         if let x = c.pointee.exchange { abandon(x) }
-        return closeDownstream(c)
+        return c.pointee.output.isEmpty ? closeDownstream(c) : cutOff(c)
       }
       switch c.pointee.reading {
       case .head:
@@ -50,6 +50,16 @@ extension Worker {
     setDeadline(c, 2_000_000_000)
     c.pointee.readPending = true
     enqueueReady(c)
+  }
+
+  /// Closes in the middle of a response: by a reset, and without close_notify, where nothing else would tell that from its end.
+  func cutOff(_ c: ConnectionRef) {
+    if c.pointee.endsBodyByClose {
+      var abortive = linger(l_onoff: 1, l_linger: 0)
+      setsockopt(c.pointee.fd, SOL_SOCKET, SO_LINGER, &abortive, socklen_t(MemoryLayout<linger>.size))
+      c.pointee.sawEnd = true
+    }
+    closeDownstream(c)
   }
 
   func closeDownstream(_ c: ConnectionRef) {

@@ -252,7 +252,7 @@ extension Worker {
     } else if wire == .http1 || wire == .tunnel {
       detach(x)
       sendGathered(c)
-      closeDownstream(c)
+      cutOff(c)
     }
   }
 

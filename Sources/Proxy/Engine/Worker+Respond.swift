@@ -35,9 +35,12 @@ extension Worker {
     finish(x)
   }
 
-  /// Passes on a 1xx other than 101 (RFC 9110 §15.2): not to HTTP/1.0, and 100 only where it was asked for.
+  /// Passes on a 1xx other than 101 (RFC 9110 §15.2): not to HTTP/1.0, and 100 only where it was asked for. Nor more than a few: they
+  /// know no flow control, and would pile up for a client that does not read.
   func forwardInterim(_ x: ExchangeRef, _ p: Bytes, _ k: Int) {
     if x.pointee.minor == 0 || (response.pointee.status == 100 && !x.pointee.expectsContinue) { return }
+    if x.pointee.interims == Worker.interimsMax { return }
+    x.pointee.interims &+= 1
     if response.pointee.status == 100 { x.pointee.expectsContinue = false }
     if x.pointee.downstreamID == Worker.innerID { return offerInterim(x, p, k) }
     if x.pointee.downstreamID != 0 { return submitHTTP2Interim(x, p) }
@@ -47,6 +50,8 @@ extension Worker {
     o = put(scratch, o, "\r\n")
     write(x.pointee.downstream!, scratch, o)
   }
+
+  private static let interimsMax: UInt8 = 32
 
   /// The head for an HTTP/1 client; its length.
   @inline(__always)
@@ -59,7 +64,12 @@ extension Worker {
     case .none, .length: break
     case .chunked, .untilClose:
       skipped |= FieldID.bit(FieldID.contentLength)
-      if x.pointee.minor == 1 { x.pointee.responseChunked = true } else { x.pointee.keepsDownstream = false }
+      if x.pointee.minor == 1 {
+        x.pointee.responseChunked = true
+      } else {
+        x.pointee.keepsDownstream = false
+        x.pointee.downstream!.pointee.endsBodyByClose = true
+      }
     }
     o = response.pointee.putFields(p, out, o, skipping: skipped)
     if x.pointee.responseChunked { o = put(out, o, "Transfer-Encoding: chunked\r\n") }

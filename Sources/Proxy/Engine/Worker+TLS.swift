@@ -119,8 +119,10 @@ extension Worker {
       }
       let result = tlsIO.pointee.blocked ? ReadResult.again : endOfTLS(c, r)
       if tlsIO.pointee.count > 0 { flushTLS(c) }
-      if total > 0 { break }
-      return result
+      if total == 0 { return result }
+      // No event may follow the end that has been read with the last bytes.
+      if result != ReadResult.again { c.pointee.drained = false }
+      break
     }
     if tlsIO.pointee.count > 0 { flushTLS(c) }
     return total

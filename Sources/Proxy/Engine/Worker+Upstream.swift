@@ -163,6 +163,10 @@ extension Worker {
     noteFirstByte(x, status: status)
     u.pointee.reading = .body
     u.pointee.persists = response.pointee.persists
+    // A body that it announces and must not have may come all the same, as the next request's response.
+    if status == 204 && (response.pointee.contentLength > 0 || response.pointee.has(FieldID.transferEncoding)) {
+      u.pointee.persists = false
+    }
     x.pointee.responseBody.begin(
       response.pointee.responseFraming(toHead: x.pointee.method == .head), length: response.pointee.contentLength)
     setDeadline(u, options.pointee.options.timeouts.idle)

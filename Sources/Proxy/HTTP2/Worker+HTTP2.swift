@@ -174,6 +174,8 @@ extension Worker {
   // MARK: frames
 
   func http2FrameReceived(_ h: HTTP2Ref, _ frame: UnsafePointer<nghttp2_frame>) -> Int32 {
+    // Its data is dropped, so that nothing may count as whole.
+    if h.pointee.isBroken { return 0 }
     let header = frame.pointee.hd
     let ended = header.flags & UInt8(NGHTTP2_FLAG_END_STREAM.rawValue) != 0
     switch UInt32(header.type) {

@@ -52,7 +52,6 @@ extension Worker {
     if let x = first {
       x.pointee.upstream = nil
       sendHTTP2(x, u, nil, 0)
-      resumeRequest(x)
     }
     // Each that waits now gets one turn: those that are for another endpoint go back to the end of the queue, and so do those that this
     // connection has no room for, the first of which opens another.
@@ -193,7 +192,7 @@ extension Worker {
     enqueueFlush(u)
     let pool = u.pointee.endpoint!.pointee.pool
     hasten(u, pool.pointee.options.isOfPeers ? Worker.peerSilenceMax : pool.pointee.options.timeouts.firstByte)
-    if !x.pointee.requestIsComplete && p != nil { resumeRequest(x) }
+    resumeRequest(x)
     return 0
   }
 
