@@ -16,7 +16,7 @@ from cache_nodes import Nodes, get
 from certificates import Authority
 from harness import Gateway, configuration, wait_until
 from upstream import Upstream
-from wire import Truncated, head
+from wire import Truncated, chunk, head
 
 ROUTES = {"$default": {"upstream": "main", "cache": {}}}
 KEPT = [("Cache-Control", "max-age=600")]
@@ -85,16 +85,57 @@ class OneNode(unittest.TestCase):
             answer = client.request("GET", "/", [("range", "bytes=5-34")])
         self.assertEqual((answer.status, answer.body, len(self.upstream.seen)), (206, b"x" * 30, 4))
 
+    def test_a_client_of_http_1_0_sees_that_a_body_breaks_off(self):
+        has_head = threading.Event()
+
+        def respond(exchange):
+            exchange.send(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" + chunk(b"some"))
+            has_head.wait(10)
+            exchange.close()
+        self.upstream.on(None, respond)
+        with self.gateway.wire() as wire:
+            wire.send(head("GET", "/", version="HTTP/1.0"))
+            wire.read_head()
+            has_head.set()
+            with self.assertRaises(ConnectionResetError):
+                while wire.socket.recv(4096):
+                    pass
+
+    def test_only_a_few_interim_responses_are_passed_on(self):
+        self.upstream.on(None, lambda x: (x.send(b"HTTP/1.1 103 Early Hints\r\nLink: </a>\r\n\r\n" * 300), x.respond(200, KEPT)))
+        with http2.Client(self.gateway.port()) as client:
+            answer = client.request("GET", "/")
+        self.assertEqual((answer.status, len(answer.informational)), (200, 32))
+
+    def test_a_304_shares_no_field_that_the_stored_response_keeps_private(self):
+        def respond(exchange):
+            fields = [("ETag", '"1"'), ("X-User", exchange.request.get("x-who"))]
+            if exchange.request.get("if-none-match"):
+                return exchange.respond(304, fields)
+            exchange.respond(200, [("Cache-Control", 'max-age=600, private="X-User"'), *fields])
+        self.upstream.on(None, respond)
+        asked = [[("X-Who", "ann")], [("X-Who", "bob"), ("Cache-Control", "no-cache")], [("X-Who", "cy")]]
+        self.assertEqual([self.gateway.get("/", fields).all("x-user") for fields in asked], [["ann"], ["bob"], []])
+
+    def test_what_cannot_be_withheld_is_not_stored(self):
+        cases = [
+            [("CDN-Cache-Control", 'max-age=600, private="set-cookie";x'), ("Set-Cookie", "a=1")],
+            [("Cache-Control", 'max-age=600, no-cache="Vary"'), ("Vary", "X-Who")]]
+        self.upstream.on(None, lambda x: x.respond(200, cases[int(x.request.target[1:])]))
+        for i in range(len(cases)):
+            self.gateway.get(f"/{i}")
+            self.assertNotIn("; hit", self.gateway.get(f"/{i}").get("cache-status"))
+
     def test_a_long_body_is_not_copied_for_streams_that_stand_still(self):
         body = random.Random(1).randbytes(900_000)
         self.upstream.on(None, lambda x: x.respond(200, KEPT, body))
         self.assertEqual(self.gateway.get("/").body, body)
         self.assertIn("detail=memory", self.gateway.get("/").get("cache-status"))
-        before = self.gateway.memory("VmRSS")
+        before, ranges = self.gateway.memory("VmRSS"), ([], [("range", "bytes=1-")], [("range", "bytes=0-0,500-")])
         with http2.Client(self.gateway.port(), settings={WINDOW: 0}) as client:
-            streams = [client.start("GET", "/", [("range", "bytes=1-")] if i % 2 else []) for i in range(100)]
+            streams = [client.start("GET", "/", ranges[i % 3]) for i in range(100)]
             client.until(lambda: all(client.streams[stream].fields for stream in streams), "all have their heads")
-            self.assertLess(self.gateway.memory("VmRSS") - before, len(streams) * len(body) / 2)
+            self.assertLess(self.gateway.memory("VmRSS") - before, len(streams) * len(body) / 3)
             for i, stream in enumerate(streams[:2]):
                 client.h2.increment_flow_control_window(1 << 16, stream)
                 client.flush()

@@ -194,11 +194,13 @@ public struct CacheKey: Sendable, Equatable, Hashable {
     guard path.contains(0x25) else { return out.append(contentsOf: path) }
     var i = 0
     while i < path.count {
-      guard path[i] == 0x25, i + 2 < path.count, let high = digit(path[i + 1]), let low = digit(path[i + 2]) else {
+      guard path[i] == 0x25 else {
         out.append(path[i])
         i += 1
         continue
       }
+      // Behind a `%` that encodes nothing all stays as it is: with what is decoded there it would spell another path's encoding.
+      guard i + 2 < path.count, let high = digit(path[i + 1]), let low = digit(path[i + 2]) else { return out += path[i...] }
       let octet = high << 4 | low
       if Octets.isAlpha(octet) || Octets.isDigit(octet) || octet == 0x2D || octet == 0x5F || octet == 0x7E {
         out.append(octet)

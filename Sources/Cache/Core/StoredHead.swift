@@ -28,9 +28,11 @@ public enum StoredHead {
   }
 
   /// Lines of a response that are for the client alone who asked, since `no-cache` or `private` names them (§5.2.2.4, §5.2.2.7).
-  /// - Parameter withCookies: so are those that set cookies.
-  public static func ownLines(_ response: HeadFields, withCookies: Bool = false) -> [UInt8] {
-    let filter = StorageFilter(response)
+  /// - Parameters:
+  ///   - withCookies: so are those that set cookies.
+  ///   - merged: the stored head that the response has updated, which may name further ones.
+  public static func ownLines(_ response: HeadFields, withCookies: Bool = false, merged: HeadFields? = nil) -> [UInt8] {
+    let filter = StorageFilter(merged ?? response)
     var lines: [UInt8] = []
     for i in 0..<response.count {
       let name = response.name(i)
@@ -74,6 +76,14 @@ public enum StoredHead {
     return head
   }
 
+  /// A head without the fields that its own `no-cache` or `private` names.
+  static func withoutWithheld(_ fields: HeadFields) -> [UInt8] {
+    let filter = StorageFilter(fields)
+    var head = statusLine(fields)
+    for i in 0..<fields.count where !filter.withholds(fields.name(i)) { head.append(field: fields.name(i), fields.value(i)) }
+    return head
+  }
+
   static func statusLine(_ response: HeadFields) -> [UInt8] {
     var line: [UInt8] = []
     line.append("HTTP/1.1")
@@ -98,7 +108,9 @@ public enum StoredHead {
       let name = ListSyntax.unquoted(item) ?? Array(item)
       return !Octets.equalsIgnoringCase(name[...], Array(CacheStatusLine.cacheName.utf8)[...])
     }
-    return Array(others.joined(separator: [0x2C, 0x20]))
+    // Never longer than it was: the head has been measured.
+    let spaced = Array(others.joined(separator: [0x2C, 0x20]))
+    return spaced.count <= value.count ? spaced : Array(others.joined(separator: [0x2C]))
   }
 }
 

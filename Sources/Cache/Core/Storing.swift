@@ -72,7 +72,7 @@ public enum Storing {
     if control.mustUnderstand && !StatusCaching.isUnderstood(status) { return .notUnderstood }
     // `must-understand` overrides `no-store` where the status is understood (§5.2.2.3).
     if control.noStore && !control.mustUnderstand { return .noStore }
-    if control.isPrivate { return .isPrivate }
+    if control.isPrivate || !canWithhold(control.withheld, response) { return .isPrivate }
     // §3.5: these three, said without fault, allow sharing what was asked for with credentials.
     let sharedExplicitly = control.isPublic || control.validSharedMaxAge
     let hasCredentials = rules.isProtected || request.has("authorization")
@@ -85,6 +85,14 @@ public enum Storing {
       return .tooLarge
     }
     return nil
+  }
+
+  /// Whether a stored head would be without these fields, and good without them.
+  private static func canWithhold(_ names: [[UInt8]], _ response: HeadFields) -> Bool {
+    if names.isEmpty && !response.has("vary") { return true }
+    let filter = StorageFilter(response)
+    let needed = ["vary", "cache-control"].map { Array($0.utf8)[...] }
+    return names.allSatisfy { filter.withholds($0[...]) } && !needed.contains { response.has(named: $0) && filter.withholds($0) }
   }
 
   /// 428, 429, 431 and 511: what they say is for one client (RFC 6585 §3 to §6: "MUST NOT be stored by a cache").

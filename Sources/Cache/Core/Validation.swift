@@ -70,7 +70,8 @@ public enum Validation {
       if written.insert(name).inserted { write(name) }
     }
     if !hasDate(update), let receivedAt { StoredHead.appendDate(receivedAt, to: &head) }
-    return head
+    // A stored Cache-Control that stays may name a field of the update.
+    return StoredHead.withoutWithheld(HeadFields(head: head))
   }
 
   private static func hasDate(_ head: HeadFields) -> Bool { StoredHead.hasDate(head) }

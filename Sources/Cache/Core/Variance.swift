@@ -67,8 +67,9 @@ public enum Variance: Sendable, Equatable {
     if Octets.equals(name, "cookie") { return Array(lines.joined(separator: [0x3B, 0x20])) }
     // Of other fields nobody knows whether they are lists: there a comma is text like any other.
     if !lists.contains(where: { Octets.equals(name, $0) }) { return Array(lines.joined(separator: [0x2C, 0x20])) }
-    if Octets.equals(name, "accept-encoding") { return weighed(lines, codings: true) ?? listed(lines) }
-    if Octets.equals(name, "accept-language") { return weighed(lines, codings: false) ?? listed(lines) }
+    // What is against the grammar begins with a byte that no value has, so that it spells no normal form.
+    if Octets.equals(name, "accept-encoding") { return weighed(lines, codings: true) ?? [0] + listed(lines) }
+    if Octets.equals(name, "accept-language") { return weighed(lines, codings: false) ?? [0] + listed(lines) }
     return listed(lines)
   }
 

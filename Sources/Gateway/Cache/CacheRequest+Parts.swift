@@ -6,7 +6,7 @@ import Runtime
 extension CacheRequest {
   /// Whether a part that is kept would be of use: one without a condition that only the whole could answer.
   var wantsPart: Bool {
-    !isHead && fields.has("range") && !fields.has("if-range") && !fields.has("if-none-match") && !fields.has("if-modified-since")
+    !isHead && fields.all("range").count == 1 && !fields.has("if-range") && !fields.has("if-none-match") && !fields.has("if-modified-since")
   }
 
   /// Serves what is asked for from a stored part; false where there is none that has it all and is fresh.

@@ -38,8 +38,9 @@ extension CacheRequest {
     case .whole: send(stored.status, stored.text, added, stored)
     case .one(let range):
       send(206, ByteRanges.partialHead(stored.fields, range, completeLength: length), added, stored, range)
-    // RFC 9110 §14.2: a server may leave Range aside; many parts of what streams from disk are not worth their readers.
-    case .many where !stored.isInHand: send(stored.status, stored.text, added, stored)
+    // RFC 9110 §14.2: a server may leave Range aside; many parts are put together in memory, for each client.
+    case .many(let ranges) where !stored.isInHand || isLong(ranges.reduce(0) { $0 + $1.count }):
+      send(stored.status, stored.text, added, stored)
     case .many(let ranges):
       let boundary = service.boundary()
       let body = stored.withBody { CacheRequest.multipart($0, stored.fields, ranges, boundary) }
@@ -48,6 +49,8 @@ extension CacheRequest {
       send(416, ByteRanges.unsatisfiableHead(stored.fields, completeLength: length), added, nil)
     }
   }
+
+  private func isLong(_ bytes: Int) -> Bool { reply.request.map { MemoryStreaming.isWanted(for: bytes, $0) } ?? false }
 
   private static func multipart(
     _ body: UnsafeRawBufferPointer, _ fields: HeadFields, _ ranges: [Range<Int>], _ boundary: [UInt8]
@@ -65,7 +68,7 @@ extension CacheRequest {
     if !stored.isInHand {
       return isHead ? send(status, head, added, length: stored.bodyCount) : stream(head, added, stored, range)
     }
-    if let exchange = reply.request, MemoryStreaming.isWanted(for: range?.count ?? stored.bodyCount, exchange) {
+    if isLong(range?.count ?? stored.bodyCount) {
       return MemoryStreaming(reply, stored, range: range ?? 0..<stored.bodyCount).begin(head + added)
     }
     stored.withBody { body in

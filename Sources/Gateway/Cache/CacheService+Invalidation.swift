@@ -61,7 +61,7 @@ extension CacheService {
       }
       let key = made(by: rules)
       // Of a URI with chosen fields there are more keys than this request knows. A purge names the host, also where they do not.
-      let purge = isByURL ? nil : try? Purge.url(key: made(by: CacheKeyRules(query: rules.query)), isSoft: false, stamp: now)
+      let purge = isByURL ? nil : try? Purge.url(key: made(by: CacheKeyRules()), isSoft: false, stamp: now)
       if let purge { purges.append(purge) } else { plain.append(key.bytes) }
       forget(key.bytes, removal)
       keys.append(key.bytes)

@@ -97,9 +97,9 @@ final class FillSink: FillingSink {
 
   /// The leader's client gets what others may not see.
   /// - Returns: whether it is few enough to be sent beside what is stored.
-  private func takeOwnLines(_ response: HeadFields, withCookies: Bool = false) -> Bool {
+  private func takeOwnLines(_ response: HeadFields, withCookies: Bool = false, merged: HeadFields? = nil) -> Bool {
     guard let leader, leader.question?.kind != .several else { return true }
-    let lines = StoredHead.ownLines(response, withCookies: withCookies)
+    let lines = StoredHead.ownLines(response, withCookies: withCookies, merged: merged)
     if lines.count > StoredHead.ownBytesMax || lines.count(where: { $0 == 0x0A }) > StoredHead.ownFieldsMax { return false }
     leader.ownLines = lines
     return true
@@ -114,9 +114,10 @@ final class FillSink: FillingSink {
     }
     // The body is older than this fetch.
     purgePosition = candidatePosition
-    _ = takeOwnLines(response, withCookies: !Validation.sharesCookies(stored: stored.fields, update: response))
     let now = service.now
     var merged = Validation.merge(stored: stored.fields, with: response, receivedAt: now)
+    let withCookies = !Validation.sharesCookies(stored: stored.fields, update: response)
+    _ = takeOwnLines(response, withCookies: withCookies, merged: HeadFields(head: merged))
     let judgement = Storing.judgeFreshened(
       request: fields, merged: HeadFields(head: merged), update: response, rules: plan.caching.rules, requestTime: requestTime,
       responseTime: now)

@@ -39,7 +39,7 @@ import Testing
       ("accept-encoding", ["gzip;q=2"], ["gzip"], false), ("accept-encoding", ["gzip", "br"], ["gzip, br"], true),
       ("accept-language", ["en, de;q=0.5"], ["de;q=0.5,EN"], true), ("accept-language", ["en-GB"], ["en-gb"], true),
       ("accept-language", ["en, de"], ["de, en"], false), ("accept-language", ["en;q=0.9, de;q=0.8"], ["en;q=0.8, de;q=0.9"], false),
-      ("accept-language", ["x-gzip"], ["gzip"], false),
+      ("accept-language", ["x-gzip"], ["gzip"], false), ("accept-language", ["fr,en;q=900"], ["fr,en;q=0.9"], false),
     ] as [(String, [String], [String], Bool)])
   func matching(name: String, left: [String], right: [String], expected: Bool) {
     func key(_ values: [String]) -> [UInt8] { Variance.key([Array(text: name)], Fixture.request(values.map { (name, $0) })) }
