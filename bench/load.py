@@ -134,8 +134,9 @@ class Client:
         return self.paced_result(self.pacing(rate, seconds, path, field, ports))
 
     def pace_each(self, rate, seconds, path, ports):
-        """As `pace`, at this rate for each port. (answered, median, p99) of each, and how many of all were not answered."""
-        text = self.output([self.settings.tool('pace'), *map(str, (rate * len(ports), seconds, path, '', *ports))])
+        """As `pace`, at this rate for each port, over connections that are there before: else the first requests on new ones are four of the ten
+        slowest of a second. (answered, median, p99) of each, and how many of all were not answered."""
+        text = self.output([self.settings.tool('pace'), '--open', '8', *map(str, (rate * len(ports), seconds, path, '', *ports))])
         each = [tuple(map(int, found)) for found in re.findall(r'port \d+ ok (\d+) median (\d+) served (\d+)', text)]
         if len(each) != len(ports):
             raise Failure(f'pace has said: {text[-200:]}')

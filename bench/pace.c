@@ -1,7 +1,9 @@
 // The client of the works about limits: requests at an even rate, whatever becomes of them, each to a port drawn anew, over kept connections
 // of which there are as many as it takes; where its descriptors are used up, a request waits for one.
 // Times count from when a request was due, so that a client that falls behind hides nothing.
-//   pace RATE SECONDS PATH FIELD PORT...     FIELD is sent as it is; "" for none. {N} in PATH is a number below N, each once before one returns
+//   pace [--open N] RATE SECONDS PATH FIELD PORT...
+// FIELD is sent as it is; "" for none. {N} in PATH is a number below N, each once before one returns. With --open, so many connections to each
+// port are made, and used a few times, before anything counts.
 // Prints for each whole second: second N sent N ok N refused N; then: all sent N ok N refused N failed N p50 US p99 US late US served US
 // `refused` is 429 and 503, `failed` all else and broken connections; percentiles are those of answers 200, `late` by how much the client was
 // behind at most, and `served` the 99th percentile from when a request was really sent: what this client was kept from is not in it.
@@ -151,8 +153,21 @@ static void print_port(int port, long kept) {
   free(own);
 }
 
+static void open_before(int each) {
+  started = now();
+  for (int round = 0; round < 4; round++) {
+    for (int i = 0; i < each * port_count; i++) ask(i % port_count, now());
+    struct epoll_event ready;
+    while (ok + refused + failed < sent && epoll_wait(poll_set, &ready, 1, 5000) == 1) receive(ready.data.ptr);
+  }
+  sent = ok = refused = failed = 0;
+  memset(seconds, 0, sizeof seconds);
+}
+
 int main(int argc, char **argv) {
-  if (argc < 6) { fprintf(stderr, "pace RATE SECONDS PATH FIELD PORT...\n"); return 2; }
+  int opened = 0;
+  if (argc > 2 && !strcmp(argv[1], "--open")) opened = atoi(argv[2]), argv += 2, argc -= 2;
+  if (argc < 6) { fprintf(stderr, "pace [--open N] RATE SECONDS PATH FIELD PORT...\n"); return 2; }
   double rate = atof(argv[1]), length = atof(argv[2]), late = 0;
   path = argv[3], field = argv[4];
   for (int i = 5; i < argc && port_count < ports_max; i++) ports[port_count++] = atoi(argv[i]);
@@ -162,6 +177,7 @@ int main(int argc, char **argv) {
   poll_set = epoll_create1(0);
   srandom(1);
   drawn = getpid();
+  if (opened) open_before(opened);
   started = now();
   for (long next = 0, total = (long)(rate * length); next < total || now() < started + length + 0.5;) {
     double at = now();
