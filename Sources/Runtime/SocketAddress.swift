@@ -82,6 +82,10 @@ public struct SocketAddress: Sendable, Equatable, Hashable {
   @inline(__always)
   public var ipv4: UInt32 { UInt32(truncatingIfNeeded: low) }
 
+  /// The IPv4 address that an IPv4-mapped one stands for (RFC 4291 §2.5.5.2); any other as it is.
+  @inline(__always)
+  public var unmapped: SocketAddress { high == 0 && low >> 32 == 0xffff ? SocketAddress(ipv4: ipv4, port: port) : self }
+
   /// 127.0.0.0/8, ::1, or an IPv4-mapped 127.0.0.0/8.
   public var isLoopback: Bool {
     if high == 0 && low & 0xffff_ffff_0000_0000 == SocketAddress.mappedPrefix { return ipv4 >> 24 == 127 }

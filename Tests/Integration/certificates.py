@@ -2,6 +2,7 @@
 import pathlib
 import subprocess
 import tempfile
+import time
 
 
 def openssl(*arguments):
@@ -25,6 +26,19 @@ class Authority:
 
     def __exit__(self, *_):
         self._folder.cleanup()
+
+    def issue_brief(self, name, seconds):
+        """(certificate, key) of a client, and the time at which it has expired."""
+        certificate, key = self.issue(name, client=True)
+        end = int(time.time()) + seconds
+        (self.folder / "index").write_text("")
+        (self.folder / "ca.conf").write_text(
+            f"[ca]\ndefault_ca=own\n[own]\ndatabase={self.folder}/index\nnew_certs_dir={self.folder}\nrand_serial=yes\ndefault_md=sha256\n"
+            "policy=any\n[any]\ncommonName=supplied\n")
+        openssl(
+            "ca", "-batch", "-notext", "-config", self.folder / "ca.conf", "-cert", self.certificate, "-keyfile", self._key,
+            "-in", self.folder / f"{name}.csr", "-enddate", time.strftime("%Y%m%d%H%M%SZ", time.gmtime(end)), "-out", certificate)
+        return (certificate, key), end + 1
 
     def issue(self, name, *names, client=False, days=30):
         """(certificate, key) for a subject and its alternative names, such as `DNS:a.test`; a second call for a name replaces its files."""

@@ -185,6 +185,27 @@ class Tunnels(GatewayTestCase):
             x.send(data)
         x.close()
 
+    def test_a_feed_that_never_reads_learns_that_its_client_is_gone(self):
+        closed, refused = threading.Event(), threading.Event()
+
+        def feed(x):
+            x.send(self.SWITCH)
+            closed.wait(10)
+            x.take()
+            try:
+                while not refused.is_set():
+                    x.send(b"news")
+            finally:
+                refused.set()
+        self.addCleanup(refused.set)
+        self.upstream.on("/feed", feed)
+        wire = self.wire()
+        wire.send(head("GET", "/feed", self.UPGRADE))
+        self.assertEqual(wire.read().status, 101)
+        wire.close()
+        closed.set()
+        self.assertTrue(refused.wait(10))
+
     def test_either_end_ends_it(self):
         ended = threading.Event()
 

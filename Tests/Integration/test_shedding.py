@@ -2,7 +2,7 @@
 import threading
 import unittest
 
-from harness import Gateway, configuration
+from harness import Gateway, configuration, wait_until
 from test_stages import REST, document, serve, to
 from upstream import Upstream
 from wire import head
@@ -37,6 +37,18 @@ class Shedding(unittest.TestCase):
         self.start(Gateway(configuration(self.upstream.port, upstream={"limits": {"adaptive": True}}, routes=routes, node={"workers": 1})), "/")
         self.hold("/held", USUAL)
         self.assertEqual([self.gateway.get(path).status for path in ("/low", "/normal", "/high")], [503, 503, 200])
+        self.release()
+
+    def test_uploads_count_from_when_they_are_whole(self):
+        self.start(Gateway(configuration(self.upstream.port, upstream={"limits": {"adaptive": True}}, node={"workers": 1})), "/")
+        for _ in range(USUAL):
+            self.wires.append(self.enterContext(self.gateway.wire()))
+            self.wires[-1].send(head("POST", "/held", [("Content-Length", "2")]) + b"a")
+        self.upstream.wait_for(lambda u: sum(r.target == "/held" for r in u.seen) == USUAL, "the backend has all heads")
+        self.assertEqual(self.gateway.get("/").status, 200)
+        for wire in self.wires:
+            wire.send(b"b")
+        wait_until(lambda: self.gateway.get("/").status == 503, "the backend has as much as it can do")
         self.release()
 
     def test_backends_that_documents_name(self):

@@ -4,6 +4,7 @@ import pathlib
 import socket
 import threading
 import ssl
+import time
 import unittest
 
 from certificates import Authority
@@ -213,6 +214,28 @@ class ClientCertificates(TLSTestCase):
 
     def test_off(self):
         self.check("off", none=True, good=True, bad=True)
+
+    def test_a_session_does_not_outlive_its_certificate(self):
+        gateway = self.serve([self.server], client={"mode": "required", "trust": str(self.authority.certificate)})
+        brief, end = self.authority.issue_brief("brief", 4)
+        sessions = []
+        for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3):
+            wire = self.connect(gateway, context := trust(self.authority, brief, version=version))
+            self.assertEqual(wire.request("GET", "/").status, 200)
+            sessions.append((context, wire.socket.session))
+        wait_until(lambda: time.time() > end, "the certificate has expired")
+        for context, session in sessions:
+            with self.assertRaises((ssl.SSLError, ConnectionError, ValueError)):
+                self.connect(gateway, context, session=session).request("GET", "/")
+
+    def test_connections_end_when_their_authority_is_trusted_no_more(self):
+        gateway = self.serve([self.server], client={"mode": "required", "trust": str(self.authority.certificate)})
+        wire = self.connect(gateway, trust(self.authority, self.good))
+        self.assertEqual(wire.request("GET", "/").status, 200)
+        self.config["listeners"][0]["tls"]["client"]["trust"] = str(self.stranger.certificate)
+        gateway.write(self.config)
+        gateway.reload()
+        self.assertEqual(wire.socket.recv(1), b"")
 
 
 class Upstreams(unittest.TestCase):

@@ -1,5 +1,6 @@
 """Upstream pools that heal: endpoints die and return under load, are chosen by weight, checked, ejected, retried, bounded and timed."""
 import collections
+import contextlib
 import http.client
 import json
 import select
@@ -132,6 +133,15 @@ class Healing(PoolTestCase):
             statuses = [wire.request("GET", "/").status for _ in range(60)]
         self.assertEqual(statuses.count(503), 3)
         self.assertEqual(statuses[10:], [200] * 50)
+
+    def test_responses_that_break_off_eject_an_endpoint(self):
+        first, second = self.upstreams(2)
+        first.on(None, lambda x: (x.send(b"HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf"), x.close()))
+        gateway = self.serve(first, second, ejection={"consecutive": 3, "base_time": "60s"}, balance="round_robin")
+        for _ in range(30):
+            with contextlib.suppress(ValueError, ConnectionError):
+                gateway.get("/")
+        self.assertEqual(len(first.seen), 3)
 
     def test_an_application_s_own_500_ejects_nobody(self):
         first, second = self.upstreams(2)

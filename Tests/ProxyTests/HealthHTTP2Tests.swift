@@ -158,6 +158,7 @@ struct HealthHTTP2Tests {
     let long = HTTP2Answer(fields: Self.grpcFields, body: [UInt8](repeating: 1, count: 5000), trailers: ok)
     #expect(try reason(long) == "the gRPC answer is too long")
     #expect(try reason(HTTP2Answer(reset: NGHTTP2_REFUSED_STREAM.rawValue)) == "the server reset the stream: REFUSED_STREAM")
+    #expect(try reason(HTTP2Answer(reset: NGHTTP2_NO_ERROR.rawValue)) == "the server ended the stream without a response")
   }
 
   @Test("gRPC over TLS asks for HTTP/2 even where the traffic's context does not")

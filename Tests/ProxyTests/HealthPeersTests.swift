@@ -89,6 +89,23 @@ struct HealthPeersTests {
     try control.call { _ in pool.value.checker.stop() }
   }
 
+  @Test("what was unhealthy by the settings before is free once others find it healthy, though they say so late")
+  func suspect() throws {
+    let origin = try SwitchedServer(500)
+    let pool = try pool(origin, OnWorker(ScriptedPeers()), checkedUpstream())
+    _ = try verdicts.get()
+    let next = try control.call { worker in
+      pool.value.checker.stop()
+      let next = CheckedPool(checkedUpstream { $0.interval = 3_600 * oneSecond }, worker, predecessor: pool.value.checker)
+      next.list([origin.server.address()], now: worker.now)
+      return OnWorker(next)
+    }
+    try tell(next, isMine: false, isHealthy: nil)
+    #expect(try holds(next) == .failedCheck)
+    try tell(next, isMine: false, isHealthy: true)
+    #expect(try holds(next) == [])
+  }
+
   @Test("a node whose turn comes goes on from what others have found")
   func turn() throws {
     let origin = try SwitchedServer(500)

@@ -60,6 +60,10 @@ struct Connection {
   var isGathering = false
   var isIdle = false
   var peerIsTrusted = false
+  /// Its listener is gone, or lets other clients in by now: it ends as in a drain.
+  var isDismissed = false
+  /// Its listener was restricted and is gone.
+  var isBarred = false
   /// The other end has proved to be another node.
   var isPeerLink = false
   var writeClosed = false

@@ -108,6 +108,8 @@ public struct Exchange {
   var endpoint: EndpointRef?
   /// Counted in at its endpoint and its pool's circuit.
   var isCounted = false
+  /// Its endpoint has begun a good response, which counts for it unless it breaks.
+  var isPromising = false
   var isAdmitted = false
   /// Until when it may wait for a connection, however often it is looked at meanwhile; 0: has not waited.
   var waitUntil: UInt64 = 0

@@ -278,8 +278,8 @@ extension Worker {
   /// Walks `X-Forwarded-For` from its right end: the first address that is neither trusted nor within the configured number of hops.
   func resolveClient(_ c: ConnectionRef, _ p: Bytes) -> SocketAddress? {
     var client: SocketAddress?
-    var hops = forwarding.hops
-    if !c.pointee.peerIsTrusted { hops -= 1 }
+    // Trusted proxies are among the hops, the one that has connected too.
+    var hops = forwarding.hops - 1
     var k = request.pointee.count
     while k > 0 {
       k -= 1
@@ -291,7 +291,8 @@ extension Worker {
         while s > Int(field.value) && p[s - 1] != 0x2c { s -= 1 }
         guard let address = forwardedAddress(p + s, e - s) else { return client }
         client = address
-        if forwarding.trusts(address) {} else if hops > 0 { hops -= 1 } else { return client }
+        if hops <= 0 && !forwarding.trusts(address) { return client }
+        hops -= 1
         e = s - 1
       }
     }

@@ -45,6 +45,8 @@ public struct ListenerOptions: Sendable {
   public var proxyProtocol: Bool
   /// HTTP/2 with prior knowledge on a plain listener, or by ALPN on a TLS listener.
   public var http2: Bool
+  /// Its clients may ask for less than those of others: when it is gone, they are served no more.
+  public var isRestricted = false
 
   public init(address: String, port: UInt16, tls: TLSServerContext? = nil, proxyProtocol: Bool = false, http2: Bool = true) {
     self.address = address

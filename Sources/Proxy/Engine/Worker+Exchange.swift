@@ -57,6 +57,10 @@ extension Worker {
       fail(x, .connectRefused)
       return 0
     }
+    if x.pointee.downstream!.pointee.isBarred {
+      fail(x, .misdirected)
+      return 0
+    }
     if limits.bodyBytesMax > 0 && request.pointee.contentLength > limits.bodyBytesMax {
       fail(x, .bodyTooLarge)
       return 0
@@ -120,6 +124,7 @@ extension Worker {
 
   func requestCompleted(_ x: ExchangeRef) {
     x.pointee.requestIsComplete = true
+    if x.pointee.isAdmitted, let pool = x.pointee.pool { noteAsked(x, pool) }
     if let c = x.pointee.downstream, x.pointee.downstreamID == 0 {
       c.pointee.reading = .complete
       setDeadline(c, 0)

@@ -340,29 +340,6 @@ extension Worker {
     }
   }
 
-  /// Tells the balancer and the ejection rules how an attempt ended.
-  func record(_ x: ExchangeRef, _ outcome: AttemptOutcome) {
-    guard let endpoint = x.pointee.endpoint, x.pointee.isCounted else { return }
-    let pool = endpoint.pointee.pool
-    let slot = endpoint.pointee.slot
-    if outcome == .failure {
-      endpoint.pointee.failures &+= 1
-      // An ejection that is over must not take up the share that this one may need.
-      readmit(pool)
-    }
-    if pool.pointee.options.balance.policy == .peakEWMA {
-      pool.pointee.balancer.observe(slot, elapsed: now &- x.pointee.upstreamStarted, failed: outcome == .failure, now: now)
-    }
-    let states = pool.pointee.balancer.endpoints.states
-    let effect = pool.pointee.ejection.record(outcome, on: states + Int(slot), pool: pool.pointee.balancer.endpoints.pool, now: now)
-    if case .ejected = effect { cells.add(metrics.ejections, 1) }
-  }
-
-  /// Takes back the endpoints whose ejection is over.
-  func readmit(_ pool: UpstreamPoolRef) {
-    while pool.pointee.balancer.readmitNext(now: now) >= 0 { cells.add(metrics.readmissions, 1) }
-  }
-
   /// Takes the exchange off its upstream, which cannot be used for another one after this.
   func dropUpstream(_ x: ExchangeRef) {
     pendingHead = 0
@@ -387,6 +364,7 @@ extension Worker {
   func uncount(_ x: ExchangeRef) {
     guard x.pointee.isCounted, let endpoint = x.pointee.endpoint else { return }
     x.pointee.isCounted = false
+    if x.pointee.isPromising { judge(x, endpoint, .success) }
     endpoint.pointee.pool.pointee.balancer.endpoints.endRequest(endpoint.pointee.slot)
   }
 }

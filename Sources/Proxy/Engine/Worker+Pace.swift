@@ -6,12 +6,18 @@ extension Worker {
   @inline(never)
   func shed(_ x: ExchangeRef, _ pool: UpstreamPoolRef, _ priority: RequestPriority) -> Bool {
     if pool.pointee.adaptive.admits(underWay: pool.pointee.unanswered, priority: priority) {
-      pool.pointee.unanswered &+= 1
-      x.pointee.isUnanswered = true
+      if x.pointee.requestIsComplete { noteAsked(x, pool) }
       return false
     }
     fail(x, .overloaded)
     return true
+  }
+
+  /// The request counts from when it is whole: until then it is the client who takes its time.
+  func noteAsked(_ x: ExchangeRef, _ pool: UpstreamPoolRef) {
+    guard pool.pointee.options.isAdaptive, !x.pointee.isUnanswered, x.pointee.firstByte == 0 else { return }
+    x.pointee.isUnanswered = true
+    pool.pointee.unanswered &+= 1
   }
 
   /// What the time to an answer's first byte says of the upstream. An error may come before any work was done.

@@ -47,17 +47,23 @@ extension Worker {
     }
   }
 
-  /// Listening sockets and connections follow their listener by its address.
+  /// Listening sockets and connections follow their listener by its address. Clients that would not be let in as they were are dismissed.
   private func rebind(_ old: Snapshot, _ new: Snapshot) {
+    var dismissed: [ConnectionRef] = []
     connections.forEach { c in
       guard c.pointee.role == .listener || c.pointee.role == .downstream, c.pointee.listener >= 0 else { return }
-      let address = old.listeners[Int(c.pointee.listener)].address
-      if let index = new.listeners.firstIndex(where: { $0.address == address }) {
-        c.pointee.listener = Int16(truncatingIfNeeded: index)
-      } else {
-        c.pointee.listener = -1
-      }
+      let before = old.listeners[Int(c.pointee.listener)]
+      let index = new.listeners.firstIndex { $0.address == before.address }
+      c.pointee.listener = Int16(truncatingIfNeeded: index ?? -1)
+      if let index, new.listeners[index].tls?.clientTrust == before.tls?.clientTrust { return }
+      guard c.pointee.role == .downstream else { return }
+      c.pointee.isDismissed = true
+      c.pointee.isBarred = index == nil && before.isRestricted
+      c.pointee.exchange?.pointee.keepsDownstream = false
+      dismissed.append(c)
     }
+    // A connection that has ended meanwhile may have left its place to another.
+    for c in dismissed where c.pointee.isDismissed { drainDownstream(c) }
   }
 
   /// Takes in what is queued, then closes the socket. Whoever else holds a copy has closed it before.

@@ -67,6 +67,8 @@ extension Worker {
       if isDownstream { x.pointee.bytesReceived &+= r } else { x.pointee.bytesSent &+= r }
       setDeadline(x.pointee.downstream!, limits.tunnelTimeout)
       write(to, receive, r)
+      // Its end was read already, and nothing else would tell that it is gone altogether.
+      if to.pointee.isBroken && to.pointee.reading == .linger { return endTunnel(x) }
       if from.pointee.drained && !from.pointee.sawEnd { return }
     }
   }

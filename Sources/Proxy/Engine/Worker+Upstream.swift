@@ -159,7 +159,7 @@ extension Worker {
     let status = UInt16(truncatingIfNeeded: response.pointee.status)
     let options = u.pointee.endpoint!.pointee.pool
     if status >= 400 && retryStatus(x, status) { return -1 }
-    record(x, Worker.outcome(of: status))
+    record(x, status: status)
     noteFirstByte(x, status: status)
     u.pointee.reading = .body
     u.pointee.persists = response.pointee.persists
@@ -176,7 +176,7 @@ extension Worker {
     if available > 0 && framing != .none {
       got = x.pointee.responseBody.read(body, available)
       if x.pointee.responseBody.isFailed {
-        fail(x, .upstreamMalformed)
+        refuseResponse(x, .upstreamMalformed)
         return -1
       }
     }
@@ -185,9 +185,6 @@ extension Worker {
     deliverResponseBody(x, body, got.payload, end: x.pointee.responseBody.isDone, inPlace: true)
     return x.pointee.serial == serial ? got.consumed : -1
   }
-
-  /// What a status says of its endpoint: a gateway's or an overloaded server's own answers count against it, an application's do not.
-  static func outcome(of status: UInt16) -> AttemptOutcome { status >= 502 && status <= 504 ? .failure : .success }
 
   /// Whether the pool wants the status retried: true when another attempt has begun.
   @inline(never)

@@ -33,7 +33,7 @@ extension Worker {
     if server { setDeadline(c, limits.idleTimeout) }
     enqueueFlush(c)
     // It was accepted before the drain began, and has only now said what it speaks.
-    if server && isDraining { announceDrain(c) }
+    if server && (isDraining || c.pointee.isDismissed) { announceDrain(c) }
   }
 
   func readHTTP2(_ c: ConnectionRef) {

@@ -111,7 +111,7 @@ extension Worker {
   }
 
   private func endHTTP2Request(_ x: ExchangeRef) {
-    x.pointee.requestIsComplete = true
+    requestCompleted(x)
     // No more will come on the stream, but the connection's window belongs to the others as well.
     if x.pointee.downstreamHeld > 0, let h = x.pointee.downstream?.pointee.http2 {
       nghttp2_session_consume_connection(h.pointee.session, x.pointee.downstreamHeld)

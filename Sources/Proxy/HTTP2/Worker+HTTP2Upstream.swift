@@ -294,7 +294,7 @@ extension Worker {
       if retryStatus(x, status) { return }
       x.pointee.responseIsComplete = false
     }
-    record(x, Worker.outcome(of: status))
+    record(x, status: status)
     noteFirstByte(x, status: status)
     let toHead = x.pointee.method == .head
     let sized = response.pointee.contentLength >= 0

@@ -131,6 +131,8 @@ final class HTTP2Check: HealthConversation {
     if outcome != nil { return }
     if code != NGHTTP2_NO_ERROR.rawValue {
       outcome = .failed("the server reset the stream: \(String(cString: nghttp2_http2_strerror(code)))")
+    } else if !isHeadSeen {
+      outcome = .failed("the server ended the stream without a response")
     } else if !isGRPC {
       outcome = expected.end()
     } else if let grpcStatus {

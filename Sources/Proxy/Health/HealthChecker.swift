@@ -231,6 +231,8 @@ final class HealthChecker {
       guard let standing = standings[subject.shared] else { continue }
       subject.others = standing.isHealthy
       if subject.isMine != standing.isMine { standing.isMine ? take(subject) : leave(subject) }
+      // Held for what this node alone had found: that is over once others say how it is.
+      if !subject.isMine && subject.others != nil { subject.isSuspect = false }
       settle(subject)
     }
     startWaiting()
@@ -247,8 +249,6 @@ final class HealthChecker {
   private func leave(_ subject: Subject) {
     drop(subject)
     subject.isMine = false
-    // Held for what this node alone had found: that is over once others say how it is.
-    subject.isSuspect = subject.isSuspect && subject.others == nil
   }
 }
 

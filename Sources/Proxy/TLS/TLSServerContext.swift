@@ -52,6 +52,8 @@ public final class TLSServerContext: @unchecked Sendable {
   public let tickets: TLSTicketKeyRing
   /// The certificates in the order of the options.
   public let certificates: [TLSCertificate]
+  /// The same for contexts that let the same clients in.
+  let clientTrust: [UInt8]
   private let primary: OpaquePointer
 
   /// - Parameter tickets: a ring to share, so that a reload keeps old tickets good; nil: one of its own, from `options.ticketKeys`.
@@ -63,7 +65,9 @@ public final class TLSServerContext: @unchecked Sendable {
     } else {
       tickets = options.ticketKeys.isEmpty ? TLSTicketKeyRing() : try TLSTicketKeyRing(options.ticketKeys)
     }
-    let compiled = try Self.compile(options, tickets: tickets)
+    let trust = try TLSClientTrust(options)
+    let compiled = try Self.compile(options, trust, tickets: tickets)
+    clientTrust = trust.scope
     primary = compiled.primary
     certificates = compiled.certificates
   }
@@ -76,6 +80,7 @@ public final class TLSServerContext: @unchecked Sendable {
     let alpn = try TLSContext.wireALPN(PeerKeys.alpn)
     tickets = TLSTicketKeyRing()
     certificates = []
+    clientTrust = []
     primary = try peers.makeContext(server: true)
     TLSServerState(names: TLSNameTable([]), primary: primary, secondary: [], tickets: tickets, alpn: alpn).attach()
   }
@@ -91,10 +96,9 @@ public final class TLSServerContext: @unchecked Sendable {
   }
 
   private static func compile(
-    _ options: TLSServerOptions, tickets: TLSTicketKeyRing
+    _ options: TLSServerOptions, _ trust: TLSClientTrust, tickets: TLSTicketKeyRing
   ) throws(TLSFault) -> (primary: OpaquePointer, certificates: [TLSCertificate]) {
     let alpn = try TLSContext.wireALPN(options.alpn)
-    let scope = try TLSClientTrust(options)
     var contexts: [OpaquePointer] = []
     var names: [[String]] = []
     var certificates: [TLSCertificate] = []
@@ -111,7 +115,7 @@ public final class TLSServerContext: @unchecked Sendable {
           continue
         }
         names.append(certificate.names)
-        try scope.apply(to: context)
+        try trust.apply(to: context)
         configureTickets(context, count: options.ticketCount)
       }
     } catch {
@@ -136,6 +140,17 @@ public final class TLSServerContext: @unchecked Sendable {
     _ = tg_ssl_ctx_set_session_cache_mode(context, Int(SSL_SESS_CACHE_OFF))
     SSL_CTX_set_timeout(context, ticketLifetime)
     SSL_CTX_set_num_tickets(context, count)
+    SSL_CTX_set_session_ticket_cb(context, nil, { _, session, _, _, status, _ in TLSServerContext.use(session, status) }, nil)
+  }
+
+  /// What becomes of a ticket. Each resumption brings a new one, so that a client's certificate would otherwise never expire
+  /// (RFC 8446 §4.6.1).
+  private static func use(_ session: OpaquePointer?, _ status: SSL_TICKET_STATUS) -> SSL_TICKET_RETURN {
+    guard status == SSL_TICKET_SUCCESS || status == SSL_TICKET_SUCCESS_RENEW, let session else { return SSL_TICKET_RETURN_IGNORE_RENEW }
+    if let certificate = SSL_SESSION_get0_peer(session), X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0 {
+      return SSL_TICKET_RETURN_IGNORE_RENEW
+    }
+    return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW
   }
 }
 
@@ -144,7 +159,7 @@ private final class TLSClientTrust {
   private let mode: TLSServerOptions.ClientMode
   private let path: String?
   private let store: OpaquePointer?
-  private let scope: [UInt8]
+  let scope: [UInt8]
 
   init(_ options: TLSServerOptions) throws(TLSFault) {
     mode = options.clientMode
