@@ -32,6 +32,25 @@ struct RenderLimitTests {
     #expect(error?.kind == .tooManySteps)
   }
 
+  @Test("a search that begins again at every place has an end", arguments: [#"replaceAll('\s+$', '')"#, #"split('\s*,\s*')"#])
+  func searches(_ call: String) throws {
+    let text = "#set($s = ' ')#set($s = $s.repeat(9000) + 'x,')#set($x = $s.\(call))"
+    #expect(try renderError(text, limits: TemplateLimits(stepsMax: 50_000))?.kind == .tooManySteps)
+  }
+
+  @Test("a text that is no UTF-8 matches as a whole or not at all")
+  func fragments() throws {
+    let template = try Template("$util.base64Decode('Yf8i').matches('[a-z]+') $util.base64Decode('Yf8i').matches('a.\"')")
+    #expect(String(decoding: try template.render(with: StubScope()).bytes, as: UTF8.self) == "false true")
+  }
+
+  @Test("a long text with escapes is held once, however often it is read")
+  func escapes() throws {
+    let document = try JSONDocument(lenient: Array((#"["\n"# + String(repeating: "a", count: 1000) + #""]"#).utf8))
+    let texts = [document.text(at: 1), document.text(at: 1)]
+    #expect(Set(texts.map { $0.withUnsafeBufferPointer { UInt(bitPattern: $0.baseAddress) } }).count == 1)
+  }
+
   @Test(
     "texts have an end",
     arguments: [

@@ -41,6 +41,8 @@ public final class JSONDocument {
   private var elementTables: [Int: [UInt32]] = [:]
   private var memberTables: [Int: [ArraySlice<UInt8>: UInt32]] = [:]
   private var lookUps = 0
+  /// Long texts with escapes, by tape index: each is decoded once, however often a template reads it.
+  private var decoded: [Int: ArraySlice<UInt8>] = [:]
 
   /// - Parameter tape: of these bytes; the document frees it.
   init(bytes: [UInt8], tape: UnsafeBufferPointer<JSONTapeNode>) {
@@ -52,6 +54,7 @@ public final class JSONDocument {
 
   /// Containers above this size get a table at their second look-up.
   private static let plainMax = 24
+  private static let decodedAnewBytesMax = 256
 
   /// Reads a JSON text as leniently as API Gateway's own parser does: names and values may lack their quotes or stand in single ones,
   /// and a text that begins like no JSON value is a string as a whole.
@@ -186,7 +189,12 @@ public final class JSONDocument {
   func text(at index: Int) -> ArraySlice<UInt8> {
     let node = tape[index]
     let raw = bytes[Int(node.start)..<Int(node.end)]
-    return node.isMarked ? JSONEscapes.decoded(raw)[...] : raw
+    guard node.isMarked else { return raw }
+    guard raw.count > Self.decodedAnewBytesMax else { return JSONEscapes.decoded(raw)[...] }
+    if let known = decoded[index] { return known }
+    let text = JSONEscapes.decoded(raw)[...]
+    decoded[index] = text
+    return text
   }
 
   /// The value at a tape index: a scalar as itself, a container as a view into this document.

@@ -14,10 +14,8 @@ public final class JavaPattern: Sendable {
 
   /// As Java's `matches()`; false where that would take more steps than are allowed.
   public func matches(_ text: ArraySlice<UInt8>) -> Bool {
-    text.withUnsafeBufferPointer { bytes in
-      guard let match = try? regex.match(in: bytes, from: 0, whole: true) else { return false }
-      return match.range.count == bytes.count
-    }
+    var steps = TemplateLimits().stepsMax
+    return (try? regex.match(in: JavaRegex.Subject(text), from: 0, whole: true, steps: &steps)) != nil
   }
 }
 

@@ -20,6 +20,23 @@ final class JavaRegex: @unchecked Sendable {
     var range: Range<Int> { groups.first.flatMap(\.self) ?? 0..<0 }
   }
 
+  /// A text that is UTF-8, so that PCRE2 need not look at all of it for each match.
+  struct Subject {
+    let text: ArraySlice<UInt8>
+
+    /// What is no UTF-8 becomes U+FFFD, as in a Java string.
+    init(_ bytes: ArraySlice<UInt8>) { text = UTF8Text.isASCII(bytes) ? bytes : Array(String(decoding: bytes, as: UTF8.self).utf8)[...] }
+  }
+
+  /// What a search has taken, over all its beginnings: `match_limit` counts each by itself, and a run of characters as one.
+  private struct Effort {
+    /// In items of the pattern that are tried, and bytes that are gone over by fours.
+    var left: Int
+    var position: Int
+
+    static let perStep = 64
+  }
+
   static let stepsMaxStandard = 100_000
   static let patternBytesMax = 4 << 10
 
@@ -34,7 +51,7 @@ final class JavaRegex: @unchecked Sendable {
   ///   - stepsMax: the attempts of one match (`match_limit`, and `depth_limit` with it).
   init(_ pattern: ArraySlice<UInt8>, flags: [UInt8] = [], stepsMax: Int) throws(SyntaxError) {
     if pattern.count > Self.patternBytesMax { throw SyntaxError(reason: "a pattern has \(Self.patternBytesMax) bytes at most") }
-    var options = UInt32(PCRE2_UTF) | UInt32(PCRE2_MATCH_INVALID_UTF) | UInt32(PCRE2_NEVER_BACKSLASH_C)
+    var options = UInt32(PCRE2_UTF) | UInt32(PCRE2_AUTO_CALLOUT) | UInt32(PCRE2_NEVER_BACKSLASH_C)
     for flag in flags {
       switch flag {
       case UInt8(ascii: "i"): options |= UInt32(PCRE2_CASELESS)
@@ -92,8 +109,12 @@ final class JavaRegex: @unchecked Sendable {
   func group(named name: String) -> Int? { names[name] }
 
   /// The first match at or behind an offset.
-  /// - Parameter whole: whether it has to be the whole text, as for `String.matches`.
-  func match(in text: UnsafeBufferPointer<UInt8>, from start: Int, whole: Bool = false) throws(Exhausted) -> Match? {
+  /// - Parameters:
+  ///   - start: where a character begins.
+  ///   - whole: whether it has to be the whole text, as for `String.matches`.
+  ///   - steps: those of a rendering that are left.
+  func match(in subject: Subject, from start: Int, whole: Bool = false, steps: inout Int) throws(Exhausted) -> Match? {
+    let text = subject.text
     guard let data = pcre2_match_data_create_from_pattern_8(code, nil), let context = pcre2_match_context_create_8(nil) else { return nil }
     defer {
       pcre2_match_data_free_8(data)
@@ -102,9 +123,17 @@ final class JavaRegex: @unchecked Sendable {
     pcre2_set_match_limit_8(context, stepsMax)
     pcre2_set_depth_limit_8(context, min(stepsMax, 5000))
     pcre2_set_heap_limit_8(context, 8 << 10)
-    let options = whole ? UInt32(PCRE2_ANCHORED) | UInt32(PCRE2_ENDANCHORED) : 0
-    var empty: UInt8 = 0
-    let result = withUnsafePointer(to: &empty) { pcre2_match_8(code, text.baseAddress ?? $0, text.count, start, options, data, context) }
+    let options = UInt32(PCRE2_NO_UTF_CHECK) | (whole ? UInt32(PCRE2_ANCHORED) | UInt32(PCRE2_ENDANCHORED) : 0)
+    let allowed = min(steps, 1 << 40) * Effort.perStep
+    var effort = Effort(left: allowed, position: start)
+    // SAFETY: the callout is called only during the match, with the effort that lives as long.
+    let result = withUnsafeMutablePointer(to: &effort) { effort in
+      pcre2_set_callout_8(context, { JavaRegex.charge($0, $1) }, effort)
+      return text.withUnsafeBufferPointer { text in
+        withUnsafePointer(to: UInt8(0)) { pcre2_match_8(code, text.baseAddress ?? $0, text.count, start, options, data, context) }
+      }
+    }
+    steps -= (allowed - effort.left) / Effort.perStep
     if result == PCRE2_ERROR_NOMATCH { return nil }
     if result <= 0 { throw Exhausted() }
     guard let offsets = pcre2_get_ovector_pointer_8(data) else { return nil }
@@ -118,6 +147,14 @@ final class JavaRegex: @unchecked Sendable {
     // `\K` in what only looks ahead can end a match before it begins, or begin it in the one before.
     guard let all = groups[0], all.lowerBound >= start else { throw Exhausted() }
     return Match(groups: groups)
+  }
+
+  /// Before each item of the pattern (pcre2callout).
+  private static func charge(_ block: UnsafeMutablePointer<pcre2_callout_block_8>?, _ data: UnsafeMutableRawPointer?) -> Int32 {
+    guard let position = block?.pointee.current_position, let effort = data?.assumingMemoryBound(to: Effort.self) else { return 0 }
+    effort.pointee.left -= 1 + abs(position - effort.pointee.position) / 4
+    effort.pointee.position = position
+    return effort.pointee.left < 0 ? PCRE2_ERROR_CALLOUT : 0
   }
 
   /// Java's names of ASCII classes (`java.util.regex.Pattern`, "POSIX character classes").

@@ -5,6 +5,7 @@ extension Renderer {
   func invokePattern(_ method: Method, _ text: ArraySlice<UInt8>, _ arguments: Arguments) throws(RenderFault) -> Value {
     guard arguments.count > 0 else { return .null }
     let regex = try regex(arguments)
+    let text = JavaRegex.Subject(text)
     switch method {
     case .matches: return .bool(try match(regex, text, from: 0, whole: true, arguments) != nil)
     case .split:
@@ -30,15 +31,11 @@ extension Renderer {
   }
 
   private func match(
-    _ regex: JavaRegex, _ text: ArraySlice<UInt8>, from start: Int, whole: Bool = false, _ arguments: Arguments
+    _ regex: JavaRegex, _ subject: JavaRegex.Subject, from start: Int, whole: Bool = false, _ arguments: Arguments
   ) throws(RenderFault) -> JavaRegex.Match? {
     try count(8, at: arguments.offset)
-    let result = text.withUnsafeBufferPointer { bytes -> Result<JavaRegex.Match?, JavaRegex.Exhausted> in
-      Result { () throws(JavaRegex.Exhausted) in try regex.match(in: bytes, from: start, whole: whole) }
-    }
-    switch result {
-    case .success(let match): return match
-    case .failure:
+    do { return try regex.match(in: subject, from: start, whole: whole, steps: &steps) } catch {
+      try count(at: arguments.offset)
       throw RenderFault(.tooManySteps, at: arguments.offset, "matching takes more than \(limits.regexStepsMax) attempts")
     }
   }
@@ -56,13 +53,14 @@ extension Renderer {
   }
 
   private func replace(
-    _ text: ArraySlice<UInt8>, _ regex: JavaRegex, _ replacement: ArraySlice<UInt8>, isFirstOnly: Bool, _ arguments: Arguments
+    _ subject: JavaRegex.Subject, _ regex: JavaRegex, _ replacement: ArraySlice<UInt8>, isFirstOnly: Bool, _ arguments: Arguments
   ) throws(RenderFault) -> [UInt8] {
+    let text = subject.text
     let parts = try replacementParts(replacement, regex, arguments)
     var result: [UInt8] = []
     var plain = 0
     var start = 0
-    while start <= text.count, let match = try match(regex, text, from: start, arguments) {
+    while start <= text.count, let match = try match(regex, subject, from: start, arguments) {
       result.append(contentsOf: slice(text, plain..<match.range.lowerBound))
       for part in parts {
         switch part {
@@ -137,12 +135,13 @@ extension Renderer {
   }
 
   private func split(
-    _ text: ArraySlice<UInt8>, _ regex: JavaRegex, _ limit: Int, _ arguments: Arguments
+    _ subject: JavaRegex.Subject, _ regex: JavaRegex, _ limit: Int, _ arguments: Arguments
   ) throws(RenderFault) -> [Value] {
+    let text = subject.text
     var parts: [ArraySlice<UInt8>] = []
     var plain = 0
     var start = 0
-    while start <= text.count, limit <= 0 || parts.count < limit - 1, let match = try match(regex, text, from: start, arguments) {
+    while start <= text.count, limit <= 0 || parts.count < limit - 1, let match = try match(regex, subject, from: start, arguments) {
       start = next(behind: match.range, in: text)
       // An empty match at the beginning makes no empty part (since Java 8), and one at the end splits nothing.
       if match.range.isEmpty, match.range.lowerBound == 0 || match.range.lowerBound >= text.count { continue }

@@ -41,15 +41,9 @@ extension JSONPathReader {
     }
   }
 
-  private func matches(_ left: Value?, _ regex: JavaRegex, _ comparison: JSONPath.Comparison) throws(JSONPathError) -> Bool {
+  private mutating func matches(_ left: Value?, _ regex: JavaRegex, _ comparison: JSONPath.Comparison) throws(JSONPathError) -> Bool {
     guard comparison == .matches, case .text(let text) = left else { return false }
-    let outcome = text.withUnsafeBufferPointer { bytes -> Result<Bool, JavaRegex.Exhausted> in
-      Result { () throws(JavaRegex.Exhausted) in try regex.match(in: bytes, from: 0, whole: true) != nil }
-    }
-    switch outcome {
-    case .success(let isMatch): return isMatch
-    case .failure: throw .tooManySteps
-    }
+    do { return try regex.match(in: JavaRegex.Subject(text), from: 0, whole: true, steps: &steps) != nil } catch { throw .tooManySteps }
   }
 
   private mutating func compare(_ left: Value?, _ comparison: JSONPath.Comparison, _ right: Value?) throws(JSONPathError) -> Bool {

@@ -1,5 +1,6 @@
 // Owns: texts as Java sees them, which is in UTF-16 units, over bytes of UTF-8: lengths, places and parts. ASCII, which most texts are, is
 // never converted.
+import CPCRE2
 
 enum UTF8Text {
   static func isASCII(_ text: ArraySlice<UInt8>) -> Bool { text.withUnsafeBufferPointer { $0.allSatisfy { $0 < 0x80 } } }
@@ -37,27 +38,17 @@ enum UTF8Text {
   static func firstIndex(of part: ArraySlice<UInt8>, in text: ArraySlice<UInt8>, from start: Int = 0) -> Int? {
     guard start >= 0, start <= text.count else { return nil }
     if part.isEmpty { return start }
-    return text.withUnsafeBufferPointer { text in
-      part.withUnsafeBufferPointer { part in
-        var cursor = start
-        while cursor + part.count <= text.count {
-          if text[cursor] == part[0], (1..<part.count).allSatisfy({ text[cursor + $0] == part[$0] }) { return cursor }
-          cursor += 1
-        }
-        return nil
+    // SAFETY: both are read during the call alone, within their counts.
+    return text.withUnsafeBytes { text in
+      part.withUnsafeBytes { part in
+        guard let first = text.baseAddress, let wanted = part.baseAddress else { return nil }
+        return tg_find_bytes(first + start, text.count - start, wanted, part.count).map { $0 - first }
       }
     }
   }
 
   static func lastIndex(of part: ArraySlice<UInt8>, in text: ArraySlice<UInt8>) -> Int? {
-    if part.count > text.count { return nil }
-    var cursor = text.count - part.count
-    while cursor >= 0 {
-      let start = text.startIndex + cursor
-      if text[start..<start + part.count] == part { return cursor }
-      cursor -= 1
-    }
-    return nil
+    firstIndex(of: Array(part.reversed())[...], in: Array(text.reversed())[...]).map { text.count - part.count - $0 }
   }
 
   /// `String.trim()`.
