@@ -1,5 +1,7 @@
 """Many clients at a node that does not own what they want: it asks for all of them together, and nobody gets what is not theirs."""
 import contextlib
+import os
+import signal
 import threading
 import unittest
 
@@ -165,6 +167,24 @@ class Together(unittest.TestCase):
             for thread in threads:
                 thread.join(15)
         self.assertEqual(wrong, [])
+
+
+class WithReplica(unittest.TestCase):
+    def test_all_of_a_crowd_have_the_replica_when_the_owner_stands_still(self):
+        nodes = Nodes(self.enterContext(contextlib.ExitStack()), 3, {"hot_copies": False})
+        path = next(p for p in (f"/t{i}" for i in range(64)) if nodes.owner(p) != "a")
+        owner = nodes.owner(path)
+        wait_until(lambda: nodes.waiting(owner) == 0 and sum(map(nodes.copies, "abc")) >= len(nodes.origin.numbers), "replicas have all")
+        wires = [self.enterContext(nodes["a"].wire(timeout=30)) for _ in range(COUNT)]
+        # So that they are all there at once, and the owner still counts as alive.
+        os.kill(asked := nodes["a"].serving_pid, signal.SIGSTOP)
+        for wire in wires:
+            wire.send(head("GET", path))
+        os.kill(nodes[owner].serving_pid, signal.SIGSTOP)
+        os.kill(asked, signal.SIGCONT)
+        bodies = {wire.read().body for wire in wires}
+        nodes.kill(owner)
+        self.assertEqual((len(bodies), nodes.origin.fetches(path)), (1, 1))
 
 
 if __name__ == "__main__":

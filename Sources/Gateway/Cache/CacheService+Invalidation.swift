@@ -23,7 +23,8 @@ extension CacheService {
         continue
       }
       spreader.purge(purge, within: CacheService.patience) { [self] report in
-        if report != nil { return done() }
+        // Where too many wait for receipts it is reported at once, with nobody having applied it: then all the time is waited.
+        if let report { return report.awaited.isEmpty ? done() : () }
         // Too many wait. An operator is refused then; a change has happened, and the others have to hear of it.
         spreader.note([purge]) { [self] in apply(purge, done: done) }
       }

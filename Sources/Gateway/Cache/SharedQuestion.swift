@@ -39,8 +39,9 @@ final class SharedQuestion: FillingSink, PeerAwaited {
     question.kind = .several
     // Each is counted.
     if askers.filter(\.isHot).count > 0 { service.borrow(first.key, from: owner, question, like: exchange, worker) }
+    let replicas = Array(first.owners.dropFirst())
     for asker in askers {
-      asker.owners = Array(first.owners.dropFirst())
+      asker.owners = replicas
       asker.askedEndpoint = endpoint
     }
     let head = FetchHead.asking(first.fields, question)
