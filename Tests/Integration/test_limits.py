@@ -91,6 +91,13 @@ class OneNode(unittest.TestCase):
             def ask(*addresses):
                 return [gateway.get("/", [("X-Forwarded-For", address)]).status for address in addresses]
             self.assertEqual(ask("192.0.2.1", "192.0.2.9", "192.0.3.1", "198.51.100.1", "198.51.100.1"), [200, 429, 200, 200, 200])
+            self.assertEqual(ask("::ffff:192.0.2.7", "::ffff:192.0.4.1", "::ffff:192.0.5.1"), [429, 200, 200], "as a proxy of both kinds says them")
+
+    def test_a_trusted_proxy_is_one_of_the_hops(self):
+        routes = {"$default": {"mock": 200, "throttle": {"rate": "1/h", "by": ["client"]}}}
+        with limited(routes, forwarding={"trusted": ["127.0.0.0/8"], "hops": 1}) as gateway:
+            claims = [[("X-Forwarded-For", f"10.0.0.{n}, 192.0.2.1")] for n in (1, 2)]
+            self.assertEqual([gateway.get("/", fields).status for fields in claims], [200, 429])
 
     def test_a_request_may_count_for_more_than_one(self):
         config = configuration(routes={"GET /dear": {"mock": 200, "cost": 3}, "GET /cheap": {"mock": 200}}, upstreams={})

@@ -197,7 +197,7 @@ final class ThrottlePlan: @unchecked Sendable {
   }
 
   private func isExempt(_ at: Int, _ request: RequestView) -> Bool {
-    let address = request.exchange.clientAddress
+    let address = request.exchange.clientAddress.unmapped
     return limits[at].exempt.contains { $0.contains(address) }
   }
 
@@ -211,7 +211,7 @@ final class ThrottlePlan: @unchecked Sendable {
     for i in entry.firstPart..<(entry.firstPart + entry.partCount) {
       switch parts[i].kind {
       case .client:
-        let address = ThrottlePlan.cut(request.exchange.clientAddress, parts[i].ipv4Bits, parts[i].ipv6Bits)
+        let address = ThrottlePlan.cut(request.exchange.clientAddress.unmapped, parts[i].ipv4Bits, parts[i].ipv6Bits)
         if entry.partCount == 1 && address.isIPv4 { return hash.value(ending: address.ipv4) }
         hash.add(address.high)
         hash.add(address.low)
@@ -266,7 +266,7 @@ final class ThrottlePlan: @unchecked Sendable {
     limits[at].subjects.map { subject in
       switch subject {
       case .client(let ipv4Bits, let ipv6Bits):
-        let address = request.exchange.clientAddress
+        let address = request.exchange.clientAddress.unmapped
         let isWhole = address.isIPv4 ? ipv4Bits == 32 : ipv6Bits == 128
         let cut = ThrottlePlan.cut(address, ipv4Bits, ipv6Bits).hostText
         return isWhole ? cut : "\(cut)/\(address.isIPv4 ? ipv4Bits : ipv6Bits)"

@@ -113,6 +113,13 @@ public final class TrafficMeters: Sendable {
     }
     let made = table.withLock { table -> TrafficMeter? in
       if let place = table.places[series] { return table.meters[place].meter }
+      // An API that has become of another kind goes on in the same cells, which are known by names alone.
+      let names = (series.api, series.stage, series.operation)
+      if let place = table.meters.firstIndex(where: { ($0.series.api, $0.series.stage, $0.series.operation) == names }) {
+        (table.places[table.meters[place].series], table.places[series]) = (nil, place)
+        table.meters[place].series = series
+        return table.meters[place].meter
+      }
       // APIs that come later have their stages counted too.
       guard series.operation == nil || registry.hasRoomToSpare, let meter = try? TrafficMeter(registry, series) else { return nil }
       table.places[series] = table.meters.count

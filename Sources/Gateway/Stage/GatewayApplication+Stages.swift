@@ -190,6 +190,7 @@ final class StageRoutes: @unchecked Sendable {
       nonisolated(unsafe) let invocation = invocation
       return admission.wait(request, passage, key: key, decider: decider) { [self] request, passage, fault in
         guard let fault else { return answer(request, invocation, number, passage) }
+        name(request, invocation)
         return StageRequest(invocation, UnsafePointer(forwards + number), request.hold(), refusal: .fault(fault)).step(request)
       }
     }

@@ -107,8 +107,9 @@ final class StageRequest {
   private static func text(_ status: Int, _ fields: [MessageField], _ worker: Worker) -> TextBuffer {
     var head = TextBuffer()
     head.append(statusLine: status)
-    // How long the body is the engine says, whatever a backend said or a definition maps.
-    head.append(lines: fields.place(of: "content-length") == nil ? fields : fields.filter { !$0.isNamed("content-length") })
+    // How long the body is and what becomes of the connection the engine says, whatever a backend said or a definition maps.
+    let isPlain = fields.place(of: "content-length") == nil && fields.place(of: "connection") == nil
+    head.append(lines: isPlain ? fields : fields.filter { !$0.isNamed("content-length") && !$0.isNamed("connection") })
     // SAFETY: the line is the worker's, bounded by its count, and copied at once.
     if fields.place(of: "date") == nil { head.append(worker.dateLine.assumingMemoryBound(to: UInt8.self)) }
     return head

@@ -22,6 +22,17 @@ import Testing
     #expect(schema.failures(of: tooDeep)?.messages == ["the value takes more steps to check than the limits allow"])
   }
 
+  @Test(arguments: [
+    #"{"not": ADMIN}"#, #"{"$schema": "https://json-schema.org/draft/2019-09/schema", "if": ADMIN, "then": false}"#,
+    #"{"oneOf": [ADMIN, {}]}"#,
+  ])
+  func aNameThatComesTwiceGetsPastNoNegation(_ text: String) throws {
+    let admin = #"{"properties": {"role": {"enum": ["admin"]}}}"#
+    let schema = try CompiledSchema(JSONValue.parse(text.replacing("ADMIN", with: admin)))
+    func passes(_ roles: String...) -> Bool { schema.isValid(.object(roles.map { JSONMember("role", .string($0)) })) }
+    #expect(passes("guest") && !passes("admin") && !passes("guest", "admin") && !passes("admin", "guest"))
+  }
+
   @Test func schemasInsideEachOtherAreBounded() throws {
     let document = try Self.deep(Self.nested(200, #"{"not": "#, "{}", "}"))
     let error = #expect(throws: SchemaError.self) { try CompiledSchema(document) }

@@ -9,6 +9,10 @@ enum Decompressor {
     case tooLarge
   }
 
+  private static let codingsMax = 4
+  /// Bytes that one byte of DEFLATE can stand for (zlib, "Technical Details").
+  private static let expansionMax = 1032
+
   /// The body without its codings.
   ///
   /// - Parameters:
@@ -16,7 +20,11 @@ enum Decompressor {
   ///   - bytesMax: the most bytes at any step.
   static func decoded(_ body: ArraySlice<UInt8>, codings: ArraySlice<UInt8>, bytesMax: Int) throws(Fault) -> ArraySlice<UInt8> {
     var body = body
-    for element in codings.split(separator: UInt8(ascii: ",")).prefix(4).reversed() {
+    let elements = codings.split(separator: UInt8(ascii: ","))
+    if elements.count > codingsMax { throw .unknownCoding }
+    // Codings within codings make no more of a byte than one does.
+    let bytesMax = min(bytesMax, body.count * expansionMax)
+    for element in elements.reversed() {
       let name = ASCII.trimmed(element).map(ASCII.lowercased)
       if name.elementsEqual("identity".utf8) { continue }
       let isGzip = name.elementsEqual("gzip".utf8) || name.elementsEqual("x-gzip".utf8)

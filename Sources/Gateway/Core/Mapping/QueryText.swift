@@ -2,13 +2,16 @@
 // a blank). Order and duplicates stay.
 
 public enum QueryText {
+  /// A request with more is refused.
+  public static let parametersMax = 1024
+
   /// The parameters of a query string, decoded.
   ///
   /// - Parameters:
   ///   - query: what stands behind the "?".
   ///   - max: the most parameters to read.
   /// - Returns: nil where there are more.
-  public static func parameters(_ query: ArraySlice<UInt8>, max: Int = 1024) -> [MessageField]? {
+  public static func parameters(_ query: ArraySlice<UInt8>, max: Int = parametersMax) -> [MessageField]? {
     var parameters: [MessageField] = []
     var start = query.startIndex
     while start < query.endIndex {

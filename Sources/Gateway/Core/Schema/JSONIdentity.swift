@@ -78,6 +78,8 @@ struct JSONValueSet: Sendable {
     strings = NameTable(names)
   }
 
+  var hasContainers: Bool { !others.isEmpty }
+
   /// - Parameter budget: as for `JSONIdentity`.
   func contains(_ value: JSONValue, budget: inout Int) -> Bool {
     switch value {

@@ -89,6 +89,9 @@ public struct RequestValidator: Sendable {
     self.limits = limits
   }
 
+  /// Whether any body is checked.
+  var hasModels: Bool { !models.isEmpty }
+
   /// The media types whose bodies have a model, `$default` for all others.
   public var contentTypes: [String] { models.keys.sorted() }
 

@@ -93,7 +93,7 @@ extension SchemaWalker {
       guard let marks else { return true }
       var (members, place) = (value.members, 0)
       while let member = members.next() {
-        if !marks[place], !check(node, member.value, nil) { return false }
+        if !marks[place], !check(node, member.value, nil) { return refuse(member.name, of: value) }
         place += 1
       }
       marks.markAll()
@@ -130,19 +130,19 @@ extension SchemaWalker {
         let node = schema.program.members[table].nodes[name]
         if node >= 0 {
           isKnown = true
-          if !checkInner(node, member.value) { return false }
+          if !checkInner(node, member.value) { return refuse(member.name, of: value) }
         }
       }
       if hasPatterns {
         let text = member.name.text
         for entry in schema.program.members[table].patterns where matches(entry.pattern, text) {
           isKnown = true
-          if !check(entry.node, member.value, nil) { return false }
+          if !check(entry.node, member.value, nil) { return refuse(member.name, of: value) }
         }
       }
       if !isKnown, rest >= 0 {
         isKnown = true
-        if !check(rest, member.value, nil) { return false }
+        if !check(rest, member.value, nil) { return refuse(member.name, of: value) }
       }
       if isKnown { marks?.mark(place) }
       place += 1

@@ -37,6 +37,8 @@ struct SchemaWalker {
   /// The resources on the way here, outermost first (2020-12 core §7.1, dynamic scope).
   private var scope: [Int32] = []
   private var matcher: SchemaPatternMatcher?
+  /// Rules on the way here for which a failure can be what makes the whole valid.
+  private var negations = 0
 
   init(_ schema: CompiledSchema) {
     self.schema = schema
@@ -126,6 +128,7 @@ struct SchemaWalker {
   mutating func check(_ rule: SchemaRule, _ value: some SchemaValue, _ marks: EvaluatedMarks?) -> Bool {
     switch rule {
     case .values(let set):
+      if (value.kind == .array || value.kind == .object) && !schema.program.valueSets[Int(set)].hasContainers { return false }
       let built = value.built
       spend(Self.weight(of: built))
       return schema.program.valueSets[Int(set)].contains(built, budget: &steps)
@@ -140,7 +143,8 @@ struct SchemaWalker {
     // No text has more characters than bytes.
     case .maxLength(let size) where value.textBytes <= size: return true
     case .minLength, .maxLength, .pattern, .format: return value.kind != .string || checkText(rule, value.text)
-    case .minItems, .maxItems, .uniqueItems, .items, .contains, .unevaluatedItems:
+    case .contains: return value.kind != .array || negating { $0.checkArray(rule, value, marks) }
+    case .minItems, .maxItems, .uniqueItems, .items, .unevaluatedItems:
       return value.kind != .array || checkArray(rule, value, marks)
     case .minProperties, .maxProperties, .required, .members, .propertyNames, .dependencies, .unevaluatedProperties:
       return value.kind != .object || checkObject(rule, value, marks)
@@ -231,19 +235,38 @@ struct SchemaWalker {
       return holds
     case .oneOf(let list, let count):
       var holding = 0
-      for place in Int(list)..<Int(list + count) where checkBranch(schema.program.lists[place], value, marks) {
+      for place in Int(list)..<Int(list + count) where negating({ $0.checkBranch($0.schema.program.lists[place], value, marks) }) {
         holding += 1
         if holding > 1 { return false }
       }
       return holding == 1
-    case .not(let inner): return !check(inner, value, nil)
+    case .not(let inner): return !negating { $0.check(inner, value, nil) }
     case .condition(let test, let then, let otherwise):
-      let next = checkBranch(test, value, marks) ? then : otherwise
+      let next = negating { $0.checkBranch(test, value, marks) } ? then : otherwise
       return next < 0 || check(next, value, marks)
     case .reference(let target): return check(target, value, marks)
     case .dynamicReference, .recursiveReference: return check(target(of: rule), value, marks)
     default: return true
     }
+  }
+
+  private mutating func negating(_ check: (inout SchemaWalker) -> Bool) -> Bool {
+    negations += 1
+    defer { negations -= 1 }
+    return check(&self)
+  }
+
+  /// A member has failed. Where that can make the whole valid, another of its name, which may be the one that counts for the service
+  /// behind, must not get through by it.
+  /// - Returns: false.
+  mutating func refuse<Value: SchemaValue>(_ name: Value.Name, of object: Value) -> Bool {
+    guard negations > 0 else { return false }
+    spend(object.count / 4)
+    let text = name.text
+    var (members, count) = (object.members, 0)
+    while let member = members.next() { if member.name.text == text { count += 1 } }
+    if count > 1 { exhaust() }
+    return false
   }
 
   /// A schema whose failure decides nothing, so that what it has evaluated counts only if it holds.

@@ -1,6 +1,7 @@
 // Owns which requests of an operation share a response of its backend in the response cache (RFC 9111), which stands between the two:
 // validators, mappings and templates run for each client, and nothing that they make is kept. The way there is BackendCaches'.
 import Cache
+import Proxy
 import Runtime
 
 /// The response cache before an operation's backend.
@@ -32,7 +33,8 @@ struct BackendCaching: Sendable {
     let (text, origin) = (request.text, request.origin)
     guard text.isRetrieval, sent.isHead || sent.head.starts(with: "GET ".utf8), request.body.isEmpty, sent.body.isEmpty else { return nil }
     var rules = route.key
-    if !isLocatedByURL { rules.space += " \(BackendRequestText(sent).url(of: nil))" }
+    // It may have secret variables in it, and keys are shown and come to disks.
+    if !isLocatedByURL { rules.space += " \(SHA256Hasher().digest(BackendRequestText(sent).url(of: nil)))" }
     return CacheKey(
       scheme: origin.isSecure ? .https : .http, authority: Array(text.host), path: Array(text.path),
       query: text.query.isEmpty ? [] : [UInt8(ascii: "?")] + text.query, method: sent.isHead ? .head : .get,

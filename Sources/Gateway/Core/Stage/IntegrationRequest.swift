@@ -59,6 +59,10 @@ extension Invocation {
     if isChecked { return nil }
     isChecked = true
     if text.hasDotSegment { return failed(GatewayError(.default4XX, status: 400)) }
+    // Mappings would see no query at all.
+    if text.query.count > QueryText.parametersMax && QueryText.parameters(text.query) == nil {
+      return failed(GatewayError(.default4XX, status: 414))
+    }
     if let preflight = stage.cors?.preflight(self) { return named(preflight) }
     guard let operation else { return failed(GatewayError(.missingAuthenticationToken)) }
     do throws(GatewayError) {
@@ -94,6 +98,10 @@ extension Invocation {
         case .header: field(parameter.bytes)
         }
       return value.map { String(decoding: $0, as: UTF8.self) }
+    }
+    // The backend may go by another type than the one that chooses the model.
+    if fault == nil && validator.hasModels && text.fields.contains(where: { $0.isNamed("content-type") && $0.value != contentType }) {
+      fault = .unreadableBody
     }
     if fault == nil {
       document = validator.validDocument(contentType: contentType, body: body)

@@ -85,6 +85,10 @@ extension Invocation {
       for shift in [24, 16, 8, 0] { rest.append(UInt8(truncatingIfNeeded: text.count >> shift)) }
       rest += text
     }
+    func add(lines: [MessageField]) {
+      add(String(lines.count).utf8)
+      for line in lines { add(line.value) }
+    }
     // Callers with keys or certificates of their own do not see what others were told, whether the operation asks for one or not.
     add((keyName ?? "").utf8)
     add(FieldText.joined(text.fields.filter { $0.isNamed("x-api-key") }.map(\.value)))
@@ -105,11 +109,13 @@ extension Invocation {
       add([origin.isSecure ? 1 : 0])
     }
     // No document of an HTTP API could name the fields by which its mappings make another request.
-    for name in plan.mappedFields { add(FieldText.joined(text.fields.filter { $0.isNamed(name[...]) }.map(\.value))) }
+    for name in plan.mappedFields { add(lines: text.fields.filter { $0.isNamed(name[...]) }) }
     for variable in plan.mappedContext { add(context(variable) ?? []) }
-    // A mapping misses a field that is spelled otherwise, and the backend then gives another response.
-    for case (_, .header(let name, _, _)) in plan.parameters where !KnownHeaders.contains(name[...]) {
-      add(fields.filter { $0.isNamed(name[...]) }.flatMap(\.name))
+    // A mapping takes the last of several lines and misses one that is spelled otherwise, and the backend then gives another response.
+    for case (_, .header(let name, _, _)) in plan.parameters {
+      let lines = fields.filter { $0.isNamed(name[...]) }
+      add(lines: lines)
+      if !KnownHeaders.contains(name[...]) { add(lines.flatMap(\.name)) }
     }
     let hashed = rest.withUnsafeBufferPointer(digest)
     // The URI alone says which node keeps it (`CachePlacement.rank`): responses of one operation lie on all of them.

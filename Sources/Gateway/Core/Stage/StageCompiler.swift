@@ -153,6 +153,8 @@ struct StageCompiler {
   ) -> StageCachingPlan? {
     guard let settings = options.cachings[name] ?? options.caching, settings.seconds > 0, integration.kind != .mock,
       integration.transferMode != .stream,
+      // Its templates may read anything, and no document of an HTTP API can say what.
+      !plan.isMapped,
       name.hasPrefix("GET ") || name.hasPrefix("ANY ") || name == "$default"
     else { return nil }
     var parameters: [(name: String, source: ParameterSource)] = []
