@@ -41,6 +41,21 @@ import Testing
     for seed in 1...5 { try scenario.happen(to: Simulation(seed: UInt64(seed), nodes: ClusterScenario.nodes)) }
   }
 
+  @Test func nodesThatForgetAtDifferentTimesDoNotRemindEachOther() {
+    var options = MembershipOptions()
+    options.tombstoneAge = 160_000_000_000
+    let s = Simulation.settled(seed: 9, nodes: 5, options: options)
+    for node in 0..<4 {
+      s.kill(node)
+      s.run(2_500_000_000)
+      s.start(node)
+      s.run(5_000_000_000)
+    }
+    s.kill(4)
+    s.run(2 * options.tombstoneAge + 30_000_000_000)
+    #expect(s.upIndices.allSatisfy { s.nodes[$0].membership!.members.count == 3 })
+  }
+
   @Test func aSplitHealsAfterItsTombstonesExpired() {
     var options = MembershipOptions()
     options.tombstoneAge = 5_000_000_000

@@ -18,9 +18,9 @@ extension Membership {
   /// Whether nobody else is known to be there.
   public var isAlone: Bool { presentCount <= 1 }
 
-  /// All that is known, this node first: what an exchange sends.
+  /// All that is known but by hearsay, this node first: what an exchange sends.
   public var view: [MemberStatement] {
-    [MemberStatement(own, record)] + members.map { MemberStatement($0.rumour, $0.record) }
+    [MemberStatement(own, record)] + members.filter { !$0.isHearsay }.map { MemberStatement($0.rumour, $0.record) }
   }
 
   /// The other side's view has come over a stream. Both sides call this, so that both know all that either knew.

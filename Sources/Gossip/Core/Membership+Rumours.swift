@@ -11,6 +11,7 @@ extension Membership {
     }
     guard let at = index(of: rumour.member) else { return meet(rumour, record, now) }
     let known = members[at].rumour
+    if rumour.state == .alive || rumour.state == .suspect { members[at].isHearsay = false }
     if rumour.overrides(known) {
       if rumour.state == .dead && members[at].isPresent && !hasDoubted(rumour.member, now) { return doubt(rumour, record, at, now) }
       return believe(rumour, record, at, now)
@@ -24,7 +25,8 @@ extension Membership {
     let at = insertionIndex(of: rumour.member)
     members.insert(Member(rumour: rumour, record: record, since: now), at: at)
     digest ^= Membership.mark(rumour)
-    if !members[at].isPresent { return }
+    members[at].isHearsay = !members[at].isPresent
+    if members[at].isHearsay { return }
     ring.insert(rumour.member)
     order.add(rumour.member, &random)
     tell(rumour)

@@ -47,6 +47,8 @@ public struct Member: Sendable, Equatable {
   public internal(set) var roundTrip = RoundTrip()
   /// When the state began, monotonic nanoseconds of this node.
   public internal(set) var since: UInt64
+  /// It was gone when this node first heard of it, and nobody has said otherwise. That is told to nobody, or it would never be forgotten.
+  var isHearsay = false
 
   public var id: MemberID { rumour.member }
   public var state: MemberState { rumour.state }
@@ -159,11 +161,12 @@ public struct Membership: Sendable {
   /// Members that are alive or suspect, this node included.
   public var presentCount: Int { ring.members.count }
 
-  /// A statement's share of the digest. Suspect counts as alive: suspicions come and go without anybody missing a thing.
+  /// A statement's share of the digest. Suspect counts as alive: suspicions come and go without anybody missing a thing. Who
+  /// is gone has none, since each node forgets it at another time.
   static func mark(_ rumour: Rumour) -> UInt64 {
-    let state = rumour.state == .suspect ? MemberState.alive : rumour.state
+    guard rumour.state == .alive || rumour.state == .suspect else { return 0 }
     let first = StableHash.avalanche(rumour.member.value ^ StableHash.avalanche(rumour.version.generation))
-    return StableHash.avalanche(first &+ UInt64(rumour.version.incarnation) << 8 &+ UInt64(state.rawValue))
+    return StableHash.avalanche(first &+ UInt64(rumour.version.incarnation) << 8 &+ UInt64(MemberState.alive.rawValue))
   }
 
   // MARK: members by identity

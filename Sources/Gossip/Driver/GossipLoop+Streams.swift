@@ -76,7 +76,7 @@ extension GossipLoop {
   }
 
   private func connect(to address: SocketAddress, asking member: MemberID?, _ content: StreamContent, _ bytesMax: Int) {
-    guard streams.count < limits.streamsMax else { return ended(address, member, .unasked) }
+    guard streams.values.count(where: { $0.talk.side == .asker }) < limits.streamsMax else { return ended(address, member, .unasked) }
     let descriptor = tg_socket(address.domain, Int32(SOCK_STREAM.rawValue))
     guard descriptor >= 0 else { return ended(address, member, .unreachable) }
     bindSource(descriptor, to: address)

@@ -54,6 +54,8 @@ public final class GossipLoop: @unchecked Sendable {
   private var waitingToBeTold: [(withLog: Bool, done: @Sendable () -> Void)] = []
   var waitingToCompare: [@Sendable () -> Void] = []
   private var isStarved = false
+  /// Some may wait in the socket: more than a turn's worth is not reported again.
+  private var hasDatagrams = false
   /// The view has changed since it was last shown; counts alone are shown a few times a second.
   private var hasChanged = false
   private var publishAt: UInt64 = 0
@@ -206,11 +208,12 @@ public final class GossipLoop: @unchecked Sendable {
         let (token, ready) = loop.event(i)
         switch token {
         case Token.mailbox: for work in mailbox.take() { work(self) }
-        case Token.datagrams: receive()
+        case Token.datagrams: hasDatagrams = true
         case Token.listener: acceptStreams()
         case let stream: streamReady(stream, ready)
         }
       }
+      if hasDatagrams { receive() }
       // What waited in the socket was taken in first: only then is a silence a silence.
       now = time.monotonic().nanoseconds
       if now >= membership.nextDeadline { perform(membership.tick(now: now)) }
@@ -230,6 +233,7 @@ public final class GossipLoop: @unchecked Sendable {
   }
 
   private func millisecondsToNext() -> Int32 {
+    if hasDatagrams { return 0 }
     var next = min(membership.nextDeadline, countersAt, concurrencyAt, facts.nextDeadline)
     for stream in streams.values { next = min(next, stream.deadline) }
     if onPulse != nil { next = min(next, now &+ limits.pulseInterval) }
@@ -249,10 +253,9 @@ public final class GossipLoop: @unchecked Sendable {
           try take(packet.plaintext, from: sender)
         } catch { refusals.count(error) }
       }
-      if came == 0 { return }
+      hasDatagrams = came > 0
+      if !hasDatagrams { return }
     }
-    // More than a turn's worth: the rest comes with the next, since the edge is not reported again.
-    post { $0.receive() }
   }
 
   /// Only keys of the ring open anything: there are few.

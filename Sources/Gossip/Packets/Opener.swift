@@ -73,7 +73,7 @@ public final class Opener {
     guard header.salt != ownSalt else { throw .reflected }
     let known = senders.slot(of: header.salt)
     if let known {
-      guard senders.isTimely(sentAt: header.sentAt, slot: known) else { throw .untimely }
+      guard senders.isTimely(sentAt: header.sentAt, slot: known, wall: wall) else { throw .untimely }
       guard senders.isFresh(header.counter, slot: known) else { throw .replayed }
     } else {
       guard senders.isTimely(sentAt: header.sentAt, wall: wall) else { throw .untimely }

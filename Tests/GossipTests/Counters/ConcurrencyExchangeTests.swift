@@ -31,6 +31,29 @@ import Testing
     #expect(told == [50, 100, 150] && exchange.nextDeadline > 1_000 * ms)
   }
 
+  @Test func requestsThatNobodyHasHeardOfAreNoNews() {
+    var exchange = ConcurrencyExchange()
+    exchange.setMembers([member(2)])
+    for key in UInt64(1)...1000 {
+      _ = exchange.begin(key, limit: 1)
+      exchange.end(key)
+    }
+    #expect(exchange.advance(now: 1).isEmpty && !exchange.hasNews)
+  }
+
+  @Test("a request whose end was not heard is over when it is told no more", arguments: [true, false])
+  func lostEnd(isToldAgain: Bool) throws {
+    var exchange = ConcurrencyExchange()
+    exchange.setMembers([member(2)])
+    var writer = ByteWriter()
+    ConcurrencyShare(key: 7, begun: 1, ended: 0).encode(into: &writer)
+    for turn in UInt64(0)..<6 {
+      if turn == 0 || isToldAgain { try writer.bytes.withUnsafeBytes { try exchange.receive($0, from: member(2)) } }
+      _ = exchange.advance(now: 1 + turn * ConcurrencyExchange.refreshEvery)
+    }
+    #expect(exchange.table.inFlight(7) == (isToldAgain ? 1 : 0))
+  }
+
   @Test("a client with one request at a time is refused by no node, however long each takes", arguments: [1, 5, 30, 70, 400] as [UInt64])
   func oneAtATime(milliseconds: UInt64) throws {
     let members = (1...3).map { member(UInt64($0)) }
@@ -62,8 +85,8 @@ import Testing
     for key in 0..<500 { _ = exchange.begin(UInt64(key), limit: 9) }
     #expect(exchange.advance(now: ms).isEmpty && exchange.nextDeadline == .max)
     exchange.setMembers([member(2)])
-    let bodies = exchange.advance(now: 2 * ms)
-    #expect(shares(bodies).map(\.key).sorted() == Array(0..<500))
+    let bodies = exchange.advance(now: 2 * ms) + exchange.advance(now: 60 * ms)
+    #expect(Set(shares(bodies).filter { $0.begun > $0.ended }.map(\.key)) == Set(0..<500))
     #expect(bodies.allSatisfy { $0.count <= ConcurrencyExchange.bodyBytesMax })
   }
 
@@ -145,9 +168,10 @@ import Testing
       }
       try tell(losing: 30)
     }
-    for _ in 0..<200 {
+    // What is left over then is told again, or is over for want of that.
+    for step in 0..<600 {
       now += 50 * ms
-      try tell(losing: 30)
+      try tell(losing: step < 200 ? 30 : 0)
     }
     #expect(nodes.allSatisfy { $0.table.inFlight(1) == UInt64(own.reduce(0, +)) })
   }

@@ -53,7 +53,7 @@ import Testing
     for key in [4, 5, 4] as [UInt64] { _ = table.begin(key, limit: 9) }
     table.end(4)
     let looks = (0..<3).map { _ in table.takeChanged() }
-    #expect(looks == [[4, 5], [4, 5], []], "what has begun is looked at once more, to see whether it lasts")
+    #expect(looks == [[], [4, 5], []], "what has begun is news at the next look, if it lasts")
     let share = table.share(of: 4)
     #expect(share == ConcurrencyShare(key: 4, begun: 1, ended: 0) && table.share(of: 6) == ConcurrencyShare(key: 6, begun: 0, ended: 0))
     var writer = ByteWriter()

@@ -155,6 +155,35 @@ import Testing
     for i in 0..<3 { #expect(world.value(i, "old") == "1" && world.value(i, "new") == "2") }
   }
 
+  @Test("an old node loses nothing to an empty one, whoever asks first", arguments: [true, false])
+  func emptyNewcomer(asksFirst: Bool) throws {
+    let world = World(2, running: false)
+    world.launch(0)
+    world.write(0, "old", "1")
+    for _ in 0..<30 {
+      world.skip(World.day)
+      world.run(second)
+    }
+    world.launch(1)
+    func ask(_ asker: Int, isAnswerLost: Bool = false) {
+      var (question, answer) = ([FactRecord](), [FactRecord]())
+      world.with(asker) { facts, now in
+        question = facts.question(now: now)
+        return []
+      }
+      world.with(1 - asker) { facts, now in
+        answer = facts.answer(question, now: now) ?? []
+        return []
+      }
+      let other = world.nodes[1 - asker].id
+      if !isAnswerLost { world.with(asker) { facts, now in facts.answered(answer, by: other, now: now) } }
+    }
+    if asksFirst { ask(1) } else { ask(0, isAnswerLost: true) }
+    ask(0)
+    #expect(world.run(10 * second) { world.agree })
+    #expect(world.value(0, "old") == "1" && world.value(1, "old") == "1")
+  }
+
   @Test func aFastClockWinsNothing() {
     let world = World(3)
     world.nodes[0].skew = Int64(600 * second)

@@ -11,6 +11,15 @@ import Testing
     return limits
   }
 
+  @Test func aKnownSenderIsHeardAfterBothClocksWereSetBack() throws {
+    var table = SaltTable(start: SaltTableTests.wall)
+    let second = UInt32(SaltTableTests.wall.secondsSinceEpoch)
+    let admitted = table.admit(.fromSystem(), counter: 1, sentAt: second, wall: SaltTableTests.wall)
+    let slot = try #require(admitted)
+    #expect(!table.isTimely(sentAt: second - 3_600, slot: slot, wall: SaltTableTests.wall))
+    #expect(table.isTimely(sentAt: second - 3_600, slot: slot, wall: SaltTableTests.wall + .seconds(-3_600)))
+  }
+
   @Test(
     "a new sender is heard when its packet was sent about now, and not before this node started",
     arguments: [

@@ -65,6 +65,7 @@ public struct ConcurrencyExchange: Sendable {
   }
 
   private mutating func note(_ key: UInt64, _ tellings: Int) {
+    if telling.count >= table.keysMax && left[key] == nil { return }
     let before = left.updateValue(max(tellings, left[key] ?? 0), forKey: key)
     if before == nil { telling.append(key) }
   }
@@ -74,11 +75,12 @@ public struct ConcurrencyExchange: Sendable {
   public mutating func advance(now: UInt64) -> [[UInt8]] {
     if now >= refreshAt {
       refreshAt = now &+ ConcurrencyExchange.refreshEvery
+      table.age()
       for share in table.own where share.begun != share.ended { note(share.key, 1) }
     }
     guard now >= paidAt else { return [] }
-    // A telling that is due has its turn, however many requests end.
-    let bodies = now >= tellAt && hasNews ? tell(now) : tellFreed()
+    // Neither waits for the other, however many requests end and however much is to be told.
+    let bodies = tellFreed() + (now >= tellAt && hasNews ? tell(now) : [])
     let bytes = bodies.reduce(0) { $0 + $1.count + ConcurrencyExchange.datagramOverhead } * peers.count
     paidAt = now &+ UInt64(bytes) * 1_000_000_000 / ConcurrencyExchange.bytesPerSecond
     return bodies

@@ -36,8 +36,10 @@ public struct ConcurrencyTable: Sendable {
     var generation: UInt64
     var begun: UInt64 = 0
     var ended: UInt64 = 0
+    /// Calls of `age` since it was told.
+    var age: UInt8 = 0
 
-    var inFlight: UInt64 { begun - min(ended, begun) }
+    var inFlight: UInt64 { age >= ConcurrencyTable.ageMax ? 0 : begun - min(ended, begun) }
   }
 
   private struct Entry: Sendable {
@@ -52,10 +54,14 @@ public struct ConcurrencyTable: Sendable {
     /// Other members', at most one life each.
     var others: [Pair] = []
     var isChanged = false
+    /// An end has come into `ended` since the last look.
+    var hasEnded = false
 
     var inFlight: UInt64 { others.reduce(here) { $0.addingReportingOverflow($1.inFlight).0 } }
     var isIdle: Bool { here == 0 && others.allSatisfy { $0.inFlight == 0 } && !isChanged }
   }
+
+  static let ageMax: UInt8 = 4
 
   public let keysMax: Int
   public let membersMax: Int
@@ -102,6 +108,7 @@ public struct ConcurrencyTable: Sendable {
     note(slot)
     guard entries[slot].begun - entries[slot].ended > entries[slot].here else { return false }
     entries[slot].ended += 1
+    entries[slot].hasEnded = true
     return true
   }
 
@@ -142,19 +149,28 @@ public struct ConcurrencyTable: Sendable {
   /// Whether counts of this node have changed since `takeChanged`.
   public var hasChanged: Bool { !changed.isEmpty }
 
-  /// A look: the keys of which this node's counts changed since the last one, oldest change first. Requests that were in flight then and
+  /// A look: the keys of which this node's shares changed since the last one, oldest change first. Requests that were in flight then and
   /// still are come into its shares.
   public mutating func takeChanged() -> [UInt64] {
     let keys = changed
     changed = []
-    for key in keys {
-      guard let slot = index.find(key) else { continue }
-      entries[slot].isChanged = false
-      entries[slot].begun = entries[slot].ended + entries[slot].lasting
+    return keys.filter { key in
+      guard let slot = index.find(key) else { return false }
+      let begun = entries[slot].ended + entries[slot].lasting
+      let isNews = entries[slot].hasEnded || begun != entries[slot].begun
+      (entries[slot].isChanged, entries[slot].hasEnded, entries[slot].begun) = (false, false, begun)
       if entries[slot].here > entries[slot].lasting { note(slot) }
       entries[slot].lasting = entries[slot].here
+      return isNews
     }
-    return keys
+  }
+
+  /// The time in which members tell again what is in flight has passed. What has gone untold `ageMax` times is over: the news of its
+  /// end was lost.
+  public mutating func age() {
+    for slot in entries.indices {
+      for at in entries[slot].others.indices where entries[slot].others[at].inFlight > 0 { entries[slot].others[at].age += 1 }
+    }
   }
 
   /// This node's counts of a key. One that has gone had nothing in flight: who heard otherwise is to hear that it has ended.

@@ -104,7 +104,9 @@ extension CounterExchange {
 
   private mutating func noteTrip(of id: MemberID, _ sample: UInt64) {
     guard let peer = peer(id) else { return }
-    peers[peer].answerTrip = peers[peer].answerTrip == 0 ? sample : (peers[peer].answerTrip * 7 + sample) / 8
+    // One quick answer ends what a stall has made of it: few questions go to who seems far.
+    let before = peers[peer].answerTrip
+    peers[peer].answerTrip = before == 0 || sample < before / 4 ? sample : (before * 7 + sample) / 8
   }
 
   /// Whether a member's answers take so long that its stand-in would be asked as well, and both would count. Tried again from time to time.

@@ -50,6 +50,12 @@ public struct RegisterEntry: Hashable, FactItem {
     ancestors = seen
   }
 
+  /// Whether a copy that somebody keeps beside the register gives way to this entry of it: also one that is later only by a clock that was
+  /// ahead, since the register stamps such writes anew.
+  public func replaces(_ copy: RegisterEntry, now: WallTime) -> Bool {
+    overrides(copy) || self != copy && copy.version.stamp.milliseconds > now.nanoseconds / 1_000_000
+  }
+
   /// Whether this holds against another entry of that name: the later write; the rest makes the order total should two writes ever bear
   /// one version, so that all nodes still end with the same.
   public func overrides(_ other: RegisterEntry) -> Bool {

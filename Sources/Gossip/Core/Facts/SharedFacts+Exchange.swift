@@ -48,7 +48,7 @@ extension SharedFacts {
 
   /// What to answer to a question; nil to one that cannot be read.
   public mutating func answer(_ question: [FactRecord], now: FactTime) -> [FactRecord]? {
-    guard SharedFacts.isQuestion(question), let (flags, theirBirth) = SharedFacts.head(question) else { return nil }
+    guard SharedFacts.isQuestion(question), let (flags, _) = SharedFacts.head(question) else { return nil }
     var sums: BucketDigest?
     var verdictSums: BucketDigest?
     var summary: LogSummary?
@@ -64,7 +64,6 @@ extension SharedFacts {
     let isWhole = flags.contains(.isStale)
     if isWhole { mine.insert(.isWhole) }
     var records = [head(.answer, mine)]
-    if theirBirth < birth { (birth, isDirty) = (theirBirth, true) }
     records += SharedFacts.cut(.ticketKeys, ticketKeys.keys)
     if let summary {
       records += SharedFacts.cut(.purges, log.missing(from: summary, budget: log.limits.bytesMax * 2))
@@ -119,7 +118,8 @@ extension SharedFacts {
       }
       // Where both are out of date, or of different births, neither is to be believed before the other: what both hold is merged.
       if flags.contains(.isWhole) { noteRegisterAgrees(now) }
-      if theirBirth < birth { (birth, isDirty) = (theirBirth, true) }
+      // Only with its entries: else it would take this register, which lacks them, for what has become of its own.
+      if theirBirth < birth && (!flags.contains(.isStale) || flags.contains(.isWhole)) { (birth, isDirty) = (theirBirth, true) }
       guard let summary = try SharedFacts.read(.logSummary, records, LogSummary.init(decoding:)) else { return effects }
       follow(summary, of: member, now, &effects)
     } catch {

@@ -64,8 +64,9 @@ public struct SaltTable: Sendable {
   /// Whether a counter of a remembered sender is new.
   public func isFresh(_ counter: UInt64, slot: Int) -> Bool { entries[slot].window.isFresh(counter) }
 
-  /// Whether a packet of a remembered sender was not sent before those that could bring it in.
-  public func isTimely(sentAt: UInt32, slot: Int) -> Bool { Int64(sentAt) >= entries[slot].floor }
+  /// Whether a packet of a remembered sender was not sent before those that could bring it in, then or now: the clocks may have been
+  /// set back since.
+  public func isTimely(sentAt: UInt32, slot: Int, wall: WallTime) -> Bool { Int64(sentAt) >= min(entries[slot].floor, floor(wall)) }
 
   /// The highest counter taken from a remembered sender.
   public func newest(slot: Int) -> UInt64 { entries[slot].window.newest }

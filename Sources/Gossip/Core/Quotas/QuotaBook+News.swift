@@ -135,7 +135,8 @@ extension QuotaBook {
   /// A member has heard all changes up to a number.
   public mutating func acknowledged(_ version: UInt64, by sender: CounterMember) {
     guard let peer = peers.firstIndex(where: { $0.member.id == sender.id && $0.member.generation == sender.generation }) else { return }
-    guard version <= peers[peer].told else { return }
+    // One that this node took for dead meanwhile has heard more than it was told since.
+    let version = min(version, peers[peer].told)
     // Who took this node for dead meanwhile has forgotten up to where it had heard.
     if version < peers[peer].heard { peers[peer].told = version }
     peers[peer].heard = version
