@@ -109,6 +109,22 @@ class OneNode(Deploying):
         wait_until(lambda: gateway.serving_pids and gateway.is_ready(), "it serves again")
         self.assertEqual(version(gateway), "two")
 
+    def test_a_canary_that_lacks_an_operation_which_asks_for_a_key_is_refused(self):
+        gateway = self.single(document("one", resources=2))
+        gateway.config["apis"][-1]["stages"]["prod"] = {
+            "methods": {"GET /r1": {"api_key_required": True}}, "canary": {"percent": 10, "openapi": "next.json"}}
+        gateway.write(gateway.config)
+        for resources, status in ((1, 422), (2, 200)):
+            (gateway.folder / "next.json").write_bytes(document("two", resources))
+            self.assertEqual(reload(gateway)[0], status)
+
+    def test_an_api_that_goes_as_a_cluster_comes_stays_away(self):
+        gateway = self.single(document("one"))
+        gateway.stop()
+        gateway.write({**gateway.config, "apis": gateway.config["apis"][:1], "cluster": node("a", [])["cluster"]})
+        gateway.start()
+        self.assertNotEqual(version(gateway), "one")
+
     def test_a_bad_document_keeps_the_old_one(self):
         gateway = self.single(document("one"))
         for bad in (b"{no document", b'{"openapi": "3.0.1", "info": {"title": "shop"}, "paths": {"x": {}}}'):
@@ -250,6 +266,18 @@ class ThreeNodes(Deploying):
         nodes[1].write(nodes[1].config)
         self.assertEqual(reload(nodes[1])[0], 200)
         self.assertEqual([version(n) for n in nodes], ["two", "two", "one"])
+
+    def test_a_node_starts_though_what_it_served_of_others_needs_what_is_gone(self):
+        stock = {"upstreams": {"stock": {"endpoints": ["127.0.0.1:9"]}}}
+        first = self.start(deploying({**node("a", []), **stock}), document("one", upstream="stock"))
+        second = self.start({**node("b", [gossip_address(first)]), **stock})
+        self.agree([first, second], "one")
+        second.stop()
+        put(first, document("two"))
+        self.assertEqual(reload(first)[0], 200)
+        second.write({**second.config, "upstreams": {}})
+        second.start()
+        self.agree([first, second], "two")
 
     def test_under_load_no_request_fails(self):
         nodes = self.three(document("0", resources=300))

@@ -320,6 +320,16 @@ class ByOperators(unittest.TestCase):
             self.assertEqual(self.post(gateway, "delete", name="new")[0], 200)
             opens(rotated, 403)
 
+    def test_a_file_of_keys_that_cannot_be_read_is_not_written_over(self):
+        with Gateway(keyed()) as gateway:
+            self.post(gateway, "create", name="old", plans=["gold"])
+            gateway.stop()
+            file = gateway.folder / "var/api-keys"
+            file.write_bytes(damaged := file.read_bytes()[:-1])
+            gateway.start()
+            self.assertEqual(self.post(gateway, "create", name="new", plans=["gold"])[0], 200)
+            self.assertEqual([aside.read_bytes() for aside in file.parent.glob("api-keys.unread-*")], [damaged])
+
     def test_what_cannot_be_is_refused_with_its_reason(self):
         with Gateway(keyed()) as gateway:
             for path, body, status, reason in (

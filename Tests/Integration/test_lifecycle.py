@@ -5,6 +5,7 @@ import pathlib
 import signal
 import socket
 import subprocess
+import tempfile
 import threading
 import unittest
 import unittest.mock
@@ -176,6 +177,31 @@ class Reloading(LifecycleTestCase):
         wait_until(is_gone, "the old listener is closed")
         self.assertTrue(serves(new))
 
+    def test_another_admin_address_waits_for_a_restart_and_so_does_its_lack_of_a_token(self):
+        address, bearer = loopback(free_port()), {"Authorization": "Bearer " + "t" * 32}
+        gateway = self.serve(admin={"listen": address, "token": "t" * 32})
+        gateway.write({**self.config, "admin": {"listen": loopback(free_port())}})
+        for _ in range(2):
+            answer = gateway.admin("/reload", "POST", {**bearer, "Content-Type": "application/json"}, "{}")
+            self.assertIn("all of admin: a change needs a restart", answer.text)
+        self.assertEqual((gateway.admin("/config").status, gateway.admin("/config", fields=bearer).status), (401, 200))
+
+    def test_clients_of_a_listener_that_is_gone_reach_no_more_than_before(self):
+        (folder := pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "api.json").write_text(json.dumps(
+            {"openapi": "3.0.1", "info": {"title": "public", "version": "1"}, "paths": {}}))
+        config = configuration(self.upstream.port)
+        config["apis"].append({"name": "public", "openapi": str(folder), "stages": {"prod": {}}})
+        config["listeners"] += [{"address": loopback(free_port()), "api": "public"}, {"address": loopback(free_port())}]
+        gateway = self.enterContext(Gateway(config))
+        bound, free, idle = (self.enterContext(gateway.wire(index)) for index in (1, 2, 2))
+        self.assertEqual((gateway.wire(1).request("GET", "/").status, idle.request("GET", "/").status), (403, 200))
+        gateway.write({**config, "listeners": config["listeners"][:1]})
+        gateway.admin("/reload", "POST", {"Content-Type": "application/json"}, "{}")
+        self.assertEqual(idle.socket.recv(1), b"")
+        self.assertEqual(bound.request("GET", "/").status, 421)
+        answer = free.request("GET", "/")
+        self.assertEqual((answer.status, answer.get("connection")), (200, "close"))
+
     def test_a_bad_reload_keeps_the_last_good_configuration(self):
         gateway = self.serve()
         self.reroute(gateway, "good")
@@ -221,6 +247,15 @@ class Crashing(LifecycleTestCase):
                 # Nobody is refused meanwhile: the sockets are the master's, and its queue waits for the next server.
                 self.assertEqual(gateway.get("/").status, 200)
                 self.assertNotEqual(gateway.serving_pid, victim)
+
+    def test_after_a_crash_a_port_that_is_taken_is_as_bad_a_file_as_any(self):
+        gateway = self.serve()
+        spare = free_port()
+        gateway.write({**self.config, "listeners": self.config["listeners"] + [{"address": loopback(p)} for p in (spare, self.upstream.port)]})
+        os.kill(victim := gateway.serving_pid, signal.SIGKILL)
+        wait_until(lambda: victim not in gateway.serving_pids, "the serving process is gone")
+        self.assertEqual(gateway.get("/").status, 200)
+        self.assertRaises(ConnectionRefusedError, Wire, spare)
 
     def test_a_crash_leaves_a_report(self):
         gateway = self.serve()

@@ -65,6 +65,11 @@ private struct SeededGenerator: RandomNumberGenerator {
     #expect(faults.first?.reason.contains("more than 200000 values once its aliases are expanded") == true)
   }
 
+  @Test func aliasesOfALongTextAreRefusedByTheirBytes() {
+    let document = "a: &a \(String(repeating: "x", count: 100_000))\nb: [\(String(repeating: "*a, ", count: 1000))]\n"
+    #expect(load(Array(document.utf8)).faults.first?.reason.contains("aliases are expanded") == true)
+  }
+
   @Test func anAliasBombInsideAKeyIsRefusedToo() {
     var document = "a: &a0 [x, x, x, x, x, x, x, x, x, x]\n"
     for level in 1...30 { document += "? &a\(level) [\((0..<10).map { _ in "*a\(level - 1)" }.joined(separator: ", "))]\n: 1\n" }

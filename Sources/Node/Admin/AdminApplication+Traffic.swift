@@ -62,12 +62,13 @@ extension AdminApplication {
       return .now(.message(400, "/apis knows minutes=1 to minutes=\(TrafficViews.minutesMax)."))
     }
     let now = thisMinute
+    let from = now - min(now, minutes - 1)
     let isLocal = AdminPath.value(of: "scope", in: request.query) == "node"
     return .later { [source] tell in
       source.trafficSeries { series in
         let recent = series.filter { UInt64($0.lastMinute) + UInt64(minutes) > UInt64(now) }.map(\.series)
-        source.findTraffic(recent.map(\.number), from: now - minutes + 1, through: now, periods: nil, isLocal: isLocal) { found in
-          tell(AdminViews.response(TrafficViews.apis(recent, found, from: now - minutes + 1, through: now), format))
+        source.findTraffic(recent.map(\.number), from: from, through: now, periods: nil, isLocal: isLocal) { found in
+          tell(AdminViews.response(TrafficViews.apis(recent, found, from: from, through: now), format))
         }
       }
     }
@@ -102,18 +103,19 @@ extension AdminApplication {
 
   func page() -> Answer {
     let now = thisMinute
+    let (hourAgo, lately) = (now - min(now, 59), now - min(now, 4))
     return .later { [self] tell in
       source.gatherViews(AdminPath.overview.rawValue) { [self] views in
         source.trafficSeries { [self] series in
           let hourly = series.filter { UInt64($0.lastMinute) + 60 > UInt64(now) && $0.series.stage == nil }.map(\.series)
           let recent = series.filter { UInt64($0.lastMinute) + 5 > UInt64(now) }.map(\.series)
-          source.findTraffic(hourly.map(\.number), from: now - 59, through: now, periods: nil, isLocal: false) { [self] hour in
-            source.findTraffic(recent.map(\.number), from: now - 4, through: now, periods: nil, isLocal: false) { [self] found in
+          source.findTraffic(hourly.map(\.number), from: hourAgo, through: now, periods: nil, isLocal: false) { [self] hour in
+            source.findTraffic(recent.map(\.number), from: lately, through: now, periods: nil, isLocal: false) { [self] found in
               let page = OverviewPage(
                 identity: identity, cluster: source.cluster(),
                 nodes: views.map { ($0.node, $0.response.flatMap { $0.status == 200 ? try? JSONValue.parse($0.body) : nil }) },
-                apis: TrafficViews.apis(recent, found, from: now - 4, through: now),
-                hour: TrafficViews.apis(hourly, hour, from: now - 59, through: now), deployments: changes)
+                apis: TrafficViews.apis(recent, found, from: lately, through: now),
+                hour: TrafficViews.apis(hourly, hour, from: hourAgo, through: now), deployments: changes)
               tell(page.response)
             }
           }

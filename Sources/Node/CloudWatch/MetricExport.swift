@@ -74,7 +74,7 @@ final class MetricExport: @unchecked Sendable {
     (self.recorder, self.cache, self.workers, self.node, self.log, self.time) = (recorder, cache, workers, node, log, time)
     (namespace, logGroup) = (settings.namespace, settings.logGroup)
     sink = settings.embedded.flatMap { MetricSink.Place($0) }.map { MetricSink($0) }
-    written = UInt32(time.wall().nanoseconds / 60_000_000_000) - 1
+    written = max(UInt32(time.wall().nanoseconds / 60_000_000_000), 1) - 1
   }
 
   /// Takes over where the service is to be reached.
@@ -124,7 +124,7 @@ final class MetricExport: @unchecked Sendable {
       (written, waitsUntil, doubted) = (min(written, left), 0, left)
     }
     if !isSending, let left = doubted.take(), let noted, noted > left { note(left) }
-    if let sink { write(to: sink, through: minute - 1) }
+    if let sink { write(to: sink, through: max(minute, 1) - 1) }
     let (target, entry, hasBegun) = shared.withLock { ($0.target, $0.entry, $0.hasBegun) }
     guard hasBegun, isEnlisted(canSend: target != nil), let target, isSender else { return }
     guard now % 60 >= MetricExport.delay, now >= waitsUntil, !isSending else { return }

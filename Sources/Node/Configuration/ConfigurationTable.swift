@@ -252,7 +252,7 @@ enum ConfigurationTable {
         "Networks of proxies in front of us. What `X-Forwarded-*` and `Forwarded` say is believed from them only and dropped otherwise."),
       .init(
         "hops", .integer(0...32), "0",
-        "Proxies in front of us on every way: so many entries from the right of `X-Forwarded-For` are believed without being in `trusted`."
+        "Proxies in front of us on every way, `trusted` ones too: so many entries from the right of `X-Forwarded-For` are believed."
       ),
       .init(
         "mode", .choice(["append", "replace", "off"]), "append",

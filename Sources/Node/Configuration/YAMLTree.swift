@@ -30,7 +30,7 @@ struct YAMLNode: Sendable {
 
   let content: Content
   let mark: YAMLMark
-  /// Nodes in this subtree with aliases expanded, itself included.
+  /// Nodes in this subtree with aliases expanded, itself included; every 64 bytes of a text count as one more.
   let expandedCount: Int
 }
 
@@ -110,7 +110,7 @@ struct YAMLTree {
     let node: YAMLNode
     switch event.kind {
     case .scalar:
-      node = YAMLNode(content: .scalar(event.text, plain: event.plain), mark: event.mark, expandedCount: 1)
+      node = YAMLNode(content: .scalar(event.text, plain: event.plain), mark: event.mark, expandedCount: 1 + event.text.utf8.count / 64)
     case .sequenceStart:
       var items: [YAMLNode] = []
       var size = 1

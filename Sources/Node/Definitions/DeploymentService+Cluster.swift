@@ -55,7 +55,7 @@ extension DeploymentService {
       // Nobody deletes a deployment: a register that was replaced has forgotten it, and is told.
       let (loop, known) = state.withLock { ($0.loop, $0.ledger[id].ruling?.entry) }
       if let known { loop?.post { $0.restore([known]) } }
-    } else if state.withLock({ $0.ledger.hear(entry) }) {
+    } else if state.withLock({ $0.ledger.hear(entry, now: SystemTime().wall()) }) {
       follow(id)
     }
   }

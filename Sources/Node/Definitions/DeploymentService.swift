@@ -310,7 +310,8 @@ extension DeploymentService.Plan {
       let before = occasion == .start ? served : nil
       wishes.append(.init(id: id, first: file?.source, fallback: before ?? file?.source, isSure: before == nil))
     case .follow:
-      var first = served
+      // What has left the file, and of which the cluster knows nothing, is nobody's.
+      var first = step == .follow(.absent) && known.ruling == nil ? nil : served
       if let ruling = known.ruling {
         if ruling.digest == nil {
           first = nil
@@ -321,7 +322,12 @@ extension DeploymentService.Plan {
           first = source(id, digest)
         }
       }
-      let isSure = first?.digest == served?.digest || served == nil && file != nil && occasion != .heard
+      let isFiled = first != nil && first?.digest == file?.source.digest
+      // What another node has deployed does not keep this one from starting, and so from hearing of what has been deployed since.
+      if occasion == .start && first != nil && first?.digest == served?.digest && !isFiled && step != .follow(.unreadable) {
+        return wishes.append(.init(id: id, first: first, fallback: nil, isSure: false))
+      }
+      let isSure = first?.digest == served?.digest || served == nil && isFiled && occasion != .heard
       wishes.append(.init(id: id, first: first, fallback: isSure ? first : served, isSure: isSure))
     }
   }

@@ -147,6 +147,17 @@ struct Deployments {
         continue
       }
       guard let next = canary.path.map({ read($0, of: revision, from, api) }) ?? source else { continue }
+      if canary.path != nil {
+        // An operation that it calls otherwise would go without them.
+        var guarded = StageDefinition(name: settings.name)
+        for method in settings.methods where method.needsKey == true || method.throttles?.isEmpty == false {
+          guarded.methodSettings[method.operation] = StageDefinition.MethodSettings()
+        }
+        for fault in guarded.faults(for: next.definition) {
+          let reason = "asks for a key or has a limit, but in the canary's document: \(fault.reason)"
+          faults.append(told(StageFault(path: fault.path, reason: reason), settings.name, from))
+        }
+      }
       guard let other = compile(next, stage, identity(next), pools, true, options), let plan else { continue }
       deployed.append(DeployedStage(plan, canary: other, canaryPercent: canary.percent, stickyHeader: canary.stickyHeader))
     }

@@ -57,7 +57,9 @@ final class RevisionStore: Sendable {
   func revision(_ digest: RevisionDigest) -> Revision? { bytes(of: digest).flatMap { try? Revision($0) } }
 
   func bytes(of digest: RevisionDigest) -> [UInt8]? {
-    let (bytes, database) = state.withLock { ($0.revisions[digest], $0.database) }
+    let (bytes, database) = state.withLock { state in
+      (state.revisions[digest], state.fault != nil && state.revisions[digest] == nil ? open(&state) : state.database)
+    }
     if let bytes { return bytes }
     do throws(DiskFault) { return try database?.record(RevisionStore.key(digest)) } catch {
       log.error("a deployed revision cannot be read", ["revision": .string(digest.short), "reason": .string(error.description)])
@@ -76,7 +78,7 @@ final class RevisionStore: Sendable {
 
   /// Keeps the ledger, and forgets the revisions that only the one before it named.
   func keep(_ ledger: DeploymentLedger, over before: DeploymentLedger) {
-    if ledger == before { return }
+    if ledger == before { return state.withLock { catchUp(&$0) } }
     let gone = before.revisions.subtracting(ledger.revisions)
     state.withLock { state in
       state.ledger = ledger.bytes
@@ -86,9 +88,19 @@ final class RevisionStore: Sendable {
   }
 
   /// Gives the files back.
-  func close() { state.withLock { $0.database = nil } }
+  func close() {
+    state.withLock { state in
+      catchUp(&state)
+      state.database = nil
+    }
+  }
 
   // MARK: the disk
+
+  /// Writes what a disk that failed has not taken.
+  private func catchUp(_ state: inout State) {
+    if state.ledger != nil || !state.revisions.isEmpty { write(&state, removing: []) }
+  }
 
   private func write(_ state: inout State, removing: [[UInt8]]) {
     guard let database = open(&state) else { return }

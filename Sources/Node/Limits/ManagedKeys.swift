@@ -62,16 +62,17 @@ final class ManagedKeys: @unchecked Sendable {
 
   /// An entry of the register that another node wrote, or this one in an earlier life.
   func hear(_ entry: RegisterEntry) {
-    guard take(entry) else { return }
+    guard take(entry, if: { entry.replaces($0, now: SystemTime().wall()) }) else { return }
     queue.async { [self] in keep() }
     changed()
   }
 
+  /// - Parameter holds: against what is known of the name.
   /// - Returns: whether it is news.
-  private func take(_ entry: RegisterEntry) -> Bool {
+  private func take(_ entry: RegisterEntry, if holds: (RegisterEntry) -> Bool) -> Bool {
     guard let name = ManagedKey.name(entry.name) else { return false }
     return state.withLock { state in
-      if let known = state.entries[name], !entry.overrides(known) { return false }
+      if let known = state.entries[name], !holds(known) { return false }
       state.entries[name] = entry
       return true
     }
@@ -160,7 +161,7 @@ final class ManagedKeys: @unchecked Sendable {
       let written = try RegisterWrite.write(
         ManagedKey.registerName(name), isDeleted ? nil : next.value, over: over, by: loop, after: last)
       // Kept before anybody is told that it is done.
-      _ = take(written)
+      _ = take(written, if: written.overrides)
       keep()
       changed()
     } catch {
@@ -209,7 +210,12 @@ final class ManagedKeys: @unchecked Sendable {
   // MARK: the disk
 
   private func read() -> [RegisterEntry] {
-    guard case .success(let bytes) = NamedFile.read(path, bytesMax: ManagedKeys.fileBytesMax) else { return [] }
+    guard FileManager.default.fileExists(atPath: path) else { return [] }
+    let bytes: [UInt8]
+    switch NamedFile.read(path, bytesMax: ManagedKeys.fileBytesMax) {
+    case .success(let read): bytes = read
+    case .failure(let refusal): return setAside(because: refusal.reason)
+    }
     // SAFETY: the array outlives the call; what is read is copied out of it.
     let entries = bytes.withUnsafeBytes { bytes in
       try? { () throws(ByteReadError) -> [RegisterEntry] in
@@ -219,8 +225,17 @@ final class ManagedKeys: @unchecked Sendable {
         return entries
       }()
     }
-    if entries == nil { log.error("API keys of earlier cannot be read; the other nodes tell what they know", ["file": .string(path)]) }
-    return entries ?? []
+    return entries ?? setAside(because: "is damaged")
+  }
+
+  /// Keeps a file that cannot be read from being written over.
+  /// - Returns: no keys.
+  private func setAside(because reason: String) -> [RegisterEntry] {
+    let aside = "\(path).unread-\(Int(Date().timeIntervalSince1970))"
+    log.error(
+      "API keys of earlier cannot be read; the other nodes tell what they know",
+      ["file": .string(rename(path, aside) == 0 ? aside : path), "reason": .string("it \(reason)")])
+    return []
   }
 
   private func keep() {

@@ -36,6 +36,8 @@ final class ServingProcess {
   var workers: [WorkerThread] = []
   var upstreams: ControlBox<UpstreamRegistry>!
   var current: CompiledConfiguration!
+  /// What the process began with: some of it holds until a restart.
+  var first: Configuration!
   var revision: UInt64 = 0
   var requestLogs = RequestLogs()
   var observer: NodeObserver!
@@ -79,14 +81,18 @@ final class ServingProcess {
   // MARK: starting
 
   func start() -> Bool {
-    guard let (attempt, loaded) = loadForStart() else { return false }
+    guard var start: (attempt: Attempt, loaded: Loaded) = loadForStart() else { return false }
+    var sockets: [[Int32]]
+    do { sockets = try openForStart(&start) } catch {
+      report("\(error)")
+      return false
+    }
+    let (attempt, loaded, adminSockets) = (start.attempt, start.loaded, sockets.removeLast())
     let (compiled, configuration) = (loaded.compiled, loaded.compiled.configuration)
+    first = configuration
     log.set(level: configuration.log.level)
     link.data(path: configuration.node.data)
     do {
-      _ = try openRequestLogs(configuration, before: nil, workers: configuration.node.workers)
-      let sockets = try compiled.listeners.map { try link.listen($0.address, count: configuration.node.workers) }
-      let adminSockets = try link.listen(compiled.admin.address, count: 1)
       try makeWorkers(configuration)
       if let settings = configuration.cluster {
         peers = ControlBox(PeerWatch(try ClusterPeers(try ClusterService.ring(settings), cluster: settings.name), cache))
@@ -128,7 +134,7 @@ final class ServingProcess {
 
   /// - Returns: the logs that are to be closed when nobody writes to them any more.
   func openRequestLogs(_ configuration: Configuration, before: Configuration?, workers: Int) throws -> RequestLogs {
-    if exemplars == nil { exemplars = ExemplarBook(workers: workers) }
+    if before == nil { exemplars = ExemplarBook(workers: workers) }
     let collector = collector
     let (logs, retired) = try requestLogs.changed(from: before, to: configuration) { settings, node in
       let resource = TelemetryResource(service: settings.service, node: node, version: Version.number)
@@ -206,7 +212,7 @@ final class ServingProcess {
     revision += 1
     let revision = revision
     if let settings = compiled.configuration.cluster, let ring = try? ClusterService.ring(settings) {
-      limiters.use(ring, cluster: settings.name)
+      limiters.use(ring, cluster: first.cluster?.name ?? settings.name)
     }
     let (upstreams, workers, options) = (upstreams!, workers, compiled.upstreams)
     // The other nodes stand in front of what is configured.
@@ -302,7 +308,9 @@ final class ServingProcess {
       case .masterGone?: return MasterExit.failedCleanup
       case nil:
         let wishes = state.takeWishes()
-        if wishes.contains(.reload) { reload() } else if wishes.contains(.deployments) { deploy(.heard) }
+        if wishes.contains(.reload) { reload() }
+        // Also behind a reload, which may have been refused.
+        if wishes.contains(.deployments) { deploy(.heard) }
         if wishes.contains(.keys) { publishKeys() }
       }
     }

@@ -164,6 +164,13 @@ final class ServerState: AdminSource, @unchecked Sendable {
     _ = write(wishes, &one, 8)
   }
 
+  func show(certificatesOf compiled: CompiledConfiguration) {
+    let certificates = (compiled.listeners + [compiled.admin]).flatMap { listener in
+      (listener.tls?.certificates ?? []).map { (listener.address, $0) }
+    }
+    published.withLock { $0.certificates = certificates }
+  }
+
   /// What the admin listener serves by.
   func adminSnapshot(_ compiled: CompiledConfiguration) -> Snapshot {
     let identity = AdminIdentity(
@@ -174,10 +181,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
     AdminClient.trust(shown, compiled.configuration)
     let application = AdminApplication(options, identity: identity, statistics: statistics, source: self)
     admin.withLock { $0 = application }
-    let certificates = (compiled.listeners + [compiled.admin]).flatMap { listener in
-      (listener.tls?.certificates ?? []).map { (listener.address, $0) }
-    }
-    published.withLock { $0.certificates = certificates }
+    show(certificatesOf: compiled)
     var limits = compiled.limits
     limits.bodyBytesMax = 1 << 20
     return Snapshot(

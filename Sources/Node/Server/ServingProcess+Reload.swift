@@ -27,21 +27,49 @@ extension ServingProcess {
   func loadForStart() -> (Attempt, Loaded)? {
     let attempt = load(.start)
     if let good = attempt.loaded { return (attempt, good) }
-    if let bytes = (try? link.kept()) ?? nil {
-      var kept = compile(
-        Configuration.load(
-          bytes: bytes, file: path, environment: ProcessInfo.processInfo.environment, checkRouteKeys: SnapshotCompiler.checkRouteKeys),
-        .start)
-      kept.bytes = bytes
-      if let good = kept.loaded {
-        log.error("the configuration is bad; serving by the last good one", ["faults": .array(attempt.faults.map { .string($0) })])
-        mainCells.add(lifecycle.reloadFailures)
-        return (kept, good)
-      }
-    }
+    if let kept = loadLastGood(for: attempt.faults) { return kept }
     for fault in attempt.faults { report(fault) }
     report("nothing was started: \(attempt.faults.count) fault\(attempt.faults.count == 1 ? "" : "s") in \(path)")
     return nil
+  }
+
+  /// What an earlier life of this process served by.
+  /// - Parameter faults: why the file will not do.
+  func loadLastGood(for faults: [String]) -> (Attempt, Loaded)? {
+    guard let bytes = (try? link.kept()) ?? nil else { return nil }
+    var kept = compile(
+      Configuration.load(
+        bytes: bytes, file: path, environment: ProcessInfo.processInfo.environment, checkRouteKeys: SnapshotCompiler.checkRouteKeys),
+      .start)
+    kept.bytes = bytes
+    guard let good = kept.loaded else { return nil }
+    log.error("the configuration is bad; serving by the last good one", ["faults": .array(faults.map { .string($0) })])
+    mainCells.add(lifecycle.reloadFailures)
+    return (kept, good)
+  }
+
+  /// Takes the sockets and the logs of a configuration; after a crash, where they cannot be had, those of the one that was good last.
+  /// - Returns: the sockets of each listener, and last the admin listener's.
+  func openForStart(_ start: inout (attempt: Attempt, loaded: Loaded)) throws -> [[Int32]] {
+    var opened: [(address: String, descriptors: [Int32])] = []
+    func open(_ compiled: CompiledConfiguration) throws {
+      let workers = compiled.configuration.node.workers
+      for listener in compiled.listeners { opened.append((listener.address, try link.listen(listener.address, count: workers))) }
+      opened.append((compiled.admin.address, try link.listen(compiled.admin.address, count: 1)))
+      _ = try openRequestLogs(compiled.configuration, before: nil, workers: workers)
+    }
+    do { try open(start.loaded.compiled) } catch {
+      guard let kept = loadLastGood(for: ["\(error)"]) else { throw error }
+      start = kept
+      let wanted = (start.loaded.compiled.listeners + [start.loaded.compiled.admin]).map(\.address)
+      for (address, descriptors) in opened {
+        for descriptor in descriptors { close(descriptor) }
+        if !wanted.contains(address) { try? link.unlisten(address) }
+      }
+      opened = []
+      try open(start.loaded.compiled)
+    }
+    return opened.map(\.descriptors)
   }
 
   private func load(_ occasion: DeploymentOccasion) -> Attempt {
@@ -127,7 +155,8 @@ extension ServingProcess {
     let compiled = loaded.compiled
     let before = current.configuration
     let after = compiled.configuration
-    warn(of: after, over: before)
+    let postponed = ServingProcess.keysNeedingRestart(after, over: first)
+    for key in postponed { log.warning("a change needs a restart", ["key": .string(key)]) }
     let known = Set(current.listeners.map(\.address))
     var opened: [(index: Int, descriptors: [Int32])] = []
     for (index, listener) in compiled.listeners.enumerated() where !known.contains(listener.address) {
@@ -159,13 +188,20 @@ extension ServingProcess {
     deployments.serves(loaded.plan, loaded.trial)
     for (index, descriptors) in opened { listen(descriptors, listener: index) }
     let state = state
-    control.worker.post { $0.adopt(state.adminSnapshot(compiled), listings: []) }
+    // What is meant for another address, such as having no token, must not come to hold at this one.
+    if after.admin.listen == first.admin.listen {
+      control.worker.post { $0.adopt(state.adminSnapshot(compiled), listings: []) }
+    } else {
+      state.show(certificatesOf: compiled)
+    }
     try? link.keep(configuration: attempt.bytes)
     retired.close()
     if let cluster, let settings = after.cluster {
       cluster.adopt(settings, before: before.cluster, zone: after.node.zone, on: control)
       cluster.serves(definitions: after.definitions)
-      if let peers, let ring = try? ClusterService.ring(settings) { try? peers.value.links.use(ring, cluster: settings.name) }
+      if let peers, let name = first.cluster?.name, let ring = try? ClusterService.ring(settings) {
+        try? peers.value.links.use(ring, cluster: name)
+      }
     }
     mainCells.add(lifecycle.reloads)
     link.status("serving, revision \(revision)")
@@ -174,7 +210,7 @@ extension ServingProcess {
       state.record(
         OperatorRequest(target: "SIGHUP", client: SocketAddress(ipv4: 0x7f00_0001, port: 0), admission: "this machine", status: 200))
     }
-    answer(asked, deployed, attempt.warnings + warnings(loaded))
+    answer(asked, deployed, attempt.warnings + postponed.map { "\($0): a change needs a restart" } + warnings(loaded))
   }
 
   /// What an operator should know of deployments although the reload went well.
@@ -187,19 +223,18 @@ extension ServingProcess {
     return refused + (deployments.store.fault.map { ["deployments would not survive a restart: \($0)"] } ?? [])
   }
 
-  private func warn(of after: Configuration, over before: Configuration) {
+  private static func keysNeedingRestart(_ after: Configuration, over before: Configuration) -> [String] {
     var metrics = after.metrics
     metrics.cloudWatch = before.metrics.cloudWatch
-    for (key, differs) in [
+    let keys: [(name: String, differs: Bool)] = [
       ("node.workers", before.node.workers != after.node.workers), ("node.data", before.node.data != after.node.data),
-      ("admin.listen", before.admin.listen != after.admin.listen),
+      ("admin.listen, and with it all of admin", before.admin.listen != after.admin.listen),
       ("cluster.listen", before.cluster?.listen != after.cluster?.listen), ("cluster.name", before.cluster?.name != after.cluster?.name),
       ("cache.ram", before.cache.ramBytes != after.cache.ramBytes), ("cache.disk", before.cache.diskBytes != after.cache.diskBytes),
       ("cache.disk_key", before.cache.diskKey != after.cache.diskKey),
       ("metrics", before.metrics != metrics), ("cluster.advertise", before.cluster?.advertise != after.cluster?.advertise),
-    ] where differs {
-      log.warning("a change needs a restart", ["key": .string(key)])
-    }
+    ]
+    return keys.filter(\.differs).map(\.name)
   }
 
   /// Tells who asked for a reload when the other nodes have followed, or have had the time to.

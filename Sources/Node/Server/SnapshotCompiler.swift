@@ -135,9 +135,11 @@ final class SnapshotCompiler {
   }
 
   private func compile(_ listener: Configuration.Listener) throws(CompileFault) -> ListenerOptions {
-    ListenerOptions(
+    var options = ListenerOptions(
       address: listener.address.description, port: listener.address.port,
       tls: try compile(listener.tls, listener.address.description), proxyProtocol: listener.proxyProtocol, http2: listener.http2)
+    options.isRestricted = listener.api != nil
+    return options
   }
 
   private func compile(_ tls: Configuration.ServerTLS?, _ place: String) throws(CompileFault) -> TLSServerContext? {

@@ -48,6 +48,8 @@ final class TrafficRecorder: @unchecked Sendable {
   private var kept: Kept
   /// How often that was halved.
   private var shortening: UInt32 = 0
+  /// Before this minute there are only hours, though there may be room for more by now.
+  private let rolledUp = Locked<UInt32>(0)
   private let time: any TimeSource
   /// Reaches the other nodes.
   private let cache: CacheService
@@ -84,6 +86,7 @@ final class TrafficRecorder: @unchecked Sendable {
   func start() {
     queue.async { [self] in
       for known in store.series() { book.see(known, isSaved: true) }
+      rolledUp.withLock { $0 = store.rolledUp ?? 0 }
       schedule()
     }
   }
@@ -131,23 +134,10 @@ final class TrafficRecorder: @unchecked Sendable {
       if i == readings.count { readings.append(TrafficCount()) }
       // Counted first of all, so that nothing else has changed where this has not.
       if registry.total(meter.requests, cells) == readings[i].requests { continue }
-      let reading = read(meter)
+      let reading = TrafficCount(meter, registry, cells)
       book.count(reading.since(readings[i]), of: series, in: minute)
       readings[i] = reading
     }
-  }
-
-  private func read(_ meter: TrafficMeter) -> TrafficCount {
-    var count = TrafficCount()
-    count.requests = registry.total(meter.requests, cells)
-    count.clientErrors = registry.total(meter.clientErrors, cells)
-    count.serverErrors = registry.total(meter.serverErrors, cells)
-    count.cacheHits = registry.total(meter.cacheHits, cells)
-    count.cacheMisses = registry.total(meter.cacheMisses, cells)
-    count.latency = Distribution(registry.snapshot(meter.latency, cells))
-    count.integrationLatency = Distribution(registry.snapshot(meter.integrationLatency, cells))
-    count.bytes = Distribution(registry.snapshot(meter.bytes, cells))
-    return count
   }
 
   private var thisMinute: UInt32 { UInt32(truncatingIfNeeded: time.wall().nanoseconds / 60_000_000_000) }
@@ -155,15 +145,21 @@ final class TrafficRecorder: @unchecked Sendable {
   private func save() {
     let (series, minutes) = book.takeUnsaved()
     if !store.save(series, minutes) { book.saveAgain(series, minutes) }
-    book.forget(before: thisMinute &- TrafficRecorder.minutesInHand)
+    book.forget(before: thisMinute - min(thisMinute, TrafficRecorder.minutesInHand))
   }
 
   /// The first minute that is kept as such; what was before is by the hour.
-  var firstMinute: UInt32 { (thisMinute - min(thisMinute, kept.byMinute)) / 60 * 60 }
+  var firstMinute: UInt32 {
+    let (now, rolledUp) = (thisMinute, rolledUp.withLock { $0 })
+    return max((now - min(now, kept.byMinute)) / 60 * 60, rolledUp <= now ? rolledUp : 0)
+  }
 
   private func expire() {
     let isTooMuch = fit(store.bytes)
-    store.rollUp(before: firstMinute, of: Array(book.series.keys))
+    let border = firstMinute
+    rolledUp.withLock { $0 = border }
+    store.rolledUp = border
+    store.rollUp(before: border, of: Array(book.series.keys))
     let first = thisMinute - min(thisMinute, max(kept.byHour, kept.byMinute))
     let gone = book.forgetSeries(before: first)
     store.forget(before: first, of: Array(book.series.keys), gone: gone)

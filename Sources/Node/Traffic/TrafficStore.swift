@@ -15,6 +15,7 @@ final class TrafficStore {
 
   private static let seriesMark: UInt8 = 1
   private static let sentKey: [UInt8] = [3]
+  private static let rolledUpKey: [UInt8] = [5]
 
   let folder: String
   private let log: NodeLog
@@ -107,17 +108,27 @@ final class TrafficStore {
 
   /// The last minute that was sent to CloudWatch.
   var sent: UInt32? {
-    get {
-      guard database != nil || DiskFolder.hasDatabase(folder) else { return nil }
-      let value = use { database throws(DiskFault) in try database.record(TrafficStore.sentKey) } ?? nil
-      return value.flatMap { TrafficStore.read($0) { reader throws(ByteReadError) in try reader.readUInt32() } }
-    }
-    set {
-      guard let newValue else { return }
-      var writer = ByteWriter(reserving: 4)
-      writer.write(newValue)
-      _ = use { database throws(DiskFault) in try database.write([(TrafficStore.sentKey, writer.bytes)], removing: []) }
-    }
+    get { minute(at: TrafficStore.sentKey) }
+    set { keep(newValue, at: TrafficStore.sentKey) }
+  }
+
+  /// The minute before which all was summed up by the hour.
+  var rolledUp: UInt32? {
+    get { minute(at: TrafficStore.rolledUpKey) }
+    set { if database != nil { keep(newValue, at: TrafficStore.rolledUpKey) } }
+  }
+
+  private func minute(at key: [UInt8]) -> UInt32? {
+    guard database != nil || DiskFolder.hasDatabase(folder) else { return nil }
+    let value = use { database throws(DiskFault) in try database.record(key) } ?? nil
+    return value.flatMap { TrafficStore.read($0) { reader throws(ByteReadError) in try reader.readUInt32() } }
+  }
+
+  private func keep(_ minute: UInt32?, at key: [UInt8]) {
+    guard let minute else { return }
+    var writer = ByteWriter(reserving: 4)
+    writer.write(minute)
+    _ = use { database throws(DiskFault) in try database.write([(key, writer.bytes)], removing: []) }
   }
 
   func close() { database = nil }

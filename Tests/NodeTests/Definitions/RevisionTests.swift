@@ -109,6 +109,16 @@ import Testing
     #expect(FileManager.default.fileExists(atPath: folder.path + "/definitions-broken-1"))
   }
 
+  @Test func whatHadToWaitIsWrittenAtTheEnd() throws {
+    let place = folder.path + "/definitions"
+    #expect(FileManager.default.createFile(atPath: place, contents: nil))
+    let store = RevisionStore(data: folder.path, log: NodeLog(descriptor: -1))
+    store.keep(kept("a"), over: DeploymentLedger())
+    try FileManager.default.removeItem(atPath: place)
+    store.close()
+    #expect(RevisionStore(data: folder.path, log: NodeLog(descriptor: -1)).read() == kept("a"))
+  }
+
   @Test func whatCannotBeWrittenStaysInMemoryUntilItCan() throws {
     do {
       // A file stands where the folder is to be.

@@ -20,6 +20,16 @@ private func counted(_ requests: UInt64, latencies: [UInt64] = []) -> TrafficCou
 struct TrafficTests {
   private static func book(_ node: UInt64, life: UInt64 = 1) -> TrafficBook { TrafficBook(origin: TrafficOrigin(node: node, life: life)) }
 
+  @Test("a minute that the clock comes to again takes the place of nothing that is kept")
+  func clockSetBack() {
+    var book = TrafficTests.book(1)
+    book.count(counted(3), of: shop, in: 10)
+    let kept = Set(book.takeUnsaved().minutes.map(\.key))
+    book.forget(before: 70)
+    book.count(counted(1), of: shop, in: 10)
+    #expect(kept.isDisjoint(with: book.takeUnsaved().minutes.map(\.key)) && !book.changes(since: 0).minutes.isEmpty)
+  }
+
   @Test("distributions add up, and give back what came between two looks")
   func distributions() {
     var random = SeededRandom(seed: 7)

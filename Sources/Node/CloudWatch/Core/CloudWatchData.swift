@@ -235,12 +235,17 @@ extension AWSValue: ExpressibleByStringLiteral {
 }
 
 extension MetricResult {
+  private static let idBytesMax = 255
+
   init(_ query: AWSValue, from: UInt32, end: UInt32) throws(AWSFault) {
     guard let id = query["Id"]?.string else { throw .missing("MetricDataQueries.member.Id") }
     guard let first = id.utf8.first, (0x61...0x7A).contains(first),
       id.utf8.allSatisfy({ $0 == 0x5F || (0x30...0x39).contains($0) || (0x41...0x5A).contains($0) || (0x61...0x7A).contains($0) })
     else { throw AWSFault("ValidationError", "The id \(Shown.text(id)) is not a small letter and then letters, digits and _.") }
     let label = query["Label"]?.string
+    guard id.utf8.count <= MetricResult.idBytesMax, label?.utf8.count ?? 0 <= MetricLabel.bytesMax else {
+      throw AWSFault("ValidationError", "An id has \(MetricResult.idBytesMax) bytes at most, and a label \(MetricLabel.bytesMax).")
+    }
     let isReturned = query["ReturnData"]?.flag ?? true
     if let text = query["Expression"]?.string {
       if text.uppercased().hasPrefix("SELECT ") {

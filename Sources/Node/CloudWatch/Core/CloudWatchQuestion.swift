@@ -148,12 +148,17 @@ extension MetricQuery {
 
 extension CloudWatchQuestion.Statistics {
   private static let datapointsMax = 1440
+  /// Five plain ones and ten others (GetMetricStatistics).
+  private static let statisticsMax = 15
 
   init(_ input: AWSValue) throws(AWSFault) {
     let (from, end) = try MetricQuery.range(input)
     query = try MetricQuery(metric: input, period: input["Period"]?.int, from: from, end: end, unit: input["Unit"]?.string)
     label = input["MetricName"]?.string ?? ""
     let (plain, extended) = (input["Statistics"]?.elements ?? [], input["ExtendedStatistics"]?.elements ?? [])
+    guard plain.count + extended.count <= CloudWatchQuestion.Statistics.statisticsMax else {
+      throw .invalid("A call asks for \(CloudWatchQuestion.Statistics.statisticsMax) statistics at most.")
+    }
     statistics = []
     for value in plain + extended {
       guard let name = value.string, let statistic = MetricStatistic(name) else {

@@ -20,10 +20,14 @@ struct MetricLabel: Equatable, Sendable {
     properties += series.dimensions.map { MetricDimension(name: "Dim.\($0.name)", value: $0.value) }
   }
 
+  /// Of a label in a call; what is filled in ends soon behind as many.
+  static let bytesMax = 1024
+
   /// A label as its call has it, with what it asks for: `${PROP('Dim.Stage')} ${MAX}`. What is not known stays as it stands.
   func filling(_ template: String, _ points: MetricPoints) -> String {
     var (filled, rest) = ("", template[...])
     while let start = rest.firstRange(of: "${"), let end = rest[start.upperBound...].firstIndex(of: "}") {
+      if filled.utf8.count > MetricLabel.bytesMax { return filled }
       let asked = rest[start.upperBound..<end]
       filled += rest[..<start.lowerBound] + (value(asked, points) ?? "${\(asked)}")
       rest = rest[rest.index(after: end)...]

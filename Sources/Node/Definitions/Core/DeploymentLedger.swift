@@ -47,10 +47,11 @@ struct DeploymentLedger: Sendable, Equatable {
   // MARK: changes
 
   /// Takes in what the register says of a name.
+  /// - Parameter now: given where the register itself tells it, which may have stamped it anew.
   /// - Returns: whether that is news.
-  mutating func hear(_ entry: RegisterEntry) -> Bool {
+  mutating func hear(_ entry: RegisterEntry, now: WallTime = .distantFuture) -> Bool {
     guard let id = Deployment.api(of: entry.name), let heard = RegisteredDeployment(entry) else { return false }
-    if let known = apis[id]?.ruling, !entry.overrides(known.entry) { return false }
+    if let known = apis[id]?.ruling, !entry.replaces(known.entry, now: now) { return false }
     apis[id, default: API()].ruling = heard
     return true
   }

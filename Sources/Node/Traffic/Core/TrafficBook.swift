@@ -13,7 +13,9 @@ struct TrafficBook {
   /// The most minutes that wait for a disk which does not take them.
   static let entriesMax = 100_000
 
-  let origin: TrafficOrigin
+  private(set) var origin: TrafficOrigin
+  /// Minutes before this one may have been let go of.
+  private var firstInHand: UInt32 = 0
   private var entries: [MinuteKey: Entry] = [:]
   private(set) var series: [UInt64: KnownSeries] = [:]
   /// Series that the disk does not have as they are here.
@@ -28,6 +30,8 @@ struct TrafficBook {
 
   /// Counts what a series has done, for itself and for what is wider.
   mutating func count(_ more: TrafficCount, of series: TrafficSeries, in minute: UInt32) {
+    // The clock was set back: counted from 0 again, the minute would take the place of what is kept of it.
+    if minute < firstInHand { (origin, firstInHand) = (TrafficOrigin(node: origin.node, life: origin.life + 1), 0) }
     for series in series.withWider {
       let key = MinuteKey(series: see(KnownSeries(series: series, lastMinute: minute)), minute: minute, origin: origin)
       serial += 1
@@ -97,6 +101,7 @@ struct TrafficBook {
 
   /// Lets go of minutes that the disk has and nobody changes any more, and of the oldest where there are too many.
   mutating func forget(before minute: UInt32) {
+    firstInHand = max(firstInHand, minute)
     entries = entries.filter { $0.key.minute >= minute || !$0.value.isSaved }
     if entries.count <= TrafficBook.entriesMax { return }
     let kept = entries.keys.map(\.minute).sorted(by: >)[TrafficBook.entriesMax]
