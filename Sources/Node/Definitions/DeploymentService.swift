@@ -121,6 +121,8 @@ final class DeploymentService: @unchecked Sendable {
     var changes: [Change] = []
     /// What files held that others have deployed already.
     var known: [APISource] = []
+    /// APIs that this node's files do not name.
+    var others: [String] = []
     var weighed: [(id: String, last: RevisionDigest?, path: String?)] = []
     var report: [DeploymentReport.API] = []
     /// Files that cannot be read, whose APIs are served as they were deployed.
@@ -296,6 +298,11 @@ extension DeploymentTrial.Result where Source == APISource {
 }
 
 extension DeploymentService.Plan {
+  /// Gives up, where need be, what other nodes have deployed and this node's files do not name.
+  mutating func doubtOthers() {
+    for at in wishes.indices where others.contains(wishes[at].id) { (wishes[at].fallback, wishes[at].isSure) = (nil, false) }
+  }
+
   /// What is to be served of an API, and what where that cannot be.
   /// - Parameter source: a revision that lies in the store.
   fileprivate mutating func add(
@@ -322,11 +329,8 @@ extension DeploymentService.Plan {
           first = source(id, digest)
         }
       }
+      if step == .follow(.absent) { others.append(id) }
       let isFiled = first != nil && first?.digest == file?.source.digest
-      // What another node has deployed does not keep this one from starting, and so from hearing of what has been deployed since.
-      if occasion == .start && first != nil && first?.digest == served?.digest && !isFiled && step != .follow(.unreadable) {
-        return wishes.append(.init(id: id, first: first, fallback: nil, isSure: false))
-      }
       let isSure = first?.digest == served?.digest || served == nil && isFiled && occasion != .heard
       wishes.append(.init(id: id, first: first, fallback: isSure ? first : served, isSure: isSure))
     }

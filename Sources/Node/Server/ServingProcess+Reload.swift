@@ -28,6 +28,8 @@ extension ServingProcess {
     let attempt = load(.start)
     if let good = attempt.loaded { return (attempt, good) }
     if let kept = loadLastGood(for: attempt.faults) { return kept }
+    // What another node once deployed must not keep this one from hearing of what has been deployed since.
+    if case let again = load(.start, doubtsOthers: true), let good = again.loaded { return (again, good) }
     for fault in attempt.faults { report(fault) }
     report("nothing was started: \(attempt.faults.count) fault\(attempt.faults.count == 1 ? "" : "s") in \(path)")
     return nil
@@ -72,7 +74,7 @@ extension ServingProcess {
     return opened.map(\.descriptors)
   }
 
-  private func load(_ occasion: DeploymentOccasion) -> Attempt {
+  private func load(_ occasion: DeploymentOccasion, doubtsOthers: Bool = false) -> Attempt {
     let bytes: [UInt8]
     switch NamedFile.read(path, bytesMax: Configuration.fileBytesMax) {
     case .success(let read): bytes = read
@@ -80,26 +82,27 @@ extension ServingProcess {
     }
     let result = Configuration.load(
       bytes: bytes, file: path, environment: ProcessInfo.processInfo.environment, checkRouteKeys: SnapshotCompiler.checkRouteKeys)
-    var attempt = compile(result, occasion)
+    var attempt = compile(result, occasion, doubtsOthers: doubtsOthers)
     attempt.bytes = bytes
     attempt.warnings = result.warnings.map(\.description) + (attempt.loaded?.compiled.deployments.warnings ?? [])
-    for warning in attempt.warnings { log.warning("configuration", ["warning": .string(warning)]) }
+    for warning in attempt.warnings where !doubtsOthers { log.warning("configuration", ["warning": .string(warning)]) }
     return attempt
   }
 
-  private func compile(_ result: ConfigurationResult, _ occasion: DeploymentOccasion) -> Attempt {
+  private func compile(_ result: ConfigurationResult, _ occasion: DeploymentOccasion, doubtsOthers: Bool = false) -> Attempt {
     guard let configuration = result.configuration else { return Attempt(faults: result.faults.map(\.description)) }
     if deployments == nil { deployments = DeploymentService(configuration, log: log) }
     do throws(CompileFault) {
-      return Attempt(loaded: try settle(try compiler.node(configuration), occasion))
+      return Attempt(loaded: try settle(try compiler.node(configuration), occasion, doubtsOthers: doubtsOthers))
     } catch {
       return Attempt(faults: error.lines(path))
     }
   }
 
   /// Finds what can be served of what the files say and of what was deployed.
-  private func settle(_ node: CompiledNode, _ occasion: DeploymentOccasion) throws(CompileFault) -> Loaded {
-    let plan = try deployments.plan(FiledAPI.all(in: node.configuration, known: deployments.known), occasion)
+  private func settle(_ node: CompiledNode, _ occasion: DeploymentOccasion, doubtsOthers: Bool = false) throws(CompileFault) -> Loaded {
+    var plan = try deployments.plan(FiledAPI.all(in: node.configuration, known: deployments.known), occasion)
+    if doubtsOthers { plan.doubtOthers() }
     let compiler = compiler
     let trial = try DeploymentTrial.settle(plan.wishes) { sources throws(CompileFault) in try compiler.compile(node, sources) }
     return Loaded(plan: plan, trial: trial)

@@ -200,8 +200,7 @@ extension Worker {
     let chunked = !x.pointee.requestIsComplete && x.pointee.requestBody.framing != .length
     x.pointee.requestChunked = chunked
     pendingHead = putRequestHead(x, base, scratch, chunked: chunked)
-    x.pointee.requestHeadSent = true
-    x.pointee.upstreamStarted = now
+    noteHeadSent(x)
     if x.pointee.asked == 0 { x.pointee.asked = now }
     setDeadline(u, x.firstByteTimeout(at: u))
     let length = x.pointee.requestIsComplete ? x.pointee.collected.count : request.pointee.contentLength

@@ -6,14 +6,22 @@ extension Worker {
   @inline(never)
   func shed(_ x: ExchangeRef, _ pool: UpstreamPoolRef, _ priority: RequestPriority) -> Bool {
     if pool.pointee.adaptive.admits(underWay: pool.pointee.unanswered, priority: priority) {
-      if x.pointee.requestIsComplete { noteAsked(x, pool) }
+      noteAsked(x, pool)
       return false
     }
     fail(x, .overloaded)
     return true
   }
 
-  /// The request counts from when it is whole: until then it is the client who takes its time.
+  /// The upstream has the head. Until the body is whole the request does not count: it is the client who takes its time.
+  @inline(__always)
+  func noteHeadSent(_ x: ExchangeRef) {
+    x.pointee.requestHeadSent = true
+    x.pointee.upstreamStarted = now
+    if x.pointee.isUnanswered, !x.pointee.requestIsComplete, let pool = x.pointee.pool { noteAnswered(x, pool) }
+  }
+
+  /// The request counts, unless it is answered already.
   func noteAsked(_ x: ExchangeRef, _ pool: UpstreamPoolRef) {
     guard pool.pointee.options.isAdaptive, !x.pointee.isUnanswered, x.pointee.firstByte == 0 else { return }
     x.pointee.isUnanswered = true

@@ -180,8 +180,7 @@ extension Worker {
     if bringsBody(x) { x.pointee.upstreamOutput.append(x.pointee.collected.start, x.pointee.collected.count, pool) }
     x.pointee.upstream = u
     x.pointee.upstreamID = stream
-    x.pointee.requestHeadSent = true
-    x.pointee.upstreamStarted = now
+    noteHeadSent(x)
     if x.pointee.asked == 0 { x.pointee.asked = now }
     x.pointee.upstreamProgress = now
     x.pointee.upstreamPrevious = nil
