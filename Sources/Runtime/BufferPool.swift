@@ -38,13 +38,8 @@ public final class BufferPool {
 
   @inline(__always)
   private static func sizeClass(_ n: Int) -> Int {
-    var c = 0
-    var size = smallest
-    while size < n && c < classes {
-      size <<= 2
-      c &+= 1
-    }
-    return c
+    // Two bits a class, from those of the smallest on.
+    n <= smallest ? 0 : min((Int.bitWidth &- (n &- 1).leadingZeroBitCount &- smallest.trailingZeroBitCount &+ 1) / 2, classes)
   }
 
   /// A buffer of at least `n` bytes and its true capacity.

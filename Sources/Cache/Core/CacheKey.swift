@@ -111,23 +111,17 @@ public struct CacheKey: Sendable, Equatable, Hashable {
     into out: inout [UInt8], scheme: CacheScheme, authority: UnsafeRawBufferPointer, path: UnsafeRawBufferPointer,
     query: UnsafeRawBufferPointer, method: CacheMethod, request: HeadFields?, rules: CacheKeyRules, listenerPort: UInt16?
   ) {
-    out.removeAll(keepingCapacity: true)
-    withUnsafeBytes(of: (UInt64(version).littleEndian, UInt8(0))) { out.append(contentsOf: $0) }
-    out.append(scheme.text)
-    let host = out.count
-    if rules.host { appendHost(authority, scheme, listenerPort, to: &out) }
-    patch(length: out.count - host, at: 5, in: &out)
-    if path.isEmpty { out.append(0x2F) }
-    appendPath(path, to: &out)
+    let host = rules.host ? host(of: authority, scheme, listenerPort) : UnsafeRawBufferPointer(start: nil, count: 0)
     switch rules.query {
-    case .all: if !query.isEmpty { out.append(contentsOf: query) }
-    case .none: break
-    case .named(let names): appendChosen(names, query, to: &out)
+    case .all: write(into: &out, scheme, host, path, query, method, rules, choice: 0)
+    case .none: write(into: &out, scheme, host, path, UnsafeRawBufferPointer(start: nil, count: 0), method, rules, choice: 1)
+    case .named(let names):
+      var chosen: [UInt8] = []
+      appendChosen(names, query, to: &chosen)
+      chosen.withUnsafeBytes { write(into: &out, scheme, host, path, $0, method, rules, choice: 2) }
+      append(length: names.count, to: &out)
+      for name in names { append(text: name, to: &out) }
     }
-    patch(length: out.count - prefixBytes, at: 1, in: &out)
-    append(text: rules.space, to: &out)
-    out.append(rules.method ? (method == .get ? 1 : method == .head ? 2 : 3) : 0)
-    appendChoice(rules, to: &out)
     for name in rules.headers {
       append(text: name, to: &out)
       precondition(request != nil, "the key's rules choose the header \(name), and there is no request to read it from")
@@ -160,23 +154,62 @@ public struct CacheKey: Sendable, Equatable, Hashable {
     text.withUTF8 { out.append(contentsOf: $0) }
   }
 
-  private static func appendChoice(_ rules: CacheKeyRules, to out: inout [UInt8]) {
-    out.append(rules.host ? 1 : 0)
-    switch rules.query {
-    case .all: out.append(0)
-    case .none: out.append(1)
-    case .named(let names):
-      out.append(2)
-      append(length: names.count, to: &out)
-      for name in names { append(text: name, to: &out) }
+  /// Writes into memory of which the size was reckoned beforehand, which is quicker than an array's own appending.
+  // SAFETY: every write is checked against the buffer's bounds.
+  private struct Cursor {
+    let out: UnsafeMutableRawBufferPointer
+    var count = 0
+
+    @inline(__always)
+    mutating func append(_ byte: UInt8) {
+      precondition(count < out.count, "a key is longer than was reckoned")
+      out[count] = byte
+      count &+= 1
     }
+
+    @inline(__always)
+    mutating func append(_ bytes: UnsafeRawBufferPointer) {
+      precondition(count + bytes.count <= out.count, "a key is longer than was reckoned")
+      UnsafeMutableRawBufferPointer(rebasing: out[count...]).copyMemory(from: bytes)
+      count &+= bytes.count
+    }
+
+    @inline(__always)
+    mutating func append(length: Int) { withUnsafeBytes(of: UInt32(truncatingIfNeeded: length).bigEndian) { append($0) } }
   }
 
-  private static func patch(length: Int, at: Int, in out: inout [UInt8]) {
-    out.withUnsafeMutableBytes { $0.storeBytes(of: UInt32(truncatingIfNeeded: length).bigEndian, toByteOffset: at, as: UInt32.self) }
+  /// All of a key that stands before the names of parameters.
+  @inline(__always)
+  private static func write(
+    into out: inout [UInt8], _ scheme: CacheScheme, _ host: UnsafeRawBufferPointer, _ path: UnsafeRawBufferPointer,
+    _ query: UnsafeRawBufferPointer, _ method: CacheMethod, _ rules: CacheKeyRules, choice: UInt8
+  ) {
+    var space = rules.space
+    let most = prefixBytes + scheme.text.utf8CodeUnitCount + host.count + max(path.count, 1) + query.count + 4 + space.utf8.count + 3
+    if out.count < most { out.append(contentsOf: repeatElement(0, count: most - out.count)) }
+    let count = out.withUnsafeMutableBytes { bytes in
+      var key = Cursor(out: bytes, count: prefixBytes)
+      scheme.text.withUTF8Buffer { key.append(UnsafeRawBufferPointer($0)) }
+      for c in host { key.append(Octets.lower(c)) }
+      if path.isEmpty { key.append(0x2F) }
+      appendPath(path, to: &key)
+      if !query.isEmpty { key.append(query) }
+      var prefix = Cursor(out: bytes)
+      prefix.append(version)
+      prefix.append(length: key.count - prefixBytes)
+      prefix.append(length: host.count)
+      key.append(length: space.utf8.count)
+      space.withUTF8 { key.append(UnsafeRawBufferPointer($0)) }
+      key.append(rules.method ? (method == .get ? 1 : method == .head ? 2 : 3) : 0)
+      key.append(rules.host ? 1 : 0)
+      key.append(choice)
+      return key.count
+    }
+    if out.count > count { out.removeLast(out.count - count) }
   }
 
-  private static func appendHost(_ authority: UnsafeRawBufferPointer, _ scheme: CacheScheme, _ listener: UInt16?, to out: inout [UInt8]) {
+  /// The authority without a port that says nothing.
+  private static func host(of authority: UnsafeRawBufferPointer, _ scheme: CacheScheme, _ listener: UInt16?) -> UnsafeRawBufferPointer {
     var end = authority.count
     if let colon = authority.lastIndex(where: { !Octets.isDigit($0) }), authority[colon] == 0x3A {
       let port = authority[(colon + 1)...]
@@ -185,13 +218,12 @@ public struct CacheKey: Sendable, Equatable, Hashable {
       let own = scheme == .http ? 80 : 443
       if port.isEmpty || isPlain && (number == own || listener.map { Int($0) == number } ?? false) { end = colon }
     }
-    let host = UnsafeRawBufferPointer(rebasing: authority[..<end])
-    if host.allSatisfy({ Octets.lower($0) == $0 }) { return out.append(contentsOf: host) }
-    for c in host { out.append(Octets.lower(c)) }
+    return UnsafeRawBufferPointer(rebasing: authority[..<end])
   }
 
-  private static func appendPath(_ path: UnsafeRawBufferPointer, to out: inout [UInt8]) {
-    guard path.contains(0x25) else { return out.append(contentsOf: path) }
+  /// Never more bytes than the path has.
+  private static func appendPath(_ path: UnsafeRawBufferPointer, to out: inout Cursor) {
+    guard path.contains(0x25) else { return out.append(path) }
     var i = 0
     while i < path.count {
       guard path[i] == 0x25 else {
@@ -200,7 +232,9 @@ public struct CacheKey: Sendable, Equatable, Hashable {
         continue
       }
       // Behind a `%` that encodes nothing all stays as it is: with what is decoded there it would spell another path's encoding.
-      guard i + 2 < path.count, let high = digit(path[i + 1]), let low = digit(path[i + 2]) else { return out += path[i...] }
+      guard i + 2 < path.count, let high = digit(path[i + 1]), let low = digit(path[i + 2]) else {
+        return out.append(UnsafeRawBufferPointer(rebasing: path[i...]))
+      }
       let octet = high << 4 | low
       if Octets.isAlpha(octet) || Octets.isDigit(octet) || octet == 0x2D || octet == 0x5F || octet == 0x7E {
         out.append(octet)
