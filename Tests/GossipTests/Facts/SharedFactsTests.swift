@@ -139,15 +139,20 @@ import Testing
     #expect((0..<3).map { world.value($0, "kept") } == ["1", "1", "1"])
   }
 
-  @Test("a cluster that grows out of one old node loses nothing", arguments: 1...8)
-  func growth(seed: Int) {
-    let world = World(3, seed: UInt64(seed), running: false)
+  /// The first node, which has written "old".
+  private func liveAloneForAMonth(_ world: World) {
     world.launch(0)
     world.write(0, "old", "1")
     for _ in 0..<30 {
       world.skip(World.day)
       world.run(second)
     }
+  }
+
+  @Test("a cluster that grows out of one old node loses nothing", arguments: 1...8)
+  func growth(seed: Int) {
+    let world = World(3, seed: UInt64(seed), running: false)
+    liveAloneForAMonth(world)
     world.launch(1)
     world.launch(2)
     world.write(1, "new", "2")
@@ -158,12 +163,7 @@ import Testing
   @Test("an old node loses nothing to an empty one, whoever asks first", arguments: [true, false])
   func emptyNewcomer(asksFirst: Bool) throws {
     let world = World(2, running: false)
-    world.launch(0)
-    world.write(0, "old", "1")
-    for _ in 0..<30 {
-      world.skip(World.day)
-      world.run(second)
-    }
+    liveAloneForAMonth(world)
     world.launch(1)
     func ask(_ asker: Int, isAnswerLost: Bool = false) {
       var (question, answer) = ([FactRecord](), [FactRecord]())
