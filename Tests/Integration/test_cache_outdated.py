@@ -39,6 +39,19 @@ class Replicas(ReplicaCase):
     def test_a_head_that_shows_another_representation(self):
         self.is_forgotten_behind("HEAD", 10)
 
+    def test_one_variant_of_two(self):
+        path, owner = self.owned_by_other()
+        self.origin.fields[path] = [("Cache-Control", "max-age=600"), ("Vary", "X-Kind")]
+        before, anew = self.nodes.copies(owner), ("Cache-Control", "no-cache")
+        old = {kind: get(self.nodes["a"], path, [("X-Kind", kind), anew])[0] for kind in ("one", "two")}
+        wait_until(lambda: self.nodes.copies(owner) >= before + 2 and self.nodes.waiting(owner) == 0, "both have copies")
+        self.origin.fields[path] = [("Cache-Control", "no-store")]
+        get(self.nodes["a"], path, [("X-Kind", "one"), anew])
+        wait_until(lambda: self.nodes.waiting(owner) == 0, "the replica has heard")
+        self.nodes.kill(owner)
+        self.assertEqual(get(self.nodes["a"], path, [("X-Kind", "two")])[0], old["two"])
+        self.assertNotEqual(get(self.nodes["a"], path, [("X-Kind", "one")])[0], old["one"])
+
     def test_a_head_that_shortens_the_lifetime(self):
         path, owner = self.owned_by_other()
         self.origin.fields[path] = [("Cache-Control", "max-age=0")]

@@ -37,13 +37,14 @@ extension CacheService {
   func offer(_ key: [UInt8], variant: [UInt8] = [], edition: UInt32 = 0) { tellReplicas(.offer, key, variant, edition) }
 
   /// What was stored has turned out to be superseded: it goes here, and where copies of it are.
-  func supersede(_ key: [UInt8]) {
-    remove(key)
-    outdateCopies(key)
+  /// - Parameter whole: `key`, or that of one of its variants.
+  func supersede(_ whole: [UInt8], of key: [UInt8]) {
+    remove(whole)
+    outdateCopies(whole, of: key)
   }
 
   /// What other nodes keep under a key is older than what is known here, and they get no copy of that.
-  func outdateCopies(_ key: [UInt8]) { tellReplicas(.stale, key, [], 0) }
+  func outdateCopies(_ whole: [UInt8], of key: [UInt8]) { tellReplicas(.stale, key, Array(whole.dropFirst(key.count)), 0) }
 
   private func tellReplicas(_ message: PeerMessage, _ key: [UInt8], _ variant: [UInt8], _ edition: UInt32) {
     // Who takes over may have been the owner, whatever is said of replicas.
@@ -73,20 +74,39 @@ extension CacheService {
     }
     var index: [UInt8] = []
     if !variant.isEmpty {
-      guard let found = peek(key, worker), VariantIndex(found) != nil else { return nil }
-      index = Array(found.body)
+      guard let found = liveIndex(key, variant: variant, worker) else { return nil }
+      index = found.encoded
     }
     return CopyRecord(
       status: Int(entry.flags & 0xffff), edition: entry.terms.edition, terms: CacheTerms(entry.terms), now: now, head: Array(entry.head),
       index: index, body: Array(entry.body))
   }
 
+  /// The index by which a variant is found; nil for one whose index has gone. That may be stale, and lies there until it is evicted.
+  func liveIndex(_ key: [UInt8], variant: [UInt8], _ worker: Worker) -> VariantIndex? {
+    guard let index = peek(key, worker).flatMap({ VariantIndex($0) }) else { return nil }
+    return index.key(of: [], VariantIndex.values(of: variant)) == variant ? index : nil
+  }
+
   // MARK: the other node's side
 
-  /// Whether this very response is kept here already.
-  func has(_ key: [UInt8], edition: UInt32, _ worker: Worker) -> Bool {
-    guard edition != 0, purges.pulse.allows(now), let entry = peek(key, worker), !entry.isMarkedStale else { return false }
-    return entry.terms.edition == edition && entry.flags & CopyMark.lease == 0
+  /// Under which key this node keeps what another one names so; the plain key where RAM does not say, by which all variants go.
+  func ownKey(_ key: [UInt8], variant: [UInt8]) -> [UInt8] {
+    variant.isEmpty ? key : knownIndex(key)?.key(of: key, VariantIndex.values(of: variant)) ?? key
+  }
+
+  /// This very response, where it is kept here already.
+  func kept(_ key: [UInt8], variant: [UInt8], edition: UInt32, _ worker: Worker) -> MemoryEntry? {
+    guard edition != 0, purges.pulse.allows(now), let entry = peek(ownKey(key, variant: variant), worker) else { return nil }
+    return entry.terms.edition == edition && entry.flags & CopyMark.lease == 0 && !entry.isMarkedStale ? entry : nil
+  }
+
+  /// Another node says that something is stale.
+  /// - Parameter variant: as that node names it; empty for all.
+  func forget(_ key: [UInt8], variant: [UInt8], _ removal: DiskRemoval? = nil) {
+    // Before the index is looked for: a copy that comes later has heard.
+    copies.noteStale(key + VariantIndex.values(of: variant), now: now)
+    forget(ownKey(key, variant: variant), removal)
   }
 
   /// Keeps what another node gave: as one's own where this node owns the key, else for the day when it does.
@@ -112,21 +132,29 @@ extension CacheService {
     _ worker: Worker
   ) -> CopyOutcome {
     let tags = CacheTags.hashes(HeadFields(head: record.head))
-    let whole = key + variant
+    let (theirs, values) = (VariantIndex(encoded: record.index), VariantIndex.values(of: variant))
+    guard (theirs == nil) == variant.isEmpty else { return .refused }
     // A node that had not heard of a purge yet may have renewed what that means: there only the margin helps.
     let here = record.terms.flags.contains(.hasOlderBody) ? .min : CacheTerms(terms).requestTime
     let fetched = FetchTime(there: record.terms.requestTime, here: here)
     var isKept = false
-    let isPassed = copies.pass(variant.isEmpty ? [key] : [key, whole], fetchedAt: fetched) {
+    let isPassed = copies.pass([key, key + values], fetchedAt: fetched) {
       purges.gate.pass(key, tags, fetchedAt: fetched) {
-        if let entry = peek(whole, worker), isOlder(entry) { return isKept = true }
-        if !record.index.isEmpty { put(index: record.index, key, worker) }
+        isKept = true
+        let known = peek(key, worker).flatMap { VariantIndex($0) }
+        let index = theirs.map { (known ?? .fresh()).withSets(of: $0, behindOwn: flags & CopyMark.any == 0) }
+        let whole = index?.key(of: key, values) ?? key
+        if [key, whole].contains(where: { peek($0, worker).map(isOlder) ?? false }) { return }
         // What was read from the disk before must not come behind it.
         expireLookups(key)
         for old in [key, whole] { forgetPlace(old) }
+        if let index, index.names != known?.names { insertIndex(index, key) }
         put(whole, record, terms, tags, flags)
-        if flags & CopyMark.lease == 0 { putOnDisk(record, key, whole, CacheTerms(terms)) }
-        isKept = true
+        if flags & CopyMark.lease != 0 || disk == nil { return }
+        // For the day on which RAM has it no more, and its owner is lost.
+        if let index { storeOnDisk(index, key) }
+        let head = Fill.Head(status: record.status, text: record.head, terms: CacheTerms(terms), length: nil, variance: .none, variant: [])
+        storeOnDisk(whole, head, [FillPiece(record.body)])
       }
     }
     return isPassed && isKept ? .kept : .overtaken
@@ -145,25 +173,6 @@ extension CacheService {
         record.body.withUnsafeBytes { body in
           _ = memory.insert(hash(key), EntryParts(key: key, head: head, body: [body], terms: terms, tags: tags, flags: flags))
         }
-      }
-    }
-  }
-
-  /// For the day on which RAM has it no more, and its owner is lost.
-  private func putOnDisk(_ record: CopyRecord, _ key: [UInt8], _ whole: [UInt8], _ terms: CacheTerms) {
-    if disk == nil { return }
-    if let index = VariantIndex(encoded: record.index) { storeOnDisk(index, key) }
-    let head = Fill.Head(status: record.status, text: record.head, terms: terms, length: nil, variance: .none, variant: [])
-    storeOnDisk(whole, head, [FillPiece(record.body)])
-  }
-
-  private func put(index: [UInt8], _ key: [UInt8], _ worker: Worker) {
-    if let entry = peek(key, worker), entry.flags & VariantIndex.flag != 0, entry.body.elementsEqual(index) { return }
-    key.withUnsafeBytes { key in
-      index.withUnsafeBytes { body in
-        let head = UnsafeRawBufferPointer(start: key.baseAddress, count: 0)
-        _ = memory.insert(
-          hash(key), EntryParts(key: key, head: head, body: [body], terms: EntryTerms(freshUntil: .min), flags: VariantIndex.flag))
       }
     }
   }

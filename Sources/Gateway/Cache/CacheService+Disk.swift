@@ -127,18 +127,19 @@ extension CacheService {
     case .response(let response):
       if response.rest != nil { return }
       if let place = response.place, !lookup.isForRAM, !hasRoom(for: response, key) { return insertPlace(key, response, place, tags) }
-      insertInMemory(key, response, tags)
+      insertInMemory(key, response, tags, variant: key.count - lookup.primary.count)
     case .part(let part): if part.rest == nil { insertInMemory(CacheService.partKey(key), part, tags) }
     }
   }
 
-  private func insertInMemory(_ key: [UInt8], _ response: DiskResponse, _ tags: [UInt64]) {
+  private func insertInMemory(_ key: [UInt8], _ response: DiskResponse, _ tags: [UInt64], variant: Int = 0) {
+    let flags = UInt32(response.status) | CopyMark.variant(variant)
     key.withUnsafeBytes { key in
       response.text.withUnsafeBytes { text in
         response.first.withUnsafeBytes { body in
           _ = memory.insert(
             hash(key),
-            EntryParts(key: key, head: text, body: [body], terms: response.terms.packed, tags: tags, flags: UInt32(response.status)))
+            EntryParts(key: key, head: text, body: [body], terms: response.terms.packed, tags: tags, flags: flags))
         }
       }
     }

@@ -113,47 +113,47 @@ extension CacheService {
       keys = index.names.map { index.key(of: key, Variance.key($0, request)) }
       found = keys.lazy.compactMap { key in key.withUnsafeBytes { reader.peek(self.hash($0), $0) } }.first
     }
-    guard let entry = found else { return freshenOnDisk(onDisk, keys, request, response, plan) }
+    guard let entry = found else { return freshenOnDisk(onDisk, keys, of: key, request, response, plan) }
     // It was fetched while the HEAD was on its way, and may be of a newer state. Clocks are read to the millisecond.
     if CacheTerms(entry.terms).requestTime > sent + 1 { return }
     // A copy is its owner's to renew.
     if entry.flags & CopyMark.any != 0 { return _ = memory.remove(entry) }
     let stored = HeadFields(head: entry.head)
-    guard Validation.headAgrees(stored: stored, head: response, bodyBytes: entry.body.count) else { return drop(entry) }
+    guard Validation.headAgrees(stored: stored, head: response, bodyBytes: entry.body.count) else { return drop(entry, of: key) }
     let merged = Validation.merge(stored: stored, with: response, receivedAt: now)
     let judgement = Storing.judgeFreshened(
       request: request, merged: HeadFields(head: merged), update: response, rules: plan.caching.rules, requestTime: now, responseTime: now)
-    guard case .store(let terms) = judgement else { return drop(entry) }
+    guard case .store(let terms) = judgement else { return drop(entry, of: key) }
     // Copies would outlive it. Ages count in whole seconds.
-    if terms.remaining(now) < CacheTerms(entry.terms).remaining(now) - 1 { outdateCopies(Array(entry.key)) }
+    if terms.remaining(now) < CacheTerms(entry.terms).remaining(now) - 1 { outdateCopies(Array(entry.key), of: key) }
     // The one on disk has the older head. Written anew from here it could come behind whatever is ending this entry, and outlive it.
     removeFromDisk(Array(entry.key))
     expireLookups(key)
     _ = merged.withUnsafeBytes { memory.freshen(entry, head: $0, terms: terms.packed, flags: entry.flags) }
   }
 
-  private func drop(_ entry: MemoryEntry) {
-    let key = Array(entry.key)
-    removeFromDisk(key)
-    expireLookups(key)
+  private func drop(_ entry: MemoryEntry, of key: [UInt8]) {
+    let whole = Array(entry.key)
+    removeFromDisk(whole)
+    expireLookups(whole)
     _ = memory.remove(entry)
-    outdateCopies(key)
+    outdateCopies(whole, of: key)
   }
 
   /// The same for what is not in memory; of what may be on disk unseen nothing is known to be still good.
   private func freshenOnDisk(
-    _ found: (stored: CachedResponse, position: UInt64)?, _ keys: [[UInt8]], _ request: HeadFields, _ response: HeadFields,
-    _ plan: CachePlan
+    _ found: (stored: CachedResponse, position: UInt64)?, _ keys: [[UInt8]], of key: [UInt8], _ request: HeadFields,
+    _ response: HeadFields, _ plan: CachePlan
   ) {
     defer { for key in keys { expireLookups(key) } }
     guard let (stored, position) = found, let disk = stored.disk,
       Validation.headAgrees(stored: stored.fields, head: response, bodyBytes: stored.bodyCount)
-    else { return keys.forEach(supersede) }
+    else { return keys.forEach { supersede($0, of: key) } }
     let merged = Validation.merge(stored: stored.fields, with: response, receivedAt: now)
     let judgement = Storing.judgeFreshened(
       request: request, merged: HeadFields(head: merged), update: response, rules: plan.caching.rules, requestTime: now, responseTime: now)
-    guard case .store(let terms) = judgement, !stored.terms.flags.contains(.wasMarkedStale) else { return supersede(disk.key) }
-    if terms.remaining(now) < stored.terms.remaining(now) - 1 { outdateCopies(disk.key) }
+    guard case .store(let terms) = judgement, !stored.terms.flags.contains(.wasMarkedStale) else { return supersede(disk.key, of: key) }
+    if terms.remaining(now) < stored.terms.remaining(now) - 1 { outdateCopies(disk.key, of: key) }
     renewOnDisk(disk.key, of: keys[0], number: disk.number, head: merged, terms, status: stored.status, since: position) { _ in }
   }
 }

@@ -75,7 +75,7 @@ public final class CacheService: @unchecked Sendable {
     self.metrics = metrics
     copies = CopyState(CopySender(metrics, by: self.peers), memoryBytes: options.memoryBytes)
     parts = (0..<workers).map { [memory, purges, disk] _ in CacheWorker(memory, purges.pulse, disk?.tier.makePageReader()) }
-    purges.exactly { [weak self] in self?.remove($0) }
+    purges.exactly { [weak self] in self?.removeBetweenStores($0) }
     // What was on its way before is neither for who asks from now on, nor to be stored.
     purges.pulse.onDoubt { [fills, disk] _ in
       fills.detachAll()
@@ -184,7 +184,7 @@ public final class CacheService: @unchecked Sendable {
     removeFromMemory(CacheService.partKey(key))
     switch head.variance {
     case .any:
-      supersede(key)
+      supersede(key, of: key)
       return nil
     case .none:
       if hasNewer(key, than: head.terms) { return nil }
@@ -279,14 +279,18 @@ public final class CacheService: @unchecked Sendable {
     for key in [key, CacheService.partKey(key), CacheService.placeKey(key)] { removeFromMemory(key) }
   }
 
+  /// The same, where no store is under way: one that has read the index would write it again, and bring back all its variants.
+  func removeBetweenStores(_ key: [UInt8], _ removal: DiskRemoval? = nil) {
+    purges.gate.betweenStores(of: key) { remove(key, removal) }
+  }
+
   /// Removes what is stored under a key, and what is on its way there.
   func forget(_ key: [UInt8], _ removal: DiskRemoval? = nil) {
     // A copy that comes later has heard.
     copies.noteStale(key, now: now)
     // Fills first: one that is stored before it hears of this is removed below, one that is stored later has heard.
     fills.detach(key)
-    purges.gate.awaitStores(of: key)
-    remove(key, removal)
+    removeBetweenStores(key, removal)
   }
 
   // MARK: accounts

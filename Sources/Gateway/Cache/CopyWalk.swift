@@ -92,6 +92,7 @@ final class CopyWalk {
         looks -= 1
       }
       guard let next = found.popLast() else { continue }
+      if !next.variant.isEmpty && service.liveIndex(next.key, variant: next.variant, worker) == nil { continue }
       let targets = moves.targets(next.key)
       for target in targets { service.tell(.offer, target, moves.after.me, next.key, next.variant, next.edition) }
       if targets.isEmpty { continue }

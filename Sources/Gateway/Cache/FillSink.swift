@@ -108,7 +108,7 @@ final class FillSink: FillingSink {
   /// What is stored is still good (RFC 9111 §4.3.3, §4.3.4).
   private func renewed(_ stored: CachedResponse, _ response: HeadFields, _ worker: Worker) -> Choice {
     guard Validation.selects(response, stored.fields) else {
-      service.supersede(candidateKey)
+      service.supersede(candidateKey, of: key)
       service.fills.refuse(fill, .renewed)
       return .take
     }
@@ -127,13 +127,13 @@ final class FillSink: FillingSink {
     case .store(let renewed): (terms, keeps) = (renewed, true)
     // What this request alone forbids says nothing of what is stored.
     case .refuse(let reason):
-      if reason != .authorization && reason != .requestNoStore { service.supersede(candidateKey) }
+      if reason != .authorization && reason != .requestNoStore { service.supersede(candidateKey, of: key) }
       // One that only ever grows is not sent either.
       if reason == .headTooLarge { merged = stored.text }
     }
     // A head on disk is renewed where it lies, so that it has to belong there still; and of withheld tags the new head may say nothing.
     if keeps, !stored.isInHand || CacheTags.areWithheld(stored.fields), !Validation.isFiledAlike(stored: stored.fields, update: response) {
-      service.supersede(candidateKey)
+      service.supersede(candidateKey, of: key)
       keeps = false
     }
     if !stored.isInHand {
@@ -185,7 +185,7 @@ final class FillSink: FillingSink {
   /// The response is for nobody else: the leader gets it as it comes, the others ask for themselves.
   private func declined(_ response: HeadFields, _ status: Int, _ refusal: StoreRefusal, _ worker: Worker) -> Choice {
     // What is stored was superseded by it (RFC 9111 §4.3.3), unless the origin only could not answer.
-    if candidate != nil && status < 500 { service.supersede(candidateKey) }
+    if candidate != nil && status < 500 { service.supersede(candidateKey, of: key) }
     if status < 500 && status != 416 && status != 304 && leader?.storedPart != nil { service.remove(key) }
     // An error passes; what is meant for one alone stays so.
     let isItsOwn = refusal == .authorization
@@ -262,7 +262,7 @@ final class FillSink: FillingSink {
 
   private func stopStoring() {
     // As where the head has said so at once (`declined`).
-    if candidate != nil { service.supersede(candidateKey) }
+    if candidate != nil { service.supersede(candidateKey, of: key) }
     isStoring = false
     streamed?.disk.abort()
     streamed = nil
@@ -273,7 +273,7 @@ final class FillSink: FillingSink {
   }
 
   override func mayBeCutShort() {
-    if isStoring && candidate != nil { service.supersede(candidateKey) }
+    if isStoring && candidate != nil { service.supersede(candidateKey, of: key) }
     isStoring = false
   }
 

@@ -8,12 +8,7 @@ extension GatewayApplication {
   @inline(never)
   func decideCopy(_ request: RequestView, _ cache: CacheService, _ question: PeerQuestion, _ fields: HeadFields) -> Step? {
     guard let message = PeerMessage(rawValue: request.method.text), message != .stale else { return nil }
-    guard let key = PeerMessage.bytes(fields, PeerMessage.keyField) else { return .fault(.malformed) }
-    var variant: [UInt8] = []
-    if fields.has(PeerMessage.variantField) {
-      guard let named = PeerMessage.bytes(fields, PeerMessage.variantField) else { return .fault(.malformed) }
-      variant = named
-    }
+    guard let (key, variant) = PeerMessage.subject(fields) else { return .fault(.malformed) }
     let reply = request.hold()
     switch message {
     case .offer: take(reply, cache, question, fields, key, variant)
@@ -33,15 +28,15 @@ extension GatewayApplication {
       let sender = (placement.members + placement.leaving).first(where: { $0.node == from }), let endpoint = sender.endpoint,
       let exchange = reply.request
     else { return GatewayApplication.answer(reply, .misdirected) }
-    if cache.has(key + variant, edition: edition, worker) {
-      if let entry = cache.peek(key + variant, worker) { cache.adopt(entry, key) }
+    if let entry = cache.kept(key, variant: variant, edition: edition, worker) {
+      cache.adopt(entry, key)
       return GatewayApplication.answer(reply, .kept)
     }
     let taker = CopyTaker(
       cache, key: key, variant: variant, keep: { cache.keep($0, key, variant: variant, askedAt: $1, worker) },
       told: { outcome in
         // Its owner has just stored another one, and cannot give it: too long for its RAM, or gone from there already.
-        if outcome == .refused && edition != 0 { cache.remove(key + variant) }
+        if outcome == .refused && edition != 0 { cache.removeBetweenStores(cache.ownKey(key, variant: variant)) }
         GatewayApplication.answer(reply, outcome)
       })
     var back = question
@@ -64,7 +59,8 @@ extension GatewayApplication {
   @inline(never)
   func decideStale(_ request: RequestView, _ cache: CacheService, _ question: PeerQuestion, _ fields: HeadFields) -> Step {
     let removal = DiskRemoval()
-    guard let key = cache.heardStale(fields, removal) else { return .fault(.malformed) }
+    guard let (key, variant) = PeerMessage.subject(fields) else { return .fault(.malformed) }
+    cache.forget(key, variant: variant, removal)
     // SAFETY: used on its worker's thread alone; the disk only posts to that.
     nonisolated(unsafe) let reply = request.hold()
     let worker = reply.worker

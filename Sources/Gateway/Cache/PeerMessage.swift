@@ -31,6 +31,12 @@ enum PeerMessage: String {
     return head + [13, 10]
   }
 
+  /// What a message is about; nil where that cannot be read.
+  static func subject(_ fields: HeadFields) -> (key: [UInt8], variant: [UInt8])? {
+    guard let key = bytes(fields, keyField), let variant = fields.has(variantField) ? bytes(fields, variantField) : [] else { return nil }
+    return (key, variant)
+  }
+
   // MARK: bytes as text
 
   static func digits(_ bytes: [UInt8]) -> [UInt8] {

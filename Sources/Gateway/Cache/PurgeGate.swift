@@ -44,8 +44,9 @@ final class PurgeGate: Sendable {
     _ = pass(key, { $0.isOvertaken(key, tags, fetchedAt: fetched) }, store)
   }
 
-  /// Returns when whatever has begun to pass under a key is through.
-  func awaitStores(of key: [UInt8]) { _ = pass(key, { _ in false }) {} }
+  /// Does something while nothing passes under a key.
+  /// - Parameter work: calls nothing that comes back here.
+  func betweenStores(of key: [UInt8], _ work: () -> Void) { _ = pass(key, { _ in false }, work) }
 
   private func pass(_ key: [UInt8], _ isOvertaken: (PurgeLedger) -> Bool, _ store: () -> Void) -> Bool {
     let stripe = stripes[Int(truncatingIfNeeded: key.withUnsafeBytes { StableHash.hash($0) } % UInt64(PurgeGate.stripeCount))]

@@ -70,15 +70,6 @@ extension CacheService {
     let purges = missed.map { keys in keys.map { Purge.away(with: $0, stamp: now) } } ?? [.away(stamp: now)]
     if !purges.isEmpty { spreader.note(purges) {} }
   }
-
-  /// What another node has told to be stale.
-  /// - Parameter removal: from the disk.
-  /// - Returns: its key; nil where it cannot be read.
-  func heardStale(_ fields: HeadFields, _ removal: DiskRemoval) -> [UInt8]? {
-    guard let key = PeerMessage.bytes(fields, PeerMessage.keyField) else { return nil }
-    forget(key, removal)
-    return key
-  }
 }
 
 /// The answers to one telling.

@@ -62,6 +62,6 @@ extension CacheService {
       for old in [streamed.key, CacheService.partKey(key)] { removeFromMemory(old) }
     }
     dropIfMoved(key)
-    outdateCopies(key)
+    outdateCopies(key, of: key)
   }
 }

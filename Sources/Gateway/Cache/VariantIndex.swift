@@ -1,5 +1,6 @@
 // Which variants a key has: stored under the key itself, the variants under keys of their own that are made with it. Its generation is part
-// of those keys, so that variants of an index that was removed are never found again.
+// of those keys, so that variants of an index that was removed are never found again. So no node takes another's generation: it may be
+// one that it has had.
 import Cache
 import Runtime
 
@@ -53,7 +54,18 @@ struct VariantIndex {
     if names.count > VariantIndex.setsMax { names.removeLast() }
   }
 
-  /// The key of one variant: no other key has a zero in it.
+  /// This one's generation with the other's sets.
+  /// - Parameter behindOwn: else in their place.
+  func withSets(of other: VariantIndex, behindOwn: Bool) -> VariantIndex {
+    let own = behindOwn ? names : []
+    return VariantIndex(generation: generation, names: Array((own + other.names.filter { !own.contains($0) }).prefix(VariantIndex.setsMax)))
+  }
+
+  /// What `key(of:_:)` was given.
+  /// - Parameter variant: what follows the plain key in a variant's.
+  static func values(of variant: [UInt8]) -> [UInt8] { Array(variant.dropFirst(9)) }
+
+  /// The key of one variant: the plain one, a zero, the generation, and the values.
   func key(of key: [UInt8], _ values: [UInt8]) -> [UInt8] {
     key + [0] + (0..<8).map { UInt8(truncatingIfNeeded: generation >> UInt64(56 - 8 * $0)) } + values
   }
