@@ -129,6 +129,16 @@ class Cluster(unittest.TestCase):
         first = self.start(node("a", [gossip_address(alone)]))
         self.agree([first, alone], {"a": "alive", "b": "alive"})
 
+    def test_connections_that_say_nothing_keep_no_node_out(self):
+        first = self.start(node("a", []))
+        host, port = gossip_address(first).rsplit(":", 1)
+        for _ in range(100):
+            self.stack.enter_context(socket.create_connection((host, int(port))))
+        # Only a stream tells a node that its key is wrong.
+        code, said = self.refused(node("b", [gossip_address(first)], keys=(OTHER_KEY,)))
+        self.assertEqual(code, 1)
+        self.assertIn("unknown key id", said)
+
     def test_keys_change_while_nobody_is_missed(self):
         nodes = self.three()
         for keys in ([KEY, OTHER_KEY], [OTHER_KEY, KEY], [OTHER_KEY]):

@@ -108,7 +108,7 @@ extension GossipLoop {
       var length = socklen_t(0)
       let descriptor = tg_accept(listener, &storage, &length)
       guard descriptor >= 0 else { return }
-      guard streams.count < 2 * limits.streamsMax, let address = SocketAddress(storage) else {
+      guard makeRoom(), let address = SocketAddress(storage) else {
         streamsRefused += 1
         sayBusy(descriptor)
         close(descriptor)
@@ -118,6 +118,20 @@ extension GossipLoop {
       add(descriptor, address, talk, asked: nil, isConnecting: false)
       if onPeerLink != nil { streams[nextStream - 1]?.isUnknown = true }
     }
+  }
+
+  /// Where all places are taken, who has been silent longest loses its place: idle connections must not keep the other nodes out.
+  /// - Returns: whether there is room for a stream.
+  private func makeRoom() -> Bool {
+    while streams.count >= 2 * limits.streamsMax {
+      guard let token = streams.filter({ $0.value.talk.awaitsAsker }).keys.min() else { return false }
+      // It may have spoken since the loop has looked.
+      streamReady(token, EventLoop.readable)
+      guard let stream = streams[token], stream.talk.awaitsAsker else { continue }
+      sayBusy(stream.descriptor)
+      drop(token, .unreachable)
+    }
+    return true
   }
 
   /// As far as the socket takes it at once.

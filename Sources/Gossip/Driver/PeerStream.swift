@@ -65,6 +65,9 @@ final class PeerStream {
     if side == .asker { output = hello.bytes }
   }
 
+  /// Whether the other side has connected, and has not said its hello.
+  var awaitsAsker: Bool { side == .answerer && state == .opening }
+
   /// Takes what the socket gave.
   /// - Returns: nil while more is needed.
   func receive(_ bytes: UnsafeRawBufferPointer) -> Outcome? {
