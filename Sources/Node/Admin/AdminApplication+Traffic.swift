@@ -33,7 +33,7 @@ extension AdminApplication {
           let queries = question.queries + searched.values.flatMap { $0.map(\.query) }
           let series = Set(queries.compactMap { $0.metric == nil ? nil : $0.series?.number })
           source.findTraffic(
-            Array(series), from: queries.map(\.from).min() ?? 0, through: max(1, queries.map(\.end).max() ?? 1) - 1,
+            Array(series), from: question.firstMinute(of: queries), through: max(1, queries.map(\.end).max() ?? 1) - 1,
             periods: MetricQuery.periods(of: queries), isLocal: false
           ) { found in
             // Not on the recorder's queue, which has requests to count.

@@ -140,6 +140,20 @@ struct TrafficTests {
     #expect(fault?.status == 500 && fault?.message.hasPrefix("b did not say") == true)
   }
 
+  @Test(
+    "a page looks back to where its hour begins, so that an hour that is kept whole is on one page",
+    arguments: [(nil, 70), (100, 70), (150, 120), (180, 180)] as [(Int?, UInt32)])
+  func pageBorders(token: Int?, first: UInt32) throws {
+    let metric = AWSValue.members([AWSMember("Namespace", "AWS/ApiGateway"), AWSMember("MetricName", "Count")])
+    let stat = AWSValue.members([AWSMember("Metric", metric), AWSMember("Period", .number(60)), AWSMember("Stat", "Sum")])
+    let input = [
+      AWSMember("StartTime", .moment(70 * 60)), AWSMember("EndTime", .moment(600 * 60)), AWSMember("ScanBy", "TimestampAscending"),
+      AWSMember("MetricDataQueries", .list([.members([AWSMember("Id", "m"), AWSMember("MetricStat", stat)])])),
+    ]
+    let question = CloudWatchQuestion.data(try .init(.members(input + (token.map { [AWSMember("NextToken", .text("\($0)"))] } ?? []))))
+    #expect(question.firstMinute(of: question.queries) == first)
+  }
+
   @Test("questions and answers are read back; broken ones are refused")
   func messages() throws {
     let questions: [TrafficQuestion] = [

@@ -108,6 +108,15 @@ enum CloudWatchQuestion: Equatable, Sendable {
     }
   }
 
+  /// From which minute on counts are to be found. An hour that is kept as a whole and has begun before counts for that minute: so a page
+  /// looks back to where its hour begins, which is another page's.
+  /// - Parameter queries: its own, and those of what was searched for.
+  func firstMinute(of queries: [MetricQuery]) -> UInt32 {
+    let first = queries.map(\.from).min() ?? 0
+    guard case .data(let question) = self else { return first }
+    return max(question.whole.lowerBound, first / 60 * 60)
+  }
+
   /// The queries that minutes are needed for.
   var queries: [MetricQuery] {
     switch self {
