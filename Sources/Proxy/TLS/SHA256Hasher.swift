@@ -17,14 +17,11 @@ public final class SHA256Hasher {
   private static let memosMax = 256
 
   private let context: OpaquePointer = EVP_MD_CTX_new()
-  private let key: KeyedHash.Key
-  /// Made when something is first to be remembered.
+  /// Both made when something is first to be remembered.
+  private var key = KeyedHash.Key(low: 0, high: 0)
   private var memos: UnsafeMutablePointer<Memo>?
 
-  public init() {
-    var system = SystemRandomNumberGenerator()
-    key = KeyedHash.Key(low: system.next(), high: system.next())
-  }
+  public init() {}
 
   deinit {
     memos?.deallocate()
@@ -33,8 +30,8 @@ public final class SHA256Hasher {
 
   /// The same as `digest`, a fifth of the time for what was asked for lately: clients send the same key again and again.
   public func recalledDigest(_ bytes: UnsafeRawBufferPointer) -> SHA256Digest {
-    let (lowValue, highValue) = KeyedHash.wideHash(bytes, key: key)
     let memos = memos ?? makeMemos()
+    let (lowValue, highValue) = KeyedHash.wideHash(bytes, key: key)
     let place = memos + Int(truncatingIfNeeded: lowValue & UInt64(SHA256Hasher.memosMax - 1))
     if place.pointee.low == lowValue && place.pointee.high == highValue { return place.pointee.digest }
     let digest = digest(bytes)
@@ -43,6 +40,8 @@ public final class SHA256Hasher {
   }
 
   private func makeMemos() -> UnsafeMutablePointer<Memo> {
+    var system = SystemRandomNumberGenerator()
+    key = KeyedHash.Key(low: system.next(), high: system.next())
     let made = UnsafeMutablePointer<Memo>.allocate(capacity: SHA256Hasher.memosMax)
     // Nothing that has both hashes 0 comes in the lifetime of this program.
     made.initialize(repeating: Memo(low: 0, high: 0, digest: digest("")), count: SHA256Hasher.memosMax)
