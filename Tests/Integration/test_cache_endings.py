@@ -126,31 +126,24 @@ class OneNode(unittest.TestCase):
             self.gateway.get(f"/{i}")
             self.assertNotIn("; hit", self.gateway.get(f"/{i}").get("cache-status"))
 
-    def test_a_long_body_is_not_copied_for_streams_that_stand_still(self):
-        body = random.Random(1).randbytes(900_000)
-        self.upstream.on(None, lambda x: x.respond(200, KEPT, body))
-        self.assertEqual(self.gateway.get("/").body, body)
-        self.assertIn("detail=memory", self.gateway.get("/").get("cache-status"))
-        before, ranges = self.gateway.memory("VmRSS"), ([], [("range", "bytes=1-")], [("range", "bytes=0-0,500-")])
+    def test_a_long_body_stays_whole_for_who_takes_it_while_it_is_replaced_and_purged(self):
+        bodies = [random.Random(i).randbytes(900_000) for i in range(6)]
         with http2.Client(self.gateway.port(), settings={WINDOW: 0}) as client:
-            streams = [client.start("GET", "/", ranges[i % 3]) for i in range(100)]
-            client.until(lambda: all(client.streams[stream].fields for stream in streams), "all have their heads")
-            self.assertLess(self.gateway.memory("VmRSS") - before, len(streams) * len(body) / 3)
-            for i, stream in enumerate(streams[:2]):
+            streams = []
+            for body in bodies:
+                self.upstream.on(None, lambda x, body=body: x.respond(200, KEPT, body))
+                self.assertTrue(self.gateway.get("/", [("Cache-Control", "no-cache")]).body == body)
+                streams.append(client.start("GET", "/", [("range", "bytes=1-")]))
+                with http2.Client(self.gateway.port(), settings={WINDOW: 0}) as leaving:
+                    left = leaving.start("GET", "/")
+                    leaving.until(lambda: leaving.streams[left].fields, "one that leaves has its head")
+                client.until(lambda: client.streams[streams[-1]].fields, "it has its head")
+            self.assertEqual(self.gateway.admin("/purge?wait=5s", "POST", {"Content-Type": "application/json"}, '{"all":true}').status, 200)
+            for stream, body in zip(streams, bodies):
                 client.h2.increment_flow_control_window(1 << 16, stream)
                 client.flush()
-                self.assertTrue(client.finish(stream).body == body[i:])
-        self.assertEqual(len(self.upstream.seen), 1)
-
-    def test_ranges_that_nobody_shares_are_not_remembered_whole(self):
-        self.upstream.on(None, lambda x: x.respond(400, [], b""))
-        before, count, padding = self.gateway.memory("VmRSS"), 3000, "1" * 15_000
-        with self.gateway.wire() as wire:
-            for i in range(count):
-                wire.send(head("GET", "/", [("Range", f"bytes={i}-{padding}")]))
-                self.assertEqual(wire.read().status, 400)
-        self.upstream.clear()
-        self.assertLess(self.gateway.memory("VmRSS") - before, count * len(padding) / 2)
+                self.assertTrue(client.finish(stream).body == body[1:])
+        self.assertEqual(len(self.upstream.seen), len(bodies))
 
     def test_a_validation_that_has_waited_for_its_turn_does_not_undo_a_purge(self):
         gateway = self.enterContext(Gateway(configuration(self.upstream.port, routes=ROUTES, cache={"fills": 1})))

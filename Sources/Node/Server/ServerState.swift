@@ -133,8 +133,11 @@ final class ServerState: AdminSource, @unchecked Sendable {
     }
   }
 
-  /// Lets go of the admin listener, which holds on to this.
-  func close() { admin.withLock { $0 = nil } }
+  /// Lets go of the admin listener and of what is served, which hold on to this.
+  func close() {
+    admin.withLock { $0 = nil }
+    published.withLock { $0.application = nil }
+  }
 
   func setReady() { published.withLock { $0.isReady = true } }
   func setDraining() { published.withLock { $0.isDraining = true } }
