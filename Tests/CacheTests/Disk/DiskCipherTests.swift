@@ -50,7 +50,8 @@ import Testing
     }
     func isFoundInFiles() throws -> Bool {
       try FileManager.default.contentsOfDirectory(atPath: disk.options.path).contains { name in
-        try Data(contentsOf: URL(fileURLWithPath: disk.options.path + "/" + name)).range(of: Data(secret)) != nil
+        // Foundation's `Data(contentsOf:)` leaks what it makes for an empty file.
+        try FileHandle(forReadingFrom: URL(fileURLWithPath: disk.options.path + "/" + name)).readToEnd()?.range(of: Data(secret)) != nil
       }
     }
     _ = disk.open()
