@@ -33,6 +33,14 @@ import Testing
     #expect(passes("guest") && !passes("admin") && !passes("guest", "admin") && !passes("admin", "guest"))
   }
 
+  @Test(arguments: [(20, 20, 1), (20, 21, 2), (20, 1024, 2), (20, 1025, 1), (2000, 2000, 1), (2000, 2001, 1)])
+  func aLongTextBeyondItsMaximumIsNotSearched(_ most: Int, _ length: Int, _ faults: Int) throws {
+    let schema = try CompiledSchema(JSONValue.parse(#"{"pattern": "(?=.*[0-9])", "maxLength": \#(most)}"#))
+    let messages = schema.failures(of: .string(String(repeating: "é", count: length)))?.messages ?? []
+    #expect(messages.count == faults)
+    #expect(messages.contains { $0.hasPrefix("ECMA 262 regex") } == (length <= max(most, 1024)))
+  }
+
   @Test func schemasInsideEachOtherAreBounded() throws {
     let document = try Self.deep(Self.nested(200, #"{"not": "#, "{}", "}"))
     let error = #expect(throws: SchemaError.self) { try CompiledSchema(document) }

@@ -20,7 +20,9 @@ extension SchemaCompiler {
     try compileBounds(schema, into: &node)
     if let value = schema["pattern"] {
       guard case .string(let text) = value else { throw index.fault(schema.place("pattern"), "\"pattern\" must be a string") }
-      node.rules.append(.pattern(try pattern(text, at: schema.place("pattern"))))
+      // Of a short text both faults are told.
+      let lengthMax = max(try size("maxLength", schema) ?? .max, 1024)
+      node.rules.append(.pattern(try pattern(text, at: schema.place("pattern")), lengthMax: Int32(clamping: lengthMax)))
     }
   }
 

@@ -39,7 +39,8 @@ enum SchemaRule: Equatable, Sendable {
   // Strings.
   case minLength(Int)
   case maxLength(Int)
-  case pattern(Int32)
+  /// A text of more than `lengthMax` characters is not looked at: `maxLength` fails it, and a search can take the square of its length.
+  case pattern(Int32, lengthMax: Int32)
   case format(SchemaFormat)
   // Arrays.
   case minItems(Int)

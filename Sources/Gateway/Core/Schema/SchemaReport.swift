@@ -102,7 +102,7 @@ struct SchemaReport {
     case .minimum, .maximum, .multipleOf: complaint(number: rule, value)
     case .minLength(let size): complaint(text: value, "short", "required minimum", size)
     case .maxLength(let size): complaint(text: value, "long", "maximum allowed", size)
-    case .pattern(let pattern):
+    case .pattern(let pattern, _):
       "ECMA 262 regex \"\(schema.program.patterns[Int(pattern)].text)\" does not match input string \"\(shown(value.stringValue ?? ""))\""
     case .format(let format): format.complaint(shown(value.stringValue ?? ""))
     case .minItems(let size):

@@ -159,7 +159,8 @@ struct SchemaWalker {
     case .maxLength(let size):
       spend(text.utf8.count / 256)
       return text.utf8.count <= size || Self.length(of: text) <= size
-    case .pattern(let pattern): return matches(pattern, text)
+    case .pattern(let pattern, let lengthMax):
+      return text.utf8.count > lengthMax && Self.length(of: text) > lengthMax || matches(pattern, text)
     case .format(let format):
       spend(1 + text.utf8.count / 16)
       return format.holds(text)
