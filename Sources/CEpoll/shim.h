@@ -50,16 +50,35 @@ static inline int tg_accept(int listener, struct sockaddr_storage *address, sock
 
 static inline int tg_socket(int family, int type) { return socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0); }
 
-// The library's send and recv are points of thread cancellation and pay for it at every call; these are the system calls alone.
+/// A system call of up to four arguments, further ones zero, as syscall(2) makes it. In place where that is possible: the kernel leaves the
+/// processor no memory of where functions return to, and each return behind it is guessed wrong.
+static inline long tg_call(long number, long a, long b, long c, long d) {
+#ifdef __x86_64__
+  // System V ABI, AMD64 supplement, A.2.1.
+  long result;
+  register long r10 __asm__("r10") = d, r8 __asm__("r8") = 0, r9 __asm__("r9") = 0;
+  __asm__ volatile("syscall" : "=a"(result) : "a"(number), "D"(a), "S"(b), "d"(c), "r"(r10), "r"(r8), "r"(r9) : "rcx", "r11", "memory");
+  if (result >= 0) return result;
+  errno = (int)-result;
+  return -1;
+#else
+  return syscall(number, a, b, c, d, 0L, 0L);
+#endif
+}
+
+// The library's epoll_wait, send and recv are points of thread cancellation and pay for it at every call; these are the system calls alone.
+static inline int tg_wait(int poll, struct epoll_event *events, int count, int milliseconds) {
+  return (int)tg_call(SYS_epoll_pwait, poll, (long)events, count, milliseconds);
+}
 static inline ssize_t tg_send(int fd, const void *bytes, size_t count) {
-  return syscall(SYS_sendto, fd, bytes, count, MSG_NOSIGNAL, (void *)0, 0);
+  return tg_call(SYS_sendto, fd, (long)bytes, count, MSG_NOSIGNAL);
 }
 static inline ssize_t tg_send2(int fd, const void *first, size_t first_count, const void *second, size_t second_count) {
   struct iovec parts[2] = {{(void *)first, first_count}, {(void *)second, second_count}};
   struct msghdr message = {0};
   message.msg_iov = parts;
   message.msg_iovlen = 2;
-  return syscall(SYS_sendmsg, fd, &message, MSG_NOSIGNAL);
+  return tg_call(SYS_sendmsg, fd, (long)&message, MSG_NOSIGNAL, 0);
 }
 /// Sends a head and a body that also stands in a file: how many of both were taken, or -1. Whoever calls ignores SIGPIPE.
 /// The first `copied` bytes of the body go with the head, the others from the file, where the body begins `at`. A head that `leads` leaves
@@ -80,7 +99,7 @@ static inline void tg_keep_access_time(int file) { syscall(SYS_fcntl, file, F_SE
 /// A file in memory that no other program inherits (MFD_CLOEXEC).
 static inline int tg_memory_file(const char *name) { return memfd_create(name, 1); }
 static inline ssize_t tg_receive(int fd, void *bytes, size_t count) {
-  return syscall(SYS_recvfrom, fd, bytes, count, 0, (void *)0, (void *)0);
+  return tg_call(SYS_recvfrom, fd, (long)bytes, count, 0);
 }
 
 /// Reads from a file what the page cache has of it, and never waits for the device: short, or -1, where that is not all.

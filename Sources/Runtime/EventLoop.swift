@@ -59,7 +59,7 @@ public struct EventLoop {
   /// Waits up to `milliseconds` (-1: for ever); the number of events that `event(_:)` now holds, 0 when a signal came.
   @inline(__always)
   public func wait(milliseconds: Int32) -> Int {
-    let n = epoll_wait(descriptor, events, Int32(EventLoop.batch), milliseconds)
+    let n = tg_wait(descriptor, events, Int32(EventLoop.batch), milliseconds)
     return n > 0 ? Int(n) : 0
   }
 

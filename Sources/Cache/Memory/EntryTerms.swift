@@ -1,7 +1,7 @@
 // What an entry of the RAM tier carries besides its bytes: the name that it is found by and the terms it may be served on. The tier stores
 // both and reads the name only; what the terms mean is the semantics' (Core).
 
-/// 128 bits of a key's hash, evenly spread. The upper word chooses shard and bucket, so whoever can choose keys must not know the hash's
+/// A key's hash, in two evenly spread words. The upper one chooses shard and bucket, so whoever can choose keys must not know the hash's
 /// seed: a secret one per process.
 public struct EntryHash: BitwiseCopyable, Hashable, Sendable {
   public var high: UInt64

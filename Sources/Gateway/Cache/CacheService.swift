@@ -147,7 +147,9 @@ public final class CacheService: @unchecked Sendable {
   func hash(_ key: UnsafeRawBufferPointer) -> EntryHash {
     // The place of a body shares the bucket of its key, in which a request has just looked.
     let bucketed = key.last == CacheService.placeMark ? UnsafeRawBufferPointer(rebasing: key.dropLast()) : key
-    return EntryHash(high: StableHash.hash(bucketed, seed: seed.0), low: StableHash.hash(key, seed: seed.1))
+    let high = StableHash.hash(bucketed, seed: seed.0)
+    // One pass is enough: entries are told apart by their whole keys.
+    return EntryHash(high: high, low: StableHash.avalanche((high ^ seed.1) &+ UInt64(key.count)))
   }
 
   // MARK: looking up
