@@ -52,6 +52,27 @@ class Replicas(ReplicaCase):
         self.assertEqual(get(self.nodes["a"], path, [("X-Kind", "two")])[0], old["two"])
         self.assertNotEqual(get(self.nodes["a"], path, [("X-Kind", "one")])[0], old["one"])
 
+    def test_a_variant_that_lies_on_disk_alone_stays_when_another_comes(self):
+        path, owner = self.owned_by_other()
+        for node in self.nodes.nodes.values():
+            wait_until(lambda: json.loads(node.admin("/cache").text)["disk"]["on"], "the disk tier is on")
+        self.origin.fields[path] = [("Cache-Control", "max-age=600"), ("Vary", "X-Kind")]
+
+        def copied(kind):
+            before = self.nodes.copies(owner)
+            body = get(self.nodes["a"], path, [("X-Kind", kind), ("Cache-Control", "no-cache")])[0]
+            wait_until(lambda: self.nodes.copies(owner) > before and self.nodes.waiting(owner) == 0, "the replica has it")
+            return body
+        old = {"one": copied("one")}
+        self.nodes.upstream.on(None, lambda x: x.respond(200, [("Cache-Control", "max-age=600")], bytes(50_000)))
+        for i in range(1500):
+            get(self.nodes["a"], f"/filler/{i}")
+        wait_until(lambda: self.nodes.waiting(owner) == 0, "all copies are made")
+        self.nodes.upstream.on(None, self.origin.respond)
+        old["two"] = copied("two")
+        self.nodes.kill(owner)
+        self.assertEqual({kind: get(self.nodes["a"], path, [("X-Kind", kind)])[0] for kind in old}, old)
+
     def test_a_head_that_shortens_the_lifetime(self):
         path, owner = self.owned_by_other()
         self.origin.fields[path] = [("Cache-Control", "max-age=0")]

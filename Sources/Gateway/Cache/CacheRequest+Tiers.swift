@@ -67,7 +67,7 @@ extension CacheRequest {
     // Only a plain hit can be read where it lies; for all else RAM is the nearer place.
     let isForRAM = wanted != key || !wantsWhatIsShared || service.part(of: worker).isHotOnDisk(service, wanted)
     let place = isForRAM || hasLoaded ? nil : service.part(of: worker).place(of: wanted, service)
-    service.lookUpOnDisk(wanted, of: key, isForRAM: isForRAM, at: place) { [self] found in
+    service.lookUpOnDisk(wanted, of: key, promotion: isForRAM ? .whole : .whereRoom, at: place) { [self] found in
       worker.post { [self] _ in heard(found, of: wanted, number) }
     }
   }

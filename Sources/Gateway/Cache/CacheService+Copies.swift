@@ -19,6 +19,8 @@ extension CacheService {
   var keepers: Int { max(2, 1 + copies.replicaCount) }
   /// How many nodes are told of what becomes stale, whatever others say of `replicas`.
   static let keepersMax = 3
+  /// How long an offer waits for the disk, nanoseconds: whoever makes it has few under way, and gives up after two seconds.
+  private static let recallPatience: UInt64 = 250_000_000
 
   /// What nodes of a cluster agree on. From any thread.
   /// - Parameters:
@@ -89,6 +91,15 @@ extension CacheService {
   }
 
   // MARK: the other node's side
+
+  /// Brings to RAM the index that a variant of another node's is to stand under, where it lies on disk alone: one that was drawn anew would
+  /// lose the variants that are there. A response in its stead stays where it is: from RAM it would be served as this node's own.
+  /// - Parameter then: called once, on the worker's thread; also when the disk is late.
+  func recallIndex(_ key: [UInt8], variant: [UInt8], _ worker: Worker, then: @escaping () -> Void) {
+    guard !variant.isEmpty, asksDisk, peek(key, worker) == nil else { return then() }
+    let waiting = WorkerWait(worker, within: CacheService.recallPatience, then)
+    lookUpOnDisk(key, of: key, promotion: .never) { _ in waiting.end() }
+  }
 
   /// Under which key this node keeps what another one names so; the plain key where RAM does not say, by which all variants go.
   func ownKey(_ key: [UInt8], variant: [UInt8]) -> [UInt8] {

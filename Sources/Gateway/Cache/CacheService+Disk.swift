@@ -50,14 +50,15 @@ extension CacheService {
 
   /// Looks a key up on disk, together with all who want it now.
   /// - Parameters:
-  ///   - isForRAM: it is to come to RAM whole, whatever has to go for that.
+  ///   - promotion: that of whoever asks first holds.
   ///   - place: where the body is, if that is known; then it is brought to the page cache, and nothing else.
   ///   - then: called once, on any thread.
   func lookUpOnDisk(
-    _ key: [UInt8], of primary: [UInt8], isForRAM: Bool = false, at place: DiskPlace? = nil, _ then: @escaping @Sendable (DiskFound) -> Void
+    _ key: [UInt8], of primary: [UInt8], promotion: DiskLookup.Promotion = .whereRoom, at place: DiskPlace? = nil,
+    _ then: @escaping @Sendable (DiskFound) -> Void
   ) {
     guard let disk else { return then(.nothing) }
-    guard let lookup = disk.join(key, of: primary, isForRAM: isForRAM, then) else { return }
+    guard let lookup = disk.join(key, of: primary, promotion: promotion, then) else { return }
     let position = purgePosition
     let now = SystemTime().monotonic()
     disk.tier.read(
@@ -125,10 +126,12 @@ extension CacheService {
     case .nothing, .loaded: break
     case .index(let index): insertIndex(index, key)
     case .response(let response):
-      if response.rest != nil { return }
-      if let place = response.place, !lookup.isForRAM, !hasRoom(for: response, key) { return insertPlace(key, response, place, tags) }
+      if response.rest != nil || lookup.promotion == .never { return }
+      if let place = response.place, lookup.promotion == .whereRoom, !hasRoom(for: response, key) {
+        return insertPlace(key, response, place, tags)
+      }
       insertInMemory(key, response, tags, variant: key.count - lookup.primary.count)
-    case .part(let part): if part.rest == nil { insertInMemory(CacheService.partKey(key), part, tags) }
+    case .part(let part): if part.rest == nil && lookup.promotion != .never { insertInMemory(CacheService.partKey(key), part, tags) }
     }
   }
 
@@ -179,6 +182,7 @@ extension CacheService {
     switch found {
     case .nothing, .loaded: break
     case .index: removeFromMemory(lookup.key)
+    case _ where lookup.promotion == .never: break
     case .response: for key in [lookup.key, CacheService.placeKey(lookup.key)] { removeFromMemory(key) }
     case .part: removeFromMemory(CacheService.partKey(lookup.key))
     }

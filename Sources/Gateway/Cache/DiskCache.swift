@@ -8,15 +8,24 @@ import Runtime
 ///
 /// SAFETY: (@unchecked Sendable) `waiting` and `isExpired` are touched under the lock of its stripe.
 final class DiskLookup: @unchecked Sendable {
+  /// What becomes of a response that is found. An index of variants comes to RAM in any case.
+  enum Promotion {
+    /// Where RAM is full only its place comes there, if it has one.
+    case whereRoom
+    /// It comes to RAM, whatever has to go for that.
+    case whole
+    case never
+  }
+
   let key: [UInt8]
   /// The key without its variant.
   let primary: [UInt8]
-  let isForRAM: Bool
+  let promotion: Promotion
   fileprivate var waiting: [@Sendable (DiskFound) -> Void]
   fileprivate var isExpired = false
 
-  fileprivate init(_ key: [UInt8], _ primary: [UInt8], isForRAM: Bool, _ waiting: @escaping @Sendable (DiskFound) -> Void) {
-    self.isForRAM = isForRAM
+  fileprivate init(_ key: [UInt8], _ primary: [UInt8], _ promotion: Promotion, _ waiting: @escaping @Sendable (DiskFound) -> Void) {
+    self.promotion = promotion
     self.key = key
     self.primary = primary
     self.waiting = [waiting]
@@ -153,14 +162,14 @@ final class DiskCache: Sendable {
   /// Takes part in the lookup of a key.
   /// - Returns: the lookup that is to be carried out; nil where it is under way.
   func join(
-    _ key: [UInt8], of primary: [UInt8], isForRAM: Bool = false, _ waiting: @escaping @Sendable (DiskFound) -> Void
+    _ key: [UInt8], of primary: [UInt8], promotion: DiskLookup.Promotion = .whereRoom, _ waiting: @escaping @Sendable (DiskFound) -> Void
   ) -> DiskLookup? {
     stripe(primary).lookups.withLock { lookups in
       if let lookup = lookups[key] {
         lookup.waiting.append(waiting)
         return nil
       }
-      let lookup = DiskLookup(key, primary, isForRAM: isForRAM, waiting)
+      let lookup = DiskLookup(key, primary, promotion, waiting)
       lookups[key] = lookup
       return lookup
     }

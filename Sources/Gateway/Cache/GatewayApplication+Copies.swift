@@ -11,7 +11,8 @@ extension GatewayApplication {
     guard let (key, variant) = PeerMessage.subject(fields) else { return .fault(.malformed) }
     let reply = request.hold()
     switch message {
-    case .offer: take(reply, cache, question, fields, key, variant)
+    case .offer:
+      cache.recallIndex(key, variant: variant, reply.worker) { GatewayApplication.take(reply, cache, question, fields, key, variant) }
     case .copy: give(reply, cache, key, variant, lease: fields.has(PeerMessage.leaseField) ? fields : nil)
     case .stale: preconditionFailure("what is stale is no copy")
     }
@@ -19,26 +20,26 @@ extension GatewayApplication {
   }
 
   /// Something is offered.
-  private func take(
+  private static func take(
     _ reply: LocalReply, _ cache: CacheService, _ question: PeerQuestion, _ fields: HeadFields, _ key: [UInt8], _ variant: [UInt8]
   ) {
     let worker = reply.worker
     let edition = UInt32(truncatingIfNeeded: PeerMessage.number(fields, PeerMessage.editionField) ?? 0)
     guard let placement = cache.placement, let from = PeerMessage.number(fields, PeerMessage.fromField),
-      let sender = (placement.members + placement.leaving).first(where: { $0.node == from }), let endpoint = sender.endpoint,
-      let exchange = reply.request
+      let sender = (placement.members + placement.leaving).first(where: { $0.node == from }), let endpoint = sender.endpoint
     else { return GatewayApplication.answer(reply, .misdirected) }
     if let entry = cache.kept(key, variant: variant, edition: edition, worker) {
       cache.adopt(entry, key)
       return GatewayApplication.answer(reply, .kept)
     }
+    func tell(_ outcome: CopyOutcome) {
+      // Its owner has just stored another one, and cannot give it: too long for its RAM, gone from there already, or lost itself.
+      if outcome == .refused && edition != 0 { cache.removeBetweenStores(cache.ownKey(key, variant: variant)) }
+      answer(reply, outcome)
+    }
+    guard let exchange = reply.request else { return tell(.refused) }
     let taker = CopyTaker(
-      cache, key: key, variant: variant, keep: { cache.keep($0, key, variant: variant, askedAt: $1, worker) },
-      told: { outcome in
-        // Its owner has just stored another one, and cannot give it: too long for its RAM, or gone from there already.
-        if outcome == .refused && edition != 0 { cache.removeBetweenStores(cache.ownKey(key, variant: variant)) }
-        GatewayApplication.answer(reply, outcome)
-      })
+      cache, key: key, variant: variant, keep: { cache.keep($0, key, variant: variant, askedAt: $1, worker) }, told: tell)
     var back = question
     back.to = from
     taker.fetch(from: endpoint, back, like: exchange, worker)

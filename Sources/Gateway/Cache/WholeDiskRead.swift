@@ -21,7 +21,7 @@ final class WholeDiskRead: @unchecked Sendable {
 
   func begin(_ key: [UInt8]) {
     worker.after(DiskCache.patienceOfRequest) { [weak self] in self?.end(nil) }
-    service.lookUpOnDisk(key, of: key, isForRAM: true) { [self] found in worker.post { [self] _ in take(found) } }
+    service.lookUpOnDisk(key, of: key, promotion: .whole) { [self] found in worker.post { [self] _ in take(found) } }
   }
 
   private func take(_ found: DiskFound) {
