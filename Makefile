@@ -28,7 +28,7 @@ FUZZ_FLAGS := --scratch-path .build-fuzz -Xswiftc -sanitize=fuzzer,address -Xswi
 LEAKS := LSAN_OPTIONS=suppressions=$(CURDIR)/ops/leaks.supp:print_suppressions=0
 SANITIZED := test_http1 test_http2 test_malformed test_tls test_forwarding test_upstreams test_failures test_clients test_proxy_protocol \
 	test_cluster test_cache test_cache_together test_cache_documents test_cohorts test_limits test_keys test_stage_cache test_metrics test_telemetry \
-	test_cache_endings test_cache_replicas test_stage_hostile
+	test_cache_endings test_cache_replicas test_stage_hostile test_ring
 
 .PHONY: help setup setup-run build run run-petstore test lint format test-unit test-integration test-parity test-vectors test-budgets test-simulation test-kills test-asan test-tsan fuzz simulate simulate-many bench-gossip chaos bench bench-steps bench-cache bench-throttle docs clean
 .DEFAULT_GOAL := help

@@ -12,7 +12,7 @@ public struct EventLoop {
   public static let hungUp: UInt32 = 0x010
   public static let peerClosed: UInt32 = 0x2000
   public static let edgeTriggered: UInt32 = 1 << 31
-  /// What a stream connection waits for: registered once, never changed.
+  /// What a stream connection waits for: registered once, and changed only while an `IORing` receives for it.
   public static let stream: UInt32 = readable | writable | peerClosed | edgeTriggered
 
   public static let batch = 512
@@ -42,7 +42,7 @@ public struct EventLoop {
     return epoll_ctl(descriptor, EPOLL_CTL_ADD, fd, &event) == 0
   }
 
-  /// Changes what is waited for (used for descriptors that others own, such as a resolver's sockets).
+  /// Changes what is waited for; what is ready of that is reported anew.
   public func modify(_ fd: Int32, events interest: UInt32, token: UInt64) {
     var event = epoll_event()
     event.events = interest

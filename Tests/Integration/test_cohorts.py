@@ -16,6 +16,16 @@ from wire import head
 CLIENTS = 40
 
 
+@contextlib.contextmanager
+def one_turn(pid):
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        wait_until(lambda: all(") T " in stat.read_text() for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat")), "it stands")
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
 class Cohorts(unittest.TestCase):
     def setUp(self):
         self.upstream = self.enterContext(Upstream())
@@ -26,21 +36,11 @@ class Cohorts(unittest.TestCase):
         for wire in self.wires:
             wire.request("GET", "/mock")
 
-    @contextlib.contextmanager
-    def one_turn(self):
-        pid = self.gateway.serving_pid
-        os.kill(pid, signal.SIGSTOP)
-        try:
-            wait_until(lambda: all(") T " in stat.read_text() for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat")), "it stands")
-            yield
-        finally:
-            os.kill(pid, signal.SIGCONT)
-
     def test_each_gets_its_own_answers_in_their_order(self):
         # The second time the upstream's connections are there already.
         for _ in range(2):
             bodies = [b"%d " % i * (i * 50) for i in range(CLIENTS)]
-            with self.one_turn():
+            with one_turn(self.gateway.serving_pid):
                 for wire, body in zip(self.wires, bodies):
                     wire.send(head("POST", "/up/a", [("Content-Length", len(body))]) + body + head("GET", "/mock") + b"GET /up/b HT")
             for wire, body in zip(self.wires, bodies):
@@ -54,7 +54,7 @@ class Cohorts(unittest.TestCase):
         for i, wire in enumerate(self.wires):
             wire.send(head("GET", f"/up/{i}", [("Connection", "close")] if i % 4 == 1 else []))
         wait_until(lambda: len(self.upstream.seen) == CLIENTS, "all are asked for")
-        with self.one_turn():
+        with one_turn(self.gateway.serving_pid):
             go.set()
             wait_until(lambda: len(sent) == CLIENTS, "all are answered")
             for wire in self.wires[::2]:
@@ -62,7 +62,7 @@ class Cohorts(unittest.TestCase):
         self.assertEqual([wire.read().body for wire in self.wires[1::2]], [b"/up/%d" % i for i in range(1, CLIENTS, 2)])
 
     def test_who_has_ended_its_side_hears_why_it_is_refused(self):
-        with self.one_turn():
+        with one_turn(self.gateway.serving_pid):
             for wire in self.wires:
                 wire.send(head("POST", "/nowhere", [("Content-Length", 4)]) + b"body")
                 wire.socket.shutdown(socket.SHUT_WR)

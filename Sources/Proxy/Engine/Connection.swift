@@ -71,11 +71,16 @@ struct Connection {
   var hasSpoken = false
   /// Part of a head has come: its deadline is set and is not moved by further parts.
   var headBegan = false
+  var loan = Loan.none
+  /// Small answers in a row that were given at once, up to `RingState.streakMin`.
+  var streak: UInt8 = 0
   var listener: Int16 = -1
   var listenerPort: UInt16 = 0
   var requests: UInt32 = 0
   /// Bytes to be dropped before a lingering close gives up.
   var lingerBytes: Int32 = 0
+  /// What the worker's ring has taken from the socket: the next read gets it first.
+  var ahead = ByteQueue()
   var input = ByteQueue()
   var output = ByteQueue()
   var tls: OpaquePointer?

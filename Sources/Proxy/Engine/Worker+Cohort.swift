@@ -51,11 +51,12 @@ extension Worker {
     return true
   }
 
-  /// Has the whole message that is written next to an HTTP/1 connection go out with those of its cohort.
+  /// Has the whole message that is written next to an HTTP/1 connection go out with those of its cohort, or of the ring.
   @inline(__always)
   func sendWithCohort(_ c: ConnectionRef, bodyBytes: Int) {
-    guard cohort.holdsOutput, bodyBytes <= Cohort.bytesMax, !c.pointee.isGathering, c.pointee.output.isEmpty else { return }
-    c.pointee.isGathering = cohort.written.add(c)
+    guard bodyBytes <= Cohort.bytesMax, !c.pointee.isGathering, c.pointee.output.isEmpty else { return }
+    if isForRing(c) { return gather(c) }
+    c.pointee.isGathering = cohort.holdsOutput && cohort.written.add(c)
   }
 
   /// Works on what was read, then sends what that has brought.

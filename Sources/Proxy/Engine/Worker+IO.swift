@@ -17,10 +17,11 @@ extension Worker {
   @inline(__always)
   func read(_ c: ConnectionRef, _ p: Bytes, _ n: Int) -> Int {
     if c.pointee.tls != nil { return readTLS(c, p, n) }
+    if !c.pointee.ahead.isEmpty { return readAhead(c, p, n) }
     let r = tg_receive(c.pointee.fd, p, n)
     c.pointee.drained = r < n
-    if r >= 0 { return r }
-    if errno == EAGAIN { return ReadResult.again }
+    if r > 0 || r == 0 && c.pointee.loan != .failed { return r }
+    if r < 0 && errno == EAGAIN { return ReadResult.again }
     c.pointee.isBroken = true
     return ReadResult.failed
   }
@@ -165,6 +166,8 @@ extension Worker {
   func close(_ c: ConnectionRef) {
     if let tls = c.pointee.tls { closeTLS(c, tls) }
     if c.pointee.http2 != nil { freeHTTP2(c) }
+    recall(c)
+    c.pointee.ahead.release(pool)
     c.pointee.input.release(pool)
     c.pointee.output.release(pool)
     wheel.cancel(timer(of: c))

@@ -188,6 +188,7 @@ extension Worker {
     } else if c.pointee.exchange == nil && c.pointee.input.isEmpty && c.pointee.requests > 0 {
       // Idle between requests: a request that is just arriving is read first.
       if c.pointee.reading == .linger || c.pointee.closesWhenFlushed { return }
+      sendGathered(c)
       downstreamReadable(c)
       if c.pointee.role == .downstream && c.pointee.exchange == nil && c.pointee.input.isEmpty {
         if c.pointee.output.isEmpty { closeDownstream(c) } else { closeAfterFlush(c) }

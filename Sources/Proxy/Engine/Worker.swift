@@ -63,6 +63,7 @@ public final class Worker: @unchecked Sendable {
   /// Where HTTP/2 header blocks are laid down as HTTP/1 heads.
   let headText: Bytes
   var cohort = Cohort()
+  var ring = RingState()
   let fieldList: UnsafeMutablePointer<nghttp2_nv>
   let statusText: Bytes
   let requestIDText: Bytes
@@ -211,10 +212,12 @@ public final class Worker: @unchecked Sendable {
   /// Serves until `stop`. Call on the thread that the worker shall own.
   public func run() {
     thread = pthread_self()
+    ring.queues = IORing()
     while !isStopped {
-      let n = waitForEvents()
+      var n = waitForEvents()
       observer?._withUnsafeGuaranteedRef { $0.turnBegins() }
       now = tg_now(CLOCK_MONOTONIC)
+      if ring.loans > 0 { n = serveRing() }
       var i = 0
       while i < n {
         let end = min(n, i &+ Cohort.eventsMax)
@@ -237,6 +240,7 @@ public final class Worker: @unchecked Sendable {
     }
     observer?._withUnsafeGuaranteedRef { $0.turnBegins() }
     closeEverything()
+    closeRing()
     observer?._withUnsafeGuaranteedRef { $0.turnEnds() }
   }
 
@@ -245,19 +249,24 @@ public final class Worker: @unchecked Sendable {
   /// workers on two processors).
   @inline(__always)
   private func waitForEvents() -> Int {
-    if readyCount > 0 { return loop.wait(milliseconds: 0) }
+    if readyCount > 0 { return wait(blocking: false) }
     if sharesProcessor && lastBatch >= Worker.busyBatch {
-      var n = loop.wait(milliseconds: 0)
+      var n = wait(blocking: false)
       if n == 0 {
         sched_yield()
-        n = loop.wait(milliseconds: 0)
+        n = wait(blocking: false)
       }
       lastBatch = n
       if n > 0 { return n }
     }
     timer.wake(at: wheel.nextDue, now: now)
-    lastBatch = loop.wait(milliseconds: -1)
+    lastBatch = wait(blocking: true)
     return lastBatch
+  }
+
+  @inline(__always)
+  private func wait(blocking: Bool) -> Int {
+    ring.loans > 0 ? waitInRing(blocking: blocking) : loop.wait(milliseconds: blocking ? -1 : 0)
   }
 
   @inline(__always)
@@ -333,7 +342,7 @@ public final class Worker: @unchecked Sendable {
     while i < flushCount {  // flushing may queue more
       if let c = ConnectionRef.of(token: flushes[i]), c.pointee.isFlushQueued {
         c.pointee.isFlushQueued = false
-        if c.pointee.isGathering { endGathering(c) } else { flushHTTP2(c) }
+        if !c.pointee.isGathering { flushHTTP2(c) } else if !sendByRing(c) { endGathering(c) }
       }
       i &+= 1
     }
