@@ -16,12 +16,14 @@ enum Loan: UInt8 {
 struct RingState {
   /// Connections that are lent at a time. Each makes three requests between two waits at most, so the ring's queues never overflow.
   static let loansMax = IORing.buffers
-  /// Answers in a row, given at once by a busy worker, after which a connection is lent: by then the calls for that would have paid.
+  /// Small answers in a row (large ones do not count), given at once by a worker that is busy or lends already, after which a connection
+  /// is lent: by then the calls for that would have paid.
   static let streakMin: UInt8 = 32
   /// What the ring may lose before all is recalled, in system calls: it spares about one for each request that it brings, and costs two
   /// for each turn in which epoll has to be asked as well.
   static let creditMax = 512
   /// Nanoseconds without a request after which all is recalled: before Linux 6.15, waiting in the ring is accounted as waiting for a disk.
+  /// `keepDate` sees to it that there is a turn to notice.
   static let idleMax: UInt64 = 1_000_000_000
 
   /// Nil where the kernel gives none.
@@ -68,10 +70,10 @@ extension Worker {
   /// - Returns: false where it is the caller's to send.
   @inline(__always)
   func sendByRing(_ c: ConnectionRef) -> Bool {
-    guard c.pointee.streak == RingState.streakMin else { return false }
+    // An event of epoll's may have sent it meanwhile, as the one does that lending causes.
+    guard c.pointee.streak == RingState.streakMin, !c.pointee.output.isEmpty else { return false }
     guard c.pointee.wire == .http1, c.pointee.reading == .head, c.pointee.exchange == nil, c.pointee.input.isEmpty, c.pointee.ahead.isEmpty,
-      !c.pointee.output.isEmpty, !c.pointee.readPending, !c.pointee.sawEnd, !c.pointee.closesWhenFlushed, !isStopped,
-      c.pointee.loan == .armed || lend(c)
+      !c.pointee.readPending, !c.pointee.sawEnd, !c.pointee.closesWhenFlushed, !isStopped, c.pointee.loan == .armed || lend(c)
     else {
       // Or pipelined requests would take a turn each.
       recall(c)

@@ -217,7 +217,10 @@ public final class Worker: @unchecked Sendable {
       var n = waitForEvents()
       observer?._withUnsafeGuaranteedRef { $0.turnBegins() }
       now = tg_now(CLOCK_MONOTONIC)
-      if ring.loans > 0 { n = serveRing() }
+      if ring.loans > 0 {
+        n = serveRing()
+        lastBatch &+= max(0, n &- 1)  // all of epoll's events were one completion
+      }
       var i = 0
       while i < n {
         let end = min(n, i &+ Cohort.eventsMax)
