@@ -50,21 +50,22 @@ static inline int tg_accept(int listener, struct sockaddr_storage *address, sock
 
 static inline int tg_socket(int family, int type) { return socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0); }
 
-/// A system call of up to four arguments, further ones zero, as syscall(2) makes it. In place where that is possible: the kernel leaves the
-/// processor no memory of where functions return to, and each return behind it is guessed wrong.
-static inline long tg_call(long number, long a, long b, long c, long d) {
+/// A system call, as syscall(2) makes it. In place where that is possible: the kernel leaves the processor no memory of where functions
+/// return to, and each return behind it is guessed wrong.
+static inline long tg_call6(long number, long a, long b, long c, long d, long e, long f) {
 #ifdef __x86_64__
   // System V ABI, AMD64 supplement, A.2.1.
   long result;
-  register long r10 __asm__("r10") = d, r8 __asm__("r8") = 0, r9 __asm__("r9") = 0;
+  register long r10 __asm__("r10") = d, r8 __asm__("r8") = e, r9 __asm__("r9") = f;
   __asm__ volatile("syscall" : "=a"(result) : "a"(number), "D"(a), "S"(b), "d"(c), "r"(r10), "r"(r8), "r"(r9) : "rcx", "r11", "memory");
   if (result >= 0) return result;
   errno = (int)-result;
   return -1;
 #else
-  return syscall(number, a, b, c, d, 0L, 0L);
+  return syscall(number, a, b, c, d, e, f);
 #endif
 }
+static inline long tg_call(long number, long a, long b, long c, long d) { return tg_call6(number, a, b, c, d, 0, 0); }
 
 // The library's epoll_wait, send and recv are points of thread cancellation and pay for it at every call; these are the system calls alone.
 static inline int tg_wait(int poll, struct epoll_event *events, int count, int milliseconds) {
@@ -88,10 +89,10 @@ static inline ssize_t tg_send_file(
   struct iovec parts[2] = {{(void *)head, head_count}, {(void *)body, copied}};
   struct msghdr message = {.msg_iov = parts, .msg_iovlen = 2};
   int flags = MSG_NOSIGNAL | (leads ? 0 : MSG_MORE);
-  ssize_t first = copied ? syscall(SYS_sendmsg, fd, &message, flags) : syscall(SYS_sendto, fd, head, head_count, flags, (void *)0, 0);
+  ssize_t first = copied ? tg_call(SYS_sendmsg, fd, (long)&message, flags, 0) : tg_call(SYS_sendto, fd, (long)head, head_count, flags);
   if (first != (ssize_t)(head_count + copied)) return first;
   off_t offset = (off_t)(at + copied);
-  ssize_t second = syscall(SYS_sendfile, fd, file, &offset, count - copied);
+  ssize_t second = tg_call(SYS_sendfile, fd, file, (long)&offset, count - copied);
   return second < 0 ? first : first + second;
 }
 /// Reading a file writes no time of access from here on, where it is this user's (O_NOATIME, which the GNU library hides from this view).
@@ -108,7 +109,7 @@ static inline ssize_t tg_receive(int fd, void *bytes, size_t count) {
 #endif
 static inline ssize_t tg_read_cached(int fd, void *bytes, size_t count, uint64_t offset) {
   struct iovec part = {bytes, count};
-  return syscall(SYS_preadv2, fd, &part, 1, (long)offset, 0L, RWF_NOWAIT);
+  return tg_call6(SYS_preadv2, fd, (long)&part, 1, (long)offset, 0, RWF_NOWAIT);
 }
 /// dup3(2), which the GNU library hides from this view.
 static inline int tg_replace(int number, int file) { return (int)syscall(SYS_dup3, file, number, O_CLOEXEC); }
