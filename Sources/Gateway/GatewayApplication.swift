@@ -170,7 +170,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
           upstream: Int32(index), requestTimeout: timeout ?? 0, host: host.map { keep(Array($0.utf8)) }, hostCount: host?.utf8.count ?? 0),
         ready: ReadyResponse(head: empty, headCount: 0, body: empty, bodyCount: 0),
         cache: cache.flatMap { cache in
-          caching.map { .passRetained(CachePlan($0, definitions: definitions, cache.fillGates.gate(of: name))) }
+          caching.map { .passRetained(CachePlan($0, definitions: definitions, cache.fillGates.gate(of: name), host: host)) }
         })
     case .mock(let status, let fields, let body):
       var head = "HTTP/1.1 \(status) \(ReasonPhrase.of(status))\r\n"
@@ -255,7 +255,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
         if api.pointee.caches && !request.knownMethod.isSafe { request.watchResponse() }
         return .forward(forward(plan))
       }
-      return cache._withUnsafeGuaranteedRef { decide(request, $0, forward(plan)) }
+      return cache._withUnsafeGuaranteedRef { decide(request, $0, forward(plan), api: api - apis) }
     case .mock: return .answer(ready(plan))
     }
   }
@@ -373,12 +373,11 @@ public final class GatewayApplication: Application, @unchecked Sendable {
 
   /// What a GET of a path would be cached by.
   private func cachePlan(api: Int, path: [UInt8]) -> CachePlan? {
-    let match = path.withUnsafeBufferPointer { path in
-      (apis + api).pointee.routes._withUnsafeGuaranteedRef {
-        $0.match(
-          method: StaticString("GET").utf8Start, methodCount: 3, path: path.baseAddress!, pathCount: path.count, into: nil)
-      }
-    }
+    path.withUnsafeBufferPointer { cachePlan(api: api, path: ByteView($0.baseAddress!, $0.count)) }
+  }
+
+  func cachePlan(api: Int, path: ByteView) -> CachePlan? {
+    let match = route(apis + api, ByteView(StaticString("GET").utf8Start, 3), path)
     guard match.isFound else { return nil }
     return plans[Int((apis + api).pointee.firstPlan &+ match.payload)].cache?.takeUnretainedValue()
   }

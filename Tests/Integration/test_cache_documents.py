@@ -61,6 +61,10 @@ class Documents(unittest.TestCase):
         self.assertEqual(len({a.get("x-amzn-requestid") for a in answers}), 3)
         self.assertEqual([name for name, _ in self.upstream.last().fields if name.lower().startswith("tidegate")], [])
 
+    def test_only_if_cached_reaches_no_backend_with_a_body_either(self):
+        answer = self.nodes[0].get("/dev/plain/body", [("Cache-Control", "only-if-cached")], body=b"x")
+        self.assertEqual((answer.status, self.upstream.seen), (504, []))
+
     def test_a_backends_field_is_mapped_at_every_node(self):
         self.upstream.on("/own", lambda x: x.respond(200, [FRESH, ("X-Own", "1")], b""))
         self.assertEqual([node.get("/dev/mapped/own").get("x-told") for node in self.nodes], ["1"] * 3)

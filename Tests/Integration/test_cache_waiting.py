@@ -107,6 +107,12 @@ class Waiting(unittest.TestCase):
         self.assertEqual((response.body, response.get("cache-status").split(";")[1]), (b"/admin", " fwd=bypass"))
         self.assertEqual(self.gateway.get("/page").body, b"own")
 
+    def test_only_if_cached_keeps_from_the_origin_what_goes_past_the_cache(self):
+        for fields, body in (([], b"x"), ([("Connection", "X-Hop")], None)):
+            answer = self.gateway.get("/page", [("Cache-Control", "only-if-cached"), *fields], body=body)
+            self.assertEqual((answer.status, answer.get("cache-status")), (504, "Tidegate; detail=only-if-cached"))
+        self.assertEqual(self.upstream.seen, [])
+
     def test_what_is_stored_for_chosen_fields_is_shown_for_them(self):
         self.upstream.on(None, lambda x: x.respond(200, [FRESH, ("Vary", "Accept-Language")], b"x"))
 
@@ -144,6 +150,24 @@ class Keyed(unittest.TestCase):
             upstream.on(None, lambda x: x.respond(200, [FRESH], x.request.get("x-forwarded-prefix", "none").encode()))
             with Gateway(config) as gateway:
                 self.assertEqual([gateway.get("/", [("X-Forwarded-Prefix", p)]).body for p in ("/a", "/b", "/a")], [b"/a", b"/b", b"/a"])
+
+    def test_a_head_whose_route_leads_elsewhere_has_nothing_to_do_with_what_a_get_has_stored(self):
+        upstream, other = self.enterContext(Upstream()), self.enterContext(Upstream())
+        stale = ("Cache-Control", "max-age=0, stale-while-revalidate=600")
+        for origin, name in ((upstream, "main"), (other, "other")):
+            origin.on(None, lambda x, name=name: x.respond(200, [stale, ("X-From", f"{name} {x.request.get('host')}")], b""))
+        config = settings(upstream.port)
+        config["upstreams"]["other"] = {"endpoints": [f"127.0.0.1:{other.port}"]}
+        main = {"upstream": "main", "cache": {}}
+        config["apis"][0]["routes"] = {
+            "GET /{any}": main, "HEAD /alike": main, "HEAD /host": {**main, "host": "b.test"}, "$default": {**main, "upstream": "other"}}
+        with Gateway(config) as gateway:
+            for path, outcome in (("/upstream", " fwd=bypass"), ("/host", " fwd=bypass"), ("/alike", " hit")):
+                stored = gateway.get(path).get("x-from")
+                answer = gateway.get(path, method="HEAD")
+                self.assertEqual(answer.get("cache-status").split(";")[1], outcome, path)
+                self.assertEqual(answer.get("x-from") == stored, outcome == " hit", path)
+                self.assertEqual(gateway.get(path).get("x-from"), stored, path)
 
 
 if __name__ == "__main__":

@@ -35,8 +35,11 @@ final class CachePlan: Sendable {
   let gate: FillGate
   /// By what nodes know the operation whose backend it stands before; nil for a route.
   let operation: UInt64?
+  /// What a route tells its upstream as `Host`, where it has its own word on that.
+  private let host: String?
 
-  init(_ caching: RouteCaching, definitions: UInt64, _ gate: FillGate, operation: UInt64? = nil) {
+  init(_ caching: RouteCaching, definitions: UInt64, _ gate: FillGate, host: String? = nil, operation: UInt64? = nil) {
+    self.host = host
     self.operation = operation
     self.gate = gate
     self.definitions = definitions
@@ -44,4 +47,7 @@ final class CachePlan: Sendable {
     bypassHeaders = caching.bypassHeaders.map { Array($0.lowercased().utf8) }
     isPlain = caching.key.headers.isEmpty && bypassHeaders.isEmpty
   }
+
+  /// Whether two routes fetch the same for a URL, and keep it on the same terms. An upstream has one gate.
+  func isAlike(_ other: CachePlan) -> Bool { self === other || gate === other.gate && host == other.host && caching == other.caching }
 }

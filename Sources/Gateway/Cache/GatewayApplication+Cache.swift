@@ -6,8 +6,10 @@ import Runtime
 
 extension GatewayApplication {
   @inline(__always)
-  func decide(_ request: RequestView, _ plan: CachePlan, _ forward: UnsafePointer<ForwardPlan>) -> Step {
-    if !mayBeStored(request) { return passUncached(request, cache!, forward) }
+  func decide(_ request: RequestView, _ plan: CachePlan, _ forward: UnsafePointer<ForwardPlan>, api: Int) -> Step {
+    if !mayBeStored(request) || request.knownMethod == .head && !isRoutedAsGet(request, plan, api: api) {
+      return passUncached(request, cache!, forward)
+    }
     return hit(request, plan, isSecure: request.isSecure, port: request.listenerPort) ?? hold(request, plan, forward, nil)
   }
 
@@ -20,6 +22,12 @@ extension GatewayApplication {
   @inline(__always)
   private func mayBeStored(_ request: RequestView) -> Bool {
     (request.knownMethod == .get || request.knownMethod == .head) && request.isPlain && !request.namesFields
+  }
+
+  /// A HEAD has the key of a GET, and may have another route: then it must neither see what is stored, nor renew or replace it.
+  @inline(never)
+  private func isRoutedAsGet(_ request: RequestView, _ plan: CachePlan, api: Int) -> Bool {
+    cachePlan(api: api, path: request.path)?.isAlike(plan) ?? false
   }
 
   /// Writes the request's key, and answers where a glance is enough.
@@ -62,18 +70,20 @@ extension GatewayApplication {
   @inline(never)
   private func passUncached(_ request: RequestView, _ service: CacheService, _ forward: UnsafePointer<ForwardPlan>) -> Step {
     let isMethod = request.knownMethod != .get && request.knownMethod != .head
-    service.notePassing(request, isMethod ? .method : .bypass)
     if isMethod { request.watchResponse() }
-    return .forward(forward)
+    return service.pass(request, isMethod ? .method : .bypass, by: forward)
   }
 }
 
 extension CacheService {
-  /// Counts a request that goes past the cache, and has its response say so.
-  func notePassing(_ request: RequestView, _ reason: CacheStatusLine.Forward) {
-    let line = CacheStatusLine(.fwd(reason))
+  /// Counts a request that goes past the cache, and has its response say so. One for nothing but what is stored goes nowhere (RFC 9111
+  /// §5.2.1.7).
+  func pass(_ request: RequestView, _ reason: CacheStatusLine.Forward, by forward: UnsafePointer<ForwardPlan>) -> Step {
+    let isRefused = reason != .method && request.hasCachingFields && RequestDirectives(HeadFields(head: request.wholeHead)).onlyIfCached
+    let line = isRefused ? CacheStatusLine(.none, detail: "only-if-cached") : CacheStatusLine(.fwd(reason))
     note(line, request.worker, request.exchange)
     CacheRequest.lines(line).withUnsafeBytes { request.add($0) }
+    return isRefused ? .fault(.onlyIfCached) : .forward(forward)
   }
 }
 
