@@ -65,6 +65,16 @@ class Caching(unittest.TestCase):
 
 
 class WaitingForOneAnother(Caching):
+    def test_a_cold_key_is_fetched_once_for_each_variant(self):
+        gate = self.gated(b"a" * 1000, b"b" * 1000, fields=(FRESH, ("Vary", "X-Kind")))
+        kinds = [[("X-Kind", str(i % 4))] for i in range(24)]
+        clients = [self.begun(gate, i, kind) for i, kind in enumerate(kinds)]
+        gate.go.set()
+        self.assertEqual([client.first + client.finish() for client in clients], [gate.body] * len(kinds))
+        self.assertEqual(gate.asked(), 4)
+        for i, kind in enumerate(kinds[:4]):
+            self.assertIn("; hit", self.node(i).get(self.path, kind).get("cache-status"))
+
     def test_a_part_that_is_shorter_than_it_says_is_not_kept(self):
         self.upstream.on(self.path, lambda x: x.respond(206, [FRESH, ("Content-Range", "bytes 0-99998/99999")], b"a"))
         for _ in range(2):

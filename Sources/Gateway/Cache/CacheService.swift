@@ -160,10 +160,15 @@ public final class CacheService: @unchecked Sendable {
     return key.withUnsafeBytes { part(of: worker).reader.find(hash($0), $0) }
   }
 
-  /// Who waits for whom: requests for the same variant, where one is known.
+  /// Who waits for whom: requests for the same variant, where one is known: from the index, or, long before there is one, from the head of
+  /// the key's first response.
   func collapseKey(_ key: [UInt8], _ fields: HeadFields, _ worker: Worker) -> [UInt8] {
-    guard let entry = find(key, worker), let variants = VariantIndex(entry), let names = variants.names.first else { return key }
-    return variants.key(of: key, Variance.key(names, fields))
+    if let head = fills.underWay(key)?.head, case .fields(let names) = head.variance {
+      let variant = Variance.key(names, fields)
+      return variant == head.variant ? key : key + [0] + variant
+    }
+    guard let entry = find(key, worker), let names = VariantIndex(entry)?.names.first else { return key }
+    return key + [0] + Variance.key(names, fields)
   }
 
   // MARK: storing
