@@ -40,6 +40,11 @@ import Testing
     let between = history.position
     history.note(try url("http://h/a", isSoft: true, stamp: 90))
     #expect(history.force(key("/a"), tags: [], knows: before) == .stale(since: 50))
+    #expect(history.force(key("/a"), tags: [], knows: between) == .stale(since: 90))
+    let later = history.position
+    history.note(try url("http://h/a", isSoft: true, stamp: 95))
+    history = try #require(history.encoded.withUnsafeBytes { PurgeHistory(decoding: $0) })
+    #expect(history.force(key("/a"), tags: [], knows: later) == .stale(since: 95))
     #expect(history.force(key("/a"), tags: [], knows: between) == .stale(since: 50), "too short a window is on the safe side")
     #expect(history.force(key("/a"), tags: [], knows: history.position) == .none)
     history.note(try url("http://h/a"))

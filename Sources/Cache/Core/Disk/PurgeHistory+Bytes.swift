@@ -34,9 +34,9 @@ extension PurgeHistory {
     for line in lines {
       var purge = line.purge
       purge.isSoft = true
-      if line.soft > 0 {
-        purge.stamp = line.since
-        bytes += self.line(purge, at: line.soft)
+      for (position, stamp) in [(line.earlier, line.earlierSince), (line.soft, line.since)] where position > 0 {
+        purge.stamp = stamp
+        bytes += self.line(purge, at: position)
       }
       purge.isSoft = false
       if line.hard > 0 { bytes += self.line(purge, at: line.hard) }

@@ -17,8 +17,11 @@ public struct PurgeHistory: Sendable {
     /// The positions of the last hard one and the last soft one; 0 for none.
     var hard: UInt64 = 0
     var soft: UInt64 = 0
-    /// The stamp of the first soft one.
+    /// The stamp of that soft one.
     var since = Int64.max
+    /// The soft ones before it as one: the last position and the first stamp, for windows that are too short are on the safe side.
+    var earlier: UInt64 = 0
+    var earlierSince = Int64.max
     var last: UInt64 { max(hard, soft) }
   }
 
@@ -75,9 +78,9 @@ public struct PurgeHistory: Sendable {
     let name = meaning.encoded
     let index = byMeaning[name] ?? append(Line(purge: purge), name)
     if purge.isSoft {
-      lines[index].soft = max(lines[index].soft, position)
-      // Of two the first: windows that are too short are on the safe side.
-      lines[index].since = min(lines[index].since, purge.stamp)
+      let line = lines[index]
+      (lines[index].earlier, lines[index].earlierSince) = (line.soft, min(line.earlierSince, line.since))
+      (lines[index].soft, lines[index].since) = (max(line.soft, position), purge.stamp)
     } else {
       lines[index].hard = max(lines[index].hard, position)
     }
@@ -153,6 +156,7 @@ public struct PurgeHistory: Sendable {
 
   private func effect(_ line: Line, _ position: UInt64) -> PurgeForce {
     if line.hard > position { return .gone }
+    if line.earlier > position { return .stale(since: min(line.earlierSince, line.since)) }
     return line.soft > position ? .stale(since: line.since) : .none
   }
 }
