@@ -102,10 +102,11 @@ class Waiting(unittest.TestCase):
         self.assertEqual(wires[-1].take(BODY), body, "who reads in the end has all of it")
 
     def test_who_sends_fields_that_mislead_frameworks_chooses_for_nobody_else(self):
-        self.upstream.on(None, lambda x: x.respond(200, [FRESH], x.request.get("x-original-url", "own").encode()))
-        response = self.gateway.get("/page", [("X-Original-URL", "/admin")])
-        self.assertEqual((response.body, response.get("cache-status").split(";")[1]), (b"/admin", " fwd=bypass"))
-        self.assertEqual(self.gateway.get("/page").body, b"own")
+        self.upstream.on(None, lambda x: x.respond(200, [FRESH], x.request.get(x.request.target[1:].lower(), "own").encode()))
+        for name in ("X-Original-URL", "X_Original_URL", "X-Forwarded_Host"):
+            response = self.gateway.get(f"/{name}", [(name, "evil")])
+            self.assertEqual((response.body, response.get("cache-status").split(";")[1]), (b"evil", " fwd=bypass"))
+            self.assertEqual(self.gateway.get(f"/{name}").body, b"own")
 
     def test_only_if_cached_keeps_from_the_origin_what_goes_past_the_cache(self):
         for fields, body in (([], b"x"), ([("Connection", "X-Hop")], None)):

@@ -6,7 +6,7 @@ public enum StoredHead {
   /// What is kept of a response's head: the status line as HTTP/1.1 and the end-to-end fields in their order, without the blank line.
   ///
   /// Left out: hop-by-hop fields and those that Connection names, proxy authentication, Age, Content-Length and Transfer-Encoding,
-  /// X-Request-Id (it names another exchange), our own members of Cache-Status, and fields that `no-cache` or `private` name. Other
+  /// ids and traces (they name another exchange), our own members of Cache-Status, and fields that `no-cache` or `private` name. Other
   /// caches' Cache-Status and the response's Via stay: they tell its way here. A response without a Date gets the time of its arrival
   /// (RFC 9110 §6.6.1).
   public static func make(_ response: HeadFields, storing terms: CacheTerms) -> [UInt8] {
@@ -27,7 +27,7 @@ public enum StoredHead {
     return head
   }
 
-  /// Lines of a response that are for the client alone who asked, since `no-cache` or `private` names them (§5.2.2.4, §5.2.2.7).
+  /// Lines of a response that are for the client alone who asked: its traces, and what `no-cache` or `private` names (§5.2.2.4, §5.2.2.7).
   /// - Parameters:
   ///   - withCookies: so are those that set cookies.
   ///   - merged: the stored head that the response has updated, which may name further ones.
@@ -124,7 +124,7 @@ struct StorageFilter {
     for line in head.all("connection") {
       for option in line.split(separator: 0x2C) { named.insert(Octets.lowered(Octets.trimmed(option))) }
     }
-    withheld = []
+    withheld = StorageFilter.echoed
     // Names in a field that another one overrules are obeyed too: leaving out more than needed is the safe side.
     for i in 0..<head.count where StorageFilter.isControl(head.name(i)) {
       withheld.formUnion(CacheControl(lines: [head.value(i)]).withheld)
@@ -136,8 +136,8 @@ struct StorageFilter {
     name.count >= 13 && Octets.equals(name.suffix(13), "cache-control")
   }
 
-  /// Named by `no-cache="…"` or `private="…"`.
-  func withholds(_ name: ArraySlice<UInt8>) -> Bool { !withheld.isEmpty && withheld.contains(Octets.lowered(name)) }
+  /// Named by `no-cache="…"` or `private="…"`, or `echoed`.
+  func withholds(_ name: ArraySlice<UInt8>) -> Bool { withheld.contains(Octets.lowered(name)) }
 
   /// For one connection, or said anew for each answer.
   func isOfConnection(_ name: ArraySlice<UInt8>) -> Bool {
@@ -159,6 +159,9 @@ struct StorageFilter {
     "connection", "keep-alive", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade", "http2-settings",
     "proxy-authenticate", "proxy-authentication-info", "proxy-authorization", "content-length", "age", "x-request-id",
   ])
+
+  /// What origins say back of one request, whose client has chosen it. Beyond RFC 9111 §3.1, for the reason of §7.1.
+  private static let echoed = set(["traceparent", "tracestate", "traceresponse", "x-amzn-trace-id", "x-correlation-id"])
 
   private static let needed = set([
     "cache-control", "cdn-cache-control", "tidegate-cdn-cache-control", "expires", "date", "vary", "etag", "last-modified",

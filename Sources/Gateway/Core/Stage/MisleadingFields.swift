@@ -15,9 +15,12 @@ enum MisleadingFields {
   private static let forwarded = Set(["forwarded", "x-forwarded-host", "x-forwarded-port", "x-forwarded-proto"].map { Array($0.utf8) })
 
   /// Whether a stage passes on a field of this name as one.
-  static func includes(_ name: ArraySlice<UInt8>) -> Bool {
-    let lower = name.map(ASCII.lowercased)
-    return names.contains(lower) || forwarded.contains(lower)
+  static func includes(_ name: ArraySlice<UInt8>) -> Bool { includes(name.map(ASCII.lowercased), passesForwarded: true) }
+
+  /// To origins in the way of CGI an underscore is a hyphen (RFC 3875 §4.1.18); the engine takes no such spelling out.
+  private static func includes(_ lower: [UInt8], passesForwarded: Bool) -> Bool {
+    let read = lower.map { $0 == UInt8(ascii: "_") ? UInt8(ascii: "-") : $0 }
+    return names.contains(read) || forwarded.contains(read) && (passesForwarded || read != lower)
   }
 
   /// Whether a request has one.
@@ -30,8 +33,8 @@ enum MisleadingFields {
       // They begin with x, f, b and r.
       let first = (name.first ?? 0) | 0x20
       guard first == 0x78 || first == 0x66 || first == 0x62 || first == 0x72 else { return false }
-      let lower = name.map { $0 >= 0x41 && $0 <= 0x5A ? $0 | 0x20 : $0 }
-      return (names.contains(lower) || passesForwarded && forwarded.contains(lower)) && !keyed.contains { $0.utf8.elementsEqual(lower) }
+      let lower = name.map(ASCII.lowercased)
+      return includes(lower, passesForwarded: passesForwarded) && !keyed.contains { $0.utf8.elementsEqual(lower) }
     }
   }
 }
