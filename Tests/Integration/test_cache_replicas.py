@@ -9,6 +9,7 @@ import unittest
 from cache_nodes import Nodes, get
 from harness import Gateway, configuration, wait_until
 from upstream import Upstream
+from wire import head
 
 
 class ReplicaCase(unittest.TestCase):
@@ -250,6 +251,27 @@ class ColdStart(unittest.TestCase):
             thread.join(15)
         self.assertEqual(got, {path: path for path in paths})
         self.assertEqual(sorted(inside), sorted(paths))
+
+
+class LoadBound(ReplicaCase):
+    CACHE = {"hot_copies": False}
+
+    def test_an_owner_that_gets_all_questions_shares_hits_with_the_replica_and_keeps_the_fills(self):
+        path, owner = self.owned_by_other()
+        wait_until(lambda: self.nodes.waiting(owner) == 0, "all is copied")
+        ranked = json.loads(self.nodes["a"].admin(f"/cache?url=http://a.test{path}").text)["rank"]
+        replica, wire = ranked[1], self.enterContext(self.nodes[ranked[2]].wire())
+
+        def judged(fields=()):
+            before = [self.nodes.judged(label) for label in (owner, replica)]
+            wire.send(head("GET", path, fields) * 200)
+            self.assertEqual({wire.read().status for _ in range(200)}, {200})
+            return self.nodes.judged(owner) - before[0], self.nodes.judged(replica) - before[1]
+
+        # 1.25 times a half.
+        wait_until(lambda: judged() in [(n, 200 - n) for n in range(120, 131)], "the owner answers five of eight")
+        self.assertEqual(self.origin.fetches(path), 1)
+        self.assertEqual(judged([("Cache-Control", "no-cache")]), (200, 0))
 
 
 class WithoutReplicas(ReplicaCase):

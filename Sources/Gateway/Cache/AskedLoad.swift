@@ -3,7 +3,7 @@
 
 /// The questions of one worker in a window of time.
 struct AskedLoad {
-  /// A node is asked for more than its share beyond this multiple of the average of the nodes that are asked.
+  /// A node is asked too often beyond this multiple of its share, which is by weight among the other nodes.
   static let bound = 1.25
   /// Questions in a window before anybody's share is looked at: of fewer the peak says nothing.
   static let countMin = 256
@@ -20,8 +20,8 @@ struct AskedLoad {
   private var lost: [UInt64: Int64] = [:]
   static let lostMilliseconds: Int64 = 5_000
 
-  /// An endpoint is asked for something.
-  mutating func note(_ endpoint: UInt64, now: Int64) {
+  /// A node is asked for something; this one itself where it stands in for an owner.
+  mutating func note(_ member: CacheMember, now: Int64) {
     if begun > now || now &- begun >= AskedLoad.windowMilliseconds {
       let isNext = begun <= now && now &- begun < 2 * AskedLoad.windowMilliseconds
       before = isNext ? counts : [:]
@@ -29,20 +29,20 @@ struct AskedLoad {
       begun = now
       sum = before.values.reduce(0, +) / 2
     }
-    counts[endpoint, default: 0] += 1
+    counts[member.node, default: 0] += 1
     sum += 1
   }
 
-  private func load(_ endpoint: UInt64) -> Int { counts[endpoint, default: 0] + before[endpoint, default: 0] / 2 }
-
-  /// Whether an endpoint has been asked for more than its share, and another for less.
-  /// - Parameter other: nil for this node itself, which is never asked.
-  func isOver(_ endpoint: UInt64, besides other: UInt64?) -> Bool {
-    let nodes = max(counts.count, before.count)
-    guard sum >= AskedLoad.countMin, nodes > 1 else { return false }
-    let most = AskedLoad.bound * Double(sum) / Double(nodes)
-    guard Double(load(endpoint)) > most else { return false }
-    return other.map { Double(load($0)) <= most } ?? true
+  /// Whether the owner of a key has been asked too often, and its replica has not.
+  /// - Parameters:
+  ///   - ranked: the nodes that come first for the key.
+  ///   - weight: of all nodes but this one.
+  func isOver(_ ranked: [CacheMember], among weight: Double) -> Bool {
+    func isOver(_ member: CacheMember) -> Bool {
+      let load = counts[member.node, default: 0] + before[member.node, default: 0] / 2
+      return Double(load) * weight > AskedLoad.bound * Double(sum) * member.weight
+    }
+    return sum >= AskedLoad.countMin && ranked.count > 1 && isOver(ranked[0]) && (ranked[1].endpoint == nil || !isOver(ranked[1]))
   }
 
   /// An endpoint has not answered in time.

@@ -42,6 +42,8 @@ public final class CachePlacement: Sendable {
   /// Who was there and is not, by node and by how often it has spoken: who comes back and goes again is another one.
   public let away: [CacheAbsence]
   public let me: UInt64
+  /// Of all members but this node.
+  let othersWeight: Double
 
   /// - Parameters:
   ///   - members: this node among them, unless it is draining.
@@ -51,6 +53,7 @@ public final class CachePlacement: Sendable {
     self.leaving = leaving
     self.away = away
     self.me = me
+    othersWeight = members.reduce(0) { $0 + ($1.endpoint == nil ? 0 : $1.weight) }
   }
 
   /// The nodes that come first for a key, the owner at the head.

@@ -8,7 +8,7 @@ extension CacheRequest {
   func askOwner() {
     // Without a host the key would be made of the connection's end.
     guard question == nil, let placement = service.placement, placement.members.count > 1, fields.has("host") else { return proceed() }
-    owners = placement.rank(key, count: service.keepers)
+    (owners, othersWeight) = (placement.rank(key, count: service.keepers), placement.othersWeight)
     if owners.first?.endpoint != nil && mayAskTogether {
       // Where others are asking the same, it waits for them, and then asks with all who do.
       ticket = QuestionTicket.take(self, definitions: plan.definitions)
@@ -41,7 +41,7 @@ extension CacheRequest {
     guard let placement = service.placement else { return proceed() }
     // That answer was in time: nobody is slow if a replica answers this question.
     askedEndpoint = nil
-    owners = placement.rank(key, count: service.keepers)
+    (owners, othersWeight) = (placement.rank(key, count: service.keepers), placement.othersWeight)
     askFirst()
   }
 

@@ -12,9 +12,15 @@ extension CacheRequest {
   func askFirst() {
     guard owners.count > 1, let owner = owners[0].endpoint, service.copies.replicaCount > 0 else { return askNext() }
     let part = service.part(of: worker)
-    part.load.note(owner, now: service.now)
-    guard part.load.isSlow(owner, now: service.now) || part.load.isOver(owner, besides: owners[1].endpoint) else { return askNext() }
-    askReplica { [self] in askNext() }
+    let isSpared = part.load.isSlow(owner, now: now) || isOwnerOverloaded
+    part.load.note(owners[isSpared ? 1 : 0], now: now)
+    if isSpared { askReplica { [self] in askNext() } } else { askNext() }
+  }
+
+  /// Whether the owner has more than its share of questions, and a replica may be able to take this one.
+  var isOwnerOverloaded: Bool {
+    service.part(of: worker).load.isOver(owners, among: othersWeight) && service.copies.replicaCount > 0
+      && !service.fills.isUnshared(key, now: now)
   }
 
   /// Whether a copy of what is asked for is worth having: it would answer the next requests of this kind at once.

@@ -33,6 +33,8 @@ final class CacheRequest: @unchecked Sendable {
   let question: PeerQuestion?
   /// Nodes that are still to be asked.
   var owners: [CacheMember] = []
+  /// `CachePlacement.othersWeight` when they were ranked.
+  var othersWeight = 0.0
   var hasAskedReplica = false
   /// Ends the wait for a fetch's turn.
   private var alarm: UInt64?

@@ -31,10 +31,9 @@ final class SharedQuestion: FillingSink, PeerAwaited {
     let (service, worker) = (first.service, first.worker)
     let part = service.part(of: worker)
     guard let owner = first.owners.first, let endpoint = owner.endpoint, let exchange = first.reply.request,
-      !part.load.isSlow(endpoint, now: service.now), !part.load.isLost(endpoint, now: service.now),
-      !(first.owners.count > 1 && part.load.isOver(endpoint, besides: first.owners[1].endpoint))
+      !part.load.isSlow(endpoint, now: service.now), !part.load.isLost(endpoint, now: service.now), !first.isOwnerOverloaded
     else { return askers.forEach { $0.askFirst() } }
-    part.load.note(endpoint, now: service.now)
+    part.load.note(owner, now: service.now)
     var question = first.question(to: owner, exchange)
     question.kind = .several
     // Each is counted.

@@ -5,21 +5,28 @@ import Testing
 @testable import Gateway
 
 @Suite struct AskedLoadTests {
+  /// - Parameter endpoint: nil for this node.
+  private func member(_ endpoint: UInt64?, weight: Double = 1) -> CacheMember {
+    CacheMember(name: "", node: endpoint ?? 0, weight: weight, endpoint: endpoint)
+  }
+
+  private func ranked(_ endpoints: UInt64?...) -> [CacheMember] { endpoints.map { member($0) } }
+
   private func asked(_ counts: [UInt64: Int], now: Int64 = 0) -> AskedLoad {
     var load = AskedLoad()
-    for (endpoint, count) in counts { for _ in 0..<count { load.note(endpoint, now: now) } }
+    for (endpoint, count) in counts { for _ in 0..<count { load.note(member(endpoint), now: now) } }
     return load
   }
 
   @Test func aNodeIsOverBeyondAQuarterMoreThanTheAverage() {
     let load = asked([1: 1_000, 2: 1_000, 3: 1_260, 4: 600])
-    #expect(load.isOver(3, besides: 4) && load.isOver(3, besides: 2) && load.isOver(3, besides: nil))
-    #expect(!load.isOver(1, besides: 4) && !load.isOver(4, besides: 1))
+    #expect(load.isOver(ranked(3, 4), among: 4) && load.isOver(ranked(3, 2), among: 4) && load.isOver(ranked(3, nil), among: 4))
+    #expect(!load.isOver(ranked(1, 4), among: 4) && !load.isOver(ranked(4, 1), among: 4))
   }
 
   @Test func nobodyIsSentToANodeThatIsOverItself() {
     let load = asked([1: 1_000, 2: 1_000, 3: 100, 4: 100])
-    #expect(!load.isOver(1, besides: 2) && load.isOver(1, besides: 3))
+    #expect(!load.isOver(ranked(1, 2), among: 4) && load.isOver(ranked(1, 3), among: 4))
   }
 
   @Test func whoCannotBeReachedIsLeftOutForAWhile() {
@@ -40,18 +47,23 @@ import Testing
     #expect(most.key == [1] && top.all.count == TopKeys.itemsMax)
   }
 
-  @Test func fewQuestionsSayNothingAndOneNodeHasNoShare() {
-    #expect(!asked([1: 200, 2: 10]).isOver(1, besides: 2))
-    #expect(!asked([1: 10_000]).isOver(1, besides: 2))
+  @Test func fewQuestionsSayNothing() {
+    #expect(!asked([1: 200, 2: 10]).isOver(ranked(1, 2), among: 2))
+  }
+
+  @Test func sharesGoByWeightAndThoseCountWhoAreNotAsked() {
+    let load = asked([1: 2_000, 2: 1_000])
+    #expect(load.isOver(ranked(1, 2), among: 2) && !load.isOver([member(1, weight: 2), member(2)], among: 3))
+    #expect(asked([1: 10_000]).isOver(ranked(1, 2), among: 4) && !asked([1: 10_000]).isOver(ranked(1, nil), among: 1))
   }
 
   @Test func whatWasLongAgoIsForgotten() {
     var load = asked([1: 1_000, 2: 100])
-    #expect(load.isOver(1, besides: 2))
-    load.note(2, now: 1_000)
-    #expect(load.isOver(1, besides: 2), "the window before counts half")
-    load.note(2, now: 5_000)
-    #expect(!load.isOver(1, besides: 2))
+    #expect(load.isOver(ranked(1, 2), among: 2))
+    load.note(member(2), now: 1_000)
+    #expect(load.isOver(ranked(1, 2), among: 2), "the window before counts half")
+    load.note(member(2), now: 5_000)
+    #expect(!load.isOver(ranked(1, 2), among: 2))
   }
 
   @Test func aSlowNodeIsSlowForAMoment() {
