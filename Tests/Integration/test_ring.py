@@ -100,6 +100,7 @@ class Lent(unittest.TestCase):
 
     def test_more_are_busy_than_can_be_lent(self):
         self.serve(clients=LOANS + 44)
+        self.assertEqual(min(LOANS, self.gateway.metrics()["tidegate_connections_lent_total", ()]), LOANS if self.has_ring else 0)
         with one_turn(self.pid):
             for wire in self.wires:
                 wire.reset()

@@ -8,6 +8,7 @@ public struct EngineMetrics: Sendable {
   public let peerQuestions: CounterHandle
   public let connectionsAccepted: CounterHandle
   public let connectionsClosed: CounterHandle
+  public let connectionsLent: CounterHandle
   public let proxyHeadersRefused: CounterHandle
   public let handshakesFull: CounterHandle
   public let handshakesResumed: CounterHandle
@@ -31,6 +32,7 @@ public struct EngineMetrics: Sendable {
     peerQuestions = counter("tidegate_peer_questions_total", "Requests of other nodes, which count as requests there.")
     connectionsAccepted = counter("tidegate_connections_accepted_total", "Downstream connections accepted.")
     connectionsClosed = counter("tidegate_connections_closed_total", "Downstream connections closed.")
+    connectionsLent = counter("tidegate_connections_lent_total", "Loans of busy connections to io_uring; 0 where the kernel refuses it.")
     proxyHeadersRefused = counter("tidegate_proxy_headers_refused_total", "Connections closed for a malformed PROXY protocol header.")
     let handshakes = "tidegate_tls_handshakes_total"
     let help = "TLS handshakes with clients, by result."

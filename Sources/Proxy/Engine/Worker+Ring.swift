@@ -91,6 +91,7 @@ extension Worker {
     guard c.pointee.loan == .none, ring.queues != nil, ring.loans < RingState.loansMax else { return false }
     if ring.loans == 0 { (ring.credit, ring.lastUsed) = (RingState.creditMax, now) }
     ring.loans &+= 1
+    cells.add(metrics.connectionsLent, 1)
     c.pointee.loan = .armed
     loop.modify(c.pointee.fd, events: EventLoop.stream & ~EventLoop.readable, token: c.token)
     ring.queues?.receive(c.pointee.fd, tag: Errand.receive.tag(c))
