@@ -58,14 +58,15 @@ class Content:
             return exchange.respond(200, [], b"done")
         path = request.target.split("?")[0]
         size = int(path.rsplit("/", 1)[1])
-        tag = f'"{self.version}"'
-        fields = [("Cache-Control", "max-age=3600"), ("ETag", tag), ("X-Version", str(self.version)), *self.fields]
+        version = self.version
+        tag = f'"{version}"'
+        fields = [("Cache-Control", "max-age=3600"), ("ETag", tag), ("X-Version", str(version)), *self.fields]
         if self.varies:
             fields.append(("Vary", self.varies))
             path += " " + request.get(self.varies.lower(), "")
         if request.get("if-none-match") == tag:
             return exchange.respond(304, fields)
-        body = content(path, self.version, size)
+        body = content(path, version, size)
         wanted = request.get("range", "")
         if wanted.startswith("bytes=") and request.method == "GET":
             first, last = (int(n) for n in wanted[6:].split("-"))
@@ -504,15 +505,17 @@ class Kills(DiskCase):
         self.is_on(gateway)
         chosen, found = random.Random(11), 0
         for turn in range(50 if FULL else 3):
-            names = [f"/s/{turn}.{i}/{chosen.choice((300, 4000, 70000, 300000, 1500000, 6000000))}" for i in range(60)]
+            names = [f"/s/{turn}.{i}/{chosen.choice((300, 4000, 70000, 300000, 1500000, 6000000))}" for i in range(20)]
             over, stored, wrong = threading.Event(), [], []
 
             def load(seed):
                 order = random.Random(seed)
                 while not over.is_set():
                     name = order.choice(names)
+                    # Each store replaces another version, with which it could mix.
+                    self.origin.version += 1
                     try:
-                        self.get(gateway, name)
+                        self.get(gateway, name, [("Cache-Control", "no-cache")])
                     except (OSError, EOFError, ValueError):
                         continue
                     except AssertionError as fault:
