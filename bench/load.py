@@ -23,6 +23,20 @@ function request() i = i %% #requests + 1; return requests[i] end
 UNITS = {'us': 1, 'ms': 1e3, 's': 1e6, 'm': 6e7}
 
 
+@contextlib.contextmanager
+def urgent():
+    """Clients that are started in the block go before all else on their CPU. One that has to wait for it counts that time against whichever
+    gateway it has just asked, and the kernel's own threads take more than a hundredth of a CPU: a p99 would be theirs."""
+    try:
+        os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))
+    except PermissionError:
+        print('\nthe client gets no real-time priority (be root, or raise ulimit -r): tails will show what else runs on its CPU')
+    try:
+        yield
+    finally:
+        os.sched_setscheduler(0, os.SCHED_OTHER, os.sched_param(0))
+
+
 class Client:
     def __init__(self, settings):
         self.settings = settings

@@ -11,6 +11,7 @@ import statistics
 import time
 
 from gateways import Failure, await_agreed, awake, end, launch
+from load import urgent
 from works import SUBJECT, Row, in_turns, interleaved
 from works_cache import CACHES, own_nodes
 
@@ -105,7 +106,7 @@ def disk_hit(bench):
         def fault(gateway):
             return filled[gateway.name] or not_kept(bench, gateway, paths)
         # A tail swings with the host: it takes many turns to tell one gateway's from another's.
-        with awake(bench.settings.client_cpus | bench.settings.gateway_cpus):
+        with awake(bench.settings.client_cpus | bench.settings.gateway_cpus), urgent():
             if is_cold:
                 in_turns(bench, row, gateways, sample, fault, times=COLD_TIMES)
             else:
