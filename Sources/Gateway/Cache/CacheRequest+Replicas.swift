@@ -18,7 +18,7 @@ extension CacheRequest {
   }
 
   /// Whether the owner has more than its share of questions, and a replica may be able to take this one.
-  var isOwnerOverloaded: Bool {
+  private var isOwnerOverloaded: Bool {
     service.part(of: worker).load.isOver(owners, among: othersWeight) && service.copies.replicaCount > 0
       && !service.fills.isUnshared(key, now: now)
   }
@@ -104,6 +104,7 @@ extension CacheRequest {
 
   /// The answer came from elsewhere.
   func cancelQuestion() {
+    ticket?.end(worker, isShared: true)
     guard let asked else { return }
     self.asked = nil
     let worker = worker

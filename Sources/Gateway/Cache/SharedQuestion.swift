@@ -26,12 +26,12 @@ final class SharedQuestion: FillingSink, PeerAwaited {
   private var first: CacheRequest { askers[0] }
   private var open: [CacheRequest] { askers.filter(\.isUnanswered) }
 
-  /// Sends the question, or has everybody ask alone where the owner is better left in peace.
+  /// Sends the question, or has everybody ask alone where the owner is slow or lost. One with much to do is best off with this one.
   func send() {
     let (service, worker) = (first.service, first.worker)
     let part = service.part(of: worker)
     guard let owner = first.owners.first, let endpoint = owner.endpoint, let exchange = first.reply.request,
-      !part.load.isSlow(endpoint, now: service.now), !part.load.isLost(endpoint, now: service.now), !first.isOwnerOverloaded
+      !part.load.isSlow(endpoint, now: service.now), !part.load.isLost(endpoint, now: service.now)
     else { return askers.forEach { $0.askFirst() } }
     part.load.note(owner, now: service.now)
     var question = first.question(to: owner, exchange)
