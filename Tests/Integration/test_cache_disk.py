@@ -349,6 +349,31 @@ class OneNode(DiskCase):
                 self.assertEqual([path for path in paths if wire.read().body != noise(path)], [])
         self.assertLess(len(self.upstream.seen) - asked, len(paths) / 2, "but for what the disk had shed, none came from the origin")
 
+    def test_bodies_whose_places_are_known_come_from_the_device_and_not_once_they_are_damaged(self):
+        paths = [f"/s/{i}/60000" for i in range(450)]
+        self.fill(self.gateway, *paths)
+        self.again()
+        for path in paths * 2:
+            self.get(self.gateway, path)
+
+        def blobs():
+            for name in (self.gateway.folder / "var/cache").glob("*.blob"):
+                with open(name, "r+b", buffering=0) as file:
+                    yield file.fileno(), name.stat().st_size
+
+        # All pages leave the page cache, then every fifth.
+        for step, count in ((1 << 30, 1 << 30), (5 * 4096, 4096)):
+            for file, size in blobs():
+                os.fsync(file)
+                for offset in range(0, size, step):
+                    os.posix_fadvise(file, offset, count, os.POSIX_FADV_DONTNEED)
+            for path in paths[-8:]:
+                self.from_disk(self.gateway, path)
+        for file, size in blobs():
+            for offset in range(1000, size - 1000, 20000):
+                os.pwrite(file, b"damage", offset)
+        self.assertIn(False, ["; hit" in self.get(self.gateway, path)[1] for path in paths[-8:]])
+
     def test_parts_are_found_again(self):
         path, whole = "/s/part/900000", content("/s/part/900000", 1, 900000)
         self.gateway.get(path, [("Range", "bytes=1000-1999")])

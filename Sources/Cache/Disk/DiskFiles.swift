@@ -123,13 +123,22 @@ final class DiskFiles: @unchecked Sendable {
 
   func unpin(_ slot: UInt32) { slots[Int(slot)].pins.wrappingSubtract(1, ordering: .releasing) }
 
-  /// Reads what is stored at a place.
+  /// Brings a body to the page cache, and waits for it without copying it: for its middle, and for its ends, whose pages may have come
+  /// with its neighbours. Where a device brings another page later still, the body's reader finds that and looks it up.
+  /// - Returns: false where it cannot be read.
+  func load(_ place: DiskPlace) -> Bool {
+    guard let descriptor = descriptor(of: place) else { return false }
+    let (start, count) = (off_t(place.offset), off_t(place.storedBytes))
+    posix_fadvise(descriptor, start, count, POSIX_FADV_WILLNEED)
+    var byte: UInt8 = 0
+    return [count / 2, 0, count - 1].allSatisfy { pread(descriptor, &byte, 1, start + $0) == 1 }
+  }
+
+  /// Reads what is stored at a place, if all of it is in the page cache.
   /// - Parameters:
   ///   - out: room for `storedBytes`.
   ///   - descriptor: the place's.
-  ///   - waits: for the device too; else it reads only if all is in the page cache.
-  func read(_ place: DiskPlace, into out: UnsafeMutableRawPointer, from descriptor: Int32, waits: Bool = false) -> Bool {
-    if waits { return pread(descriptor, out, Int(place.storedBytes), off_t(place.offset)) == Int(place.storedBytes) }
+  func read(_ place: DiskPlace, into out: UnsafeMutableRawPointer, from descriptor: Int32) -> Bool {
     let count = tg_read_cached(descriptor, out, Int(place.storedBytes), place.offset)
     if count < 0 && tg_errno() == EOPNOTSUPP { isUnsupported.store(true, ordering: .relaxed) }
     return count == Int(place.storedBytes)

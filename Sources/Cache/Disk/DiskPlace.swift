@@ -44,7 +44,7 @@ public struct DiskPlace: BitwiseCopyable, Sendable, Equatable {
 ///
 /// SAFETY: (@unchecked Sendable) used by one thread at a time; the buffers live as long as this.
 public final class DiskPageReader: @unchecked Sendable {
-  private let files: DiskFiles
+  let files: DiskFiles
   private let stored = UnsafeMutableRawBufferPointer.allocate(byteCount: DiskPlace.plainBytesMax, alignment: 64)
   private let plain = UnsafeMutableRawBufferPointer.allocate(byteCount: DiskPlace.plainBytesMax, alignment: 64)
   /// The file in which the body that was read last stands as it is, where it is worth sending from there; until `letGo` its number
@@ -65,15 +65,6 @@ public final class DiskPageReader: @unchecked Sendable {
     letGo()
     stored.deallocate()
     plain.deallocate()
-  }
-
-  /// Brings a body to the page cache, and waits for it.
-  /// - Returns: whether it is there.
-  func load(_ place: DiskPlace) -> Bool {
-    guard Int(place.storedBytes) <= stored.count, let start = stored.baseAddress, let descriptor = files.descriptor(of: place) else {
-      return false
-    }
-    return files.read(place, into: start, from: descriptor, waits: true)
   }
 
   /// The body at a place, valid until the next call; nil where it is not there any more, or not all of it in the page cache.

@@ -7,10 +7,9 @@ struct DiskReader: Sendable {
 
   /// Serves jobs until the tier is closed.
   func run() {
-    let pages = DiskPageReader(shared.files)
     while let job = shared.queue.nextReaderJob() {
       switch job {
-      case .read(let job): answer(job, pages)
+      case .read(let job): answer(job)
       case .chunk(let job): answer(job)
       case .walk(let job): answer(job)
       }
@@ -28,14 +27,14 @@ struct DiskReader: Sendable {
     job.completion(.miss(why))
   }
 
-  private func answer(_ job: ReadJob, _ pages: DiskPageReader) {
+  private func answer(_ job: ReadJob) {
     if job.deadline <= shared.time.monotonic() { return miss(job, .late) }
     switch shared.queue.turn(of: job) {
     case .now: break
     case .later: return
     case .never: return miss(job, .outdated)
     }
-    if let place = job.place, pages.load(place) {
+    if let place = job.place, shared.files.load(place) {
       shared.counters.hits.count()
       return job.completion(.loaded)
     }

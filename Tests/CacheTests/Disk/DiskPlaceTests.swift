@@ -22,7 +22,7 @@ import Testing
 
   private func read(_ place: DiskPlace, _ disk: DiskFixture) -> [UInt8]? {
     let reader = disk.tier?.makePageReader()
-    _ = reader?.load(place)
+    _ = reader?.files.load(place)
     // SAFETY: what is read lies in the reader.
     return withExtendedLifetime(reader) { reader?.read(place).map { Array($0) } }
   }
@@ -66,7 +66,7 @@ import Testing
     let (disk, place) = try placed(DiskPlaceTests.noise)
     let reader = try #require(disk.tier?.makePageReader())
     let known = try #require(place)
-    _ = reader.load(known)
+    _ = reader.files.load(known)
     #expect((reader.read(known) != nil) == DiskPlaceTests.isSupported)
     let isGone = Awaited<Bool>()
     disk.tier?.removeAll { isGone.give(true) }
@@ -102,8 +102,7 @@ import Testing
         (1...UInt64(places.count)).filter { number in
           // It waits: the kernel may take any page out of its cache at any time.
           let place = places[Int(number) - 1]
-          guard let descriptor = files.descriptor(of: place), files.read(place, into: out.baseAddress!, from: descriptor, waits: true)
-          else { return false }
+          guard let descriptor = files.descriptor(of: place), pread(descriptor, out.baseAddress!, 8, 0) == 8 else { return false }
           return Array(out) == word(number)
         }
       }
