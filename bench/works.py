@@ -46,10 +46,10 @@ def interleaved(row, gateways, rounds, sample, fault=lambda gateway: None):
     return row
 
 
-def in_turns(bench, row, gateways, sample, fault=lambda gateway: None, times=1):
-    """As `interleaved`, for works whose figure needs no long load: turns of a second, `rounds * seconds` of them, or so many times that. The
-    machine is another one every few seconds (other guests, its clock), so both sides of a ratio must lie close together."""
-    return interleaved(row, gateways, bench.settings.rounds * bench.settings.seconds * times, sample, fault)
+def in_turns(bench, row, gateways, sample, fault=lambda gateway: None):
+    """As `interleaved`, for works whose figure needs no long load: turns of a second, `rounds * seconds` of them. The machine is
+    another one every few seconds (other guests, its clock), so both sides of a ratio must lie close together."""
+    return interleaved(row, gateways, bench.settings.rounds * bench.settings.seconds, sample, fault)
 
 
 def per_request(gateway, drive, pids=()):

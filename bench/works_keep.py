@@ -12,7 +12,7 @@ import time
 
 from gateways import Failure, await_agreed, awake, end, launch
 from load import urgent
-from works import SUBJECT, Row, in_turns, interleaved
+from works import SUBJECT, Row, interleaved
 from works_cache import CACHES, own_nodes
 
 PURGE_NODES, PURGES, PURGE_TAGS, PURGE_RATE = 5, 200, 8, 400    # of each round; the rate is that of each node
@@ -91,36 +91,33 @@ def disk_hit(bench):
     gateways = [bench.house.start(kind, cached=True, disk=(DISK_RAM, '1GiB')) for kind in kinds]
     paths = [f'/noise/{i}' for i in range(DISK_OBJECTS)]
     filled = {gateway.name: fill(gateway, paths) for gateway in gateways}
+    turns = bench.settings.rounds * bench.settings.seconds
     for is_cold in (False, True):
-        state = 'not in the page cache' if is_cold else 'in the page cache'
-        row = Row('diskhit', f'hit from disk, 64 KiB, {DISK_RATE:,} requests/s over 256 MiB, files {state}: p99', 'us', 1.0, table='cache',
-                  rivals=tuple(g.name for g in gateways if g.name != SUBJECT))
-
-        def sample(gateway):
-            let_go(gateway.folder)
-            before = bench.house.fetches()
-            load = bench.client.pace(DISK_RATE, 1, f'/noise/{{{DISK_OBJECTS}}}', '', [gateway.plain])[1]
-            missed = bench.house.fetches() - before
-            return load.ok and dict(value=load.served, answered=load.ok, failed=load.sent - load.ok + missed, p50=load.p50)
-
-        def fault(gateway):
-            return filled[gateway.name] or not_kept(bench, gateway, paths)
+        whose, state = ('in all', 'not in the page cache') if is_cold else ('each', 'in the page cache')
+        row = Row('diskhit', f'hit from disk, 64 KiB, {DISK_RATE:,} requests/s {whose} over 256 MiB, files {state}: p99', 'us', 1.0,
+                  table='cache', rivals=tuple(g.name for g in gateways if g.name != SUBJECT))
+        interleaved(row, gateways, 0, None, lambda gateway: filled[gateway.name] or not_kept(bench, gateway, paths))
+        ready = [g for g in gateways if g.name in row.rounds]
         # A tail swings with the host: it takes many turns to tell one gateway's from another's.
-        with awake(bench.settings.client_cpus | bench.settings.gateway_cpus), urgent():
-            if is_cold:
-                in_turns(bench, row, gateways, sample, fault, times=COLD_TIMES)
-            else:
-                interleaved(row, gateways, 0, None, fault)
-                with held(gateway.folder for gateway in gateways):
-                    together(bench, row, [g for g in gateways if g.name in row.rounds])
+        if is_cold:
+            # No CPU is kept awake. With both busy, and the device's work besides, a virtual machine is beyond its host's quota, and stands
+            # still for 5 ms of every 100.
+            with urgent():
+                together(bench, row, ready, turns * COLD_TIMES, seconds=len(ready), prepare=let_go)
+        else:
+            with awake(bench.settings.client_cpus | bench.settings.gateway_cpus), held(g.folder for g in ready), urgent():
+                together(bench, row, ready, turns * WARM_TIMES, seconds=1)
         yield row
 
 
-def together(bench, row, gateways):
-    """Hits from the page cache, request by request in turn: their tail is mostly the host's, whose every stall so meets all gateways."""
-    for _ in range(bench.settings.rounds * bench.settings.seconds * WARM_TIMES if gateways else 0):
+def together(bench, row, gateways, turns, seconds, prepare=lambda folder: None):
+    """Hits request by request in turn: their tail is mostly the host's, whose every stall so meets all gateways. A turn has DISK_RATE requests
+    for each, within so many seconds."""
+    for _ in range(turns if gateways else 0):
+        for gateway in gateways:
+            prepare(gateway.folder)
         before = bench.house.fetches()
-        each, failed = bench.client.pace_each(DISK_RATE, 1, f'/noise/{{{DISK_OBJECTS}}}', [gateway.plain for gateway in gateways])
+        each, failed = bench.client.pace_each(DISK_RATE / seconds, seconds, f'/noise/{{{DISK_OBJECTS}}}', [g.plain for g in gateways])
         failed += bench.house.fetches() - before
         for gateway, (answered, p50, p99) in zip(gateways, each):
             row.rounds[gateway.name].append(dict(value=p99, answered=answered, failed=failed, p50=p50))
