@@ -32,7 +32,7 @@ extension CacheRequest {
   /// Asks a replica beside the owner if that is silent for `patience`: one that is frozen does not break its connections.
   func askReplicaLater(_ sink: OwnerSink) {
     if hasAskedReplica || owners.isEmpty || service.copies.replicaCount == 0 { return }
-    service.part(of: worker).awaited.add(sink, worker)
+    service.part(of: worker).awaited.add(sink, worker, droppingWhile: \.isAnswered)
   }
 
   /// Asks the first of those that are still to be asked for what it has stored; once for each request.

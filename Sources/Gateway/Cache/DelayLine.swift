@@ -24,6 +24,11 @@ struct DelayLine<Element> {
     return elements[first].element
   }
 
+  /// Takes out the first ones, as far as they need no look any more.
+  mutating func drop(while isDone: (Element) -> Bool) {
+    while !isEmpty && isDone(elements[first].element) { advance() }
+  }
+
   private mutating func advance() {
     first += 1
     // The taken ones go at once, in what is amortised a step each.

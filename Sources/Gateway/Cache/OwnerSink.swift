@@ -9,8 +9,12 @@ extension CacheRequest {
   var isUnanswered: Bool { reply.isOpen && !reply.hasBegun }
 
   /// Has the client's request accounted for by what another node says of its answer.
-  func account(for answer: HeadFields) {
-    reply.request?.pointee.cacheOutcome = CacheStatusLine.read(answer)?.outcome == .hit ? .hit : .miss
+  /// - Returns: whether that is a hit.
+  @discardableResult
+  func account(for answer: HeadFields) -> Bool {
+    let isHit = CacheStatusLine.read(answer)?.outcome == .hit
+    reply.request?.pointee.cacheOutcome = isHit ? .hit : .miss
+    return isHit
   }
 }
 
@@ -29,9 +33,8 @@ final class OwnerSink: CarryingSink, PeerAwaited {
       return .take
     }
     let answer = HeadFields(head: head)
-    let isStored = request.isForOthers(answer, status)
+    let isStored = request.account(for: answer) || request.isForOthers(answer, status)
     request.ticket?.end(worker, isShared: isStored)
-    request.account(for: answer)
     request.service.metrics.note(.peerAnswered, worker)
     return take(answer, status, hasBody: hasBody, isStored: isStored, worker)
   }

@@ -10,7 +10,7 @@ import Runtime
 final class SharedQuestion: FillingSink, PeerAwaited {
   private let askers: [CacheRequest]
   private let ticket: QuestionTicket
-  private var isAnswered = false
+  private(set) var isAnswered = false
   /// A small body that is stored is all there at once: it is gathered, and until it is whole everybody can still go elsewhere.
   private var gathered: (head: Fill.Head, takers: [CacheRequest], length: Int, body: [UInt8])?
   private static let gatheredMax = 64 << 10
@@ -46,7 +46,7 @@ final class SharedQuestion: FillingSink, PeerAwaited {
     let head = FetchHead.asking(first.fields, question)
     fetch = worker.fetch(head, by: service.peers, pinned: endpoint, like: exchange, self)
     if fetch == nil { return askers.forEach { $0.pass($0.reason) } }
-    if !isAnswered && service.copies.replicaCount > 0 { part.awaited.add(self, worker) }
+    if !isAnswered && service.copies.replicaCount > 0 { part.awaited.add(self, worker, droppingWhile: \.isAnswered) }
   }
 
   func patienceEnds() { if !isAnswered { for asker in open { asker.askReplica() } } }

@@ -15,7 +15,10 @@ final class WorkerDelay<Element> {
     self.look = look
   }
 
-  func add(_ element: Element, _ worker: Worker) {
+  /// - Parameter isDone: whether an earlier one needs no look any more. Kept until their time, thousands would hold memory that no cache of
+  ///   the processor has by then.
+  func add(_ element: Element, _ worker: Worker, droppingWhile isDone: (Element) -> Bool = { _ in false }) {
+    line.drop(while: isDone)
     line.append(element, now: worker.now)
     if !isArmed { arm(worker) }
   }
@@ -38,6 +41,7 @@ final class WorkerDelay<Element> {
 
 /// A question to another node that may go unanswered.
 protocol PeerAwaited: AnyObject {
+  var isAnswered: Bool { get }
   /// The node has been silent for as long as an answer from memory may take, or has answered.
   func patienceEnds()
 }

@@ -65,6 +65,15 @@ struct QuestionTableTests {
 }
 
 struct DelayLineTests {
+  @Test func thoseThatAreDoneGoUpToTheFirstThatIsNot() {
+    var line = DelayLine<Int>(delay: 10)
+    for i in 0..<200 { line.append(i, now: UInt64(i)) }
+    line.drop { $0 != 150 }
+    #expect(line.due == 160)
+    line.drop { _ in true }
+    #expect(line.isEmpty)
+  }
+
   @Test func eachIsDueAfterTheSameDelayInItsTurn() {
     var line = DelayLine<Int>(delay: 10)
     for i in 0..<1_000 { line.append(i, now: UInt64(i)) }
