@@ -42,6 +42,7 @@ let package = Package(
     .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(name: "CBrotli", pkgConfig: "libbrotlienc", providers: [.apt(["libbrotli-dev"])]),
     .systemLibrary(name: "CPCRE2", pkgConfig: "libpcre2-8", providers: [.apt(["libpcre2-dev"])]),
+    .systemLibrary(name: "CZip", providers: [.apt(["libzip-dev"])]),
     .systemLibrary(name: "CCares", pkgConfig: "libcares", providers: [.apt(["libc-ares-dev"])]),
 
     .target(name: "Runtime", dependencies: ["CEpoll"], swiftSettings: acrossRooms),
@@ -50,10 +51,20 @@ let package = Package(
       name: "Cache", dependencies: ["Runtime", "CEpoll", "CVector", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4"],
       swiftSettings: acrossRooms),
     .target(name: "VTL", dependencies: ["Runtime", "CPCRE2", "CVector"], swiftSettings: acrossRooms),
-    .target(name: "Gateway", dependencies: ["Runtime", "Proxy", "Cache", "VTL", "CPCRE2", "CZlib", "CBrotli"], swiftSettings: acrossRooms),
+    .target(name: "APIModel", dependencies: ["Runtime"], swiftSettings: acrossRooms),
+    .target(name: "AWSWire", dependencies: ["Runtime", "Proxy", "COpenSSL", "CZlib"], swiftSettings: acrossRooms),
+    .target(name: "CloudFormation", dependencies: ["Runtime", "APIModel"], swiftSettings: acrossRooms),
+    .target(name: "Functions", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "CEpoll", "CZip"], swiftSettings: acrossRooms),
+    .target(
+      name: "Gateway", dependencies: ["Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "CPCRE2", "CZlib", "CBrotli"],
+      swiftSettings: acrossRooms),
     .target(name: "Gossip", dependencies: ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"], swiftSettings: acrossRooms),
     .target(
-      name: "Node", dependencies: ["Runtime", "Proxy", "Cache", "VTL", "Gateway", "Gossip", "CRocksDB", "CDiskHooks", "Yams"],
+      name: "Node",
+      dependencies: [
+        "Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "CloudFormation", "Functions", "Gateway", "Gossip", "CRocksDB",
+        "CDiskHooks", "Yams",
+      ],
       swiftSettings: acrossRooms),
     .executableTarget(
       name: "tidegate",

@@ -12,10 +12,14 @@ enum House {
     "Cache": ["Runtime", "CEpoll", "CVector", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4"],
     "VTL": ["Runtime", "CPCRE2", "CVector"],
     "Gossip": ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"],
-    "Gateway": ["Runtime", "Proxy", "Cache", "VTL", "CPCRE2", "CZlib", "CBrotli", "JWTKit"],
+    "APIModel": ["Runtime"],
+    "AWSWire": ["Runtime", "Proxy", "COpenSSL", "CZlib"],
+    "CloudFormation": ["Runtime", "APIModel"],
+    "Functions": ["Runtime", "Proxy", "APIModel", "AWSWire", "CEpoll", "CZip", "Foundation"],
+    "Gateway": ["Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "CPCRE2", "CZlib", "CBrotli", "JWTKit"],
     "Node": [
       "Runtime", "Proxy", "Cache", "VTL", "Gateway", "Gossip", "CEpoll", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4", "Yams", "CYaml",
-      "Foundation", "Dispatch",
+      "Foundation", "Dispatch", "APIModel", "AWSWire", "CloudFormation", "Functions",
     ],
     "tidegate": ["Node", "ArgumentParser", "Foundation"],
   ]

@@ -1,0 +1,42 @@
+// A Lambda function as a plain value, whether it comes from the configuration or from a template.
+
+/// A function that runs on the node.
+public struct FunctionDefinition: Hashable, Sendable {
+  /// Where the files of a function or a layer come from.
+  public enum Code: Hashable, Sendable {
+    /// A folder or a zip file on this machine.
+    case path(String)
+    /// The source text of the handler's module, as in CloudFormation's `ZipFile`.
+    case inline(String)
+  }
+
+  /// Lambda's `LoggingConfig.LogFormat`.
+  public enum LogFormat: String, Hashable, Sendable { case text, json }
+
+  /// Lambda's `FunctionName`.
+  public var name: String
+  /// For example `nodejs20.x`, `python3.11` or `provided.al2023`. Nil if `command` starts the function.
+  public var runtime: String?
+  public var handler: String?
+  /// A program and its arguments that implement the Runtime API. If not empty, it replaces the runtime's bootstrap.
+  public var command: [String] = []
+  public var code: Code?
+  /// Later layers overwrite files of earlier ones.
+  public var layers: [Code] = []
+  public var environment: [String: String] = [:]
+  public var timeoutMilliseconds: Int = 3_000
+  public var memoryBytes: Int = 128 << 20
+  /// The size of the function's `/tmp`.
+  public var scratchBytes: Int = 512 << 20
+  /// The number of processes that are started in advance and never expire.
+  public var concurrencyMin: Int = 0
+  /// The highest number of processes on one node. 0 throttles every call, as a reserved concurrency of 0 does at AWS.
+  public var concurrencyMax: Int = 10
+  /// The highest number of calls that wait for a process. Further calls are throttled.
+  public var queueMax: Int = 1_000
+  /// How long a process above `concurrencyMin` may stay idle.
+  public var idleMilliseconds: Int = 300_000
+  public var logFormat: LogFormat = .text
+
+  public init(name: String) { self.name = name }
+}

@@ -1,0 +1,66 @@
+// The result of expanding a template: its APIs and functions as plain values, and what could not be resolved.
+import APIModel
+import Runtime
+
+/// The parts of a CloudFormation stack that a gateway serves. Text may contain `MissingValue` markers.
+public struct StackDefinition: Sendable {
+  public struct API: Sendable {
+    public enum Kind: String, Sendable { case rest, http, websocket }
+
+    /// In a nested stack, prefixed with the logical id of that stack and a dot.
+    public var logicalID: String
+    public var name: String
+    /// What `Ref` returns: ten characters, derived from the stack's name and the logical id.
+    public var id: String
+    public var kind: Kind
+    /// The API as an OpenAPI document without intrinsic functions. Its positions point into the user's file.
+    public var document: DefinitionDocument
+    /// The API's entry for `apis:` in tidegate.yaml (`stages`, `basepath`), without `name`, `id`, `protocol` and `openapi`.
+    public var settings: JSONValue
+  }
+
+  public struct Function: Sendable {
+    public var logicalID: String
+    /// Its name is `FunctionName`, or else the logical id. Paths are resolved against the folder of the template.
+    public var definition: FunctionDefinition
+    /// Why the function cannot run, for example because its code is in S3. Empty if it can.
+    public var blockers: [String]
+  }
+
+  public var apis: [API] = []
+  public var functions: [Function] = []
+  /// The stack's API keys, usage plans and domains, as top-level sections of tidegate.yaml.
+  public var settings: JSONValue = .object([])
+  public var findings: [TemplateFinding] = []
+  /// Every file that was read or looked for, so that `tidegate dev` can watch them.
+  public var files: [String] = []
+
+  public init() {}
+}
+
+/// Something that the expansion of a template or the resolution of a document has to report.
+public struct TemplateFinding: Hashable, Sendable, CustomStringConvertible {
+  public enum Kind: Hashable, Sendable {
+    /// A value or a file that the user must supply. `line` is the line to add to tidegate.yaml, if a line helps.
+    case missing(name: String, line: String?)
+    /// A feature that this build cannot serve.
+    case unsupported
+    case warning
+    /// The file itself is wrong.
+    case error
+  }
+
+  public var kind: Kind
+  public var file: String
+  public var position: DocumentPosition?
+  public var message: String
+
+  public init(_ kind: Kind, file: String, position: DocumentPosition?, message: String) {
+    self.kind = kind
+    self.file = file
+    self.position = position
+    self.message = message
+  }
+
+  public var description: String { file + (position.map { ":\($0.line):\($0.column)" } ?? "") + ": " + message }
+}

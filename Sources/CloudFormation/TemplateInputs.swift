@@ -1,0 +1,35 @@
+// Everything that expanding a template needs from the user and from the file system.
+import APIModel
+
+/// The inputs of a template, or of an OpenAPI document with intrinsic functions or placeholders.
+public struct TemplateInputs {
+  /// The outcome of reading a file that a template refers to.
+  public enum File {
+    /// YAML's short tags are already converted to their long form: `!Ref A` is `{"Ref": "A"}`.
+    case document(DefinitionDocument)
+    case absent
+    case invalid(reason: String)
+  }
+
+  public var stackName: String
+  public var region: String = "us-east-1"
+  public var account: String = "000000000000"
+  /// Values for the template's `Parameters`.
+  public var parameters: [String: String] = [:]
+  /// Values by the name under which they are reported as missing: `OrdersTable`, `OrdersTable.Arn`, an import, a placeholder.
+  public var values: [String: String] = [:]
+  /// By a function's logical id: the folder or zip file that replaces the code location in the template.
+  public var code: [String: String] = [:]
+  /// By a function's logical id: the command that starts a function whose runtime is not built in.
+  public var commands: [String: [String]] = [:]
+  /// Reads and parses a YAML or JSON file.
+  public var read: (_ path: String) -> File
+  /// Whether a file or folder exists.
+  public var exists: (_ path: String) -> Bool
+
+  public init(stackName: String, read: @escaping (String) -> File, exists: @escaping (String) -> Bool) {
+    self.stackName = stackName
+    self.read = read
+    self.exists = exists
+  }
+}
