@@ -90,6 +90,7 @@ let package = Package(
       swiftSettings: acrossRooms),
     .testTarget(name: "GossipTests", dependencies: ["Gossip", "SimulationKit"]),
     .testTarget(name: "VTLTests", dependencies: ["VTL", "Runtime"]),
+    .testTarget(name: "AWSWireTests", dependencies: ["AWSWire", "Runtime"]),
     .testTarget(name: "NodeTests", dependencies: ["Node"]),
     .testTarget(name: "TidyTests"),
   ] + fuzzers,

@@ -1,4 +1,5 @@
 // Owns a call of this node to a service: a POST over the same engine that requests go by, signed where AWS wants it.
+import AWSWire
 import Gateway
 import Proxy
 import Runtime

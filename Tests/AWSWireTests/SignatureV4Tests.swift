@@ -1,4 +1,4 @@
-import Gateway
+import AWSWire
 import Runtime
 import Testing
 
