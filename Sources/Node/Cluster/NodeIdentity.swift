@@ -42,7 +42,7 @@ final class NodeIdentity {
     }
     id = known?.id ?? MemberID(fresh)
     generation = max((known?.generation ?? 0) + 1, wall.nanoseconds / 1_000_000)
-    let text = "id \(id)\ngeneration \(generation)\n"
+    let text = "format \(StoredFormat.identity.version)\nid \(id)\ngeneration \(generation)\n"
     // A full disk keeps no known node from starting, as long as the clock makes its next generation a greater one.
     let isByClock = known != nil && generation == wall.nanoseconds / 1_000_000
     guard NamedFile.replace(path, Array(text.utf8)) || isByClock else {
@@ -61,6 +61,7 @@ final class NodeIdentity {
       let words = line.split(separator: " ")
       if words.count == 2 { values[words[0]] = words[1] }
     }
+    guard let format = Int(values["format"] ?? "1"), format <= StoredFormat.identity.version else { return nil }
     guard let id = values["id"].flatMap({ UInt64($0, radix: 16) }), let generation = values["generation"].flatMap({ UInt64($0) }),
       generation < 1 << 62
     else { return nil }

@@ -91,7 +91,12 @@ extension ServingProcess {
 
   private func compile(_ result: ConfigurationResult, _ occasion: DeploymentOccasion, doubtsOthers: Bool = false) -> Attempt {
     guard let configuration = result.configuration else { return Attempt(faults: result.faults.map(\.description)) }
-    if deployments == nil { deployments = DeploymentService(configuration, log: log) }
+    if deployments == nil {
+      // This is the first use of the data folder.
+      let refusals = StoredFormat.refusals(in: configuration.node.data)
+      guard refusals.isEmpty else { return Attempt(faults: refusals) }
+      deployments = DeploymentService(configuration, log: log)
+    }
     do throws(CompileFault) {
       return Attempt(loaded: try settle(try compiler.node(configuration), occasion, doubtsOthers: doubtsOthers))
     } catch {

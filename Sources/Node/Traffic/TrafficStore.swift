@@ -13,6 +13,8 @@ final class TrafficStore {
     case hour = 4
   }
 
+  /// The record that holds the store's format version, as one byte. Release 0.1.0 did not write it.
+  static let formatKey: [UInt8] = [0]
   private static let seriesMark: UInt8 = 1
   private static let sentKey: [UInt8] = [3]
   private static let rolledUpKey: [UInt8] = [5]
@@ -165,6 +167,9 @@ final class TrafficStore {
       let path = try DiskFolder.setAside(folder)
       log.error("metrics of earlier cannot be read and were set aside", ["folder": .string(path), "reason": .string(error.description)])
       opened = try RecordDatabase(folder: folder)
+    }
+    if try opened.record(TrafficStore.formatKey) == nil {
+      try opened.write([(TrafficStore.formatKey, [UInt8(StoredFormat.metrics.version)])], removing: [], isSynced: false)
     }
     database = opened
     return opened
