@@ -1,15 +1,15 @@
 // Owns HMAC with SHA-256 (RFC 2104), for signatures of single requests.
+import COpenSSL
 import Runtime
 
 extension SHA256Hasher {
-  private static let blockBytes = 64
-
   public func digest(_ bytes: [UInt8]) -> SHA256Digest { bytes.withUnsafeBytes { digest($0) } }
 
   public func authenticate(_ message: [UInt8], key: [UInt8]) -> SHA256Digest {
-    let short = key.count > SHA256Hasher.blockBytes ? digest(key).bytes : key
-    let padded = short + [UInt8](repeating: 0, count: SHA256Hasher.blockBytes - short.count)
-    let inner = digest(padded.map { $0 ^ 0x36 } + message)
-    return digest(padded.map { $0 ^ 0x5C } + inner.bytes)
+    withUnsafeTemporaryAllocation(of: UInt8.self, capacity: SHA256Digest.byteCount) { out in
+      let done = EVP_Q_mac(nil, "HMAC", nil, "SHA256", nil, key, key.count, message, message.count, out.baseAddress, out.count, nil)
+      precondition(done != nil, "OpenSSL failed to compute an HMAC of \(message.count) bytes")
+      return SHA256Digest(UnsafeRawPointer(out.baseAddress!))
+    }
   }
 }
