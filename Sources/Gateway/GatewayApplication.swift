@@ -45,7 +45,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   private let names: [String]
   /// The same as bytes.
   private var nameTexts: UnsafeMutablePointer<ByteView>
-  private let keys: [String]
+  let keys: KeyTable
   private let limiters: RateLimiters?
   /// The API of each plan.
   private let owners: [Int32]
@@ -91,9 +91,9 @@ public final class GatewayApplication: Application, @unchecked Sendable {
     let meters = MeterTable(meters)
     self.meters = meters
     firstMeter = meters.meters
-    self.keys = keys.map(\.name)
+    self.keys = KeyTable(keys, plans)
     self.limiters = limiters
-    var compiler = AdmissionCompiler(limiters, account: limits, keys: KeyTable(keys, plans))
+    var compiler = AdmissionCompiler(limiters, account: limits, keys: self.keys)
     self.answering = answering
     self.set = set
     self.definitions = definitions
@@ -273,7 +273,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   private func decideForPeer(_ request: RequestView) -> Step {
     guard let cache, let line = request.only(PeerQuestion.field), let client = request.only(PeerQuestion.clientField),
       let question = PeerQuestion(line: Array(line.bytes)[...], client: Array(client.bytes)[...]), question.to == cache.placement?.me,
-      request.isPlain || request.method.text == NodeMessage.lastTraffic.rawValue
+      request.isPlain || NodeMessage(rawValue: request.method.text)?.hasBody == true
     else { return .fault(.misdirected) }
     let isMessage = request.knownMethod == .other
     // What is stale is so whatever else the asking node serves.
@@ -325,7 +325,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
     route >= 0 && Int(route) < names.count ? nameTexts[Int(route)] : super.routeText(route)
   }
 
-  public override func callerName(_ caller: Int32) -> String { caller >= 0 && Int(caller) < keys.count ? keys[Int(caller)] : "" }
+  public override func callerName(_ caller: Int32) -> String { caller >= 0 ? keys[Int(caller)] : "" }
 
   /// The line of a request that has ended, where its stage or API has a format of its own.
   public override func writeLogLine(_ exchange: ExchangeRef, to line: inout TextBuffer) -> Bool {

@@ -18,6 +18,10 @@ public enum NodeMessage: String, Sendable {
   case view = "TIDEGATE-VIEW"
   /// The other node is to log at this level, as an operator has asked for all.
   case logLevel = "TIDEGATE-LOG-LEVEL"
+  /// An operator's change to API keys or quotas, in the body. The other node responds once it has applied the change and tried to store it.
+  case change = "TIDEGATE-CHANGE"
+
+  var hasBody: Bool { self == .lastTraffic || self == .change }
 
   /// What is asked about.
   static let aboutField: StaticString = "tidegate-about"

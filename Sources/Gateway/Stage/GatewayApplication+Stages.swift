@@ -60,20 +60,20 @@ final class StageRoutes: @unchecked Sendable {
   /// By plan, of requests of no operation.
   private let stageMeters: [ObjectIdentifier: Int32]
   /// By the numbers of callers.
-  private let keyNames: [String]
+  private let keyNames: KeyTable
   private let cache: CacheService?
   private let definitions: UInt64
 
   /// - Parameters:
   ///   - firstRoute: the number of the first operation.
   ///   - upstreams: the snapshot's, by name, in its order.
-  ///   - keyNames: of the API keys, in their order.
+  ///   - keyNames: names the API keys.
   ///   - cache: keeps what stages do.
   ///   - definitions: a hash of all that nodes have to serve alike.
   ///   - meters: gives each series its place.
   ///   - admission: compiles what stands before an operation.
   init(
-    _ sites: DeployedSites, firstRoute: Int, upstreams: [String], keyNames: [String], cache: CacheService?, definitions: UInt64,
+    _ sites: DeployedSites, firstRoute: Int, upstreams: [String], keyNames: KeyTable, cache: CacheService?, definitions: UInt64,
     meters table: MeterTable, admission: (OperationPlan, StageIdentity) -> Admission?
   ) {
     self.sites = sites
