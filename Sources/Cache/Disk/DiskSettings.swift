@@ -2,6 +2,7 @@
 // What the settings cost and gain stands in the room's page.
 import CDiskHooks
 import CRocksDB
+import Glibc
 
 /// The option objects of one open database.
 // SAFETY: (@unchecked Sendable) set up in `init`, only read by RocksDB afterwards, destroyed with the last reference.
@@ -58,7 +59,8 @@ final class DiskSettings: @unchecked Sendable {
     // A tail of the log that a crash cut off is no damage; a hole in it is.
     rocksdb_options_set_wal_recovery_mode(base, Int32(rocksdb_tolerate_corrupted_tail_records_recovery))
     rocksdb_options_set_max_total_wal_size(base, UInt64(options.writeBufferBytes) * 2)
-    rocksdb_options_set_max_open_files(base, 1024)
+    // At most half of the descriptors that are reserved from client traffic.
+    rocksdb_options_set_max_open_files(base, Int32(max(20, min(1024, sysconf(Int32(_SC_OPEN_MAX)) / 8))))
     rocksdb_options_set_skip_stats_update_on_db_open(base, 1)
     rocksdb_options_set_stats_persist_period_sec(base, 0)
     rocksdb_options_set_stats_dump_period_sec(base, 0)

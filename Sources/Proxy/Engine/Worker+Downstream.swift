@@ -21,7 +21,7 @@ extension Worker {
   @discardableResult
   func accept(_ listener: ConnectionRef) -> Bool {
     for _ in 0..<64 {
-      if downstreamCount >= limits.connectionsMax {
+      if downstreamCount >= limits.connectionsMax || !descriptors.allowsClient(probing: listener.pointee.fd) {
         pauseAccepting()
         return false
       }
@@ -33,6 +33,7 @@ extension Worker {
         if errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM { pauseAccepting() }
         return false
       }
+      descriptors.accepted(fd)
       adopt(fd, address, Int(listener.pointee.listener))
     }
     return true

@@ -119,8 +119,12 @@ extension Worker {
     let pool = endpoint.pointee.pool
     let address = endpoint.pointee.address
     let fd = tg_socket(address.domain, Int32(SOCK_STREAM.rawValue))
-    guard fd >= 0 else {
+    guard fd >= 0 && fd < descriptors.upstreamsBelow else {
+      let isExhausted = fd >= 0 || errno == EMFILE || errno == ENFILE
+      if fd >= 0 { _ = Glibc.close(fd) }
       pool.pointee.circuit.release(.connection)
+      // A lack of descriptors is not the endpoint's failure and must not eject it.
+      if isExhausted { return fail(x, .overloaded) }
       return attemptFailed(x, .connectFailed)
     }
     StreamOptions.set(fd, address)

@@ -14,6 +14,7 @@ public struct WorkerOptions {
   public var seed: UInt64
   public var cells: MetricCells
   public var metrics: EngineMetrics
+  public var descriptors: DescriptorBudget = .unlimited
 
   public init(index: Int, count: Int, seed: UInt64, cells: MetricCells, metrics: EngineMetrics) {
     self.index = index
@@ -106,6 +107,7 @@ public final class Worker: @unchecked Sendable {
   /// Those of them that other nodes have opened.
   var peerLinkCount = 0
   var acceptPaused = false
+  var descriptors: DescriptorBudget
   private(set) var lastBatch = 0
   private let sharesProcessor: Bool
   var isDraining = false
@@ -125,6 +127,7 @@ public final class Worker: @unchecked Sendable {
     workerCount = options.count
     sharesProcessor = options.count >= sysconf(Int32(_SC_NPROCESSORS_ONLN))
     cells = options.cells
+    descriptors = options.descriptors
     metrics = options.metrics
     loop = try EventLoop()
     mailbox = try Mailbox()
