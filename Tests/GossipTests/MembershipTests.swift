@@ -357,7 +357,7 @@ extension [MembershipEffect] {
     foreign.constants.agreed ^= 1
     let effects = stage.hear([MemberStatement(Stage.alive(2), foreign)])
     #expect(effects == [.refused(.constants, Stage.address(2))])
-    foreign.constants = WireConstants(oldest: 2, newest: 3, agreed: WireConstants.current.agreed)
+    foreign.constants = WireConstants(oldest: 3, newest: 4, agreed: WireConstants.current.agreed)
     #expect(stage.membership.refusal(of: MemberStatement(Stage.alive(2), foreign)) == .protocolVersion)
     #expect(stage.membership.refusal(of: MemberStatement(Stage.alive(2), Stage.record(2))) == nil)
     #expect(stage.membership.members.isEmpty)

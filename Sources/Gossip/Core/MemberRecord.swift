@@ -18,7 +18,10 @@ public struct WireConstants: Hashable, Sendable {
 
   /// This build's.
   public static let current = WireConstants(
-    oldest: 1, newest: 1, agreed: StableHash.hash("counter slice 2^\(CounterSlice.shift) ns; key hash StableHash; rendezvous weighted"))
+    oldest: 1, newest: 2, agreed: StableHash.hash("counter slice 2^\(CounterSlice.shift) ns; key hash StableHash; rendezvous weighted"))
+
+  /// Protocol 2 adds the large register and the confirmation of admin changes. It is otherwise the same as protocol 1.
+  public var confirmsChanges: Bool { newest >= 2 }
 
   /// Why nodes with these constants cannot be in one cluster, or nil when they can.
   public func conflict(with other: WireConstants) -> JoinRefusal? {

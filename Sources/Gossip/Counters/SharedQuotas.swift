@@ -40,6 +40,13 @@ public final class SharedQuotas: Sendable {
   /// See `QuotaBook.level(of:endingAt:)`. Any thread.
   public func level(of key: UInt64, endingAt day: UInt32) -> QuotaLevel? { book.withLock { $0.level(of: key, endingAt: day) } }
 
+  /// See `QuotaBook.ownFact`. Any thread.
+  public func ownFact(of key: UInt64) -> QuotaFact? { book.withLock { $0.ownFact(of: key) } }
+
+  /// Takes in a fact that another node has sent outside gossip. Any thread.
+  /// - Parameter now: wall nanoseconds.
+  public func merge(_ fact: QuotaFact, now: UInt64) { changing { _ = $0.merge(fact, now: now) } }
+
   private func changing<Value>(_ change: (inout QuotaBook) -> Value) -> Value {
     let (value, isDue, isUnsaved) = book.withLock { book in
       let (hadUnsaved, due) = (book.hasUnsaved, book.tellAt)

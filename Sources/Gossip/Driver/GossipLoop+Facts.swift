@@ -39,6 +39,13 @@ extension GossipLoop {
   /// Takes back entries of the register that this node has kept itself.
   public func restore(_ entries: [RegisterEntry]) { facts.restore(entries, now: factTime) }
 
+  /// Takes in entries that another node has sent outside gossip; `onFact(.written)` reports those that are new.
+  /// - Returns: whether the register now holds each of them or a later write.
+  public func merge(_ entries: [RegisterEntry]) -> Bool {
+    perform(facts.merge(entries, now: factTime))
+    return entries.allSatisfy { entry in facts.register.stored(entry.name).map { !entry.overrides($0) } ?? false }
+  }
+
   /// Calls `done` once this node knows what the others share, or is alone.
   public func whenCompared(_ done: @escaping @Sendable () -> Void) {
     waitingToCompare.append(done)

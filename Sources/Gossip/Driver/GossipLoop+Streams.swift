@@ -227,6 +227,7 @@ extension GossipLoop {
         onNotice?(.refused(reason.explanation, first.record.peer))
         return true
       }
+      learnAddress(from: stream, asker: theirs.first)
       // Before theirs is taken in: nobody is told what it has just said.
       stream.talk.answer(.view(membership.view))
       perform(membership.exchanged(theirs, with: stream.address, now: now))
@@ -235,6 +236,7 @@ extension GossipLoop {
       drop(token, stream.asked == nil ? .joined : .unreachable)
       if stream.asked != nil { return false }
       perform(membership.exchanged(theirs, with: stream.address, now: now))
+      noteExchange(with: stream.address, responder: theirs.first)
       return false
     case .refused(let reason):
       if reason != .busy { onNotice?(.refused(reason.explanation, stream.address)) }
@@ -317,6 +319,7 @@ extension GossipLoop {
       return
     }
     firstJoin.waiting.removeAll { $0 == address }
+    if end != .joined { reachability.exchangeFailed(with: address) }
     switch end {
     case .joined: firstJoin.isJoined = true
     case .refused(let reason): firstJoin.refused = reason

@@ -43,6 +43,9 @@ public final class GossipLoop: @unchecked Sendable {
   var doubtedAt: UInt32 = 0
   var factsKeptAt: UInt64 = 0
   var sweepAt: UInt64 = 0
+  let choosesAddress: Bool
+  var reachability: Reachability = Reachability()
+  private(set) var identityUser: SocketAddress?
   let time = SystemTime()
   private let socket: DatagramSocket
   private let sealer: Sealer
@@ -91,6 +94,7 @@ public final class GossipLoop: @unchecked Sendable {
   /// - Throws: `SystemFault` of what could not be bound.
   public init(_ options: GossipOptions) throws {
     limits = options.limits
+    choosesAddress = options.choosesAddress
     ring = options.keys
     clusterTag = ClusterTag(name: options.cluster)
     (socket, listener) = try GossipLoop.bind(options.bind)
@@ -220,6 +224,7 @@ public final class GossipLoop: @unchecked Sendable {
       if now >= countersAt { advanceCounters() }
       if now >= concurrencyAt { advanceConcurrency() }
       advanceFacts()
+      checkReachability()
       endLateStreams()
       if !waitingToBeTold.isEmpty {
         for waiting in waitingToBeTold where isTold(waiting.withLog) { waiting.done() }
@@ -234,7 +239,7 @@ public final class GossipLoop: @unchecked Sendable {
 
   private func millisecondsToNext() -> Int32 {
     if hasDatagrams { return 0 }
-    var next = min(membership.nextDeadline, countersAt, concurrencyAt, facts.nextDeadline)
+    var next = min(membership.nextDeadline, countersAt, concurrencyAt, facts.nextDeadline, reachability.nextCheck)
     for stream in streams.values { next = min(next, stream.deadline) }
     if onPulse != nil { next = min(next, now &+ limits.pulseInterval) }
     // A device without memory will not say when it has some again.
@@ -250,6 +255,7 @@ public final class GossipLoop: @unchecked Sendable {
         do throws(PacketRefusal) {
           let packet = try opener.open(UnsafeRawBufferPointer(bytes), wall: wall)
           note(packet.key, at: wall)
+          reachability.receivedDatagram()
           try take(packet.plaintext, from: sender)
         } catch { refusals.count(error) }
       }
@@ -297,7 +303,10 @@ public final class GossipLoop: @unchecked Sendable {
         noteJoined()
         onChange?(change, membership[change.member].map(status(of:)))
       case .wasApart: onApart?()
-      case .identityTaken(let address): onNotice?(.identityTaken(address))
+      case .identityTaken(let address):
+        if identityUser == nil { onNotice?(.identityTaken(address)) }
+        // A rumour without a record names no address, and this node's own stands in for it.
+        if identityUser == nil || address != membership.record.peer { identityUser = address }
       case .refused(let reason, let address): onNotice?(.refused(reason.explanation, address))
       case .leftCluster: onNotice?(.left)
       }
@@ -348,6 +357,7 @@ public final class GossipLoop: @unchecked Sendable {
     status.streamsRefused = streamsRefused
     status.streamBytesReceived = streamBytes.received
     status.streamBytesSent = streamBytes.sent
+    (status.isUnreachable, status.identityUser) = (reachability.isUnreachable, identityUser)
     let fresh = status
     published.withLock { $0 = fresh }
     onView?(fresh)
@@ -360,6 +370,10 @@ public enum GossipNotice: Sendable, Equatable {
   case identityTaken(SocketAddress)
   /// A node refused this one, or was refused, with the reason as a sentence.
   case refused(String, SocketAddress)
+  /// This node advertises another address from now on.
+  case advertises(SocketAddress)
+  /// Other nodes cannot reach this address, which this node advertises.
+  case unreachable(SocketAddress)
   /// The goodbye has been told.
   case left
 }

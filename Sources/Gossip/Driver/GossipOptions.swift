@@ -21,6 +21,8 @@ public struct GossipOptions: Sendable {
   /// Whether there is nothing yet that the log of shared facts would protect.
   public var isSettled = true
   public var seed: UInt64
+  /// Whether `record.peer` is a guess that the loop may correct.
+  public var choosesAddress: Bool = false
 
   public init(
     me: MemberID, generation: UInt64, record: MemberRecord, bind: SocketAddress, cluster: String, keys: KeyRing, seed: UInt64
@@ -44,7 +46,7 @@ public struct GossipLimits: Sendable, Equatable {
   /// Plaintext of one exchange.
   public var viewBytesMax = 4 << 20
   /// Plaintext of one answer about shared facts: above what a whole register and a whole log are.
-  public var factBytesMax = 24 << 20
+  public var factBytesMax = 192 << 20
   /// Answers about shared facts that go out at a time; whoever asks beyond that asks again.
   public var factAnswersMax = 4
   /// Refusals told in a second; whoever comes beyond that is closed without a word.
@@ -86,6 +88,10 @@ public struct GossipStatus: Sendable {
   public var streamsRefused = 0
   public var streamBytesReceived: UInt64 = 0
   public var streamBytesSent: UInt64 = 0
+  /// Other nodes respond to this one but cannot reach the address that it advertises.
+  public var isUnreachable: Bool = false
+  /// The address of a process that has taken this node's identity. The cluster ignores this node from then on.
+  public var identityUser: SocketAddress?
 
   public init() {}
 }

@@ -165,6 +165,11 @@ final class ClusterService: @unchecked Sendable {
           ["peer": .string(address.description)])
       case .refused(let reason, let address):
         log.warning("a node and this one cannot be in one cluster", ["peer": .string(address.description), "reason": .string(reason)])
+      case .advertises(let address): log.info("advertising another address", ["peer": .string(address.description)])
+      case .unreachable(let address):
+        log.error(
+          "other nodes cannot reach the advertised address; set cluster.advertise, and allow UDP and TCP on its port",
+          ["peer": .string(address.description)])
       case .left: self?.farewell.signal()
       }
     }

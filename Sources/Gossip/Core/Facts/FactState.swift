@@ -11,11 +11,16 @@ public struct FactState: Sendable, Equatable {
   public var birth: UInt64
   public var entries: [RegisterEntry]
   public var log: LogState
+
+  /// A larger register is stored without the entries of `FactLimits.separatelyStoredPrefix`, because the state is rewritten as a whole.
+  static let completeEntriesMax: Int = 256
 }
 
 extension SharedFacts {
   public var state: FactState {
-    FactState(clock: clock.last, lastAgreed: lastAgreed, birth: birth, entries: register.entries, log: log.state)
+    let omitted = register.count > FactState.completeEntriesMax ? limits.separatelyStoredPrefix : nil
+    let entries = omitted.map { register.entries(excludingPrefix: $0) } ?? register.entries
+    return FactState(clock: clock.last, lastAgreed: lastAgreed, birth: birth, entries: entries, log: log.state)
   }
 
   /// What changed so far is being kept.

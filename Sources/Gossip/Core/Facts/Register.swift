@@ -53,6 +53,8 @@ public struct Register: Sendable {
   public private(set) var count = 0
   public private(set) var bytes = 0
   var news: TellQueue<[UInt8]>
+  /// No tombstone is older. It spares `expire` the scan of a large register.
+  private var oldestTombstone: HybridStamp?
 
   public init(me: MemberID, limits: RegisterLimits = RegisterLimits()) {
     self.me = me
@@ -72,6 +74,14 @@ public struct Register: Sendable {
 
   /// All entries, tombstones included, in an order that all nodes share.
   public var entries: [RegisterEntry] { buckets.flatMap { $0 } }
+
+  /// The entries whose names do not begin with `prefix`. The cost does not grow with the number of those that do.
+  func entries(excludingPrefix prefix: [UInt8]) -> [RegisterEntry] {
+    buckets.indices.flatMap { bucket in
+      let first = place(of: prefix, in: bucket)
+      return buckets[bucket][..<first] + buckets[bucket][first...].reversed().prefix { !$0.name.starts(with: prefix) }.reversed()
+    }
+  }
 
   /// Writes a value, or deletes the name with nil.
   ///
@@ -121,8 +131,10 @@ public struct Register: Sendable {
   /// - Parameter time: `HybridClock.milliseconds`, milliseconds.
   /// - Returns: the names.
   public mutating func expire(at time: UInt64) -> [[UInt8]] {
+    guard let oldest = oldestTombstone, oldest.isOlder(than: limits.tombstoneAge, at: time) else { return [] }
     let gone = buckets.flatMap { $0.filter { isForgotten($0, at: time) }.map(\.name) }
     for name in gone { removeStored(name) }
+    oldestTombstone = buckets.joined().lazy.filter(\.isDeleted).map(\.version.stamp).min()
     return gone
   }
 
@@ -188,6 +200,7 @@ public struct Register: Sendable {
     let bucket = Register.bucket(of: entry.name)
     buckets[bucket].insert(entry, at: place(of: entry.name, in: bucket))
     sums[bucket] &+= entry.digest
+    if entry.isDeleted { oldestTombstone = min(oldestTombstone ?? entry.version.stamp, entry.version.stamp) }
     count += 1
     bytes += entry.bytes
     news.add(entry.name)

@@ -6,13 +6,16 @@ import Runtime
 public struct RegisterLimits: Sendable, Equatable {
   /// Names that may be written, tombstones included. Merging accepts a quarter more, so that writes made at once on both sides of a bound
   /// do not keep nodes apart.
-  public var entriesMax = 8_192
+  public var entriesMax = 1 << 18
   /// Bytes of names, values and ancestors together, with the same quarter.
-  public var bytesMax = 8 << 20
+  public var bytesMax = 128 << 20
   /// Milliseconds for which a delete is remembered. Who was away for longer takes the register of another as it is (`Register.adopt`).
   public var tombstoneAge: UInt64 = 7 * 24 * 3_600_000
   /// News that wait to be told.
   public var newsMax = 4_096
+
+  /// `entriesMax` of nodes that speak only protocol 1. They drop what does not fit.
+  public static let protocol1EntriesMax: Int = 8_192
 
   public init() {}
 }

@@ -15,7 +15,7 @@ extension SharedFacts {
   /// Bytes of items in one record of a stream.
   private static let recordBytes = 48 << 10
   /// Bytes of the register, and of the verdicts, in one answer; the rest comes with the next question.
-  private static let answerBytes = 3 << 20
+  private static let answerBytes = 1 << 20
 
   /// Whether this node has learned from another, or agreed with one, since it started.
   public var isCompared: Bool { !difference.isFirst }
@@ -109,12 +109,21 @@ extension SharedFacts {
       counts.exchangesFailed += 1
       return []
     }
+    // A large register comes in several answers. Ask for the next one at once, as long as they bring something.
+    let isPartial =
+      !flags.contains(.isWhole)
+      && records.reduce(0) { $0 + ($1.part == .registerEntries ? $1.body.count : 0) } >= SharedFacts.answerBytes
     if !flags.contains(.isStale) || flags.contains(.isWhole) { isFirst = false }
     do throws(ByteReadError) {
       let isReplaced = isStale && flags == .isWhole && theirBirth == birth
       if isReplaced { try replaceRegister(records, now, &effects) }
       for record in records where !(isReplaced && record.part == .registerEntries) {
         try reading(record.body) { (body) throws(ByteReadError) in try merge(record.part, body, now, &effects) }
+      }
+      if isPartial && changedAt != before {
+        (exchanging, isFirst) = (member, difference.isFirst)
+        counts.exchanges += 1
+        effects.append(.exchange(member))
       }
       // Where both are out of date, or of different births, neither is to be believed before the other: what both hold is merged.
       if flags.contains(.isWhole) { noteRegisterAgrees(now) }

@@ -18,6 +18,13 @@ extension SharedFacts {
     }
   }
 
+  /// Takes in entries that another node has sent outside gossip.
+  public mutating func merge(_ entries: [RegisterEntry], now: FactTime) -> [FactEffect] {
+    var effects: [FactEffect] = []
+    for entry in entries { take(entry, now, &effects) }
+    return effects
+  }
+
   /// Appends to the log what this node has already applied.
   public mutating func append(_ body: [UInt8], now: FactTime) throws(LogRefusal) -> LogEntry {
     let entry = try log.append(body, clock: &clock, now: now.wall)

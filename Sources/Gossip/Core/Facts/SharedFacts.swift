@@ -92,6 +92,8 @@ public struct FactLimits: Sendable, Equatable {
   public var log = LogLimits()
   public var verdicts = VerdictLimits()
   public var tickets = TicketLimits()
+  /// The owner of the register's names with this prefix stores them itself and passes them to `restore` at every start.
+  public var separatelyStoredPrefix: [UInt8]?
   /// Nanoseconds between two tellings of news.
   public var gossipInterval: UInt64 = 50_000_000
   /// Members that are told at a time.

@@ -290,6 +290,9 @@ public struct QuotaBook: Sendable {
     }
   }
 
+  /// What this node itself has counted and added in the present period of a quota.
+  func ownFact(of key: UInt64) -> QuotaFact? { index.find(key).map { fact($0, 0) } }
+
   func fact(_ slot: Int, _ row: Int) -> QuotaFact { QuotaBook.fact(entries[slot], entries[slot].rows[row]) }
 
   private static func fact(_ entry: Entry, _ row: Row) -> QuotaFact {
