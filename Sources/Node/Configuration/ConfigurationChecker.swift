@@ -1,5 +1,6 @@
 // Owns the judgement of one document against ConfigurationTable: it collects every fault and yields typed values.
 // Leaves rules between keys to ConfigurationRules and knows no key by name.
+import Gateway
 import Runtime
 
 struct ConfigurationChecker {
@@ -87,7 +88,9 @@ struct ConfigurationChecker {
 
   private mutating func unknownKey(_ key: String, _ mark: YAMLMark, _ place: String, _ table: SectionTable) {
     if key == "<<" {
-      fault(mark, place, "merge keys are not supported; repeat the keys, or give an anchor to the whole mapping")
+      fault(mark, place, "a merge key takes a mapping or a list of mappings, such as `<<: *defaults`")
+    } else if key.unicodeScalars.contains(SourceText.noBreakSpace) {
+      fault(mark, place, "unknown key; it contains " + SourceText.noBreakSpaceAdvice)
     } else if table.keys.isEmpty {
       fault(mark, place, "unknown key; nothing is known here")
     } else {
@@ -167,7 +170,7 @@ struct ConfigurationChecker {
       return .faulty
     case .text(let text):
       do throws(Quantities.Refusal) { return try parse(text, shape, node.mark, path) } catch {
-        fault(node.mark, path, error.reason)
+        fault(node.mark, path, error.reason + Self.invisibleCause(text))
         return .faulty
       }
     }
@@ -177,19 +180,21 @@ struct ConfigurationChecker {
     _ text: String, _ shape: Shape, _ mark: YAMLMark, _ path: String
   ) throws(Quantities.Refusal) -> CheckedValue.Content {
     switch shape {
-    case .integer(let range): return .integer(try Quantities.integer(text, in: range))
-    case .number(let range): return .number(try Quantities.number(text, in: range))
+    case .integer(let range): return .integer(try Quantities.integer(ScalarSpelling.number(text) ?? text, in: range))
+    case .number(let range):
+      if let value = ScalarSpelling.number(text).flatMap({ Double($0) }), range.contains(value) { return .number(value) }
+      return .number(try Quantities.number(text, in: range))
     case .duration(let zero):
       let duration = try Quantities.duration(text)
       if zero == nil, duration == .zero { throw .init("must be longer than 0") }
       return .duration(duration)
     case .size(let zero):
-      let bytes = try Quantities.size(text)
+      let bytes = try Quantities.size(ScalarSpelling.number(text) ?? text)
       if zero == nil, bytes == 0 { throw .init("must be larger than 0") }
       return .size(bytes)
     case .flag:
-      guard text == "true" || text == "false" else { throw .init("`true` or `false` is expected") }
-      return .flag(text == "true")
+      guard let flag = ScalarSpelling.flag(text) else { throw .init("`true` or `false` is expected") }
+      return .flag(flag)
     case .choice(let words, let refused): return try choice(text, words, refused, mark, path)
     case .text(let form): return try formed(text, form, mark, path)
     case .list, .map, .section, .either, .some: preconditionFailure("a shape of collections reached the scalars: \(shape)")
@@ -202,7 +207,7 @@ struct ConfigurationChecker {
     if words.contains(text) { return .text(text) }
     if refused.contains(text) { throw .init("`\(text)` is not in this build of Tidegate; use \(Self.listed(words))") }
     fault(
-      mark, path, "`\(Shown.text(text))` is not known; use \(Self.listed(words))",
+      mark, path, "`\(Shown.text(text))` is not known; use \(Self.listed(words))" + Self.invisibleCause(text),
       suggestion: NearMiss.nearest(to: text, among: words))
     return .faulty
   }
@@ -212,7 +217,7 @@ struct ConfigurationChecker {
   ) throws(Quantities.Refusal) -> CheckedValue.Content {
     if let refusal = form.refusal(of: text) {
       let near = form == .retryCondition ? NearMiss.nearest(to: text, among: TextForm.retryConditions) : nil
-      fault(mark, path, refusal.reason, suggestion: near)
+      fault(mark, path, refusal.reason + Self.invisibleCause(text), suggestion: near)
       return .faulty
     }
     guard let kind = NamedFile.Kind(form), form.isFile(text) else { return .text(text) }
@@ -231,9 +236,13 @@ struct ConfigurationChecker {
     return quoted.dropLast().joined(separator: ", ") + " or " + last
   }
 
+  private static func invisibleCause(_ text: String) -> String {
+    text.unicodeScalars.contains(SourceText.noBreakSpace) ? "; the value contains " + SourceText.noBreakSpaceAdvice : ""
+  }
+
   private static func kind(_ node: YAMLNode) -> String {
     switch node.content {
-    case .scalar(let text, let plain): plain && text.isEmpty ? "empty" : "a single value"
+    case .scalar(let text, let plain): plain && text.isEmpty ? "empty" : "a single value" + invisibleCause(text)
     case .sequence: "a list"
     case .mapping: "a mapping"
     }

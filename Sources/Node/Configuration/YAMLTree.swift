@@ -52,22 +52,27 @@ struct YAMLLimits: Sendable {
 struct YAMLTree {
   private let parser: UnsafeMutablePointer<yaml_parser_t>
   private let limits: YAMLLimits
+  private let shortTags: Bool
   private var anchors: [String: YAMLNode] = [:]
   private var nodes = 0
 
-  private init(_ parser: UnsafeMutablePointer<yaml_parser_t>, _ limits: YAMLLimits) {
+  private init(_ parser: UnsafeMutablePointer<yaml_parser_t>, _ limits: YAMLLimits, shortTags: Bool) {
+    self.shortTags = shortTags
     self.parser = parser
     self.limits = limits
   }
 
   /// The root of the only document in `bytes`, or nil when there is none.
   ///
+  /// - Parameter shortTags: whether CloudFormation's short tags, such as `!Ref`, are converted to their long form.
   /// - Throws: `YAMLFault` at the first syntax error or exceeded limit.
-  static func compose(_ bytes: some Collection<UInt8>, limits: YAMLLimits = YAMLLimits()) throws(YAMLFault) -> YAMLNode? {
+  static func compose(
+    _ bytes: some Collection<UInt8>, limits: YAMLLimits = YAMLLimits(), shortTags: Bool = false
+  ) throws(YAMLFault) -> YAMLNode? {
     guard bytes.count <= limits.bytesMax else {
       throw YAMLFault(mark: .none, reason: "is \(bytes.count) bytes long; at most \(limits.bytesMax) are read")
     }
-    let input = Array(bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? bytes.dropFirst(3) : bytes[...])
+    let input = try SourceText.utf8(Array(bytes))
     // SAFETY: libyaml keeps a pointer to the parser inside the parser, so it lives at one heap address until it is deleted.
     let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
     parser.initialize(to: yaml_parser_t())
@@ -78,7 +83,7 @@ struct YAMLTree {
     let result: Result<YAMLNode?, YAMLFault> = input.withUnsafeBufferPointer { buffer in
       yaml_parser_set_encoding(parser, YAML_UTF8_ENCODING)
       yaml_parser_set_input_string(parser, buffer.baseAddress, buffer.count)
-      var tree = YAMLTree(parser, limits)
+      var tree = YAMLTree(parser, limits, shortTags: shortTags)
       do throws(YAMLFault) { return .success(try tree.document(in: buffer)) } catch { return .failure(error) }
     }
     return try result.get()
@@ -86,19 +91,21 @@ struct YAMLTree {
 
   private mutating func document(in input: UnsafeBufferPointer<UInt8>) throws(YAMLFault) -> YAMLNode? {
     guard try next(input).kind == .streamStart else { return nil }
-    guard try next(input).kind == .documentStart else { return nil }
-    let root = try node(from: next(input), depth: 0, input)
-    _ = try next(input)
-    let end = try next(input)
-    guard end.kind == .streamEnd else { throw YAMLFault(mark: end.mark, reason: "a second document starts here; one file holds one") }
+    var root: YAMLNode?
+    while case let start = try next(input), start.kind == .documentStart {
+      let first = try next(input)
+      // An empty document, as a stray `---` makes one, does not count.
+      if first.kind != .scalar || !first.plain || !first.text.isEmpty {
+        guard root == nil else { throw YAMLFault(mark: start.mark, reason: "a second document starts here; one file holds one") }
+        root = try node(from: first, depth: 0, input)
+      }
+      _ = try next(input)
+    }
     return root
   }
 
   private mutating func node(from event: Event, depth: Int, _ input: UnsafeBufferPointer<UInt8>) throws(YAMLFault) -> YAMLNode {
     guard depth <= limits.depthMax else { throw YAMLFault(mark: event.mark, reason: Self.tooDeep(limits)) }
-    if let tag = event.tag {
-      throw YAMLFault(mark: event.mark, reason: "the tag `\(Shown.text(tag))` is not supported; write the plain value")
-    }
     if event.kind == .alias {
       guard let target = anchors[event.text] else {
         throw YAMLFault(mark: event.mark, reason: "the alias `*\(Shown.text(event.text))` names no anchor above it")
@@ -107,7 +114,7 @@ struct YAMLTree {
       return target
     }
     try count(1, at: event.mark)
-    let node: YAMLNode
+    var node: YAMLNode
     switch event.kind {
     case .scalar:
       node = YAMLNode(content: .scalar(event.text, plain: event.plain), mark: event.mark, expandedCount: 1 + event.text.utf8.count / 64)
@@ -124,14 +131,18 @@ struct YAMLTree {
       var size = 1
       while case let first = try next(input), first.kind != .mappingEnd {
         let key = try self.node(from: first, depth: depth + 1, input)
+        if first.plain, SourceText.hasMisplacedNoBreakSpace(key: first.text) {
+          throw YAMLFault(mark: first.mark, reason: "this key is indented or separated with " + SourceText.noBreakSpaceAdvice)
+        }
         let value = try self.node(from: next(input), depth: depth + 1, input)
         pairs.append(YAMLNode.Pair(key: key, value: value))
         size += key.expandedCount + value.expandedCount
       }
-      node = YAMLNode(content: .mapping(pairs), mark: event.mark, expandedCount: size)
+      node = YAMLNode(content: .mapping(YAMLNode.merged(pairs)), mark: event.mark, expandedCount: size)
     case .streamStart, .streamEnd, .documentStart, .documentEnd, .alias, .sequenceEnd, .mappingEnd, .other:
       throw YAMLFault(mark: event.mark, reason: "a value is missing here")
     }
+    if let tag = event.tag { node = try node.tagged(tag, shortTags: shortTags) }
     if let anchor = event.anchor { anchors[anchor] = node }
     return node
   }
@@ -213,6 +224,12 @@ struct YAMLTree {
     if state.problem.map({ String(cString: $0).hasPrefix("Maximum nesting level") }) == true {
       return YAMLFault(mark: mark, reason: Self.tooDeep(limits))
     }
+    // The parser notices a key without a separator only on the following line.
+    let lines = max(1, mark.line - 1)...mark.line
+    let cause =
+      state.error == YAML_READER_ERROR
+      ? SourceText.encodingFault(in: input) : SourceText.whitespaceFault(in: input, lines: lines, tabsIndent: false)
+    if let cause { return YAMLFault(mark: cause.mark, reason: "is not YAML: " + cause.reason) }
     let problem = state.problem.map { String(cString: $0) } ?? "cannot be parsed"
     let context = state.context.map { " " + String(cString: $0) } ?? ""
     return YAMLFault(mark: mark, reason: "is not YAML: \(problem)\(context)")

@@ -74,7 +74,13 @@ public enum DefinitionFile {
       throw DefinitionFileFault(file: file, position: nil, reason: reason)
     }
     // RFC 8259 section 8.1 lets a reader ignore a byte order mark.
-    let bytes = bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? Array(bytes.dropFirst(3)) : bytes
+    do throws(YAMLFault) { return try parse(try SourceText.utf8(bytes), file) } catch {
+      let position = error.mark == .none ? nil : DocumentPosition(line: error.mark.line, column: error.mark.column)
+      throw DefinitionFileFault(file: file, position: position, reason: error.reason)
+    }
+  }
+
+  private static func parse(_ bytes: [UInt8], _ file: String) throws(YAMLFault) -> DefinitionDocument {
     let first = bytes.first { $0 != 0x20 && $0 != 0x09 && $0 != 0x0A && $0 != 0x0D }
     let isNamedYAML = file.hasSuffix(".yaml") || file.hasSuffix(".yml")
     guard file.hasSuffix(".json") || (first == UInt8(ascii: "{") && !isNamedYAML) else { return try yaml(bytes, file) }
@@ -82,21 +88,17 @@ public enum DefinitionFile {
       return try DefinitionDocument(file: file, json: bytes)
     } catch {
       if !file.hasSuffix(".json"), let read = try? yaml(bytes, file) { return read }
-      let position = DocumentPosition(line: error.line, column: error.column)
-      throw DefinitionFileFault(file: file, position: position, reason: "is not JSON: \(error.reason)")
+      let cause =
+        SourceText.encodingFault(in: bytes) ?? SourceText.whitespaceFault(in: bytes, lines: error.line...error.line, tabsIndent: true)
+        ?? YAMLFault(mark: YAMLMark(line: error.line, column: error.column), reason: "\(error.reason)")
+      throw YAMLFault(mark: cause.mark, reason: "is not JSON: " + cause.reason)
     }
   }
 
-  private static func yaml(_ bytes: [UInt8], _ file: String) throws(DefinitionFileFault) -> DefinitionDocument {
-    do throws(YAMLFault) {
-      guard let root = try YAMLTree.compose(bytes, limits: limits) else {
-        throw YAMLFault(mark: .none, reason: "holds no document")
-      }
-      let value = try YAMLValue.json(root)
-      return DefinitionDocument(file: file, root: value) { YAMLValue.positions(of: $0, in: root) }
-    } catch {
-      let position = error.mark == .none ? nil : DocumentPosition(line: error.mark.line, column: error.mark.column)
-      throw DefinitionFileFault(file: file, position: position, reason: error.reason)
+  private static func yaml(_ bytes: [UInt8], _ file: String) throws(YAMLFault) -> DefinitionDocument {
+    guard let root = try YAMLTree.compose(bytes, limits: limits, shortTags: true) else {
+      throw YAMLFault(mark: .none, reason: "holds no document")
     }
+    return DefinitionDocument(file: file, root: try YAMLValue.json(root)) { YAMLValue.positions(of: $0, in: root) }
   }
 }

@@ -7,18 +7,29 @@ enum YAMLValue {
   /// A tree as a JSON value. A number keeps its text; one that JSON cannot write, such as `0x1F` or an account of leading zeros, is text.
   ///
   /// - Throws: a fault at a key that is no scalar. Keys that stand twice are kept: who reads the document says what that means.
-  static func json(_ node: YAMLNode) throws(YAMLFault) -> JSONValue {
+  static func json(_ root: YAMLNode) throws(YAMLFault) -> JSONValue {
+    // CloudFormation reads `0x10` and `.5` as numbers everywhere. The OpenAPI importer does so where it expects a number.
+    var isTemplate = false
+    if case .mapping(let pairs) = root.content { isTemplate = keys(pairs)["Resources"] != nil }
+    return try json(root, convertsNumbers: isTemplate)
+  }
+
+  private static func json(_ node: YAMLNode, convertsNumbers: Bool) throws(YAMLFault) -> JSONValue {
     switch node.content {
-    case .scalar(let text, let plain): return plain ? scalar(text) : .string(text)
+    case .scalar(let text, let plain):
+      guard plain else { return .string(text) }
+      // Digits with leading zeros stay text, because they are usually an account id.
+      if convertsNumbers, text.hasPrefix("0x") || text.hasPrefix("."), let number = ScalarSpelling.number(text) { return .number(number) }
+      return scalar(text)
     case .sequence(let items):
       var elements: [JSONValue] = []
       elements.reserveCapacity(items.count)
-      for item in items { elements.append(try json(item)) }
+      for item in items { elements.append(try json(item, convertsNumbers: convertsNumbers)) }
       return .array(elements)
     case .mapping(let pairs):
       var members: [JSONMember] = []
       members.reserveCapacity(pairs.count)
-      for pair in pairs { members.append(JSONMember(try key(pair.key), try json(pair.value))) }
+      for pair in pairs { members.append(JSONMember(try key(pair.key), try json(pair.value, convertsNumbers: convertsNumbers))) }
       return .object(members)
     }
   }
@@ -27,8 +38,9 @@ enum YAMLValue {
     guard case .scalar(let text, let plain) = node.content else {
       throw YAMLFault(mark: node.mark, reason: "a key is a single word or text, not a list or a mapping")
     }
-    // A type of YAML 1.1 that 1.2 does not have; what it merges would have no place of its own.
-    if plain, text == "<<" { throw YAMLFault(mark: node.mark, reason: "merge keys (<<) are not read; write the members out") }
+    if plain, text == "<<" {
+      throw YAMLFault(mark: node.mark, reason: "a merge key takes a mapping or a list of mappings, such as `<<: *defaults`")
+    }
     return text
   }
 

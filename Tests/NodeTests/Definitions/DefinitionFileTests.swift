@@ -62,7 +62,7 @@ import Testing
 
   @Test(arguments: [
     ("a.json", "{\"a\": [1, 2}", 1, 12), ("a.txt", "  {'key:value}", 1, 4), ("a.yaml", "a: b: c", 1, 5), ("a.yaml", "? [a]\n: b", 1, 3),
-    ("a.yaml", "a: &x 1\nb:\n  <<: *x", 3, 3), ("a.yaml", "a: !Sub b", 1, 4), ("a.yaml", "a: *nothing", 1, 4),
+    ("a.yaml", "a: &x 1\nb:\n  <<: *x", 3, 3), ("a.yaml", "a: !Sup b", 1, 4), ("a.yaml", "a: *nothing", 1, 4),
   ])
   func aTextThatIsNoDocumentIsToldByItsPlace(_ file: String, _ text: String, _ line: Int, _ column: Int) {
     #expect { try read(text, file) } throws: { error in

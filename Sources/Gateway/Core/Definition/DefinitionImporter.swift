@@ -185,20 +185,15 @@ struct DefinitionImporter {
 
   mutating func flag(_ node: DocumentNode?, _ what: String) -> Bool? {
     guard let node else { return nil }
-    switch (node.value.boolValue, node.value.stringValue) {
-    case (let flag?, _): return flag
-    case (nil, "true"): return true
-    case (nil, "false"): return false
-    default:
-      mismatch(node, what, "true or false")
-      return nil
-    }
+    if let flag = node.value.boolValue ?? node.value.stringValue.flatMap(ScalarSpelling.flag) { return flag }
+    mismatch(node, what, "true or false")
+    return nil
   }
 
   /// A whole number, also as a string, as exports write some.
   mutating func integer(_ node: DocumentNode?, _ what: String, _ range: ClosedRange<Int>) -> Int? {
     guard let node else { return nil }
-    guard let text = node.value.numberText ?? node.value.stringValue, let value = Int(text) else {
+    guard let text = node.value.numberText ?? node.value.stringValue, let value = Int(ScalarSpelling.number(text) ?? text) else {
       mismatch(node, what, "a whole number")
       return nil
     }
