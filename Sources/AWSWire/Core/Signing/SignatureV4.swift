@@ -36,22 +36,30 @@ public struct SignatureV4 {
   /// Seconds by which the clocks may differ.
   private static let skewMax: Int64 = 300
   private let hasher = SHA256Hasher()
+  private let normalizesPath: Bool
 
-  public init() {}
+  /// - Parameter normalizesPath: whether `.`, `..` and repeated slashes are resolved before signing, as every service but S3 expects.
+  public init(normalizesPath: Bool = true) { self.normalizesPath = normalizesPath }
+
+  /// The text whose hash is signed.
+  /// - Parameter signed: names of the signed headers, in lower case and sorted.
+  public func canonicalRequest(_ request: SignedRequest, signed: [String]) -> String {
+    let lines = signed.map { name -> String in
+      let values = request.fields.filter { $0.name.lowercased() == name }.map { SignatureV4.trimmed($0.value) }
+      return "\(name):\(values.joined(separator: ","))\n"
+    }
+    return [
+      request.method, CanonicalURI.path(request.path, normalizes: normalizesPath), CanonicalURI.query(request.query), lines.joined(),
+      signed.joined(separator: ";"), hasher.digest(request.body).description,
+    ].joined(separator: "\n")
+  }
 
   /// - Parameters:
   ///   - signed: names of the fields that are signed, in lower case and in order.
   ///   - time: `20260131T120000Z`.
   ///   - scope: date, region, service and `aws4_request`, with slashes between them.
   public func signature(of request: SignedRequest, signed: [String], time: String, scope: String, secret: String) -> String {
-    let lines = signed.map { name -> String in
-      let values = request.fields.filter { $0.name.lowercased() == name }.map { SignatureV4.trimmed($0.value) }
-      return "\(name):\(values.joined(separator: ","))\n"
-    }
-    let canonical = [
-      request.method, SignatureV4.path(request.path), SignatureV4.query(request.query), lines.joined(), signed.joined(separator: ";"),
-      hasher.digest(request.body).description,
-    ].joined(separator: "\n")
+    let canonical = canonicalRequest(request, signed: signed)
     let text = [SignatureV4.algorithm, time, scope, hasher.digest(canonical).description].joined(separator: "\n")
     var key = Array("AWS4\(secret)".utf8)
     for part in scope.split(separator: "/") { key = hasher.authenticate(Array(part.utf8), key: key).bytes }
@@ -127,24 +135,4 @@ public struct SignatureV4 {
 
   /// Inner white space counts once.
   private static func trimmed(_ value: String) -> String { value.split(whereSeparator: { $0 == " " || $0 == "\t" }).joined(separator: " ") }
-
-  /// Encoded once more, as all services but S3 want it.
-  private static func path(_ path: String) -> String {
-    path.isEmpty ? "/" : path.split(separator: "/", omittingEmptySubsequences: false).map { encoded(String($0)) }.joined(separator: "/")
-  }
-
-  private static func query(_ query: String) -> String {
-    query.split(separator: "&").map { $0.contains("=") ? String($0) : "\($0)=" }.sorted().joined(separator: "&")
-  }
-
-  private static func encoded(_ text: String) -> String {
-    var result = ""
-    for byte in text.utf8 {
-      switch byte {
-      case 0x30...0x39, 0x41...0x5A, 0x61...0x7A, 0x2D, 0x2E, 0x5F, 0x7E: result.unicodeScalars.append(UnicodeScalar(byte))
-      case _: result += "%" + (byte < 16 ? "0" : "") + String(byte, radix: 16, uppercase: true)
-      }
-    }
-    return result
-  }
 }
