@@ -8,7 +8,7 @@ let acrossRooms: [SwiftSetting] = [
   .unsafeFlags(["-cross-module-optimization", "-enforce-exclusivity=unchecked"], .when(configuration: .release))
 ]
 
-/// `make fuzz` asks for these; nobody else needs the toolchain's libFuzzer.
+/// Built only if TIDEGATE_FUZZ is set: `make fuzz` links them with libFuzzer, and `make test` with the replay driver at the end of this file.
 let fuzzers: [Target] =
   Context.environment["TIDEGATE_FUZZ"] == nil
   ? []
@@ -88,6 +88,7 @@ let package = Package(
     .executableTarget(
       name: "measure", dependencies: ["Runtime", "VTL", "Proxy", "Gateway", "AllocationCount"], path: "Tests/Measure",
       swiftSettings: acrossRooms),
+    .executableTarget(name: "sign-request", dependencies: ["AWSWire", "Runtime"], path: "Tests/SignRequest", swiftSettings: acrossRooms),
     .testTarget(name: "GossipTests", dependencies: ["Gossip", "SimulationKit"]),
     .testTarget(name: "VTLTests", dependencies: ["VTL", "Runtime"]),
     .testTarget(name: "AWSWireTests", dependencies: ["AWSWire", "Runtime"]),
@@ -97,3 +98,10 @@ let package = Package(
   swiftLanguageModes: [.v6],
   cxxLanguageStandard: .cxx17
 )
+
+if Context.environment["TIDEGATE_FUZZ"] == "replay" {
+  for fuzzer in fuzzers { fuzzer.dependencies.append("FuzzReplay") }
+  package.targets += [
+    .target(name: "FuzzReplay", path: "Tests/Fuzz/Replay"), .testTarget(name: "FuzzCorpusTests", path: "Tests/Fuzz/CorpusTests"),
+  ]
+}

@@ -3,12 +3,14 @@ so it is no pass but a failure."""
 import controlplane
 import definitions
 import integrations
+import signatures
 import tables
 import units
 from cases import Fields, Unclear
 
 # The first whose members are all there.
 SHAPES = (
+    (("context", "request", "header"), signatures.signed),
     (("spec", "call"), controlplane.imported),
     (("renderedRequestTemplate",), units.mock_status),
     (("kind", "input"), units.mapped),

@@ -38,6 +38,8 @@ enum House {
   /// What the files of a target may import, or nil for a folder that is no room.
   static func imports(of file: TidyFile) -> Set<String>? {
     if file.isSource { return rooms[file.room].map { $0.union(toolchain) } }
+    if file.path.hasPrefix("Tests/Fuzz/CorpusTests/") { return ["Testing", "Foundation"] }
+    if file.room == "SignRequest" { return Set(["Runtime", "AWSWire"]).union(toolchain) }
     if file.room == "Fuzz" { return Set(rooms.keys).union(toolchain) }
     if file.room == "SimulationKit" { return Set(["Runtime", "Gossip"]).union(toolchain) }
     if file.room == "Simulate" {
