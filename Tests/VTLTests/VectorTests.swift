@@ -4,9 +4,9 @@ import Testing
 
 @testable import VTL
 
-/// Cases recorded from the live service, and others of its kind, from the folder that TIDEGATE_VECTORS names. They are no part of this
-/// repository.
-@Suite("Vectors", .enabled(if: Vectors.folder != nil))
+/// Cases recorded from the live service, and others of its kind, from ../shared/vectors or the folder that TIDEGATE_VECTORS names.
+/// They are no part of this repository.
+@Suite("Vectors", .enabled(if: Vectors.folder != nil, "the shared vectors are absent; set TIDEGATE_VECTORS to their folder"))
 struct VectorTests {
   @Test("01 and 02: templates as the service renders them", arguments: Vectors.cases(["01_", "02_"]))
   func recorded(_ vector: Vector) throws {
@@ -117,7 +117,12 @@ struct Vector: CustomTestStringConvertible, Sendable {
 }
 
 enum Vectors {
-  static let folder = ProcessInfo.processInfo.environment["TIDEGATE_VECTORS"]
+  /// The folder with the case files, or nil if there is none.
+  static let folder: String? = {
+    let beside = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("../../../shared/vectors")
+    let root = ProcessInfo.processInfo.environment["TIDEGATE_VECTORS"] ?? beside.standardizedFileURL.path
+    return [root + "/aws", root].first { FileManager.default.fileExists(atPath: $0 + "/01_vtl_recorded.json") }
+  }()
 
   static func cases(_ prefixes: [String]) -> [Vector] {
     guard let folder, let names = try? FileManager.default.contentsOfDirectory(atPath: folder) else { return [] }

@@ -12,7 +12,9 @@ enum SchemaSuite {
   static let folder: URL? = {
     if let path = ProcessInfo.processInfo.environment["TIDEGATE_JSON_SCHEMA"] { return URL(fileURLWithPath: path) }
     let repository = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("../../..")
-    let beside = repository.appendingPathComponent("../shared/vectors/json-schema").standardizedFileURL
+    let vectors = ProcessInfo.processInfo.environment["TIDEGATE_VECTORS"].map { URL(fileURLWithPath: $0) }
+    let beside = (vectors ?? repository.appendingPathComponent("../shared/vectors")).appendingPathComponent("json-schema")
+      .standardizedFileURL
     return FileManager.default.fileExists(atPath: beside.path) ? beside : nil
   }()
 

@@ -1,5 +1,5 @@
-// Imports and exports as AWS was recorded to make them. The recordings are not part of this repository: TIDEGATE_VECTORS names the folder
-// that has them, with the folder `aws` in it.
+// Imports and exports as AWS was recorded to make them. The recordings are not part of this repository: they are in the folder `aws` of
+// ../shared/vectors, or of the folder that TIDEGATE_VECTORS names.
 import Foundation
 import Gateway
 import Runtime
@@ -8,8 +8,11 @@ import Testing
 @testable import Node
 
 enum AWSVectors {
-  static let folder = URL(fileURLWithPath: ProcessInfo.processInfo.environment["TIDEGATE_VECTORS"] ?? "/nowhere").appendingPathComponent(
-    "aws")
+  static let folder: URL = {
+    let beside = URL(fileURLWithPath: #filePath).deletingLastPathComponent().appendingPathComponent("../../../../shared/vectors")
+    let root = ProcessInfo.processInfo.environment["TIDEGATE_VECTORS"].map { URL(fileURLWithPath: $0) } ?? beside
+    return root.appendingPathComponent("aws").standardizedFileURL
+  }()
   static let isPresent = FileManager.default.fileExists(atPath: folder.appendingPathComponent("14_openapi_import.json").path)
 
   static func cases(_ file: String) throws -> [JSONValue] {
