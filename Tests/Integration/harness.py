@@ -23,12 +23,29 @@ from wire import Wire
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 DEADLINE = 15.0
 FULL = os.environ.get("TIDEGATE_FULL") == "1"
+# ops/testing/python_tests.py gives each of its processes a range of its own.
+FIRST_PORT, LAST_PORT = map(int, os.environ.get("TIDEGATE_PORTS", "15000-31999").split("-"))
+
+# No process that a test starts may use the developer's AWS account or ask the instance metadata service.
+for _name in [name for name in os.environ if name.startswith("AWS_")]:
+    del os.environ[_name]
+os.environ.update(AWS_EC2_METADATA_DISABLED="true", AWS_SHARED_CREDENTIALS_FILE=os.devnull, AWS_CONFIG_FILE=os.devnull)
+
+# Marks a test or a class that takes too long for `make test`.
+full_only = unittest.skipUnless(FULL, "runs in make test-full")
+
+
+def alone(test):
+    """Marks a test or a class that other tests' CPU load would disturb, or that would disturb them. It runs when no other test does."""
+    test.runs_alone = True
+    return test
 
 
 def binary():
     """The gateway under test: $TIDEGATE_BIN, else the release build, else the debug build."""
     named = os.environ.get("TIDEGATE_BIN")
-    for path in [pathlib.Path(named)] if named else [ROOT / ".build/release/tidegate", ROOT / ".build/debug/tidegate"]:
+    builds = [ROOT / folder / "tidegate" for folder in (".build/release", ".build-debug/debug", ".build/debug")]
+    for path in [pathlib.Path(named)] if named else builds:
         if path.exists():
             return str(path.resolve())
     raise RuntimeError(f"no gateway to test: {named or '.build/release/tidegate'} does not exist; run `make build` first")
@@ -51,8 +68,10 @@ _given = set()
 
 def free_port():
     """A TCP port that nobody listens on, below the range from which the kernel takes ports for outgoing connections."""
-    while True:
-        port = random.randrange(15000, 32000)
+    count = LAST_PORT - FIRST_PORT + 1
+    start = random.randrange(count)
+    for step in range(count):
+        port = FIRST_PORT + (start + step) % count
         if port in _given:
             continue
         with socket.socket() as s:
@@ -62,6 +81,7 @@ def free_port():
                 continue
         _given.add(port)
         return port
+    raise RuntimeError(f"all ports from {FIRST_PORT} to {LAST_PORT} are used; run fewer test processes or split the module")
 
 
 def loopback(port):

@@ -1,4 +1,4 @@
-"""The cache under load while nodes and origin are hurt (ops/storm): short storms over three and five nodes; and whether the storm's judge
+"""The cache under load while nodes and origin are hurt (ops/storm): storms over three and five nodes; and whether the storm's judge
 sees what it is there to see, told of answers that nobody may give."""
 import contextlib
 import io
@@ -9,7 +9,7 @@ import time
 import types
 import unittest
 
-from harness import FULL, ROOT, binary
+from harness import ROOT, alone, binary, full_only
 
 sys.path.insert(0, str(ROOT / "ops/storm"))
 import content  # noqa: E402
@@ -112,6 +112,8 @@ class TheJudge(unittest.TestCase):
         self.assertTrue(judged(False))
 
 
+@full_only
+@alone
 class Storms(unittest.TestCase):
     def run_storm(self, nodes, rounds, seed, disk="0"):
         # In a process of its own, since it moves itself into another network.
@@ -121,10 +123,10 @@ class Storms(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout[-20000:] + done.stderr[-4000:])
 
     def test_three_nodes(self):
-        self.run_storm(3, 40 if FULL else 4, 1, disk="256MiB")
+        self.run_storm(3, 40, 1, disk="256MiB")
 
     def test_five_nodes(self):
-        self.run_storm(5, 40 if FULL else 4, 2)
+        self.run_storm(5, 40, 2)
 
 
 if __name__ == "__main__":

@@ -11,12 +11,13 @@ import tempfile
 import threading
 import unittest
 
+from clock import Clock
 from harness import Gateway, loopback, wait_until
 from test_cluster import gossip_address, node, states
 
 KEY, SECRET, REGION = "AKIDEXAMPLE", "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY", "eu-central-1"
-# The minute ends, and its nodes have been asked.
-SECONDS = 110
+# For the refused attempt, the wait after it and the next attempt.
+SECONDS = 60
 POISON = "/9"
 
 
@@ -119,12 +120,15 @@ class Export(unittest.TestCase):
         with contextlib.ExitStack() as stack:
             service, agent = stack.enter_context(CloudWatch()), stack.enter_context(Agent())
             file = pathlib.Path(stack.enter_context(tempfile.TemporaryDirectory())) / "metrics.log"
+            clock = stack.enter_context(Clock())
+            # At the start of a minute, so that all requests fall into it.
+            clock.advance(61 - clock.now() % 60)
             nodes = []
             for name, sink in (("a", f"tcp://{loopback(agent.port)}"), ("b", str(file))):
                 config = node(name, [gossip_address(nodes[0])] if nodes else [])
                 config["apis"][0]["routes"] = {f"GET /{i}": {"mock": 200} for i in range(12)}
                 config["metrics"] = {"namespace": "Edge", "emf": sink}
-                nodes.append(stack.enter_context(Gateway(config)))
+                nodes.append(stack.enter_context(Gateway(config, clock.environment)))
             wait_until(lambda: all(list(states(n).values()) == ["alive"] * 2 for n in nodes), "both nodes see two that live")
             # The first in rank for sending does not know where to.
             second = nodes["ab".index(json.loads(nodes[0].admin("/ring?key=metrics/sent").text)["nodes"][1])]
@@ -134,6 +138,8 @@ class Export(unittest.TestCase):
             for gateway, count in zip(nodes, (30, 12)):
                 for i in range(count):
                     gateway.get(f"/{i % 12}")
+            # A minute is sent from ten seconds after its end.
+            clock.advance(72 - clock.now() % 60)
 
             def sent():
                 counts = [datum for _, datum in service.data if datum["MetricName"] == "Count" and len(datum["Dimensions"]) == 1]

@@ -1,16 +1,10 @@
 """Quotas over the ends of their periods, on three nodes whose clocks are moved (clock.c)."""
 import datetime
 import email.utils
-import os
-import pathlib
-import struct
-import subprocess
-import tempfile
-import time
 import unittest
 
+from clock import Clock
 from harness import Gateway, wait_until
-from test_allocations import compiler
 from test_cluster import gossip_address, node, states
 from test_keys import key, usage
 
@@ -20,10 +14,7 @@ LIMIT = 4
 
 class Periods(unittest.TestCase):
     def setUp(self):
-        folder = self.enterContext(tempfile.TemporaryDirectory())
-        source = pathlib.Path(__file__).with_name("clock.c")
-        subprocess.run([compiler(), "-shared", "-fPIC", "-o", f"{folder}/clock.so", source], check=True)
-        self.offset = self.enterContext(open(f"{folder}/offset", "wb"))
+        self.clock = self.enterContext(Clock())
         self.nodes = []
         self.move_to("2041-01-22")  # a Tuesday
         for name in "abc":
@@ -31,11 +22,11 @@ class Periods(unittest.TestCase):
             config["apis"][0]["routes"] = {"GET /": {"mock": 200, "api_key_required": True}, "GET /date": {"mock": 200}}
             config["usage_plans"] = {period: {"apis": ["test"], "quota": {"limit": LIMIT, "period": period}} for period in PERIODS}
             config["api_keys"] = {period: {"value": period * 10, "plans": [period]} for period in PERIODS}
-            self.nodes.append(self.enterContext(Gateway(config, {"LD_PRELOAD": f"{folder}/clock.so", "CLOCK_OFFSET": self.offset.name})))
+            self.nodes.append(self.enterContext(Gateway(config, self.clock.environment)))
 
     def move_to(self, day):
         noon = datetime.datetime.fromisoformat(f"{day}T12:00:00+00:00")
-        os.pwrite(self.offset.fileno(), struct.pack("l", int(noon.timestamp() - time.time())), 0)
+        self.clock.set(noon.timestamp())
 
         def is_noticed(gateway):
             """Workers read the machine's clock once a second."""

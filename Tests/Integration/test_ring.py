@@ -57,6 +57,8 @@ class Lent(unittest.TestCase):
         self.upstream.on(None, self.answer)
         self.starter = self.enterContext(concurrent.futures.ThreadPoolExecutor(1, initializer=type(self).restrict))
         self.has_ring = self.starter.submit(kernel_gives_rings).result()
+        if not self.has_ring and not type(self).restrict:
+            self.skipTest("the kernel or the container does not allow io_uring")
 
     @staticmethod
     def answer(x):

@@ -1,0 +1,150 @@
+#!/usr/bin/python3 -B
+"""Runs the Python tests under Tests/ in several processes, one module per process, each with its own range of ports.
+
+Tests marked `@alone` run afterwards, one module at a time. No test is retried. Exit codes: 0 passed, 1 failed, 2 no test matched."""
+import argparse
+import concurrent.futures
+import dataclasses
+import json
+import os
+import queue
+import re
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+import results
+from results import ROOT, Result
+
+WORKER: list[str] = [sys.executable, "-B", str(Path(__file__).with_name("python_worker.py"))]
+SUITE_NAMES: dict[str, str] = {"AWSParityTests": "parity"}
+# Above the ports of the examples and below the kernel's range for outgoing connections.
+PORTS: range = range(20000, 32000)
+PROCESSES_MAX: int = 12
+MODULE_SECONDS_MAX: int = 3600 if os.environ.get("TIDEGATE_FULL") == "1" else 900
+
+
+@dataclasses.dataclass
+class Job:
+    """The tests of one module that run in one process."""
+    folder: Path
+    module: str
+    alone: bool
+    tests: list[str]
+
+    @property
+    def suite(self) -> str:
+        return suite_name(self.folder)
+
+
+def suite_name(folder: Path) -> str:
+    return SUITE_NAMES.get(folder.name, folder.name.lower())
+
+
+def find_jobs(folder: Path, pattern: re.Pattern[str]) -> list[Job]:
+    with tempfile.NamedTemporaryFile() as file:
+        subprocess.run([*WORKER, "list", folder, file.name], check=True)
+        entries = json.loads(Path(file.name).read_text())
+    jobs: dict[tuple[str, bool], Job] = {}
+    for module, name, alone in entries:
+        # A module that cannot be imported may contain matching tests, so it always runs, and fails.
+        if pattern.search(name) or name.startswith("unittest.loader._FailedTest"):
+            jobs.setdefault((module, alone), Job(folder, module, alone, [])).tests.append(name)
+    return list(jobs.values())
+
+
+def longest_first(jobs: list[Job]) -> list[Job]:
+    """By the durations of the previous run, or else by the size of the module."""
+    known = {result.name: result.seconds for path in results.FOLDER.glob("*.json") for result in results.read(path)}
+
+    def length(job: Job) -> tuple[float, int]:
+        return sum(known.get(name, 0) for name in job.tests), (job.folder / f"{job.module}.py").stat().st_size
+    return sorted(jobs, key=length, reverse=True)
+
+
+def wait_for(process: subprocess.Popen[bytes]) -> str:
+    """Returns what went wrong with the process itself, if anything."""
+    try:
+        return f"the test process exited with code {process.returncode}" if process.wait(MODULE_SECONDS_MAX) != 0 else ""
+    except subprocess.TimeoutExpired:
+        # An interrupt shows where the test hangs and lets it stop the processes that it started.
+        process.send_signal(signal.SIGINT)
+        try:
+            process.wait(30)
+        except subprocess.TimeoutExpired:
+            process.kill()
+            process.wait()
+        return f"the module did not finish within {MODULE_SECONDS_MAX} s"
+
+
+def run_job(job: Job, port_ranges: queue.Queue[str]) -> list[Result]:
+    began, ports = time.monotonic(), port_ranges.get()
+    try:
+        with tempfile.TemporaryDirectory(prefix="tests-") as name:
+            listing, log = Path(name, "tests"), Path(name, "output")
+            listing.write_text(json.dumps([(job.module, test, job.alone) for test in job.tests]))
+            with log.open("wb") as out:
+                problem = wait_for(subprocess.Popen(
+                    [*WORKER, "run", job.folder, listing], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=out, stderr=out,
+                    env={**os.environ, "TIDEGATE_PORTS": ports}))
+            found, output = results.read(listing.with_suffix(".results")), log.read_text(errors="replace")
+    finally:
+        port_ranges.put(ports)
+    reported = {result.name for result in found}
+    found += [Result(test, "failed", detail=problem or "the test did not run") for test in job.tests if test not in reported]
+    if problem and not results.having("failed", found):
+        found.append(Result(job.module, "failed", detail=problem))
+    failures = results.having("failed", found)
+    lines = [f"{'FAILED' if failures else 'ok':6} {time.monotonic() - began:6.1f} s  {job.module}{' (alone)' if job.alone else ''}"]
+    lines += [f"==== FAILED {failure.name}\n{failure.detail}\n" for failure in failures]
+    if failures and output:
+        lines.append(f"==== output of {job.module}\n{output}")
+    print("\n".join(lines) + "\n", end="", flush=True)
+    return found
+
+
+def run_jobs(jobs: list[Job], processes: int, suites: dict[str, list[Result]]) -> None:
+    port_ranges: queue.Queue[str] = queue.Queue()
+    size = len(PORTS) // processes
+    for index in range(processes):
+        port_ranges.put(f"{PORTS[index * size]}-{PORTS[(index + 1) * size - 1]}")
+    pool = concurrent.futures.ThreadPoolExecutor(processes)
+    try:
+        for job, found in zip(jobs, pool.map(lambda job: run_job(job, port_ranges), jobs)):
+            suites[job.suite] += found
+    finally:
+        pool.shutdown(cancel_futures=True)
+
+
+def main() -> int:
+    folders = {suite_name(path.parent): path.parent for path in sorted(ROOT.glob("Tests/*/test_*.py"))}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("pattern", nargs="?", default="", type=re.compile, help="regular expression to find in module.Class.test_name")
+    parser.add_argument("--binary", type=Path, help="the gateway to test (default: $TIDEGATE_BIN, else the release or the debug build)")
+    parser.add_argument("--suite", choices=folders, action="append", help="default: all")
+    parser.add_argument(
+        "-j", "--processes", type=int, choices=range(1, PROCESSES_MAX + 1), metavar="N", help="default: two per core",
+        default=min(2 * len(os.sched_getaffinity(0)), PROCESSES_MAX))
+    parser.add_argument("--slowest", type=int, default=0, metavar="N", help="list the N slowest tests")
+    options = parser.parse_args()
+    if options.binary:
+        if not options.binary.is_file():
+            parser.error(f"{options.binary} does not exist; run `make build` first")
+        os.environ["TIDEGATE_BIN"] = str(options.binary.resolve())
+    jobs = longest_first([job for suite in options.suite or folders for job in find_jobs(folders[suite], options.pattern)])
+    if not jobs:
+        print(f"no Python test matches {options.pattern.pattern!r}")
+        return 2
+    suites: dict[str, list[Result]] = {suite: [] for suite in sorted({job.suite for job in jobs})}
+    run_jobs([job for job in jobs if not job.alone], options.processes, suites)
+    run_jobs([job for job in jobs if job.alone], 1, suites)
+    for result in sorted((each for found in suites.values() for each in found), key=lambda each: -each.seconds)[:options.slowest]:
+        print(f"slow   {result.seconds:6.1f} s  {result.name}")
+    return results.finish(suites)
+
+
+if __name__ == "__main__":
+    sys.exit(main())
