@@ -1,4 +1,5 @@
 // The stations of a request to a deployed API.
+import AWSWire
 import Runtime
 
 extension RequestExplanation {
@@ -75,6 +76,7 @@ extension RequestExplanation {
           JSONMember("body", .array(validator.contentTypes.map { .string($0) })),
         ]), (required + models).joined(separator: ", "))
     }
+    if let reason = operation.summary.unavailableReason { return add("unavailable", .string(reason), "501: \(reason)") }
     let integration = operation.integration
     let seconds = RequestExplanation.number(Double(integration.timeout / 1_000_000) / 1000)
     let timeout = integration.kind == .mock ? "" : ", \(seconds.text()) s at most"
@@ -83,7 +85,12 @@ extension RequestExplanation {
       integration.kind.rawValue + timeout)
     switch step {
     case .answer(let answer): add(answer)
-    case .send(let sent): add(sent, to: integration.backend.map { match.plan.backends[$0] })
+    case .send(let sent):
+      if let function = integration.function, let call = sent.function {
+        add(call, to: function)
+      } else {
+        add(sent, to: integration.backend.map { match.plan.backends[$0] })
+      }
     }
     if let caching = operation.backendCaching { add(caching.route, request, circumstances.origin) } else { add(keptOf: invocation) }
   }
@@ -109,6 +116,21 @@ extension RequestExplanation {
     let members = [("upstream", name), ("method", line.method), ("url", line.url(of: backend))]
     let via = if case .pool = backend { " by upstream \(name)" } else { "" }
     add("backend", .object(members.map { JSONMember($0, .string($1)) }), "\(line.method) \(line.url(of: backend))\(via)")
+  }
+
+  private mutating func add(_ call: FunctionRequest, to function: FunctionPlan) {
+    var reference = function.reference
+    reference.qualifier = call.qualifier
+    let payload =
+      switch function.format {
+      case .rest, .version1: "1.0"
+      case .version2: "2.0"
+      case .custom: "custom"
+      }
+    let members = [("name", reference.description), ("payload", payload), ("mode", "\(call.mode)")]
+    add("function", .object(members.map { JSONMember($0, .string($1)) }), "\(reference), payload \(payload), \(call.mode)")
+    let event = (try? JSONValue.parse(call.payload)) ?? .null
+    add("event", event, event.text())
   }
 
   private mutating func add(_ answer: StageAnswer) {

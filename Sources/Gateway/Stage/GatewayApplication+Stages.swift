@@ -46,7 +46,7 @@ final class StageRoutes: @unchecked Sendable {
   private let sites: DeployedSites
   private(set) var caches = BackendCaches()
   /// By route number, as `forwards`.
-  private var backendCaches: [BackendCache?] = []
+  private var integrations: [(any StageIntegration)?] = []
   /// By route number, from the first of the deployed ones.
   private let forwards: UnsafeMutablePointer<ForwardPlan>
   let names: [String]
@@ -117,14 +117,27 @@ final class StageRoutes: @unchecked Sendable {
     (self.meters, self.stageMeters) = (meters, stageMeters)
     self.forwards = .allocate(capacity: max(forwards.count, 1))
     self.forwards.initialize(from: forwards, count: forwards.count)
-    backendCaches = forwards.map { _ in nil }
-    guard let cache else { return }
+    integrations = forwards.map { _ in nil }
     for plan in plans {
       for (number, operation) in zip(numbers[ObjectIdentifier(plan), default: 0]..., plan.operations) {
-        guard let caching = operation.backendCaching else { continue }
-        let backend = upstreams[Int(forwards[number].upstream)]
-        backendCaches[number] = caches.add(caching, backend: backend, self.forwards + number, cache, definitions: definitions)
+        integrations[number] = integration(of: operation, self.forwards + number, upstreams: upstreams)
       }
+    }
+  }
+
+  /// Nil if the operation has no backend that can be called.
+  private func integration(
+    of operation: OperationPlan, _ forward: UnsafePointer<ForwardPlan>, upstreams: [String]
+  ) -> (any StageIntegration)? {
+    let plan = operation.integration
+    switch plan.kind {
+    case .mock: return MockIntegration()
+    case .service, .serviceProxy: return plan.function?.invoker.map { FunctionIntegration($0, timeoutNanoseconds: plan.timeout) }
+    case .http, .httpProxy:
+      guard forward.pointee.upstream >= 0 else { return nil }
+      guard let cache, let caching = operation.backendCaching else { return HTTPIntegration(forward, cache: nil) }
+      let backend = upstreams[Int(forward.pointee.upstream)]
+      return HTTPIntegration(forward, cache: caches.add(caching, backend: backend, forward, cache, definitions: definitions))
     }
   }
 
@@ -174,10 +187,7 @@ final class StageRoutes: @unchecked Sendable {
     func proceed(_ request: RequestView, refusal: Fault? = nil) -> Step {
       name(request, invocation)
       let store = refusal == nil ? store(request, invocation, isAsked: false) : nil
-      return StageRequest(
-        invocation, UnsafePointer(forwards + number), request.hold(), refusal: refusal.map { .fault($0) }, store: store,
-        cache: backendCaches[number]
-      ).step(request)
+      return StageRequest(invocation, integrations[number], request.hold(), refusal: refusal.map { .fault($0) }, store: store).step(request)
     }
     // A browser asks without a key, and before each request that it may send.
     guard let admission = admissions[number], invocation.stage.cors?.preflight(invocation) == nil else { return proceed(request) }
@@ -191,7 +201,7 @@ final class StageRoutes: @unchecked Sendable {
       return admission.wait(request, passage, key: key, decider: decider) { [self] request, passage, fault in
         guard let fault else { return answer(request, invocation, number, passage) }
         name(request, invocation)
-        return StageRequest(invocation, UnsafePointer(forwards + number), request.hold(), refusal: .fault(fault)).step(request)
+        return StageRequest(invocation, integrations[number], request.hold(), refusal: .fault(fault)).step(request)
       }
     }
   }
@@ -208,7 +218,7 @@ final class StageRoutes: @unchecked Sendable {
     name(request, invocation)
     // With another revision, or without having heard of the API key, it would answer with what is somebody else's.
     guard let store = store(request, invocation, isAsked: true), store.keyHash == key else { return .fault(.misdirected) }
-    return StageRequest(invocation, UnsafePointer(forwards + number), request.hold(), store: store).step(request)
+    return StageRequest(invocation, integrations[number], request.hold(), store: store).step(request)
   }
 
   private func store(_ request: RequestView, _ invocation: Invocation, isAsked: Bool) -> StageStore? {

@@ -8,15 +8,15 @@ import Runtime
 final class StageRequest {
   let invocation: Invocation
   let reply: LocalReply
-  /// Nil where the operation's integration has no backend.
-  private let forward: UnsafePointer<ForwardPlan>?
+  /// Nil if no operation matched, or its backend cannot be called.
+  private let integration: (any StageIntegration)?
   private let refusal: Refusal?
   /// Nil where nothing is kept of the response.
   let store: StageStore?
-  /// Nil where the response cache does not stand before the backend.
-  let cache: BackendCache?
-  /// The request to the backend, until it has ended.
-  var fetch: Fetch?
+  /// The call of the integration, until it has ended.
+  var call: IntegrationCall?
+  /// Nil until a function streams its result.
+  var stream: FunctionStream?
 
   /// Why a request is not let through.
   enum Refusal {
@@ -27,13 +27,12 @@ final class StageRequest {
   }
 
   init(
-    _ invocation: Invocation, _ forward: UnsafePointer<ForwardPlan>?, _ reply: LocalReply, refusal: Refusal? = nil,
-    store: StageStore? = nil, cache: BackendCache? = nil
+    _ invocation: Invocation, _ integration: (any StageIntegration)?, _ reply: LocalReply, refusal: Refusal? = nil,
+    store: StageStore? = nil
   ) {
-    self.cache = cache
     self.store = store
     self.invocation = invocation
-    self.forward = forward
+    self.integration = integration
     self.reply = reply
     self.refusal = refusal
   }
@@ -60,7 +59,8 @@ final class StageRequest {
 
   func begin() {
     invocation.body = reply.takeRequestBody()[...]
-    switch invocation.begin() {
+    invocation.fillsStageCache = store != nil
+    switch invocation.mapRequest() {
     case .answer(let answer): send(answer)
     case .send(let request): send(request)
     }
@@ -69,19 +69,11 @@ final class StageRequest {
   }
 
   private func send(_ request: BackendRequest) {
-    guard let client = reply.request, let forward, forward.pointee.upstream >= 0 else {
-      return send(invocation.failed(GatewayError(.default5XX, status: 500)))
-    }
-    let isHead = request.isHead
-    let sink = StageSink(self, isHead: isHead)
-    let head = store?.forAll(request.head) ?? request.head
-    let isSent = request.body.withUnsafeBytes { body in
-      reply.worker.fetch(head, body: body, like: client, sink) { cache?.decide($0, invocation, request) ?? .forward(forward) } != nil
-    }
-    // A head that a mapping has spoiled, or that has grown beyond all bounds.
-    if !isSent { return send(invocation.failed(GatewayError(.apiConfigurationError))) }
-    // In a turn of its own, since it may be the answer itself that has ended the request.
-    if reply.isOpen { reply.whenGone { [self] in if let fetch { reply.worker.after(1) { self.reply.worker.cancel(fetch) } } } }
+    guard let client = reply.request, let integration else { return send(invocation.failed(GatewayError(.default5XX, status: 500))) }
+    var request = request
+    if let store { request.head = store.forAll(request.head) }
+    integration.start(request, for: invocation, client: client, on: reply.worker, sink: self)
+    if reply.isOpen { reply.whenGone { [self] in call.take()?.cancel(on: reply.worker) } }
   }
 
   /// The most field lines of an answer, and their bytes: as many as the engine takes of a backend.

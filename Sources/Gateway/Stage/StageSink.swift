@@ -9,6 +9,7 @@ final class StageSink: ResponseSink {
   private let request: StageRequest
   /// The request to the backend is a HEAD, whatever the client's is.
   private let isHead: Bool
+  private let passesResponseCache: Bool
   private var status = 0
   private var fields: [MessageField] = []
   private var body: [UInt8] = []
@@ -24,20 +25,21 @@ final class StageSink: ResponseSink {
   private var isWhole = false
   /// With so many bytes the body is worth compressing, and goes out from there on.
   private var bytesAwaited: Int?
-  private var fetch: Fetch? { request.fetch }
+  private var fetch: Fetch? { if case .fetch(let fetch) = request.call { fetch } else { nil } }
 
   /// The most bytes of a response that is needed as a whole.
   static let bodyBytesMax = 16 << 20
   /// About the size of an `Invocation`.
   private static let invocationBytes = 768
 
-  init(_ request: StageRequest, isHead: Bool) {
+  init(_ request: StageRequest, isHead: Bool, passesResponseCache: Bool) {
     self.request = request
+    self.passesResponseCache = passesResponseCache
     self.isHead = isHead
     super.init()
   }
 
-  override func attached(to fetch: Fetch) { request.fetch = fetch }
+  override func attached(to fetch: Fetch) { request.attached(.fetch(fetch)) }
 
   override func added(_ lines: UnsafeRawBufferPointer) { request.reply.add(Array(lines)) }
 
@@ -48,8 +50,10 @@ final class StageSink: ResponseSink {
     guard request.reply.isOpen else { return .drop }
     worker.account(fetch, to: request.reply.request)
     self.status = status
-    if request.cache != nil || request.store != nil || request.invocation.readsBackendFields { fields = RequestText.fields(Array(head)) }
-    if request.cache != nil, let fault = takeCacheFields() {
+    if passesResponseCache || request.store != nil || request.invocation.readsBackendFields || StageSink.isEncoded(head) {
+      fields = RequestText.fields(Array(head))
+    }
+    if passesResponseCache, let fault = takeCacheFields() {
       self.fault = fault
       return .take
     }
@@ -83,6 +87,17 @@ final class StageSink: ResponseSink {
     }
   }
 
+  /// Whether a head has a Content-Encoding header. This is cheaper than parsing headers that no mapping reads.
+  // SAFETY: every index is below the head's count.
+  private static func isEncoded(_ head: UnsafeRawBufferPointer) -> Bool {
+    let name: StaticString = "content-encoding:"
+    let count = name.utf8CodeUnitCount
+    for end in 0..<max(head.count - count, 0) where head[end] == 0x0A && head[end + count] == UInt8(ascii: ":") {
+      if (0..<count).allSatisfy({ ASCII.lowercased(head[end + 1 + $0]) == name.utf8Start[$0] }) { return true }
+    }
+    return false
+  }
+
   /// What the response cache says of itself reaches the client whatever the integration response maps.
   /// - Returns: the fault that the owner of the key has met, where it has no response.
   private func takeCacheFields() -> Fault? {
@@ -103,7 +118,7 @@ final class StageSink: ResponseSink {
 
   /// The cache's own fetch goes on for as long as its body keeps coming; who collects that does not wait so long.
   private func collect(_ worker: Worker) -> Choice {
-    if request.cache != nil, let timeout = request.invocation.operation?.integration.timeout { worker.bound(fetch, to: timeout) }
+    if passesResponseCache, let timeout = request.invocation.operation?.integration.timeout { worker.bound(fetch, to: timeout) }
     return .take
   }
 
@@ -166,7 +181,7 @@ final class StageSink: ResponseSink {
 
   override func end(_ fault: Fault?, _ worker: Worker) {
     let (reply, invocation) = (request.reply, request.invocation)
-    request.fetch = nil
+    request.call = nil
     guard reply.isOpen else { return }
     if let compressor {
       if let fault { return reply.fail(fault) }

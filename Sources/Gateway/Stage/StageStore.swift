@@ -109,15 +109,11 @@ final class StageStore {
     while let end = head[start...].firstIndex(of: 0x0A) {
       let line = head[start...end]
       let name = line.prefix { $0 != UInt8(ascii: ":") }
-      if start == 0 || !StageStore.ofOne.contains(where: { MessageField(name: name, value: []).isNamed($0) }) { kept += line }
+      if start == 0 || !StageCaching.isPerClient(name) { kept += line }
       start = end + 1
     }
     return kept
   }
-
-  private static let ofOne = [
-    "if-none-match", "if-modified-since", "if-match", "if-unmodified-since", "if-range", "range", "accept-encoding",
-  ].map { Array($0.utf8)[...] }
 
   /// Whether a response whose head has come is to be collected and kept.
   func keeps(status: Int, fields: [MessageField]) -> Bool {

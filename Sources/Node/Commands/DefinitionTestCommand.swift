@@ -48,7 +48,7 @@ extension DefinitionCommands {
     let identity = StageIdentity(
       apiID: "test", apiName: definition.name, stage: test.stage.name, accountID: StageOptions().accountID, deploymentID: "test")
     do throws(StageCompileFaults) {
-      return try StagePlan.compile(definition, test.stage, identity, pools: nil)
+      return try StagePlan.compile(definition, test.stage, identity, pools: nil, functions: .offline)
     } catch { throw StageTestFaults(lines: error.placed(in: source.document).map(\.description)) }
   }
 }

@@ -1,4 +1,5 @@
 // Owns a test of an OpenAPI document as its file states it: requests, what the backend answers, and what is expected of both.
+import AWSWire
 import Gateway
 import Runtime
 
@@ -18,6 +19,8 @@ struct StageTest {
     let request: Request
     /// Nil where the case ends with what the backend gets.
     let backend: StageAnswer?
+    /// What the function returns. Nil if the case ends with the event.
+    let function: FunctionResult?
     let expected: Expected
   }
 
@@ -38,6 +41,15 @@ struct StageTest {
     var status: Int?
     var content = Content()
     var backend: Sent?
+    var function: Call?
+  }
+
+  /// How a function is to be called.
+  struct Call {
+    /// The function's name, followed by `:` and the qualifier if there is one.
+    var name: String?
+    /// Members that the event must have. It may have others.
+    var event: JSONValue?
   }
 
   /// What the backend is to get.

@@ -1,4 +1,5 @@
 // Owns the reading of a test's file, with every fault at its place.
+import AWSWire
 import Gateway
 import Runtime
 
@@ -63,10 +64,11 @@ struct StageTestReader {
   }
 
   private mutating func `case`(_ value: JSONValue, _ pointer: DocumentPointer, _ position: DocumentPosition?) -> StageTest.Case? {
-    guard let members = members(value, pointer, ["name", "request", "backend", "expect"]) else { return nil }
+    guard let members = members(value, pointer, ["name", "request", "backend", "function", "expect"]) else { return nil }
     let request = self.request(members["request"] ?? .object([]), pointer.appending("request"))
     var backend: StageAnswer?
     if let value = members["backend"] { backend = response(value, pointer.appending("backend")) }
+    let function = members["function"].flatMap { result($0, pointer.appending("function")) }
     guard let expected = members["expect"] else {
       fail(pointer, "`expect` is missing; a case without it cannot fail")
       return nil
@@ -74,7 +76,7 @@ struct StageTestReader {
     let expectation = self.expected(expected, pointer.appending("expect"))
     guard let request, let expectation else { return nil }
     let name = text(members["name"], pointer.appending("name")) ?? "\(request.method) \(request.target)"
-    return StageTest.Case(name: name, position: position, request: request, backend: backend, expected: expectation)
+    return StageTest.Case(name: name, position: position, request: request, backend: backend, function: function, expected: expectation)
   }
 
   private mutating func request(_ value: JSONValue, _ pointer: DocumentPointer) -> StageTest.Request? {
@@ -94,10 +96,25 @@ struct StageTestReader {
     return StageAnswer(status: status, fields: message.fields, body: message.body[...])
   }
 
+  private mutating func result(_ value: JSONValue, _ pointer: DocumentPointer) -> FunctionResult? {
+    guard let members = members(value, pointer, ["result", "error"]) else { return nil }
+    guard members.count == 1, let payload = members["result"] ?? members["error"] else {
+      fail(pointer, "a function has either a `result` or an `error`")
+      return nil
+    }
+    let error = members["error"]?.stringValue.map { JSONValue.object([JSONMember("errorMessage", .string($0))]) }
+    return FunctionResult(payload: (error ?? payload).serialized(), isFunctionError: members["error"] != nil, requestID: "test")
+  }
+
+  private mutating func call(_ value: JSONValue, _ pointer: DocumentPointer) -> StageTest.Call? {
+    guard let members = members(value, pointer, ["name", "event"]) else { return nil }
+    return StageTest.Call(name: text(members["name"], pointer.appending("name")), event: members["event"])
+  }
+
   private mutating func expected(_ value: JSONValue, _ pointer: DocumentPointer) -> StageTest.Expected? {
-    guard let members = members(value, pointer, ["status", "headers", "body", "json", "backend"]) else { return nil }
+    guard let members = members(value, pointer, ["status", "headers", "body", "json", "backend", "function"]) else { return nil }
     if value.objectValue?.isEmpty ?? false {
-      fail(pointer, "nothing is expected; name a `status`, `headers`, a `body`, `json` or a `backend`")
+      fail(pointer, "nothing is expected; name a `status`, `headers`, a `body`, `json`, a `backend` or a `function`")
     }
     var expected = StageTest.Expected(
       status: status(members["status"], pointer.appending("status")), content: content(members, pointer))
@@ -109,6 +126,7 @@ struct StageTestReader {
         method: text(sent["method"], place.appending("method")), url: text(sent["url"], place.appending("url")),
         content: content(sent, place))
     }
+    expected.function = members["function"].flatMap { call($0, pointer.appending("function")) }
     return expected
   }
 

@@ -1,5 +1,6 @@
 // Owns the run of a test: each request goes the way that the server would send it, without a socket, a clock or chance, and what comes out
 // is held against what is expected.
+import AWSWire
 import Gateway
 import Runtime
 
@@ -32,13 +33,44 @@ struct StageTestRun {
     switch invocation.begin() {
     case .answer(let answer):
       let unsent = "backend: nothing was sent to it; the gateway answered \(answer.status) itself"
-      return (test.expected.backend == nil ? [] : [unsent]) + compare(answer, test.expected)
+      let uncalled = "function: it was not called; the gateway responded with \(answer.status) itself"
+      return (test.expected.backend == nil ? [] : [unsent]) + (test.expected.function == nil ? [] : [uncalled])
+        + compare(answer, test.expected)
     case .send(let sent):
+      if let call = sent.function { return differences(test, call, invocation) }
+      if test.function != nil || test.expected.function != nil {
+        return ["the route calls no function; use `backend` instead of `function`"]
+      }
       let backend = match.operation.flatMap { match.plan.operations[$0].integration.backend }.map { match.plan.backends[$0] }
       let differences = test.expected.backend.map { compare(sent, backend, $0) } ?? []
       guard let response = test.backend else { return differences + unanswered(test.expected) }
       return differences + compare(invocation.answer(toWhole: response), test.expected)
     }
+  }
+
+  private func differences(_ test: StageTest.Case, _ call: FunctionRequest, _ invocation: Invocation) -> [String] {
+    if test.backend != nil || test.expected.backend != nil { return ["the route calls a function; use `function` instead of `backend`"] }
+    var found: [String] = []
+    let name = (invocation.operation?.integration.function?.reference.name ?? "") + (call.qualifier.map { ":\($0)" } ?? "")
+    if let wanted = test.expected.function?.name, wanted != name { found.append(differ("function name", wanted, name)) }
+    if let wanted = test.expected.function?.event {
+      let event = (try? JSONValue.parse(call.payload)) ?? .null
+      found += compare(StageTestRun.part(of: event, namedIn: wanted), wanted, at: DocumentPointer(), "event ")
+    }
+    // An asynchronous call is acknowledged without a result.
+    let acknowledgement = call.mode == .event ? FunctionResult(status: 202, payload: [], requestID: "test") : nil
+    guard let result = acknowledgement ?? test.function else {
+      let missing = "the function was called, and the case does not give its `result` or `error` under `function`"
+      return found + unanswered(test.expected).map { _ in missing }
+    }
+    return found + compare(invocation.answer(toWhole: StageAnswer(result)), test.expected)
+  }
+
+  /// A value without the members that `wanted` does not name, at any depth.
+  private static func part(of value: JSONValue, namedIn wanted: JSONValue) -> JSONValue {
+    guard let members = value.objectValue, wanted.objectValue != nil else { return value }
+    return .object(
+      members.compactMap { member in wanted[member.name].map { JSONMember(member.name, part(of: member.value, namedIn: $0)) } })
   }
 
   private func unanswered(_ expected: StageTest.Expected) -> [String] {

@@ -50,5 +50,6 @@ struct ErrorScope<Base: MappingScope>: MappingScope {
     }
   }
 
+  func requires(header name: ArraySlice<UInt8>) -> Bool { base.requires(header: name) }
   func stageVariable(_ name: String) -> ArraySlice<UInt8>? { base.stageVariable(name) }
 }

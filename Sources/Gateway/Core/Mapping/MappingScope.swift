@@ -21,10 +21,13 @@ public protocol MappingScope {
   func stageVariable(_ name: String) -> ArraySlice<UInt8>?
   /// Whether the names of `fields` are spelled as their sender has.
   var keepsSpelling: Bool { get }
+  /// Whether a validator requires this header. It accepts any letter case, so mappings must find the header in any case too.
+  func requires(header name: ArraySlice<UInt8>) -> Bool
 }
 
 extension MappingScope {
   public var keepsSpelling: Bool { true }
+  public func requires(header name: ArraySlice<UInt8>) -> Bool { false }
   public var encodedPathParameters: [MessageField] { pathParameters }
 }
 

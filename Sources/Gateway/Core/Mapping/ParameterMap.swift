@@ -61,6 +61,10 @@ public struct ParameterMap: Sendable {
   /// Whether the body has to be there before the mapping can run.
   public var needsBody: Bool { selector != nil }
 
+  func sets(header name: StaticString) -> Bool {
+    entries.contains { $0.location == .header && MessageField(name: $0.name, value: []).isNamed(name) }
+  }
+
   /// Whether all that it puts into the backend's URL is constant, or comes from the client's.
   var locatesByURL: Bool {
     entries.allSatisfy { entry in

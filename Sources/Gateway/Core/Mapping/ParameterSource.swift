@@ -96,9 +96,8 @@ enum ParameterSource: Sendable {
   func value(_ scope: some MappingScope, _ body: SelectedBody) -> ArraySlice<UInt8>? {
     switch self {
     case .header(let name, let all, let ignoresCase):
-      func isIt(_ field: MessageField) -> Bool {
-        ignoresCase || !scope.keepsSpelling ? field.isNamed(name[...]) : field.name.elementsEqual(name)
-      }
+      let ignoresCase = ignoresCase || !scope.keepsSpelling || scope.requires(header: name[...])
+      func isIt(_ field: MessageField) -> Bool { ignoresCase ? field.isNamed(name[...]) : field.name.elementsEqual(name) }
       guard let last = scope.fields.lastIndex(where: isIt) else { return nil }
       if !all || scope.fields.firstIndex(where: isIt) == last { return scope.fields[last].value }
       return FieldText.joined(scope.fields.filter(isIt).map(\.value))

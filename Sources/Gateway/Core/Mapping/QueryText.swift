@@ -10,12 +10,13 @@ public enum QueryText {
   /// - Parameters:
   ///   - query: what stands behind the "?".
   ///   - max: the most parameters to read.
+  ///   - splitsAtSemicolons: a semicolon separates parameters too, as in a REST API (API Gateway developer guide, "Known issues").
   /// - Returns: nil where there are more.
-  public static func parameters(_ query: ArraySlice<UInt8>, max: Int = parametersMax) -> [MessageField]? {
+  public static func parameters(_ query: ArraySlice<UInt8>, max: Int = parametersMax, splitsAtSemicolons: Bool = false) -> [MessageField]? {
     var parameters: [MessageField] = []
     var start = query.startIndex
     while start < query.endIndex {
-      let end = query[start...].firstIndex(of: UInt8(ascii: "&")) ?? query.endIndex
+      let end = query[start...].firstIndex { $0 == UInt8(ascii: "&") || splitsAtSemicolons && $0 == UInt8(ascii: ";") } ?? query.endIndex
       if end > start {
         if parameters.count == max { return nil }
         let equals = query[start..<end].firstIndex(of: UInt8(ascii: "=")) ?? end

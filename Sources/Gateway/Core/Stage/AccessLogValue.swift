@@ -25,7 +25,7 @@ public struct RequestOutcome: Sendable {
 /// in the format's `names`.
 enum AccessLogValue: Equatable, Sendable {
   case status, responseLength, dataProcessed, responseLatency
-  case backendLatency, backendStatus, backendError, backendRequestID, backendRequestID2
+  case backendLatency, backendStatus, integrationStatus, backendError, backendRequestID, backendRequestID2
   case requestID, extendedID, requestTime, client, method, resourcePath, protocolName
   case basePath, traceRoot
   /// As execution logs have it: what lets callers in is on nobody's disk.
@@ -47,7 +47,8 @@ enum AccessLogValue: Equatable, Sendable {
       case "dataProcessed": .dataProcessed
       case "responseLatency": .responseLatency
       case "integrationLatency", "integration.latency": .backendLatency
-      case "integrationStatus", "integration.status", "integration.integrationStatus": .backendStatus
+      case "integrationStatus", "integration.integrationStatus": .backendStatus
+      case "integration.status": .integrationStatus
       case "integrationErrorMessage", "integration.error": .backendError
       // By the names that AWS's own endpoints give their requests.
       case "awsEndpointRequestId", "integration.requestId": .backendRequestID
@@ -71,7 +72,7 @@ enum AccessLogValue: Equatable, Sendable {
 }
 
 extension Invocation {
-  private static let endpointIDs = ["x-amzn-requestid", "x-amz-request-id"].map { Array($0.utf8)[...] }
+  static let endpointIDs = ["x-amzn-requestid", "x-amz-request-id"].map { Array($0.utf8)[...] }
   private static let endpointID2 = Array("x-amz-id-2".utf8)[...]
 
   /// What the stage's format makes of the request.
@@ -93,9 +94,14 @@ extension Invocation {
     case .responseLatency: line.append(decimal: outcome.milliseconds)
     case .backendLatency: line.append(logged: outcome.backendMilliseconds)
     case .backendStatus: line.append(logged: backendStatus.map { UInt64($0) })
-    case .backendError: line.append(logged: error.flatMap { $0.isOfBackend ? $0.message ?? $0.type.message : nil }, in: syntax)
+    case .integrationStatus: line.append(logged: integrationStatus.map { UInt64($0) })
+    case .backendError:
+      line.append(logged: integrationError ?? error.flatMap { $0.isOfBackend ? $0.message ?? $0.type.message : nil }, in: syntax)
     case .backendRequestID: line.append(logged: backendField(Invocation.endpointIDs), in: syntax)
     case .backendRequestID2: line.append(logged: backendField([Invocation.endpointID2]), in: syntax)
+    // An extended id may begin with a plus sign.
+    case .extendedID where syntax == .csv, .requestID where syntax == .csv && stage.kind == .http:
+      line.append(logged: identifiers.extended, in: syntax)
     // Of HTTP APIs the two are one.
     case .requestID: line.append(stage.kind == .rest ? identifiers.request : identifiers.extended)
     case .extendedID: line.append(identifiers.extended)
@@ -157,6 +163,8 @@ extension TextBuffer {
   /// What would end the line or a quoted text is escaped as in JSON; so is what would end a column, and markup becomes entities.
   fileprivate mutating func append(logged value: ArraySlice<UInt8>?, in syntax: AccessLogFormat.Syntax) {
     guard let value, !value.isEmpty else { return append(UInt8(ascii: "-")) }
+    // A spreadsheet would run the cell as a formula. It shows a cell that begins with an apostrophe as text.
+    if syntax == .csv, let first = value.first(where: { $0 != 0x20 }), "=+-@".utf8.contains(first) { append(UInt8(ascii: "'")) }
     var start = value.startIndex
     if syntax != .json {
       for place in value.indices {

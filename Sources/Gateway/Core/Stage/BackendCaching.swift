@@ -35,9 +35,12 @@ struct BackendCaching: Sendable {
     var rules = route.key
     // It may have secret variables in it, and keys are shown and come to disks.
     if !isLocatedByURL { rules.space += " \(SHA256Hasher().digest(BackendRequestText(sent).url(of: nil)))" }
+    // A parameter behind a semicolon reaches a REST API's backend, so it must not hide inside one that the key ignores.
+    let splits = request.stage.kind == .rest && text.query.contains(UInt8(ascii: ";"))
+    let query = splits ? text.query.map { $0 == UInt8(ascii: ";") ? UInt8(ascii: "&") : $0 }[...] : text.query
     return CacheKey(
       scheme: origin.isSecure ? .https : .http, authority: Array(text.host), path: Array(text.path),
-      query: text.query.isEmpty ? [] : [UInt8(ascii: "?")] + text.query, method: sent.isHead ? .head : .get,
+      query: query.isEmpty ? [] : [UInt8(ascii: "?")] + query, method: sent.isHead ? .head : .get,
       request: rules.headers.isEmpty ? nil : HeadFields(head: text.head), rules: rules, listenerPort: origin.port
     ).bytes
   }

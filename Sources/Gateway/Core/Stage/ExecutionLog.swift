@@ -127,11 +127,17 @@ extension Invocation {
     lines.data("Method request headers", fields)
     lines.data("Method request body before transformations", execution.body)
     guard let sent = execution.sent else { return }
-    let uri = backendURI(sent)
-    lines.data("Endpoint request URI", Array(ExecutionLines.masked(uri).utf8)[...])
-    lines.data("Endpoint request headers", RequestText.fields(sent.head))
-    lines.data("Endpoint request body after transformations", sent.body)
-    lines.add("Sending request to \(uri.prefix { $0 != "?" })")
+    if let function = operation?.integration.function {
+      // A proxy event only repeats the lines above, and it would show their secrets unmasked.
+      if function.format == .custom { lines.data("Endpoint request body after transformations", sent.body) }
+      lines.add("Sending request to function \(function.reference)")
+    } else {
+      let uri = backendURI(sent)
+      lines.data("Endpoint request URI", Array(ExecutionLines.masked(uri).utf8)[...])
+      lines.data("Endpoint request headers", RequestText.fields(sent.head))
+      lines.data("Endpoint request body after transformations", sent.body)
+      lines.add("Sending request to \(uri.prefix { $0 != "?" })")
+    }
     guard let received = execution.received else { return }
     let latency = outcome.backendMilliseconds.map { ", Integration latency: \($0) ms" } ?? ""
     lines.add("Received response. Status: \(received.status)\(latency)")
@@ -155,11 +161,12 @@ extension Invocation {
     let message = error.message ?? error.type.message
     if let templateFault { lines.add("Unable to transform \(templateFault)") }
     switch error.type {
+    case _ where integrationError != nil: lines.add("Execution failed: \(integrationError ?? message)")
     case .badRequestBody:
       let type = contentType.map(string) ?? "application/json"
       lines.add("Request body does not match model schema for content type \(type): \(error.validationErrors ?? message)")
     case .apiConfigurationError: lines.add("Execution failed due to configuration error: \(message)")
-    case .default5XX where operation?.integration.kind != .mock && operation?.integration.target == nil:
+    case .default5XX where [.http, .httpProxy].contains(operation?.integration.kind) && operation?.integration.target == nil:
       lines.add("Execution failed due to configuration error: Invalid endpoint address")
     case .integrationTimeout: lines.add("Execution failed due to a timeout error")
     case .integrationFailure: lines.add("Execution failed due to a network error communicating with endpoint")

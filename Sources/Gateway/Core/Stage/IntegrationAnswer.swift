@@ -47,7 +47,7 @@ extension Invocation {
   }
 
   private func passing(status: Int, fields: [MessageField]) -> ResponseStep {
-    guard let integration = operation?.integration else { return .collect }
+    guard let integration = operation?.integration, !integration.kind.isService else { return .collect }
     switch (stage.kind, integration.kind) {
     case (.rest, .httpProxy):
       var renamed: [MessageField] = []
@@ -87,6 +87,7 @@ extension Invocation {
     do throws(GatewayError) {
       var answer: StageAnswer
       switch stage.kind {
+      case _ where integration.kind.isService: answer = try functionAnswer(integration, fields, body)
       case .rest: answer = try restAnswer(integration, status, fields, body)
       case .http where integration.mapsResponses:
         answer = try restAnswer(integration, status, fields, body)
@@ -118,6 +119,9 @@ extension Invocation {
   ) throws(GatewayError) -> StageAnswer {
     guard let index = integration.selector?.select(status: status) else { throw GatewayError(.apiConfigurationError) }
     let response = integration.responses[index]
+    if !body.isEmpty, let codings = fields.value("Content-Encoding") {
+      return try encodedAnswer(integration, response, fields, body, codings)
+    }
     if response.isPlain && stage.binaryTypes.isEmpty && integration.kind != .mock, case .none = overrides.response {
       var own: [MessageField] = []
       own.reserveCapacity(4)
@@ -127,7 +131,30 @@ extension Invocation {
     return try mappedAnswer(integration, response, fields, body)
   }
 
-  private func mappedAnswer(
+  /// Decompresses a backend's body for mappings, templates and the client, which does not get the backend's Content-Encoding.
+  private func encodedAnswer(
+    _ integration: IntegrationPlan, _ response: IntegrationResponsePlan, _ fields: [MessageField], _ body: ArraySlice<UInt8>,
+    _ codings: ArraySlice<UInt8>
+  ) throws(GatewayError) -> StageAnswer {
+    // If the response maps that header and has no template, the client decompresses the body.
+    if response.parameters.sets(header: "Content-Encoding"), response.templates.choice(accept: accept) == .passthrough {
+      var answer = try mappedAnswer(integration, response, fields, [])
+      answer.body = body
+      return answer
+    }
+    guard let decoded = try? Decompressor.decoded(body, codings: codings, bytesMax: Invocation.decodedBytesMax) else {
+      // A body that is text was never compressed, whatever the header says.
+      if UTF8Repair.isValid(body) { return try mappedAnswer(integration, response, fields, body) }
+      throw integrationFailed(GatewayError(.default5XX, status: 502), "the backend's response cannot be decompressed")
+    }
+    var answer = try mappedAnswer(integration, response, fields, decoded)
+    answer.fields.removeAll { $0.isNamed("Content-Encoding") }
+    return answer
+  }
+
+  private static let decodedBytesMax: Int = 16 << 20
+
+  func mappedAnswer(
     _ integration: IntegrationPlan, _ response: IntegrationResponsePlan, _ fields: [MessageField], _ body: ArraySlice<UInt8>
   ) throws(GatewayError) -> StageAnswer {
     var scope = AnsweredInvocation(request: self, fields: fields, body: body)
@@ -146,7 +173,9 @@ extension Invocation {
       let backendType = fields.value("Content-Type")
       let conversion = ContentConversion.response(
         isBinary: stage.binaryTypes.contains(backendType), acceptsBinary: stage.binaryTypes.contains(accept), response.contentHandling)
-      guard let converted = conversion.apply(to: body, beforeTemplate: template != nil) else {
+      // A function can return Base64 only as a JSON string.
+      let isQuoted = integration.kind == .service && conversion == .decodeBase64 && body.first == 0x22 && body.last == 0x22
+      guard let converted = conversion.apply(to: isQuoted ? body.dropFirst().dropLast() : body, beforeTemplate: template != nil) else {
         throw GatewayError(.apiConfigurationError)
       }
       rendered = converted
@@ -173,11 +202,11 @@ extension Invocation {
     return StageAnswer(status: overridden ?? response.status, fields: result, body: rendered)
   }
 
-  private static let typeField = Array("Content-Type".utf8)[...]
+  static let typeField = Array("Content-Type".utf8)[...]
 
   // MARK: HTTP APIs
 
-  private func change(
+  func change(
     _ status: Int, _ fields: [MessageField], _ body: ArraySlice<UInt8>, _ changes: ChangeMap?
   ) throws(GatewayError) -> StageAnswer {
     var kept = fields.filter { !FieldName.isOfConnection($0.name) }
@@ -206,6 +235,13 @@ extension Invocation {
     return named(plain)
   }
 
+  /// The response of a route that a tolerant stage cannot serve. Gateway responses do not apply, so that the reason is always visible.
+  func unavailable(_ reason: String) -> StageAnswer {
+    (error, messageRead) = (GatewayError(.default5XX, message: reason, status: 501), reason)
+    let body = JSONValue.object([JSONMember("message", .string(reason))]).serialized()
+    return named(StageAnswer(status: 501, fields: [MessageField("Content-Type", "application/json")], body: body[...]))
+  }
+
   /// An HTTP API's error by a gateway response of its document, which AWS knows for REST APIs only.
   private func declaredAnswer(_ error: GatewayError) -> GatewayAnswer {
     let own = HTTPAPIError(error)
@@ -220,7 +256,7 @@ extension Invocation {
     return answer
   }
 
-  private func name(_ fields: inout [MessageField], _ kind: IntegrationKind?) {
+  func name(_ fields: inout [MessageField], _ kind: IntegrationKind?) {
     switch stage.kind {
     case .rest: fields = AnswerFields.rest(identifiers, kind, behind: consume fields)
     case .http: fields = AnswerFields.http(identifiers, behind: consume fields)

@@ -1,13 +1,19 @@
 // Owns what a stage makes of a request on its way in: checked, mapped, rendered, and ready for the backend; or answered at once. Each rule
 // stands where it is implemented (docs/mapping.md); this is their order (API Gateway developer guide, "Set up a method for a REST API").
+import AWSWire
 import Runtime
 import VTL
 
 /// A request for a backend.
 public struct BackendRequest {
-  /// HTTP/1 text with its blank line, framing included.
+  /// HTTP/1 text with its blank line, framing included. Empty for a mock or a function.
   public var head: [UInt8]
   public var body: ArraySlice<UInt8>
+  /// The call, if the backend is a function. Its payload is `body`.
+  public var function: FunctionRequest?
+
+  /// What a mock responds to this request. Nil if the body has no status.
+  var mockResponse: StageAnswer? { MockStatus.read(body).map { StageAnswer(status: $0, fields: [], body: []) } }
 
   var isHead: Bool { ASCII.equals(head.prefix(5), "HEAD ") }
 }
@@ -33,13 +39,21 @@ public struct StageAnswer: Equatable {
 }
 
 extension Invocation {
-  /// Everything that comes before the backend.
+  /// Everything that needs no I/O: `mapRequest`, and the response of a mock.
   public func begin() -> StageStep {
+    let step = mapRequest()
+    guard operation?.integration.kind == .mock, case .send(let request) = step else { return step }
+    guard let response = request.mockResponse else { return .answer(failed(GatewayError(.apiConfigurationError))) }
+    return .answer(answer(status: response.status, fields: [], body: []))
+  }
+
+  /// Everything that comes before the integration.
+  func mapRequest() -> StageStep {
     execution?.begins(body)
     let step = carriedOut()
     // Its memory serves the next request while the processor still has it at hand.
     document = nil
-    if case .send(let request) = step { execution?.sends(request) }
+    if let execution, case .send(let request) = step, operation?.integration.kind != .mock { execution.sends(request) }
     return step
   }
 
@@ -60,11 +74,12 @@ extension Invocation {
     isChecked = true
     if text.hasDotSegment { return failed(GatewayError(.default4XX, status: 400)) }
     // Mappings would see no query at all.
-    if text.query.count > QueryText.parametersMax && QueryText.parameters(text.query) == nil {
+    if text.query.count > QueryText.parametersMax && QueryText.parameters(text.query, splitsAtSemicolons: stage.kind == .rest) == nil {
       return failed(GatewayError(.default4XX, status: 414))
     }
     if let preflight = stage.cors?.preflight(self) { return named(preflight) }
     guard let operation else { return failed(GatewayError(.missingAuthenticationToken)) }
+    if let reason = operation.summary.unavailableReason { return unavailable(reason) }
     do throws(GatewayError) {
       try decodeBody()
       if let validator = operation.validator { try validate(validator) }
@@ -75,7 +90,7 @@ extension Invocation {
   /// What the client has compressed is read where somebody looks into it, and where the API compresses (API Gateway developer guide,
   /// "Payload compression for REST APIs").
   private func decodeBody() throws(GatewayError) {
-    let isMapped = operation.map { stage.kind == .rest ? $0.integration.kind != .httpProxy : $0.integration.isMapped } ?? false
+    let isMapped = operation.map { stage.kind == .rest ? !$0.integration.kind.isProxy : $0.integration.isMapped } ?? false
     let isLookedInto = isMapped || operation?.validator != nil
     guard stage.compressionBytesMin != nil || isLookedInto, !body.isEmpty, let codings = field("Content-Encoding") else { return }
     do throws(Decompressor.Fault) {
@@ -119,10 +134,8 @@ extension Invocation {
   private func restRequest(_ integration: IntegrationPlan) throws(GatewayError) -> StageStep {
     var mapped = try parameters(integration)
     let body = try restBody(integration, &mapped)
-    if integration.kind == .mock {
-      guard let status = MockStatus.read(body) else { throw GatewayError(.apiConfigurationError) }
-      return .answer(answer(status: status, fields: [], body: []))
-    }
+    if integration.kind == .mock { return .send(BackendRequest(head: [], body: body)) }
+    if integration.kind.isService { return .send(try functionRequest(integration, body: body, mapped: mapped)) }
     guard let uri = integration.uri, let target = integration.target else { throw GatewayError(.default5XX, status: 500) }
     let isBodyless = text.isRetrieval || ASCII.equals(text.method, "OPTIONS")
     var gateway = stage.gateway
@@ -163,7 +176,7 @@ extension Invocation {
 
   /// The body for the backend, behind conversion and template; overrides go into `mapped`.
   private func restBody(_ integration: IntegrationPlan, _ mapped: inout MappedParameters) throws(GatewayError) -> ArraySlice<UInt8> {
-    if integration.kind == .httpProxy { return body }
+    if integration.kind.isProxy { return body }
     let choice = integration.templates.choice(contentType: contentType, integration.passthrough)
     if choice == .unsupportedMediaType { throw GatewayError(.unsupportedMediaType) }
     var template: Template?
@@ -216,7 +229,8 @@ extension Invocation {
   private func httpRequest(_ integration: IntegrationPlan) throws(GatewayError) -> StageStep {
     let changes: [MessageChange]
     do throws(MappingFailure) { changes = try integration.changes.apply(self) } catch { throw GatewayError(error, inRequest: true) }
-    if integration.kind == .mock { return .answer(answer(status: 200, fields: [], body: [])) }
+    if integration.kind == .mock { return .send(BackendRequest(head: [], body: Invocation.mockSuccess)) }
+    if integration.kind.isService { return .send(try functionRequest(integration, body: body, changes: changes)) }
     guard let target = integration.target else { throw GatewayError(.default5XX, status: 500) }
     var sent = changes.headers(
       fields.filter { field in
@@ -251,6 +265,8 @@ extension Invocation {
     return .send(
       BackendRequest(head: head(integration, target: location, query: Array(query), host, sent, bodyBytes: body.count), body: body))
   }
+
+  private static let mockSuccess: ArraySlice<UInt8> = Array(#"{"statusCode":200}"#.utf8)[...]
 
   // MARK: the head
 

@@ -106,8 +106,10 @@ extension Invocation {
     case .resourcePath: stage.kind == .rest ? operation.map { .text($0.resourcePath[...]) } ?? .absent : .absent
     case .routeKey: stage.kind == .http ? operation.map { .text($0.name) } ?? .absent : .absent
     case .stage: .text(stage.stageName[...])
+    case .awsEndpointRequestId:
+      operation?.integration.kind == .service ? backendField(Invocation.endpointIDs).map { .text($0) } ?? .absent : .absent
     // Of authorizers, signatures, certificates, messages and firewalls, which no request has here.
-    case .authorizer, .awsEndpointRequestId, .connectedAt, .connectionId, .errorMessage, .errorMessageString, .errorResponseType,
+    case .authorizer, .connectedAt, .connectionId, .errorMessage, .errorMessageString, .errorResponseType,
       .errorValidationErrorString, .eventType, .identityAccessKey, .identityAccountId, .identityCaller,
       .identityCognitoAuthenticationProvider, .identityCognitoAuthenticationType, .identityCognitoIdentityId,
       .identityCognitoIdentityPoolId, .identityPrincipalOrgId, .identityUser, .identityUserArn, .identityVpcId, .identityVpceId,

@@ -142,11 +142,17 @@ public final class Invocation {
     let part = value.split(separator: UInt8(ascii: ";")).first { $0.starts(with: "Root=".utf8) }
     return part.map { $0.dropFirst(5) }
   }
-  public private(set) lazy var query = QueryText.parameters(text.query) ?? []
+  public private(set) lazy var query = QueryText.parameters(text.query, splitsAtSemicolons: stage.kind == .rest) ?? []
   /// What the gateway has answered instead of the backend.
   var error: GatewayError?
   /// Where and why a template has failed; for the execution log, and never for the client.
   var templateFault: String?
+  /// Why the integration failed. It is for logs, never for the client.
+  public internal(set) var integrationError: String?
+  /// Nil until a function has returned a result that can be mapped.
+  var functionOutcome: FunctionOutcome?
+  /// Whether the response may be stored in the stage cache, for other clients too.
+  var fillsStageCache: Bool = false
   /// What the client has read of it, where an API of routes has answered.
   var messageRead: String?
   /// Nil where no backend has answered.
@@ -204,7 +210,7 @@ public final class Invocation {
   /// The backend has begun to answer.
   func answered(_ status: Int, _ fields: [MessageField]) {
     backendStatus = status
-    if stage.accessLog?.readsBackendFields ?? false { backendFields = fields }
+    if stage.accessLog?.readsBackendFields ?? false || operation?.integration.kind == .service { backendFields = fields }
   }
 
   /// The first of some fields that the backend has sent.
@@ -230,8 +236,13 @@ extension Invocation: MappingScope, TemplateScope {
     case .path: pathParameters.last { $0.name == name }?.value
     case .querystring: query.last { $0.name == name }?.value
     // HTTP/2 sends known names in lower case, whatever the template's author saw.
+    case .header where requires(header: name): fields.last { $0.isNamed(name) }?.value
     case .header: (fields.last { $0.name == name } ?? (KnownHeaders.contains(name) ? fields.last { $0.isNamed(name) } : nil))?.value
     }
+  }
+
+  public func requires(header name: ArraySlice<UInt8>) -> Bool {
+    operation?.validator?.required.contains { $0.place == .header && ASCII.equalsIgnoringCase($0.bytes, name) } ?? false
   }
 
   public func parameterNames(in group: ParameterGroup) -> [ArraySlice<UInt8>] {

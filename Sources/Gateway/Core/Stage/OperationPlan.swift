@@ -5,6 +5,7 @@ import VTL
 public final class OperationPlan: Sendable {
   /// `GET /pets/{id}`, or a route's key.
   public let name: String
+  public let summary: RouteSummary
   /// `/pets/{id}`; empty for `$default`.
   let resourcePath: [UInt8]
   let resourceID: [UInt8]
@@ -22,10 +23,12 @@ public final class OperationPlan: Sendable {
   public var cacheSeconds: Int64 { caching?.settings.seconds ?? 0 }
 
   init(
-    name: String, resourcePath: String, resourceID: String, validator: RequestValidator?, integration: IntegrationPlan,
+    name: String, summary: RouteSummary, resourcePath: String, resourceID: String, validator: RequestValidator?,
+    integration: IntegrationPlan,
     admission: AdmissionRules, isDetailed: Bool?, execution: ExecutionLogging?, caching: StageCachingPlan?, backendCaching: BackendCaching?
   ) {
     self.name = name
+    self.summary = summary
     self.resourcePath = Array(resourcePath.utf8)
     self.resourceID = Array(resourceID.utf8)
     self.validator = validator
@@ -58,6 +61,8 @@ public final class IntegrationPlan: Sendable {
   let uri: IntegrationURI?
   /// Nil for a mock, and where the stage's variables make no address of the URI: such a request fails with 500 (recorded).
   let target: Target?
+  /// Nil unless a function is called. Also nil if the stage's variables make its name invalid.
+  public let function: FunctionPlan?
   /// Nanoseconds for the whole request to the backend.
   public let timeout: UInt64
   /// `responseTransferMode: STREAM`: nothing of the response is held back.
@@ -81,7 +86,7 @@ public final class IntegrationPlan: Sendable {
   public var backend: Int? { target?.backend }
 
   init(
-    kind: IntegrationKind, isMapped: Bool, method: String?, uri: IntegrationURI?, target: Target?, timeout: UInt64,
+    kind: IntegrationKind, isMapped: Bool, method: String?, uri: IntegrationURI?, target: Target?, function: FunctionPlan?, timeout: UInt64,
     isStreamed: Bool, parameters: ParameterMap,
     changes: ChangeMap, templates: TemplateTable, rendered: [Template], passthrough: PassthroughBehavior,
     contentHandling: ContentHandling?, selector: ResponseSelector?, responses: [IntegrationResponsePlan],
@@ -92,6 +97,7 @@ public final class IntegrationPlan: Sendable {
     self.method = method.map { Array($0.utf8) }
     self.uri = uri
     self.target = target
+    self.function = function
     self.timeout = timeout
     self.isStreamed = isStreamed
     self.parameters = parameters

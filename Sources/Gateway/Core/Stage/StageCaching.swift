@@ -38,6 +38,12 @@ public struct StageCaching: Hashable, Sendable {
 
   /// The largest body that is kept (same guide, "Amazon API Gateway quotas").
   static let bodyBytesMax = 1 << 20
+
+  /// Whether a request header asks for a response that suits only this client: a condition, a range or an encoding.
+  static func isPerClient(_ name: ArraySlice<UInt8>) -> Bool { perClientHeaders[name] != nil }
+
+  private static let perClientHeaders: ByteTable<Bool> = ByteTable(
+    ["if-none-match", "if-modified-since", "if-match", "if-unmodified-since", "if-range", "range", "accept-encoding"].map { ($0, true) })
 }
 
 /// The settings, compiled with the integration's key.

@@ -3,20 +3,25 @@ import Runtime
 import VTL
 
 extension StageCompiler {
-  mutating func integration(_ integration: APIDefinition.Integration, at pointer: DocumentPointer) -> IntegrationPlan? {
+  mutating func integration(
+    _ integration: APIDefinition.Integration, operationName: String? = nil, at pointer: DocumentPointer
+  ) -> IntegrationPlan? {
     let before = faults.count
     let kind: IntegrationKind
     switch integration.kind {
     case .http: kind = .http
     case .httpProxy: kind = .httpProxy
     case .mock: kind = .mock
-    case .aws, .awsProxy:
-      let what = integration.kind == .awsProxy ? "functions" : "services of AWS"
-      fail(pointer.appending("type"), "this build does not call \(what); use http_proxy, http or mock")
+    case .aws: kind = .service
+    case .awsProxy: kind = .serviceProxy
+    }
+    if let reason = integration.unsupportedService {
+      fail(pointer.appending("type"), reason)
       return nil
     }
+    let function = kind.isService ? function(integration, operationName: operationName, at: pointer) : nil
     let uri = integration.uri.map { IntegrationURI($0) }
-    let target = kind == .mock ? nil : target(integration, uri, at: pointer)
+    let target = kind == .mock || kind.isService ? nil : target(integration, uri, at: pointer)
     let isMapped = definition.kind == .http && !kind.isProxy && !(integration.requestTemplates.isEmpty && integration.responses.isEmpty)
     let mapsAsREST = definition.kind == .rest || isMapped
     let parameters = parameterMap(
@@ -33,7 +38,7 @@ extension StageCompiler {
     let milliseconds = integration.timeoutMilliseconds ?? APIDefinition.defaultTimeoutMilliseconds(definition.kind)
     return IntegrationPlan(
       kind: kind, isMapped: isMapped, method: integration.httpMethod.flatMap { $0.uppercased() == "ANY" ? nil : $0.uppercased() },
-      uri: isAddress(integration.uri) ? uri : nil, target: target, timeout: UInt64(milliseconds) * 1_000_000,
+      uri: isAddress(integration.uri) ? uri : nil, target: target, function: function, timeout: UInt64(milliseconds) * 1_000_000,
       isStreamed: integration.transferMode == .stream, parameters: parameters,
       changes: changes, templates: templates.table, rendered: templates.compiled,
       passthrough: passthrough(integration.passthrough), contentHandling: contentHandling(integration.contentHandling),

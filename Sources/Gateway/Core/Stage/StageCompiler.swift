@@ -42,6 +42,11 @@ public struct StageOptions: Equatable, Sendable {
   /// By operation, in the place of the stage's.
   public var details: [String: Bool] = [:]
 
+  /// A route that cannot be served or protected responds with 501 and the reason, instead of failing the compilation.
+  public var isTolerant: Bool = false
+  /// Further reasons why routes cannot be served, by operation. The empty key applies to all operations.
+  public var blockedOperations: [String: String] = [:]
+
   public init() {}
 
   /// Whether browsers ask by an operation what they may send.
@@ -63,15 +68,22 @@ struct StageCompiler {
   let variables: NamedValues<String>
   let pools: Set<String>?
   let options: StageOptions
+  let functions: FunctionResolver
+  /// In a tolerant stage, the errors in settings that all routes share.
+  var sharedReasons: [String] = []
   private let inCanary: Bool
   var backends: [Backend] = []
   private var places: [Backend: Int] = [:]
-  private(set) var faults: [StageCompileFault] = []
+  var faults: [StageCompileFault] = []
   private var models: [String: CompiledSchema] = [:]
   private var registry = SchemaRegistry()
 
-  init(_ definition: APIDefinition, _ stage: StageDefinition, inCanary: Bool, pools: Set<String>?, _ options: StageOptions) {
+  init(
+    _ definition: APIDefinition, _ stage: StageDefinition, inCanary: Bool, pools: Set<String>?, _ options: StageOptions,
+    _ functions: FunctionResolver
+  ) {
     self.options = options
+    self.functions = functions
     self.inCanary = inCanary
     self.definition = definition
     self.stage = stage
@@ -129,7 +141,7 @@ struct StageCompiler {
     return result
   }
 
-  private mutating func operation(
+  mutating func servedOperation(
     _ operation: APIDefinition.Operation, _ name: String, path: String, id: String, at pointer: DocumentPointer
   ) -> OperationPlan? {
     guard let integration = operation.integration else {
@@ -137,12 +149,14 @@ struct StageCompiler {
       return nil
     }
     let validator = validator(operation, at: pointer)
-    guard let plan = self.integration(integration, at: pointer.appending("x-amazon-apigateway-integration")) else { return nil }
+    let summary = RouteSummary(name: name, integration: integration.summary, unavailableReason: nil)
+    guard let plan = self.integration(integration, operationName: operation.name, at: pointer.appending("x-amazon-apigateway-integration"))
+    else { return nil }
     let admission = options.admission(of: name, needsKey: operation.apiKeyRequired)
     let caching = caching(integration, plan, of: name, id: id, at: pointer.appending("x-amazon-apigateway-integration"))
     let shared = caching == nil && plan.backend != nil ? options.backendCachings[name] ?? options.backendCaching : nil
     return OperationPlan(
-      name: name, resourcePath: path, resourceID: id, validator: validator, integration: plan, admission: admission,
+      name: name, summary: summary, resourcePath: path, resourceID: id, validator: validator, integration: plan, admission: admission,
       isDetailed: options.details[name] ?? options.isDetailed, execution: options.executions[name] ?? options.execution, caching: caching,
       backendCaching: shared.map { BackendCaching($0, of: inCanary ? "canary \(name)" : name, plan, needsKey: admission.needsKey) })
   }
@@ -190,7 +204,9 @@ struct StageCompiler {
     if rules.validatesBody {
       for entry in operation.requestModels { schemas[entry.name] = model(entry.value, usedBy: pointer) }
     }
-    return required.isEmpty && schemas.isEmpty ? nil : RequestValidator(required: required, models: schemas)
+    // Every body that the stage accepts can be validated. A value takes at least two bytes.
+    let limits = JSONLimits(bytesMax: options.payloadBytesMax, valuesMax: options.payloadBytesMax / 2 + 1)
+    return required.isEmpty && schemas.isEmpty ? nil : RequestValidator(required: required, models: schemas, limits: limits)
   }
 
   /// A model, compiled once for all who use it.
@@ -215,14 +231,15 @@ extension StagePlan {
   /// - Parameters:
   ///   - pools: the upstreams that private integrations may name; nil: whatever they name is one.
   ///   - isCanary: whether it is the canary of its stage; nil where the stage has none.
+  ///   - functions: finds the functions that integrations name.
   /// - Throws: every fault at once.
   public static func compile(
     _ definition: APIDefinition, _ stage: StageDefinition, _ identity: StageIdentity, pools: Set<String>?, isCanary: Bool? = nil,
-    options: StageOptions = StageOptions()
+    options: StageOptions = StageOptions(), functions: FunctionResolver = .empty
   ) throws(StageCompileFaults) -> StagePlan {
-    var compiler = StageCompiler(definition, stage, inCanary: isCanary ?? false, pools: pools, options)
+    var compiler = StageCompiler(definition, stage, inCanary: isCanary ?? false, pools: pools, options, functions)
+    let (responses, cors) = compiler.sharedSettings()
     let operations = compiler.operations(identity)
-    let responses = compiler.gatewayResponses()
     var table: RouteTable?
     do throws(RouteSetFaults) {
       table = try RouteTable.compile(
@@ -235,7 +252,7 @@ extension StagePlan {
     return StagePlan(
       kind: definition.kind, identity: identity, variables: compiler.variables, operations: operations.map(\.plan), routes: table,
       backends: compiler.backends, responses: responses, binaryTypes: BinaryMediaTypes(definition.binaryMediaTypes),
-      cors: definition.kind == .http ? definition.cors.map { PreflightRules($0) } : nil, remapsHeaders: options.remapsHeaders,
+      cors: cors, remapsHeaders: options.remapsHeaders,
       payloadBytesMax: options.payloadBytesMax, compressionBytesMin: definition.minimumCompressionSize, isCanary: isCanary,
       accessLog: options.accessLog.flatMap { try? AccessLogFormat($0, definition.kind) }, execution: options.execution)
   }

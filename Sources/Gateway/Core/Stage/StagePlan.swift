@@ -1,5 +1,6 @@
 // Owns a stage of an API as requests meet it: everything that its definition says, compiled. StageCompiler makes it; what a request makes
 // of it are Invocation's parts.
+import AWSWire
 import Runtime
 
 /// Where an integration's requests go.
@@ -88,12 +89,14 @@ public final class StagePlan: Sendable {
   public let execution: ExecutionLogging?
   /// Whether it has an access log of its own format.
   public var hasAccessLog: Bool { accessLog != nil }
+  /// The functions that its routes call, once per route.
+  public var functions: [FunctionReference] { operations.compactMap { $0.integration.function?.reference } }
   // As bytes, for requests.
   let apiID: [UInt8]
   let stageName: [UInt8]
   /// Without a trace, which each request brings.
   let gateway: GatewayIdentity
-  private let variableBytes: [MessageField]
+  let variableGroups: FieldGroups
   /// The values of variables whose names say that nobody is to read them, also as a query has them. What is shorter than four bytes
   /// stands everywhere by chance.
   let secrets: [[UInt8]]
@@ -122,7 +125,7 @@ public final class StagePlan: Sendable {
     apiID = Array(identity.apiID.utf8)
     gateway = GatewayIdentity(apiID: apiID[...], traceID: [])
     stageName = Array(identity.stage.utf8)
-    variableBytes = variables.map { MessageField($0.name, $0.value) }
+    variableGroups = FieldGroups(variables.map { MessageField($0.name, $0.value) })
     secrets = variables.filter { SecretName.matches($0.name) && $0.value.utf8.count >= 4 }.flatMap { variable in
       [Array(variable.value.utf8), Array(QueryText.write([MessageField("", variable.value)]).dropFirst())]
     }
@@ -130,5 +133,5 @@ public final class StagePlan: Sendable {
 
   func variable(_ name: String) -> ArraySlice<UInt8>? { variables[name].map { Array($0.utf8)[...] } }
 
-  func variable(_ name: ArraySlice<UInt8>) -> ArraySlice<UInt8>? { variableBytes.first { $0.name == name }?.value }
+  func variable(_ name: ArraySlice<UInt8>) -> ArraySlice<UInt8>? { variableGroups.fields.first { $0.name == name }?.value }
 }

@@ -1,0 +1,104 @@
+// Checks that need no compilation: which features of an operation this build lacks, and which values it still needs.
+import Runtime
+
+extension APIDefinition {
+  /// Why this build cannot serve or protect an operation. Empty if it can.
+  public func unsupportedFeatures(of operation: Operation) -> [String] {
+    unenforcedProtections(of: operation) + (operation.integration?.unsupportedService.map { [$0] } ?? [])
+  }
+
+  func unenforcedProtections(of operation: Operation) -> [String] {
+    var protections: [String] = []
+    switch operation.authorization.kind {
+    case .none: break
+    case .iam: protections.append("IAM")
+    case .custom, .cognitoUserPools, .jwt:
+      protections.append("the authorizer \"\(Shown.text(operation.authorization.authorizer ?? ""))\"")
+    }
+    if operation.apiKeyRequired && apiKeySource == .authorizer { protections.append("an API key from an authorizer") }
+    if policy != nil { protections.append("a resource policy") }
+    return protections.map { "the route is protected by \($0), which this build does not enforce" }
+  }
+
+  /// The names of the `MissingValue` markers in everything that an operation uses, each once.
+  public func missingValues(of operation: Operation) -> [String] {
+    MissingValue.names(inAny: (operation.integration?.texts ?? []) + validationTexts(of: operation))
+  }
+
+  /// The same for the settings that all routes share.
+  public var missingSharedValues: [String] {
+    var texts: [String] = binaryMediaTypes
+    if let cors { texts += cors.allowOrigins + cors.allowMethods + cors.allowHeaders + cors.exposeHeaders }
+    for response in gatewayResponses { texts += response.value.parameters.texts + response.value.templates.texts }
+    return MissingValue.names(inAny: texts)
+  }
+
+  /// The parameter names and schemas that an operation's validator checks, including referenced models.
+  private func validationTexts(of operation: Operation) -> [String] {
+    guard let validator = operation.requestValidator.flatMap({ requestValidators[$0] }) else { return [] }
+    var texts: [String] = validator.validatesParameters ? operation.requestParameters.map(\.name) : []
+    var pending: [String] = validator.validatesBody ? operation.requestModels.map(\.value) : []
+    var seen: Set<String> = []
+    while let name = pending.popLast() {
+      guard seen.insert(name).inserted, let text = models[name]?.schema.text() else { continue }
+      texts.append(text)
+      pending += text.split(separator: "#/components/schemas/").dropFirst().map { String($0.prefix { $0 != "\"" && $0 != "/" }) }
+    }
+    return texts
+  }
+}
+
+extension APIDefinition.Integration {
+  /// The name or ARN of the function that is called, as the URI has it. Nil if the integration calls no function.
+  public var functionName: String? {
+    guard kind == .aws || kind == .awsProxy, subtype == nil else { return nil }
+    return uri.flatMap { FunctionURI($0) }?.function
+  }
+
+  /// The type and the target in one line, for example `aws_proxy hello`.
+  public var summary: String {
+    guard kind != .mock else { return kind.rawValue }
+    let function = functionName.map { $0.split(separator: ":function:").last.map(String.init) ?? $0 }
+    return [kind.rawValue, function ?? subtype ?? uri].compactMap { $0 }.joined(separator: " ")
+  }
+
+  /// Nil unless the integration calls an AWS service other than Lambda's Invoke API.
+  var unsupportedService: String? {
+    guard kind == .aws || kind == .awsProxy, functionName == nil else { return nil }
+    let text = uri ?? ""
+    let end = (text.firstRange(of: ":action/") ?? text.firstRange(of: ":path/"))?.lowerBound
+    // A marker may stand for the part of the URI that would name Lambda.
+    if subtype == nil && end == nil && MissingValue.occurs(in: text) { return nil }
+    let service = subtype ?? end.flatMap { text[..<$0].split(separator: ":").last }.map(String.init) ?? text
+    return "this build does not call AWS services (\(Shown.text(service))); use a function or an HTTP integration"
+  }
+
+  /// Every text that can affect a request or a response. `credentials` is not among them, because no role is assumed.
+  var texts: [String] {
+    var texts: [String] = [uri, httpMethod, tls?.serverNameToVerify].compactMap { $0 } + cacheKeyParameters
+    if case .vpcLink(let link) = connection { texts.append(link) }
+    texts += requestParameters.texts + requestTemplates.texts
+    for response in responses { texts += [response.selectionPattern ?? ""] + response.parameters.texts + response.templates.texts }
+    for entry in responseParameters { texts += entry.value.texts }
+    return texts
+  }
+
+  /// Whether a stage variable can reach a backend or a client through this integration.
+  func uses(stageVariable name: String) -> Bool {
+    // Proxy events carry all variables, and a template can iterate over them.
+    if kind == .awsProxy { return true }
+    let templates = requestTemplates.texts + responses.flatMap(\.templates.texts)
+    return templates.contains { $0.contains("stageVariables") } || texts.contains { $0.contains("stageVariables.\(name)") }
+  }
+}
+
+extension NamedValues<String> {
+  fileprivate var texts: [String] { flatMap { [$0.name, $0.value] } }
+}
+
+extension MissingValue {
+  static func names(inAny texts: [String]) -> [String] {
+    var seen: Set<String> = []
+    return texts.flatMap { names(in: $0) }.filter { seen.insert($0).inserted }
+  }
+}

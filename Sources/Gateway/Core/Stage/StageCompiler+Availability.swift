@@ -1,0 +1,53 @@
+// Decides which routes cannot be served. They fail the compilation, or respond with 501 if the stage is tolerant.
+import Runtime
+
+extension StageCompiler {
+  /// Compiles the settings that all routes share. Call it before the operations are compiled.
+  mutating func sharedSettings() -> (responses: GatewayResponses?, cors: PreflightRules?) {
+    let before = faults.count
+    let missing = definition.missingSharedValues
+    report(missing: missing, in: "the API's CORS settings, gateway responses or binary media types", at: DocumentPointer())
+    let responses = missing.isEmpty ? gatewayResponses() : nil
+    let cors = definition.kind == .http && missing.isEmpty ? definition.cors.map { PreflightRules($0) } : nil
+    guard options.isTolerant else { return (responses, cors) }
+    sharedReasons = takeReasons(since: before)
+    return (responses ?? (try? GatewayResponses([])), cors)
+  }
+
+  /// - Returns: nil after an error, unless the stage is tolerant.
+  mutating func operation(
+    _ operation: APIDefinition.Operation, _ name: String, path: String, id: String, at pointer: DocumentPointer
+  ) -> OperationPlan? {
+    let before = faults.count
+    for key in ["", name] { if let reason = options.blockedOperations[key] { fail(pointer, reason) } }
+    // Whoever deploys a stage that is not tolerant checks its protections. `tidegate test` runs protected routes.
+    if options.isTolerant { for reason in definition.unenforcedProtections(of: operation) { fail(pointer, reason) } }
+    let used = variables.filter { MissingValue.occurs(in: $0.value) && operation.integration?.uses(stageVariable: $0.name) ?? false }
+    let missing = definition.missingValues(of: operation) + MissingValue.names(inAny: [name] + used.map(\.value))
+    report(missing: missing, in: "this route", at: pointer)
+    // Compiling a marker would only add misleading errors.
+    let plan = faults.count == before ? servedOperation(operation, name, path: path, id: id, at: pointer) : nil
+    guard options.isTolerant else { return plan }
+    let reasons = takeReasons(since: before) + sharedReasons
+    if reasons.isEmpty { return plan }
+    let summary = RouteSummary(
+      name: name, integration: operation.integration?.summary ?? "none", unavailableReason: reasons.joined(separator: "; "))
+    // The placeholder is never called: `Invocation.refusal` responds first.
+    return integration(APIDefinition.Integration(kind: .mock), at: pointer).map { placeholder in
+      OperationPlan(
+        name: name, summary: summary, resourcePath: path, resourceID: id, validator: nil, integration: placeholder,
+        admission: AdmissionRules(), isDetailed: options.details[name] ?? options.isDetailed,
+        execution: options.executions[name] ?? options.execution, caching: nil, backendCaching: nil)
+    }
+  }
+
+  private mutating func report(missing names: [String], in user: String, at pointer: DocumentPointer) {
+    for name in names { fail(pointer, "the value \"\(Shown.text(name))\" is missing for \(user); supply it under `values`") }
+  }
+
+  /// Removes the errors from `faults[start...]` and returns their messages.
+  private mutating func takeReasons(since start: Int) -> [String] {
+    defer { faults.removeSubrange(start...) }
+    return faults[start...].map(\.message)
+  }
+}

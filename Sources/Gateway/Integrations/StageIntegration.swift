@@ -1,0 +1,57 @@
+// The interface between a stage and whatever produces its responses: an HTTP backend, a mock or a function.
+import Proxy
+
+/// The backend of one operation. It is compiled with the snapshot and shared by all workers.
+protocol StageIntegration: AnyObject {
+  /// Sends a mapped request without blocking. Call it on `worker`'s thread; the sink is called there too, possibly before this returns.
+  ///
+  /// - Parameter client: the exchange on whose behalf the request is sent. It is charged with the integration's latency.
+  func start(_ request: BackendRequest, for invocation: Invocation, client: ExchangeRef, on worker: Worker, sink: any IntegrationSink)
+}
+
+/// Receives the response of an integration. A call ends with one of `complete`, `fail` and `streamEnded`, or through `httpSink`.
+protocol IntegrationSink: AnyObject {
+  /// Hands over the means to cancel the call. An integration that responds at once does not call it.
+  func attached(_ call: IntegrationCall)
+  /// The whole response, before any response mapping.
+  func complete(_ response: StageAnswer)
+  func fail(_ failure: IntegrationFailure)
+  /// The next piece of a function's streamed result.
+  func streamData(_ piece: [UInt8])
+  func streamEnded(isComplete: Bool)
+  /// The receiver of an HTTP backend's response. It works at the engine's level, so that a body can reach the client without a copy.
+  func httpSink(isHead: Bool, passesResponseCache: Bool) -> ResponseSink
+}
+
+/// Why an integration has no response.
+enum IntegrationFailure {
+  case timeout
+  case error(GatewayError)
+}
+
+/// A call in flight. It is an enumeration so that an HTTP call needs no allocation. Use it only on the thread that started it.
+enum IntegrationCall {
+  case fetch(Fetch)
+  case function(FunctionIntegration.Call)
+
+  /// Ends the call. The sink may still be called in this turn of the event loop.
+  func cancel(on worker: Worker) {
+    switch self {
+    // A fetch cannot be cancelled from within its sink, which may be the caller.
+    case .fetch(let fetch): worker.after(1) { worker.cancel(fetch) }
+    case .function(let call): call.cancel()
+    }
+  }
+
+  /// Asks for no more of the response until `resume`. The engine asks an HTTP sink instead, through `isBlocked`.
+  func pause() {
+    if case .function(let call) = self { call.pause() }
+  }
+
+  func resume(on worker: Worker) {
+    switch self {
+    case .fetch(let fetch): worker.resume(fetch)
+    case .function(let call): call.resume()
+    }
+  }
+}

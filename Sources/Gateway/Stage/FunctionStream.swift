@@ -1,0 +1,77 @@
+// Passes a function's streamed result on to the client, with back-pressure.
+import Proxy
+
+/// The state of one streamed response. Confined to its worker's thread.
+final class FunctionStream {
+  private var prelude: StreamPrelude = StreamPrelude()
+  private var hasBegun: Bool = false
+  /// The bytes that are still due, if the function has declared a length.
+  private var remaining: Int?
+  private var isPaused: Bool = false
+
+  func add(_ piece: [UInt8], to request: StageRequest) {
+    guard request.reply.isOpen else { return }
+    if hasBegun { return write(piece[...], to: request) }
+    switch prelude.add(piece) {
+    case .incomplete: break
+    case .tooLong: refuse("the first \(StreamPrelude.bytesMax) bytes of the stream have no delimiter of 8 null bytes", request)
+    case .complete(let metadata, let payload):
+      begin(metadata, request)
+      write(payload, to: request)
+    }
+  }
+
+  func end(isComplete: Bool, _ request: StageRequest) {
+    guard request.reply.isOpen else { return }
+    if !hasBegun {
+      if isComplete { return refuse("the stream has no metadata followed by a delimiter of 8 null bytes", request) }
+      return request.fail(.error(GatewayError(.default5XX, status: 502)))
+    }
+    // The client must be able to tell a broken response from a complete one.
+    if isComplete && (remaining ?? 0) == 0 { request.reply.finish() } else { request.reply.fail(.upstreamReset) }
+  }
+
+  private func refuse(_ reason: String, _ request: StageRequest) {
+    request.fail(.error(request.invocation.malformed(MalformedResult(reason), status: 500)))
+  }
+
+  // SAFETY: the engine copies the head during the call.
+  private func begin(_ metadata: ArraySlice<UInt8>, _ request: StageRequest) {
+    let (invocation, reply) = (request.invocation, request.reply)
+    let head: StageAnswer
+    do throws(GatewayError) { (head, remaining) = try invocation.streamHead(metadata: metadata) } catch {
+      return request.fail(.error(error))
+    }
+    if head.status == 204 || head.status == 304 { return request.send(head) }
+    let text = StageRequest.head(head.status, head.fields, reply.worker)
+    if head.fields.count > StageRequest.fieldsMax || text.count > StageRequest.headBytesMax { return reply.fail(.internalError) }
+    hasBegun = true
+    invocation.execution?.answers(head)
+    text.withUnsafeBytes { reply.begin($0, length: remaining) }
+    if ASCII.equals(invocation.text.method, "HEAD") { reply.finish() }
+  }
+
+  // SAFETY: the engine copies or sends the bytes during the call.
+  private func write(_ bytes: ArraySlice<UInt8>, to request: StageRequest) {
+    let reply = request.reply
+    guard hasBegun, reply.isOpen, !bytes.isEmpty else { return }
+    if let due = remaining {
+      guard bytes.count <= due else {
+        request.invocation.integrationError = "the function streamed more bytes than its Content-Length header declares"
+        return reply.fail(.upstreamMalformed)
+      }
+      remaining = due - bytes.count
+    }
+    bytes.withUnsafeBytes { bytes in
+      request.invocation.execution?.passes(bytes)
+      reply.write(bytes)
+    }
+    guard reply.isBlocked, !isPaused else { return }
+    isPaused = true
+    request.call?.pause()
+    reply.whenWritable { [self] in
+      isPaused = false
+      request.call?.resume(on: request.reply.worker)
+    }
+  }
+}
