@@ -71,6 +71,10 @@ public final class LocalReply {
   var writable: (() -> Void)?
   /// The most bytes of body that are collected; more fail the request.
   public var bodyBytesMax = Worker.localBodyBytesMax
+  /// Set by `receiveBody`: takes the request body in place of the engine's buffer.
+  var bodyReceiver: ((UnsafeRawBufferPointer) -> Void)?
+  /// Set by `pauseBody`.
+  var isBodyPaused: Bool = false
   private var gone: (() -> Void)?
   /// Called once, when the body of a held request is there to its last byte.
   private var whole: (() -> Void)?
@@ -87,6 +91,7 @@ public final class LocalReply {
     exchange = nil
     received = nil
     writable = nil
+    bodyReceiver = nil
     whole = nil
     failing = nil
   }
@@ -225,6 +230,11 @@ extension Worker {
   }
 
   func collect(_ x: ExchangeRef, _ p: Bytes, _ n: Int, end: Bool) {
+    if let held = x.pointee.reply?.takeUnretainedValue(), let receiver = held.bodyReceiver {
+      if n > 0 { receiver(UnsafeRawBufferPointer(start: p, count: n)) }
+      if end { held.tellWhole() }
+      return
+    }
     let most = x.pointee.reply?._withUnsafeGuaranteedRef { $0.bodyBytesMax } ?? Worker.localBodyBytesMax
     if x.pointee.collected.count + n > most { return fail(x, .bodyTooLarge) }
     x.pointee.collected.append(p, n, pool)

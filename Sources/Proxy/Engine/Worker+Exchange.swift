@@ -96,7 +96,8 @@ extension Worker {
   /// Whether the next hop cannot take more of the request now.
   @inline(__always)
   func requestIsBlocked(_ x: ExchangeRef) -> Bool {
-    if x.pointee.isLocal || x.pointee.responseIsComplete { return false }
+    if x.pointee.responseIsComplete { return false }
+    if x.pointee.isLocal { return x.pointee.reply?._withUnsafeGuaranteedRef { $0.isBodyPaused } ?? false }
     guard let u = x.pointee.upstream, x.pointee.requestHeadSent else { return true }
     return x.pointee.upstreamID != 0 ? x.pointee.upstreamOutput.count >= limits.streamBufferBytes : !u.pointee.output.isEmpty
   }
