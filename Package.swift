@@ -38,6 +38,7 @@ let package = Package(
     .systemLibrary(name: "CDatagram"),
     .systemLibrary(name: "CRocksDB", providers: [.apt(["librocksdb-dev"])]),
     .target(name: "CDiskHooks", linkerSettings: [.linkedLibrary("rocksdb")]),
+    .target(name: "CProcess"),
     .systemLibrary(name: "CLZ4", providers: [.apt(["liblz4-dev"])]),
     .systemLibrary(name: "CZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
     .systemLibrary(name: "CBrotli", pkgConfig: "libbrotlienc", providers: [.apt(["libbrotli-dev"])]),
@@ -54,7 +55,9 @@ let package = Package(
     .target(name: "APIModel", dependencies: ["Runtime"], swiftSettings: acrossRooms),
     .target(name: "AWSWire", dependencies: ["Runtime", "Proxy", "COpenSSL", "CZlib"], swiftSettings: acrossRooms),
     .target(name: "CloudFormation", dependencies: ["Runtime", "APIModel"], swiftSettings: acrossRooms),
-    .target(name: "Functions", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "CEpoll", "CZip"], swiftSettings: acrossRooms),
+    .target(
+      name: "Functions", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "CEpoll", "CZip", "CProcess"], swiftSettings: acrossRooms
+    ),
     .target(
       name: "Gateway", dependencies: ["Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "CPCRE2", "CZlib", "CBrotli"],
       swiftSettings: acrossRooms),
@@ -75,6 +78,7 @@ let package = Package(
     .testTarget(name: "ProxyTests", dependencies: ["Proxy"]),
     .executableTarget(name: "disk-writer", dependencies: ["Cache", "Runtime"], path: "Tests/DiskWriter", swiftSettings: acrossRooms),
     .testTarget(name: "CacheTests", dependencies: ["Cache", "disk-writer"]),
+    .testTarget(name: "FunctionsTests", dependencies: ["Functions"]),
     .testTarget(name: "GatewayTests", dependencies: ["Gateway", "Cache"]),
     .target(name: "SimulationKit", dependencies: ["Runtime", "Gossip"], path: "Tests/SimulationKit", swiftSettings: acrossRooms),
     .executableTarget(

@@ -15,7 +15,7 @@ enum House {
     "APIModel": ["Runtime"],
     "AWSWire": ["Runtime", "Proxy", "COpenSSL", "CZlib"],
     "CloudFormation": ["Runtime", "APIModel"],
-    "Functions": ["Runtime", "Proxy", "APIModel", "AWSWire", "CEpoll", "CZip", "Foundation"],
+    "Functions": ["Runtime", "Proxy", "APIModel", "AWSWire", "CEpoll", "CZip", "CProcess", "Foundation"],
     "Gateway": ["Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "CPCRE2", "CZlib", "CBrotli", "JWTKit"],
     "Node": [
       "Runtime", "Proxy", "Cache", "VTL", "Gateway", "Gossip", "CEpoll", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4", "Yams", "CYaml",
@@ -28,7 +28,7 @@ enum House {
   static let heartless: Set<String> = ["CEpoll", "CDatagram", "COpenSSL", "CNghttp2", "CCares", "CRocksDB", "CDiskHooks", "Foundation"]
 
   /// Targets of ours in another language, for what a library's C interface lacks.
-  static let bridges: Set<String> = ["CDiskHooks"]
+  static let bridges: Set<String> = ["CDiskHooks", "CProcess"]
 
   static func isSystemLibrary(_ room: String) -> Bool {
     let name = Array(room.utf8)

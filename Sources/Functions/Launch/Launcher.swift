@@ -1,0 +1,133 @@
+// Starts a function's process under a guardian, which makes sure that no descendant outlives the process or the node.
+import CProcess
+import Glibc
+import Runtime
+
+/// How to start a process of one function.
+struct LaunchPlan: Sendable {
+  /// The command that enters the sandbox and runs the arguments after it. Empty without isolation.
+  var sandbox: [String]
+  var command: [String]
+  /// As the process sees it. Nil means the scratch folder.
+  var workingFolder: String?
+  var environment: [String: String]
+  /// The limit of the process's cgroup, if the node can create one.
+  var cgroupBytes: Int
+}
+
+struct Launcher: Sendable {
+  /// The guardian, a shell script that `tg_spawn` makes a subreaper. Orphans, even those that call setsid, become its children.
+  ///
+  /// Its arguments are a scratch folder, a cgroup folder, the cgroup's limit and the command. Descriptor 4 is the lifeline, a pipe that
+  /// only the node can write to. When the node closes it or dies, the background job kills the command. When the command has ended,
+  /// the guardian kills its own children until none is left. The command runs in the foreground, because background jobs ignore SIGINT.
+  private static let guardian: String = #"""
+    scratch=$1 cgroup=$2 limit=$3
+    shift 3
+    children() { pids=; read -r pids <"/proc/$$/task/$$/children"; [ -n "$pids" ]; }
+    trap : HUP INT QUIT TERM USR1 USR2
+    [ -z "$scratch" ] || mkdir -m 700 "$scratch" 2>&1
+    if [ -n "$cgroup" ] && mkdir "$cgroup"; then
+      echo "$limit" >"$cgroup/memory.max"; echo 0 >"$cgroup/memory.swap.max"; echo 1 >"$cgroup/memory.oom.group"
+      echo 1024 >"$cgroup/pids.max"
+    fi
+    (
+      trap '' HUP TERM USR1 USR2
+      read -r self rest </proc/self/stat
+      read -r rest <&4
+      while children; do
+        for pid in $pids; do [ "$pid" = "$self" ] || kill -9 "$pid"; done
+        sleep 0.05
+      done
+      kill -9 0
+    ) >/dev/null 3<&- &
+    (
+      [ -z "$cgroup" ] || echo 0 >"$cgroup/cgroup.procs"
+      echo 500 >/proc/self/oom_score_adj
+      ulimit -c 0; ulimit -n 1024
+      exec env -i "$@" 2>&1 4<&-
+    )
+    status=$?
+    children && kill -9 $pids
+    wait
+    while children; do kill -9 $pids; sleep 0.005; done
+    [ -z "$scratch" ] || rm -rf "$scratch"
+    [ -z "$cgroup" ] || rmdir "$cgroup"
+    exit "$status"
+    """#
+
+  /// Sets the function's variables from descriptor 3 and runs the command.
+  ///
+  /// It runs last, so that variables such as LD_PRELOAD never apply to a privileged program, and no value appears in a command line.
+  private static let entry: [String] = ["/bin/sh", "-c", #". /dev/fd/3 && exec "$@" 3<&-"#, "function"]
+
+  let folder: HostFolder
+  let cgroup: MemoryCgroup?
+
+  func launch(_ plan: LaunchPlan, runtimeAPI: SocketAddress, at time: WallTime) throws(SystemFault) -> GuardedProcess {
+    let identifier: String = (0..<32).map { _ in String(Int.random(in: 0..<16), radix: 16) }.joined()
+    let scratch: String = plan.sandbox.isEmpty ? "\(folder.path)/tmp-\(identifier.prefix(12))" : ""
+    let day: String = time.rfc3339.prefix(10).split(separator: "-").joined(separator: "/")
+    var environment: [String: String] = plan.environment
+    environment["AWS_LAMBDA_RUNTIME_API"] = runtimeAPI.description
+    environment["AWS_LAMBDA_LOG_STREAM_NAME"] = "\(day)/[$LATEST]\(identifier)"
+    if !scratch.isEmpty && environment["TMPDIR"] == nil { environment["TMPDIR"] = scratch }
+    let script: String =
+      "cd \(Launcher.quoted(plan.workingFolder ?? (scratch.isEmpty ? "/tmp" : scratch))) || exit 127\nunset OLDPWD\n"
+      + environment.map { "export \($0)=\(Launcher.quoted($1))\n" }.joined()
+
+    let (output, lifeline) = (try OwnedDescriptor.pipe(), try OwnedDescriptor.pipe())
+    _ = fcntl(output.reader.number, F_SETFL, O_NONBLOCK)
+    // A function that runs as another user needs this to open /dev/stdout.
+    fchmod(output.writer.number, 0o622)
+    let null: OwnedDescriptor = try OwnedDescriptor.null()
+    let settings: [String] = [scratch, cgroup?.folder(for: identifier) ?? "", String(plan.cgroupBytes)]
+    let pid: pid_t = try ChildProcess.spawn(
+      ["/bin/sh", "-c", #"eval "$GUARDIAN""#, "tidegate-guardian"] + settings + plan.sandbox + Launcher.entry + plan.command,
+      environment: ["GUARDIAN=" + Launcher.guardian, "PATH=/usr/bin:/bin"],
+      descriptors: [null, output.writer, null, try OwnedDescriptor.memoryFile(script), lifeline.reader])
+    do {
+      let exitNotice: OwnedDescriptor = try OwnedDescriptor(tg_process_descriptor(pid), from: "pidfd_open")
+      return GuardedProcess(pid: pid, output: output.reader, exitNotice: exitNotice, lifeline: lifeline.writer)
+    } catch {
+      _ = ChildProcess.reap(pid)
+      throw error
+    }
+  }
+
+  /// Quotes text as one word of the shell.
+  private static func quoted(_ text: String) -> String {
+    let quote: UInt8 = UInt8(ascii: "'")
+    return "'" + String(decoding: text.utf8.flatMap { $0 == quote ? Array(#"'\''"#.utf8) : [$0] }, as: UTF8.self) + "'"
+  }
+}
+
+/// A running guardian and the node's ends of its pipes.
+final class GuardedProcess {
+  /// The guardian's process id. The function's processes are its descendants.
+  let pid: pid_t
+  private let outputReader: OwnedDescriptor
+  private let processDescriptor: OwnedDescriptor
+  private var lifeline: OwnedDescriptor?
+
+  /// The function's standard output and standard error. It does not block.
+  var output: Int32 { outputReader.number }
+  /// Becomes readable when the guardian has exited.
+  var exitNotice: Int32 { processDescriptor.number }
+
+  init(pid: pid_t, output: OwnedDescriptor, exitNotice: OwnedDescriptor, lifeline: OwnedDescriptor) {
+    (self.pid, outputReader, processDescriptor, self.lifeline) = (pid, output, exitNotice, lifeline)
+  }
+
+  /// Makes the guardian kill all of the function's processes and exit.
+  func cutLifeline() { lifeline = nil }
+
+  /// The last resort for a guardian that does not exit.
+  func killGroup() {
+    for member in ProcessTree(root: pid).descendants() { kill(member, SIGKILL) }
+    kill(-pid, SIGKILL)
+  }
+
+  /// Call it once, after `exitNotice` became readable. Returns the function's exit status.
+  func reap() -> Int { ChildProcess.reap(pid) }
+}

@@ -1,0 +1,79 @@
+// What /proc shows about the processes of one function: who they are, which sockets they hold and how much memory they use.
+import CProcess
+import Glibc
+import Runtime
+
+/// The descendants of a guardian.
+struct ProcessTree {
+  /// Bounds the work of one listing.
+  private static let membersMax: Int = 4096
+  private static let pageBytes: Int = sysconf(Int32(_SC_PAGESIZE))
+
+  let root: pid_t
+
+  /// Fails if the kernel lacks what the supervisor needs.
+  static func checkSupport() throws(FunctionError) {
+    let descriptor: Int32 = tg_process_descriptor(getpid())
+    if descriptor >= 0 { close(descriptor) }
+    guard descriptor >= 0, Files.mode("/proc/thread-self/children") != nil else {
+      throw FunctionError("cannot supervise functions on this kernel; they need Linux 5.3 or newer with /proc and CONFIG_PROC_CHILDREN")
+    }
+  }
+
+  /// Parents precede their children.
+  func descendants() -> [pid_t] {
+    var members: [pid_t] = [root]
+    var index: Int = 0
+    while index < members.count && members.count < ProcessTree.membersMax {
+      let folder: String = "/proc/\(members[index])/task"
+      for thread in Files.names(in: folder) {
+        members += Files.text("\(folder)/\(thread)/children").split(separator: " ").compactMap { pid_t($0) }
+      }
+      index += 1
+    }
+    return Array(members.dropFirst())
+  }
+
+  /// Whether one of the processes holds the client's end of a connection on this machine.
+  func ownsConnection(from client: SocketAddress, to server: SocketAddress) -> Bool {
+    var inode: Int64 = tg_socket_inode(client.ipv4, client.port, server.port)
+    if inode < 0 { inode = ProcessTree.listedInode(from: client, to: server) ?? 0 }
+    guard inode > 0 else { return false }
+    let link: String = "socket:[\(inode)]"
+    // A listing can miss a process while another one exits, so a miss is checked once more.
+    return (0..<2).contains { _ in
+      descendants().reversed().contains { pid in
+        Files.names(in: "/proc/\(pid)/fd").contains { Files.linkTarget("/proc/\(pid)/fd/\($0)") == link }
+      }
+    }
+  }
+
+  /// Finds a socket in the kernel's text tables. It is slower than socket diagnostics, but works where netlink is blocked.
+  static func listedInode(from client: SocketAddress, to server: SocketAddress) -> Int64? {
+    func matches(_ field: Substring, _ address: SocketAddress) -> Bool {
+      let parts: [Substring] = field.split(separator: ":")
+      // The IPv6 table lists IPv4 connections under mapped addresses.
+      guard parts.count == 2, parts[0].count == 8 || parts[0].hasPrefix("0000000000000000FFFF0000") else { return false }
+      return UInt16(parts[1], radix: 16) == address.port && UInt32(parts[0].suffix(8), radix: 16) == address.ipv4.bigEndian
+    }
+    for table in ["/proc/net/tcp", "/proc/net/tcp6"] {
+      for line in Files.text(table).split(separator: "\n") {
+        let fields: [Substring] = line.split(separator: " ")
+        if fields.count > 9, matches(fields[1], client), matches(fields[2], server), fields[9] != "0" { return Int64(fields[9]) }
+      }
+    }
+    return nil
+  }
+
+  /// Resident memory without mapped files, which the kernel can drop and which all processes of an interpreter share.
+  static func anonymousBytes(of pid: pid_t) -> Int {
+    let pages: [Int] = Files.text("/proc/\(pid)/statm").split(separator: " ", maxSplits: 3).prefix(3).compactMap { Int($0) }
+    return pages.count == 3 ? (pages[1] - pages[2]) * pageBytes : 0
+  }
+
+  /// Like `anonymousBytes`, with shared pages divided among their processes. The kernel walks the page tables for it.
+  static func proportionalAnonymousBytes(of pid: pid_t) -> Int {
+    let line: Substring? = Files.text("/proc/\(pid)/smaps_rollup").split(separator: "\n").first { $0.hasPrefix("Pss_Anon:") }
+    return line?.split(separator: " ").dropFirst().first.flatMap { Int($0) }.map { $0 << 10 } ?? anonymousBytes(of: pid)
+  }
+}

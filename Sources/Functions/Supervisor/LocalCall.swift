@@ -1,0 +1,64 @@
+// One call of a local function, shared by the caller's thread and the supervisor's.
+import AWSWire
+import Proxy
+
+/// SAFETY: (@unchecked Sendable) only the caller's thread touches `handler`. Only the supervisor's thread touches the other variables.
+final class LocalCall: FunctionCall, @unchecked Sendable {
+  let mode: FunctionRequest.Mode
+  /// The worker that receives the events. Nil if `handler` runs on the supervisor's thread.
+  let worker: Worker?
+  private let inbox: SupervisorInbox
+  private var handler: ((FunctionEvent) -> Void)?
+
+  /// Its payload is released when the call ends.
+  var request: FunctionRequest
+  var requestID: String = ""
+  /// Set while the call is queued or running.
+  var pool: FunctionPool?
+  /// Set while the function streams its response to the caller.
+  var upload: ResponseUpload?
+  /// False after a cancellation, after the last event, and for an acknowledged `Event` call.
+  var wantsEvents: Bool = true
+  var isPaused: Bool = false
+  /// Streamed bytes that the caller has not received yet.
+  var unconsumedBytes: Int = 0
+  /// The state of `CallQueue`.
+  var queuedAt: UInt64?
+  var next: LocalCall?
+  weak var previous: LocalCall?
+
+  init(_ request: FunctionRequest, inbox: SupervisorInbox, worker: Worker?, handler: @escaping (FunctionEvent) -> Void) {
+    mode = request.mode
+    self.request = request
+    self.inbox = inbox
+    self.worker = worker
+    self.handler = handler
+  }
+
+  func cancel() {
+    guard handler != nil else { return }
+    handler = nil
+    if mode != .event { inbox.post(.cancel(self)) }
+  }
+
+  func pause() { if handler != nil { inbox.post(.pause(self, true)) } }
+
+  func resume() { if handler != nil { inbox.post(.pause(self, false)) } }
+
+  /// Runs the handler. Call it on the caller's thread.
+  func deliver(_ event: FunctionEvent) {
+    guard let handler else { return }
+    if event.endsCall { self.handler = nil }
+    handler(event)
+    if case .streamData(let bytes) = event { inbox.post(.consumed(self, bytes.count)) }
+  }
+}
+
+extension FunctionEvent {
+  var endsCall: Bool {
+    switch self {
+    case .completed, .rejected, .streamEnded: true
+    case .streamBegan, .streamData: false
+    }
+  }
+}

@@ -1,0 +1,39 @@
+// Samples the memory of a function's processes, for the limit and for the REPORT line.
+import Glibc
+
+/// The sampling schedule and the peak of one process tree. Times are monotonic nanoseconds.
+struct MemoryWatch {
+  private static let busyInterval: UInt64 = 50_000_000
+  private static let idleInterval: UInt64 = 1_000_000_000
+  /// Listing the tree reads one file per thread, so it is done less often than sampling.
+  private static let rescanInterval: UInt64 = 500_000_000
+
+  /// When the next sample is due.
+  private(set) var due: UInt64
+  private(set) var peakBytes: Int = 0
+  private let tree: ProcessTree
+  private let limit: Int
+  private var members: [pid_t] = []
+  private var scanned: UInt64 = 0
+  private var sampled: UInt64
+
+  init(root: pid_t, limit: Int, now: UInt64) {
+    (tree, self.limit, sampled, due) = (ProcessTree(root: root), limit, now, now + MemoryWatch.busyInterval)
+  }
+
+  mutating func noteActivity() { due = min(due, sampled + MemoryWatch.busyInterval) }
+
+  /// Returns whether the processes are within the limit.
+  mutating func sample(now: UInt64, rescan: Bool) -> Bool {
+    if rescan || now - scanned >= MemoryWatch.rescanInterval { (members, scanned) = (tree.descendants(), now) }
+    var bytes: Int = members.reduce(0) { $0 + ProcessTree.anonymousBytes(of: $1) }
+    if bytes > limit {
+      // Forked processes share pages, which the quick sum counts once for each of them.
+      (members, scanned) = (tree.descendants(), now)
+      bytes = members.reduce(0) { $0 + ProcessTree.proportionalAnonymousBytes(of: $1) }
+    }
+    peakBytes = max(peakBytes, min(bytes, limit))
+    (sampled, due) = (now, now + MemoryWatch.idleInterval)
+    return bytes <= limit
+  }
+}

@@ -1,0 +1,111 @@
+// Receives one POST of the Runtime API: a result, a streamed result, an error, or a request that will be refused.
+import AWSWire
+import Foundation
+import Proxy
+
+/// Lives on the supervisor's thread, as long as its request.
+final class ResponseUpload {
+  enum Kind: Equatable {
+    case result, error, initError
+    /// The body is read and dropped before the refusal is sent, so that the connection stays usable.
+    case refused(RuntimeRefusal)
+  }
+
+  private static let acceptedHead: [UInt8] = Array("HTTP/1.1 202 Accepted\r\nContent-Type: application/json\r\n".utf8)
+  private static let acceptedBody: [UInt8] = Array(#"{"status":"OK"}"#.utf8)
+
+  private var kind: Kind
+  private let reply: LocalReply
+  private let process: FunctionProcess
+  /// The call whose caller receives the body as it arrives.
+  private let streamedCall: LocalCall?
+  private let contentType: String?
+  private let errorType: String?
+  /// Set by `Tidegate-Next`, with which our Node.js bootstrap requests the next event in place of a 202 and saves a round trip.
+  private let wantsNextEvent: Bool
+  private let limit: Int
+  private var body: [UInt8] = []
+  private var receivedBytes: Int = 0
+  private var isComplete: Bool = false
+
+  init(_ kind: Kind, _ request: RequestView, _ reply: LocalReply, _ process: FunctionProcess) {
+    (self.kind, self.reply, self.process) = (kind, reply, process)
+    let isStreamed: Bool =
+      kind == .result && process.call?.mode == .streamed
+      && request.only("lambda-runtime-function-response-mode")?.text.lowercased() == "streaming"
+    streamedCall = isStreamed ? process.call : nil
+    contentType = isStreamed ? request.only("content-type")?.text : nil
+    errorType = kind == .result ? nil : request.only("lambda-runtime-function-error-type")?.text
+    wantsNextEvent = request.only("tidegate-next") != nil
+    limit = isStreamed ? process.supervisor.options.limits.streamBytesMax : process.supervisor.options.limits.responseBytesMax
+  }
+
+  func start(isWhole: Bool) {
+    if kind == .result || kind == .error { process.upload = self }
+    if let call = streamedCall {
+      call.upload = self
+      process.supervisor.send(.streamBegan(requestID: call.requestID, contentType: contentType), to: call)
+    }
+    if isWhole { return complete() }
+    reply.receiveBody(receive)
+    reply.whenWhole(complete)
+    reply.whenGone { [self] in
+      // The connection also closes when the process exits, and the exit status is the better error. It follows within moments.
+      guard !isComplete else { return }
+      reply.worker.after(100_000_000) { [self] in if process.upload === self { process.fail(.truncated) } }
+    }
+  }
+
+  /// Drops the rest of the body, because its call has ended.
+  func discard() {
+    guard !isComplete else { return }
+    if case .refused = kind {} else { kind = .refused(.invalidRequestID) }
+    body = []
+    reply.pauseBody(false)
+  }
+
+  /// Reads from the function only while the caller keeps up.
+  func applyBackPressure() {
+    guard let call = streamedCall else { return }
+    reply.pauseBody(call.wantsEvents && (call.isPaused || call.unconsumedBytes >= process.supervisor.options.limits.streamWindowBytes))
+  }
+
+  private func receive(_ bytes: UnsafeRawBufferPointer) {
+    if case .refused = kind { return }
+    receivedBytes += bytes.count
+    if receivedBytes > limit {
+      let wasInitError: Bool = kind == .initError
+      kind = .refused(.tooLarge)
+      return wasInitError ? process.fail(.responseTooLarge(limit: limit)) : process.endCall(failure: .responseTooLarge(limit: limit))
+    }
+    guard let call = streamedCall else { return body.append(contentsOf: bytes) }
+    guard call.wantsEvents else { return }
+    call.unconsumedBytes += bytes.count
+    process.supervisor.send(.streamData(Array(bytes)), to: call)
+    applyBackPressure()
+  }
+
+  private func complete() {
+    isComplete = true
+    switch kind {
+    case .refused(let refusal): return reply.refuse(refusal)
+    case .result: process.endCall(result: body, failure: trailerFailure())
+    case .error: process.endCall(failure: reportedFailure())
+    case .initError: if process.state == .starting { process.fail(reportedFailure()) }
+    }
+    // The engine holds this object until the response is sent, which may take as long as the process is idle.
+    body = []
+    if wantsNextEvent && process.state == .finishing { return process.requestEvent(reply) }
+    reply.send(status: 202, head: ResponseUpload.acceptedHead, body: ResponseUpload.acceptedBody)
+  }
+
+  private func reportedFailure() -> InvocationFailure { body.isEmpty ? .reported(type: errorType ?? "Runtime.Unknown") : .reported(body) }
+
+  /// A function that fails after it began to stream reports the error in trailers.
+  private func trailerFailure() -> InvocationFailure? {
+    let trailers: [(name: String, value: String)] = reply.requestTrailers
+    func value(_ name: String) -> String? { trailers.first { $0.name.lowercased() == name && !$0.value.isEmpty }?.value }
+    if let document = value("lambda-runtime-function-error-body").flatMap({ Data(base64Encoded: $0) }) { return .reported(Array(document)) }
+    return value("lambda-runtime-function-error-type").map { .reported(type: $0) }
+  }
+}

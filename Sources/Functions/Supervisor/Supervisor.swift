@@ -1,0 +1,154 @@
+// The thread that owns all function processes: it runs the commands of other threads, the timer, and the delivery of results.
+import AWSWire
+import CEpoll
+import Foundation
+import Proxy
+import Runtime
+
+/// SAFETY: (@unchecked Sendable) other threads use only `inbox`, `start` and `waitUntilStopped`. The rest belongs to the worker's thread.
+final class Supervisor: @unchecked Sendable {
+  static let stopping: FunctionRejection = .unavailable(reason: "the node is shutting down")
+
+  private struct Delivery: Sendable {
+    let call: LocalCall
+    let event: FunctionEvent
+  }
+
+  private final class TurnEnd: TurnObserver {
+    weak var supervisor: Supervisor?
+
+    override func turnEnds() { supervisor?.flush() }
+  }
+
+  let options: FunctionHostOptions
+  let launcher: Launcher
+  let worker: Worker
+  let inbox: SupervisorInbox = SupervisorInbox()
+  let api: RuntimeAPI = RuntimeAPI()
+  var head: InvocationHead = InvocationHead(random: .fromSystem())
+  /// For reading the output of processes.
+  var readBuffer: [UInt8] = [UInt8](repeating: 0, count: 64 << 10)
+  /// The size of the payloads in all queues.
+  var queuedBytes: Int = 0
+  private(set) var isStopping: Bool = false
+
+  private let running: DispatchGroup = DispatchGroup()
+  /// The pools that are active or have work.
+  private var pools: [ObjectIdentifier: FunctionPool] = [:]
+  private var changedPools: [FunctionPool] = []
+  /// The events of this turn, by the worker that receives them.
+  private var outbox: [(worker: Worker?, deliveries: [Delivery])] = []
+  private var timer: (alarm: UInt64, due: UInt64)?
+
+  var wallTime: WallTime { SystemTime().wall() }
+
+  init(_ options: FunctionHostOptions, launcher: Launcher) throws(FunctionError) {
+    self.options = options
+    self.launcher = launcher
+    var random: SeededRandom = .fromSystem()
+    do {
+      worker = try Worker(
+        WorkerOptions(index: 0, count: 1, seed: random.next(), cells: MetricCells(), metrics: EngineMetrics(MetricRegistry())))
+    } catch {
+      throw FunctionError("cannot start the supervisor of functions: \(error)")
+    }
+  }
+
+  func start() {
+    let turnEnd: TurnEnd = TurnEnd()
+    turnEnd.supervisor = self
+    worker.observe(turnEnd)
+    worker.post { [api] in $0.adopt(api.snapshot, listings: []) }
+    let takeCommands: @Sendable (Worker) -> Void = { [self] _ in inbox.take().forEach(run) }
+    inbox.open { [worker] in worker.post(takeCommands) }
+    running.enter()
+    // The thread inherits this mask, so it never receives a signal that the node waits for elsewhere.
+    var (blocked, previous): (sigset_t, sigset_t) = (sigset_t(), sigset_t())
+    sigfillset(&blocked)
+    for fault in [SIGSEGV, SIGBUS, SIGILL, SIGFPE, SIGTRAP, SIGABRT] { sigdelset(&blocked, fault) }
+    pthread_sigmask(SIG_BLOCK, &blocked, &previous)
+    Thread.detachNewThread { [self] in
+      _ = tg_name_thread("functions")
+      worker.run()
+      running.leave()
+    }
+    pthread_sigmask(SIG_SETMASK, &previous, nil)
+  }
+
+  func waitUntilStopped() { running.wait() }
+
+  /// Sends an event to the caller at the end of this turn.
+  func send(_ event: FunctionEvent, to call: LocalCall) {
+    guard call.wantsEvents else { return }
+    call.wantsEvents = !event.endsCall
+    let delivery: Delivery = Delivery(call: call, event: event)
+    if let index = outbox.firstIndex(where: { $0.worker === call.worker }) {
+      outbox[index].deliveries.append(delivery)
+    } else {
+      outbox.append((call.worker, [delivery]))
+    }
+  }
+
+  /// Publishes the pool's status at the end of this turn.
+  func noteChange(of pool: FunctionPool) {
+    guard !pool.isChanged else { return }
+    pool.isChanged = true
+    changedPools.append(pool)
+  }
+
+  /// Makes sure that every pool's `tick` runs at `due` or earlier.
+  func wake(by due: UInt64) {
+    guard due < timer?.due ?? .max else { return }
+    if let timer { worker.cancel(alarm: timer.alarm) }
+    let alarm: UInt64 = worker.after(max(due, worker.now + 1) - worker.now) { [unowned self] in
+      timer = nil
+      for pool in pools.values { pool.tick() }
+    }
+    timer = (alarm, due)
+  }
+
+  private func run(_ command: SupervisorCommand) {
+    switch command {
+    case .invoke(let call, let pool):
+      guard !isStopping else { return send(.rejected(Supervisor.stopping), to: call) }
+      if !pool.isActive { pools[ObjectIdentifier(pool)] = pool }
+      pool.submit(call)
+    case .cancel(let call):
+      call.wantsEvents = false
+      if call.queuedAt != nil { call.pool?.drop(call) }
+      call.upload?.applyBackPressure()
+    case .pause(let call, let isPaused):
+      call.isPaused = isPaused
+      call.upload?.applyBackPressure()
+    case .consumed(let call, let count):
+      call.unconsumedBytes -= count
+      call.upload?.applyBackPressure()
+    case .activate(let active):
+      guard !isStopping else { return }
+      let identifiers: Set<ObjectIdentifier> = Set(active.map { ObjectIdentifier($0) })
+      for pool in active { pools[ObjectIdentifier(pool)] = pool }
+      for (identifier, pool) in pools { pool.setActive(identifiers.contains(identifier)) }
+    case .shutdown:
+      isStopping = true
+      inbox.close()
+      inbox.take().forEach(run)
+      for pool in pools.values { pool.shutDown() }
+    }
+  }
+
+  /// Statuses are published before results, so that a caller never sees its finished call as running.
+  private func flush() {
+    for pool in changedPools {
+      pool.isChanged = false
+      pool.publishStatus()
+      if pool.isUnused { pools[ObjectIdentifier(pool)] = nil }
+    }
+    changedPools.removeAll(keepingCapacity: true)
+    for (worker, deliveries) in outbox {
+      let deliver: @Sendable (Worker) -> Void = { _ in for delivery in deliveries { delivery.call.deliver(delivery.event) } }
+      if let worker { worker.post(deliver) } else { deliver(self.worker) }
+    }
+    outbox.removeAll(keepingCapacity: true)
+    if isStopping && pools.isEmpty { worker.stop() }
+  }
+}
