@@ -8,6 +8,13 @@ public final class NameResolver {
   private let servers: String?
   private var resolver: Resolver?
   private var alarm: UInt64 = 0
+  private static let configurationPath: String = "/etc/resolv.conf"
+  private static let configurationInterval: UInt64 = 1_000_000_000
+  /// The file as `resolver` read it.
+  private var configuration: FileSignature?
+  private var configurationAlarm: UInt64 = 0
+  /// Called after a changed /etc/resolv.conf has taken effect.
+  var onConfigurationChange: () -> Void = {}
 
   /// - Parameter servers: as for `Resolver`; nil: the system's.
   public init(worker: Worker, limits: ResolverLimits = ResolverLimits(), servers: String? = nil) {
@@ -17,10 +24,15 @@ public final class NameResolver {
   }
 
   /// Asks for a name; `completion` is called once, in a later turn of the loop, or never after `stop`.
-  public func resolve(_ name: String, port: UInt16, kind: ResolveKind, completion: @escaping Resolver.Completion) {
+  public func resolve(_ name: String, port: UInt16, kind: ResolveKind, family: DNSFamily = .any, completion: @escaping Resolver.Completion)
+  {
     do throws(ResolveFailure) {
-      if resolver == nil { resolver = try open() }
-      resolver?.resolve(name, port: port, kind: kind, now: worker.now, completion: completion)
+      if resolver == nil {
+        configuration = FileSignature(path: NameResolver.configurationPath)
+        resolver = try open()
+        if servers == nil { watchConfiguration() }
+      }
+      resolver?.resolve(name, port: port, kind: kind, family: family, now: worker.now, completion: completion)
       arm()
     } catch {
       let failure = ResolveFailure(kind: error.kind, name: name, retryAfterNanoseconds: error.retryAfterNanoseconds)
@@ -31,7 +43,21 @@ public final class NameResolver {
   /// Ends all questions without an answer. Call on the worker's thread, before it ends.
   public func stop() {
     worker.cancel(alarm: alarm)
+    worker.cancel(alarm: configurationAlarm)
     resolver = nil
+  }
+
+  /// c-ares reads the file only when a channel is created.
+  private func watchConfiguration() {
+    configurationAlarm = worker.after(NameResolver.configurationInterval) { [weak self] in
+      guard let self else { return }
+      watchConfiguration()
+      let current = FileSignature(path: NameResolver.configurationPath)
+      guard current != configuration, (try? resolver?.reloadConfiguration(now: worker.now)) != nil else { return }
+      configuration = current
+      arm()
+      onConfigurationChange()
+    }
   }
 
   private func open() throws(ResolveFailure) -> Resolver {

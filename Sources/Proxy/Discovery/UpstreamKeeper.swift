@@ -25,6 +25,7 @@ public final class UpstreamKeeper {
   private var listed: [(description: EndpointDescription, address: UpstreamListing.Address)] = []
   private let checker: HealthChecker?
   private var isStopped = false
+  private static let unroutableTTLSeconds: UInt32 = 2
   /// The listing has changed; not called for the first.
   var onChange: (UpstreamKeeper) -> Void = { _ in }
   var onEvent: (UpstreamEvent) -> Void = { _ in }
@@ -39,7 +40,7 @@ public final class UpstreamKeeper {
     sources = options.endpoints.map(EndpointSource.init)
     for source in sources where !source.isLiteral {
       if let known = predecessor?.sources.first(where: { $0.asksAs(source) }) {
-        source.endpoints = known.endpoints
+        source.endpoints = known.endpoints.filter { options.dnsFamily.includes($0.address) }
         source.isAnswered = known.isAnswered
         source.failure = known.failure
       }
@@ -95,10 +96,19 @@ public final class UpstreamKeeper {
 
   // MARK: names
 
+  /// Resolves the names now instead of when their TTL ends.
+  func resolveAgain() {
+    for source in sources where source.alarm != 0 {
+      worker.cancel(alarm: source.alarm)
+      ask(source)
+    }
+  }
+
   private func ask(_ source: EndpointSource) {
     if isStopped { return }
+    source.alarm = 0
     let kind: ResolveKind = source.options.isService ? .service : .address
-    resolver.resolve(source.options.host, port: source.options.port, kind: kind) { [weak self] result in
+    resolver.resolve(source.options.host, port: source.options.port, kind: kind, family: options.dnsFamily) { [weak self] result in
       guard let self, !isStopped else { return }
       answered(source, result)
     }
@@ -109,9 +119,12 @@ public final class UpstreamKeeper {
     let failedBefore = source.failure != nil
     switch result {
     case .success(let resolution):
-      source.endpoints = resolution.endpoints
+      // If no address has a route, all stay listed so that requests report the reason. The name is then resolved again soon, because
+      // the query for the usable family may have failed.
+      let routable = resolution.endpoints.filter { RouteProbe.hasRoute(to: $0.address) }
+      source.endpoints = routable.isEmpty ? resolution.endpoints : routable
       source.failure = nil
-      wait = UInt64(resolution.ttlSeconds) * 1_000_000_000
+      wait = UInt64(min(resolution.ttlSeconds, routable.isEmpty ? UpstreamKeeper.unroutableTTLSeconds : .max)) * 1_000_000_000
       if failedBefore { onEvent(.resolvedAgain(source.options.host)) }
     case .failure(let failure):
       source.failure = failure

@@ -29,6 +29,9 @@ public final class UpstreamRegistry {
   public init(worker: Worker, resolverLimits: ResolverLimits = ResolverLimits(), nameServers: String? = nil) {
     self.worker = worker
     resolver = NameResolver(worker: worker, limits: resolverLimits, servers: nameServers)
+    resolver.onConfigurationChange = { [weak self] in
+      for keeper in self?.keepers ?? [] { keeper.resolveAgain() }
+    }
   }
 
   /// Makes these the node's upstreams.

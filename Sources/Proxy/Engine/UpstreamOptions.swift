@@ -51,6 +51,8 @@ public struct UpstreamOptions: Sendable {
   /// Names these settings: equal for an upstream that a reload left alone, whose pool then lives on.
   public var fingerprint: UInt64 = 0
   public var endpoints: [EndpointOptions]
+  /// Applies to names; an endpoint that is an address is always used.
+  public var dnsFamily: DNSFamily = .any
   public var speaksHTTP2 = false
   public var tls: TLSClientContext?
   /// Name for SNI and verification; nil: the endpoint's host.

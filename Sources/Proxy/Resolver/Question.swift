@@ -3,6 +3,16 @@ import CCares
 import Glibc
 import Runtime
 
+/// One lookup of a host's addresses.
+struct AddressLookup {
+  let host: String
+  var family: DNSFamily
+  /// The SRV record that names the host.
+  var service: ServiceRecord?
+  /// Asks for one family that the host had before and that the answer for both families lacked.
+  var isRecheck: Bool = false
+}
+
 /// State of one open question.
 final class Question {
   let key: ResolveKey
@@ -14,10 +24,17 @@ final class Question {
   private(set) var failure: ResolveFailureKind?
   private var endpoints: [ResolvedEndpoint] = []
   private var ttlSeconds = UInt32.max
+  /// Its channel is being destroyed: callbacks must not touch the resolver.
+  var isCancelled: Bool = false
+  private(set) var addressesByHost: [String: [SocketAddress]] = [:]
+  /// `addressesByHost` of the last successful answer.
+  private let previous: [String: [SocketAddress]]
+  private var hasFreshAddress: Bool = false
 
-  init(key: ResolveKey, resolver: Resolver) {
+  init(key: ResolveKey, resolver: Resolver, previous: [String: [SocketAddress]]) {
     self.key = key
     self.resolver = resolver
+    self.previous = previous
   }
 
   /// The first failure is the one that is told.
@@ -25,12 +42,30 @@ final class Question {
     if failure == nil { failure = kind }
   }
 
-  /// One look-up of addresses came back.
-  func addresses(status: Int32, result: UnsafeMutablePointer<ares_addrinfo>?, service: ServiceRecord?) {
-    open -= 1
-    guard status == AresStatus.success, let result else { return failed(ResolveFailureKind(status)) }
+  /// Takes the result of one lookup. A host keeps its previous addresses if the name servers fail, but not if they deny having any.
+  ///
+  /// c-ares reports success when either of the A and AAAA queries succeeds. A family that has disappeared is therefore looked up again
+  /// on its own, to tell a failed query from deleted records.
+  /// - Returns: those further lookups.
+  func addresses(status: Int32, result: UnsafeMutablePointer<ares_addrinfo>?, of lookup: AddressLookup) -> [AddressLookup] {
+    let known = (previous[lookup.host] ?? []).filter(lookup.family.includes)
+    guard status == AresStatus.success, let result else {
+      let kind = ResolveFailureKind(status)
+      let isDenied = kind == .noSuchName || kind == .noData
+      if !isDenied { for address in known { add(address, ttl: resolver.limits.partialTTLSecondsMax, lookup) } }
+      if !isDenied || !lookup.isRecheck { failed(kind) }
+      return []
+    }
+    let found = take(result, lookup)
+    guard lookup.family == .any else { return [] }
+    return [DNSFamily.ipv4, .ipv6].filter { known.contains(where: $0.includes) && !found.contains(where: $0.includes) }
+      .map { AddressLookup(host: lookup.host, family: $0, service: lookup.service, isRecheck: true) }
+  }
+
+  private func take(_ result: UnsafeMutablePointer<ares_addrinfo>, _ lookup: AddressLookup) -> [SocketAddress] {
+    var found: [SocketAddress] = []
     // An answer is as old as the shortest-lived link of its chain: the service record, the aliases, the address itself.
-    var chain = service?.ttlSeconds ?? .max
+    var chain = lookup.service?.ttlSeconds ?? .max
     var alias = result.pointee.cnames
     while let link = alias {
       chain = min(chain, UInt32(clamping: link.pointee.ttl))
@@ -39,21 +74,31 @@ final class Question {
     var node = result.pointee.nodes
     while let entry = node {
       node = entry.pointee.ai_next
-      guard let raw = entry.pointee.ai_addr,
-        let address = SocketAddress(UnsafePointer(raw), length: entry.pointee.ai_addrlen), endpoints.count < resolver.limits.endpointsMax
+      guard let raw = entry.pointee.ai_addr, let address = SocketAddress(UnsafePointer(raw), length: entry.pointee.ai_addrlen),
+        lookup.family.includes(address)
       else { continue }
-      let ttl = min(chain, UInt32(clamping: entry.pointee.ai_ttl))
-      ttlSeconds = min(ttlSeconds, ttl)
-      endpoints.append(
-        ResolvedEndpoint(
-          address: address.withPort(service?.port ?? key.port), priority: service?.priority ?? 0, weight: service?.weight ?? 1,
-          ttlSeconds: resolver.limits.clamp(ttl)))
+      found.append(address)
+      hasFreshAddress = true
+      add(address, ttl: min(chain, UInt32(clamping: entry.pointee.ai_ttl)), lookup)
     }
+    return found
   }
 
-  /// - Returns: nil when there is no endpoint.
+  private func add(_ address: SocketAddress, ttl: UInt32, _ lookup: AddressLookup) {
+    guard endpoints.count < resolver.limits.endpointsMax else { return }
+    let service = lookup.service
+    ttlSeconds = min(ttlSeconds, ttl)
+    // Several SRV records may name one host.
+    if addressesByHost[lookup.host]?.contains(address) != true { addressesByHost[lookup.host, default: []].append(address) }
+    endpoints.append(
+      ResolvedEndpoint(
+        address: address.withPort(service?.port ?? key.port), priority: service?.priority ?? 0, weight: service?.weight ?? 1,
+        ttlSeconds: resolver.limits.clamp(ttl)))
+  }
+
+  /// - Returns: nil when no lookup returned an address.
   func resolution(_ limits: ResolverLimits) -> Resolution? {
-    guard !endpoints.isEmpty else { return nil }
+    guard hasFreshAddress else { return nil }
     var ttl = limits.clamp(ttlSeconds)
     if failure != nil { ttl = min(ttl, limits.partialTTLSecondsMax) }
     return Resolution(endpoints: Question.ordered(endpoints), ttlSeconds: ttl)

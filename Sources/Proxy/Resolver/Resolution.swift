@@ -9,6 +9,18 @@ public enum ResolveKind: Sendable, Hashable {
   case service
 }
 
+/// Which address records of a name are used.
+public enum DNSFamily: Sendable, Hashable {
+  /// A and AAAA.
+  case any
+  case ipv4
+  case ipv6
+
+  init(of address: SocketAddress) { self = address.isIPv4 ? .ipv4 : .ipv6 }
+
+  func includes(_ address: SocketAddress) -> Bool { self == .any || self == DNSFamily(of: address) }
+}
+
 /// One place to connect to.
 public struct ResolvedEndpoint: Sendable, Hashable {
   public let address: SocketAddress

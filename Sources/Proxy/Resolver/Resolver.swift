@@ -15,10 +15,13 @@ public final class Resolver {
   public typealias Watch = (Int32, Bool, Bool) -> Void
 
   public let limits: ResolverLimits
-  private let channel: ares_channel
+  private var channel: ares_channel
+  private let servers: String?
   private let watch: WatchBox
   private var failures: FailureMemory
   private var open: [ResolveKey: Question] = [:]
+  /// The addresses of each host in the last successful answer to a query. They stand in for a lookup that fails.
+  private var lastGood: [ResolveKey: [String: [SocketAddress]]] = [:]
   /// Completions whose turn comes with the next `process` or `processTimeouts`.
   private var finished: [(Completion, Result<Resolution, ResolveFailure>)] = []
   /// As last given by the owner; monotonic nanoseconds.
@@ -28,9 +31,17 @@ public final class Resolver {
   ///   - servers: name servers as `127.0.0.1:53,[::1]:53` instead of those in /etc/resolv.conf.
   ///   - watch: see `Watch`; runs inside this object's calls, must not call back into it.
   public init(limits: ResolverLimits = ResolverLimits(), servers: String? = nil, watch: @escaping Watch) throws(ResolveFailure) {
+    let box = WatchBox(watch)
+    channel = try Resolver.makeChannel(limits, servers, box)
+    self.servers = servers
+    self.watch = box
+    self.limits = limits
+    failures = FailureMemory(namesMax: limits.failuresMax)
+  }
+
+  private static func makeChannel(_ limits: ResolverLimits, _ servers: String?, _ box: WatchBox) throws(ResolveFailure) -> ares_channel {
     let trouble = ResolveFailure(kind: .system, name: servers ?? "/etc/resolv.conf", retryAfterNanoseconds: FailureMemory.longest)
     guard Resolver.libraryStatus == AresStatus.success else { throw trouble }
-    let box = WatchBox(watch)
     var options = ares_options()
     options.timeout = limits.timeoutMilliseconds
     options.tries = limits.tries
@@ -47,14 +58,31 @@ public final class Resolver {
       ares_destroy(made)
       throw trouble
     }
-    channel = made
-    self.watch = box
-    self.limits = limits
+    return made
+  }
+
+  /// Reads the system's resolver configuration again, forgets recent failures and restarts the open queries.
+  /// - Parameter now: monotonic nanoseconds.
+  /// - Throws: if the configuration cannot be read. The previous one then stays in use.
+  func reloadConfiguration(now: UInt64) throws(ResolveFailure) {
+    let fresh = try Resolver.makeChannel(limits, servers, watch)
+    let interrupted = Array(open.values)
+    for question in interrupted { question.isCancelled = true }
+    open = [:]
+    ares_destroy(channel)
+    channel = fresh
     failures = FailureMemory(namesMax: limits.failuresMax)
+    for question in interrupted {
+      let key = question.key
+      for completion in question.completions {
+        resolve(key.name, port: key.port, kind: key.kind, family: key.family, now: now, completion: completion)
+      }
+    }
   }
 
   /// Open questions end without their completions being called.
   deinit {
+    for question in open.values { question.isCancelled = true }
     ares_destroy(channel)
     withExtendedLifetime(watch) {}
   }
@@ -74,10 +102,11 @@ public final class Resolver {
   ///   - now: monotonic nanoseconds.
   ///   - completion: called once, on this thread, from `process` or `processTimeouts`.
   public func resolve(
-    _ name: String, port: UInt16, kind: ResolveKind = .address, now: UInt64, completion: @escaping Completion
+    _ name: String, port: UInt16, kind: ResolveKind = .address, family: DNSFamily = .any, now: UInt64,
+    completion: @escaping Completion
   ) {
     self.now = now
-    let key = ResolveKey(name: name, port: kind == .service ? 0 : port, kind: kind)
+    let key = ResolveKey(name: name, port: kind == .service ? 0 : port, kind: kind, family: family)
     if kind == .address, let literal = SocketAddress(host: name, port: port) {
       let endpoint = ResolvedEndpoint(address: literal, priority: 0, weight: 1, ttlSeconds: limits.ttlSecondsMax)
       finished.append((completion, .success(Resolution(endpoints: [endpoint], ttlSeconds: limits.ttlSecondsMax))))
@@ -91,11 +120,11 @@ public final class Resolver {
     } else if name.isEmpty || name.utf8.count > 254 || name.utf8.contains(0) {
       finished.append((completion, .failure(failures.failed(key, .badName, now: now))))
     } else {
-      let question = Question(key: key, resolver: self)
+      let question = Question(key: key, resolver: self, previous: lastGood[key] ?? [:])
       question.completions.append(completion)
       open[key] = question
       switch kind {
-      case .address: askAddresses(question, name: name, service: nil)
+      case .address: askAddresses(question, AddressLookup(host: name, family: family))
       case .service: askService(question)
       }
     }
@@ -132,20 +161,24 @@ public final class Resolver {
 
   // MARK: Questions
 
-  private func askAddresses(_ question: Question, name: String, service: ServiceRecord?) {
+  private func askAddresses(_ question: Question, _ lookup: AddressLookup) {
     var hints = ares_addrinfo_hints()
-    hints.ai_family = AF_UNSPEC
+    switch lookup.family {
+    case .any: hints.ai_family = AF_UNSPEC
+    case .ipv4: hints.ai_family = AF_INET
+    case .ipv6: hints.ai_family = AF_INET6
+    }
     hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
     // Sorting by RFC 6724 would open a socket towards each address; the pool judges endpoints by how they answer.
     hints.ai_flags = ARES_AI_NOSORT
     question.open += 1
-    let leg = Unmanaged.passRetained(Leg(question: question, service: service))
-    ares_getaddrinfo(channel, name, nil, &hints, Resolver.onAddresses, leg.toOpaque())
+    let leg = Unmanaged.passRetained(Leg(question: question, lookup: lookup))
+    ares_getaddrinfo(channel, lookup.host, nil, &hints, Resolver.onAddresses, leg.toOpaque())
   }
 
   private func askService(_ question: Question) {
     question.open += 1
-    let leg = Unmanaged.passRetained(Leg(question: question, service: nil))
+    let leg = Unmanaged.passRetained(Leg(question: question, lookup: nil))
     ares_search(channel, question.key.name, 1, 33, Resolver.onService, leg.toOpaque())  // class IN, type SRV
   }
 
@@ -155,16 +188,18 @@ public final class Resolver {
     // SAFETY: `argument` is the leg retained for exactly this one call; c-ares calls back once for each question.
     let leg = Unmanaged<Leg>.fromOpaque(argument).takeRetainedValue()
     // The resolver is being torn down: it must not be touched any more.
-    guard status != AresStatus.destruction else { return }
-    leg.question.addresses(status: status, result: result, service: leg.service)
-    leg.question.resolver.closeIfDone(leg.question)
+    guard status != AresStatus.destruction, !leg.question.isCancelled, let lookup = leg.lookup else { return }
+    let question = leg.question
+    for recheck in question.addresses(status: status, result: result, of: lookup) { question.resolver.askAddresses(question, recheck) }
+    question.open -= 1
+    question.resolver.closeIfDone(question)
   }
 
   private static let onService: ares_callback = { argument, status, _, bytes, count in
     guard let argument else { return }
     // SAFETY: as in `onAddresses`.
     let leg = Unmanaged<Leg>.fromOpaque(argument).takeRetainedValue()
-    guard status != AresStatus.destruction else { return }
+    guard status != AresStatus.destruction, !leg.question.isCancelled else { return }
     let question = leg.question
     let resolver = question.resolver
     if status == AresStatus.success, let bytes {
@@ -172,7 +207,7 @@ public final class Resolver {
       let records = ServiceAnswer.records(Array(UnsafeBufferPointer(start: bytes, count: Int(count))))
       if records == nil { question.failed(.badAnswer) }
       for record in records ?? [] where !record.target.isEmpty {
-        resolver.askAddresses(question, name: record.target, service: record)
+        resolver.askAddresses(question, AddressLookup(host: record.target, family: question.key.family, service: record))
       }
     } else {
       question.failed(ResolveFailureKind(status))
@@ -187,6 +222,8 @@ public final class Resolver {
     let result: Result<Resolution, ResolveFailure>
     if let resolution = question.resolution(limits) {
       failures.succeeded(question.key)
+      if lastGood[question.key] == nil && lastGood.count >= limits.questionsMax { lastGood.remove(at: lastGood.startIndex) }
+      lastGood[question.key] = question.addressesByHost
       result = .success(resolution)
     } else {
       result = .failure(failures.failed(question.key, question.failure ?? .noData, now: now))
@@ -198,10 +235,11 @@ public final class Resolver {
 /// What one call of c-ares carries back.
 private final class Leg {
   let question: Question
-  let service: ServiceRecord?
+  /// Nil for the query for SRV records.
+  let lookup: AddressLookup?
 
-  init(question: Question, service: ServiceRecord?) {
+  init(question: Question, lookup: AddressLookup?) {
     self.question = question
-    self.service = service
+    self.lookup = lookup
   }
 }

@@ -105,7 +105,9 @@ public final class TLSClientContext: @unchecked Sendable {
     return session
   }
 
-  private func name(_ session: OpaquePointer, _ serverName: String) -> Bool {
+  private func name(_ session: OpaquePointer, _ host: String) -> Bool {
+    // The final dot of an absolute name appears neither in SNI (RFC 6066 §3) nor in certificates.
+    let serverName = host.hasSuffix(".") ? String(host.dropLast()) : host
     if serverName.isEmpty || serverName.utf8.contains(0) { return false }
     if let address = a2i_IPADDRESS(serverName) {
       ASN1_OCTET_STRING_free(address)

@@ -20,7 +20,8 @@ enum TLSContext {
     "ECDHE-ECDSA-AES128-GCM-SHA256:ECDHE-RSA-AES128-GCM-SHA256:ECDHE-ECDSA-AES256-GCM-SHA384:ECDHE-RSA-AES256-GCM-SHA384:"
     + "ECDHE-ECDSA-CHACHA20-POLY1305:ECDHE-RSA-CHACHA20-POLY1305"
   static let tls13Ciphers = "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
-  static let groups = "X25519:P-256"
+  /// In TLS 1.2 this list also limits the curves of certificates (RFC 8422 §5.1).
+  static let groups = "X25519:P-256:P-384:P-521:X448"
 
   /// An `SSL_CTX` that the caller owns.
   static func make(server: Bool, minVersion: TLSVersion) throws(TLSFault) -> OpaquePointer {
@@ -39,6 +40,8 @@ enum TLSContext {
       SSL_CTX_free(context)
       throw .queued(.configuration, "OpenSSL refuses the TLS settings")
     }
+    // Every certificate in a trust file is a trust anchor, whether or not it is a root (RFC 5280 §6.1.1).
+    X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), UInt(X509_V_FLAG_PARTIAL_CHAIN))
     // Without this a key under a passphrase would ask the terminal, and a service would hang.
     SSL_CTX_set_default_passwd_cb(context) { _, _, _, _ in 0 }
     return context

@@ -5,6 +5,7 @@ struct ResolveKey: Hashable, Sendable {
   let name: String
   let port: UInt16
   let kind: ResolveKind
+  var family: DNSFamily = .any
 }
 
 /// Failures by question, each resting twice as long as the one before. Bounded.
