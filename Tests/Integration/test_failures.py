@@ -55,7 +55,7 @@ class Ends(GatewayTestCase):
             "a space before the colon": ok + b"X : a\r\nContent-Length: 2\r\n\r\nok",
             "a NUL": ok + b"X: a\x00b\r\nContent-Length: 2\r\n\r\nok",
             "a bare CR": ok + b"X: a\rb\r\nContent-Length: 2\r\n\r\nok",
-            "a bare LF": ok + b"X: a\nSet-Cookie: evil=1\r\nContent-Length: 2\r\n\r\nok",
+            "a second length behind a bare LF": ok + b"X: a\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nok",
             "a head without end": ok + b"X: y\r\n" * 50_000,
             "a head of one long field": ok + b"X: " + b"y" * 500_000,
         }.items():

@@ -16,7 +16,7 @@ import Testing
       configuration.admin == .init(listen: .init(host: "127.0.0.1", port: 9901), token: nil, readToken: nil, tls: nil, accessKeys: []))
     #expect(configuration.upstreams.isEmpty && configuration.apis.isEmpty && configuration.cluster == nil)
     #expect(configuration.log == .init(access: nil, level: .info))
-    #expect(configuration.limits.targetBytes == 8192)
+    #expect(configuration.limits.targetBytes == 10_240)
     #expect(configuration.limits.headerBytes == 65_536)
     #expect(configuration.limits.headerCount == 128)
     #expect(configuration.limits.bodyBytes == 0)

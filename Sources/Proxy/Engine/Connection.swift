@@ -67,6 +67,8 @@ struct Connection {
   /// The other end has proved to be another node.
   var isPeerLink = false
   var writeClosed = false
+  /// Upstream: a response head had bare LF line ends. The connection is not reused.
+  var sentBareLF: Bool = false
   /// A first request has been parsed: prior-knowledge HTTP/2 can no longer begin.
   var hasSpoken = false
   /// Part of a head has come: its deadline is set and is not moved by further parts.
@@ -99,6 +101,12 @@ struct Connection {
   var nextIdle: ConnectionRef?
   /// When it was accepted, or began to be made.
   var connectStarted: UInt64 = 0
+  /// Upstream: how long it may stay idle according to the server's `Keep-Alive` field, in nanoseconds; 0 if there was none.
+  var announcedIdleTimeout: UInt64 = 0
+  /// Downstream, half-closed: the response's progress when the half-close timer was last started.
+  var halfCloseProgress: Int = 0
+  /// Inner: the request that the fetch is made for.
+  var requester: ExchangeMark?
 }
 
 /// An address as text without a String: 64 bytes hold any IPv6 address with its scope (`SocketAddress.textBytesMax`).

@@ -100,6 +100,12 @@ public struct Exchange {
 
   // Retries.
   public internal(set) var attempts: UInt8 = 0
+  /// Times that it was sent again without counting as an attempt.
+  var resends: UInt8 = 0
+  /// Why the last attempt got no connection.
+  public internal(set) var connectFailure: ConnectFailure?
+  /// A copy of the request body sent so far. Empty if the body is too large or cannot be needed again.
+  var replay: ByteQueue = ByteQueue()
   var tried = TriedEndpoints()
   /// The one endpoint that it is for, by its id; 0: any of its pool.
   var pinned: UInt64 = 0

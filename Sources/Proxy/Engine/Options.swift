@@ -5,7 +5,7 @@ import Runtime
 /// Bounds of the engine, each answered with its own status when it is hit.
 public struct Limits: Sendable, Equatable {
   /// Longest request target in bytes (414).
-  public var targetBytesMax = 8192
+  public var targetBytesMax = 10_240
   /// Largest field section in bytes (431); at most 256 KiB.
   public var headBytesMax = 65536
   /// Most field lines (431); at most 256.
@@ -18,6 +18,8 @@ public struct Limits: Sendable, Equatable {
   public var bodyTimeout: UInt64 = 30_000_000_000
   /// How long a connection may be idle between requests, nanoseconds.
   public var idleTimeout: UInt64 = 75_000_000_000
+  /// How long a response may make no progress after an HTTP/1 client has closed its sending side, in nanoseconds; 0: no limit.
+  public var halfCloseTimeout: UInt64 = 2_000_000_000
   /// How long a tunnel (Upgrade) may be silent, nanoseconds.
   public var tunnelTimeout: UInt64 = 3_600_000_000_000
   /// Downstream connections per worker; beyond, the oldest rule holds: not accepted until one closes.

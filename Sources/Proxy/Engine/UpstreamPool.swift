@@ -24,6 +24,9 @@ struct EndpointSlot {
   var establishing = 0
   var requests: UInt64 = 0
   var failures: UInt64 = 0
+  /// Why and when a connection last failed.
+  var connectFailure: ConnectFailure?
+  var connectFailedAt: UInt64 = 0
 }
 
 struct UpstreamPool: ~Copyable {
@@ -146,6 +149,7 @@ extension Worker {
     u.pointee.reading = .complete
     endpoint.pointee.idleCount &+= 1
     setDeadline(u, pool.pointee.options.idleTimeout)
+    if u.pointee.announcedIdleTimeout != 0 { hasten(u, u.pointee.announcedIdleTimeout) }
     if pool.pointee.waitHead != nil { serveWaiting(pool) }
   }
 

@@ -20,9 +20,27 @@ extension Worker {
       case .body:
         if let x = c.pointee.exchange, requestIsBlocked(x) { return setDeadline(c, limits.bodyTimeout) }
         if let x = c.pointee.exchange { fail(x, .bodyTimeout) }
-      case .complete, .linger: break
+      case .complete: halfCloseTimedOut(c)
+      case .linger: break
       }
     }
+  }
+
+  /// Starts the half-close timer if the client has sent a FIN and its response is still due. TCP does not show whether the client has
+  /// left or still reads, until something is written to it. A response that stays quiet would hold its upstream request for nobody.
+  @inline(__always)
+  func watchHalfClosed(_ c: ConnectionRef) {
+    guard c.pointee.sawEnd, c.pointee.reading == .complete, c.pointee.output.isEmpty, let x = c.pointee.exchange else { return }
+    c.pointee.halfCloseProgress = x.responseProgress
+    hasten(c, limits.halfCloseTimeout)
+  }
+
+  private func halfCloseTimedOut(_ c: ConnectionRef) {
+    guard c.pointee.sawEnd, limits.halfCloseTimeout != 0, let x = c.pointee.exchange else { return }
+    if x.responseProgress != c.pointee.halfCloseProgress { return watchHalfClosed(c) }
+    x.pointee.downstreamEnded = true
+    abandon(x)
+    cutOff(c)
   }
 
   /// Closes once what was written has gone out; reads on for a moment, so that the client sees the response and not a reset
@@ -68,4 +86,9 @@ extension Worker {
     cells.add(metrics.connectionsClosed, 1)
     close(c)
   }
+}
+
+extension ExchangeRef {
+  /// A number that grows whenever a part of the response is passed to the client.
+  fileprivate var responseProgress: Int { pointee.bytesSent &+ Int(pointee.interims) &+ (pointee.responseHeadSent ? 1 : 0) }
 }

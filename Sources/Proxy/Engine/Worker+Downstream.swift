@@ -147,8 +147,12 @@ extension Worker {
       cells.add(metrics.proxyHeadersRefused, 1)
       closeDownstream(c)
     case .header(let count, let source):
+      if let source {
+        setPeer(c, source)
+        let port = ProxyHeader.destinationPort(receive, count)
+        if port != 0 { c.pointee.listenerPort = port }
+      }
       _ = recv(c.pointee.fd, receive, count, 0)
-      if let source { setPeer(c, source) }
       c.pointee.wire = c.pointee.tls != nil ? .handshake : .http1
       downstreamReadable(c)
     }
@@ -200,7 +204,7 @@ extension Worker {
         c.pointee.input.release(pool)
         processHTTP1(c, receive, n)
         if c.pointee.role != .downstream || c.pointee.wire != .http1 { return }
-        if !c.pointee.input.isEmpty && c.pointee.reading != .head { return }
+        if !c.pointee.input.isEmpty && c.pointee.reading != .head { return watchHalfClosed(c) }
       }
     }
     if c.pointee.readPending || c.pointee.sawEnd {
@@ -216,7 +220,7 @@ extension Worker {
     while true {
       if c.pointee.reading == .complete || headIsBlocked(c) || (c.pointee.reading == .body && requestIsBlocked(c.pointee.exchange!)) {
         c.pointee.readPending = true
-        return
+        return watchHalfClosed(c)
       }
       if turns == Worker.readsPerTurn {
         c.pointee.readPending = true
@@ -264,11 +268,16 @@ extension Worker {
           c.pointee.readPending = true
           return
         }
-        let k = request.pointee.parseRequest(p + off, n &- off, headLimits)
+        var (head, added) = (p + off, 0)
+        var k = request.pointee.parseRequest(head, n &- off, headLimits)
+        if k == HeadFault.malformed.rawValue, let encoded = parseWithEncodedQuery(head, n &- off) {
+          (head, k, added) = (headText, encoded.result, encoded.added)
+        }
         if k == 0 { return keepPartialHead(c, p + off, n &- off) }
         if k < 0 { return refuseHead(c, HeadFault(rawValue: k)!, p + off, n &- off) }
-        off &+= k
-        off &+= beginHTTP1(c, p + (off &- k), k, n &- off)
+        off &+= k &- added
+        // A rewritten head is not followed by its body, which the next round of this loop takes.
+        off &+= beginHTTP1(c, head, k, added == 0 ? n &- off : 0)
         if c.pointee.role != .downstream || c.pointee.wire != .http1 {
           if c.pointee.role == .downstream && c.pointee.wire == .tunnel { c.pointee.input.append(p + off, n &- off, pool) }
           return
@@ -292,6 +301,15 @@ extension Worker {
         return
       }
     }
+  }
+
+  /// Parses a request with raw UTF-8 in its query, from a percent-encoded copy in `headText`.
+  /// - Returns: the parser's result, and by how many bytes the copy is longer. Nil if the query is not why the head was refused.
+  @inline(never)
+  func parseWithEncodedQuery(_ p: Bytes, _ n: Int) -> (result: Int, added: Int)? {
+    guard let (head, added) = HeadRepair.encodingQuery(UnsafeBufferPointer(start: p, count: n)) else { return nil }
+    guard head.count <= Worker.scratchBytes else { return (HeadFault.targetTooLong.rawValue, added) }
+    return (request.pointee.parseRequest(headText, put(headText, 0, head, head.count), headLimits), added)
   }
 
   private func keepPartialHead(_ c: ConnectionRef, _ p: Bytes, _ n: Int) {

@@ -167,6 +167,10 @@ extension Worker {
     var complete = false
     var malformed = false
     while used < n && !complete {
+      // A response's bare LF becomes CRLF.
+      if !isRequest && p[used] == 10 && (held.isEmpty || held.start[held.count &- 1] != 13) {
+        held.append(StaticString("\r").utf8Start, 1, pool)
+      }
       held.append(p + used, 1, pool)
       used &+= 1
       let count = held.count
@@ -347,6 +351,7 @@ extension Worker {
     x.pointee.downstreamOutput.release(pool)
     x.pointee.upstreamOutput.release(pool)
     x.pointee.collected.release(pool)
+    x.pointee.replay.release(pool)
     x.pointee.added.release(pool)
     x.pointee.paused.release(pool)
     if x.pointee.isUnawaited { unawaited &-= 1 }

@@ -204,6 +204,7 @@ extension Worker {
       c.pointee.isSecure = origin.isSecure
     }
     c.pointee.sink = .passRetained(sink)
+    c.pointee.requester = ExchangeMark(client)
     return c
   }
 
@@ -296,6 +297,7 @@ extension Worker {
   func offerEnd(_ x: ExchangeRef, _ fault: Fault?) {
     let sink = x.pointee.downstream!.pointee.sink!.takeUnretainedValue()
     if !x.pointee.added.isEmpty { sink.added(UnsafeRawBufferPointer(start: x.pointee.added.start, count: x.pointee.added.count)) }
+    if fault != nil { passOnConnectFailure(of: x) }
     // Trailers are not kept, nor is what ends with them taken for broken.
     x.pointee.responseIsComplete = true
     abandon(x)

@@ -51,7 +51,7 @@ extension Worker {
   }
 
   @inline(__always)
-  private func attempt(_ x: ExchangeRef, _ p: Bytes?, _ available: Int, at endpoint: EndpointRef, _ pool: UpstreamPoolRef) -> Int {
+  func attempt(_ x: ExchangeRef, _ p: Bytes?, _ available: Int, at endpoint: EndpointRef, _ pool: UpstreamPoolRef) -> Int {
     if pool.pointee.options.speaksHTTP2, let u = takeMultiplexed(endpoint) {
       count(x, endpoint)
       return sendHTTP2(x, u, p, available)
@@ -59,6 +59,12 @@ extension Worker {
     if !x.pointee.avoidsKept, let u = takeIdle(endpoint) {
       count(x, endpoint)
       bind(x, u)
+      if x.pointee.requestBody.framing == .untilClose && p != nil {
+        // An HTTP/2 request without a length: the frames that came with its head may show that the body is empty. `resumeUpstream`
+        // sends it later in this turn.
+        enqueueReady(u)
+        return 0
+      }
       let taken = sendRequest(x, u, p, available)
       if p == nil { resumeRequest(x) }
       return taken
@@ -121,6 +127,7 @@ extension Worker {
     let fd = tg_socket(address.domain, Int32(SOCK_STREAM.rawValue))
     guard fd >= 0 && fd < descriptors.upstreamsBelow else {
       let isExhausted = fd >= 0 || errno == EMFILE || errno == ENFILE
+      noteFailure(at: endpoint, x, .system(fd >= 0 ? EMFILE : errno))
       if fd >= 0 { _ = Glibc.close(fd) }
       pool.pointee.circuit.release(.connection)
       // A lack of descriptors is not the endpoint's failure and must not eject it.
@@ -143,6 +150,7 @@ extension Worker {
     let result = address.withSockaddr { Glibc.connect(fd, $0, $1) }
     bind(x, u)
     if result != 0 && errno != EINPROGRESS {
+      noteFailure(of: u, .system(errno))
       cells.add(metrics.upstreamConnectFailures, 1)
       return attemptFailed(x, .connectFailed)
     }
@@ -156,6 +164,7 @@ extension Worker {
     var length = socklen_t(4)
     getsockopt(u.pointee.fd, SOL_SOCKET, SO_ERROR, &error, &length)
     if failed || error != 0 {
+      noteFailure(of: u, .system(error != 0 ? error : ECONNRESET))
       cells.add(metrics.upstreamConnectFailures, 1)
       return upstreamFailed(u, .connectFailed)
     }
@@ -166,6 +175,7 @@ extension Worker {
     let name = pool.pointee.options.serverName ?? endpoint.pointee.host
     guard let tls = try? context.makeSession(serverName: name, slot: endpoint.pointee.session) else {
       ERR_clear_error()
+      noteFailure(of: u, .invalidServerName)
       return upstreamFailed(u, .connectFailed)
     }
     attachTLS(u, tls, server: false)
@@ -201,14 +211,21 @@ extension Worker {
   @discardableResult
   func sendRequest(_ x: ExchangeRef, _ u: ConnectionRef, _ p: Bytes?, _ available: Int) -> Int {
     let base = p ?? parseAgain(x)
-    let chunked = !x.pointee.requestIsComplete && x.pointee.requestBody.framing != .length
+    let framing = x.pointee.requestBody.framing
+    let chunked = framing == .chunked || framing == .untilClose && !hasEmptyBody(x)
+    let resumesBody = x.pointee.requestBodyStarted || chunked && x.pointee.requestIsComplete
     x.pointee.requestChunked = chunked
     pendingHead = putRequestHead(x, base, scratch, chunked: chunked)
+    if x.pointee.downstreamID != 0 && !chunked && request.pointee.contentLength < 0 && request.pointee.method.expectsBody {
+      // HTTP/2 needs no length for an empty body, but HTTP/1 servers may answer 411 without one (RFC 9110 §8.6).
+      pendingHead = put(scratch, pendingHead &- 2, "Content-Length: 0\r\n\r\n")
+    }
     noteHeadSent(x)
     if x.pointee.asked == 0 { x.pointee.asked = now }
     setDeadline(u, x.firstByteTimeout(at: u))
-    let length = x.pointee.requestIsComplete ? x.pointee.collected.count : request.pointee.contentLength
+    let length = x.pointee.requestIsComplete ? x.pointee.collected.count &+ x.pointee.replay.count : request.pointee.contentLength
     if x.pointee.requestIsComplete || !chunked && available >= length { sendWithCohort(u, bodyBytes: length) }
+    if resumesBody { replayBody(x, u) }
     var taken = 0
     if available > 0 && !x.pointee.requestIsComplete && p != nil && x.pointee.downstreamID == 0 {
       taken = takeRequestBody(x, base + request.pointee.end, available)
@@ -220,6 +237,11 @@ extension Worker {
       write(u, scratch, n)
     }
     return taken
+  }
+
+  /// Whether an HTTP/2 client has ended its request without data or trailers.
+  private func hasEmptyBody(_ x: ExchangeRef) -> Bool {
+    x.pointee.requestEnded && !x.pointee.requestBodyStarted && x.pointee.collected.isEmpty && x.pointee.requestTrailers.isEmpty
   }
 
   /// Parses the kept head anew: for a retry, or after waiting for a connection.
@@ -234,13 +256,15 @@ extension Worker {
   /// Sends decoded request body bytes to the upstream, framed as it needs.
   func sendRequestBody(_ x: ExchangeRef, _ p: Bytes, _ n: Int, end: Bool, inPlace: Bool) {
     let u = x.pointee.upstream!
-    if n > 0 { x.pointee.requestBodyStarted = true }
+    if n > 0 {
+      copyForReplay(x, p, n)
+      x.pointee.requestBodyStarted = true
+    }
     // An upstream's time begins when it has what it needs to answer: a slow client does not make it look slow.
     if x.pointee.firstByte == 0 { x.pointee.upstreamStarted = now }
     if x.pointee.upstreamID != 0 { return sendHTTP2Body(x, u, p, n, end: end) }
     setDeadline(u, x.firstByteTimeout(at: u))
     sendFramed(u, p, n, chunked: x.pointee.requestChunked, end: end, inPlace: inPlace, trailers: x.pointee.requestTrailers)
-    if end { x.pointee.requestTrailers.release(pool) }
   }
 
   /// Writes `pendingHead` bytes of head that wait in `scratch` and `n` bytes of body as one message, framed when `chunked`. `inPlace`:
@@ -311,36 +335,6 @@ extension Worker {
   func upstreamFailed(_ u: ConnectionRef, _ kind: FailureKind) {
     guard let x = u.pointee.exchange else { return closeUpstream(u) }
     attemptFailed(x, kind)
-  }
-
-  func attemptFailed(_ x: ExchangeRef, _ kind: FailureKind) {
-    let pool = x.pointee.pool!
-    let stale = x.pointee.upstream?.pointee.isReused == true && kind == .resetBeforeResponse
-    // A kept connection that the other side closed meanwhile says nothing about its health.
-    if !stale { record(x, .failure) }
-    let endpoint = x.pointee.endpoint
-    dropUpstream(x)
-    let situation = RetrySituation(
-      isIdempotent: x.pointee.method.isIdempotent, isBodyConsumed: x.pointee.requestBodyStarted,
-      isHeadForwarded: x.pointee.responseHeadSent, attempts: x.pointee.attempts)
-    if pool.pointee.options.retry.mayRetry(kind, situation) && pool.pointee.budget.withdraw(now: now) {
-      if let endpoint { x.pointee.tried.insert(endpoint.pointee.slot) }
-      if stale { x.pointee.avoidsKept = true }
-      cells.add(metrics.retries, 1)
-      attempt(x, nil, 0)
-      return
-    }
-    fail(x, fault(of: kind))
-  }
-
-  private func fault(of kind: FailureKind) -> Fault {
-    switch kind {
-    case .connectFailed: .upstreamUnreachable
-    case .connectTimeout: .connectTimeout
-    case .resetBeforeResponse, .refusedStream, .resetMidResponse: .upstreamReset
-    case .firstByteTimeout: .firstByteTimeout
-    case .responseStatus: .upstreamReset
-    }
   }
 
   /// Takes the exchange off its upstream, which cannot be used for another one after this.

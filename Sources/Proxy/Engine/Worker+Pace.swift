@@ -32,6 +32,7 @@ extension Worker {
   @inline(__always)
   func noteFirstByte(_ x: ExchangeRef, status: UInt16) {
     x.pointee.firstByte = now
+    if x.pointee.requestBodyStarted { x.pointee.replay.release(self.pool) }
     guard x.pointee.isUnanswered, let pool = x.pointee.pool else { return }
     noteAnswered(x, pool)
     if status < 500 { pool.pointee.adaptive.note(now &- x.pointee.upstreamStarted, now: now) }

@@ -29,6 +29,9 @@ public struct EndpointReport: Sendable, Equatable {
   public var requests: UInt64
   /// Of these, those that failed.
   public var failures: UInt64
+  /// Why a connection last failed, and how many nanoseconds ago.
+  public var connectFailure: ConnectFailure?
+  public var connectFailureAge: UInt64 = 0
 
   public var isEjected: Bool { ejectedFor > 0 }
 }
@@ -143,6 +146,9 @@ extension EndpointReport {
     idle += other.idle
     requests &+= other.requests
     failures &+= other.failures
+    if other.connectFailure != nil && (connectFailure == nil || other.connectFailureAge < connectFailureAge) {
+      (connectFailure, connectFailureAge) = (other.connectFailure, other.connectFailureAge)
+    }
   }
 }
 
@@ -179,7 +185,9 @@ extension UnsafeMutablePointer where Pointee == UpstreamPool {
           id: state.id, address: slot.pointee.address, host: slot.pointee.host, isHealthy: state.shared.pointee.isHealthy(now: now),
           holds: state.shared.pointee.holds, ejectedFor: ejectedUntil > now ? ejectedUntil - now : 0, weight: Int(state.baseWeight),
           isSameZone: state.sameZone, priority: Int(state.priority), active: Int(state.active), connections: Int(state.connections),
-          idle: slot.pointee.idleCount, requests: slot.pointee.requests, failures: slot.pointee.failures))
+          idle: slot.pointee.idleCount, requests: slot.pointee.requests, failures: slot.pointee.failures,
+          connectFailure: slot.pointee.connectFailure,
+          connectFailureAge: slot.pointee.connectFailure == nil ? 0 : now &- slot.pointee.connectFailedAt))
     }
     return UpstreamReport(
       name: pointee.options.name, endpoints: endpoints, requests: Int(pointee.circuit.requests), pending: Int(pointee.circuit.pending),

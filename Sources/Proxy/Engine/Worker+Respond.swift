@@ -46,12 +46,12 @@ extension Worker {
     if x.pointee.downstreamID != 0 { return submitHTTP2Interim(x, p) }
     var o = put(scratch, 0, p, response.pointee.lineEnd)
     scratch[7] = 0x31
-    o = response.pointee.putFields(p, scratch, o, skipping: FieldID.hopByHop)
+    o = response.pointee.putFields(p, scratch, o, skipping: FieldID.hopByHop | FieldID.bit(FieldID.contentLength))
     o = put(scratch, o, "\r\n")
     write(x.pointee.downstream!, scratch, o)
   }
 
-  private static let interimsMax: UInt8 = 32
+  static let interimsMax: UInt8 = 32
 
   /// The head for an HTTP/1 client; its length.
   @inline(__always)
@@ -61,7 +61,8 @@ extension Worker {
     var skipped = FieldID.hopByHop | FieldID.bit(FieldID.requestID)
     x.pointee.responseChunked = false
     switch framing {
-    case .none, .length: break
+    case .length: break
+    case .none: if response.pointee.status == 204 { skipped |= FieldID.bit(FieldID.contentLength) }  // RFC 9110 §8.6
     case .chunked, .untilClose:
       skipped |= FieldID.bit(FieldID.contentLength)
       if x.pointee.minor == 1 {

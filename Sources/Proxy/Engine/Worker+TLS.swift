@@ -86,6 +86,9 @@ extension Worker {
     c.pointee.drained = false
     let r = SSL_do_handshake(c.pointee.tls)
     let reason = r == 1 ? SSL_ERROR_NONE : SSL_get_error(c.pointee.tls, r)
+    if r != 1 && reason != SSL_ERROR_WANT_READ && reason != SSL_ERROR_WANT_WRITE {
+      noteFailure(of: c, ConnectFailure(session: c.pointee.tls!))
+    }
     ERR_clear_error()  // one that succeeded may have left some, too
     flushTLS(c)
     if r == 1 {
@@ -131,6 +134,10 @@ extension Worker {
   /// What it means that `SSL_read` returned `r` without having waited for the socket: close_notify is an end, all else a failure.
   private func endOfTLS(_ c: ConnectionRef, _ r: Int32) -> Int {
     let reason = SSL_get_error(c.pointee.tls, r)
+    // In TLS 1.3 a server rejects the client's certificate by an alert after the client has finished its handshake (RFC 8446 §4.4.2.4).
+    if reason == SSL_ERROR_SSL && c.pointee.role == .upstream && ERR_GET_REASON(ERR_peek_last_error()) >= SSL_AD_REASON_OFFSET {
+      noteFailure(of: c, ConnectFailure(session: c.pointee.tls!))
+    }
     ERR_clear_error()
     if reason == SSL_ERROR_ZERO_RETURN { return ReadResult.end }
     if c.pointee.role == .upstream && !tlsIO.pointee.isAtEnd { c.pointee.isBroken = true }

@@ -8,7 +8,10 @@ extension Worker {
     case .handshake:
       switch handshake(u) {
       case 1: upstreamEstablished(u)
-      case 0: if u.pointee.sawEnd && u.pointee.drained { upstreamFailed(u, .connectFailed) }
+      case 0:
+        guard u.pointee.sawEnd && u.pointee.drained else { return }
+        noteFailure(of: u, .tlsClosed)
+        upstreamFailed(u, .connectFailed)
       default: upstreamFailed(u, .connectFailed)
       }
     case .http2: readHTTP2(u)
@@ -18,6 +21,12 @@ extension Worker {
   }
 
   func resumeUpstream(_ u: ConnectionRef) {
+    if let x = u.pointee.exchange, !x.pointee.requestHeadSent, u.pointee.isReused, u.pointee.reading == .head {
+      // `attempt` has postponed the request until now.
+      sendRequest(x, u, nil, 0)
+      resumeRequest(x)
+      if !u.pointee.readPending { return }
+    }
     u.pointee.readPending = false
     upstreamReadable(u)
   }
@@ -110,8 +119,13 @@ extension Worker {
     var p = start
     var n = count
     if u.pointee.reading == .head {
+      var repairs = 0
       while true {
         let k = response.pointee.parseResponse(p, n, headLimits)
+        if k == HeadFault.malformed.rawValue, repairs <= Worker.interimsMax, let repaired = repairLineEnds(u, p, n) {
+          (p, n, repairs) = (headText, repaired, repairs &+ 1)
+          continue
+        }
         if k == 0 {
           if n > limits.headBytesMax &+ 1024 { return refuseResponse(x, .upstreamHeadTooLarge) }
           u.pointee.input.append(p, n, pool)
@@ -147,6 +161,17 @@ extension Worker {
     }
   }
 
+  /// Copies a response whose head has bare LF line ends to `headText`, with CRLF; the new length, or nil if it has none.
+  ///
+  /// SAFETY: the bytes came in one receive buffer and at most double, which `headText` holds.
+  @inline(never)
+  private func repairLineEnds(_ u: ConnectionRef, _ p: Bytes, _ n: Int) -> Int? {
+    guard let repaired = HeadRepair.completingLineEnds(UnsafeBufferPointer(start: p, count: n)) else { return nil }
+    // The server may not have meant each LF as a line end. It could then disagree with us about where this response ends.
+    u.pointee.sentBareLF = true
+    return put(headText, 0, repaired, repaired.count)
+  }
+
   private func refuseResponse(_ x: ExchangeRef, _ fault: Fault) {
     record(x, .failure)
     fail(x, fault)
@@ -162,13 +187,17 @@ extension Worker {
     record(x, status: status)
     noteFirstByte(x, status: status)
     u.pointee.reading = .body
-    u.pointee.persists = response.pointee.persists
+    u.pointee.persists = response.pointee.persists && !u.pointee.sentBareLF
+    if response.pointee.has(FieldID.keepAlive), let time = response.pointee.safeIdleTime(p) {
+      u.pointee.announcedIdleTimeout = time
+      if time == 0 { u.pointee.persists = false }
+    }
     // A body that it announces and must not have may come all the same, as the next request's response.
     if status == 204 && (response.pointee.contentLength > 0 || response.pointee.has(FieldID.transferEncoding)) {
       u.pointee.persists = false
     }
     x.pointee.responseBody.begin(
-      response.pointee.responseFraming(toHead: x.pointee.method == .head), length: response.pointee.contentLength)
+      response.pointee.responseFraming(toHead: x.pointee.method == .head), length: response.pointee.contentLength, acceptsBareLF: true)
     setDeadline(u, options.pointee.options.timeouts.idle)
     let framing = x.pointee.responseBody.framing
     let body = p + k
@@ -190,9 +219,7 @@ extension Worker {
   @inline(never)
   func retryStatus(_ x: ExchangeRef, _ status: UInt16) -> Bool {
     let pool = x.pointee.pool!
-    let situation = RetrySituation(
-      isIdempotent: x.pointee.method.isIdempotent, isBodyConsumed: x.pointee.requestBodyStarted,
-      isHeadForwarded: x.pointee.responseHeadSent, attempts: x.pointee.attempts)
+    let situation = retrySituation(x)
     guard pool.pointee.options.retry.mayRetry(.responseStatus(status), situation), pool.pointee.budget.withdraw(now: now) else {
       return false
     }
@@ -231,7 +258,10 @@ extension Worker {
 
   func upstreamTimedOut(_ u: ConnectionRef) {
     if u.pointee.isIdle { return closeUpstream(u) }
-    if u.pointee.isConnecting || u.pointee.wire == .handshake { return upstreamFailed(u, .connectTimeout) }
+    if u.pointee.isConnecting || u.pointee.wire == .handshake {
+      noteFailure(of: u, u.pointee.isConnecting ? .timeout : .tlsTimeout)
+      return upstreamFailed(u, .connectTimeout)
+    }
     if u.pointee.wire == .http2 { return http2TimedOut(u) }
     guard let x = u.pointee.exchange else { return closeUpstream(u) }
     if u.pointee.wire == .tunnel { return endTunnel(x) }

@@ -118,6 +118,8 @@ public final class Worker: @unchecked Sendable {
   /// Handlers of descriptors watched for others, by descriptor.
   var foreign: [Int32: (UInt32) -> Void] = [:]
   var alarms = AlarmList()
+  /// Called on the worker's thread for each failed TLS handshake. Set it before `run`.
+  public var onHandshakeFailure: (@Sendable (HandshakeFailure) -> Void)?
   private var thread = pthread_t()
   /// Told of the turns of the loop; nil: nobody.
   private var observer: Unmanaged<TurnObserver>?

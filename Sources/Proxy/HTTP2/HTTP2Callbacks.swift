@@ -40,6 +40,7 @@ enum HTTP2Callbacks {
     }
     nghttp2_session_callbacks_set_on_frame_send_callback(callbacks) { _, frame, me in
       let h = me!.assumingMemoryBound(to: HTTP2Session.self)
+      h.noteSent(frame!.pointee.hd)
       if h.pointee.isServer { h.pointee.worker._withUnsafeGuaranteedRef { $0.http2FrameSent(h, frame!) } }
       return 0
     }
@@ -52,17 +53,21 @@ enum HTTP2Callbacks {
     return callbacks!
   }()
 
-  // SAFETY: made once, only read afterwards.
-  nonisolated(unsafe) static let options: OpaquePointer = {
+  /// Options for one session. The caller frees them with `nghttp2_option_del`.
+  static func makeOptions(_ limits: Limits) -> OpaquePointer {
     var options: OpaquePointer?
     nghttp2_option_new(&options)
     nghttp2_option_set_no_auto_window_update(options, 1)
-    nghttp2_option_set_max_outbound_ack(options, 1000)
+    // Acknowledgements that may wait for a peer that does not read.
+    nghttp2_option_set_max_outbound_ack(options, limits.http2NuisanceMax + HTTP2Session.replyCreditMax)
+    // libnghttp2's fixed limits would override the configured ones, which `countNuisance` and `HTTP2FrameChecker` enforce.
+    nghttp2_option_set_stream_reset_rate_limit(options, 1 << 40, 1 << 40)
+    nghttp2_option_set_max_continuations(options, Int(Int32.max))
     nghttp2_option_set_no_closed_streams(options, 1)
     // Beyond its default of 64 KiB a head would silently not be sent; ours are bounded by `headBytesMax` and what we add.
     nghttp2_option_set_max_send_header_block_length(options, 1 << 20)
     return options!
-  }()
+  }
 
   /// Says how much of an exchange's queue goes into the next DATA frame.
   static let readDownstream: nghttp2_data_source_read_callback = { session, stream, _, room, flags, source, me in

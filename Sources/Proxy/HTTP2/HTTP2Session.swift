@@ -10,11 +10,13 @@ typealias HTTP2Ref = UnsafeMutablePointer<HTTP2Session>
 struct HTTP2Session {
   static let streamWindow: Int32 = 262_144
   static let connectionWindow: Int32 = 4 << 20
+  static let replyCreditMax: Int = 1024
 
   var session: OpaquePointer
   let isServer: Bool
   let worker: Unmanaged<Worker>
   let connection: ConnectionRef
+  var checker: HTTP2FrameChecker
   /// Exchanges with a stream here.
   var first: ExchangeRef?
   var streams = 0
@@ -38,6 +40,13 @@ struct HTTP2Session {
   // Floods: nuisances within the second that began at `nuisanceSince`.
   var nuisances = 0
   var nuisanceSince: UInt64 = 0
+  /// Each HEADERS or DATA frame sent allows the peer one PING or late reset that is no nuisance. gRPC measures the link with a PING
+  /// after data (gRFC A8).
+  var replyCredit: Int = 0
+  /// The highest stream whose HEADERS frame has been sent.
+  var lastSent: Int32 = 0
+  /// The upstream has sent a GOAWAY without an error.
+  var isRetiring: Bool = false
   /// The stream that the other side has reset last.
   var lastReset: Int32 = 0
   /// When bytes have come last, and when the other side was asked for a sign of life.
@@ -69,14 +78,17 @@ extension UnsafeMutablePointer where Pointee == HTTP2Session {
   func add(
     _ name: UnsafePointer<UInt8>, _ n: Int, _ value: UnsafePointer<UInt8>, _ v: Int, _ limits: HeadLimits, _ pool: BufferPool
   ) -> Bool {
-    pointee.blockBytes &+= n &+ v &+ 4
-    if pointee.blockBytes > limits.headBytesMax &+ limits.targetBytesMax || pointee.fieldCount >= limits.fieldsMax {
+    // Limits apply to the HTTP/1 form, in which all cookies are one field.
+    let isCookie = equalsIgnoringCase(name, n, "cookie")
+    let isCrumb = isCookie && !pointee.cookies.isEmpty
+    pointee.blockBytes &+= isCrumb ? v &+ 2 : n &+ v &+ 4
+    if pointee.blockBytes > limits.headBytesMax &+ limits.targetBytesMax || !isCrumb && pointee.fieldCount >= limits.fieldsMax {
       pointee.isOversized = true
       return true
     }
     if n > 0 && name[0] == 0x3a { return addPseudo(name, n, value, v, pool) }
-    pointee.fieldCount &+= 1
-    if equalsIgnoringCase(name, n, "cookie") {
+    if !isCrumb { pointee.fieldCount &+= 1 }
+    if isCookie {
       // Crumbs are joined again (RFC 9113 §8.2.3).
       let isFirst = pointee.cookies.isEmpty
       let lead: StaticString = isFirst ? "Cookie: " : "; "
@@ -185,6 +197,21 @@ extension UnsafeMutablePointer where Pointee == HTTP2Session {
       o = put(out, o, "\r\n")
     }
     return put(out, o, "\r\n")
+  }
+
+  @inline(__always)
+  func noteSent(_ header: nghttp2_frame_hd) {
+    let isHeaders = UInt32(header.type) == NGHTTP2_HEADERS.rawValue
+    guard isHeaders || UInt32(header.type) == NGHTTP2_DATA.rawValue else { return }
+    if isHeaders { pointee.lastSent = Swift.max(pointee.lastSent, header.stream_id) }
+    if pointee.replyCredit < HTTP2Session.replyCreditMax { pointee.replyCredit &+= 1 }
+  }
+
+  /// Uses one `replyCredit`; false if there is none.
+  func spendReplyCredit() -> Bool {
+    if pointee.replyCredit == 0 { return false }
+    pointee.replyCredit &-= 1
+    return true
   }
 
   /// Counts a frame that costs us more than its sender. False: there were too many within a second.

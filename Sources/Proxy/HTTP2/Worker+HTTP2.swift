@@ -11,13 +11,15 @@ extension Worker {
     let h = HTTP2Ref.allocate(capacity: 1)
     var session: OpaquePointer?
     let callbacks = HTTP2Callbacks.callbacks
-    let options = HTTP2Callbacks.options
+    let options = HTTP2Callbacks.makeOptions(limits)
+    defer { nghttp2_option_del(options) }
     let made =
       server
       ? nghttp2_session_server_new3(&session, callbacks, h, options, memory.callbacks)
       : nghttp2_session_client_new3(&session, callbacks, h, options, memory.callbacks)
     precondition(made == 0, "nghttp2_session_new: \(String(cString: nghttp2_strerror(made)))")
-    h.initialize(to: HTTP2Session(session: session!, isServer: server, worker: .passUnretained(self), connection: c))
+    let checker = HTTP2FrameChecker(isServer: server)
+    h.initialize(to: HTTP2Session(session: session!, isServer: server, worker: .passUnretained(self), connection: c, checker: checker))
     c.pointee.http2 = h
     c.pointee.wire = .http2
     c.pointee.hasSpoken = true
@@ -71,8 +73,16 @@ extension Worker {
     let h = c.pointee.http2!
     h.pointee.heard = now
     h.pointee.isReceiving = true
-    let r = nghttp2_session_mem_recv(h.pointee.session, p, n)
+    // Well above the limits on a head, so that one that is merely too large gets its 431.
+    let blockBytesMax = max(4 &* (limits.headBytesMax &+ min(limits.targetBytesMax, Worker.receiveBytes)), 256 << 10)
+    let refused = h.pointee.checker.check(p, n, blockBytesMax: blockBytesMax)
+    let r = nghttp2_session_mem_recv(h.pointee.session, p, refused?.validBytes ?? n)
     h.pointee.isReceiving = false
+    if let refused, r >= 0, !h.pointee.isBroken {
+      if refused.violation == .headerBlockTooLarge { cells.add(metrics.http2Nuisances, 1) }
+      h.pointee.isBroken = true
+      nghttp2_session_terminate_session(h.pointee.session, refused.violation.rawValue)
+    }
     if h.pointee.isBroken || r < 0 {
       // What libnghttp2 has to say about it (GOAWAY) still goes out.
       if !h.pointee.isBroken && r != Int(NGHTTP2_ERR_BAD_CLIENT_MAGIC.rawValue) {
@@ -193,8 +203,15 @@ extension Worker {
       }
     case NGHTTP2_RST_STREAM.rawValue:
       h.pointee.lastReset = header.stream_id
-      return countNuisance(h)
-    case NGHTTP2_PING.rawValue, NGHTTP2_SETTINGS.rawValue, NGHTTP2_PRIORITY.rawValue:
+      // An upstream can only reset what we have asked for. A client that resets an answered stream, as gRPC does, wastes no work.
+      guard h.pointee.isServer else { return 0 }
+      let isAnswered = exchange(h, header.stream_id)?.pointee.responseIsComplete ?? true
+      return isAnswered && h.spendReplyCredit() ? 0 : countNuisance(h)
+    case NGHTTP2_PING.rawValue:
+      return h.spendReplyCredit() ? 0 : countNuisance(h)
+    case NGHTTP2_GOAWAY.rawValue:
+      h.pointee.isRetiring = frame.pointee.goaway.error_code == NGHTTP2_NO_ERROR.rawValue
+    case NGHTTP2_SETTINGS.rawValue, NGHTTP2_PRIORITY.rawValue:
       return countNuisance(h)
     default: break
     }

@@ -21,7 +21,10 @@ extension Worker {
       fault = .connectRefused
     } else {
       k = h.writeRequest(p)
-      let parsed = k == 0 ? HeadFault.malformed.rawValue : request.pointee.parseRequest(p, k, headLimits)
+      var parsed = k == 0 ? HeadFault.malformed.rawValue : request.pointee.parseRequest(p, k, headLimits)
+      if parsed == HeadFault.malformed.rawValue, let encoded = parseWithEncodedQuery(p, k) {
+        (parsed, k) = (encoded.result, k &+ encoded.added)
+      }
       if parsed != k { fault = Fault(HeadFault(rawValue: parsed) ?? .malformed) }
       if parsed == k && request.pointee.method == .connect { fault = .connectRefused }
     }
@@ -141,7 +144,7 @@ extension Worker {
   }
 
   /// Looks for streams whose client has been awaited too long: for its request's body, or to take its response (RFC 9113 §10.5). One whose
-  /// response has begun may pause its request, as gRPC does.
+  /// response has begun may pause its request. A gRPC stream may also do so before, for as long as a tunnel may be silent.
   func downstreamHTTP2TimedOut(_ c: ConnectionRef, _ h: HTTP2Ref) {
     var late: [(ExchangeRef, UInt64)] = []
     var x = h.pointee.first
@@ -152,6 +155,7 @@ extension Worker {
       if takes && sends {
         y.pointee.downstreamProgress = now
       } else if now &- y.pointee.downstreamProgress >= limits.bodyTimeout {
+        if takes && now &- y.pointee.downstreamProgress < limits.tunnelTimeout && isGRPCStream(y) { continue }
         late.append((y, y.pointee.serial))
       }
     }
@@ -165,6 +169,18 @@ extension Worker {
       }
     }
     if c.pointee.http2 == h && h.pointee.streams > 0 { setDeadline(c, limits.bodyTimeout) }
+  }
+
+  /// Whether it is a gRPC call of open length that is being forwarded over HTTP/2.
+  private func isGRPCStream(_ x: ExchangeRef) -> Bool {
+    guard x.pointee.upstreamID != 0, x.pointee.requestBody.framing == .untilClose else { return false }
+    let p = parseAgain(x)
+    let name: StaticString = "content-type"
+    let k = request.pointee.index(named: name.utf8Start, name.utf8CodeUnitCount, in: p)
+    guard k >= 0 else { return false }
+    let (type, count) = (p + Int(request.pointee.fields[k].value), Int(request.pointee.fields[k].valueCount))
+    guard count >= 16, equalsIgnoringCase(type, 16, "application/grpc") else { return false }
+    return count == 16 || type[16] == UInt8(ascii: "+") || type[16] == UInt8(ascii: ";")
   }
 
   /// The client reset the stream, or both sides have ended it.
@@ -207,7 +223,9 @@ extension Worker {
     _ = putDecimal(statusText, 0, response.pointee.status)
     fieldList[0] = HTTP2Fields.field(":status", statusText, 3)
     var n = 1
-    let skipped = interim ? FieldID.hopByHop : FieldID.hopByHop | FieldID.bit(FieldID.requestID)
+    var skipped = interim ? FieldID.hopByHop : FieldID.hopByHop | FieldID.bit(FieldID.requestID)
+    // HTTP/2 clients treat a length on these as malformed (RFC 9110 §8.6).
+    if interim || response.pointee.status == 204 { skipped |= FieldID.bit(FieldID.contentLength) }
     var k = 0
     while k < response.pointee.count {
       let f = response.pointee.fields[k]
@@ -263,6 +281,8 @@ extension Worker {
     if x.pointee.downstreamID < 0 { return offerBody(x, p, n) }
     let c = x.pointee.downstream!
     guard let h = c.pointee.http2 else { return }
+    // The client's time to take these bytes starts now, however long the stream was quiet.
+    if x.pointee.downstreamOutput.isEmpty { x.pointee.downstreamProgress = now }
     if n > 0 { x.pointee.downstreamOutput.append(p, n, pool) }
     if end { x.pointee.downstreamEnded = true }
     if x.pointee.downstreamDeferred && (n > 0 || end) {

@@ -35,6 +35,7 @@ extension Worker {
     u.pointee.exchange = nil
     established(u)
     if u.pointee.tls.map({ TLSSession.negotiatedALPN($0) == .http1 }) ?? false {
+      noteFailure(at: endpoint, first, .http2NotNegotiated)
       if let x = first {
         x.pointee.upstream = nil
         closeUpstream(u)
@@ -86,14 +87,23 @@ extension Worker {
   func upstreamHTTP2Ended(_ u: ConnectionRef) {
     guard let h = u.pointee.http2 else { return closeUpstream(u) }
     h.pointee.isBroken = true
-    var orphans: [(ExchangeRef, UInt64)] = []
+    let (lastSent, isRetiring) = (h.pointee.lastSent, h.pointee.isRetiring)
+    var orphans: [(ExchangeRef, UInt64, Int32)] = []
     while let x = h.pointee.first {
-      orphans.append((x, x.pointee.serial))
+      orphans.append((x, x.pointee.serial, x.pointee.upstreamID))
       leaveUpstreamHTTP2(x, u)
       x.pointee.upstream = nil
     }
     closeUpstream(u)
-    for (x, serial) in orphans where x.pointee.serial == serial { upstreamStreamFailed(x, .resetBeforeResponse) }
+    for (x, serial, stream) in orphans where x.pointee.serial == serial {
+      if stream <= lastSent {
+        upstreamStreamFailed(x, .resetBeforeResponse)
+      } else if isRetiring && stream > 1 {
+        resend(x)
+      } else {
+        upstreamStreamFailed(x, .refusedStream)
+      }
+    }
   }
 
   /// Fails the requests that have waited too long, each by its own time: others may be busy on the same connection.
@@ -168,7 +178,7 @@ extension Worker {
     source.read_callback = HTTP2Callbacks.readUpstream
     x.pointee.upstreamEnded = x.pointee.requestIsComplete
     x.pointee.upstreamDeferred = false
-    let hasBody = !x.pointee.requestIsComplete || bringsBody(x)
+    let hasBody = !x.pointee.requestIsComplete || bringsBody(x) || !x.pointee.replay.isEmpty || !x.pointee.requestTrailers.isEmpty
     let stream =
       !hasBody
       ? nghttp2_submit_request(h.pointee.session, nil, fieldList, count, nil, x)
@@ -178,6 +188,7 @@ extension Worker {
       return 0
     }
     if bringsBody(x) { x.pointee.upstreamOutput.append(x.pointee.collected.start, x.pointee.collected.count, pool) }
+    if !x.pointee.replay.isEmpty { x.pointee.upstreamOutput.append(x.pointee.replay.start, x.pointee.replay.count, pool) }
     x.pointee.upstream = u
     x.pointee.upstreamID = stream
     noteHeadSent(x)
@@ -363,9 +374,19 @@ extension Worker {
   func upstreamStreamClosed(_ h: HTTP2Ref, _ x: ExchangeRef, _ code: UInt32) {
     guard let u = x.pointee.upstream else { return }
     let pool = u.pointee.endpoint!.pointee.pool
+    let isRefused = code == UInt32(NGHTTP2_REFUSED_STREAM.rawValue)
+    let isRoutine = isRefused && refusalIsRoutine(h, x.pointee.upstreamID)
     leaveUpstreamHTTP2(x, u, isClosed: true)
     x.pointee.upstream = nil
-    upstreamStreamFailed(x, code == UInt32(NGHTTP2_REFUSED_STREAM.rawValue) ? .refusedStream : .resetBeforeResponse)
+    if isRoutine { resend(x) } else { upstreamStreamFailed(x, isRefused ? .refusedStream : .resetBeforeResponse) }
     if pool.pointee.waitHead != nil { serveWaiting(pool) }
+  }
+
+  /// Whether the server retires the connection, or the stream was opened before its limit on streams was known. A server that refuses
+  /// the first stream of a connection is failing.
+  private func refusalIsRoutine(_ h: HTTP2Ref, _ stream: Int32) -> Bool {
+    let number = Int(stream) / 2 + 1
+    let allowed = Int(nghttp2_session_get_remote_settings(h.pointee.session, NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS))
+    return number > 1 && (h.pointee.isRetiring || number > allowed && number <= Worker.upstreamStreamsMax)
   }
 }

@@ -11,6 +11,8 @@ final class HTTP1Check: HealthConversation {
   private var head = MessageHead()
   private var body = BodyReader()
   private var isReadingBody = false
+  /// `input` holds a head whose line ends were just repaired, and has to be parsed again.
+  private var isRepaired: Bool = false
   private var expected: ExpectedResponse
 
   init(_ target: HealthTarget) {
@@ -38,9 +40,13 @@ final class HTTP1Check: HealthConversation {
   func receive(_ p: Bytes, _ n: Int) -> HealthOutcome? {
     if isReadingBody { return readBody(p, n) }
     input.append(contentsOf: UnsafeBufferPointer(start: p, count: n))
-    var waiting = input
-    input = []
-    return waiting.withUnsafeMutableBufferPointer { readHead($0.baseAddress!, $0.count) }
+    while true {
+      var waiting = input
+      input = []
+      isRepaired = false
+      let outcome = waiting.withUnsafeMutableBufferPointer { readHead($0.baseAddress!, $0.count) }
+      if !isRepaired { return outcome }
+    }
   }
 
   private func readHead(_ start: Bytes, _ count: Int) -> HealthOutcome? {
@@ -51,6 +57,10 @@ final class HTTP1Check: HealthConversation {
       // The parser bounds the field lines; a status line that does not end is bounded here.
       if k == HeadFault.fieldsTooLarge.rawValue || k == 0 && n > Self.limits.headBytesMax + 1024 {
         return .failed("the response head is too large")
+      }
+      if k < 0, let repaired = HeadRepair.completingLineEnds(UnsafeBufferPointer(start: p, count: n)) {
+        (input, isRepaired) = (repaired, true)
+        return nil
       }
       if k < 0 { return .failed("the answer is no HTTP response") }
       if k == 0 {
@@ -63,7 +73,7 @@ final class HTTP1Check: HealthConversation {
       if head.status >= 200 || head.status == 101 { break }
     }
     isReadingBody = true
-    body.begin(head.responseFraming(toHead: false), length: head.contentLength)
+    body.begin(head.responseFraming(toHead: false), length: head.contentLength, acceptsBareLF: true)
     return expected.take(status: head.status) ?? readBody(p, n)
   }
 

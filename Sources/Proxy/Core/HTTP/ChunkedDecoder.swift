@@ -33,9 +33,14 @@ struct ChunkedDecoder {
   private var quoted = false
   private var escaped = false
   private var extensionBytes: UInt16 = 0
+  private let acceptsBareLF: Bool
+  /// The current chunk's size line ended in a bare LF. Only then may its data do so: otherwise a size that is too large by one would
+  /// take the CR for data.
+  private var endsInBareLF: Bool = false
   private var left = 0
 
-  init() {}
+  /// - Parameter acceptsBareLF: for responses. A size line without extensions may then end in a bare LF.
+  init(acceptsBareLF: Bool = false) { self.acceptsBareLF = acceptsBareLF }
 
   mutating func finishTrailers() { state = .done }
   mutating func fail() { state = .failed }
@@ -73,6 +78,8 @@ struct ChunkedDecoder {
         digits &+= 1
       } else if digits == 0 {
         state = .failed
+      } else if c == 10 && acceptsBareLF {
+        endSizeLine(isBare: true)
       } else {
         afterSize(c)
       }
@@ -95,13 +102,18 @@ struct ChunkedDecoder {
       }
     case .sizeLF:
       if c != 10 { return state = .failed }
-      digits = 0
-      extensionBytes = 0
-      state = left == 0 ? .trailers : .data
-    case .dataCR: state = c == 13 ? .dataLF : .failed
+      endSizeLine(isBare: false)
+    case .dataCR: state = c == 13 ? .dataLF : c == 10 && endsInBareLF ? .size : .failed
     case .dataLF: state = c == 10 ? .size : .failed
     case .data, .trailers, .done, .failed: break
     }
+  }
+
+  private mutating func endSizeLine(isBare: Bool) {
+    digits = 0
+    extensionBytes = 0
+    endsInBareLF = isBare
+    state = left == 0 ? .trailers : .data
   }
 
   private mutating func afterSize(_ c: UInt8) {
@@ -130,10 +142,10 @@ struct BodyReader {
   init() {}
 
   @inline(__always)
-  mutating func begin(_ framing: BodyFraming, length: Int) {
+  mutating func begin(_ framing: BodyFraming, length: Int, acceptsBareLF: Bool = false) {
     self.framing = framing
     left = length
-    if framing == .chunked { chunks = ChunkedDecoder() }
+    if framing == .chunked { chunks = ChunkedDecoder(acceptsBareLF: acceptsBareLF) }
   }
 
   @inline(__always) var isDone: Bool {

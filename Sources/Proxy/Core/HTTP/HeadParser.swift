@@ -24,7 +24,7 @@ public struct HeadLimits: Sendable {
   public var headBytesMax: Int
   public var fieldsMax: Int
 
-  public init(targetBytesMax: Int = 8192, headBytesMax: Int = 65536, fieldsMax: Int = 128) {
+  public init(targetBytesMax: Int = 10_240, headBytesMax: Int = 65536, fieldsMax: Int = 128) {
     self.targetBytesMax = targetBytesMax
     self.headBytesMax = headBytesMax
     self.fieldsMax = min(fieldsMax, MessageHead.capacity)

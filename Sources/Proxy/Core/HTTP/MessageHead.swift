@@ -67,6 +67,9 @@ public enum Method: UInt8 {
     }
   }
 
+  /// The method defines a meaning for request content, so an HTTP/1 request states its length even if that is 0 (RFC 9110 §8.6).
+  @inline(__always) var expectsBody: Bool { self == .post || self == .put || self == .patch }
+
   /// Safe to send twice without being asked (RFC 9110 §9.2.2).
   @inline(__always) public var isIdempotent: Bool {
     switch self {

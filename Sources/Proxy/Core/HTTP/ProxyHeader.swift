@@ -22,6 +22,17 @@ enum ProxyHeader: Equatable {
     return n < 8 ? .incomplete : parseText(p, n)
   }
 
+  /// The port that the client connected to at the load balancer.
+  /// - Parameter count: the length of a header for which `parse` returned a client's address.
+  static func destinationPort(_ p: UnsafePointer<UInt8>, _ count: Int) -> UInt16 {
+    if p[0] == signature[0] {
+      let at = p[13] == 0x11 ? 16 + 10 : 16 + 34
+      return UInt16(p[at]) << 8 | UInt16(p[at + 1])
+    }
+    let words = UnsafeBufferPointer(start: p, count: count - 2).split(separator: 0x20)
+    return words.last.flatMap { decimal(String(decoding: $0, as: UTF8.self)) } ?? 0
+  }
+
   /// Version 1: one line of at most 107 bytes.
   private static func parseText(_ p: UnsafePointer<UInt8>, _ n: Int) -> ProxyHeader {
     var end = 0

@@ -17,6 +17,7 @@ public struct RequestReading: Sendable {
   public init(_ head: [UInt8], _ limits: HeadLimits = HeadLimits()) throws(Fault) {
     var parsed = MessageHead()
     defer { parsed.deallocate() }
+    let head = head.withUnsafeBufferPointer { HeadRepair.encodingQuery($0)?.head } ?? head
     var bytes = head
     let (verdict, parts) = bytes.withUnsafeMutableBufferPointer { buffer -> (Int, [[UInt8]]) in
       guard let start = buffer.baseAddress else { return (0, []) }
