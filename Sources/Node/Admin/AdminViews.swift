@@ -157,7 +157,7 @@ enum AdminViews {
   }
 
   private static func detail(_ endpoint: EndpointReport) -> JSONValue {
-    .object([
+    var members = [
       JSONMember("address", .string(endpoint.address.description)), JSONMember("host", .string(endpoint.host)),
       JSONMember("healthy", .bool(endpoint.isHealthy)), JSONMember("ejected", .bool(endpoint.isEjected)),
       JSONMember("ejected_for_ms", JSONValue(endpoint.ejectedFor / 1_000_000)),
@@ -166,7 +166,12 @@ enum AdminViews {
       JSONMember("active", JSONValue(endpoint.active)), JSONMember("connections", JSONValue(endpoint.connections)),
       JSONMember("idle", JSONValue(endpoint.idle)), JSONMember("requests", JSONValue(endpoint.requests)),
       JSONMember("failures", JSONValue(endpoint.failures)),
-    ])
+    ]
+    if let failure = endpoint.connectFailure {
+      members.append(JSONMember("last_connect_error", .string(failure.description)))
+      members.append(JSONMember("last_connect_error_age_ms", JSONValue(endpoint.connectFailureAge / 1_000_000)))
+    }
+    return .object(members)
   }
 
   private static func holds(_ holds: EndpointHolds) -> [String] {

@@ -12,6 +12,8 @@ extension Configuration {
     public var headTimeout: Duration
     /// Also of a client that takes a response.
     public var bodyTimeout: Duration
+    /// Zero is no limit.
+    public var halfCloseTimeout: Duration
     public var idleTimeout: Duration
     public var tunnelTimeout: Duration
     /// For each worker.

@@ -4,6 +4,7 @@ extension Configuration {
   public struct Upstream: Sendable, Equatable {
     public enum `Protocol`: String, Sendable { case http1, http2 }
     public enum Host: String, Sendable { case preserve, endpoint }
+    public enum AddressFamily: String, Sendable { case auto, ipv4, ipv6 }
 
     public var name: String
     /// At least one.
@@ -25,6 +26,7 @@ extension Configuration {
     public var keepalive: Keepalive
     public var zoneAware: Bool
     public var host: Host
+    public var dnsFamily: AddressFamily = .auto
   }
 
   public struct Endpoint: Sendable, Equatable {

@@ -238,6 +238,7 @@ struct ConfigurationBuilder {
       targetBytes: section.needSize("target"), headerBytes: section.needSize("header_bytes"),
       headerCount: section.needInteger("header_count"), bodyBytes: section.needSize("body"),
       headTimeout: section.needDuration("head_timeout"), bodyTimeout: section.needDuration("body_timeout"),
+      halfCloseTimeout: section.needDuration("half_close_timeout"),
       idleTimeout: section.needDuration("idle_timeout"), tunnelTimeout: section.needDuration("tunnel_timeout"),
       connections: section.needInteger("connections"),
       http2: .init(

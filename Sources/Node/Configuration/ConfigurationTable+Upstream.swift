@@ -8,6 +8,9 @@ extension ConfigurationTable {
         "endpoints", .list(.either(.text(.endpoint), endpoint), atLeast: 1),
         "Servers: `host:port`, `srv:_service._tcp.name`, or the long form. Names are resolved again when their TTL ends."),
       .init(
+        "dns_family", .choice(["auto", "ipv4", "ipv6"]), "auto",
+        "Which addresses of a name are used. `auto` uses both families, except addresses to which this machine has no route."),
+      .init(
         "protocol", .choice(["http1", "http2"]), "http1",
         "Protocol spoken; `http2` without `tls` is spoken with prior knowledge. gRPC needs `http2`."),
       .optional("tls", .section(upstreamTLS), "Speak TLS to the endpoints; `{}` for the defaults."),
@@ -48,7 +51,7 @@ extension ConfigurationTable {
     keys: [
       .init("verify", .flag, "true", "Verify the endpoint's certificate and its name."),
       .optional("server_name", .text(.hostName), "Name asked for (SNI) and verified; without it the host of the endpoint's address."),
-      .optional("trust", .text(.certificate), "PEM file: the authorities to trust instead of the system's."),
+      .optional("trust", .text(.certificate), "PEM file: the authorities to trust instead of the system's; they need not be roots."),
       .optional("certificate", .text(.certificate), "PEM file: our client certificate, then its chain."),
       .optional("key", .text(.privateKey), "PEM file: its private key."),
     ])
@@ -121,7 +124,8 @@ extension ConfigurationTable {
     ])
 
   static let retries = SectionTable(
-    name: "retries", doc: "Second chances. A request is never sent again once its body or the response head has been passed on.",
+    name: "retries",
+    doc: "Second chances. A request is never sent again once more than 64 KiB of its body, or the response head, has been passed on.",
     keys: [
       .init(
         "on", .list(.text(.retryCondition), atLeast: 0), "[connect_failure, reset, refused_stream]",
@@ -154,6 +158,8 @@ extension ConfigurationTable {
     name: "keepalive", doc: "Connections kept for later requests, per worker.",
     keys: [
       .init("connections", .integer(0...100_000), "64", "Most idle connections to one endpoint; 0 keeps none."),
-      .init("idle", .duration(zero: nil), "50s", "How long an idle connection is kept; shorter than what the upstream allows."),
+      .init(
+        "idle", .duration(zero: nil), "50s",
+        "How long an idle connection is kept. A shorter `Keep-Alive: timeout=` from the upstream takes precedence."),
     ])
 }

@@ -27,7 +27,8 @@ struct UpstreamBuilder {
       slowStart: section.needDuration("slow_start"),
       keepalive: .init(connections: keepalive.needInteger("connections"), idle: keepalive.needDuration("idle")),
       zoneAware: section.needFlag("zone_aware"),
-      host: section.word("host"))
+      host: section.word("host"),
+      dnsFamily: section.word("dns_family"))
   }
 
   private func endpoint(_ value: CheckedValue) -> Configuration.Endpoint? {

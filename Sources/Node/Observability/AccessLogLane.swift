@@ -130,7 +130,7 @@ struct AccessLogLane: ~Copyable {
       bytesIn: x.pointee.bytesReceived, bytesOut: x.pointee.bytesSent, durationMicroseconds: (x.pointee.ended &- started) / 1000,
       upstream: x.upstreamAddress, upstreamMicroseconds: x.firstByteElapsed.map { $0 / 1000 },
       retries: max(Int(x.pointee.attempts) - 1, 0), fault: x.pointee.fault?.label ?? (x.isComplete ? nil : "aborted"),
-      isOfStage: x.pointee.isSelfNamed)
+      isOfStage: x.pointee.isSelfNamed, connectFailure: x.pointee.connectFailure)
   }
 
   private func readWallClock(_ now: UInt64) {

@@ -13,8 +13,10 @@ enum AccessLogLimits {
   static let queryBytesMax = 2048
   static let routeBytesMax = 512
   static let keyBytesMax = 64
+  static let connectErrorBytesMax: Int = 160
   /// The longest line: an escaped byte takes six (`\u0001`); names, numbers and addresses stay below 1 KiB.
-  static let lineBytesMax = 1024 + 6 * (methodBytesMax + hostBytesMax + pathBytesMax + queryBytesMax + routeBytesMax + keyBytesMax)
+  static let lineBytesMax =
+    1024 + 6 * (methodBytesMax + hostBytesMax + pathBytesMax + queryBytesMax + routeBytesMax + keyBytesMax + connectErrorBytesMax)
   /// A worker's lines that wait for the writer; a power of two.
   static let ringBytes = 4 << 20
   /// So many waiting bytes call the writer, before its time comes. Each call takes the processor from somebody: four times as many cost a
@@ -51,6 +53,8 @@ struct AccessRecord {
   var fault: StaticString?
   /// A stage has answered, whose client knows the request by another id.
   var isOfStage = false
+  /// Why the last attempt got no connection to the upstream.
+  var connectFailure: ConnectFailure?
 
   /// Writes the line with its newline.
   /// - Parameters:
@@ -95,6 +99,7 @@ struct AccessRecord {
     line.put(protocolText)
     line.put("\",\"status\":")
     writeNumbers(&line)
+    if let connectFailure { line.put(connectError: connectFailure) }
     line.put("}\n")
     return line.count
   }
@@ -140,6 +145,14 @@ private struct LineCursor {
   }
 
   mutating func put(decimal value: UInt64) { count &+= DecimalText.write(value, to: out + count) }
+
+  @inline(never)
+  mutating func put(connectError: ConnectFailure) {
+    put(",\"connect_error\":")
+    var text = connectError.description
+    // SAFETY: a description is never empty, and its bytes are copied within the closure.
+    text.withUTF8 { put(quoted: ByteView($0.baseAddress!, $0.count), AccessLogLimits.connectErrorBytesMax) }
+  }
 
   /// Writes bytes again that stand in the line.
   @inline(__always)

@@ -16,6 +16,7 @@ extension Limits {
     bodyBytesMax = limits.bodyBytes
     headTimeout = limits.headTimeout.nanoseconds
     bodyTimeout = limits.bodyTimeout.nanoseconds
+    halfCloseTimeout = limits.halfCloseTimeout.nanoseconds
     idleTimeout = limits.idleTimeout.nanoseconds
     tunnelTimeout = limits.tunnelTimeout.nanoseconds
     connectionsMax = limits.connections
@@ -62,6 +63,11 @@ extension UpstreamOptions {
     fingerprint = StableHash.hash("\(upstream) \(zone ?? "")")
     speaksHTTP2 = upstream.protocol == .http2
     rewritesHost = upstream.host == .endpoint
+    switch upstream.dnsFamily {
+    case .auto: dnsFamily = .any
+    case .ipv4: dnsFamily = .ipv4
+    case .ipv6: dnsFamily = .ipv6
+    }
     self.tls = tls
     serverName = upstream.tls?.serverName
     takeBalance(upstream)

@@ -169,6 +169,7 @@ final class ServingProcess {
     let statistics = NodeStatistics(registry, cells: cells, engine: engineMetrics, traffic: observer.metrics, exemplars: exemplars)
     state.setWorkers(workers.map { $0.worker }, control: control.worker, statistics: statistics)
     CrashedRequests.watch(workers.map(\.worker))
+    observeTLS()
     control.start()
     for worker in workers { cache.attach(worker.worker) }
     for worker in workers { worker.start() }
@@ -312,6 +313,7 @@ final class ServingProcess {
         // Also behind a reload, which may have been refused.
         if wishes.contains(.deployments) { deploy(.heard) }
         if wishes.contains(.keys) { publishKeys() }
+        if wishes.contains(.certificates) { renewCertificates() }
       }
     }
   }

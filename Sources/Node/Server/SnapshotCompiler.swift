@@ -11,15 +11,16 @@ struct CompiledNode {
   let upstreams: [UpstreamOptions]
   let listeners: [ListenerOptions]
   let admin: ListenerOptions
+  var certificates: CertificateWatcher = CertificateWatcher()
 }
 
 /// A compiled configuration that is not published yet.
 struct CompiledConfiguration {
-  let node: CompiledNode
+  var node: CompiledNode
   let apis: HTTPAPISet
   let deployments: Deployments
   /// Those of the configuration, then those that documents name by their address.
-  let upstreams: [UpstreamOptions]
+  var upstreams: [UpstreamOptions]
   let limits: Limits
   let forwarding: ForwardingOptions
 
@@ -91,6 +92,7 @@ final class SnapshotCompiler {
   }
 
   func node(_ configuration: Configuration) throws(CompileFault) -> CompiledNode {
+    let certificates = CertificateWatcher(configuration)
     var upstreams: [UpstreamOptions] = []
     for upstream in configuration.upstreams { upstreams.append(try options(upstream, configuration)) }
     isClustered = configuration.cluster != nil
@@ -99,7 +101,7 @@ final class SnapshotCompiler {
     let admin = ListenerOptions(
       address: configuration.admin.listen.description, port: configuration.admin.listen.port,
       tls: try compile(configuration.admin.tls, "admin"))
-    return CompiledNode(configuration: configuration, upstreams: upstreams, listeners: listeners, admin: admin)
+    return CompiledNode(configuration: configuration, upstreams: upstreams, listeners: listeners, admin: admin, certificates: certificates)
   }
 
   /// What a configuration and the documents that it names come to by themselves.
