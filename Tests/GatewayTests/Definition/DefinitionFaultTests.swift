@@ -14,12 +14,14 @@ struct BadDocument: Sendable, CustomTestStringConvertible {
   /// Words of the message.
   let words: String
   let suggestion: String?
+  let isWarning: Bool
 
   init?(_ value: JSONValue) {
     guard let name = value["name"]?.stringValue, let root = value["document"], let words = value["words"]?.stringValue else { return nil }
     (testDescription, self.root, self.words) = (name, root, words)
     kind = value["kind"] == "HTTP" ? .http : .rest
     pointer = value["at"]?.stringValue ?? ""
+    isWarning = value["severity"] == "warning"
     suggestion = value["meant"]?.stringValue
   }
 
@@ -27,10 +29,10 @@ struct BadDocument: Sendable, CustomTestStringConvertible {
 }
 
 @Suite struct DefinitionFaultTests {
-  @Test(arguments: BadDocument.all) func eachFaultIsOneErrorAtItsPlace(_ bad: BadDocument) throws {
+  @Test(arguments: BadDocument.all) func eachFaultIsOneFindingAtItsPlace(_ bad: BadDocument) throws {
     let result = try Sample.import(bad.root.text(), bad.kind)
-    #expect(result.definition == nil)
-    let errors = result.errors
+    #expect((result.definition != nil) == bad.isWarning)
+    let errors = bad.isWarning ? result.warnings : result.errors
     try #require(errors.count == 1, "\(errors)")
     #expect(errors[0].pointer.description == bad.pointer)
     #expect(errors[0].message.contains(bad.words), "\(errors[0])")
@@ -56,11 +58,11 @@ struct BadDocument: Sendable, CustomTestStringConvertible {
        "paths": {
          "/a": {"get": {"x-amazon-apigateway-integration": {"tipe": "mock", "type": "mock"}}}}}
       """
-    let error = try #require(try Sample.import(text).errors.first)
+    let error = try #require(try Sample.import(text).warnings.first)
     #expect(
       error.description
         == "api.json:3:63: /paths/~1a/get/x-amazon-apigateway-integration/tipe: "
-        + "\"tipe\" is no member of an integration; did you mean \"type\"?"
+        + "\"tipe\" is no member of an integration; it is ignored; did you mean \"type\"?"
     )
   }
 

@@ -49,6 +49,8 @@ public struct DefinitionProtection: Hashable, Sendable {
 public struct DefinitionImport: Sendable {
   /// Nil when there is any error, or a warning and the import was to fail on those.
   public let definition: APIDefinition?
+  /// What could be read in spite of errors. Use it for reports only: it may lack protections.
+  public let partialDefinition: APIDefinition
   /// Everything that was found, in the order of the document.
   public let findings: [DefinitionFinding]
   /// In the order of paths, then methods, the API as a whole last.
@@ -70,6 +72,7 @@ extension DefinitionImport {
     let findings = importer.findings
     let fails = findings.count(.error) > 0 || (options.failsOnWarnings && findings.count(.warning) > 0)
     self.definition = fails ? nil : definition
+    partialDefinition = importer.definition
     self.findings = findings.placed(in: document)
     protections = importer.placedProtections
   }

@@ -3,9 +3,14 @@
 extension DefinitionImporter {
   /// What stands before every path: empty, or a path that begins with a slash and ends without one.
   mutating func readBasePath(_ fields: Fields) -> String {
-    var basePath = string(fields["basePath"], "basePath") ?? ""
-    if let node = fields["basePath"], !basePath.isEmpty, !basePath.hasPrefix("/") { fail(node, "basePath begins with a slash") }
-    if let servers = fields["servers"] { basePath = readServers(servers) }
+    var basePath = ""
+    var endpoints: [DocumentNode] = []
+    descriptive {
+      basePath = $0.string(fields["basePath"], "basePath") ?? ""
+      if let node = fields["basePath"], !basePath.isEmpty, !basePath.hasPrefix("/") { $0.warn(node, "basePath should begin with a slash") }
+      if let servers = fields["servers"] { basePath = $0.readServers(servers, &endpoints) }
+    }
+    for endpoint in endpoints { readEndpoint(endpoint) }
     var parts = basePath.split(separator: "/").map(String.init)
     switch options.basePath {
     case .ignore: return ""
@@ -17,11 +22,13 @@ extension DefinitionImporter {
 
   /// The first server that has a path. A variable of the name `basePath` is taken for it, even where the URL does not use it (API Gateway
   /// developer guide, "Set the OpenAPI basePath property").
-  private mutating func readServers(_ node: DocumentNode) -> String {
+  private mutating func readServers(_ node: DocumentNode, _ endpoints: inout [DocumentNode]) -> String {
     var basePath: String?
-    for element in elements(node, "the servers") {
+    let isSingle = node.value.objectValue != nil
+    if isSingle { warn(node, "the servers should be an array; the object is read as its only entry") }
+    for element in isSingle ? [node] : elements(node, "the servers") {
       guard let server = fields(element, .server) else { continue }
-      if let endpoint = server[AWSExtension.endpointConfiguration] { readEndpoint(endpoint) }
+      if let endpoint = server[AWSExtension.endpointConfiguration] { endpoints.append(endpoint) }
       var variables: [String: String] = [:]
       for (name, variable) in members(server["variables"] ?? element.nothing, "the variables") {
         guard let fields = fields(variable, .serverVariable) else { continue }

@@ -15,15 +15,19 @@ extension DefinitionImporter {
       warn(target, "AWS knows http_proxy and aws_proxy integrations for HTTP APIs, not \(kind.rawValue)")
     }
     var integration = APIDefinition.Integration(kind: kind)
-    integration.uri = string(fields["uri"], "the URI")
+    // A block scalar ends with a line break.
+    integration.uri = string(fields["uri"], "the URI").map { DefinitionImporter.trimmed($0[...]) }
     integration.subtype = string(fields["integrationSubtype"], "the subtype")
     readConnection(fields, &integration)
     readMethod(fields, place, &integration)
     checkURI(fields, integration)
     integration.credentials = string(fields["credentials"], "the credentials")
-    integration.passthrough =
-      word(fields["passthroughBehavior"], "passthroughBehavior", as: APIDefinition.Integration.Passthrough.self) ?? .whenNoMatch
-    integration.contentHandling = contentHandling(fields["contentHandling"])
+    // A proxy integration uses neither these two nor integration responses.
+    tolerating(if: kind.isProxy) {
+      integration.passthrough =
+        $0.word(fields["passthroughBehavior"], "passthroughBehavior", as: APIDefinition.Integration.Passthrough.self) ?? .whenNoMatch
+      integration.contentHandling = $0.contentHandling(fields["contentHandling"])
+    }
     readTimeout(fields["timeoutInMillis"], &integration)
     integration.cacheNamespace = string(fields["cacheNamespace"], "cacheNamespace")
     integration.cacheKeyParameters = cacheKeys(fields["cacheKeyParameters"], place, operation)
@@ -38,8 +42,14 @@ extension DefinitionImporter {
     if let node = fields["integrationTarget"] { warn(node, "has no effect here: requests go to the upstream that connectionId names") }
     integration.requestTemplates = templates(fields["requestTemplates"], "requestTemplates")
     readMappings(fields, place, operation, &integration)
-    if let responses = fields["responses"] { readResponses(responses, place, operation, &integration) }
+    if let responses = fields["responses"] { tolerating(if: kind.isProxy) { $0.readResponses(responses, place, operation, &integration) } }
     return integration
+  }
+
+  /// Documents written for emulators point their Lambda integrations at a URL.
+  static func defects(of integration: APIDefinition.Integration) -> [String] {
+    guard integration.kind == .awsProxy, let uri = integration.uri, uri.hasPrefix("http://") || uri.hasPrefix("https://") else { return [] }
+    return ["the uri of an integration of type aws_proxy is a function's ARN, not \"\(Shown.text(uri))\""]
   }
 
   /// An integration of type mock has no backend; AWS drops its method.
@@ -87,6 +97,7 @@ extension DefinitionImporter {
       if isNeeded, fields["uri"] == nil { fail(fields.node, "an integration of type \(integration.kind.rawValue) has a uri") }
       return
     }
+    if MissingValue.occurs(in: uri) { return }
     if uri.contains("${") {
       checkVariables(uri, node)
       return
@@ -94,14 +105,14 @@ extension DefinitionImporter {
     if uri.utf8.contains(where: { $0 <= 0x20 || $0 == 0x7F }) { fail(node, "the uri contains a blank or a control character") }
     let isARN = uri.hasPrefix("arn:")
     switch integration.kind {
-    case .mock: break
+    case .mock, .awsProxy: break
     case .http, .httpProxy:
       let rest = MappingSource.rest(uri, "https://") ?? MappingSource.rest(uri, "http://")
       let isPrivateARN = isARN && definition.kind == .http && integration.connection != .internet
       if rest == nil && !isPrivateARN || rest?.first.map({ "/?#".contains($0) }) ?? false || rest?.isEmpty == true {
         fail(node, "Invalid HTTP endpoint specified for URI: \"\(Shown.text(uri))\"; it begins with http:// or https:// and a host")
       }
-    case .aws, .awsProxy:
+    case .aws:
       if !isARN { fail(node, "the uri of an integration of type \(integration.kind.rawValue) is an ARN, not \"\(Shown.text(uri))\"") }
     }
   }
@@ -113,6 +124,8 @@ extension DefinitionImporter {
       let word = String(rest[open..<close].dropFirst(2))
       if let name = MappingSource.rest(word, "stageVariables."), !MappingSource.isVariable(name) {
         fail(node, "\"\(Shown.text(name))\" is no name of a stage variable; it has letters, digits and _")
+      } else if !word.hasPrefix("stageVariables."), definition.kind == .rest {
+        warn(node, "\"${\(Shown.text(word))}\" is no stage variable and is not replaced; give it a value under `values`")
       }
       rest = rest[close...]
     }
@@ -140,8 +153,9 @@ extension DefinitionImporter {
   }
 
   private mutating func readVersion(_ node: DocumentNode?, _ integration: inout APIDefinition.Integration) {
-    guard let node, let version = text(node, "payloadFormatVersion") else { return }
+    guard let node else { return }
     guard definition.kind == .http else { return note(node, "payloadFormatVersion is for HTTP APIs; a REST API has one format") }
+    guard let version = text(node, "payloadFormatVersion") else { return }
     guard ["1", "1.0", "2", "2.0"].contains(version) else {
       return fail(node, "payloadFormatVersion is 1.0 or 2.0, not \(Shown.text(version))")
     }
@@ -161,12 +175,13 @@ extension DefinitionImporter {
         continue
       }
       guard DefinitionImporter.isStatus(status) else {
+        if let code = fields["statusCode"], recordMissing(code) { continue }
         fail(element, "\"\(Shown.text(status))\" is no status code; a response has three digits, 100 to 599")
         continue
       }
       // An empty pattern is the default at AWS.
       let isDefault = pattern == "default" || pattern.isEmpty
-      if isDefault, hasDefault { fail(element, "the integration has two default responses") }
+      if isDefault, hasDefault { refuse(element, "the integration has two default responses") }
       hasDefault = hasDefault || isDefault
       if !statuses.insert(status).inserted {
         note(element, "AWS keeps one integration response for each status, and would keep one of those with \(status)")

@@ -31,7 +31,7 @@ extension DefinitionImporter {
     checkPath(fields["uri"], integration)
     guard let node = fields["responseParameters"] else { return }
     guard definition.kind == .http else {
-      return fail(node, "the responseParameters of a REST API stand in each of the integration's responses")
+      return warn(node, "the responseParameters of a REST API stand in each of the integration's responses; these are ignored")
     }
     for (status, element) in members(node, "responseParameters") {
       guard DefinitionImporter.isStatus(status) else {
@@ -86,6 +86,7 @@ extension DefinitionImporter {
     case .methodRequest(let location, let name, _)?:
       if location == .path, place.pathParameters.contains(name) { return }
       if operation.requestParameters.contains(where: { $0.location == location && $0.name == name }) { return }
+      if place.hasUnknownParameters { return }
       let declared = operation.requestParameters.filter { $0.location == location }.map(\.name)
       fail(
         node, "Invalid mapping expression parameter specified: \(Shown.text(text)); the operation declares no such parameter",
@@ -106,13 +107,12 @@ extension DefinitionImporter {
     let declared = operation.responses[status]
     for (name, element) in members(node, "responseParameters") {
       guard let text = mapping(element, name, "responseParameters", place) else { continue }
-      mappings[name] = text
       switch MappingTarget(name) {
       case .methodResponseHeader(let header)?:
         if declared == nil {
-          fail(element, "No method response exists for method: \(place.text) declares no response \(status)")
+          warn(element, "No method response exists for method: \(place.text) declares no response \(status)")
         } else if declared?.headers.contains(name: header) == false {
-          fail(
+          warn(
             element, "Invalid mapping expression parameter specified: \(Shown.text(name)); the response \(status) declares no such header",
             suggestion: nearest(header, declared?.headers.names ?? []))
         }
@@ -121,13 +121,15 @@ extension DefinitionImporter {
           element,
           "Invalid mapping expression specified: \(Shown.text(name)); the target of a response mapping has the form "
             + "method.response.header.NAME")
+        continue
       }
       switch MappingSource(text) {
-      case .constant?, .context?, .stageVariable?, .integrationResponseHeader?, .integrationResponseBody?: break
+      case .constant?, .context?, .stageVariable?, .integrationResponseHeader?, .integrationResponseBody?: mappings[name] = text
       case .methodRequest?, .methodRequestBody?, nil:
-        fail(
-          element, DefinitionImporter.badSource(text),
-          suggestion: near(to: text, ["integration.response.header", "integration.response.body"]))
+        let near = near(to: text, ["integration.response.header", "integration.response.body"])
+        // A constant without its quotes costs one response header.
+        let isConstant = near == nil && !text.hasPrefix("method.") && !text.hasPrefix("integration.")
+        tolerating(if: isConstant) { $0.fail(element, DefinitionImporter.badSource(text), suggestion: near) }
       }
     }
     return mappings

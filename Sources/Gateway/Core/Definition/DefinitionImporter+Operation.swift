@@ -7,17 +7,29 @@ extension DefinitionImporter {
   mutating func readOperation(_ node: DocumentNode, _ place: OperationPlace, shared: DocumentNode?) -> APIDefinition.Operation {
     var operation = APIDefinition.Operation()
     guard let fields = fields(node, .operation) else { return operation }
-    operation.name = string(fields["operationId"], "operationId")
+    descriptive { operation.name = $0.text(fields["operationId"], "operationId") }
     if let mark = fields["isDefaultRoute"], definition.kind == .rest { warn(mark, "a REST API has no default route") }
     if let callbacks = fields["callbacks"] { note(callbacks, "callbacks are calls that an API makes; an API gateway serves none") }
     if let servers = fields["servers"] { note(servers, "an API gateway answers by itself; servers of an operation have no effect") }
-    readParameters(shared, own: fields["parameters"], fields, place, &operation)
-    if let body = fields["requestBody"] { readRequestBody(body, &operation) }
-    readResponses(fields, &operation)
+    tolerating { $0.readValidator(fields, &operation) }
+    let unknown = collectingMissing { importer in
+      importer.tolerating {
+        $0.readParameters(shared, own: fields["parameters"], fields, place, &operation)
+        if let body = fields["requestBody"] { $0.readRequestBody(body, &operation) }
+      }
+    }
+    if operation.requestValidator != nil { missing += unknown }
+    descriptive { $0.readResponses(fields, &operation) }
     readSecurity(fields, place, &operation)
-    readValidator(fields, &operation)
-    if let integration = fields[AWSExtension.integration] {
+    if let integration = fields[AWSExtension.integration], integration.value != .object([]) {
+      var place = place
+      place.hasUnknownParameters = !unknown.isEmpty
       operation.integration = readIntegration(integration, place, operation)
+      if let read = operation.integration {
+        missing += DefinitionImporter.missingValues(in: read)
+        operation.defects = DefinitionImporter.defects(of: read)
+        for defect in operation.defects { warn(integration, "\(defect); \(place.text) cannot be served") }
+      }
     } else {
       note(node, "\(place.text) has no \(AWSExtension.integration); an API is deployed with one for each operation")
     }
@@ -49,13 +61,13 @@ extension DefinitionImporter {
           if parameter["in"] == nil { fail(node, "the parameter does not say where it is: \"in\" is missing") }
           continue
         }
-        guard let name = string(parameter["name"], "the name of a parameter"), !name.isEmpty else {
+        guard let name = text(parameter["name"], "the name of a parameter"), !name.isEmpty else {
           if parameter["name"] == nil || parameter["name"]?.value == "" { fail(node, "the parameter has no name") }
           continue
         }
-        guard seen.insert(location + "." + name).inserted else {
-          fail(element, "the parameter \"\(Shown.text(name))\" in \(Shown.text(location)) stands twice")
-          continue
+        if let named = parameter["name"] { recordMissing(named) }
+        if !seen.insert(location + "." + name).inserted {
+          warn(element, "the parameter \"\(Shown.text(name))\" in \(Shown.text(location)) stands twice; the last one is used")
         }
         read(parameter, name, location, fields, place, isOwn: isOwn, &operation)
       }
@@ -68,7 +80,7 @@ extension DefinitionImporter {
     _ operation: inout APIDefinition.Operation
   ) {
     let isRequired = flag(parameter["required"], "required") ?? false
-    switch location {
+    switch location.lowercased() == "formdata" ? "formData" : location.lowercased() {
     case "query": add(APIDefinition.RequestParameter(.querystring, name, isRequired: isRequired), &operation)
     case "header": add(APIDefinition.RequestParameter(.header, name, isRequired: isRequired), &operation)
     case "path":
@@ -134,8 +146,16 @@ extension DefinitionImporter {
   private mutating func readResponses(_ fields: Fields, _ operation: inout APIDefinition.Operation) {
     guard let node = fields["responses"] else { return }
     for (status, element) in members(node, "the responses") {
+      if status.hasPrefix(AWSExtension.prefix) {
+        warn(element, "\"\(Shown.text(status))\" does not belong to the responses; it is ignored")
+        continue
+      }
       if status.hasPrefix("x-") {
         note(element, "\"\(Shown.text(status))\" is another tool's extension; nothing here reads it")
+        continue
+      }
+      if element.value == .null, DefinitionImporter.isStatus(status) {
+        operation.responses[status] = APIDefinition.MethodResponse()
         continue
       }
       guard let response = resolved(element, "response"), let parts = self.fields(response, .response) else { continue }

@@ -12,6 +12,8 @@ extension DefinitionImporter {
     var lastParameter: String?
     /// Of an HTTP API's `$default`.
     var isDefault = false
+    /// Whether some of the operation's parameters are in a file that is missing.
+    var hasUnknownParameters: Bool = false
 
     /// For messages, for example `GET /pets`.
     var text: String { isDefault ? "$default" : "\(method.text) \(path)" }
@@ -23,41 +25,85 @@ extension DefinitionImporter {
     (AWSExtension.anyMethod, .any),
   ]
 
-  /// What a path item holds: its own parameters, and its operations with their methods.
-  private mutating func readPath(_ node: DocumentNode) -> (parameters: DocumentNode?, operations: [(RouteMethod, DocumentNode)])? {
-    guard let item = resolved(node, "path"), let fields = fields(item, .path) else { return nil }
+  /// A member of `paths`.
+  private struct PathItem {
+    let node: DocumentNode
+    /// With a leading slash.
+    let path: String
+    var parameters: DocumentNode?
+    var operations: [(RouteMethod, DocumentNode)] = []
+    /// The missing values that all of its operations depend on.
+    var missing: [String] = []
+    var isStandIn: Bool = false
+  }
+
+  private mutating func readPaths(_ node: DocumentNode) -> [PathItem] {
+    var items: [PathItem] = []
+    for (name, element) in members(node, "the paths") {
+      if name.hasPrefix("x-") {
+        if name.hasPrefix(AWSExtension.prefix) {
+          warn(element, "\"\(Shown.text(name))\" does not belong to the paths; it is ignored")
+        } else {
+          note(element, "\"\(Shown.text(name))\" is another tool's extension; nothing here reads it")
+        }
+        continue
+      }
+      if name == "Fn::Transform", recordMissing(element) { continue }
+      if !name.hasPrefix("/"), name != "$default", !MissingValue.occurs(in: name) {
+        warn(element, "a path begins with a slash; this one is read as /\(Shown.text(name))")
+      }
+      var item = PathItem(node: element, path: name.hasPrefix("/") ? name : "/" + name)
+      let names = collectingMissing { $0.readPath(&item) }
+      item.missing = names
+      if !names.isEmpty, item.operations.isEmpty { (item.operations, item.isStandIn) = ([(.any, element.nothing)], true) }
+      items.append(item)
+    }
+    return items
+  }
+
+  private mutating func readPath(_ item: inout PathItem) {
+    let node = item.node
+    if node.value == .null { return warn(node, "the path has no operations") }
+    guard let target = resolved(node, "path"), let fields = fields(target, .path) else { return }
     if let trace = fields["trace"] { warn(trace, "API Gateway has no method TRACE; the operation is ignored") }
-    if fields["$ref"] == nil, node.pointer != item.pointer, node.value.objectValue?.count ?? 1 > 1 {
+    if fields["$ref"] == nil, node.pointer != target.pointer, node.value.objectValue?.count ?? 1 > 1 {
       warn(node, "what stands beside $ref is ignored")
     }
-    return (fields["parameters"], DefinitionImporter.methods.compactMap { name, method in fields[name].map { (method, $0) } })
+    item.parameters = fields["parameters"]
+    item.operations = DefinitionImporter.methods.compactMap { name, method in fields[name].map { (method, $0) } }
+  }
+
+  private mutating func readOperation(
+    _ node: DocumentNode, _ place: OperationPlace, of item: PathItem, basePath: String
+  ) -> APIDefinition.Operation {
+    var operation = APIDefinition.Operation()
+    let own = collectingMissing { operation = $0.readOperation(node, place, shared: item.parameters) }
+    operation.missingValues = MissingValue.names(in: basePath + item.path) + item.missing + own
+    operation.isStandIn = item.isStandIn
+    return operation
   }
 
   // MARK: REST
 
   mutating func readResources(_ node: DocumentNode, basePath: String) {
     var tree = ResourceTree(limits: limits)
-    for (path, item) in members(node, "the paths") {
-      if path.hasPrefix("x-") {
-        note(item, "\"\(Shown.text(path))\" is another tool's extension; nothing here reads it")
-        continue
-      }
-      guard let (parameters, operations) = readPath(item) else { continue }
+    for item in readPaths(node) {
+      let path = item.path
       let parts: [APIDefinition.PathPart]
       let number: Int
       do throws(PathRefusal) {
         parts = try ResourceTree.parts(DefinitionImporter.joined(basePath, path), limits)
         number = try tree.insert(parts)
       } catch {
-        fail(item, error.reason)
+        refuse(item.node, error.reason)
         continue
       }
-      if path.count > 1, path.hasSuffix("/") { note(item, "the slash at the end of the path makes no difference to a REST API") }
+      if path.count > 1, path.hasSuffix("/") { note(item.node, "the slash at the end of the path makes no difference to a REST API") }
       let resource = APIDefinition.Resource(segments: parts, parent: nil)
-      for (method, operation) in operations {
+      for (method, operation) in item.operations {
         var place = OperationPlace(method: method, path: resource.path, pathParameters: parts.compactMap(\.parameterName))
         if case .parameter(let name)? = parts.last { place.lastParameter = name }
-        let read = readOperation(operation, place, shared: parameters)
+        let read = readOperation(operation, place, of: item, basePath: basePath)
         if !tree.add(APIDefinition.Method(method: method, operation: read), to: number) {
           fail(operation, "\(place.text) stands twice in the document")
         }
@@ -67,7 +113,7 @@ extension DefinitionImporter {
   }
 
   private static func joined(_ basePath: String, _ path: String) -> String {
-    basePath.isEmpty ? path : path == "/" ? basePath : basePath + path
+    listable(path: basePath.isEmpty ? path : path == "/" ? basePath : basePath + path)
   }
 
   // MARK: HTTP
@@ -75,18 +121,18 @@ extension DefinitionImporter {
   mutating func readRoutes(_ node: DocumentNode, basePath: String) {
     var routes: [APIDefinition.Route] = []
     var shapes: Set<[RouteKey.Segment]> = []
-    for (path, item) in members(node, "the paths") {
-      if path.hasPrefix("x-") {
-        note(item, "\"\(Shown.text(path))\" is another tool's extension; nothing here reads it")
-        continue
+    for item in readPaths(node) {
+      var path = item.path
+      if path.count > 1, path.hasSuffix("/") {
+        path.removeLast()
+        warn(item.node, "a route of an HTTP API cannot end in a slash; this one is read as \(Shown.text(path))")
       }
-      guard let (parameters, operations) = readPath(item) else { continue }
-      for (method, operation) in operations {
+      for (method, operation) in item.operations {
         guard let key = routeKey(path, basePath, method, operation) else { continue }
         let place = OperationPlace(
           method: method, path: DefinitionImporter.joined(basePath, path), pathParameters: key.segments.compactMap(\.parameterName),
           isDefault: key.isDefault)
-        let read = readOperation(operation, place, shared: parameters)
+        let read = readOperation(operation, place, of: item, basePath: basePath)
         if !shapes.insert(key.shape).inserted { fail(operation, "another route takes the same requests as \(place.text)") }
         if routes.count == limits.pathsMax { fail(operation, "the API has more than \(limits.pathsMax) routes") }
         if routes.count < limits.pathsMax { routes.append(APIDefinition.Route(key: key, operation: read)) }

@@ -2,6 +2,9 @@
 import Runtime
 
 extension DefinitionImporter {
+  /// The name of an API whose document has no title. It must not depend on the file's name, which other nodes do not know.
+  static let untitled: String = "api"
+
   mutating func readRoot() {
     let root = DocumentNode(value: document.root, pointer: DocumentPointer())
     guard case .object = root.value else { return mismatch(root, "a definition", "an object") }
@@ -11,18 +14,25 @@ extension DefinitionImporter {
       fail(root, "HTTP APIs are imported from OpenAPI 3 only; convert the document, or import it as a REST API")
     }
     guard let fields = fields(root, format.isSwagger ? .swagger : .openAPI) else { return }
-    readInfo(fields["info"], root)
+    definition.name = Self.untitled
+    descriptive { $0.readInfo(fields["info"], root) }
     var components: Fields?
-    if let node = fields["components"] { components = self.fields(node, .components) }
-    readModels(format.isSwagger ? fields["definitions"] : components?["schemas"])
+    if let node = fields["components"] {
+      let unknown = collectingMissing { components = $0.fields(node, .components) }
+      missingSchemes = unknown
+    }
+    descriptive { $0.readModels(format.isSwagger ? fields["definitions"] : components?["schemas"]) }
+    readMisplacedSecuritySchemes()
     readSecuritySchemes(format.isSwagger ? fields["securityDefinitions"] : components?["securitySchemes"])
     rootSecurity = fields["security"]
-    readRequestValidators(fields[AWSExtension.requestValidators])
+    tolerating { $0.readRequestValidators(fields[AWSExtension.requestValidators]) }
     rootValidator = fields[AWSExtension.requestValidator]
     readExtensions(fields)
-    readTags(fields["tags"])
-    consumes = strings(fields["consumes"], "consumes")
-    produces = strings(fields["produces"], "produces")
+    descriptive {
+      $0.readTags(fields["tags"])
+      $0.consumes = $0.strings(fields["consumes"], "consumes")
+      $0.produces = $0.strings(fields["produces"], "produces")
+    }
     if let webhooks = fields["webhooks"] { note(webhooks, "webhooks are calls that an API makes; an API gateway serves none") }
     let basePath = readBasePath(fields)
     if let paths = fields["paths"] {
@@ -30,13 +40,17 @@ extension DefinitionImporter {
       case .rest: readResources(paths, basePath: basePath)
       case .http: readRoutes(paths, basePath: basePath)
       }
-    } else if format != .openAPI31 {
+    } else if root.value["paths"] != nil {
+      warn(root, "the document's paths are empty")
+    } else if format != .openAPI31, missing.isEmpty {
       fail(root, "the document has no paths")
     }
+    descriptive { $0.readAdoptedModels() }
     checkModelCycles()
     checkIdleModels()
-    readGatewayResponses(fields[AWSExtension.gatewayResponses])
-    if definition.policy != nil, let policy = fields[AWSExtension.policy] {
+    tolerating { $0.readGatewayResponses(fields[AWSExtension.gatewayResponses]) }
+    attributeMissingValues()
+    if let policy = fields[AWSExtension.policy] {
       protections.append((.resourcePolicy, "", policy.pointer))
     }
   }
@@ -48,11 +62,15 @@ extension DefinitionImporter {
     switch (swagger, openAPI) {
     case (let node?, nil):
       guard let version = text(node, "swagger") else { return nil }
-      if version == "2.0" || version == "2" { return .swagger2 }
+      if version == "2.0" || version == "2" || version.hasPrefix("2.0.") { return .swagger2 }
+      if version == "3" || version.hasPrefix("3.0") {
+        warn(node, "version 3 is declared with \"openapi\"; the document is read as OpenAPI 3.0")
+        return .openAPI30
+      }
       fail(node, "Swagger 2.0 and OpenAPI 3.0 and 3.1 are read, not Swagger \(Shown.text(version))")
     case (nil, let node?):
       guard let version = text(node, "openapi") else { return nil }
-      if version == "3.0" || version.hasPrefix("3.0.") { return .openAPI30 }
+      if version == "3" || version == "3.0" || version.hasPrefix("3.0.") { return .openAPI30 }
       if version == "3.1" || version.hasPrefix("3.1.") { return .openAPI31 }
       fail(node, "OpenAPI 3.0 and 3.1 and Swagger 2.0 are read, not OpenAPI \(Shown.text(version))")
     case (let node?, _?): fail(node, "a document is either Swagger 2.0 or OpenAPI 3; this one says both")
@@ -62,20 +80,27 @@ extension DefinitionImporter {
   }
 
   private mutating func readInfo(_ node: DocumentNode?, _ root: DocumentNode) {
-    guard let node else { return fail(root, "the document has no info object, which gives the API its name") }
+    guard let node else { return warn(root, "the document has no info object; the API's name comes from the configuration") }
     guard let info = fields(node, .info) else { return }
-    if info["title"] == nil { fail(node, "the info object has no title, which is the API's name") }
+    if info["title"] == nil { warn(node, "the info object has no title; the API's name comes from the configuration") }
     if let title = text(info["title"], "the title") {
-      if title.isEmpty { fail(node, "the title is empty; it is the API's name") }
-      if title.utf8.contains(where: { $0 < 0x20 || $0 == 0x7F }) { fail(node, "the title has a control character; it is the API's name") }
-      definition.name = title
+      // A block scalar ends with a line break.
+      let name = title.split(whereSeparator: \.isNewline).joined(separator: " ")
+      if name.isEmpty {
+        warn(node, "the title is empty; the API's name comes from the configuration")
+      } else if name.utf8.contains(where: { $0 < 0x20 || $0 == 0x7F }) {
+        refuse(node, "the title has a control character; it is the API's name")
+      } else {
+        definition.name = name
+      }
     }
     definition.description = string(info["description"], "the description")
     definition.version = text(info["version"], "the version")
   }
 
   private mutating func readExtensions(_ fields: Fields) {
-    definition.apiKeySource = word(fields[AWSExtension.apiKeySource], "the API key source", as: APIDefinition.APIKeySource.self) ?? .header
+    let source = tolerating { $0.word(fields[AWSExtension.apiKeySource], "the API key source", as: APIDefinition.APIKeySource.self) }
+    definition.apiKeySource = source ?? .header
     for type in strings(fields[AWSExtension.binaryMediaTypes], "the binary media types") where !definition.binaryMediaTypes.contains(type) {
       definition.binaryMediaTypes.append(type)
       guard !type.contains("/"), let node = fields[AWSExtension.binaryMediaTypes] else { continue }
@@ -84,10 +109,10 @@ extension DefinitionImporter {
     definition.minimumCompressionSize = integer(fields[AWSExtension.minimumCompressionSize], "the minimum compression size", 0...10_485_760)
     definition.policy = policy(fields[AWSExtension.policy])
     definition.documentation = fields[AWSExtension.documentation]?.value
-    readCORS(fields[AWSExtension.cors])
+    if options.kind == .rest { descriptive { $0.readCORS(fields[AWSExtension.cors]) } } else { readCORS(fields[AWSExtension.cors]) }
     if let node = fields[AWSExtension.endpointConfiguration] { readEndpoint(node) }
     if let node = fields[AWSExtension.importExportVersion], let version = text(node, "the import and export version"), version != "1.0" {
-      fail(node, "the only version of import and export is 1.0, not \(Shown.text(version))")
+      warn(node, "the only version of import and export is 1.0, not \(Shown.text(version))")
     }
     for name in [AWSExtension.securityPolicy, AWSExtension.endpointAccessMode] {
       if let node = fields[name] { warn(node, "\"\(name)\" has no effect here: TLS is configured with the listener") }
@@ -139,7 +164,8 @@ extension DefinitionImporter {
     }
     for (index, origin) in cors.allowOrigins.enumerated() where origin != "*" && !origin.contains("://") {
       let place = DocumentPointer(node.pointer.tokens + ["allowOrigins", String(index)])
-      findings.add(.error, place, "\"\(Shown.text(origin))\" is no origin; it begins with http:// or https://, or is *")
+      let entry = DocumentNode(value: .string(origin), pointer: place)
+      fail(entry, "\"\(Shown.text(origin))\" is no origin; it begins with http:// or https://, or is *")
     }
     for (index, origin) in cors.allowOrigins.enumerated() where origin.dropLast().contains("*") {
       let place = DocumentPointer(node.pointer.tokens + ["allowOrigins", String(index)])
@@ -155,7 +181,7 @@ extension DefinitionImporter {
     }
     definition.endpoint.addressFamily = word(
       fields["ipAddressType"], "the IP address type", as: APIDefinition.Endpoint.AddressFamily.self)
-    definition.endpoint.vpcEndpointIDs = strings(fields["vpcEndpointIds"], "the VPC endpoints")
+    descriptive { $0.definition.endpoint.vpcEndpointIDs = $0.strings(fields["vpcEndpointIds"], "the VPC endpoints") }
     if definition.endpoint.scopes.contains(.private) {
       warn(node, "a private API is served to whoever reaches this gateway's listeners; VPC endpoints are not looked at")
     }
@@ -194,8 +220,7 @@ extension DefinitionImporter {
       var response = APIDefinition.GatewayResponse()
       response.statusCode = integer(fields["statusCode"], "a status code", 200...599)
       for (name, source) in members(fields["responseParameters"] ?? element.nothing, "responseParameters") {
-        guard let text = string(source, "a mapping") else { continue }
-        checkGatewayMapping(name, text, source)
+        guard let text = string(source, "a mapping"), isGatewayMapping(name, text, source) else { continue }
         response.parameters[name] = text
       }
       response.templates = templates(fields["responseTemplates"], "responseTemplates")
@@ -203,18 +228,21 @@ extension DefinitionImporter {
     }
   }
 
-  private mutating func checkGatewayMapping(_ name: String, _ text: String, _ node: DocumentNode) {
+  /// Reports a mapping that cannot be applied.
+  private mutating func isGatewayMapping(_ name: String, _ text: String, _ node: DocumentNode) -> Bool {
+    var isHeader = false
     switch MappingTarget(gatewayResponse: name) {
-    case .gatewayResponse(.header, let header)? where MappingAction.isToken(header): break
+    case .gatewayResponse(.header, let header)? where MappingAction.isToken(header): isHeader = true
     case .gatewayResponse(.header, let header)?: fail(node, "\"\(Shown.text(header))\" is no header name")
     case .gatewayResponse?: warn(node, "\"\(Shown.text(name))\" has no effect: a response has headers only")
     case .integrationRequest?, .methodResponseHeader?, nil:
       fail(node, "\"\(Shown.text(name))\" is no target of a gateway response; it has the form gatewayresponse.header.NAME")
     }
     switch MappingSource(text) {
-    case .constant?, .context?, .stageVariable?, .methodRequest(_, _, isMultivalue: _)?: break
+    case .constant?, .context?, .stageVariable?, .methodRequest(_, _, isMultivalue: _)?: return isHeader
     case .methodRequestBody?, .integrationResponseHeader?, .integrationResponseBody?, nil:
       fail(node, DefinitionImporter.badSource(text))
+      return false
     }
   }
 
@@ -232,8 +260,11 @@ extension DefinitionImporter {
         templates[type] = ""
         continue
       }
-      guard let text = string(element, "a template") else { continue }
-      if text.utf8.count > limits.templateBytesMax { fail(element, "the template is longer than \(limits.templateBytesMax) bytes") }
+      let text = element.value.stringValue ?? element.value.text()
+      if element.value.stringValue == nil {
+        warn(element, "a template should be a string, not \(DefinitionImporter.shown(element.value)); its JSON text is used")
+      }
+      if text.utf8.count > limits.templateBytesMax { refuse(element, "the template is longer than \(limits.templateBytesMax) bytes") }
       templates[type] = text
     }
     return templates

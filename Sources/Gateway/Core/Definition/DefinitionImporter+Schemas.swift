@@ -9,17 +9,39 @@ extension DefinitionImporter {
   mutating func readModels(_ node: DocumentNode?) {
     guard let node else { return }
     let entries = members(node, "the schemas")
-    if entries.count > limits.modelsMax { return fail(node, "the document has more than \(limits.modelsMax) schemas") }
+    if entries.count > limits.modelsMax { return refuse(node, "the document has more than \(limits.modelsMax) schemas") }
     for (name, element) in entries {
-      // OpenAPI section 4.8.7; AWS takes letters and digits.
-      if name.isEmpty || !name.utf8.allSatisfy({ DefinitionImporter.isAlphanumeric($0) || "._-".utf8.contains($0) }) {
-        fail(element, "\"\(Shown.text(name))\" is no name of a model; it has letters, digits, dots, - and _")
+      if !DefinitionImporter.isModelName(name) {
+        warn(element, "\"\(Shown.text(name))\" is no name of a model; it has letters, digits, dots, - and _; where used, it is renamed")
         continue
       }
       if !name.utf8.allSatisfy(DefinitionImporter.isAlphanumeric) {
         note(element, "AWS takes letters and digits for the name of a model, and would refuse \"\(Shown.text(name))\"")
       }
       definition.models[name] = model(element)
+    }
+  }
+
+  /// OpenAPI section 4.8.7; AWS takes letters and digits.
+  private static func isModelName(_ name: String) -> Bool {
+    !name.isEmpty && name.utf8.allSatisfy { isAlphanumeric($0) || "._-".utf8.contains($0) }
+  }
+
+  /// Makes a model of a schema that is not one of the document's models, so that references can name it.
+  private mutating func adopt(_ node: DocumentNode) -> String {
+    if let known = adoptedModels[node.pointer] { return known }
+    let stem = String(decoding: (node.pointer.tokens.last ?? "").utf8.filter(DefinitionImporter.isAlphanumeric).prefix(64), as: UTF8.self)
+    let name = stem + "REF" + String(StableHash.hash(node.pointer.description), radix: 16)
+    adoptedModels[node.pointer] = name
+    unreadModels.append((name, node))
+    return name
+  }
+
+  /// Adopted schemas are read last and without recursion, because they may refer to each other.
+  mutating func readAdoptedModels() {
+    while let (name, node) = unreadModels.popLast() {
+      guard definition.models.count < limits.modelsMax else { return refuse(node, "the API has more than \(limits.modelsMax) models") }
+      definition.models[name] = model(node)
     }
   }
 
@@ -46,8 +68,7 @@ extension DefinitionImporter {
     if let reference = node.value["$ref"], !saysMore(node.value, than: reference) {
       let place = DocumentNode(value: reference, pointer: node.pointer.appending("$ref"))
       guard let text = string(place, "$ref") else { return nil }
-      guard let name = modelReference(text, place), checkModel(name, text, place) else { return nil }
-      return name
+      return modelReference(text, place)
     }
     let model = model(node)
     let text = model.schema.serialized()
@@ -64,7 +85,7 @@ extension DefinitionImporter {
       definition.models[name] = model
       return name
     }
-    fail(node, "the API has more than \(limits.modelsMax) models")
+    refuse(node, "the API has more than \(limits.modelsMax) models")
     return nil
   }
 
@@ -81,25 +102,35 @@ extension DefinitionImporter {
 
   /// - Returns: the model that a reference names as a whole.
   private mutating func modelReference(_ text: String, _ place: DocumentNode) -> String? {
-    let pointer: DocumentPointer
-    if let name = DefinitionImporter.modelName(ofURL: text) {
-      return name
-    } else {
-      guard let local = target(text, place) else { return nil }
-      pointer = local
+    guard let pointer = schemaLocation(text, place) else { return nil }
+    let name = pointer.tokens.last ?? ""
+    if pointer.tokens == home + [name], definition.models.contains(name: name) { return name }
+    guard let value = references.value(at: pointer, in: document.root) else {
+      let near = nearest(name) { $0.definition.models.names }
+      fail(place, "\"\(Shown.text(text))\" leads nowhere: the document has no such schema", suggestion: near)
+      return nil
     }
-    guard pointer.tokens.count == home.count + 1, Array(pointer.tokens.prefix(home.count)) == home, let name = pointer.tokens.last else {
+    guard canAdopt(pointer) else {
       fail(place, "\"\(Shown.text(text))\" is no model; a body refers to #/\(home.joined(separator: "/"))/NAME")
       return nil
     }
-    return name
+    return adopt(DocumentNode(value: value, pointer: pointer))
   }
 
-  private mutating func checkModel(_ name: String, _ text: String, _ place: DocumentNode) -> Bool {
-    if definition.models.contains(name: name) { return true }
-    let near = nearest(name) { $0.definition.models.names }
-    fail(place, "\"\(Shown.text(text))\" leads nowhere: the document has no such schema", suggestion: near)
-    return false
+  /// Whether a location may hold a schema, unlike the document itself, a response or a parameter.
+  private func canAdopt(_ pointer: DocumentPointer) -> Bool {
+    pointer.tokens.contains { ["schema", "schemas", "definitions"].contains($0) || $0.hasPrefix("x-") }
+  }
+
+  /// Where a schema's reference leads. A bare name, or the other specification's path to it, means the model of that name.
+  private mutating func schemaLocation(_ text: String, _ place: DocumentNode) -> DocumentPointer? {
+    if let name = DefinitionImporter.modelName(ofURL: text) { return DocumentPointer(home + [name]) }
+    if references.value(at: DocumentPointer(home + [text]), in: document.root)?.objectValue != nil { return DocumentPointer(home + [text]) }
+    guard let pointer = target(text, place) else { return nil }
+    let other = format.isSwagger ? ["components", "schemas"] : ["definitions"]
+    guard pointer.tokens.starts(with: other), references.value(at: pointer, in: document.root) == nil else { return pointer }
+    let moved = DocumentPointer(home + pointer.tokens.dropFirst(other.count))
+    return references.value(at: moved, in: document.root) == nil ? pointer : moved
   }
 
   /// `https://apigateway.amazonaws.com/restapis/ID/models/NAME`, as AWS's own models refer to each other.
@@ -116,41 +147,85 @@ extension DefinitionImporter {
   private mutating func schema(_ node: DocumentNode, root: JSONValue, depth: Int) -> JSONValue {
     guard case .object(let members) = node.value else {
       // Drafts from 6 on know true and false as schemas.
-      if node.value.boolValue == nil { mismatch(node, "a schema", "an object") }
-      return node.value
+      if node.value.boolValue != nil { return node.value }
+      mismatch(node, "a schema", "an object")
+      // The marker stays in the model, so that operations which validate with it are found.
+      return .object(MissingValue.occurs(in: node.value.stringValue ?? "") ? [JSONMember("x-missing", node.value)] : [])
     }
     guard depth < limits.schemaDepthMax else {
-      fail(node, "the schema has more than \(limits.schemaDepthMax) levels")
+      refuse(node, "the schema has more than \(limits.schemaDepthMax) levels")
       return node.value
     }
     guard spend(members.count) else { return node.value }
-    if let name = node.value.duplicateName { fail(node, "\"\(Shown.text(name))\" stands twice in a schema") }
     return .object(
-      members.map { member in
+      distinct(members, node).compactMap { member in
         let child = DocumentNode(value: member.value, pointer: node.pointer.appending(member.name))
-        return JSONMember(member.name, keyword(member.name, child, root: root, depth: depth + 1))
+        guard let value = keyword(member.name, child, root: root, depth: depth + 1) else {
+          return MissingValue.occurs(in: member.value.stringValue ?? "") ? JSONMember("x-missing-" + member.name, member.value) : nil
+        }
+        return JSONMember(member.name, value)
       })
   }
 
-  private mutating func keyword(_ name: String, _ node: DocumentNode, root: JSONValue, depth: Int) -> JSONValue {
+  /// The members without those that a later one of the same name replaces.
+  private mutating func distinct(_ members: [JSONMember], _ node: DocumentNode) -> [JSONMember] {
+    guard let name = node.value.duplicateName else { return members }
+    warn(node, "\"\(Shown.text(name))\" stands twice in a schema; the last one is used")
+    var seen: Set<String> = []
+    return members.reversed().filter { seen.insert($0.name).inserted }.reversed()
+  }
+
+  /// - Returns: nil for a keyword that is left out.
+  private mutating func keyword(_ name: String, _ node: DocumentNode, root: JSONValue, depth: Int) -> JSONValue? {
     switch (SchemaReferences.holding(name), node.value) {
     case (.reference, _): return reference(node, root: root)
+    case (.named, .object(let members)) where node.value["$ref"]?.stringValue != nil:
+      let place = DocumentNode(value: node.value["$ref"] ?? .null, pointer: node.pointer.appending("$ref"))
+      fail(place, "\"\(name)\" lists schemas by name and cannot be a reference")
+      let rest = DocumentNode(value: .object(members.filter { $0.name != "$ref" }), pointer: node.pointer)
+      return keyword(name, rest, root: root, depth: depth)
     case (.named, .object(let members)):
       return .object(
-        members.map { member in
+        distinct(members, node).map { member in
           // `dependencies` may list names instead.
-          if case .array = member.value { return member }
+          if case .array = member.value, name == "dependencies" { return member }
           let child = DocumentNode(value: member.value, pointer: node.pointer.appending(member.name))
           return JSONMember(member.name, schema(child, root: root, depth: depth + 1))
         })
     case (.schemas, _), (.either, .array): return schemas(node, root: root, depth: depth)
+    case (.schema, .string(let text)) where ScalarSpelling.flag(text) != nil: return ScalarSpelling.flag(text).map { .bool($0) }
     case (.schema, _), (.either, _): return schema(node, root: root, depth: depth)
-    case (.named, _), (.data, _): return node.value
+    case (.named, _):
+      mismatch(node, "\"\(name)\"", "an object")
+      return nil
+    case (.data, _): return dataKeyword(name, node)
     }
   }
 
-  private mutating func schemas(_ node: DocumentNode, root: JSONValue, depth: Int) -> JSONValue {
-    guard case .array(let elements) = node.value else { return node.value }
+  /// Converts YAML's spellings of numbers and flags, and leaves out two mistakes that AWS's parser also drops.
+  private mutating func dataKeyword(_ name: String, _ node: DocumentNode) -> JSONValue? {
+    switch (name, node.value) {
+    case ("required", .bool), ("required", .string), ("required", .null):
+      mismatch(node, "\"required\"", "an array of property names")
+      return nil
+    case ("type", .string(let type)) where !["null", "boolean", "object", "array", "number", "string", "integer"].contains(type):
+      fail(node, "\"\(Shown.text(type))\" is no type of JSON Schema")
+      return nil
+    case (_, .string(let text)):
+      let isBound = name.hasPrefix("min") || name.hasPrefix("max") || name.hasPrefix("exclusiveM") || name == "multipleOf"
+      let isFlag = name.hasPrefix("exclusiveM") || ["uniqueItems", "nullable", "readOnly", "writeOnly", "deprecated"].contains(name)
+      if isBound, let number = ScalarSpelling.number(text) { return .number(number) }
+      if isFlag, let flag = ScalarSpelling.flag(text) { return .bool(flag) }
+      return (isBound || isFlag) && recordMissing(node) ? nil : node.value
+    default: return node.value
+    }
+  }
+
+  private mutating func schemas(_ node: DocumentNode, root: JSONValue, depth: Int) -> JSONValue? {
+    guard case .array(let elements) = node.value else {
+      mismatch(node, "a list of schemas", "an array")
+      return nil
+    }
     return .array(
       elements.enumerated().map { index, element in
         schema(DocumentNode(value: element, pointer: node.pointer.appending(index)), root: root, depth: depth + 1)
@@ -158,30 +233,31 @@ extension DefinitionImporter {
   }
 
   /// A reference to a model, also into one, in the definition's form; a reference within the schema itself stays.
-  private mutating func reference(_ node: DocumentNode, root: JSONValue) -> JSONValue {
+  private mutating func reference(_ node: DocumentNode, root: JSONValue) -> JSONValue? {
     guard let text = node.value.stringValue else {
       // A property may have this name.
       return node.value
     }
-    if let name = DefinitionImporter.modelName(ofURL: text) {
-      if references.value(at: DocumentPointer(home + [name]), in: document.root) == nil { _ = checkModel(name, text, node) }
-      return .string(APIDefinition.schemaPrefix + name)
+    if DefinitionImporter.modelName(ofURL: text) == nil {
+      // Anchors, addresses that the schema gives to its own parts, and metaschemas are its compiler's to find.
+      if Metaschema.document(SchemaURI(text).document) != nil { return node.value }
+      if !text.hasPrefix("#/"), text != "#", namesItsParts(root) { return node.value }
     }
-    // Anchors, addresses that the schema gives to its own parts, and metaschemas are its compiler's to find.
-    if Metaschema.document(SchemaURI(text).document) != nil { return node.value }
-    if !text.hasPrefix("#/"), text != "#", namesItsParts(root) { return node.value }
-    guard let pointer = target(text, node) else { return node.value }
     var table = ReferenceTable()
-    if Array(pointer.tokens.prefix(home.count)) == home, pointer.tokens.count > home.count {
-      if references.value(at: pointer, in: document.root) != nil {
-        return .string(DocumentPointer(["components", "schemas"] + pointer.tokens.dropFirst(home.count)).fragment)
-      }
+    let written = DocumentPointer(fragment: text)
+    guard spend(written?.tokens.count ?? 0), written?.tokens.count ?? 0 <= limits.schemaDepthMax else { return node.value }
+    let isOwn = written.map { table.value(at: $0, in: root) != nil } ?? false
+    if isOwn, written?.tokens.starts(with: home) == false { return node.value }
+    guard let pointer = schemaLocation(text, node) else { return nil }
+    let value = references.value(at: pointer, in: document.root)
+    let inModel = pointer.tokens.starts(with: home) ? pointer.tokens.dropFirst(home.count) : []
+    if value != nil, value?.stringValue == nil, let name = inModel.first, DefinitionImporter.isModelName(name) {
+      return .string(DocumentPointer(["components", "schemas"] + inModel).fragment)
     }
-    guard spend(pointer.tokens.count), pointer.tokens.count <= limits.schemaDepthMax else { return node.value }
-    if table.value(at: pointer, in: root) == nil, !namesItsParts(root) {
-      fail(node, "\"\(Shown.text(text))\" leads nowhere: neither the document nor the schema has it", suggestion: near(pointer))
-    }
-    return node.value
+    if isOwn || (value == nil && written != nil && inModel.isEmpty && namesItsParts(root)) { return node.value }
+    if let value, canAdopt(pointer) { return .string(APIDefinition.schemaPrefix + adopt(DocumentNode(value: value, pointer: pointer))) }
+    fail(node, "\"\(Shown.text(text))\" leads nowhere: neither the document nor the schema has it", suggestion: near(pointer))
+    return nil
   }
 
   private mutating func namesItsParts(_ schema: JSONValue) -> Bool {
@@ -206,10 +282,7 @@ extension DefinitionImporter {
     var (open, used) = (validating.flatMap { $0.requestModels.map(\.value) }, Set<String>())
     while let name = open.popLast() {
       guard used.insert(name).inserted, let model = definition.models[name] else { continue }
-      _ = SchemaReferences.mapped(model.schema) { reference in
-        if let rest = MappingSource.rest(reference, APIDefinition.schemaPrefix) { open.append(String(rest.prefix { $0 != "/" })) }
-        return reference
-      }
+      open += SchemaReferences.models(in: model.schema)
     }
     let idle = definition.models.names.filter { !used.contains($0) }
     if idle.isEmpty || findings.count(.error) > 0 { return }

@@ -14,15 +14,42 @@ extension DefinitionImporter {
     case none
   }
 
+  /// What messages call an entry of `security`.
+  static let requirement: String = "a security requirement"
+
   mutating func readSecuritySchemes(_ node: DocumentNode?) {
     guard let node else { return }
-    for (name, element) in members(node, "the security schemes") {
-      guard let scheme = resolved(element, "security scheme"), let fields = fields(scheme, .securityScheme) else { continue }
-      schemes[name] = readScheme(name, fields)
+    var entries: [(name: String, node: DocumentNode)] = []
+    let unknown = collectingMissing { entries = $0.members(node, "the security schemes") }
+    missingSchemes += unknown
+    for (name, element) in entries { readSecurityScheme(name, element) }
+  }
+
+  private mutating func readSecurityScheme(_ name: String, _ element: DocumentNode) {
+    let names = collectingMissing {
+      guard let scheme = $0.resolved(element, "security scheme"), let fields = $0.fields(scheme, .securityScheme) else { return }
+      $0.schemes[name] = $0.readScheme(name, fields)
+    }
+    missingByScheme[name] = names
+  }
+
+  /// Finds the schemes that stand where the other specification has them, or one level off. Each is read when an operation needs it.
+  mutating func readMisplacedSecuritySchemes() {
+    let locations = [
+      ["securityDefinitions"], ["components", "securitySchemes"], ["securitySchemes"], ["components", "securityDefinitions"],
+      ["components", "schemas", "securitySchemes"],
+    ]
+    for location in locations where location != locations[format.isSwagger ? 0 : 1] {
+      let pointer = DocumentPointer(location)
+      for member in references.value(at: pointer, in: document.root)?.objectValue ?? [] {
+        misplacedSchemes[member.name, default: []].append(DocumentNode(value: member.value, pointer: pointer.appending(member.name)))
+      }
     }
   }
 
   private mutating func readScheme(_ name: String, _ fields: Fields) -> SecurityScheme {
+    // These decide whether the scheme is an API key.
+    for key in ["type", "name", "in"] { if let node = fields[key] { recordMissing(node) } }
     let type = string(fields["type"], "the type of a security scheme")
     let authType = string(fields[AWSExtension.authType], "the authorization type")
     if let node = fields[AWSExtension.authorizer] {
@@ -55,6 +82,7 @@ extension DefinitionImporter {
     authorizer.credentials = string(fields["authorizerCredentials"], "authorizerCredentials")
     authorizer.identityValidationExpression = string(fields["identityValidationExpression"], "identityValidationExpression")
     authorizer.resultTTLSeconds = integer(fields["authorizerResultTtlInSeconds"], "authorizerResultTtlInSeconds", 0...3600)
+    if let version = fields["authorizerPayloadFormatVersion"] { recordMissing(version) }
     authorizer.payloadFormatVersion = text(fields["authorizerPayloadFormatVersion"], "authorizerPayloadFormatVersion")
     authorizer.enablesSimpleResponses = flag(fields["enableSimpleResponses"], "enableSimpleResponses")
     authorizer.providerARNs = strings(fields["providerARNs"], "providerARNs")
@@ -63,20 +91,26 @@ extension DefinitionImporter {
       authorizer.audience = strings(parts["audience"], "the audience")
     }
     readIdentity(fields, scheme, &authorizer)
-    check(authorizer, node, scheme)
+    // What looks absent may be among the missing values.
+    if missing.isEmpty { check(authorizer, node, scheme) }
     return authorizer
   }
 
   /// A token stands in one header; the others say what they look at.
   private mutating func readIdentity(_ fields: Fields, _ scheme: Fields, _ authorizer: inout APIDefinition.Authorizer) {
     let name = string(scheme["name"], "the name of a header")
-    let sources = string(fields["identitySource"], "identitySource")?.split(separator: ",").map(DefinitionImporter.trimmed) ?? []
+    // SAM writes a list for HTTP APIs.
+    let given = fields["identitySource"]
+    let lists = given?.value.arrayValue != nil ? strings(given, "identitySource") : string(given, "identitySource").map { [$0] } ?? []
+    let sources = lists.flatMap { $0.split(separator: ",") }.map(DefinitionImporter.trimmed)
     switch authorizer.kind {
     case .token, .cognitoUserPools:
       if let place = string(scheme["in"], "the place of a token"), place != "header" {
         fail(scheme.node, "a token is in a header, not in \(Shown.text(place))")
       }
-      if let name, !MappingAction.isToken(name) { fail(scheme.node, "\"\(Shown.text(name))\" is no header name") }
+      if let name, !MappingAction.isToken(name), !MissingValue.occurs(in: name) {
+        fail(scheme.node, "\"\(Shown.text(name))\" is no header name")
+      }
       authorizer.identitySources = name.map { ["method.request.header.\($0)"] } ?? sources
     case .request, .jwt:
       authorizer.identitySources = sources
@@ -87,6 +121,7 @@ extension DefinitionImporter {
     }
     guard let node = fields["identitySource"] else { return }
     for source in sources where !isIdentity(source) {
+      let node = DocumentNode(value: .string(source), pointer: node.pointer)
       fail(node, "\"\(Shown.text(source))\" is no identity source of \(definition.kind == .rest ? "a REST" : "an HTTP") API")
     }
   }
@@ -120,7 +155,7 @@ extension DefinitionImporter {
       if definition.kind == .rest { fail(node, "REST APIs have authorizers of type token, request and cognito_user_pools") }
       if authorizer.issuer == nil { fail(node, "an authorizer of type jwt names its issuer in jwtConfiguration") }
     }
-    if let version = authorizer.payloadFormatVersion, version != "1.0", version != "2.0" {
+    if let version = authorizer.payloadFormatVersion, !["1", "1.0", "2", "2.0"].contains(version) {
       fail(node, "authorizerPayloadFormatVersion is 1.0 or 2.0, not \(Shown.text(version))")
     }
     if authorizer.kind == .token || authorizer.kind == .cognitoUserPools {
@@ -129,10 +164,10 @@ extension DefinitionImporter {
     }
   }
 
-  private static func trimmed(_ text: Substring) -> String {
+  static func trimmed(_ text: Substring) -> String {
     var text = text
-    while text.first == " " { text.removeFirst() }
-    while text.last == " " { text.removeLast() }
+    while text.first?.isWhitespace == true { text.removeFirst() }
+    while text.last?.isWhitespace == true { text.removeLast() }
     return String(text)
   }
 
@@ -151,8 +186,16 @@ extension DefinitionImporter {
     // NONE opens the operation, whatever the document says as a whole.
     let isOwn = fields["security"] != nil
     guard let node = fields["security"] ?? (kind == Kind.none ? nil : rootSecurity) else { return }
-    for element in elements(node, "security") {
-      for (name, scopes) in members(element, "a security requirement") {
+    let isSingle = node.value.objectValue?.isEmpty == false
+    if isSingle { warn(node, "security should be an array; the object is read as its only entry") }
+    for element in isSingle ? [node] : elements(node, "security") {
+      if let name = element.value.stringValue, !recordMissing(element) {
+        warn(element, "\(Self.requirement) should be an object, such as {\(Shown.text(name)): []}")
+        require(name, DocumentNode(value: .null, pointer: element.pointer), isOwn: isOwn, place, &operation)
+        continue
+      }
+      if element.value == .null { refuse(element, "\(Self.requirement) is empty; name a scheme, or write {} for an open operation") }
+      for (name, scopes) in element.value == .null ? [] : members(element, Self.requirement) {
         require(name, scopes, isOwn: isOwn, place, &operation)
       }
     }
@@ -161,8 +204,16 @@ extension DefinitionImporter {
   private mutating func require(
     _ name: String, _ node: DocumentNode, isOwn: Bool, _ place: OperationPlace, _ operation: inout APIDefinition.Operation
   ) {
-    let scopes = strings(node, "the scopes")
+    let scopes = node.value == .null || node.value == .object([]) ? [] : strings(node, "the scopes")
+    if missingByScheme[name] == nil, let misplaced = misplacedSchemes[name], misplaced.count == 1 {
+      let home = format.isSwagger ? "securityDefinitions" : "components/securitySchemes"
+      warn(misplaced[0], "the security scheme \"\(Shown.text(name))\" belongs in \(home); it is used all the same")
+      readSecurityScheme(name, misplaced[0])
+    }
+    let unknown = missingByScheme[name] ?? missingSchemes
+    missing += unknown + MissingValue.names(in: name)
     guard let scheme = schemes[name] else {
+      if !unknown.isEmpty { return }
       // AWS SAM writes it where an operation shall be open although the API has an authorizer.
       if name == "NONE", isOwn { return note(node, "the operation asks for no authorization") }
       let near = nearest(name) { $0.schemes.keys.sorted() }

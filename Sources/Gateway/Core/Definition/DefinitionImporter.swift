@@ -26,6 +26,18 @@ struct DefinitionImporter {
   private var work = 0
   /// Near misses that are still looked for.
   var patience = 1000
+  /// Whether an invalid value is a warning in the part that is being read.
+  var isTolerant: Bool = false
+  /// The missing values that the part being read depends on.
+  var missing: [String] = []
+  /// The missing values of each security scheme.
+  var missingByScheme: [String: [String]] = [:]
+  /// The missing values that stand for the list of security schemes as a whole.
+  var missingSchemes: [String] = []
+  var misplacedSchemes: [String: [DocumentNode]] = [:]
+  /// The models made of schemas outside the document's own list, by location, and those of them that have yet to be read.
+  var adoptedModels: [DocumentPointer: String] = [:]
+  var unreadModels: [(name: String, node: DocumentNode)] = []
 
   /// What a security scheme asks for, by its name.
   var schemes: [String: SecurityScheme] = [:]
@@ -53,10 +65,6 @@ struct DefinitionImporter {
 
   // MARK: Findings
 
-  mutating func fail(_ node: DocumentNode, _ message: String, suggestion: String? = nil) {
-    findings.add(.error, node.pointer, message, suggestion: suggestion)
-  }
-
   mutating func warn(_ node: DocumentNode, _ message: String, suggestion: String? = nil) {
     findings.add(.warning, node.pointer, message, suggestion: suggestion)
   }
@@ -79,19 +87,21 @@ struct DefinitionImporter {
   /// The members of an object whose names are free, each name once.
   mutating func members(_ node: DocumentNode, _ what: String) -> [(name: String, node: DocumentNode)] {
     guard case .object(let members) = node.value else {
-      mismatch(node, what, "an object")
+      if node.value == .null { warn(node, "\(what) has no content") } else { mismatch(node, what, "an object") }
       return []
     }
     guard spend(members.count) else { return [] }
-    var seen = Set<String>(minimumCapacity: members.count)
+    var seen = [String: Int](minimumCapacity: members.count)
     var result: [(name: String, node: DocumentNode)] = []
     result.reserveCapacity(members.count)
     for member in members {
       let child = DocumentNode(value: member.value, pointer: node.pointer.appending(member.name))
-      if seen.insert(member.name).inserted {
-        result.append((member.name, child))
+      if let index = seen[member.name] {
+        report(repeated: member.name, earlier: result[index].node.value, child, what)
+        result[index].node = child
       } else {
-        fail(child, "\"\(Shown.text(member.name))\" stands twice in \(what)")
+        seen[member.name] = result.count
+        result.append((member.name, child))
       }
     }
     return result
@@ -108,7 +118,9 @@ struct DefinitionImporter {
     var fields: [String: DocumentNode] = [:]
     for (name, child) in members(node, rules.what) {
       if !rules.knows(name) {
-        judge(unknown: name, child, rules)
+        // An include that could not be read may have held any member.
+        if name == "Fn::Transform" || MissingValue.occurs(in: name) { recordMissing(child) }
+        report(unknown: name, child, rules)
       } else if child.value == .null {
         // YAML writes it where nothing stands after the colon.
         note(child, "\"\(name)\" is null, which is read as if it were not there")
@@ -126,34 +138,11 @@ struct DefinitionImporter {
     subscript(name: String) -> DocumentNode? { byName[name] }
   }
 
-  /// AWS's own extensions may carry protection, so one that is not known is an error. Elsewhere a name that nearly is a known one was
-  /// meant as that; any other is told.
-  private mutating func judge(unknown name: String, _ node: DocumentNode, _ rules: ObjectRules) {
-    let shown = Shown.text(name)
-    if let home = AWSExtension.homes[name] {
-      fail(node, "\"\(shown)\" belongs to \(home), not to \(rules.what)")
-    } else if name.hasPrefix("x-amazon-apigateway-") {
-      fail(node, "\"\(shown)\" is no extension that this gateway knows", suggestion: nearest(name, AWSExtension.names))
-    } else if name.hasPrefix("x-") {
-      if let near = nearest(name, AWSExtension.names) {
-        fail(node, "\"\(shown)\" is no extension that this gateway knows", suggestion: near)
-      } else {
-        note(node, "\"\(shown)\" is another tool's extension; nothing here reads it")
-      }
-    } else {
-      let near = nearest(name, rules.names)
-      if rules.isAWS, near != nil || patience == 0 {
-        fail(node, "\"\(shown)\" is no member of \(rules.what)", suggestion: near)
-      } else {
-        warn(node, "\"\(shown)\" is no member of \(rules.what); it is ignored", suggestion: near)
-      }
-    }
-  }
-
   // MARK: Values
 
   mutating func mismatch(_ node: DocumentNode, _ what: String, _ expected: String) {
-    fail(node, "\(what) must be \(expected), not \(DefinitionImporter.shown(node.value))")
+    let cause = node.value.stringValue?.unicodeScalars.contains("\u{A0}") == true ? ", which contains a no-break space (U+00A0)" : ""
+    fail(node, "\(what) must be \(expected), not \(DefinitionImporter.shown(node.value))\(cause)")
   }
 
   /// A value in a message, shortened.
@@ -211,7 +200,7 @@ struct DefinitionImporter {
       return []
     }
     guard elements.count <= limits.elementsMax else {
-      fail(node, "\(what) has \(elements.count) entries; at most \(limits.elementsMax) are read")
+      refuse(node, "\(what) has \(elements.count) entries; at most \(limits.elementsMax) are read")
       return []
     }
     guard spend(elements.count) else { return [] }
@@ -219,7 +208,11 @@ struct DefinitionImporter {
   }
 
   mutating func strings(_ node: DocumentNode?, _ what: String) -> [String] {
-    elements(node, what).compactMap { string($0, "an entry of \(what)") }
+    if let node, let single = node.value.stringValue {
+      if !recordMissing(node) { warn(node, "\(what) should be an array; the string is read as its only entry") }
+      return [single]
+    }
+    return elements(node, what).compactMap { string($0, "an entry of \(what)") }
   }
 
   /// One of the words of an enumeration, in any case.

@@ -7,14 +7,14 @@ struct ObjectRules {
   let what: String
   /// In the order in which a near miss is looked for.
   let names: [String]
-  /// Whether the object is of AWS's making.
-  let isAWS: Bool
+  /// Whether a misspelled member is an error, because ignoring it could weaken a protection.
+  let isStrict: Bool
   private let known: Set<String>
 
-  init(_ what: String, _ names: String, isAWS: Bool = false) {
+  init(_ what: String, _ names: String, isStrict: Bool = false) {
     self.what = what
     self.names = names.split(separator: " ").map(String.init)
-    self.isAWS = isAWS
+    self.isStrict = isStrict
     known = Set(self.names)
   }
 
@@ -103,22 +103,21 @@ extension ObjectRules {
     "an integration",
     "$ref type uri httpMethod connectionType connectionId credentials requestParameters requestTemplates passthroughBehavior "
       + "contentHandling timeoutInMillis cacheNamespace cacheKeyParameters tlsConfig payloadFormatVersion integrationSubtype responses "
-      + "responseParameters responseTransferMode integrationTarget",
-    isAWS: true)
+      + "responseParameters responseTransferMode integrationTarget")
   static let integrationResponse = ObjectRules(
-    "an integration response", "statusCode responseParameters responseTemplates contentHandling", isAWS: true)
-  static let tls = ObjectRules("tlsConfig", "insecureSkipVerification serverNameToVerify", isAWS: true)
+    "an integration response", "statusCode responseParameters responseTemplates contentHandling")
+  static let tls = ObjectRules("tlsConfig", "insecureSkipVerification serverNameToVerify", isStrict: true)
   static let authorizer = ObjectRules(
     "an authorizer",
     "type authorizerUri authorizerCredentials identitySource identityValidationExpression authorizerResultTtlInSeconds "
       + "authorizerPayloadFormatVersion enableSimpleResponses jwtConfiguration providerARNs",
-    isAWS: true)
-  static let jwt = ObjectRules("jwtConfiguration", "issuer audience", isAWS: true)
-  static let auth = ObjectRules(AWSExtension.auth, "type", isAWS: true)
-  static let requestValidator = ObjectRules("a request validator", "validateRequestBody validateRequestParameters", isAWS: true)
-  static let gatewayResponse = ObjectRules("a gateway response", "statusCode responseParameters responseTemplates", isAWS: true)
+    isStrict: true)
+  static let jwt = ObjectRules("jwtConfiguration", "issuer audience", isStrict: true)
+  static let auth = ObjectRules(AWSExtension.auth, "type", isStrict: true)
+  static let requestValidator = ObjectRules("a request validator", "validateRequestBody validateRequestParameters")
+  static let gatewayResponse = ObjectRules("a gateway response", "statusCode responseParameters responseTemplates")
   static let endpoint = ObjectRules(
-    AWSExtension.endpointConfiguration, "types ipAddressType vpcEndpointIds disableExecuteApiEndpoint", isAWS: true)
+    AWSExtension.endpointConfiguration, "types ipAddressType vpcEndpointIds disableExecuteApiEndpoint", isStrict: true)
   static let cors = ObjectRules(
-    AWSExtension.cors, "allowOrigins allowCredentials exposeHeaders maxAge allowMethods allowHeaders", isAWS: true)
+    AWSExtension.cors, "allowOrigins allowCredentials exposeHeaders maxAge allowMethods allowHeaders", isStrict: true)
 }

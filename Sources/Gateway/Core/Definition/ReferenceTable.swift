@@ -5,7 +5,7 @@ import Runtime
 struct ReferenceTable {
   private var indices: [DocumentPointer: [String: Int]] = [:]
 
-  /// The value at a pointer, or nil.
+  /// The value at a pointer, or nil. Inside a missing value, that is the value's marker.
   mutating func value(at pointer: DocumentPointer, in root: JSONValue) -> JSONValue? {
     var value = root
     var way = DocumentPointer()
@@ -14,6 +14,7 @@ struct ReferenceTable {
       case .object(let members):
         guard let index = index(of: token, in: members, at: way) else { return nil }
         value = members[index].value
+      case .string(let text) where MissingValue.occurs(in: text): return value
       case .array(let elements):
         // RFC 6901 section 4: no sign, no leading zero.
         guard let index = Int(token), String(index) == token, elements.indices.contains(index) else { return nil }

@@ -35,6 +35,16 @@ enum SchemaReferences {
     }
   }
 
+  /// The names of the models that a schema refers to.
+  static func models(in schema: JSONValue) -> [String] {
+    var names: [String] = []
+    _ = mapped(schema) { reference in
+      if let rest = MappingSource.rest(reference, APIDefinition.schemaPrefix) { names.append(String(rest.prefix { $0 != "/" })) }
+      return reference
+    }
+    return names
+  }
+
   /// The schema with the names after each `required` in the order of the alphabet, as AWS keeps them.
   static func sortingRequired(_ schema: JSONValue) -> JSONValue {
     rewritten(schema) { name, value in
