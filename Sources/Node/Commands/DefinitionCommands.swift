@@ -1,4 +1,5 @@
 // Owns the commands that read a definition without serving it: what it says in the words of AWS's control plane, and what AWS would export.
+import CloudFormation
 import Foundation
 import Gateway
 import Runtime
@@ -12,6 +13,8 @@ public enum DefinitionCommands {
     let flavour: String?
     let basePath: String
     let failsOnWarnings: Bool
+    /// Values for placeholders and intrinsic functions.
+    public var values: [String: String] = [:]
 
     public init(file: String, merged: [String], flavour: String?, basePath: String, failsOnWarnings: Bool) {
       (self.file, self.merged, self.flavour, self.basePath, self.failsOnWarnings) = (file, merged, flavour, basePath, failsOnWarnings)
@@ -113,10 +116,13 @@ public enum DefinitionCommands {
     for file in [reading.file] + reading.merged {
       let imported: DefinitionImport
       do throws(DefinitionFileFault) {
-        let bytes = try DefinitionFile.bytes(of: file)
-        let source = try DefinitionFile.read(
-          bytes, file: file, kind ?? nil, basePath, into: last?.definition, failsOnWarnings: reading.failsOnWarnings)
-        imported = source.imported
+        var inputs = TemplateInputs(stackName: "definition")
+        inputs.values = reading.values
+        let loaded = try DefinitionFile.load(file, inputs: inputs)
+        for finding in loaded.findings { complain((finding.kind == .error ? "" : "warning: ") + finding.description) }
+        if loaded.findings.contains(where: { $0.kind == .error || reading.failsOnWarnings }) { return nil }
+        imported = DefinitionFile.imported(
+          loaded.document, kind ?? nil, basePath, into: last?.definition, failsOnWarnings: reading.failsOnWarnings)
       } catch {
         complain(error.description)
         return nil

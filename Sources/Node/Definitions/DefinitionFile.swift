@@ -42,22 +42,35 @@ public enum DefinitionFile {
 
   /// Imports what a file holds.
   ///
-  /// - Parameters:
-  ///   - file: what messages call it.
-  ///   - existing: what it is merged into.
+  /// - Parameter file: what messages call it. It is not opened, and neither is any file that the document refers to.
   static func read(
-    _ bytes: [UInt8], file: String, _ flavour: Configuration.API.Flavour?, _ basePath: DefinitionImportOptions.BasePath,
-    into existing: APIDefinition? = nil, failsOnWarnings: Bool = false
+    _ bytes: [UInt8], file: String, _ flavour: Configuration.API.Flavour?, _ basePath: DefinitionImportOptions.BasePath
   ) throws(DefinitionFileFault) -> DefinitionSource {
-    let document = try document(bytes, file: file)
-    let isHTTP = flavour.map { $0 == .http } ?? (document.root["x-amazon-apigateway-importexport-version"] != nil)
+    imported(try document(bytes, file: file), bytes: bytes, flavour, basePath)
+  }
+
+  /// Imports a parsed document.
+  ///
+  /// - Parameter bytes: the document as it is stored.
+  static func imported(
+    _ document: DefinitionDocument, bytes: [UInt8], _ flavour: Configuration.API.Flavour?, _ basePath: DefinitionImportOptions.BasePath
+  ) -> DefinitionSource {
+    // SAFETY: the array outlives the call, which reads within its bounds.
+    let digest = bytes.withUnsafeBytes { StableHash.hash($0) }
+    return DefinitionSource(document: document, imported: imported(document, flavour, basePath), digest: digest)
+  }
+
+  /// - Parameter existing: the API that the document is merged into.
+  static func imported(
+    _ document: DefinitionDocument, _ flavour: Configuration.API.Flavour?, _ basePath: DefinitionImportOptions.BasePath,
+    into existing: APIDefinition? = nil, failsOnWarnings: Bool = false
+  ) -> DefinitionImport {
+    let isHTTP = flavour.map { $0 == .http } ?? (APIDefinition.Kind(inferredFrom: document.root) == .http)
     var options = DefinitionImportOptions(kind: existing?.kind ?? (isHTTP ? .http : .rest))
     if let existing { options.mode = .merge(into: existing) }
     options.failsOnWarnings = failsOnWarnings
     options.basePath = basePath
-    // SAFETY: the array outlives the call, which reads within its bounds.
-    let digest = bytes.withUnsafeBytes { StableHash.hash($0) }
-    return DefinitionSource(document: document, imported: DefinitionImport(document, options), digest: digest)
+    return DefinitionImport(document, options)
   }
 
   /// YAML's own bounds: aliases count as what they stand for, so that a short file cannot ask for a large tree.
@@ -87,12 +100,33 @@ public enum DefinitionFile {
     do throws(JSONError) {
       return try DefinitionDocument(file: file, json: bytes)
     } catch {
+      if let quoted = quotingPlaceholders(bytes), let read = try? DefinitionDocument(file: file, json: quoted) { return read }
       if !file.hasSuffix(".json"), let read = try? yaml(bytes, file) { return read }
       let cause =
         SourceText.encodingFault(in: bytes) ?? SourceText.whitespaceFault(in: bytes, lines: error.line...error.line, tabsIndent: true)
         ?? YAMLFault(mark: YAMLMark(line: error.line, column: error.column), reason: "\(error.reason)")
       throw YAMLFault(mark: cause.mark, reason: "is not JSON: " + cause.reason)
     }
+  }
+
+  /// Puts quotes around each `${name}` that stands for a whole JSON value, as in a Terraform template. Nil if there is none.
+  private static func quotingPlaceholders(_ bytes: [UInt8]) -> [UInt8]? {
+    let quote = UInt8(ascii: "\"")
+    var result: [UInt8] = []
+    var rest = bytes[...]
+    var isInString = false
+    while let byte = rest.popFirst() {
+      if !isInString, byte == UInt8(ascii: "$"), rest.first == UInt8(ascii: "{") {
+        guard let end = rest.firstIndex(of: UInt8(ascii: "}")) else { return nil }
+        result += JSONValue.string("$" + String(decoding: rest[...end], as: UTF8.self)).serialized()
+        rest = rest[end...].dropFirst()
+        continue
+      }
+      result.append(byte)
+      if byte == quote { isInString.toggle() }
+      if isInString, byte == UInt8(ascii: "\\"), let escaped = rest.popFirst() { result.append(escaped) }
+    }
+    return result.count == bytes.count ? nil : result
   }
 
   private static func yaml(_ bytes: [UInt8], _ file: String) throws(YAMLFault) -> DefinitionDocument {

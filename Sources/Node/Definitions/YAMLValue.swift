@@ -27,11 +27,26 @@ enum YAMLValue {
       for item in items { elements.append(try json(item, convertsNumbers: convertsNumbers)) }
       return .array(elements)
     case .mapping(let pairs):
+      if let name = placeholder(pairs) { return .string("{{\(name)}}") }
       var members: [JSONMember] = []
       members.reserveCapacity(pairs.count)
       for pair in pairs { members.append(JSONMember(try key(pair.key), try json(pair.value, convertsNumbers: convertsNumbers))) }
       return .object(members)
     }
+  }
+
+  /// Text as a YAML scalar, in quotes unless it is a simple word.
+  static func written(_ text: String) -> String {
+    let isPlain = text.first?.isLetter == true && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-/".contains($0)) }
+    return isPlain && scalar(text) == .string(text) ? text : OrderedJSON.text(text).written()
+  }
+
+  /// The name in an unquoted `{{name}}`, which YAML reads as a mapping whose key is a mapping.
+  private static func placeholder(_ pairs: [YAMLNode.Pair]) -> String? {
+    guard pairs.count == 1, case .scalar("", true) = pairs[0].value.content, case .mapping(let inner) = pairs[0].key.content,
+      inner.count == 1, case .scalar("", true) = inner[0].value.content, case .scalar(let name, true) = inner[0].key.content
+    else { return nil }
+    return name
   }
 
   private static func key(_ node: YAMLNode) throws(YAMLFault) -> String {

@@ -1,0 +1,31 @@
+// Loads an OpenAPI document from the user's files and makes it self-contained.
+import APIModel
+import CloudFormation
+import Runtime
+
+/// An OpenAPI document that needs no other file and has no intrinsic functions. Its text may contain `MissingValue` markers.
+public struct LoadedDocument: Sendable {
+  public let document: DefinitionDocument
+  public let findings: [TemplateFinding]
+  /// Every file that was read or looked for, the document itself first.
+  public let files: [String]
+  /// The file's bytes, if loading changed nothing. Storing them keeps the digest of the revision stable.
+  public let originalBytes: [UInt8]?
+}
+
+extension DefinitionFile {
+  /// Reads a document, bundles the local files that it refers to, and resolves intrinsic functions and placeholders. No URL is fetched.
+  ///
+  /// - Throws: if the file itself cannot be read or parsed. All other problems are findings.
+  public static func load(_ path: String, inputs: TemplateInputs) throws(DefinitionFileFault) -> LoadedDocument {
+    let bytes = try bytes(of: path)
+    let source = try document(bytes, file: path)
+    var bundler = ReferenceBundler(source, inputs: inputs)
+    let bundled = try bundler.bundle()
+    var placeholders = AddressPlaceholders(inputs: inputs)
+    let document = placeholders.resolve(bundled)
+    return LoadedDocument(
+      document: document, findings: bundler.findings + placeholders.findings, files: [path] + bundler.files,
+      originalBytes: document.root == source.root ? bytes : nil)
+  }
+}

@@ -1,0 +1,56 @@
+// Finds the templates that a path names: a file, or the stacks of a `cdk.out` folder.
+import Foundation
+import Runtime
+
+enum TemplateFile {
+  /// Levels of CDK stages, each of which is a folder with its own manifest.
+  private static let depthMax: Int = 4
+  private static let foldersMax: Int = 256
+
+  /// The one file that `path` names.
+  ///
+  /// - Throws: for a folder that has no stack or several.
+  static func locate(_ path: String) throws(DefinitionFileFault) -> String {
+    let files = try all(at: path)
+    guard files.count == 1 else {
+      throw DefinitionFileFault(file: path, position: nil, reason: "has several stacks; name one of \(files.joined(separator: ", "))")
+    }
+    return files[0]
+  }
+
+  /// The path itself, or for a folder the templates of its stacks. Nested stacks are left to their parents.
+  static func all(at path: String) throws(DefinitionFileFault) -> [String] {
+    guard let names = try? FileManager.default.contentsOfDirectory(atPath: path) else { return [path] }
+    let folder = path.hasSuffix("/") ? path : path + "/"
+    var files = manifestStacks(in: folder)
+    if files.isEmpty {
+      let isTemplate = { (name: String) in name.hasSuffix(".template.json") && !name.hasSuffix(".nested.template.json") }
+      let usual = ["template.yaml", "template.yml", "template.json", "cloudformation-template-update-stack.json"]
+      files = (names.filter(isTemplate).sorted() + usual.filter(names.contains).prefix(1)).map { folder + $0 }
+    }
+    guard !files.isEmpty else {
+      throw DefinitionFileFault(file: path, position: nil, reason: "is a folder without a template; name a file, or run `cdk synth` first")
+    }
+    return files
+  }
+
+  private static func manifestStacks(in root: String) -> [String] {
+    var files: [String] = []
+    var folders: [(path: String, depth: Int)] = [(root, 0)]
+    var next = 0
+    while next < min(folders.count, foldersMax) {
+      let (folder, depth) = folders[next]
+      next += 1
+      let manifest = (try? DefinitionFile.bytes(of: folder + "manifest.json")).flatMap { try? DefinitionFile.document($0, file: ".json") }
+      for artifact in manifest?.root["artifacts"]?.objectValue ?? [] {
+        let properties = artifact.value["properties"]
+        if artifact.value["type"] == "aws:cloudformation:stack", let name = properties?["templateFile"]?.stringValue {
+          files.append(folder + name)
+        } else if depth < depthMax, let name = properties?["directoryName"]?.stringValue {
+          folders.append((folder + name + "/", depth + 1))
+        }
+      }
+    }
+    return files
+  }
+}

@@ -1,0 +1,29 @@
+// Gives the template engine access to the local file system.
+import CloudFormation
+import Glibc
+
+extension TemplateInputs {
+  /// Inputs that read local files. Only regular files are read, each up to the size limit of a definition.
+  public init(stackName: String) {
+    self.init(stackName: stackName, read: TemplateInputs.readFile, exists: TemplateInputs.fileExists)
+  }
+
+  private static func fileExists(_ path: String) -> Bool { !path.utf8.contains(0) && access(path, F_OK) == 0 }
+
+  private static func readFile(_ path: String) -> File {
+    guard fileExists(path) else { return .absent }
+    do throws(DefinitionFileFault) {
+      return .document(try DefinitionFile.document(try DefinitionFile.bytes(of: path), file: path))
+    } catch {
+      return .invalid(reason: (error.position.map { "line \($0.line), column \($0.column): " } ?? "") + error.reason)
+    }
+  }
+}
+
+extension TemplateFinding {
+  /// A value that the user supplies under `values`.
+  static func missingValue(_ name: String, example: String, file: String, reason: String) -> TemplateFinding {
+    let line = "values: { \(YAMLValue.written(name)): \(example) }"
+    return TemplateFinding(.missing(name: name, line: line), file: file, position: nil, message: "\(reason); add `\(line)`")
+  }
+}
