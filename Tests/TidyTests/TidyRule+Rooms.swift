@@ -13,7 +13,7 @@ enum House {
     "VTL": ["Runtime", "CPCRE2", "CVector"],
     "Gossip": ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"],
     "APIModel": ["Runtime"],
-    "AWSWire": ["Runtime", "Proxy", "COpenSSL", "CZlib"],
+    "AWSWire": ["Runtime", "Proxy", "CEpoll", "COpenSSL", "CZlib", "Dispatch"],
     "CloudFormation": ["Runtime", "APIModel"],
     "Functions": ["Runtime", "Proxy", "APIModel", "AWSWire", "CEpoll", "CZip", "CProcess", "Foundation"],
     "Gateway": ["Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "CPCRE2", "CZlib", "CBrotli", "JWTKit"],
