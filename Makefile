@@ -2,7 +2,11 @@
 
 SWIFT ?= swift
 PYTHON ?= /usr/bin/python3
-# Seconds that each fuzzer gets: `make fuzz FUZZ_SECONDS=3600`. Within `make test` it is a short, fixed budget.
+# The tests that `make check` runs, as a regular expression: `make check T=Freshness`, `make check T=test_routing`.
+T ?=
+# Processes for the Python tests; by default two per core.
+JOBS ?=
+# Seconds that each fuzzer gets: `make fuzz FUZZ_SECONDS=3600`. Within `make test-full` it is a short, fixed budget.
 FUZZ_SECONDS ?= 300
 FUZZ_SECONDS_IN_TEST ?= 15
 # Of `make simulate` and `make simulate-many`.
@@ -22,7 +26,17 @@ QUICKSTART ?=
 BINARY := .build/release/tidegate
 # Debug builds, which compile the tests too, take no warning. Release builds, which users make with compilers we have not seen, do.
 STRICT := -Xswiftc -warnings-as-errors
-FUZZERS := http1 configuration packets streams templates paths schemas definitions
+# The debug build has its own folder, because SwiftPM locks a folder and `make test` builds both at once. It keeps the index store, which
+# SwiftPM needs to link a test bundle. TIDEGATE_FUZZ=replay adds the fuzzers, without libFuzzer, for the test that replays their corpora.
+DEBUG := .build-debug/debug
+BUILD_DEBUG := TIDEGATE_FUZZ=replay $(SWIFT) build --scratch-path .build-debug -debug-info-format none $(STRICT) -Xswiftc -use-ld=lld
+SWIFT_TESTS := $(PYTHON) -B ops/testing/swift_tests.py --build $(DEBUG)
+PYTHON_TESTS := $(PYTHON) -B ops/testing/python_tests.py $(if $(JOBS),--processes $(JOBS))
+RUN_STEPS := $(PYTHON) -B ops/testing/steps.py
+# The stages of `make test`. `|` separates lanes that run side by side, and `!` marks a step without which the run cannot go on. The
+# release build mostly uses one core, so the debug build and the unit tests use the other. The Python tests have the machine to themselves.
+TEST_STAGES := 'setup! setup-run! resolve!' 'build! build-tools! | lint build-tests! test-unit' 'test-python test-budgets'
+FUZZERS := $(notdir $(wildcard Tests/Fuzz/Corpus/*))
 FUZZ_FLAGS := --scratch-path .build-fuzz -Xswiftc -sanitize=fuzzer,address -Xswiftc -use-ld=lld
 # The parts of the integration tests that measure nothing, run once more against a sanitised gateway.
 LEAKS := LSAN_OPTIONS=suppressions=$(CURDIR)/ops/leaks.supp:print_suppressions=0
@@ -30,7 +44,9 @@ SANITIZED := test_http1 test_http2 test_malformed test_tls test_forwarding test_
 	test_cluster test_cache test_cache_together test_cache_documents test_cohorts test_limits test_keys test_stage_cache test_metrics test_telemetry \
 	test_cache_endings test_cache_replicas test_stage_hostile test_ring
 
-.PHONY: help setup setup-run build run run-petstore test lint format test-unit test-integration test-parity test-vectors test-budgets test-simulation test-kills test-asan test-tsan fuzz simulate simulate-many bench-gossip chaos bench bench-steps bench-cache bench-throttle docs clean
+.PHONY: help setup setup-run resolve build build-tools build-tests run run-petstore test test-full check lint format docs clean
+.PHONY: test-unit test-python test-integration test-parity test-vectors test-budgets test-simulation test-kills test-asan test-tsan
+.PHONY: fuzz simulate simulate-many chaos bench bench-gossip bench-steps bench-cache bench-throttle
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
@@ -43,8 +59,20 @@ setup: ## install what building and testing needs (as root), or say what is miss
 setup-run:
 	@ops/setup run
 
+# Before the two builds of `make test` start, so that they do not both fetch the dependencies and write Package.resolved.
+resolve: setup-run
+	$(SWIFT) package resolve
+
 build: setup-run ## build .build/release/tidegate
 	$(SWIFT) build -c release --product tidegate
+
+# The programs that the tests run beside the release build.
+build-tools: build
+	$(SWIFT) build -c release --product measure
+	$(SWIFT) build -c release --product sign-request
+
+build-tests: setup ## the debug build with the unit tests, with warnings as errors
+	$(BUILD_DEBUG) --build-tests
 
 run: build ## build, then start the quickstart: three nodes, two upstreams, a status line a second
 	@ops/quickstart --binary $(BINARY) $(QUICKSTART)
@@ -52,28 +80,41 @@ run: build ## build, then start the quickstart: three nodes, two upstreams, a st
 run-petstore: build ## build, then serve examples/petstore: a document made for AWS API Gateway, with a backend
 	@ops/quickstart --example petstore --binary $(BINARY) $(QUICKSTART)
 
-test: setup lint test-unit build test-integration test-parity test-budgets test-simulation ## everything that must pass: lint, unit, build, integration, AWS cases, budgets, a short fuzz run
-	@$(MAKE) --no-print-directory fuzz FUZZ_SECONDS=$(FUZZ_SECONDS_IN_TEST)
-	@echo "make test: all passed"
+test: ## everything that must pass: lint, unit tests, integration tests, AWS cases, budgets
+	@$(RUN_STEPS) 'make test' $(TEST_STAGES)
 
-lint: ## check the format of the sources (make test-unit holds the tidy rules)
+test-full: ## make test with storms and longer runs, then the simulations and a short run of each fuzzer
+	@TIDEGATE_FULL=1 FUZZ_SECONDS=$(FUZZ_SECONDS_IN_TEST) $(RUN_STEPS) 'make test-full' $(TEST_STAGES) 'test-simulation fuzz'
+
+# A pattern that starts with `test_` names Python tests, so the Swift tests are not built. A runner exits with 3 when nothing matches.
+check: setup ## the inner loop: an incremental debug build and the Swift and Python tests that match: make check T=Freshness
+	@$(if $(value T),,echo 'make check: name the tests to run, for example: make check T=Freshness' >&2; exit 2)
+	$(BUILD_DEBUG) $(if $(filter test_%,$(value T)),--product tidegate,--build-tests)
+	@swift=3; $(if $(filter test_%,$(value T)),,$(SWIFT_TESTS) '$(value T)'; swift=$$?;) \
+		$(PYTHON_TESTS) --binary $(DEBUG)/tidegate '$(value T)'; python=$$?; \
+		case $$swift$$python in 00 | 03 | 30) echo "make check: passed" ;; *) echo "make check: FAILED"; exit 1 ;; esac
+
+lint: ## check the format of Swift, and lint new Python and shell files (make test-unit holds the tidy rules)
+	@ops/setup lint
+	@$(PYTHON) -B ops/lint
 	@$(SWIFT) format lint --strict --parallel --recursive Package.swift Sources Tests || { echo "lint: make format mends most of it"; exit 1; }
 
 format: ## bring the sources into the format that lint wants
 	$(SWIFT) format --in-place --parallel --recursive Package.swift Sources Tests
 
-# One after the other: tests that wait for threads of their own hold one of the pool's, of which there are as many as cores.
-test-unit: setup ## build with warnings as errors and run the unit and tidy tests
-	$(SWIFT) build --build-tests $(STRICT)
-	$(SWIFT) test --skip-build --disable-xctest --no-parallel $(STRICT)
+test-unit: build-tests ## the unit and tidy tests, and the fuzzers' corpora
+	@$(SWIFT_TESTS) --slowest 5
 
-test-integration: build ## drive the release build over real sockets
-	TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B -m unittest discover -s Tests/Integration
+test-python: setup build-tools ## the integration tests and the recorded AWS cases together
+	@$(PYTHON_TESTS) --binary $(BINARY) --slowest 5
 
-test-parity: build ## drive recorded AWS cases through the release build, where they are at hand (Tests/AWSParityTests)
-	TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B -m unittest discover -s Tests/AWSParityTests -p 'test_*.py'
+test-integration: setup build ## drive the release build over real sockets
+	@$(PYTHON_TESTS) --binary $(BINARY) --suite integration
 
-test-vectors: build ## the same for any folder of cases, with a count for each file: make test-vectors VECTORS=FOLDER
+test-parity: setup build-tools ## drive recorded AWS cases through the release build, where they are at hand (Tests/AWSParityTests)
+	@$(PYTHON_TESTS) --binary $(BINARY) --suite parity
+
+test-vectors: build-tools ## the same for any folder of cases, with a count for each file: make test-vectors VECTORS=FOLDER
 	@TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B Tests/AWSParityTests/run.py "$(VECTORS)"
 
 test-simulation: setup-run ## two processes run the same lives the same way; real processes bear what simulated ones do
@@ -131,8 +172,7 @@ bench: build ## measure beside nginx, HAProxy, Envoy and Caddy (about twenty min
 	@ops/setup bench
 	bench/run $(BENCH)
 
-test-budgets: build ## the steps of a request take no more allocations and instructions than they may
-	@$(SWIFT) build -c release --product measure
+test-budgets: build-tools ## the steps of a request take no more allocations and instructions than they may
 	@.build/release/measure --budgets
 
 bench-steps: setup-run ## what the steps of a request to an OpenAPI definition cost, without sockets
@@ -149,10 +189,10 @@ bench-cache: build ## measure the cache beside nginx, HAProxy and Varnish, and o
 	@.build/release/simulate placement
 	bench/run hit1k hit64k peerhit collapse purge diskhit restart killratio $(BENCH)
 
-docs: setup build ## write docs/reference anew from the code
-	TIDEGATE_WRITE_REFERENCE=1 $(SWIFT) test --disable-xctest $(STRICT) --filter ReferenceTests
+docs: build-tests build ## write docs/reference anew from the code
+	TIDEGATE_WRITE_REFERENCE=1 $(SWIFT_TESTS) ReferenceTests
 	cd Tests/Integration && TIDEGATE_WRITE_REFERENCE=1 TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B -m unittest test_monitoring.Monitoring.test_the_reference_has_every_metric
 
 clean: ## remove what was built (var/, which holds data, stays)
-	rm -rf .build .build-asan .build-tsan .build-fuzz
+	rm -rf .build .build-debug .build-asan .build-tsan .build-fuzz
 	find Tests bench ops -name __pycache__ -type d -exec rm -rf {} +

@@ -8,7 +8,7 @@ import tempfile
 import unittest
 
 from certificates import Authority
-from harness import Gateway, Origin, binary, configuration, free_port, loopback, wait_until
+from harness import Gateway, Origin, alone, binary, configuration, free_port, loopback, wait_until
 
 SOURCE = pathlib.Path(__file__).with_name("allocations.c")
 PLACES = 65536
@@ -34,6 +34,7 @@ def is_sanitised():
     return b"__asan_init" in content or b"__tsan_init" in content
 
 
+@alone
 class Allocations(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -42,6 +43,8 @@ class Allocations(unittest.TestCase):
             raise unittest.SkipTest("no C compiler to build the counter with")
         if is_sanitised():
             raise unittest.SkipTest("the gateway is built with a sanitizer")
+        if pathlib.Path(binary()).parent.name == "debug":
+            raise unittest.SkipTest("needs the release build")
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="allocations-")))
         library = cls.folder / "allocations.so"
         subprocess.run([compiler(), "-O2", "-shared", "-fPIC", "-o", library, SOURCE], check=True)

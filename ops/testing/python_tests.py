@@ -1,7 +1,8 @@
 #!/usr/bin/python3 -B
 """Runs the Python tests under Tests/ in several processes, one module per process, each with its own range of ports.
 
-Tests marked `@alone` run afterwards, one module at a time. No test is retried. Exit codes: 0 passed, 1 failed, 2 no test matched."""
+Tests marked `@alone` run afterwards, one module at a time. No test is retried.
+Exit codes: 0 passed, 1 failed, 2 wrong usage, 3 no test matched."""
 import argparse
 import concurrent.futures
 import dataclasses
@@ -137,7 +138,7 @@ def main() -> int:
     jobs = longest_first([job for suite in options.suite or folders for job in find_jobs(folders[suite], options.pattern)])
     if not jobs:
         print(f"no Python test matches {options.pattern.pattern!r}")
-        return 2
+        return 3
     suites: dict[str, list[Result]] = {suite: [] for suite in sorted({job.suite for job in jobs})}
     run_jobs([job for job in jobs if not job.alone], options.processes, suites)
     run_jobs([job for job in jobs if job.alone], 1, suites)

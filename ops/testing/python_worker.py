@@ -75,7 +75,7 @@ class Recorder(unittest.TestResult):
                 continue
             for affected in [each for each in not_started if scope and each.startswith(scope[1] + ".")] or [name]:
                 result = self.recorded.setdefault(affected, Result(affected, outcome))
-                if text not in result.detail:
+                if text.strip() not in result.detail or not text:
                     result.outcome, result.detail = outcome, f"{result.detail}\n{text}".strip()
         results.write(self.path, list(self.recorded.values()))
 

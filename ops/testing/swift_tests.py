@@ -1,7 +1,7 @@
 #!/usr/bin/python3 -B
 """Runs the Swift tests of a finished build, and records each test's outcome, duration and reason for skipping.
 
-Exit codes: 0 passed, 1 failed, 2 no test matched."""
+Exit codes: 0 passed, 1 failed, 2 wrong usage, 3 no test matched."""
 import argparse
 import json
 import subprocess
@@ -72,7 +72,7 @@ def main() -> int:
         found, output = read_events(events.read_text(errors="replace").split("\n")[:-1]), log.read_text(errors="replace")
     if not found and code in (0, NO_TESTS):
         print(f"no Swift test matches {options.pattern!r}")
-        return 2
+        return 3
     failures = results.having("failed", found)
     for failure in failures:
         print(f"==== FAILED {failure.name}\n{failure.detail or 'the test did not finish'}")
