@@ -63,17 +63,13 @@ def named(dimensions):
 class CloudWatchMetrics(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.stack = contextlib.ExitStack()
+        cls.stack = cls.enterClassContext(contextlib.ExitStack())
         origin = cls.stack.enter_context(Origin())
         cls.gateway = cls.stack.enter_context(Gateway(configuration(origin.port, routes=ROUTES)))
         cls.client = cls.stack.enter_context(Client())
         for target, count in (("/ok", 5), ("/lost", 3), ("/broken", 2), ("/nowhere", 1), ("/delay/0.1", 4), ("/cache/60", 3)):
             for _ in range(count):
                 cls.gateway.get(target)
-
-    @classmethod
-    def tearDownClass(cls):
-        cls.stack.close()
 
     def test_every_protocol_gives_the_same_values(self):
         for protocol in (None, "json", "smithy-rpc-v2-cbor", "query"):
