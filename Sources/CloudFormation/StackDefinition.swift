@@ -7,6 +7,17 @@ public struct StackDefinition: Sendable {
   public struct API: Sendable {
     public enum Kind: String, Sendable { case rest, http, websocket }
 
+    /// A route of a WebSocket API.
+    public struct WebSocketRoute: Hashable, Sendable {
+      /// For example `$connect` or `sendMessage`.
+      public var key: String
+      /// As AWS writes it, for example `AWS_PROXY` or `MOCK`. Nil if the route has no integration.
+      public var integrationType: String?
+      public var integrationURI: String?
+      /// `NONE`, `AWS_IAM` or `CUSTOM`.
+      public var authorization: String
+    }
+
     /// In a nested stack, prefixed with the logical id of that stack and a dot.
     public var logicalID: String
     public var name: String
@@ -17,6 +28,8 @@ public struct StackDefinition: Sendable {
     public var document: DefinitionDocument
     /// The API's entry for `apis:` in tidegate.yaml (`stages`, `basepath`), without `name`, `id`, `protocol` and `openapi`.
     public var settings: JSONValue
+    /// The routes of a WebSocket API, whose `document` has none.
+    public var webSocketRoutes: [WebSocketRoute] = []
   }
 
   public struct Function: Sendable {

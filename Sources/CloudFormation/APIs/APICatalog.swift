@@ -1,0 +1,107 @@
+// All APIs of a stack, and the way from an API's id to its draft.
+import Runtime
+
+/// Creates the drafts of a stack's APIs and attaches the stages and protections that stand in resources of their own.
+final class APICatalog {
+  let stack: Stack
+  private(set) var drafts: OrderedMap<APIDraft> = OrderedMap()
+
+  init(_ stack: Stack) {
+    self.stack = stack
+    let events: [String: [SAMEvent]] = SAMEvents.byAPI(in: stack)
+    for api in stack.take("AWS::Serverless::Api", "AWS::Serverless::HttpApi") {
+      // An implicit API exists only while one of its events does.
+      guard api.written["Implicit"].isNull || events[api.id] != nil else { continue }
+      add(SAMAPI(api, events: events[api.id] ?? []).draft)
+    }
+    for api in stack.take("AWS::Serverless::WebSocketApi") { add(SAMWebSocketAPI.draft(of: api)) }
+    for api in stack.take("AWS::ApiGateway::RestApi") {
+      let draft: APIDraft = APIDraft(api, kind: .rest, body: "Body", location: "BodyS3Location")
+      draft.applySharedProperties()
+      if !api["CloneFrom"].isNull { draft.block(stack.expansion.unenforced(api.id, at: api.origin, "CloneFrom copies an API at AWS")) }
+      add(draft)
+    }
+    for api in stack.take("AWS::ApiGatewayV2::Api") { add(HTTPResources.draft(of: api)) }
+    RESTResources(catalog: self).attach()
+    HTTPResources(catalog: self).attach()
+    attachStages()
+    blockUnenforcedProtections()
+  }
+
+  private func add(_ draft: APIDraft) { drafts.set(draft.id, draft) }
+
+  /// The API that a resource belongs to, if the stack has it.
+  func owner(of resource: Resource) -> APIDraft? { apiID(of: resource).text.flatMap { drafts[$0] } }
+
+  private func apiID(of resource: Resource) -> Node { resource[resource.type.includes("V2::") ? "ApiId" : "RestApiId"] }
+
+  /// The API that a method or a route belongs to. An API outside the stack gets a draft, so that its routes are listed.
+  func ownerOrForeignAPI(of route: Resource, kind: StackDefinition.API.Kind) -> APIDraft? {
+    if let draft = owner(of: route) { return draft }
+    let id: Node = apiID(of: route)
+    guard let text = id.text else {
+      route.fail("the id of its API is missing")
+      return nil
+    }
+    let name: String = "ExternalApi" + Resource.physicalID(of: text).prefix(4)
+    let api: Resource = Resource(name, type: "", written: Node(.map([]), at: id.origin), properties: .null, in: route.template)
+    let draft: APIDraft = APIDraft(api, kind: kind)
+    let reason: String = "\(Shown.text(route.id)) belongs to an API that this stack does not create and whose protections are not known"
+    draft.block(stack.expansion.unenforced(name, at: id.origin, reason))
+    stack.expansion.demand(id.unresolved)
+    drafts.set(text, draft)
+    return draft
+  }
+
+  private func attachStages() {
+    for stage in stack.take("AWS::ApiGateway::Stage", "AWS::ApiGatewayV2::Stage") {
+      guard let draft = owner(of: stage) else {
+        stage.isUsed = false
+        continue
+      }
+      stack.expansion.demand(stage.doubts)
+      draft.stages.append(APIDraft.Stage(name: stage.stageName, properties: StageSettings.properties(of: stage)))
+    }
+    for deployment in stack.take("AWS::ApiGateway::Deployment", "AWS::ApiGatewayV2::Deployment") {
+      guard let draft = owner(of: deployment), deployment["StageName"].text?.isEmpty == false,
+        !draft.stages.contains(where: { $0.name == deployment.stageName })
+      else { continue }
+      var properties: Node = deployment["StageDescription"].or([:])
+      // A stage description has the settings for all methods among its own members.
+      var defaults: Node = properties
+      defaults["ResourcePath"] = "/*"
+      defaults["HttpMethod"] = "*"
+      properties["MethodSettings"] = Node([defaults] + properties["MethodSettings"].items)
+      properties["StageName"] = deployment["StageName"]
+      draft.stages.append(APIDraft.Stage(name: deployment.stageName, properties: properties))
+    }
+  }
+
+  /// The APIs whose id occurs in a value.
+  private func mentioned(in node: Node) -> [APIDraft] { node.json.text().words().distinct.compactMap { drafts[$0] } }
+
+  private func blockUnenforcedProtections() {
+    let expansion: Expansion = stack.expansion
+    for association in stack.take("AWS::WAFv2::WebACLAssociation", "AWS::WAFRegional::WebACLAssociation") {
+      let target: Node = association["ResourceArn"]
+      var protected: [APIDraft] = mentioned(in: target)
+      // An unresolved target may be any API, unless it is an attribute of another resource.
+      let isOther: Bool = target.unresolved.allSatisfy { name in
+        association.template.resources[String(name.dropFirst(association.template.prefix.count).prefix { $0 != "." })] != nil
+      }
+      if protected.isEmpty, !isOther { protected = drafts.entries.map(\.value).filter { $0.kind == .rest } }
+      association.isUsed = !protected.isEmpty
+      let reason: String = "\(Shown.text(association.id)) attaches a web ACL, which this gateway cannot enforce"
+      for draft in protected { draft.block(expansion.unenforced(association.id, at: association.origin, reason)) }
+    }
+    for (nested, doubts) in stack.absentStacks {
+      expansion.demand(doubts)
+      for draft in mentioned(in: nested["Parameters"]) { draft.block(doubts) }
+    }
+    // A part that cannot be read may protect an API in any template of the stack.
+    let doubts: [String] = stack.templates.flatMap(\.doubts).distinct
+    expansion.demand(doubts)
+    let unconditional: Set<String> = Set(stack.allResources.filter(Stack.isNesting).flatMap(\.existence.doubts))
+    for (_, draft) in drafts.entries { draft.block(doubts.filter { !unconditional.contains($0) }) }
+  }
+}

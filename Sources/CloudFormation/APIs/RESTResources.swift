@@ -1,0 +1,138 @@
+// Converts the `AWS::ApiGateway::*` resources that make up a REST API into parts of its OpenAPI document.
+import Runtime
+
+/// Attaches methods, models, validators, authorizers and gateway responses to their APIs.
+struct RESTResources {
+  let catalog: APICatalog
+
+  private var stack: Stack { catalog.stack }
+
+  func attach() {
+    let methods: [(Resource, APIDraft?)] = stack.take("AWS::ApiGateway::Method").map {
+      ($0, catalog.ownerOrForeignAPI(of: $0, kind: .rest))
+    }
+    _ = stack.take("AWS::ApiGateway::Resource", "AWS::ApiGateway::Authorizer", "AWS::ApiGateway::RequestValidator")
+    for model in stack.take("AWS::ApiGateway::Model") {
+      var schema: Node = model["Schema"].or([:])
+      if let text = schema.string {
+        guard let parsed = try? JSONValue.parse(text) else {
+          catalog.owner(of: model)?.block(schema.unresolved.isEmpty ? [model.mistake(at: schema, "Schema is not JSON")] : schema.unresolved)
+          continue
+        }
+        schema = Node(parsed, at: schema.origin)
+      }
+      catalog.owner(of: model)?.document.addModel(model["Name"].knownText ?? model.localID, schema)
+    }
+    for response in stack.take("AWS::ApiGateway::GatewayResponse") {
+      guard let draft = catalog.owner(of: response), let type = response["ResponseType"].text else { continue }
+      var entry: Node = [
+        "statusCode": response["StatusCode"].integer.map(Node.init(integer:)) ?? response["StatusCode"],
+        "responseParameters": response["ResponseParameters"], "responseTemplates": response["ResponseTemplates"],
+      ]
+      entry.origin = response.origin
+      draft.document.root["x-amazon-apigateway-gateway-responses"][type] = entry
+    }
+    for case (let method, let draft?) in methods { add(method, to: draft) }
+  }
+
+  private func add(_ method: Resource, to draft: APIDraft) {
+    guard let member = method["HttpMethod"].text.flatMap(APIDocument.member(forMethod:)) else {
+      let unresolved: [String] = method["HttpMethod"].unresolved
+      return draft.block(unresolved.isEmpty ? [method.mistake(at: method["HttpMethod"], "HttpMethod is not an HTTP method")] : unresolved)
+    }
+    var operation: Node = Node(members: [("operationId", method["OperationName"])], at: method.origin)
+    operation.doubts = method.doubts + method["RequestParameters"].unresolved + method["RequestModels"].unresolved
+    let path: String = path(of: method, in: draft, doubts: &operation.doubts)
+    for (expression, required) in method["RequestParameters"].members {
+      guard !draft.document.declare(expression, required: required.flag ?? false, in: &operation, at: required.origin) else { continue }
+      method.warn(at: required, "\(Shown.text(expression)) does not have the form method.request.LOCATION.NAME and is ignored")
+    }
+    draft.document.setRequestModels(models(method["RequestModels"], in: draft), in: &operation)
+    operation["responses"] = [:]
+    for response in method["MethodResponses"].items {
+      let headers: [String] = response["ResponseParameters"].members.compactMap { $0.name.after("method.response.header.") }
+      let declared: Node = draft.document.response(headers: headers, models: models(response["ResponseModels"], in: draft))
+      if let status = response["StatusCode"].text { operation["responses"][status] = declared }
+    }
+    addValidator(of: method, to: &operation, in: draft)
+    RouteAuthorization(route: method, draft: draft, stack: stack).apply(to: &operation)
+    operation[APIDocument.integration] = integration(method["Integration"])
+    let existing: Node = draft.document[path, member]
+    // Of two methods under opposite unknown conditions, only one exists.
+    if !existing.isNull, existing.origin?.pointer.tokens.count == 2, existing.doubts.isEmpty || operation.doubts.isEmpty {
+      operation.doubts.append(method.mistake("\(Shown.text(APIDocument.routeKey(path, member))) is defined twice"))
+    }
+    draft.document[path, member] = operation
+  }
+
+  private func path(of method: Resource, in draft: APIDraft, doubts: inout [String]) -> String {
+    var parts: [String] = []
+    var id: Node = method["ResourceId"]
+    while let resource = stack.resource(id, ofType: "AWS::ApiGateway::Resource") {
+      guard parts.count < Limits.pathDepth, let part = resource["PathPart"].text else {
+        doubts.append(resource.mistake("PathPart is missing, or the parents form a cycle or more than \(Limits.pathDepth) levels"))
+        return "/" + method.physicalID
+      }
+      stack.expansion.charge(part.utf8.count, at: resource.origin)
+      parts.append(part)
+      doubts += resource.doubts
+      id = resource["ParentId"]
+    }
+    // In an API outside the stack, the first resource that the stack does not have counts as the root.
+    if id.text != draft.resource.physicalID + "root", !draft.resource.type.isEmpty {
+      let message: String = "the resource is neither the API's RootResourceId nor an AWS::ApiGateway::Resource of the stack"
+      doubts += id.unresolved.isEmpty ? [method.mistake(at: id, message)] : id.unresolved
+    }
+    return "/" + parts.reversed().joined(separator: "/")
+  }
+
+  /// Every REST API has the models `Empty` and `Error`.
+  private func models(_ byType: Node, in draft: APIDraft) -> [Node.Member] {
+    for name in byType.members.compactMap(\.value.text) where draft.document.models[name] == nil {
+      if name == "Empty" { draft.document.addModel(name, ["type": "object"]) }
+      if name == "Error" { draft.document.addModel(name, ["type": "object", "properties": ["message": ["type": "string"]]]) }
+    }
+    return byType.members.filter { $0.value.knownText != nil }
+  }
+
+  private func addValidator(of method: Resource, to operation: inout Node, in draft: APIDraft) {
+    let id: Node = method["RequestValidatorId"]
+    guard let validator = stack.resource(id, ofType: "AWS::ApiGateway::RequestValidator") else {
+      operation.doubts += id.unresolved
+      if id.knownText != nil { method.warn(at: id, "its request validator is not in the stack, so requests are not validated") }
+      return
+    }
+    let flags: Node = [
+      "validateRequestBody": validator["ValidateRequestBody"], "validateRequestParameters": validator["ValidateRequestParameters"],
+    ]
+    draft.document.validators.set(validator.id, flags)
+    operation["x-amazon-apigateway-request-validator"] = Node(validator.id, at: id.origin)
+  }
+
+  private func integration(_ given: Node) -> Node {
+    guard given.isMap else { return given }
+    let isMock: Bool = given["Type"].text?.uppercased() == "MOCK"
+    var integration: Node = [
+      "type": given["Type"].knownText.map { Node($0.lowercased(), at: given["Type"].origin) } ?? given["Type"],
+      "httpMethod": isMock ? .null : given["IntegrationHttpMethod"], "uri": isMock ? .null : given["Uri"],
+    ]
+    for name in [
+      "Credentials", "ConnectionType", "ConnectionId", "ContentHandling", "PassthroughBehavior", "TimeoutInMillis", "CacheNamespace",
+      "CacheKeyParameters", "RequestParameters", "RequestTemplates", "ResponseTransferMode", "IntegrationTarget",
+    ] where given[name].text != "" {
+      integration[name.prefix(1).lowercased() + name.dropFirst()] = given[name]
+    }
+    for response in given["IntegrationResponses"].items.reversed() {
+      var entry: Node = [
+        "statusCode": response["StatusCode"], "responseParameters": response["ResponseParameters"],
+        "responseTemplates": response["ResponseTemplates"], "contentHandling": response["ContentHandling"],
+      ]
+      entry.origin = response.origin
+      let pattern: String = response["SelectionPattern"].text.flatMap { $0.isEmpty ? nil : $0 } ?? "default"
+      integration["responses"] = Node(members: [(pattern, entry)] + integration["responses"].members.filter { $0.name != pattern })
+    }
+    integration.origin = given.origin
+    integration.doubts = given.allDoubts
+    return integration
+  }
+}

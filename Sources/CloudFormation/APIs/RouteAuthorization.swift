@@ -1,0 +1,67 @@
+// Converts the authorization of a method or a route resource into the `security` of its operation.
+import Runtime
+
+/// Reads `AuthorizationType`, `AuthorizerId`, `AuthorizationScopes` and `ApiKeyRequired`. What it cannot read blocks the operation.
+struct RouteAuthorization {
+  let route: Resource
+  let draft: APIDraft
+  let stack: Stack
+
+  private var isREST: Bool { draft.kind == .rest }
+
+  func apply(to operation: inout Node) {
+    let names: [String] = ["AuthorizationType", "AuthorizerId", "AuthorizationScopes", "ApiKeyRequired"]
+    operation.doubts += ProtectionSpelling.doubts(in: route, among: names)
+    let type: Node = route["AuthorizationType"]
+    operation.doubts += type.unresolved + route["ApiKeyRequired"].unresolved
+    switch type.isNull ? (route["AuthorizerId"].isNull ? "NONE" : "CUSTOM") : type.text?.uppercased() {
+    case "NONE": break
+    case "AWS_IAM": APIDocument.require(draft.document.addScheme(APIDocument.iamScheme, preferring: "AWS_IAM"), in: &operation)
+    case "CUSTOM", "COGNITO_USER_POOLS", "JWT": requireAuthorizer(in: &operation)
+    default:
+      let message: String = "AuthorizationType must be NONE, AWS_IAM, CUSTOM, COGNITO_USER_POOLS or JWT"
+      if type.unresolved.isEmpty { operation.doubts.append(route.mistake(at: type, message)) }
+    }
+    let key: Node = route["ApiKeyRequired"]
+    if !key.isNull, key.flag != false {
+      APIDocument.require(draft.document.addScheme(APIDocument.keyScheme, preferring: "api_key"), in: &operation)
+    }
+  }
+
+  private func requireAuthorizer(in operation: inout Node) {
+    let id: Node = route["AuthorizerId"]
+    guard let authorizer = stack.resource(id, ofType: isREST ? "AWS::ApiGateway::Authorizer" : "AWS::ApiGatewayV2::Authorizer") else {
+      guard !id.isNull else { return operation.doubts.append(route.mistake("its AuthorizationType needs an AuthorizerId")) }
+      let message: String = "\(Shown.text(route.id)) uses an authorizer that this stack does not create, so the route is not served"
+      operation.doubts += id.unresolved + [stack.expansion.cause(route.id + ".AuthorizerId", .unsupported, at: id.origin, message)]
+      // The route is listed as protected, by an authorizer that cannot be called.
+      let uri: Node = .markers(operation.doubts, at: id.origin)
+      let unknown: Node = ["type": "request", "authorizerUri": uri, "authorizerResultTtlInSeconds": Node(integer: 0)]
+      draft.document.schemes.set(route.id, APIDocument.scheme(authorizer: unknown, header: "Unused", authType: "custom", at: id.origin))
+      return APIDocument.require(route.id, in: &operation)
+    }
+    operation.doubts += authorizer.doubts
+    let name: String = draft.document.addScheme(scheme(of: authorizer), preferring: authorizer["Name"].knownText ?? authorizer.id)
+    APIDocument.require(name, scopes: route["AuthorizationScopes"], in: &operation)
+  }
+
+  private func scheme(of authorizer: Resource) -> Node {
+    let type: String = authorizer[isREST ? "Type" : "AuthorizerType"].text?.lowercased() ?? ""
+    let sources: String = authorizer["IdentitySource"].items.compactMap(\.text).joined(separator: ", ")
+    let isToken: Bool = type == "token" || type == "cognito_user_pools"
+    var settings: Node = [
+      "type": Node(type), "authorizerUri": authorizer["AuthorizerUri"], "providerARNs": authorizer["ProviderARNs"],
+      "authorizerCredentials": authorizer["AuthorizerCredentials"].or(authorizer["AuthorizerCredentialsArn"]),
+      "authorizerResultTtlInSeconds": authorizer["AuthorizerResultTtlInSeconds"],
+      "identityValidationExpression": authorizer["IdentityValidationExpression"],
+      "authorizerPayloadFormatVersion": authorizer["AuthorizerPayloadFormatVersion"],
+      "enableSimpleResponses": authorizer["EnableSimpleResponses"], "identitySource": isToken || sources.isEmpty ? .null : Node(sources),
+    ]
+    let jwt: Node = authorizer["JwtConfiguration"]
+    if !jwt.isNull { settings["jwtConfiguration"] = ["issuer": jwt["Issuer"], "audience": Node(jwt["Audience"].items)] }
+    settings.doubts = jwt.allDoubts + authorizer["IdentitySource"].unresolved
+    let header: String = isToken ? sources.after("method.request.header.") ?? (sources.isEmpty ? "Authorization" : sources) : "Unused"
+    let authType: Node = type == "cognito_user_pools" ? "cognito_user_pools" : "custom"
+    return APIDocument.scheme(authorizer: settings, header: Node(header), authType: authType, at: authorizer.origin)
+  }
+}

@@ -1,0 +1,56 @@
+// Turns the doubts in a document into markers in its integrations, so that no route is served while a protection may be absent.
+import APIModel
+
+/// Marks every operation that an unresolved part of the document may affect.
+enum OperationBlocker {
+  /// A doubt within a path affects that path or operation. Any other doubt, and an unresolved policy, affects all operations.
+  static func apply(to root: Node) -> Node {
+    let paths: Node = root["paths"]
+    var shared: [String] = root.doubts + paths.doubts + root["x-amazon-apigateway-policy"].unresolved + root["security"].unresolved
+    for (name, value) in root.members where name != "paths" { shared += value.allDoubts }
+    shared = Array(shared.distinct.prefix(namesMax))
+    guard paths.isMap else { return root }
+    var result: Node = root
+    result["paths"] = paths.mapChildren { path, written in
+      let doubts: [String] = shared + MissingValue.names(in: path ?? "") + written.doubts + written["parameters"].allDoubts
+      guard !doubts.isEmpty || !written.allDoubts.isEmpty || written.members.contains(where: { !$0.value["security"].unresolved.isEmpty })
+      else { return written }
+      // A path in another file cannot be marked, so it is replaced.
+      let item: Node = written["$ref"].isNull ? written : target(of: written, in: root) ?? [APIDocument.anyMethod: [:]]
+      return item.mapChildren { member, operation in
+        guard APIDocument.methods.contains(member ?? "") else { return operation }
+        return block(operation, (doubts + operation.allDoubts + operation["security"].unresolved).distinct, root: root)
+      }
+    }
+    return result
+  }
+
+  /// The most names that one operation carries. All are reported in any case.
+  private static let namesMax: Int = 8
+
+  private static func target(of node: Node, in root: Node) -> Node? {
+    guard let pointer = node["$ref"].string.flatMap(DocumentPointer.init(fragment:)) else { return nil }
+    let target: Node = pointer.tokens.reduce(root) { $0[$1] }
+    return target.isMap && target["$ref"].isNull ? target : nil
+  }
+
+  private static func block(_ operation: Node, _ names: [String], root: Node) -> Node {
+    guard !names.isEmpty, operation.isMap else { return operation }
+    let written: Node = operation[APIDocument.integration]
+    var integration: Node = written["$ref"].isNull ? written : target(of: written, in: root) ?? .null
+    let markers: Node = .markers(Array(names.prefix(namesMax)), at: operation.origin)
+    if integration["type"].knownText == nil {
+      integration = ["type": "http_proxy", "httpMethod": "ANY", "uri": markers]
+    } else if let uri = integration["uri"].string, integration["type"].text?.lowercased() != "mock" {
+      integration["uri"] = Node(uri + (markers.text ?? ""), at: integration["uri"].origin)
+    } else if !integration["integrationSubtype"].isNull {
+      integration["credentials"] = markers
+    } else {
+      integration[integration["type"].text?.lowercased() == "mock" ? "requestTemplates" : "uri"] =
+        integration["type"].text?.lowercased() == "mock" ? ["application/json": markers] : markers
+    }
+    var result: Node = operation
+    result[APIDocument.integration] = integration
+    return result
+  }
+}

@@ -1,0 +1,226 @@
+// The state that all parts of one expansion share: its inputs, its budget, the files read and the findings.
+import APIModel
+import Runtime
+
+/// One expansion of a template with its nested stacks, or of a stand-alone document.
+///
+/// Evaluation never stops at a value that it cannot compute. It records the cause here and leaves a marker. The cause becomes a finding
+/// only if the marker reaches the result, so a problem in a part that nothing needs is not reported.
+final class Expansion {
+  private struct Report {
+    var kind: TemplateFinding.Kind
+    var origin: Origin?
+    var message: String
+  }
+
+  let inputs: TemplateInputs
+  let source: DefinitionDocument
+  private(set) var files: [String] = []
+  private var reports: [Report] = []
+  private var causes: [String: Report] = [:]
+  private var reported: Set<String> = []
+  private var trees: [String: Node] = [:]
+  private var refusal: Report?
+  private var bytesLeft: Int = Limits.expansionBytes
+  private var depth: Int = 0
+
+  init(source: DefinitionDocument, inputs: TemplateInputs) {
+    self.source = source
+    self.inputs = inputs
+  }
+
+  var region: String { inputs.values["AWS::Region"] ?? inputs.region }
+  var account: String { inputs.values["AWS::AccountId"] ?? inputs.account }
+  var partition: String {
+    inputs.values["AWS::Partition"] ?? (region.hasPrefix("cn-") ? "aws-cn" : region.hasPrefix("us-gov-") ? "aws-us-gov" : "aws")
+  }
+
+  /// The URI with which API Gateway invokes a function, given by its ARN or its name.
+  func invocationURI(of function: String, streams: Bool = false) -> String {
+    let path: String =
+      streams ? "2021-11-15/functions/\(function)/response-streaming-invocations" : "2015-03-31/functions/\(function)/invocations"
+    return "arn:\(partition):apigateway:\(region):lambda:path/\(path)"
+  }
+
+  // MARK: Limits
+
+  /// Whether a limit was passed. From then on every evaluation returns null at once.
+  var isRefused: Bool { refusal != nil }
+
+  func refuse(_ reason: String, at origin: Origin?) {
+    if refusal == nil { refusal = Report(kind: .error, origin: origin, message: reason + "; nothing in the file is served") }
+  }
+
+  /// Takes bytes from the budget, before they are allocated.
+  /// - Returns: false if the expansion is refused.
+  @discardableResult
+  func charge(_ bytes: Int, at origin: Origin?) -> Bool {
+    bytesLeft -= min(bytes, Limits.expansionBytes + 1)
+    if bytesLeft < 0 { refuse("the file expands to more than \(Limits.expansionBytes >> 20) MiB", at: origin) }
+    return !isRefused
+  }
+
+  /// Runs `body` one level deeper, or returns nil past a limit.
+  func descend<Result>(at origin: Origin?, _ body: () -> Result) -> Result? {
+    if depth >= Limits.depth {
+      refuse("values, references or includes are nested more than \(Limits.depth) levels deep, or form a cycle", at: origin)
+    }
+    guard charge(Limits.nodeWeight, at: origin) else { return nil }
+    depth += 1
+    defer { depth -= 1 }
+    return body()
+  }
+
+  // MARK: Findings
+
+  func report(_ kind: TemplateFinding.Kind, at origin: Origin?, _ message: String) {
+    if reports.count >= Limits.findings { refuse("the file has more than \(Limits.findings) problems", at: origin) }
+    if !isRefused { reports.append(Report(kind: kind, origin: origin, message: message)) }
+  }
+
+  func warn(at origin: Origin?, _ message: String) { report(.warning, at: origin, message) }
+
+  /// Records why `name` is unresolved, without reporting it yet.
+  /// - Returns: the name as it appears in markers and doubts.
+  func cause(_ name: String, _ kind: TemplateFinding.Kind, at origin: Origin?, _ message: String) -> String {
+    let key: String = name.replacingAll(">", with: "")
+    if causes[key] == nil { causes[key] = Report(kind: kind, origin: origin, message: message) }
+    return key
+  }
+
+  /// Records that the user has to supply `name` in the section `section` of the entry in tidegate.yaml.
+  func missing(_ name: String, section: String = "values", example: String = "VALUE", at origin: Origin?, _ reason: String) -> String {
+    let key: String = name.isWord(allowing: "._-") ? name : JSONValue.string(name).text()
+    let line: String = "\(section): { \(key): \(example) }"
+    return cause(name, .missing(name: name, line: line), at: origin, "\(reason); add `\(line)`")
+  }
+
+  /// The user's value for `name`, or its marker.
+  func value(_ name: String, at origin: Origin?, _ reason: @autoclosure () -> String) -> Node {
+    inputs.values[name].map { Node($0, at: origin) } ?? .markers([missing(name, at: origin, reason())], at: origin)
+  }
+
+  /// Records a mistake in the file.
+  func mistake(at origin: Origin?, _ message: String) -> String {
+    let tokens: [String] = origin?.pointer.tokens ?? []
+    return cause(
+      "invalid-\(String(StableHash.hash(tokens.joined(separator: "/") + message) & 0xFF_FFFF_FFFF, radix: 36))", .error, at: origin, message
+    )
+  }
+
+  /// The marker for a value that a mistake in the file leaves undefined.
+  func invalid(at origin: Origin?, _ message: String) -> Node { .markers([mistake(at: origin, message)], at: origin) }
+
+  /// Records a protection that this build cannot enforce, unless the user has chosen to do without it.
+  /// - Returns: the doubts for whatever it protects.
+  func unenforced(_ name: String, at origin: Origin?, _ reason: String) -> [String] {
+    guard inputs.values[name] != "ignore" else {
+      warn(at: origin, "\(reason); it is ignored as `values` says")
+      return []
+    }
+    let advice: String = "the routes that it may protect are not served; to serve them without it, add `values: { \"\(name)\": ignore }`"
+    return [cause(name, .unsupported, at: origin, "\(reason), so \(advice)")]
+  }
+
+  /// Reports a feature that this build cannot serve and that protects nothing, unless the user has chosen to do without it.
+  func reportUnsupported(_ name: String, at origin: Origin?, _ reason: String) {
+    guard inputs.values[name] != "ignore" else { return warn(at: origin, reason) }
+    report(.unsupported, at: origin, "\(reason); to serve the rest of the stack, add `values: { \(Shown.text(name)): ignore }`")
+  }
+
+  /// Reports the causes of unresolved names that have reached the result.
+  func demand(_ names: [String]) {
+    for name in names where reported.insert(name).inserted {
+      let cause: Report = self.cause(of: name)
+      report(cause.kind, at: cause.origin, cause.message)
+    }
+  }
+
+  func explanation(of name: String) -> String { cause(of: name).message }
+
+  private func cause(of name: String) -> Report {
+    causes[name] ?? Report(kind: .error, origin: nil, message: "the text `\(Shown.text(MissingValue.marker(name)))` is reserved; remove it")
+  }
+
+  /// The findings with their positions. After a refusal, only that.
+  func findings() -> [TemplateFinding] {
+    let all: [Report] = refusal.map { [$0] } ?? reports
+    var findings: [TemplateFinding] = all.map {
+      TemplateFinding($0.kind, file: $0.origin?.document.file ?? source.file, position: nil, message: $0.message)
+    }
+    let located: [(index: Int, origin: Origin)] = all.enumerated().compactMap { index, report in report.origin.map { (index, $0) } }
+    for group in Dictionary(grouping: located, by: \.origin.document.file).values {
+      for (entry, position) in zip(group, group[0].origin.document.positions(group.map(\.origin.pointer))) {
+        findings[entry.index].position = position
+      }
+    }
+    return findings.distinct
+  }
+
+  // MARK: Files
+
+  /// Resolves `path` against the folder of `file`.
+  static func path(_ path: String, besides file: String) -> String {
+    let joined: String = path.hasPrefix("/") ? path : (file.parts(separatedBy: "/").dropLast() + [path]).joined(separator: "/")
+    // `..` stays, because the folder before it may be a symbolic link.
+    let kept: String = joined.parts(separatedBy: "/").filter { !$0.isEmpty && $0 != "." }.joined(separator: "/")
+    return joined.hasPrefix("/") ? "/" + kept : kept.isEmpty ? "." : kept
+  }
+
+  func exists(_ path: String) -> Bool { inputs.exists(path) }
+
+  /// The tree of a file, or nil if it is absent. A file that cannot be parsed is an empty map in doubt.
+  func read(_ path: String, at origin: Origin?) -> Node? {
+    if let tree = trees[path] { return tree }
+    guard !isRefused, !files.contains(path) else { return nil }
+    guard files.count < Limits.files else {
+      refuse("the template refers to more than \(Limits.files) files", at: origin)
+      return nil
+    }
+    files.append(path)
+    switch inputs.read(path) {
+    case .absent: return nil
+    case .document(let document): trees[path] = tree(of: document)
+    case .invalid(let reason):
+      var tree: Node = Node(.map([]), at: origin)
+      tree.doubts = [mistake(at: origin, "cannot read \(Shown.text(path)): \(reason)")]
+      trees[path] = tree
+    }
+    return trees[path]
+  }
+
+  func tree(of document: DefinitionDocument) -> Node {
+    guard fits(document.root, depth: 0) else {
+      refuse("\(Shown.text(document.file)) is nested more than \(Limits.depth) levels deep, or is too large", at: nil)
+      return .null
+    }
+    return Origin.tree(of: document)
+  }
+
+  private func fits(_ value: JSONValue, depth: Int) -> Bool {
+    bytesLeft -= Limits.nodeWeight / 8
+    guard depth < Limits.depth, bytesLeft >= 0 else { return false }
+    return (value.arrayValue ?? value.objectValue?.map(\.value) ?? []).allSatisfy { fits($0, depth: depth + 1) }
+  }
+
+  /// The document that `location` names: a path beside the template, or an address for which `values` gives a path.
+  /// A document that cannot be had is an empty map in doubt.
+  func document(at location: Node, besides file: String, what: String) -> Node {
+    var absent: Node = Node(.map([]), at: location.origin)
+    absent.doubts = location.unresolved
+    guard absent.doubts.isEmpty else { return absent }
+    let address: String? = location["Bucket"].text.map { "s3://\($0)/\(location["Key"].text ?? "")" }
+    guard let name = location.knownText ?? address else {
+      absent.doubts = [mistake(at: location.origin, "the location of \(what) must be a path, or a Bucket and a Key")]
+      return absent
+    }
+    let given: String? = inputs.values[name].map { Expansion.path($0, besides: source.file) }
+    let path: String? = given ?? (name.includes("://") ? nil : Expansion.path(name, besides: file))
+    if let path, let tree = read(path, at: location.origin) { return tree }
+    let reason: String =
+      path.map { "\(what) \(Shown.text($0)) does not exist; create it or name another file" }
+      ?? "\(what) \(Shown.text(name)) is not on this machine and is not downloaded"
+    absent.doubts = [missing(name, example: "PATH", at: location.origin, reason)]
+    return absent
+  }
+}

@@ -1,0 +1,87 @@
+// One resource of a template, whose properties are evaluated when they are first needed.
+import Runtime
+
+/// A resource, with SAM's `Globals` merged into its properties.
+final class Resource {
+  unowned let template: Template
+  /// The logical id within its own template.
+  let localID: String
+  let type: String
+  /// The unevaluated entry under `Resources`.
+  let written: Node
+  /// The unevaluated properties.
+  let properties: Node
+  /// Whether the expansion has a use for it. Other resources are listed as skipped.
+  var isUsed: Bool = false
+  private var values: [String: Node] = [:]
+  private var pending: Set<String> = []
+
+  init(_ localID: String, type: String, written: Node, properties: Node, in template: Template) {
+    self.template = template
+    self.localID = localID
+    self.type = type
+    self.written = written
+    self.properties = properties
+  }
+
+  /// The logical id, prefixed with those of the stacks that it is nested in.
+  var id: String { template.prefix + localID }
+  var origin: Origin? { written.origin }
+  var expansion: Expansion { template.expansion }
+  var isFunction: Bool { type == "AWS::Serverless::Function" || type == "AWS::Lambda::Function" }
+
+  /// Ten characters that stand for the id which AWS would assign.
+  lazy var physicalID: String = Resource.physicalID(of: expansion.inputs.stackName + "/" + id)
+
+  static func physicalID(of name: String) -> String { String(String(StableHash.hash(name) | 1 << 63, radix: 36).suffix(10)) }
+
+  /// Whether the resource is created.
+  var existence: Truth {
+    guard !written["Condition"].isNull else { return .known(true) }
+    guard let name = template.evaluator.evaluate(written["Condition"]).text else {
+      return .unknown([expansion.mistake(at: origin, "the Condition of \(Shown.text(id)) must be the name of a condition")])
+    }
+    return template.condition(name, at: written["Condition"].origin)
+  }
+
+  /// The unresolved names that decide whether the resource exists and which properties it has.
+  var doubts: [String] { existence.doubts + written.doubts + properties.doubts + template.doubts }
+
+  /// The evaluated property, or null.
+  subscript(name: String) -> Node {
+    if let value = values[name] { return value }
+    guard pending.insert(name).inserted else {
+      return expansion.invalid(at: properties[name].origin, "\(Shown.text(id)).\(name) refers to itself through a cycle of references")
+    }
+    defer { pending.remove(name) }
+    let value: Node = template.evaluator.resolve(properties[name])
+    values[name] = value
+    return value
+  }
+
+  /// The evaluated properties of these names, as one map.
+  func select(_ names: String...) -> Node { Node(members: names.map { ($0, self[$0]) }, at: origin) }
+
+  func metadata(_ name: String) -> Node { template.evaluator.resolve(written["Metadata"][name]) }
+
+  /// Records a mistake in this resource.
+  func mistake(at node: Node = .null, _ message: String) -> String {
+    expansion.mistake(at: node.origin ?? origin, "\(Shown.text(id)): \(message)")
+  }
+
+  /// Reports a mistake in this resource.
+  func fail(at node: Node = .null, _ message: String) { expansion.demand([mistake(at: node, message)]) }
+
+  func warn(at node: Node = .null, _ message: String) { expansion.warn(at: node.origin ?? origin, "\(Shown.text(id)): \(message)") }
+
+  /// The name of a function: `FunctionName`, or else the logical id.
+  var functionName: String { self["FunctionName"].knownText ?? id.replacingAll(".", with: "-") }
+  var functionARN: String { "arn:\(expansion.partition):lambda:\(expansion.region):\(expansion.account):function:\(functionName)" }
+  var layerARN: String { "arn:\(expansion.partition):lambda:\(expansion.region):\(expansion.account):layer:\(physicalID):1" }
+
+  /// The name of a stage, or of the stage of a SAM API. A name that is missing is replaced, so that the routes can be listed.
+  var stageName: String {
+    let isHTTP: Bool = type == "AWS::Serverless::HttpApi" || type == "AWS::ApiGatewayV2::Stage"
+    return self["StageName"].knownText ?? (isHTTP ? "$default" : "default")
+  }
+}

@@ -1,0 +1,93 @@
+// What `Ref` and `Fn::GetAtt` return for each type of resource.
+import Runtime
+
+/// Computes the attributes of resources that exist on this gateway. Those of other resources come from the user.
+struct ResourceAttributes {
+  let resource: Resource
+  let origin: Origin?
+
+  /// For resources that exist only at AWS: the property whose value `Ref` returns, if the template sets it.
+  private static let nameProperties: [String: String] = [
+    "AWS::DynamoDB::Table": "TableName", "AWS::DynamoDB::GlobalTable": "TableName", "AWS::Serverless::SimpleTable": "TableName",
+    "AWS::S3::Bucket": "BucketName", "AWS::Events::EventBus": "Name", "AWS::Kinesis::Stream": "Name", "AWS::SSM::Parameter": "Name",
+    "AWS::KinesisFirehose::DeliveryStream": "DeliveryStreamName", "AWS::Logs::LogGroup": "LogGroupName", "AWS::IAM::Role": "RoleName",
+    "AWS::KMS::Alias": "AliasName", "AWS::ECS::Cluster": "ClusterName",
+  ]
+
+  /// For the same: attributes that repeat a property.
+  private static let repeatedProperties: Set<String> = ["Name", "QueueName", "TopicName", "Value"]
+
+  private var expansion: Expansion { resource.expansion }
+
+  /// - Parameter attribute: nil for `Ref`.
+  func value(_ attribute: String?) -> Node {
+    if let link = link(attribute) { return Node(link) }
+    let name: String = resource.id + (attribute.map { "." + $0 } ?? "")
+    if let given = expansion.inputs.values[name] { return Node(given) }
+    guard !resource.existence.isFalse else {
+      return expansion.value(name, at: origin, "\(Shown.text(resource.id)) is needed, but its condition is false")
+    }
+    if let value = local(attribute) { return value }
+    let property: String? =
+      attribute.map { ResourceAttributes.repeatedProperties.contains($0) ? $0 : nil } ?? ResourceAttributes.nameProperties[resource.type]
+    if let property, let text = resource[property].knownText { return Node(text) }
+    return expansion.value(name, at: origin, "\(Shown.text(name)) is known only where the \(Shown.text(resource.type)) is deployed")
+  }
+
+  /// The ids by which the parts of an API refer to each other. The user's values cannot replace them.
+  private func link(_ attribute: String?) -> String? {
+    switch (resource.type, attribute) {
+    case ("AWS::ApiGateway::RestApi", "RootResourceId"), ("AWS::Serverless::Api", "RootResourceId"): return resource.physicalID + "root"
+    case ("AWS::Serverless::Api", nil), ("AWS::Serverless::Api", "RestApiId"): return resource.physicalID
+    case ("AWS::Serverless::HttpApi", nil), ("AWS::Serverless::HttpApi", "ApiId"): return resource.physicalID
+    case ("AWS::Serverless::WebSocketApi", nil), ("AWS::Serverless::WebSocketApi", "ApiId"): return resource.physicalID
+    case ("AWS::ApiGateway::Stage", nil), ("AWS::ApiGatewayV2::Stage", nil): return resource.stageName
+    case ("AWS::ApiGateway::Model", nil): return resource["Name"].knownText ?? resource.localID
+    case ("AWS::ApiGateway::DomainName", nil), ("AWS::ApiGatewayV2::DomainName", nil): return resource["DomainName"].text
+    // The gateway takes the id of a VPC link as the name of an upstream.
+    case ("AWS::ApiGateway::VpcLink", _), ("AWS::ApiGatewayV2::VpcLink", _): return nil
+    default: return resource.type.hasPrefix("AWS::ApiGateway") && attribute?.hasSuffix("Id") != false ? resource.physicalID : nil
+    }
+  }
+
+  private func local(_ attribute: String?) -> Node? {
+    if Stack.isNesting(resource), let name = attribute?.after("Outputs."), let child = resource.template.children[resource.localID] {
+      return child.output(name) ?? expansion.invalid(at: origin, "the stack \(Shown.text(resource.id)) has no output \(Shown.text(name))")
+    }
+    if resource.isFunction { return function(attribute) }
+    switch (resource.type, attribute) {
+    case ("AWS::Lambda::Alias", nil), ("AWS::Lambda::Alias", "AliasArn"): return qualified(by: resource["Name"].knownText ?? "live")
+    case ("AWS::Lambda::Version", nil), ("AWS::Lambda::Version", "FunctionArn"): return qualified(by: "1")
+    case ("AWS::Lambda::Version", "Version"): return "1"
+    case ("AWS::Lambda::LayerVersion", _), ("AWS::Serverless::LayerVersion", _): return Node(resource.layerARN)
+    case ("AWS::Serverless::Api", "Stage"), ("AWS::Serverless::HttpApi", "Stage"), ("AWS::Serverless::WebSocketApi", "Stage"):
+      return Node(resource.stageName)
+    case ("AWS::Serverless::Api", "Deployment"), ("AWS::Serverless::Api", "UsagePlan"), ("AWS::Serverless::Api", "ApiKey"):
+      return Node(SAMGeneratedNames.link(of: resource, attribute ?? ""))
+    case ("AWS::Serverless::Api", "DomainName"), ("AWS::Serverless::HttpApi", "DomainName"): return resource["Domain"]["DomainName"]
+    case ("AWS::ApiGateway::VpcLink", _), ("AWS::ApiGatewayV2::VpcLink", _):
+      let reason: String = "the VPC link \(Shown.text(resource.id)) needs the name of an entry under `upstreams`"
+      let given: Node? = expansion.inputs.values[resource.id].map { Node($0) }
+      return given ?? .markers([expansion.missing(resource.id, example: "UPSTREAM", at: origin, reason)], at: origin)
+    default: return nil
+    }
+  }
+
+  private func function(_ attribute: String?) -> Node? {
+    switch attribute {
+    case nil: Node(resource.functionName)
+    case "Arn": Node(resource.functionARN)
+    case "Alias": Node(resource.functionARN + ":" + (resource["AutoPublishAlias"].knownText ?? "live"))
+    case "Version": Node(resource.functionARN + ":1")
+    case "Version.Version": "1"
+    default: nil
+    }
+  }
+
+  /// The ARN of an alias or a version.
+  private func qualified(by qualifier: String) -> Node {
+    guard let function = resource["FunctionName"].text else { return expansion.invalid(at: resource.origin, "FunctionName is missing") }
+    let prefix: String = "arn:\(expansion.partition):lambda:\(expansion.region):\(expansion.account):function:"
+    return Node((function.hasPrefix("arn:") ? function : prefix + function) + ":" + qualifier)
+  }
+}

@@ -1,0 +1,173 @@
+// One template of a stack: its parameters, conditions, mappings, outputs and resources.
+import APIModel
+import Runtime
+
+/// The names that one template defines. Everything is evaluated on first use.
+final class Template: Namespace {
+  unowned let stack: Stack
+  let expansion: Expansion
+  let file: String
+  /// Empty for the outermost template. Otherwise the id of the nested stack and a dot.
+  let prefix: String
+  /// The resource that nests this template.
+  private weak var owner: Resource?
+  /// The unresolved names that decide whether this template is deployed and which resources it has.
+  private(set) var doubts: [String] = []
+  private(set) var resources: OrderedMap<Resource> = OrderedMap()
+  private(set) var outputs: OrderedMap<Node> = OrderedMap()
+  private var parameters: OrderedMap<Node> = OrderedMap()
+  private var conditions: OrderedMap<Node> = OrderedMap()
+  private var mappings: OrderedMap<Node> = OrderedMap()
+  private var truths: [String: Truth] = [:]
+  private var globals: Node = .null
+  /// The templates of the nested stacks, by logical id.
+  var children: [String: Template] = [:]
+
+  var evaluator: Evaluator { Evaluator(names: self) }
+
+  init(_ written: Node, file: String, owner: Resource?, in stack: Stack) {
+    self.stack = stack
+    self.expansion = stack.expansion
+    self.file = file
+    self.owner = owner
+    self.prefix = owner.map { $0.id + "." } ?? ""
+    doubts = owner?.doubts ?? []
+    parameters = OrderedMap(written["Parameters"].members)
+    let root: Node = expanded(written)
+    parameters = OrderedMap(expanded(root["Parameters"]).members)
+    mappings = OrderedMap(expanded(root["Mappings"]).members)
+    conditions = OrderedMap(expanded(root["Conditions"]).members)
+    globals = expanded(root["Globals"])
+    outputs = OrderedMap(MacroExpander(evaluator: evaluator).expand(root["Outputs"]).members)
+    for transform in root["Transform"].items { check(transform: transform) }
+    let section: Node = expanded(root["Resources"])
+    if !section.isMap, doubts.isEmpty { doubts.append(expansion.mistake(at: root.origin, "the template has no map called Resources")) }
+    for (id, entry) in section.members {
+      if resources[id] != nil { doubts.append(expansion.mistake(at: entry.origin, "the resource \(Shown.text(id)) is defined twice")) }
+      add(id, entry)
+    }
+    SAMGlobals.check(globals, in: expansion)
+  }
+
+  private func expanded(_ section: Node) -> Node {
+    let result: Node = MacroExpander(evaluator: evaluator).expand(section)
+    doubts += result.doubts
+    return result
+  }
+
+  private func check(transform: Node) {
+    let name: String = transform.text ?? transform["Name"].text ?? "Transform"
+    let harmless: [String] = ["AWS::Serverless", "AWS::LanguageExtensions", "AWS::SecretsManager", "AWS::CodeDeploy", "AWS::CodeStar"]
+    guard !harmless.contains(where: name.hasPrefix) else { return }
+    doubts += expansion.unenforced(name, at: transform.origin, "the macro \(Shown.text(name)) runs only at AWS")
+  }
+
+  /// Adds a resource that the template has or that SAM generates.
+  @discardableResult
+  func add(_ id: String, _ entry: Node) -> Resource? {
+    let macros: MacroExpander = MacroExpander(evaluator: evaluator)
+    let written: Node = macros.expand(entry)
+    guard stack.admitResource(at: entry.origin) else { return nil }
+    guard let type = written["Type"].string else {
+      // It could be any kind of resource, a protection too.
+      doubts +=
+        written.doubts.isEmpty ? [expansion.mistake(at: entry.origin, "the resource \(Shown.text(id)) has no Type")] : written.doubts
+      return nil
+    }
+    var properties: Node = macros.expand(written["Properties"])
+    if Evaluator.call(in: properties) != nil { properties = evaluator.evaluate(properties) }
+    if !properties.isMap, !properties.isNull {
+      properties.doubts.append(expansion.mistake(at: properties.origin, "the Properties of \(Shown.text(id)) must be a map"))
+    }
+    if let kind = type.after("AWS::Serverless::"), globals[kind].isMap {
+      expansion.charge(globals[kind].weight, at: entry.origin)
+      properties = SAMGlobals.merge(macros.expand(globals[kind]), into: properties, ignoring: written["IgnoreGlobals"])
+    }
+    let resource: Resource = Resource(id, type: type, written: written, properties: properties, in: self)
+    resources.set(id, resource)
+    return resource
+  }
+
+  func declares(parameter name: String) -> Bool { parameters[name] != nil }
+
+  func mapping(_ name: String) -> Node? { mappings[name] }
+
+  func condition(_ name: String, at origin: Origin?) -> Truth {
+    if let truth = truths[name] { return truth }
+    guard let written = conditions[name] else {
+      return .unknown([expansion.mistake(at: origin, "the condition \(Shown.text(name)) is not defined under Conditions")])
+    }
+    truths[name] = .unknown([expansion.mistake(at: written.origin, "the condition \(Shown.text(name)) depends on itself")])
+    let truth: Truth = ConditionEvaluator(evaluator: evaluator).truth(of: written)
+    truths[name] = truth
+    return truth
+  }
+
+  func reference(_ name: String, attribute: String?, at origin: Origin?) -> Node {
+    if attribute == nil, let declaration = parameters[name] { return parameter(name, declaration) }
+    if let resource = resources[name] { return ResourceAttributes(resource: resource, origin: origin).value(attribute) }
+    let full: String = prefix + name + (attribute.map { "." + $0 } ?? "")
+    if let given = expansion.inputs.values[full] { return Node(given) }
+    if let value = SAMGeneratedNames(template: self).reference(name, attribute: attribute, at: origin) { return value }
+    guard doubts.isEmpty else { return .markers(doubts, at: origin) }
+    return expansion.invalid(at: origin, "\(Shown.text(name)) is neither a parameter nor a resource of the template")
+  }
+
+  func importedValue(_ name: String, at origin: Origin?) -> Node {
+    if expansion.inputs.values[name] == nil, let value = stack.export(name) { return value }
+    return expansion.value(name, at: origin, "\(Shown.text(name)) is imported from another stack")
+  }
+
+  func output(_ name: String) -> Node? { outputs[name].map { evaluator.evaluate($0["Value"]) } }
+
+  // MARK: Parameters
+
+  private func parameter(_ name: String, _ declaration: Node) -> Node {
+    let type: String = declaration["Type"].text ?? "String"
+    let isStored: Bool = type.hasPrefix("AWS::SSM::Parameter::Value")
+    let id: String = prefix + name
+    var value: Node = (expansion.inputs.parameters[id] ?? expansion.inputs.values[id]).map { Node($0) } ?? .null
+    // What a template gives for a parameter of an SSM type is the name of the value, not the value.
+    if !isStored { value = value.or(passed(name)).or(declaration["Default"]) }
+    if value.isNull {
+      let reason: String = "the parameter \(Shown.text(id)) " + (isStored ? "is read from Parameter Store at AWS" : "has no default")
+      value = .markers([expansion.missing(id, section: "parameters", at: declaration.origin, reason)], at: nil)
+    }
+    guard let text = value.text else { return evaluator.evaluate(value) }
+    if type.includes("List") { return Node(text.parts(separatedBy: ",").map { Node($0.trimmed) }) }
+    return Node(text)
+  }
+
+  /// The value that the outer template passes.
+  private func passed(_ name: String) -> Node {
+    guard let owner else { return .null }
+    let written: Node = owner.properties["Parameters"]
+    guard Evaluator.call(in: written) != nil else { return owner.template.evaluator.evaluate(written[name]) }
+    let all: Node = owner["Parameters"]
+    return all.isMap && all.doubts.isEmpty || all.isNull ? all[name] : .markers(all.unresolved, at: nil)
+  }
+
+  /// Reports the user's parameters that the template does not allow. Values are not shown, because they may be secret.
+  func checkGivenParameters() {
+    for (name, declaration) in parameters.entries {
+      guard let given = expansion.inputs.parameters[prefix + name] else { continue }
+      let type: String = declaration["Type"].text ?? "String"
+      let values: [String] = type.includes("List") ? given.parts(separatedBy: ",").map(\.trimmed) : [given]
+      let allowed: [String] = declaration["AllowedValues"].items.compactMap(\.text)
+      var demands: [String] = []
+      if !allowed.isEmpty, !type.hasPrefix("AWS::SSM"), !values.allSatisfy(allowed.contains) {
+        demands.append("be one of \(Shown.text(allowed.joined(separator: ", ")))")
+      }
+      if type == "Number", Node(given).number == nil { demands.append("be a number") }
+      for (suffix, actual) in [("Value", Node(given).number), ("Length", Double(given.count))] {
+        guard let actual else { continue }
+        let (least, most): (Node, Node) = (declaration["Min" + suffix], declaration["Max" + suffix])
+        if actual < least.number ?? actual { demands.append("have a \(suffix.lowercased()) of at least \(least.text ?? "")") }
+        if actual > most.number ?? actual { demands.append("have a \(suffix.lowercased()) of at most \(most.text ?? "")") }
+      }
+      for demand in demands {
+        expansion.report(.error, at: declaration.origin, "the parameter \(Shown.text(prefix + name)) must \(demand)")
+      }
+    }
+  }
+}

@@ -1,0 +1,143 @@
+// Converts `AWS::Serverless::Function` and `AWS::Lambda::Function` into a function definition.
+import APIModel
+import Runtime
+
+/// Reads one function. Nothing is reported here, because only a function that an API needs has to be complete.
+struct FunctionReader {
+  let resource: Resource
+  private(set) var definition: FunctionDefinition
+  /// The unresolved names that keep the function from running.
+  private(set) var unresolved: [String]
+  private(set) var warnings: [(node: Node, message: String)] = []
+
+  private var expansion: Expansion { resource.expansion }
+
+  /// - Parameter layers: the stack's layers by ARN.
+  init(_ resource: Resource, layers: [String: Resource]) {
+    self.resource = resource
+    definition = FunctionDefinition(name: resource.functionName)
+    unresolved = resource.existence.doubts + resource.properties.doubts
+    definition.command = resource.expansion.inputs.commands[resource.id] ?? []
+    readProgram()
+    readLayers(layers)
+    readEnvironment()
+    if let seconds = integer(resource["Timeout"], "Timeout", 1...900) { definition.timeoutMilliseconds = seconds * 1_000 }
+    if let megabytes = integer(resource["MemorySize"], "MemorySize", 128...32_768) { definition.memoryBytes = megabytes << 20 }
+    if let megabytes = integer(resource["EphemeralStorage"]["Size"], "EphemeralStorage", 512...10_240) {
+      definition.scratchBytes = megabytes << 20
+    }
+    // Concurrency only tunes a function, so a value that is missing leaves the default.
+    if let reserved = resource["ReservedConcurrentExecutions"].integer, reserved >= 0 { definition.concurrencyMax = min(reserved, 1_000) }
+    if let provisioned = resource["ProvisionedConcurrencyConfig"]["ProvisionedConcurrentExecutions"].integer {
+      definition.concurrencyMin = min(max(provisioned, 0), definition.concurrencyMax)
+    }
+    if resource["LoggingConfig"]["LogFormat"].text == "JSON" { definition.logFormat = .json }
+    unresolved = unresolved.distinct
+  }
+
+  private mutating func integer(_ node: Node, _ name: String, _ range: ClosedRange<Int>) -> Int? {
+    if let value = node.integer, range.contains(value) { return value }
+    guard !node.isNull else { return nil }
+    let message: String = "\(name) must be a whole number from \(range.lowerBound) to \(range.upperBound)"
+    unresolved += node.unresolved.isEmpty ? [resource.mistake(at: node, message)] : node.unresolved
+    return nil
+  }
+
+  private mutating func missing(_ field: String, of owner: Resource, example: String, at node: Node, _ reason: String) {
+    let name: String = "\(owner.id).\(field)"
+    let line: String = "functions: { \(owner.id): { \(field): \(example) } }"
+    unresolved.append(
+      expansion.cause(
+        name, .missing(name: name, line: line), at: node.origin ?? owner.origin, "\(Shown.text(owner.id)): \(reason); add `\(line)`"))
+  }
+
+  private mutating func readProgram() {
+    let isImage: Bool = resource["PackageType"].text == "Image" || !resource["ImageUri"].or(resource["Code"]["ImageUri"]).isNull
+    let runtime: Node = resource["Runtime"]
+    definition.runtime = isImage ? nil : runtime.text
+    definition.handler = resource["Handler"].text
+    unresolved += resource["Handler"].unresolved
+    if definition.command.isEmpty {
+      let isBuiltIn: Bool = ["nodejs", "python3", "provided"].contains { definition.runtime?.hasPrefix($0) == true }
+      if !isImage, !runtime.unresolved.isEmpty {
+        unresolved += runtime.unresolved
+      } else if !isBuiltIn {
+        let reason: String =
+          isImage ? "container images are not run here" : "the runtime \(Shown.text(runtime.text ?? "(none)")) is not built in"
+        missing("command", of: resource, example: "[PROGRAM, ARGUMENT]", at: runtime, reason)
+      } else if definition.handler == nil, definition.runtime?.hasPrefix("provided") == false {
+        unresolved.append(resource.mistake("Handler is missing"))
+      }
+    } else if runtime.knownText == nil {
+      definition.runtime = nil
+    }
+    let inline: Node = resource["InlineCode"].or(resource["Code"]["ZipFile"])
+    if expansion.inputs.code[resource.id] == nil, let source = inline.text {
+      unresolved += inline.unresolved
+      definition.code = .inline(source)
+    } else if !isImage || expansion.inputs.code[resource.id] != nil {
+      // SAM takes the folder of the template where CodeUri is absent.
+      let location: Node = resource["CodeUri"].or(resource["Code"]).or(resource.type == "AWS::Serverless::Function" ? "." : .null)
+      definition.code = code(of: resource, at: location)
+    }
+  }
+
+  /// The folder or zip file of a function or a layer.
+  private mutating func code(of owner: Resource, at location: Node) -> FunctionDefinition.Code? {
+    let file: String = owner.template.file
+    let written: String? = location.knownText.flatMap { $0.includes("://") ? nil : $0 }
+    var path: String? = expansion.inputs.code[owner.id].map { Expansion.path($0, besides: expansion.source.file) }
+    if path == nil, written != nil, let method = owner.metadata("BuildMethod").text {
+      let built: String = Expansion.path(".aws-sam/build/" + owner.id.replacingAll(".", with: "/"), besides: expansion.source.file)
+      if expansion.exists(built) {
+        path = built
+      } else {
+        warnings.append(
+          (location, "\(Shown.text(owner.id)) is not built here (\(Shown.text(method))); if it needs a build, run `sam build`"))
+      }
+    }
+    if path == nil, let relative = written ?? owner.metadata("aws:asset:path").knownText ?? CDKAssets.path(for: location, of: owner) {
+      path = Expansion.path(relative, besides: file)
+    }
+    if path == nil, location.string != nil, !location.unresolved.isEmpty, location.text?.includes("://") == false {
+      unresolved += location.unresolved
+    } else if path.map(expansion.exists) != true {
+      let reason: String =
+        path.map { "its code \(Shown.text($0)) does not exist" } ?? "its code is not on this machine and is not downloaded"
+      missing("code", of: owner, example: "PATH", at: location, reason)
+    }
+    return path.map(FunctionDefinition.Code.path)
+  }
+
+  private mutating func readLayers(_ layers: [String: Resource]) {
+    unresolved += resource["Layers"].allDoubts
+    for item in resource["Layers"].items {
+      let arn: String = item.text ?? ""
+      if let layer = layers[arn] {
+        if let code = code(of: layer, at: layer["ContentUri"].or(layer["Content"])) { definition.layers.append(code) }
+      } else if !item.unresolved.isEmpty {
+        unresolved += item.unresolved
+      } else if let given = expansion.inputs.values[arn] ?? (arn.hasPrefix("arn:") || arn.isEmpty ? nil : arn) {
+        let path: String = Expansion.path(given, besides: expansion.source.file)
+        definition.layers.append(.path(path))
+        if !expansion.exists(path) {
+          unresolved.append(expansion.missing(arn, example: "PATH", at: item.origin, "the layer \(Shown.text(path)) does not exist"))
+        }
+      } else {
+        let line: String = "values: { \(JSONValue.string(arn).text()): PATH }"
+        warnings.append((item, "it runs without a layer that is stored at AWS; to use a local copy, add `\(line)`"))
+      }
+    }
+  }
+
+  private mutating func readEnvironment() {
+    let environment: Node = resource["Environment"]
+    unresolved += environment.unresolved
+    for (name, value) in environment["Variables"].members where !value.isNull {
+      definition.environment[name] = value.text
+      if value.text == nil, value.unresolved.isEmpty {
+        unresolved.append(resource.mistake(at: value, "the environment variable \(Shown.text(name)) must be a string"))
+      }
+    }
+  }
+}

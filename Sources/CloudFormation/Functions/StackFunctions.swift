@@ -1,0 +1,61 @@
+// Decides which functions of a stack are needed, and reports what those lack.
+import Runtime
+
+/// The functions of a stack.
+enum StackFunctions {
+  /// A function is needed if its name occurs in an API, in a stage variable or in the environment of a needed function. Any other
+  /// function is kept if it can run, so that it can be invoked directly, and is skipped if it cannot.
+  /// - Parameter mentions: the documents and settings of the APIs. If there are none, every function is needed.
+  static func read(_ stack: Stack, mentions: [Node]) -> [StackDefinition.Function] {
+    let expansion: Expansion = stack.expansion
+    let layers: [String: Resource] = Dictionary(
+      stack.take("AWS::Serverless::LayerVersion", "AWS::Lambda::LayerVersion").map { ($0.layerARN, $0) }, uniquingKeysWith: { $1 })
+    _ = stack.take("AWS::Lambda::Alias", "AWS::Lambda::Version", "AWS::Lambda::Permission")
+    let readers: [FunctionReader] = stack.take("AWS::Serverless::Function", "AWS::Lambda::Function").map {
+      FunctionReader($0, layers: layers)
+    }
+    let needed: Set<String> = mentions.isEmpty ? Set(readers.map(\.definition.name)) : neededNames(readers, mentions)
+    var owners: [String: String] = [:]
+    var functions: [StackDefinition.Function] = []
+    for reader in readers {
+      let (resource, name): (Resource, String) = (reader.resource, reader.definition.name)
+      if !resource["FunctionUrlConfig"].isNull { reportURL(resource.id + "Url", of: resource) }
+      guard needed.contains(name) || reader.unresolved.isEmpty else {
+        resource.warn("skipped, because no API calls the function and it cannot run: \(expansion.explanation(of: reader.unresolved[0]))")
+        continue
+      }
+      expansion.demand(reader.unresolved)
+      for (node, message) in reader.warnings { resource.warn(at: node, message) }
+      if let other = owners.updateValue(resource.id, forKey: name) {
+        if resource.existence.doubts.isEmpty { resource.fail("\(Shown.text(other)) has the function name \(Shown.text(name)) too") }
+        continue
+      }
+      functions.append(.init(logicalID: resource.id, definition: reader.definition, blockers: reader.unresolved.map(expansion.explanation)))
+    }
+    for url in stack.take("AWS::Lambda::Url") { reportURL(url.id, of: url) }
+    return functions
+  }
+
+  private static func reportURL(_ name: String, of resource: Resource) {
+    resource.expansion.reportUnsupported(name, at: resource.origin, "\(Shown.text(resource.id)): function URLs are not served")
+  }
+
+  private static func neededNames(_ readers: [FunctionReader], _ mentions: [Node]) -> Set<String> {
+    var pending: [String] = []
+    for tree in mentions {
+      tree.visit { node in
+        for (name, value) in node.members {
+          let texts: [Node] = name == "variables" ? value.members.map(\.value) : name == "uri" || name == "authorizerUri" ? [value] : []
+          pending += texts.flatMap { $0.string?.words(allowing: "_-") ?? [] }
+        }
+      }
+    }
+    let byName: [String: [FunctionReader]] = Dictionary(grouping: readers, by: \.definition.name)
+    var needed: Set<String> = []
+    while let name = pending.popLast() {
+      guard let called = byName[name], needed.insert(name).inserted else { continue }
+      pending += called.flatMap { $0.definition.environment.values.flatMap { $0.words(allowing: "_-") } }
+    }
+    return needed
+  }
+}

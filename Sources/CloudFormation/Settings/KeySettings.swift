@@ -1,0 +1,128 @@
+// Converts API keys and usage plans into the `api_keys` and `usage_plans` sections of tidegate.yaml.
+import Runtime
+
+/// Collects the keys and plans of a stack, both from their own resources and from SAM's `Auth.UsagePlan`.
+struct KeySettings {
+  private struct Key {
+    let id: String
+    let value: Node
+    let enabled: Node
+    let owner: Resource
+  }
+
+  private let catalog: APICatalog
+  /// Plans and keys by what `Ref` returns for them.
+  private var plans: OrderedMap<(name: String, section: Node)> = OrderedMap()
+  private var keys: OrderedMap<Key> = OrderedMap()
+  private var memberships: [String: [String]] = [:]
+
+  private var expansion: Expansion { catalog.stack.expansion }
+
+  init(_ catalog: APICatalog) {
+    self.catalog = catalog
+    for (_, draft) in catalog.drafts.entries where draft.resource.type == "AWS::Serverless::Api" { addSAMPlan(of: draft) }
+    for plan in catalog.stack.take("AWS::ApiGateway::UsagePlan") {
+      expansion.demand(plan.doubts + plan["ApiStages"].allDoubts)
+      addPlan(plan.physicalID, id: plan.id, plan.select("ApiStages", "Throttle", "Quota"), owner: plan)
+    }
+    // A key or a membership that may not exist opens nothing.
+    for key in catalog.stack.take("AWS::ApiGateway::ApiKey") {
+      expansion.demand(key.doubts + key["Enabled"].unresolved)
+      if key.doubts.isEmpty { keys.set(key.physicalID, Key(id: key.id, value: key["Value"], enabled: key["Enabled"], owner: key)) }
+    }
+    for link in catalog.stack.take("AWS::ApiGateway::UsagePlanKey") {
+      expansion.demand(link.doubts)
+      guard link.doubts.isEmpty, let key = link["KeyId"].text, let plan = link["UsagePlanId"].text else { continue }
+      memberships[key, default: []].append(plan)
+      if keys[key] == nil { link.warn("its API key is not created by this stack; add the key under `api_keys`") }
+    }
+  }
+
+  /// A name that is unique among stacks and that the configuration accepts.
+  private func name(_ id: String) -> String {
+    let name: String = (expansion.inputs.stackName + "-" + id).words(allowing: "._-").joined(separator: "-")
+    return name.utf8.count <= 64 ? name : name.suffix(53) + "-" + Resource.physicalID(of: name)
+  }
+
+  private mutating func addSAMPlan(of draft: APIDraft) {
+    let api: Resource = draft.resource
+    var given: Node = api["Auth"]["UsagePlan"]
+    expansion.demand(given.allDoubts + given["CreateUsagePlan"].unresolved)
+    guard !given.isNull, given["CreateUsagePlan"].unresolved.isEmpty, given["CreateUsagePlan"].text != "NONE" else { return }
+    guard ["PER_API", "SHARED"].contains(given["CreateUsagePlan"].text) else {
+      return api.fail(at: given, "CreateUsagePlan must be PER_API, SHARED or NONE")
+    }
+    let (plan, key): (String, String) = (SAMGeneratedNames.link(of: api, "UsagePlan"), SAMGeneratedNames.link(of: api, "ApiKey"))
+    given["ApiStages"] = [["ApiId": Node(draft.id), "Stage": Node(api.stageName)]]
+    addPlan(plan, id: plan, given, owner: api)
+    keys.set(key, Key(id: key, value: .null, enabled: Node(flag: true), owner: api))
+    memberships[key] = [plan]
+  }
+
+  private mutating func addPlan(_ reference: String, id: String, _ given: Node, owner: Resource) {
+    var section: Node = plans[reference]?.section ?? [:]
+    for entry in given["ApiStages"].items {
+      guard let draft = entry["ApiId"].text.flatMap({ catalog.drafts[$0] }), draft.kind != .websocket else { continue }
+      let stage: String? = entry["Stage"].unresolved.isEmpty ? entry["Stage"].text : "default"
+      guard let stage, draft.stages.contains(where: { $0.name == stage }) else {
+        owner.warn(at: entry, "the usage plan names a stage that \(Shown.text(draft.logicalID)) does not have")
+        continue
+      }
+      section["apis"] = Node(section["apis"].items + [Node("\(draft.id)/\(stage)")])
+      for (method, limits) in entry["Throttle"].members {
+        let parts: [String] = method.parts(separatedBy: "/")
+        let throttle: Node = ThrottleSettings.section(rate: limits["RateLimit"], burst: limits["BurstLimit"], of: owner)
+        let path: String = StageSettings.path(parts.dropLast().joined(separator: "/"))
+        let all: [String] = path == "/*" ? draft.document.routeKeys.sorted() : ["\(parts[parts.count - 1].uppercased()) \(path)"]
+        guard expansion.charge(all.count * all.count, at: limits.origin) else { return }
+        for key in all where !throttle.isNull { section["methods"][key] = ["throttle": throttle] }
+      }
+    }
+    guard !section["apis"].isNull else { return owner.warn("the usage plan covers no API of this stack and is skipped") }
+    let throttle: Node = ThrottleSettings.section(rate: given["Throttle"]["RateLimit"], burst: given["Throttle"]["BurstLimit"], of: owner)
+    section["throttle"] = throttle.or(section["throttle"])
+    section["quota"] = quota(given["Quota"], of: owner).or(section["quota"])
+    plans.set(reference, (name(id), section))
+  }
+
+  private func quota(_ given: Node, of owner: Resource) -> Node {
+    expansion.demand(given.unresolved)
+    guard !given.isNull, given.unresolved.isEmpty else { return .null }
+    guard let limit = given["Limit"].integer, limit > 0, let period = given["Period"].text?.lowercased(),
+      ["day", "week", "month"].contains(period)
+    else {
+      owner.fail(at: given, "a Quota needs a Limit of at least 1 and a Period of DAY, WEEK or MONTH")
+      return .null
+    }
+    let offset: Int = given["Offset"].integer ?? 0
+    let fits: Bool = offset > 0 && offset <= (period == "day" ? 0 : period == "week" ? 6 : 27)
+    return ["limit": Node(integer: min(limit, 4_000_000_000)), "period": Node(period), "offset": fits ? Node(integer: offset) : .null]
+  }
+
+  var usagePlans: Node { plans.entries.isEmpty ? .null : Node(members: plans.entries.map { ($0.value.name, $0.value.section) }) }
+
+  /// The keys that belong to a plan and have a value. AWS would generate the value of the others, so it is reported as missing.
+  func apiKeys() -> Node {
+    var sections: [Node.Member] = []
+    for (reference, key) in keys.entries {
+      let names: [String] = (memberships[reference] ?? []).distinct.compactMap { plans[$0]?.name }
+      guard !names.isEmpty else {
+        key.owner.warn("the API key belongs to no usage plan of this stack and is skipped")
+        continue
+      }
+      let valueName: String = key.id + ".Value"
+      let given: Node = expansion.inputs.values[valueName].map { Node($0) } ?? key.value
+      let value: Node = given.or(expansion.value(valueName, at: key.owner.origin, "the API key \(Shown.text(key.id)) has no value"))
+      expansion.demand(value.unresolved)
+      guard let text = value.knownText else { continue }
+      guard (20...128).contains(text.utf8.count), text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
+        key.owner.fail(at: value, "the value of an API key has 20 to 128 visible ASCII characters")
+        continue
+      }
+      // CloudFormation creates a key disabled unless it says otherwise.
+      let section: Node = ["value": Node(text), "enabled": Node(flag: key.enabled.flag ?? false), "plans": Node(names.map { Node($0) })]
+      sections.append((name(key.id), section))
+    }
+    return sections.isEmpty ? .null : Node(members: sections)
+  }
+}

@@ -1,0 +1,73 @@
+// The entry point that expands a SAM or CloudFormation template into a stack definition.
+import APIModel
+import Runtime
+
+extension StackDefinition {
+  /// Whether a file is a template rather than an OpenAPI document or a configuration.
+  public static func isTemplate(_ root: JSONValue) -> Bool {
+    guard root["openapi"] == nil, root["swagger"] == nil else { return false }
+    return ["Resources", "AWSTemplateFormatVersion", "Transform"].contains { root[$0] != nil }
+  }
+
+  /// Expands a template. Problems are findings. Relative paths, also those in `inputs`, are resolved against the template's folder.
+  public init(template: DefinitionDocument, inputs: TemplateInputs) {
+    self.init()
+    let expansion: Expansion = Expansion(source: template, inputs: inputs)
+    let stack: Stack = Stack(expansion)
+    let catalog: APICatalog = APICatalog(stack)
+    let keys: KeySettings = KeySettings(catalog)
+    let sections: Node = ["api_keys": keys.apiKeys(), "usage_plans": keys.usagePlans, "domains": DomainSettings(catalog).section]
+    var mentions: [Node] = []
+    for (_, draft) in catalog.drafts.entries where !expansion.isRefused {
+      let isServed: Bool = draft.kind != .websocket
+      let entry: Node = isServed ? ["stages": StageSettings(draft).stages(), "basepath": StackDefinition.basePath(of: draft)] : [:]
+      let root: Node = isServed ? expansion.finish(draft.document.tree, isStandAlone: draft.isStandAlone) : draft.document.tree
+      if !isServed {
+        expansion.reportUnsupported(
+          draft.logicalID, at: draft.resource.origin, "\(Shown.text(draft.logicalID)): WebSocket APIs are not served")
+      }
+      mentions += [root, entry]
+      let source: DefinitionDocument = root.origin?.document ?? template
+      apis.append(
+        API(
+          logicalID: draft.logicalID, name: draft.resource["Name"].knownText ?? draft.logicalID, id: draft.id, kind: draft.kind,
+          document: Origin.document(from: root, source: source), settings: entry.json, webSocketRoutes: draft.webSocketRoutes))
+    }
+    functions = StackFunctions.read(stack, mentions: mentions)
+    settings = sections.json
+    StackDefinition.reportUnused(stack)
+    if expansion.isRefused { self = StackDefinition() }
+    findings = expansion.findings()
+    files = [template.file] + expansion.files
+  }
+
+  /// How the base path of the API's own document is imported.
+  private static func basePath(of draft: APIDraft) -> Node {
+    let mode: String? = draft.resource["Parameters"]["basepath"].or(draft.resource["BasePath"]).text
+    return mode == "prepend" || mode == "split" ? Node(mode ?? "") : .null
+  }
+
+  /// Lists skipped resources, one warning for each type, and checks the names in the user's inputs.
+  private static func reportUnused(_ stack: Stack) {
+    let expansion: Expansion = stack.expansion
+    var skipped: OrderedMap<[Resource]> = OrderedMap()
+    for resource in stack.allResources where !resource.isUsed {
+      let isRouting: Bool = ["AWS::Serverless::", "AWS::ApiGateway", "AWS::Lambda::Function"].contains(where: resource.type.hasPrefix)
+      let reason: String = isRouting && resource.existence.isFalse ? "its condition is false" : "it is not part of an API here"
+      let group: String = "\(Shown.text(resource.type)), because \(reason)"
+      skipped.set(group, (skipped[group] ?? []) + [resource])
+    }
+    for (group, resources) in skipped.entries {
+      expansion.warn(at: resources[0].origin, "skipped \(group): \(resources.map { Shown.text($0.id) }.joined(separator: ", "))")
+    }
+    for template in stack.templates { template.checkGivenParameters() }
+    for name in expansion.inputs.parameters.keys.sorted() {
+      guard !stack.templates.contains(where: { template in name.after(template.prefix).map(template.declares) ?? false }) else { continue }
+      expansion.report(.error, at: nil, "the template has no parameter \(Shown.text(name)); remove it from `parameters`")
+    }
+    let ids: Set<String> = Set(stack.allResources.map(\.id))
+    for name in Set(expansion.inputs.code.keys).union(expansion.inputs.commands.keys).sorted() where !ids.contains(name) {
+      expansion.report(.error, at: nil, "the template has no function or layer \(Shown.text(name)); remove it from `functions`")
+    }
+  }
+}
