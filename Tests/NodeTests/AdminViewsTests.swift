@@ -37,8 +37,14 @@ struct AdminViewsTests {
     #expect(
       value["upstreams"] == [
         "catalog": [
-          ["address": "127.0.0.1:9001", "healthy": true, "ejected": false, "active": 2, "requests": 14, "failures": 0],
-          ["address": "127.0.0.1:9002", "healthy": false, "ejected": true, "active": 2, "requests": 0, "failures": 6],
+          [
+            "address": "127.0.0.1:9001", "healthy": true, "ejected": false, "active": 2, "requests": 14, "failures": 0,
+            "failures_in_a_row": 0, "failing": false, "checked": false,
+          ],
+          [
+            "address": "127.0.0.1:9002", "healthy": false, "ejected": true, "active": 2, "requests": 0, "failures": 6,
+            "failures_in_a_row": 0, "failing": false, "checked": false,
+          ],
         ], "empty": [],
       ])
   }

@@ -136,6 +136,8 @@ enum AdminViews {
       JSONMember("address", .string(endpoint.address.description)), JSONMember("healthy", .bool(endpoint.isHealthy)),
       JSONMember("ejected", .bool(endpoint.isEjected)), JSONMember("active", JSONValue(endpoint.active)),
       JSONMember("requests", JSONValue(endpoint.requests)), JSONMember("failures", JSONValue(endpoint.failures)),
+      JSONMember("failures_in_a_row", JSONValue(endpoint.outcomes.failuresInRow)),
+      JSONMember("failing", .bool(endpoint.outcomes.isFailing)), JSONMember("checked", .bool(endpoint.isChecked)),
     ])
   }
 

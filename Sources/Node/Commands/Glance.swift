@@ -39,14 +39,18 @@ struct Glance {
 
   private var down: [String] { Glance.endpointsDown(nodes.map(\.value)) }
 
-  /// Endpoints that some node sends nothing to.
+  /// Whether a node's view of an endpoint says that it is unhealthy, ejected, or failing although it still gets requests.
+  static func isDown(_ endpoint: JSONValue) -> Bool {
+    endpoint["healthy"] == false || endpoint["ejected"] == true || endpoint["failing"] == true
+  }
+
+  /// Endpoints that are down for some node.
   /// - Parameter views: `/overview` of each node.
   static func endpointsDown(_ views: [JSONValue]) -> [String] {
     var found: [String] = []
     for view in views {
       for upstream in view["stats"]?["upstreams"]?.objectValue ?? [] {
-        for endpoint in upstream.value.arrayValue ?? []
-        where endpoint["healthy"]?.boolValue == false || endpoint["ejected"]?.boolValue == true {
+        for endpoint in upstream.value.arrayValue ?? [] where isDown(endpoint) {
           let name = "\(upstream.name) \(endpoint["address"]?.stringValue ?? "")"
           if !found.contains(name) { found.append(name) }
         }

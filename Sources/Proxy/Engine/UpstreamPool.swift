@@ -27,6 +27,7 @@ struct EndpointSlot {
   /// Why and when a connection last failed.
   var connectFailure: ConnectFailure?
   var connectFailedAt: UInt64 = 0
+  var outcomes: RecentOutcomes = RecentOutcomes()
 }
 
 struct UpstreamPool: ~Copyable {

@@ -39,6 +39,7 @@ extension Worker {
   /// Tells the ejection rules.
   func judge(_ x: ExchangeRef, _ endpoint: EndpointRef, _ outcome: AttemptOutcome) {
     x.pointee.isPromising = false
+    endpoint.pointee.outcomes.record(outcome, now: now)
     let pool = endpoint.pointee.pool
     let state = pool.pointee.balancer.endpoints.states + Int(endpoint.pointee.slot)
     let effect = pool.pointee.ejection.record(outcome, on: state, pool: pool.pointee.balancer.endpoints.pool, now: now)

@@ -32,6 +32,9 @@ public struct EndpointReport: Sendable, Equatable {
   /// Why a connection last failed, and how many nanoseconds ago.
   public var connectFailure: ConnectFailure?
   public var connectFailureAge: UInt64 = 0
+  public var outcomes: RecentOutcomes = RecentOutcomes()
+  /// Whether its upstream has active health checks.
+  public var isChecked: Bool = false
 
   public var isEjected: Bool { ejectedFor > 0 }
 }
@@ -149,6 +152,7 @@ extension EndpointReport {
     if other.connectFailure != nil && (connectFailure == nil || other.connectFailureAge < connectFailureAge) {
       (connectFailure, connectFailureAge) = (other.connectFailure, other.connectFailureAge)
     }
+    outcomes.merge(other.outcomes)
   }
 }
 
@@ -187,7 +191,8 @@ extension UnsafeMutablePointer where Pointee == UpstreamPool {
           isSameZone: state.sameZone, priority: Int(state.priority), active: Int(state.active), connections: Int(state.connections),
           idle: slot.pointee.idleCount, requests: slot.pointee.requests, failures: slot.pointee.failures,
           connectFailure: slot.pointee.connectFailure,
-          connectFailureAge: slot.pointee.connectFailure == nil ? 0 : now &- slot.pointee.connectFailedAt))
+          connectFailureAge: slot.pointee.connectFailure == nil ? 0 : now &- slot.pointee.connectFailedAt,
+          outcomes: slot.pointee.outcomes.observed(at: now), isChecked: pointee.options.check != nil))
     }
     return UpstreamReport(
       name: pointee.options.name, endpoints: endpoints, requests: Int(pointee.circuit.requests), pending: Int(pointee.circuit.pending),

@@ -25,12 +25,19 @@ extension OverviewPage {
     var active = 0.0
     var requests = 0.0
     var failures = 0.0
+    /// Whether the latest attempt failed on some node.
+    var hasLastFailed: Bool = false
+    /// Whether a health check or a request has shown how it is.
+    var isTested: Bool = false
   }
 
   var upstreamTable: Markup {
     var endpoints: [Endpoint] = []
     for (_, view) in nodes {
       for upstream in view?["stats"]?["upstreams"]?.objectValue ?? [] {
+        if upstream.value == [], !endpoints.contains(where: { $0.upstream == upstream.name && $0.seen == 0 }) {
+          endpoints.append(Endpoint(upstream: upstream.name, address: "–"))
+        }
         for endpoint in upstream.value.arrayValue ?? [] {
           let address = endpoint["address"]?.stringValue ?? ""
           var at = endpoints.firstIndex { $0.upstream == upstream.name && $0.address == address }
@@ -39,7 +46,9 @@ extension OverviewPage {
             at = endpoints.count - 1
           }
           endpoints[at!].seen += 1
-          if endpoint["healthy"]?.boolValue == true && endpoint["ejected"]?.boolValue != true { endpoints[at!].healthy += 1 }
+          if !Glance.isDown(endpoint) { endpoints[at!].healthy += 1 }
+          if endpoint["failures_in_a_row"]?.doubleValue ?? 0 > 0 { endpoints[at!].hasLastFailed = true }
+          if endpoint["checked"] != false || endpoint["requests"]?.doubleValue ?? 0 > 0 { endpoints[at!].isTested = true }
           endpoints[at!].active += endpoint["active"]?.doubleValue ?? 0
           endpoints[at!].requests += endpoint["requests"]?.doubleValue ?? 0
           endpoints[at!].failures += endpoint["failures"]?.doubleValue ?? 0
@@ -48,12 +57,15 @@ extension OverviewPage {
     }
     if endpoints.isEmpty { return "<h2>Upstreams</h2><p class=\"dim\">There are none.</p>" }
     let rows = endpoints.map { endpoint -> Markup in
-      let state: Markup =
-        endpoint.healthy == endpoint.seen
-        ? "<span class=\"good\">healthy</span>"
-        : endpoint.healthy == 0
-          ? "<span class=\"bad\">down</span>"
-          : "<span class=\"warn\">down for \(endpoint.seen - endpoint.healthy) of \(endpoint.seen) nodes</span>"
+      let (style, text): (String, String) =
+        switch endpoint.healthy {
+        case _ where endpoint.seen == 0: ("bad", "no address")
+        case 0: ("bad", "down")
+        case ..<endpoint.seen: ("warn", "down for \(endpoint.seen - endpoint.healthy) of \(endpoint.seen) nodes")
+        case _ where endpoint.hasLastFailed: ("warn", "last request failed")
+        case _: endpoint.isTested ? ("good", "healthy") : ("dim", "no requests yet")
+        }
+      let state: Markup = "<span class=\"\(style)\">\(text)</span>"
       return """
         <tr><th scope="row">\(endpoint.upstream)</th><td>\(endpoint.address)</td><td>\(state)</td>
         <td class="n">\(Figures.count(endpoint.active))</td>
