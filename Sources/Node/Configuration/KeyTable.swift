@@ -142,7 +142,8 @@ enum TextForm: String, Sendable, CaseIterable {
 
   /// Whether a text of this form names a file.
   func isFile(_ text: String) -> Bool {
-    self != .accessLog || !["off", OutputSink.place].contains(text) && !text.hasPrefix(SyslogAddress.scheme)
+    if self == .metricSink { return MetricSink.Place(text) == .file(text) }
+    return self != .accessLog || !["off", OutputSink.place].contains(text) && !text.hasPrefix(SyslogAddress.scheme)
   }
 
   static let retryConditions = ["connect_failure", "reset", "timeout", "refused_stream", "gateway_error"]

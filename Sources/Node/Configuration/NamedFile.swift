@@ -12,13 +12,13 @@ enum NamedFile {
     /// Nil for a text that names no file.
     init?(_ form: TextForm) {
       switch form {
-      case .path, .accessLog: self = .path
+      case .path, .accessLog, .metricSink: self = .path
       case .certificate: self = .certificate
       case .privateKey: self = .privateKey
       case .ticketKey: self = .ticketKey
       case .any, .nonEmpty, .name, .listenAddress, .peerAddress, .seed, .endpoint, .network, .hostPattern, .hostName, .authority,
         .urlPath, .fieldName, .fieldValue, .retryCondition, .status, .routeKey, .base64Key, .requestRate, .limitSubject,
-        .apiKey, .sha256, .serviceURL, .collectorURL, .metricSink, .logFormat:
+        .apiKey, .sha256, .serviceURL, .collectorURL, .logFormat:
         return nil
       }
     }
