@@ -6,6 +6,8 @@ public struct TrafficSeries: Hashable, Sendable {
   public enum Kind: UInt8, Sendable, CaseIterable {
     case rest = 1
     case http, webSocket
+    /// A local Lambda function, whose name is `api`. Release 0.1.0 cannot read such a series.
+    case function
   }
 
   public let kind: Kind
@@ -28,7 +30,8 @@ public struct TrafficSeries: Hashable, Sendable {
     let name = String(decoding: identity.apiName.utf8.filter { (0x20...0x7E).contains($0) }, as: UTF8.self)
     let isREST = kind == .rest
     self.init(
-      kind: isREST ? .rest : .http, api: isREST && !name.isEmpty ? name : identity.apiID, stage: identity.stage, operation: operation)
+      kind: isREST ? .rest : .http, api: isREST && name.contains(where: { $0 != " " }) ? name : identity.apiID, stage: identity.stage,
+      operation: operation)
   }
 
   /// Itself, its stage and its API: everything that a request of it counts for.

@@ -89,10 +89,11 @@ final class StageRoutes: @unchecked Sendable {
     var admissions: [Admission?] = []
     var meters: [Int32] = []
     var stageMeters: [ObjectIdentifier: Int32] = [:]
-    for plan in plans { table.reserve(TrafficSeries(plan.identity, kind: plan.kind)) }
+    let seriesNames = SeriesNames(plans)
+    for plan in plans { table.reserve(seriesNames.series(of: plan)) }
     for plan in plans where numbers[ObjectIdentifier(plan)] == nil {
       numbers[ObjectIdentifier(plan)] = names.count
-      stageMeters[ObjectIdentifier(plan)] = table.place(TrafficSeries(plan.identity, kind: plan.kind))
+      stageMeters[ObjectIdentifier(plan)] = table.place(seriesNames.series(of: plan))
       for operation in plan.operations {
         names.append("\(plan.identity.apiName)/\(plan.identity.stage) \(operation.name)")
         let upstream = operation.integration.backend.map { backend -> Int32 in
@@ -108,7 +109,7 @@ final class StageRoutes: @unchecked Sendable {
         forwards.append(forward)
         admissions.append(admission(operation, plan.identity))
         meters.append(
-          table.place(TrafficSeries(plan.identity, kind: plan.kind, operation: operation.name), isDetailed: operation.isDetailed))
+          table.place(seriesNames.series(of: plan, operation: operation.name), isDetailed: operation.isDetailed))
       }
     }
     self.numbers = numbers
