@@ -1,13 +1,13 @@
 // Owns: reading HTTP dates in their three formats (RFC 9110 §5.6.7). Writing them is Runtime's (CivilTime).
 
 /// Dates of header fields, as seconds since the epoch.
-enum HTTPDate {
+public enum HTTPDate {
   /// - Parameters:
   ///   - text: a field value.
   ///   - now: seconds since the epoch, by which years of two digits are settled.
   /// - Returns: nil for anything that is not exactly a date in GMT. Letters of either case are alike, and another zone makes it invalid
   ///   (RFC 9111 §4.2). The day's name must be one, but need not fit the date.
-  static func parse(_ text: ArraySlice<UInt8>, now: Int64) -> Int64? {
+  public static func parse(_ text: ArraySlice<UInt8>, now: Int64) -> Int64? {
     guard text.count >= 24, text.count <= 33 else { return nil }
     let bytes = Array(text)
     if bytes[3] == 0x2C { return imfFixdate(bytes) }

@@ -12,6 +12,8 @@ public final class WholeAnswer: ResponseSink {
   public private(set) var hasEnded = false
   /// Rings when the answer has taken too long.
   public var alarm: UInt64?
+  /// Called with the head of the final response, which is valid only during the call.
+  public var onHead: ((UnsafeRawBufferPointer) -> Void)?
   private var own: UnsafeMutablePointer<ForwardPlan>?
 
   /// - Parameters:
@@ -36,6 +38,7 @@ public final class WholeAnswer: ResponseSink {
 
   public override func head(_ head: UnsafeRawBufferPointer, status: Int, hasBody: Bool, _ worker: Worker) -> Choice {
     self.status = status
+    onHead?(head)
     return .take
   }
 

@@ -31,6 +31,7 @@ public final class NodeStatistics: Sendable {
   private let metrics: TrafficMetrics
   private let time: any TimeSource
   private let exemplars: ExemplarBook?
+  private let sources: Locked<[@Sendable () -> [MetricFamily]]> = Locked([])
   private let window = Locked(LatencyWindow())
 
   /// - Parameter cells: of all workers, of the access log, and of whoever else counts.
@@ -72,11 +73,14 @@ public final class NodeStatistics: Sendable {
 
   func total(_ counter: CounterHandle) -> UInt64 { registry.total(counter, cells) }
 
+  /// Adds metrics that are not counted in cells. A source is called on whichever thread collects.
+  func include(_ more: @Sendable () -> [MetricFamily]...) { sources.withLock { $0 += more } }
+
   func families() -> [MetricFamily] {
     var families = registry.collect(cells)
     if let place = families.firstIndex(where: { $0.name == TrafficMetrics.durationName }), !families[place].series.isEmpty {
       families[place].series[0].exemplars = exemplars?.latest ?? []
     }
-    return families
+    return families + sources.withLock { $0 }.flatMap { $0() }
   }
 }

@@ -30,7 +30,9 @@ enum TrafficViews {
             JSONMember("errors_by_minute", .array((errors[number] ?? []).map { JSONValue($0) })),
           ] + more)
     }
-    let known = series.sorted { ($0.api, $0.stage ?? "", $0.operation ?? "") < ($1.api, $1.stage ?? "", $1.operation ?? "") }
+    let known = series.filter { $0.kind != .function }.sorted {
+      ($0.api, $0.stage ?? "", $0.operation ?? "") < ($1.api, $1.stage ?? "", $1.operation ?? "")
+    }
     let apis = known.filter { $0.stage == nil }.map { api -> JSONValue in
       let stages = known.filter { $0.api == api.api && $0.kind == api.kind && $0.stage != nil && $0.operation == nil }.map { stage in
         let routes = known.filter { $0.api == api.api && $0.kind == api.kind && $0.stage == stage.stage && $0.operation != nil }
@@ -43,18 +45,19 @@ enum TrafficViews {
       JSONMember("minutes", JSONValue(through - from + 1)), JSONMember("silent", .array(found.silent.map { .string($0) })),
       JSONMember(
         "all", .object(numbers(known.filter { $0.stage == nil }.reduce(into: TrafficCount()) { $0.add(counts[$1.number] ?? .init()) }))),
-      JSONMember("apis", .array(apis)),
+      JSONMember("apis", .array(apis)), JSONMember("functions", FunctionTrafficView.functions(series, found, from: from, through: through)),
     ])
   }
 
+  static func percentiles(_ samples: MetricSamples) -> JSONValue {
+    .object(
+      [("p50", 50), ("p90", 90), ("p99", 99)].map { name, percent in
+        JSONMember(name, samples.value(of: .percentile(percent)).map { JSONValue(($0 * 1000).rounded() / 1000) } ?? .null)
+      })
+  }
+
   private static func numbers(_ count: TrafficCount) -> [JSONMember] {
-    func milliseconds(_ metric: TrafficMetric) -> JSONValue {
-      let samples = metric.samples(count)
-      return .object(
-        [("p50", 50), ("p90", 90), ("p99", 99)].map { name, percent in
-          JSONMember(name, samples.value(of: .percentile(percent)).map { JSONValue(($0 * 1000).rounded() / 1000) } ?? .null)
-        })
-    }
+    func milliseconds(_ metric: TrafficMetric) -> JSONValue { percentiles(metric.samples(count)) }
     return [
       JSONMember("requests", JSONValue(count.requests)), JSONMember("errors_4xx", JSONValue(count.clientErrors)),
       JSONMember("errors_5xx", JSONValue(count.serverErrors)), JSONMember("cache_hits", JSONValue(count.cacheHits)),

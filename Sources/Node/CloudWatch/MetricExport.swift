@@ -1,6 +1,8 @@
 // Owns the way of finished minutes out of the house: each node writes its own as embedded metrics, and one node of the cluster sends those
 // of all to CloudWatch. Minutes are kept on disk anyway, so that nothing waits in memory while the service is away.
+import AWSWire
 import Dispatch
+import Foundation
 import Gateway
 import Glibc
 import Gossip
@@ -26,12 +28,16 @@ final class MetricExport: @unchecked Sendable {
   /// Where the service is, as the snapshot that is served by has it.
   private struct Target: Sendable {
     let settings: Configuration.CloudWatch
+    /// Nil if the settings have keys.
+    let provider: CredentialProvider?
     let upstream: Int
     let name: String
   }
 
   private struct Shared {
     var target: Target?
+    /// Created when settings without keys are first used.
+    var provider: CredentialProvider?
     var loop: GossipLoop?
     var entry: RegisterEntry?
     var senders: RegisterEntry?
@@ -82,9 +88,21 @@ final class MetricExport: @unchecked Sendable {
   func use(_ settings: Configuration.CloudWatch?, upstreams: [String]) {
     let target = settings.flatMap { settings -> Target? in
       let name = settings.endpoint.server.name
-      return upstreams.firstIndex(of: name).map { Target(settings: settings, upstream: $0, name: name) }
+      return upstreams.firstIndex(of: name).map { Target(settings: settings, provider: provider(for: settings), upstream: $0, name: name) }
     }
     shared.withLock { $0.target = target }
+  }
+
+  private func provider(for settings: Configuration.CloudWatch) -> CredentialProvider? {
+    guard settings.credentials == nil else { return nil }
+    return shared.withLock { [log] shared in
+      shared.provider =
+        shared.provider
+        ?? CredentialProvider(environment: ProcessInfo.processInfo.environment, defaultRegion: settings.region) {
+          log.warning("the CloudWatch export cannot refresh its credentials", ["reason": .string($0)])
+        }
+      return shared.provider
+    }
   }
 
   func join(_ loop: GossipLoop) {
@@ -111,7 +129,10 @@ final class MetricExport: @unchecked Sendable {
   /// From now on this node may send for all: it has heard what the others know.
   func begin() { shared.withLock { $0.hasBegun = true } }
 
-  func close() { shared.withLock { ($0.loop, $0.target) = (nil, nil) } }
+  func close() {
+    shared.withLock { ($0.loop, $0.target) = (nil, nil) }
+    shared.withLock { $0.provider }?.shutdown()
+  }
 
   // MARK: on the recorder's queue
 
@@ -207,15 +228,13 @@ final class MetricExport: @unchecked Sendable {
           return ended("no answer from \(found.silent.joined(separator: ", "))", last)
         }
         silences = 0
-        var sums: [MinuteKey: TrafficCount] = [:]
         let nobody = TrafficOrigin(node: 0, life: 0)
-        for (key, count) in found.minutes {
-          sums[MinuteKey(series: key.series, minute: key.minute, origin: nobody), default: TrafficCount()].add(count)
-        }
-        let ordered = sums.sorted { ($0.key.minute, $0.key.series) < ($1.key.minute, $1.key.series) }
+        let parts = Dictionary(grouping: found.minutes) { MinuteKey(series: $0.key.series, minute: $0.key.minute, origin: nobody) }
+        let ordered = parts.sorted { ($0.key.minute, $0.key.series) < ($1.key.minute, $1.key.series) }
         var batches: [Batch] = []
-        for (key, count) in ordered where !taken.contains(key) {
+        for (key, parts) in ordered where !taken.contains(key) {
           guard let series = series[key.series] else { continue }
+          let count = TrafficCount(ofCluster: parts, kind: series.kind)
           let data = MetricDatum.all(series, count, valuesMax: MetricExport.valuesMax).map { $0.value(series, minute: key.minute) }
           if (batches.last?.count ?? .max) > MetricExport.dataMax - data.count { batches.append(Batch()) }
           batches[batches.count - 1].keys.append(key)
@@ -253,15 +272,30 @@ final class MetricExport: @unchecked Sendable {
 
   /// Sends one request after the other; a minute counts as sent when all of it is through. What was taken is not sent again.
   private func put(_ batches: ArraySlice<Batch>, to target: Target, _ last: UInt32) {
-    guard let batch = batches.first else { return ended(nil, last) }
+    if batches.isEmpty { return ended(nil, last) }
+    if let keys = target.settings.credentials { return put(batches, to: target, last, signedWith: keys) }
+    target.provider?.credentials { [self] outcome in
+      recorder.queue.async { [self] in
+        switch outcome {
+        case .success(let credentials): put(batches, to: target, last, signedWith: credentials)
+        case .failure(let failure): ended(failure.description, last)
+        }
+      }
+    }
+  }
+
+  private func put(_ batches: ArraySlice<Batch>, to target: Target, _ last: UInt32, signedWith credentials: AWSCredentials) {
+    let batch: Batch = batches[batches.startIndex]
     let body = JSONValue.object([JSONMember("Namespace", .string(namespace)), JSONMember("MetricData", .array(batch.data.flatMap(\.self)))])
       .serialized()
     let call = ServiceCall(
-      target.settings, operation: "\(CloudWatchQuestion.service.target).PutMetricData", service: "monitoring", body: body, at: time.wall())
+      target.settings, credentials, operation: "\(CloudWatchQuestion.service.target).PutMetricData", service: "monitoring", body: body,
+      at: time.wall())
     call.post(by: workers, upstream: target.upstream, named: target.name, within: MetricExport.patience) { [self] answer in
       recorder.queue.async { [self] in
         guard let answer else { return ended("\(target.name) does not answer", last) }
         if answer.status != 200 {
+          if answer.status == 403 { target.provider?.reportRejection() }
           let words = "\(target.name) says \(answer.status): \(Shown.text(String(decoding: answer.body.prefix(300), as: UTF8.self)))"
           guard MetricExport.isForGood(answer) else { return ended(words, last) }
           // One of them holds up the others no longer than it takes to find it.

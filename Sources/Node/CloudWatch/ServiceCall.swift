@@ -21,14 +21,17 @@ struct ServiceCall: Sendable {
   /// - Parameters:
   ///   - upstream: its index in the snapshot, where it must be called `name`: a reload may have moved it.
   ///   - isAwaited: whether a node that drains waits for it.
+  ///   - onHead: called with the response's head before `completion`.
   ///   - completion: called once, on any thread, with nil where no whole answer came.
   func post(
     by workers: [Worker], upstream: Int, named name: String, within nanoseconds: UInt64, isAwaited: Bool = true,
+    onHead: (@Sendable (UnsafeRawBufferPointer) -> Void)? = nil,
     _ completion: @escaping @Sendable ((status: Int, body: [UInt8])?) -> Void
   ) {
     guard let worker = workers.first else { return completion(nil) }
     worker.post { worker in
       let call = WholeAnswer(bytesMax: 1 << 20, completion)
+      call.onHead = onHead
       let fields = fields + [("Content-Length", "\(body.count)")]
       let head = "POST \(path) HTTP/1.1\r\n" + fields.map { "\($0.name): \($0.value)\r\n" }.joined() + "\r\n"
       let plan = call.plan(upstream: Int32(upstream))
@@ -46,17 +49,27 @@ extension ServiceCall {
   /// - Parameters:
   ///   - operation: `X-Amz-Target`
   ///   - service: as signatures name it.
-  init(_ settings: Configuration.CloudWatch, operation: String, service: String, body: [UInt8], at time: WallTime) {
+  init(
+    _ settings: Configuration.CloudWatch, _ credentials: AWSCredentials, operation: String, service: String, body: [UInt8],
+    at time: WallTime
+  ) {
     let packed = ServiceCall.packed(body)
     var fields = [
       (name: "Host", value: settings.endpoint.authority), (name: "Content-Type", value: "application/x-amz-json-1.0"),
       (name: "X-Amz-Target", value: operation),
     ]
     if packed != body { fields.append((name: "Content-Encoding", value: "gzip")) }
-    if let token = settings.sessionToken { fields.append((name: "X-Amz-Security-Token", value: token)) }
     let signed = SignedRequest(method: "POST", path: "/", query: "", fields: fields, body: packed)
-    fields += SignatureV4().sign(
-      signed, keyID: settings.keyID, secret: settings.secret, region: settings.region, service: service, at: time)
+    fields += SignatureV4().sign(signed, with: credentials, region: settings.region, service: service, at: time)
     self.init(path: "/", fields: fields, body: packed)
+  }
+}
+
+extension Configuration.CloudWatch {
+  /// Nil if the credential chain is to be used.
+  var credentials: AWSCredentials? {
+    let keys: (id: String?, secret: String?) = (keyID, secret)
+    guard let id = keys.id, let secret = keys.secret else { return nil }
+    return AWSCredentials(keyID: id, secret: secret, sessionToken: sessionToken)
   }
 }

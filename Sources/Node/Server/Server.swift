@@ -179,10 +179,10 @@ final class ServingProcess {
       kept: TrafficRecorder.Kept(configuration.metrics), log: log)
     export = MetricExport(
       configuration.metrics, traffic, cache, workers: workers.map(\.worker), node: configuration.node.name, log: log)
-    traffic.onLook = { [export] in export!.turn() }
-    traffic.onEnd = { [export] in export!.end() }
+    (traffic.onLook, traffic.onEnd) = (export.turn, export.end)
     traffic.start()
-    collector.start(workers.map(\.worker))
+    collector.start(workers.map(\.worker), log: log)
+    statistics.include(traffic.functions.families, collector.rejections.families)
     reports = MetricReports(collector, node: configuration.node.name, log: log) { [state] in state.gatherFamilies($0) }
     let log = log
     upstreams = control.sync { worker in
@@ -352,7 +352,7 @@ final class ServingProcess {
     }
     group.wait()
     // They go by the workers.
-    traffic.handOver()
+    traffic.handOver(within: max(current.configuration.node.drain, .seconds(5)))
     requestLogs.traces?.close()
     reports.close()
     for worker in workers { worker.stop() }

@@ -96,12 +96,12 @@ final class RecordDatabase: @unchecked Sendable {
   }
 
   /// The records from one key up to another one, which is not among them, in their order.
-  func records(from first: [UInt8], to end: [UInt8]) throws(DiskFault) -> [(key: [UInt8], value: [UInt8])] {
+  func records(from first: [UInt8], to end: [UInt8], limit: Int = .max) throws(DiskFault) -> [(key: [UInt8], value: [UInt8])] {
     let iterator = rocksdb_create_iterator(database, reading)
     defer { rocksdb_iter_destroy(iterator) }
     var records: [(key: [UInt8], value: [UInt8])] = []
     first.withUnsafeBytes { rocksdb_iter_seek(iterator, $0.bindMemory(to: CChar.self).baseAddress, $0.count) }
-    while rocksdb_iter_valid(iterator) != 0 {
+    while rocksdb_iter_valid(iterator) != 0, records.count < limit {
       var (keyCount, valueCount) = (0, 0)
       // SAFETY: RocksDB keeps key and value until the iterator moves.
       let key = Array(UnsafeRawBufferPointer(start: rocksdb_iter_key(iterator, &keyCount), count: keyCount))

@@ -1,5 +1,6 @@
 // Owns the way to an OpenTelemetry collector: OTLP over HTTP, as JSON, over the same engine that requests go by. What is sent, and when
 // it is tried again, is up to who sends it.
+import Cache
 import Gateway
 import Proxy
 import Runtime
@@ -8,10 +9,14 @@ import Runtime
 final class Collector: Sendable {
   enum Answer: Equatable, Sendable {
     case taken
+    /// It accepted the message except for this many spans or data points, which must not be sent again.
+    case partlyTaken(rejected: Int)
     /// It will never take that.
     case refused(String)
     /// It may take it later.
     case failed(String)
+    /// It may take it later, and asks for a delay with `Retry-After`.
+    case postponed(String, Duration)
   }
 
   /// Where it is, as the snapshot that is served by has it.
@@ -24,6 +29,7 @@ final class Collector: Sendable {
   private struct Shared: Sendable {
     var target: Target?
     var workers: [Worker] = []
+    var log: NodeLog?
   }
 
   /// Nanoseconds for which an answer is waited for (the exporters' default, OTEL_EXPORTER_OTLP_TIMEOUT).
@@ -31,10 +37,11 @@ final class Collector: Sendable {
   /// OTLP specification, "Retryable Response Codes".
   private static let passing: Set<Int> = [429, 502, 503, 504]
 
+  let rejections: CollectorRejections = CollectorRejections()
   private let shared = Locked(Shared())
 
   /// - Parameter workers: by which messages go.
-  func start(_ workers: [Worker]) { shared.withLock { $0.workers = workers } }
+  func start(_ workers: [Worker], log: NodeLog) { shared.withLock { ($0.workers, $0.log) = (workers, log) } }
 
   /// Takes over where the collector is to be reached.
   /// - Parameter upstreams: of the snapshot, by name.
@@ -55,11 +62,20 @@ final class Collector: Sendable {
     var fields = [("Host", endpoint.authority), ("Content-Type", "application/json")] + target.settings.headers.map { ($0.name, $0.value) }
     if packed != message { fields.append(("Content-Encoding", "gzip")) }
     let call = ServiceCall(path: endpoint.path + signal.path, fields: fields, body: packed)
-    call.post(by: workers, upstream: target.upstream, named: target.name, within: Collector.patience, isAwaited: false) { answer in
+    let delay: Locked<Duration?> = Locked(nil)
+    call.post(by: workers, upstream: target.upstream, named: target.name, within: Collector.patience, isAwaited: false) { head in
+      let asked: Duration? = CollectorResponse.retryDelay(HeadFields(head: head), now: SystemTime().wall())
+      delay.withLock { $0 = asked }
+    } _: { [self] answer in
       guard let answer else { return completion(.failed("\(target.name) does not answer")) }
-      if (200..<300).contains(answer.status) { return completion(.taken) }
+      if (200..<300).contains(answer.status) {
+        guard let (rejected, message) = CollectorResponse.partialSuccess(in: answer.body) else { return completion(.taken) }
+        rejections.note(rejected, of: signal, message: message, log: shared.withLock { $0.log })
+        return completion(rejected == 0 ? .taken : .partlyTaken(rejected: Int(clamping: rejected)))
+      }
       let words = "\(target.name) says \(answer.status): \(Shown.text(String(decoding: answer.body.prefix(300), as: UTF8.self)))"
-      completion(Collector.passing.contains(answer.status) ? .failed(words) : .refused(words))
+      guard Collector.passing.contains(answer.status) else { return completion(.refused(words)) }
+      completion(delay.withLock { $0 }.map { .postponed(words, $0) } ?? .failed(words))
     }
   }
 }

@@ -21,6 +21,8 @@ final class MetricReports: @unchecked Sendable {
   /// Counts changes of the settings: what was planned before one is void.
   private var plan = 0
   private var hasFailed = false
+  /// When the collector's `Retry-After` ends.
+  private var postponedUntil: MonotonicTime?
 
   /// - Parameter gather: finds all metrics; calls back once, on any thread.
   init(_ collector: Collector, node: String, log: NodeLog, time: any TimeSource = SystemTime(), gather: @escaping Gather) {
@@ -31,6 +33,7 @@ final class MetricReports: @unchecked Sendable {
   func use(_ settings: Configuration.OpenTelemetry?) {
     queue.async { [self] in
       if settings == self.settings { return }
+      if settings?.endpoint != self.settings?.endpoint { postponedUntil = nil }
       self.settings = settings
       plan += 1
       schedule(plan)
@@ -49,7 +52,8 @@ final class MetricReports: @unchecked Sendable {
 
   private func schedule(_ plan: Int) {
     guard let interval = settings?.interval.wholeNanoseconds, interval > 0 else { return }
-    queue.asyncAfter(deadline: .now() + .nanoseconds(Int(interval))) { [weak self] in
+    let delay: Int = postponedUntil.map { Int($0.nanoseconds(since: time.monotonic())) + 1_000_000 } ?? Int(interval)
+    queue.asyncAfter(deadline: .now() + .nanoseconds(delay)) { [weak self] in
       guard let self, plan == self.plan else { return }
       send { self.queue.async { if plan == self.plan { self.schedule(plan) } } }
     }
@@ -57,7 +61,7 @@ final class MetricReports: @unchecked Sendable {
 
   /// - Parameter completion: called once, on any thread.
   private func send(_ completion: @escaping @Sendable () -> Void) {
-    guard let settings, settings.interval > .zero else { return completion() }
+    guard let settings, settings.interval > .zero, time.monotonic() >= postponedUntil ?? .zero else { return completion() }
     let resource = TelemetryResource(service: settings.service, node: node, version: Version.number)
     gather { [self] families in
       queue.async { [self] in
@@ -70,11 +74,12 @@ final class MetricReports: @unchecked Sendable {
   }
 
   private func note(_ answer: Collector.Answer) {
+    postponedUntil = if case .postponed(_, let delay) = answer { time.monotonic() + delay } else { nil }
     switch answer {
-    case .taken:
+    case .taken, .partlyTaken:
       if hasFailed { log.info("metrics reach the collector again") }
       hasFailed = false
-    case .refused(let reason), .failed(let reason):
+    case .refused(let reason), .failed(let reason), .postponed(let reason, _):
       if !hasFailed { log.warning("metrics do not reach the collector", ["reason": .string(reason)]) }
       hasFailed = true
     }

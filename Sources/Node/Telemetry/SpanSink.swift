@@ -55,6 +55,12 @@ final class SpanSink: LineSink {
     case .taken:
       pause = SpanSink.pauses.lowerBound
       return isEnding ? .taken(message.bytes) : .enough(message.bytes)
+    case .partlyTaken(let rejected):
+      pause = SpanSink.pauses.lowerBound
+      return .taken(message.bytes, lost: min(rejected, message.lines))
+    case .postponed(let reason, let delay):
+      waitsUntil = time.monotonic() + delay
+      return .failed(reason)
     case .refused(let reason): return .refused(message.bytes, lines: message.lines, reason)
     case .failed(let reason):
       waitsUntil = time.monotonic() + .seconds(pause)

@@ -7,7 +7,7 @@ import Runtime
 
 /// Records requests by API, stage and operation, in minutes.
 ///
-/// SAFETY: (@unchecked Sendable) what changes is used on the queue only; `cache` is set before the first question.
+/// SAFETY: (@unchecked Sendable) what changes is used on the queue only.
 final class TrafficRecorder: @unchecked Sendable {
   /// What the whole cluster has counted, as far as it could be asked.
   struct Found: Sendable {
@@ -22,22 +22,14 @@ final class TrafficRecorder: @unchecked Sendable {
   private static let looksPerSave: UInt64 = 5
   /// Minutes for which memory has everything: whoever keeps them has asked by then.
   private static let minutesInHand: UInt32 = 5
-  /// How many nodes each one keeps minutes for, besides itself.
-  private static let wardsMax = 2
-  static let answerBytesMax = 64 << 20
-  /// Nanoseconds for which another node is waited for.
-  private static func patience(_ question: TrafficQuestion) -> UInt64 {
-    switch question {
-    case .changes, .series, .minutes: 1_000_000_000
-    case .sums, .hours: 5_000_000_000
-    }
-  }
   /// Minutes, of one series or of all together, from which on they are summed up where they are, if whoever asks does not need them one by
   /// one.
   private static let minutesMax: UInt32 = 1440
   private static let allMinutesMax = 20_000
 
   let queue = DispatchQueue(label: "traffic", qos: .utility)
+  /// The observer of the node's functions.
+  let functions: FunctionTraffic = FunctionTraffic()
   private let registry: MetricRegistry
   private let meters: TrafficMeters
   private let cells: [MetricCells]
@@ -52,7 +44,8 @@ final class TrafficRecorder: @unchecked Sendable {
   private let rolledUp = Locked<UInt32>(0)
   private let time: any TimeSource
   /// Reaches the other nodes.
-  private let cache: CacheService
+  private let peers: TrafficPeers
+  private let replication: HistoryReplication
   private var book: TrafficBook
   /// Of each meter, as it was when it was looked at last.
   private var readings: [TrafficCount] = []
@@ -74,7 +67,9 @@ final class TrafficRecorder: @unchecked Sendable {
     _ registry: MetricRegistry, _ meters: TrafficMeters, cells: [MetricCells], cache: CacheService, node: String, data: String,
     kept: Kept, log: NodeLog, time: any TimeSource = SystemTime()
   ) {
-    (self.registry, self.meters, self.cells, self.cache, self.time) = (registry, meters, cells, cache, time)
+    (self.registry, self.meters, self.cells, self.time) = (registry, meters, cells, time)
+    peers = TrafficPeers(cache: cache)
+    replication = HistoryReplication(peers, log: log, time: time)
     (wanted, self.kept) = (kept, kept)
     self.log = log
     store = TrafficStore(data: data, log: log)
@@ -121,6 +116,7 @@ final class TrafficRecorder: @unchecked Sendable {
     // Each hour, and a minute after the start: a node may never get older than an hour.
     if looks % (3600 / TrafficRecorder.interval) == 60 / TrafficRecorder.interval { expire() }
     keepForOthers()
+    replication.poll(self)
     onLook()
     schedule()
   }
@@ -138,6 +134,7 @@ final class TrafficRecorder: @unchecked Sendable {
       book.count(reading.since(readings[i]), of: series, in: minute)
       readings[i] = reading
     }
+    for (series, count) in functions.takeCounts() { book.count(count, of: series, in: minute) }
   }
 
   private var thisMinute: UInt32 { UInt32(truncatingIfNeeded: time.wall().nanoseconds / 60_000_000_000) }
@@ -205,7 +202,7 @@ final class TrafficRecorder: @unchecked Sendable {
 
   /// Asks the two nodes before this one, in the order of their numbers, for what they have counted: should they be lost, it is not.
   private func keepForOthers() {
-    for ward in others.suffix(TrafficRecorder.wardsMax) {
+    for ward in peers.others.suffix(TrafficPeers.wardsMax) {
       ask(ward, .changes(since: heard[ward.node, default: 0])) { [self] answer in
         guard let answer else { return }
         heard[ward.node] = answer.serial
@@ -214,34 +211,31 @@ final class TrafficRecorder: @unchecked Sendable {
     }
   }
 
-  /// The nodes that live in the order of their numbers, round from the one behind this to the one before it.
-  private var others: [CacheMember] {
-    guard let me = cache.placement?.me else { return [] }
-    return cache.peerNodes.sorted { $0.node &- me < $1.node &- me }
+  /// This node is stopping or leaving: other nodes get its latest minutes, and then the history that too few of them have.
+  /// Blocks; the workers must still run.
+  /// - Parameter limit: for the history. The default fits within the timeout of `tidegate leave`.
+  func handOver(within limit: Duration = .seconds(5)) {
+    peers.sendLast(
+      queue.sync {
+        look()
+        defer { if !hasEnded { save() } }
+        return book.changes(since: 0)
+      })
+    replication.retire(self, within: limit)
   }
 
-  /// This node goes: those who keep its minutes get what they would have asked for next. Waits for them, a second at most; the workers
-  /// must still run.
-  func handOver() {
-    let group = DispatchGroup()
-    queue.sync {
-      look()
-      let last = book.changes(since: 0)
-      if last.minutes.isEmpty { return }
-      let (body, leaving) = (last.bytes, cache.placement?.leaving.map(\.node) ?? [])
-      for keeper in others.filter({ !leaving.contains($0.node) }).prefix(TrafficRecorder.wardsMax) {
-        group.enter()
-        cache.ask(keeper, .lastTraffic, about: "", body: body, bytesMax: 4096, within: TrafficRecorder.patience(.series)) { _ in
-          group.leave()
-        }
-      }
-    }
-    _ = group.wait(timeout: .now() + .seconds(1))
-  }
+  /// Runs `work` on the queue and waits for it. Returns nil after `close`.
+  func withStore<Value>(_ work: (TrafficStore) -> Value) -> Value? { queue.sync { hasEnded ? nil : work(store) } }
 
   /// Keeps what another node hands over.
   func keep(_ bytes: [UInt8], _ completion: @escaping @Sendable (LocalResponse) -> Void) {
     queue.async { [self] in
+      if let batch = HistoryBatch(bytes) {
+        guard !hasEnded, !replication.isRetiring else { return completion(LocalResponse(status: 503)) }
+        for known in batch.series { book.see(known) }
+        let series: [KnownSeries] = batch.series.compactMap { book.series[$0.series.number] }
+        return completion(LocalResponse(status: store.save(series, []) && store.merge(batch) ? 200 : 500))
+      }
       guard !hasEnded, let last = try? TrafficAnswer(bytes) else { return completion(LocalResponse(status: 400)) }
       book.keep(last)
       completion(LocalResponse(status: 200))
@@ -250,17 +244,18 @@ final class TrafficRecorder: @unchecked Sendable {
 
   /// - Parameter completion: called on the queue.
   private func ask(_ node: CacheMember, _ question: TrafficQuestion, _ completion: @escaping @Sendable (TrafficAnswer?) -> Void) {
-    cache.ask(
-      node, .traffic, about: question.text, bytesMax: TrafficRecorder.answerBytesMax, within: TrafficRecorder.patience(question)
-    ) { [queue] answer in
-      queue.async { completion(answer.flatMap { $0.status == 200 ? try? TrafficAnswer($0.body) : nil }) }
-    }
+    peers.ask(node, question) { [queue] answer in queue.async { completion(answer) } }
   }
 
   /// Answers another node.
   func answer(_ text: String, _ completion: @escaping @Sendable (LocalResponse) -> Void) {
-    guard let question = TrafficQuestion(text: text) else { return completion(LocalResponse(status: 400)) }
-    queue.async { [self] in completion(LocalResponse(status: 200, body: answer(question).bytes)) }
+    let plain: Substring = text.trimmingPrefix(TrafficPeers.functionsPrefix)
+    guard let question = TrafficQuestion(text: String(plain)) else { return completion(LocalResponse(status: 400)) }
+    queue.async { [self] in
+      if case .held = question, hasEnded || replication.isRetiring { return completion(LocalResponse(status: 503)) }
+      let full: TrafficAnswer = answer(question)
+      completion(LocalResponse(status: 200, body: (plain == text ? full.withoutFunctions : full).bytes))
+    }
   }
 
   /// What this node has to say.
@@ -282,6 +277,9 @@ final class TrafficRecorder: @unchecked Sendable {
           let minutes = merged(inHand[number] ?? [], store.counts(of: [number], from: from, through: through))
           return TrafficMinute.sums(of: minutes, in: periods)
         })
+    case .held(let series, let from, let through):
+      save()
+      return store.history(of: series, in: from...through).summary
     case .hours(let series, let from, let through):
       // Of the last of them this node may have the minutes still.
       let hours = TrafficMinute.sums(of: minutes(of: series, from: from, through: through), in: .hours)
@@ -309,7 +307,7 @@ final class TrafficRecorder: @unchecked Sendable {
       let answers = Locked([answer(question)])
       let silent = Locked<[String]>([])
       let group = DispatchGroup()
-      for node in isLocal ? [] : cache.peerNodes {
+      for node in isLocal ? [] : peers.others {
         group.enter()
         ask(node, question) { answer in
           if let answer { answers.withLock { $0.append(answer) } } else { silent.withLock { $0.append(node.name) } }

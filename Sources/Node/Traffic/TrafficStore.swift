@@ -74,6 +74,43 @@ final class TrafficStore {
     }
   }
 
+  /// The minutes and hours of a series in a window.
+  func history(of series: UInt64, in window: ClosedRange<UInt32>) -> HistoryBatch {
+    HistoryBatch(
+      minutes: counts(of: [series], from: window.lowerBound, through: window.upperBound),
+      hours: counts(by: .hour, of: [series], from: window.lowerBound, through: window.upperBound))
+  }
+
+  /// The earliest minute or hour that is stored for a series.
+  func oldestMinute(of series: UInt64) -> UInt32? {
+    use { database throws(DiskFault) in
+      var records: [(key: [UInt8], value: [UInt8])] = []
+      for unit in [Unit.minute, .hour] {
+        records += try database.records(from: TrafficStore.key(series, unit, 0), to: TrafficStore.key(series, unit, .max), limit: 1)
+      }
+      return records.compactMap { TrafficStore.read($0.value, TrafficMinute.init(from:))?.key.minute }.min()
+    } ?? nil
+  }
+
+  /// Adds history from another node. Returns false if it could not be written.
+  func merge(_ batch: HistoryBatch) -> Bool {
+    let hours: [UInt64: [UInt32]] = Dictionary(grouping: batch.totals.keys, by: \.series).mapValues { $0.map(\.minute) }
+    return use { database throws(DiskFault) in
+      var stored = HistoryBatch()
+      for (series, starts) in hours {
+        let (first, last): (UInt32, UInt32) = (starts.min() ?? 0, UInt32(clamping: UInt64(starts.max() ?? 0) + 59))
+        stored.minutes += try TrafficStore.counts(by: .minute, of: series, from: first, through: last, in: database)
+        stored.hours += try TrafficStore.counts(by: .hour, of: series, from: first, through: last, in: database)
+      }
+      let (written, removed): (HistoryBatch, [MinuteKey]) = batch.changes(to: stored)
+      try database.write(
+        written.minutes.map { (TrafficStore.key($0.key, .minute), TrafficStore.record($0)) }
+          + written.hours.map { (TrafficStore.key($0.key, .hour), TrafficStore.record($0)) },
+        removing: removed.map { TrafficStore.key($0, .minute) }, isSynced: false)
+      return true
+    } ?? false
+  }
+
   /// Sums up what was counted before a minute, the first of an hour, by the hour.
   func rollUp(before minute: UInt32, of series: [UInt64]) {
     if series.isEmpty || minute == 0 { return }

@@ -104,6 +104,7 @@ enum PageFrame {
     h2 { font-size: 1rem; margin: 0 0 .5rem; }
     p { margin: 0; }
     section { background: var(--card); border: 1px solid var(--line); border-radius: .5rem; padding: .9rem 1rem; margin-bottom: 1rem; }
+    section:empty { display: none; }
     .dim { color: var(--dim); } .good { color: var(--good); } .warn { color: var(--warn); } .bad { color: var(--bad); }
     .good, .warn, .bad { font-weight: 600; }
     dl { display: grid; grid-template-columns: repeat(auto-fit, minmax(9.5rem, 1fr)); gap: .75rem 1rem; margin: 0; }

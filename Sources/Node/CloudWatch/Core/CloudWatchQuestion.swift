@@ -21,8 +21,9 @@ struct MetricQuery: Equatable, Sendable {
     guard let series, let metric, unit == nil || unit == metric.unit else { return [] }
     let number = series.number
     var periods: [UInt32: TrafficCount] = [:]
-    for (key, count) in minutes where key.series == number && key.minute >= from && key.minute < end {
-      periods[from + (key.minute - from) / period * period, default: TrafficCount()].add(count)
+    let asked = minutes.lazy.filter { $0.key.series == number && $0.key.minute >= from && $0.key.minute < end }
+    for (minute, parts) in Dictionary(grouping: asked, by: \.key.minute) {
+      periods[from + (minute - from) / period * period, default: TrafficCount()].add(TrafficCount(ofCluster: parts, kind: series.kind))
     }
     return periods.sorted { $0.key < $1.key }.map { ($0.key, metric.samples($0.value)) }.filter { $0.1.total > 0 }
   }
@@ -139,7 +140,7 @@ extension MetricQuery {
     let dimensions = (value["Dimensions"]?.elements ?? []).compactMap { dimension in
       dimension["Name"]?.string.flatMap { name in dimension["Value"]?.string.map { MetricDimension(name: name, value: $0) } }
     }
-    let found = namespace == TrafficMetric.namespace ? TrafficMetric.find(name, dimensions) : nil
+    let found = TrafficMetric.find(name, dimensions, in: namespace)
     self.init(series: found?.series, metric: found?.metric, period: UInt32(period / 60), from: from, end: end, unit: unit)
   }
 
@@ -236,7 +237,7 @@ extension CloudWatchQuestion.List {
     var passed = 0
     let listed = series.filter { !isRecent || UInt64($0.lastMinute) + 180 >= UInt64(minute) }
     for (known, own) in listed.flatMap({ known in known.series.dimensionSets.map { (known, $0) } }) {
-      guard namespace == nil || namespace == TrafficMetric.namespace,
+      guard namespace == nil || namespace == known.series.namespace,
         dimensions.allSatisfy({ filter in own.contains { $0.name == filter.name && (filter.value == nil || filter.value == $0.value) } })
       else { continue }
       for metric in TrafficMetric.allCases {
@@ -248,7 +249,7 @@ extension CloudWatchQuestion.List {
         }
         metrics.append(
           .members([
-            AWSMember("Namespace", .text(TrafficMetric.namespace)), AWSMember("MetricName", .text(name)),
+            AWSMember("Namespace", .text(known.series.namespace)), AWSMember("MetricName", .text(name)),
             AWSMember(
               "Dimensions", .list(own.map { .members([AWSMember("Name", .text($0.name)), AWSMember("Value", .text($0.value))]) })),
           ]))

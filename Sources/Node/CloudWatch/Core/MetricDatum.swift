@@ -43,6 +43,8 @@ enum EmbeddedMetrics {
   static func line(
     _ series: TrafficSeries, _ count: TrafficCount, minute: UInt32, namespace: String, group: String, node: String
   ) -> String {
+    var count: TrafficCount = count
+    if series.kind == .function { count.concurrency = Distribution(peak: count.peakConcurrency) }
     let data = MetricDatum.all(series, count, valuesMax: valuesMax)
     let dimensions = series.dimensions
     let directive = JSONValue.object([

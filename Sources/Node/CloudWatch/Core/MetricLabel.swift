@@ -14,7 +14,7 @@ struct MetricLabel: Equatable, Sendable {
     self.text = text
     guard let series = query.series, let name = query.metric?.name(series.kind) else { return }
     properties = [
-      MetricDimension(name: "Namespace", value: TrafficMetric.namespace), MetricDimension(name: "MetricName", value: name),
+      MetricDimension(name: "Namespace", value: series.namespace), MetricDimension(name: "MetricName", value: name),
       MetricDimension(name: "Stat", value: statistic.name), MetricDimension(name: "Period", value: String(query.period * 60)),
     ]
     properties += series.dimensions.map { MetricDimension(name: "Dim.\($0.name)", value: $0.value) }

@@ -52,13 +52,12 @@ struct MetricSearch: Hashable, Sendable {
 
   /// The metrics that it finds.
   func found(among series: [TrafficSeries]) -> [(label: String, series: TrafficSeries, metric: TrafficMetric)] {
-    guard namespace == nil || namespace == TrafficMetric.namespace else { return [] }
     var all: [(label: String, series: TrafficSeries, metric: TrafficMetric)] = []
-    for series in series {
+    for series in series where namespace == nil || namespace == series.namespace {
       guard let own = series.dimensionSets.first(where: { dimensions == nil || dimensions == Set($0.map(\.name)) }) else { continue }
       for metric in TrafficMetric.allCases {
         guard all.count < MetricSearch.foundMax, let name = metric.name(series.kind) else { continue }
-        let facts = [("Namespace", TrafficMetric.namespace), ("MetricName", name)] + own.map { ($0.name, $0.value) }
+        let facts = [("Namespace", series.namespace), ("MetricName", name)] + own.map { ($0.name, $0.value) }
         if MetricSearch.holds(term, facts) { all.append((([name] + own.map(\.value)).joined(separator: " "), series, metric)) }
       }
     }

@@ -5,12 +5,14 @@ import Runtime
 
 enum TrafficMetric: CaseIterable, Sendable {
   case count, clientErrors, serverErrors, cacheHits, cacheMisses, latency, integrationLatency, dataProcessed
+  case invocations, functionErrors, duration, throttles, concurrentExecutions
 
   static let namespace = "AWS/ApiGateway"
 
   /// nil where APIs of a kind have no such metric. Caches of HTTP APIs are this gateway's own, and have the names of REST APIs'.
   func name(_ kind: TrafficSeries.Kind) -> String? {
     if kind == .webSocket { return webSocketName }
+    if kind == .function { return functionName }
     return switch self {
     case .count: "Count"
     case .clientErrors: kind == .rest ? "4XXError" : "4xx"
@@ -20,6 +22,7 @@ enum TrafficMetric: CaseIterable, Sendable {
     case .latency: "Latency"
     case .integrationLatency: "IntegrationLatency"
     case .dataProcessed: kind == .rest ? nil : "DataProcessed"
+    case .invocations, .functionErrors, .duration, .throttles, .concurrentExecutions: nil
     }
   }
 
@@ -32,7 +35,7 @@ enum TrafficMetric: CaseIterable, Sendable {
     // These APIs have no cache; its two places in a count take what they alone have, so that minutes have one format.
     case .cacheHits: "ConnectCount"
     case .cacheMisses: "IntegrationError"
-    case .latency, .dataProcessed: nil
+    case .latency, .dataProcessed, .invocations, .functionErrors, .duration, .throttles, .concurrentExecutions: nil
     }
   }
 
@@ -49,7 +52,8 @@ enum TrafficMetric: CaseIterable, Sendable {
   var unit: String {
     switch self {
     case .count, .clientErrors, .serverErrors, .cacheHits, .cacheMisses: "Count"
-    case .latency, .integrationLatency: "Milliseconds"
+    case .invocations, .functionErrors, .throttles, .concurrentExecutions: "Count"
+    case .latency, .integrationLatency, .duration: "Milliseconds"
     case .dataProcessed: "Bytes"
     }
   }
@@ -67,6 +71,11 @@ enum TrafficMetric: CaseIterable, Sendable {
     case .latency: .values(count.latency, TrafficMeter.latencyLayout, scale: 1000)
     case .integrationLatency: .values(count.integrationLatency, TrafficMeter.latencyLayout, scale: 1000)
     case .dataProcessed: .values(count.bytes, TrafficMeter.bytesLayout, scale: 1)
+    case .invocations: .ones(count.invocations, of: count.invocations)
+    case .functionErrors: .ones(count.functionErrors, of: count.invocations)
+    case .duration: .values(count.durations, TrafficMeter.latencyLayout, scale: 1000)
+    case .throttles: .ones(count.throttles, of: count.invocations &+ count.throttles)
+    case .concurrentExecutions: .values(count.concurrency, TrafficMeter.latencyLayout, scale: 1)
     }
   }
 }
@@ -79,6 +88,7 @@ struct MetricDimension: Hashable, Sendable {
 
 extension TrafficSeries {
   var dimensions: [MetricDimension] {
+    if kind == .function { return functionDimensionSets[0] }
     var all = [MetricDimension(name: kind == .rest ? "ApiName" : "ApiId", value: api)]
     if let stage { all.append(MetricDimension(name: "Stage", value: stage)) }
     guard let operation else { return all }
@@ -92,6 +102,7 @@ extension TrafficSeries {
 
   /// All by which it is listed: the routes of HTTP APIs also by `Route`.
   var dimensionSets: [[MetricDimension]] {
+    if kind == .function { return functionDimensionSets }
     guard kind == .http, let operation else { return [dimensions] }
     return [dimensions, dimensions.prefix(2) + [MetricDimension(name: "Route", value: operation)]]
   }

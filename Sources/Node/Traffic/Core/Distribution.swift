@@ -25,6 +25,17 @@ struct Distribution: Hashable, Sendable {
 
   var total: UInt64 { cells.reduce(0) { $0 &+ $1.count } }
 
+  mutating func record(_ value: UInt64, in layout: HistogramLayout) {
+    let index: UInt16 = UInt16(truncatingIfNeeded: layout.index(of: value))
+    var (low, high): (Int, Int) = (0, cells.count)
+    while low < high {
+      let middle: Int = (low + high) / 2
+      if cells[middle].index < index { low = middle + 1 } else { high = middle }
+    }
+    if low < cells.count, cells[low].index == index { cells[low].count &+= 1 } else { cells.insert(Cell(index: index, count: 1), at: low) }
+    sum &+= value
+  }
+
   mutating func add(_ other: Distribution) {
     sum &+= other.sum
     if cells.isEmpty {

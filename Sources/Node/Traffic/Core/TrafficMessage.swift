@@ -12,6 +12,8 @@ enum TrafficQuestion: Equatable, Sendable {
   case sums(series: [UInt64], from: UInt32, through: UInt32, TrafficPeriods)
   /// By the hour, as what is older is kept.
   case hours(series: [UInt64], from: UInt32, through: UInt32)
+  /// The number of requests that it stores for each hour and origin of a series. Release 0.1.0 does not know this query.
+  case held(series: UInt64, from: UInt32, through: UInt32)
   /// Every series that it knows.
   case series
 
@@ -25,6 +27,7 @@ enum TrafficQuestion: Equatable, Sendable {
     case .hours(let series, let from, let through): TrafficQuestion.text("hours", series, from, through)
     case .sums(let series, let from, let through, let periods):
       TrafficQuestion.text("sums \(periods.start) \(periods.length)", series, from, through)
+    case .held(let series, let from, let through): TrafficQuestion.text("held", [series], from, through)
     case .series: "series"
     }
   }
@@ -52,6 +55,11 @@ enum TrafficQuestion: Equatable, Sendable {
         case .minutes(let series, let from, let through)? = TrafficQuestion(text: "minutes " + words[3...].joined(separator: " "))
       else { return nil }
       self = .sums(series: series, from: from, through: through, TrafficPeriods(start: start, length: length))
+    case ("held", 4):
+      guard let from = UInt32(words[1]), let through = UInt32(words[2]), from <= through, let series = UInt64(words[3], radix: 16) else {
+        return nil
+      }
+      self = .held(series: series, from: from, through: through)
     case ("series", 1): self = .series
     case _: return nil
     }
