@@ -120,7 +120,7 @@ struct ServiceTests {
       RenderCase(
         "$context.authorizer.principalId $context.authorizer.claims.sub [$context.authorizer.claims] [$context.identity]",
         "user s-1 [] []"),
-      RenderCase("#foreach($k in $context.identity.keySet())$k #end", "sourceIp userAgent "),
+      RenderCase("$context.identity.size() $context.identity.containsKey('user') $context.identity.containsKey('apiKey')", "12 true false"),
       RenderCase("#set($context.mine = 1)$context.mine $context.stage", "1 prod"),
       RenderCase(
         "$stageVariables.url ${stageVariables['url']} $stageVariables.a-b [$stageVariables.no]", "example.com example.com hyphen []"),

@@ -62,6 +62,7 @@ extension Renderer {
     switch value {
     case .map(let map): return map[name] != nil
     case .node(let node): return node.document.member(name, of: node.index) != nil
+    case .contextGroup: return names(of: value).contains(name)
     default: return !member(name, of: value).isNull
     }
   }

@@ -17,7 +17,34 @@ extension Renderer {
     }
   }
 
+  /// `$method`, whose `request.multivaluequerystring` and `request.multivalueheader` map each name to a list of its values.
+  func methodValue() -> Value {
+    let request = MapObject(isSilent: true)
+    for (name, group) in [("multivaluequerystring", ParameterGroup.querystring), ("multivalueheader", .header)] {
+      guard let parameters = scope.allParameters(in: group) else { return .null }
+      let lists = MapObject()
+      for parameter in parameters {
+        if case .list(let list)? = lists[parameter.name] {
+          list.elements.append(.text(parameter.value))
+        } else {
+          lists.put(parameter.name, .list(ListObject([.text(parameter.value)])))
+        }
+      }
+      request.put(Array(name.utf8)[...], .map(lists))
+    }
+    let method = MapObject(isSilent: true)
+    method.put(Array("request".utf8)[...], .map(request))
+    return .map(method)
+  }
+
   // MARK: $context
+
+  /// `$context.identity` has these keys even when their values are null.
+  private static let permanentKeys: Set<ContextKey> = [
+    .identityAccessKey, .identityAccountId, .identityCaller, .identityCognitoAuthenticationProvider, .identityCognitoAuthenticationType,
+    .identityCognitoIdentityId, .identityCognitoIdentityPoolId, .identityPrincipalOrgId, .identitySourceIp, .identityUser,
+    .identityUserAgent, .identityUserArn,
+  ]
 
   func contextValue(_ key: ContextKey) -> Value {
     if !contextValues.isEmpty, let value = contextValues[key] { return value }
@@ -73,7 +100,7 @@ extension Renderer {
       for name in contextWrites?.names ?? [] where !known.contains(name) { names.append(name) }
       return JavaHash.sequence(names).map { names[$0] }
     case .contextGroup(let group):
-      let names = group.keys.filter { !contextValue($0).isNull }.map(\.lastName)
+      let names = group.keys.filter { Self.permanentKeys.contains($0) || !contextValue($0).isNull }.map(\.lastName)
       return JavaHash.sequence(names).map { names[$0] }
     case .stageVariables: return scope.stageVariableNames
     case .parameters: return ParameterGroup.allCases.map { Array(String(describing: $0).utf8)[...] }

@@ -57,6 +57,7 @@ final class Renderer {
     slots[NameTable.util] = .util
     slots[NameTable.context] = .context
     slots[NameTable.stageVariables] = .stageVariables
+    if let slot = template.names.method { slots[slot] = methodValue() }
   }
 
   // MARK: Bounds

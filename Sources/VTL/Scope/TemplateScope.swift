@@ -29,6 +29,9 @@ public protocol TemplateScope {
 
   func parameterNames(in group: ParameterGroup) -> [ArraySlice<UInt8>]
 
+  /// Every parameter of a group in order, repeated names included. Nil if there is no request, which leaves `$method` undefined.
+  func allParameters(in group: ParameterGroup) -> [(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>)]?
+
   func context(_ key: ContextKey) -> ContextValue
 
   func stageVariable(_ name: ArraySlice<UInt8>) -> ArraySlice<UInt8>?
@@ -44,5 +47,6 @@ public protocol TemplateScope {
 
 extension TemplateScope {
   public var document: JSONDocument? { nil }
+  public func allParameters(in group: ParameterGroup) -> [(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>)]? { nil }
   public var overrides: TemplateOverrides { TemplateOverrides() }
 }

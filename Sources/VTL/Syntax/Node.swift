@@ -197,6 +197,8 @@ enum Operator: Sendable {
 /// Names and the slots of their values. The service's own come first.
 struct NameTable: Sendable {
   private(set) var slots: [ArraySlice<UInt8>: Int] = [:]
+  /// The slot of `$method`. Nil unless the template names it, so that other templates do not pay for its value.
+  private(set) var method: Int?
 
   static let input = 0
   static let util = 1
@@ -216,6 +218,7 @@ struct NameTable: Sendable {
 
   mutating func slot(_ name: ArraySlice<UInt8>) -> Int {
     if let slot = slots[name] { return slot }
+    if name.elementsEqual("method".utf8) { method = slots.count }
     slots[name] = slots.count
     return slots.count - 1
   }

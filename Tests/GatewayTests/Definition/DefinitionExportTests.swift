@@ -14,8 +14,8 @@ import Testing
       let exported = definition.exported(DefinitionExportOptions(format: format, server: server))
       var again = try Sample.definition(exported.text(), kind)
       if format == .swagger {
-        // Swagger's headers say nothing about being required.
-        again = again.changingHeaders(like: definition)
+        // Swagger's headers say nothing about being required, and its schemas apply to the media types of templates too.
+        again = again.changingHeadersAndModels(like: definition)
       }
       #expect(again == definition, "\(exported.text(.pretty))")
       let twice = again.exported(DefinitionExportOptions(format: format, server: server))
@@ -69,7 +69,7 @@ import Testing
     #expect(exported["host"] == "id.execute-api.test" && exported["basePath"] == "/prod" && exported["schemes"] == ["https"])
     #expect(exported["definitions"]?["A"]?["properties"]?["b"] == ["$ref": "#/definitions/B"])
     #expect(exported["securityDefinitions"]?["fn"]?["name"] == "Tok")
-    #expect(exported["paths"]?["/pets"]?["get"]?["consumes"] == ["application/json"])
+    #expect(exported["paths"]?["/pets"]?["get"]?["consumes"] == ["application/json", "a/b"])
   }
 
   @Test func aVersionIsWrittenWhereThereIsNone() throws {
@@ -80,12 +80,20 @@ import Testing
 }
 
 extension APIDefinition {
-  /// The same, with `required` at headers of responses as another has it.
-  fileprivate func changingHeaders(like other: APIDefinition) -> APIDefinition {
+  /// The same, with `required` at headers of responses as another has it, and with models only for its media types.
+  fileprivate func changingHeadersAndModels(like other: APIDefinition) -> APIDefinition {
     var result = self
     for (index, resource) in other.resources.enumerated() {
       for (number, method) in resource.methods.enumerated() {
+        for type in result.resources[index].methods[number].operation.requestModels.names where method.operation.requestModels[type] == nil
+        {
+          result.resources[index].methods[number].operation.requestModels[type] = nil
+        }
         for response in method.operation.responses {
+          let models = result.resources[index].methods[number].operation.responses[response.name]?.models.names ?? []
+          for type in models where response.value.models[type] == nil {
+            result.resources[index].methods[number].operation.responses[response.name]?.models[type] = nil
+          }
           result.resources[index].methods[number].operation.responses[response.name]?.headers = response.value.headers
         }
       }

@@ -33,7 +33,7 @@ extension DefinitionExporter {
     var members = MemberList()
     members.add("operationId", operation.name)
     if isSwagger {
-      members.add("consumes", operation.requestModels.names)
+      members.add("consumes", consumed(operation))
       members.add("produces", produced(operation))
     }
     addParameters(operation, &members)
@@ -53,11 +53,20 @@ extension DefinitionExporter {
     return members.object
   }
 
-  /// The media types of all responses, each once.
+  /// The media types of the request's models and templates, each once.
+  private func consumed(_ operation: APIDefinition.Operation) -> [String] {
+    let templates = operation.integration?.requestTemplates.names ?? []
+    return operation.requestModels.names + templates.filter { !operation.requestModels.contains(name: $0) }
+  }
+
+  /// The media types of all responses' models and templates, each once.
   private func produced(_ operation: APIDefinition.Operation) -> [String] {
     var types: NamedValues<Bool> = [:]
     for response in operation.responses {
       for name in response.value.models.names { types[name] = true }
+    }
+    for response in operation.integration?.responses ?? [] {
+      for name in response.templates.names { types[name] = true }
     }
     return types.names
   }
@@ -74,7 +83,7 @@ extension DefinitionExporter {
     var members = MemberList()
     members.add("name", parameter.name)
     members.add("in", parameter.location == .querystring ? "query" : parameter.location.rawValue)
-    if parameter.isRequired { members.add("required", true) }
+    if parameter.isRequired || isSwagger { members.add("required", JSONValue.bool(parameter.isRequired)) }
     if isSwagger { members.add("type", "string") } else { members.add("schema", ["type": "string"]) }
     return members.object
   }

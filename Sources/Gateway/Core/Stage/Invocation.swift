@@ -241,6 +241,16 @@ extension Invocation: MappingScope, TemplateScope {
     }
   }
 
+  public func allParameters(in group: ParameterGroup) -> [(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>)]? {
+    let all =
+      switch group {
+      case .path: pathParameters
+      case .querystring: query
+      case .header: fields
+      }
+    return all.map { ($0.name, $0.value) }
+  }
+
   public func requires(header name: ArraySlice<UInt8>) -> Bool {
     operation?.validator?.required.contains { $0.place == .header && ASCII.equalsIgnoringCase($0.bytes, name) } ?? false
   }
@@ -278,4 +288,7 @@ struct AnsweredInvocation: MappingScope, TemplateScope {
   func stageVariable(_ name: ArraySlice<UInt8>) -> ArraySlice<UInt8>? { request.stageVariable(name) }
   func parameter(_ name: ArraySlice<UInt8>, in group: ParameterGroup) -> ArraySlice<UInt8>? { request.parameter(name, in: group) }
   func parameterNames(in group: ParameterGroup) -> [ArraySlice<UInt8>] { request.parameterNames(in: group) }
+  func allParameters(in group: ParameterGroup) -> [(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>)]? {
+    request.allParameters(in: group)
+  }
 }
