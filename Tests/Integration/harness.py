@@ -2,6 +2,7 @@
 wire.py (the client's side), upstream.py (the other side) and http2.py.
 
 Every process is started in a group of its own and ended by its recorded pid. A wait is an event with a deadline."""
+import atexit
 import contextlib
 import http.client
 import json
@@ -111,6 +112,8 @@ class Process:
                 self.command, cwd=folder, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT, start_new_session=True,
                 env={**os.environ, **(environment or {})})
         self.pid = self.child.pid
+        # unittest skips its clean-ups after an interrupt, and the interrupt does not reach this process group.
+        atexit.register(lambda: self.child.poll() is None and self.kill())
 
     @property
     def output(self):

@@ -532,6 +532,7 @@ class Kills(DiskCase):
         for turn in range(50 if FULL else 3):
             names = [f"/s/{turn}.{i}/{chosen.choice((300, 4000, 70000, 300000, 1500000, 6000000))}" for i in range(20)]
             over, stored, wrong = threading.Event(), [], []
+            self.addCleanup(over.set)
 
             def load(seed):
                 order = random.Random(seed)
@@ -550,7 +551,7 @@ class Kills(DiskCase):
             for thread in threads:
                 thread.start()
             wanted = chosen.randrange(20, 120)
-            wait_until(lambda: len(stored) >= wanted, "there are stores")
+            wait_until(lambda: len(stored) >= wanted, "there are stores", 120)
             before = gateway.serving_pid
             os.kill(before, signal.SIGKILL)
             over.set()

@@ -9,7 +9,7 @@ import threading
 import unittest
 
 from cache_cluster import FRESH, Asking, Begun, Gated, agree, all_of, owner_of, start_nodes
-from harness import wait_until
+from harness import alone, wait_until
 from test_cluster import members
 from upstream import Upstream
 from wire import Truncated, head
@@ -177,6 +177,7 @@ class Members(unittest.TestCase):
             self.check_waking(self.nodes, frozen, change, version, paths, knows)
             agree(self.nodes, "abc")
 
+    @alone
     def test_one_that_was_left_alone_tells_the_other_what_it_missed(self):
         """Of two nodes; be it more than is told one by one."""
         nodes = start_nodes(self.enterContext(contextlib.ExitStack()), self.upstream.port, "xy")

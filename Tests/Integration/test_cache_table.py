@@ -9,7 +9,7 @@ import unittest
 import cache_table
 from cache_judge import parse_cache_status
 from cache_origin import CacheOrigin
-from harness import Gateway, configuration, free_port, loopback, wait_until
+from harness import Gateway, alone, configuration, free_port, loopback, wait_until
 from test_stages import ANY, document
 
 # What the cases' routes stand for; `plain` is what everybody gets who turns the cache on and says no more.
@@ -55,6 +55,7 @@ def as_document(*arguments):
     return Gateway({**settings(*arguments), "apis": [api]}, files={"api.json": json.dumps(text).encode()})
 
 
+@alone
 class CachingTable(unittest.TestCase):
     """All tests run the same cases; a case that fails is a subTest of its own."""
 
