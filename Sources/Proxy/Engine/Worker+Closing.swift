@@ -31,8 +31,9 @@ extension Worker {
   @inline(__always)
   func watchHalfClosed(_ c: ConnectionRef) {
     guard c.pointee.sawEnd, c.pointee.reading == .complete, c.pointee.output.isEmpty, let x = c.pointee.exchange else { return }
+    if x.responseProgress == c.pointee.halfCloseProgress { return hasten(c, limits.halfCloseTimeout) }
     c.pointee.halfCloseProgress = x.responseProgress
-    hasten(c, limits.halfCloseTimeout)
+    setDeadline(c, limits.halfCloseTimeout)
   }
 
   private func halfCloseTimedOut(_ c: ConnectionRef) {
