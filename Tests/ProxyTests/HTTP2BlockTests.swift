@@ -17,7 +17,7 @@ private final class Block {
     session.initialize(
       to: HTTP2Session(
         session: OpaquePointer(nobody), isServer: true, worker: .fromOpaque(nobody),
-        connection: nobody.assumingMemoryBound(to: Connection.self)))
+        connection: nobody.assumingMemoryBound(to: Connection.self), checker: HTTP2FrameChecker(isServer: true)))
   }
 
   deinit {

@@ -68,6 +68,7 @@ upstreams:
     slow_start: 20s
     keepalive: { connections: 5, idle: 6s }
     zone_aware: false
+    dns_family: ipv4
     host: endpoint
   greeter:
     endpoints: [greeter.internal:50051]
@@ -184,6 +185,7 @@ limits:
   body_timeout: 6s
   idle_timeout: 7s
   tunnel_timeout: 8m
+  half_close_timeout: 9s
   connections: 1000
   http2: { max_streams: 50, control_frames: 100, stream_buffer: 64KiB }
 forwarding:
