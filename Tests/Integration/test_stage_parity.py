@@ -91,7 +91,8 @@ class Parity(unittest.TestCase):
     def test_a_swagger_export_has_the_media_types_of_templates(self):
         command = [binary(), "definition", "export", pathlib.Path(self.gateway.folder, "api.json"), "--format", "swagger"]
         paths = json.loads(subprocess.run(command, capture_output=True, check=True, timeout=60).stdout)["paths"]
-        self.assertEqual((paths["/colour"]["get"]["consumes"], paths["/template"]["get"]["produces"]), (["application/json"], ["text/plain"]))
+        self.assertEqual(paths["/colour"]["get"]["consumes"], ["application/json"])
+        self.assertEqual(paths["/template"]["get"]["produces"], ["text/plain"])
         self.assertIs(paths["/colour"]["get"]["parameters"][0]["required"], False)
 
 
