@@ -15,7 +15,7 @@ enum House {
     "APIModel": ["Runtime"],
     "AWSWire": ["Runtime", "Proxy", "CEpoll", "COpenSSL", "CZlib", "Dispatch"],
     "CloudFormation": ["Runtime", "APIModel"],
-    "Functions": ["Runtime", "Proxy", "APIModel", "AWSWire", "CEpoll", "CZip", "CProcess", "Foundation"],
+    "Functions": ["Runtime", "Proxy", "APIModel", "AWSWire", "CEpoll", "COpenSSL", "CZip", "CProcess", "Foundation"],
     "Gateway": ["Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "CPCRE2", "CZlib", "CBrotli", "JWTKit"],
     "Node": [
       "Runtime", "Proxy", "Cache", "VTL", "Gateway", "Gossip", "CEpoll", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4", "Yams", "CYaml",
