@@ -12,7 +12,8 @@ struct Tidegate: ParsableCommand {
       """,
     version: Version.text,
     subcommands: [
-      Run.self, Serve.self, Validate.self, Explain.self, Test.self, Reload.self, Healthcheck.self, Status.self, Top.self, Stats.self,
+      Run.self, Dev.self, Invoke.self, Serve.self, Validate.self, Explain.self, Test.self, Reload.self, Healthcheck.self, Status.self,
+      Top.self, Stats.self,
       Members.self, Leave.self, Keys.self,
       Purge.self, CacheCommand.self, DeploymentsCommand.self, DefinitionCommand.self, TemplateCommand.self,
       OriginCommand.self, VersionCommand.self, Completions.self,
@@ -40,7 +41,9 @@ struct Serve: ParsableCommand {
   static let configuration = CommandConfiguration(abstract: "The serving process; started by `run`.", shouldDisplay: false)
   @OptionGroup var options: ConfigurationOption
 
-  func run() throws { throw ExitCode(Server.run(configuration: options.file)) }
+  @Flag(help: .hidden) var development: Bool = false
+
+  func run() throws { throw ExitCode(Server.run(configuration: development ? nil : options.file)) }
 }
 
 struct Validate: ParsableCommand {

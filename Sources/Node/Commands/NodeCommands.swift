@@ -22,7 +22,7 @@ public enum NodeCommands {
       let routes = configuration.apis.reduce(operations) { $0 + $1.routes.count }
       print(
         "\(path): good; \(count(configuration.listeners.count, "listener")), \(count(configuration.upstreams.count, "upstream")), "
-          + "\(count(configuration.apis.count, "API")), \(count(routes, "route"))")
+          + "\(count(configuration.apis.count { $0.document == nil } + deployments.apis.count, "API")), \(count(routes, "route"))")
     }
     return 0
   }

@@ -41,6 +41,8 @@ extension Configuration {
     public var portable: String
     /// Its files, by the numbers that `portable` has in their place.
     public var files: [String]
+    /// For the document's placeholders and intrinsic functions. They are applied before the document is stored in a revision.
+    public var values: [String: String] = [:]
   }
 
   public struct Stage: Sendable, Equatable {
@@ -103,6 +105,7 @@ extension Configuration {
     public var payloadBytesMax: Int
     /// Whether the backends that documents name by their address have adaptive limits.
     public var isAdaptive = false
+    public var region: String = "us-east-1"
   }
 
   public struct Route: Sendable, Equatable {

@@ -14,13 +14,15 @@ public struct Configuration: Sendable, Equatable {
   /// In the order of the document; names are unique.
   public let upstreams: [Upstream]
   public let apis: [API]
+  public let functions: FunctionSettings
+  public let stacks: [Stack]
   public let domains: [Domain]
   public let executeAPI: ExecuteAPI
   public let cache: CacheSizes
   /// Of all APIs together.
   public let throttles: [Throttle]
-  public let apiKeys: [APIKey]
-  public let usagePlans: [UsagePlan]
+  public internal(set) var apiKeys: [APIKey]
+  public internal(set) var usagePlans: [UsagePlan]
   public let metrics: Metrics
   public let openTelemetry: OpenTelemetry?
   public let log: Log

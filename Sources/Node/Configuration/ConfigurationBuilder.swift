@@ -16,7 +16,8 @@ struct ConfigurationBuilder {
       listeners: root.sections("listeners").map(listener),
       admin: admin(root.child("admin")),
       upstreams: (root["upstreams"]?.map ?? []).map { UpstreamBuilder(name: $0.key, section: $0.value.mustBeSection).upstream() },
-      apis: root.sections("apis").map { api($0, isOnly: root.sections("apis").count == 1) },
+      apis: root.sections("apis").map { api($0, isOnly: root.sections("apis").count + root.sections("stacks").count == 1) },
+      functions: functions(root), stacks: root.sections("stacks").map(stack),
       domains: root.sections("domains").map(domain),
       executeAPI: executeAPI(root.child("execute_api")),
       cache: cache(root.child("cache")),
@@ -130,7 +131,7 @@ struct ConfigurationBuilder {
   private func executeAPI(_ section: ConfigurationSection) -> Configuration.ExecuteAPI {
     .init(
       suffix: section.needText("suffix").lowercased(), account: section.needText("account"), payloadBytesMax: section.needSize("payload"),
-      isAdaptive: section.needFlag("adaptive"))
+      isAdaptive: section.needFlag("adaptive"), region: section.needText("region"))
   }
 
   private func document(_ path: String, _ section: ConfigurationSection, _ hosts: [String]) -> Configuration.Document {
@@ -152,7 +153,7 @@ struct ConfigurationBuilder {
               isDetailed: method["detailed_metrics"]?.flag, caching: method.section("cache").map(stageCaching),
               httpCache: method.section("http_cache").map(routeCache), execution: execution(stage, method))
           })
-      }, portable: portable, files: files)
+      }, portable: portable, files: files, values: section.textMap("values"))
   }
 
   private func execution(_ stage: ConfigurationSection, _ method: ConfigurationSection? = nil) -> ExecutionLogging? {
@@ -183,7 +184,7 @@ struct ConfigurationBuilder {
     (value?.map ?? []).map { .init(name: $0.key, value: $0.value.text ?? "") }
   }
 
-  private func domain(_ section: ConfigurationSection) -> Configuration.Domain {
+  func domain(_ section: ConfigurationSection) -> Configuration.Domain {
     // The service's name for the empty base path (API Gateway API reference, "CreateBasePathMapping").
     let mappings = fields(section["mappings"]).map { Configuration.Field(name: $0.name == "(none)" ? "" : $0.name, value: $0.value) }
     return .init(name: section.needText("name").lowercased(), mappings: mappings)

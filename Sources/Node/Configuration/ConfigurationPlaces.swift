@@ -10,7 +10,7 @@ public struct ConfigurationPlaces: Sendable, Equatable {
   init(file: String, root: ConfigurationSection) {
     self.file = file
     for api in root["apis"]?.list ?? [] where api.section?["openapi"] != nil { add(api, api.mark) }
-    for key in ["domains", "usage_plans"] { if let value = root[key] { add(value, value.mark) } }
+    for key in ["domains", "usage_plans", "functions", "stacks"] { if let value = root[key] { add(value, value.mark) } }
   }
 
   private mutating func add(_ value: CheckedValue, _ mark: YAMLMark) {

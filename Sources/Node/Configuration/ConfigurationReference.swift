@@ -32,7 +32,8 @@ public enum ConfigurationReference {
     - **Paths** of files are relative to the folder of the configuration file.
     - **Environment variables**: `${NAME}` in a value is replaced by the variable, which must be set; `${NAME:-text}` takes `text` when
       it is unset or empty; `$$` is a dollar sign. Keys are never replaced, and a variable cannot add structure.
-    - **Unknown and repeated keys** are faults. Anchors and aliases work for whole values; tags and merge keys (`<<`) do not.
+    - **Unknown and repeated keys** are faults. Anchors, aliases, merge keys (`<<`) and the core tags work.
+    - **Flags** are `true` or `false`; `yes`, `no`, `on` and `off` work too.
     - A file has at most 4 MiB, 64 levels and 200,000 values after its aliases are expanded.
 
     """

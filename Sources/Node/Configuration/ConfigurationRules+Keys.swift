@@ -36,7 +36,7 @@ extension ConfigurationRules {
     for member in plan["methods"]?.map ?? [] { if let method = member.value.section { checkLimits(method, &checker) } }
     let apis = root.sections("apis")
     // A document may be named by itself.
-    let areNamed = apis.allSatisfy { $0.text("name") != nil }
+    let areNamed = apis.allSatisfy { $0.text("name") != nil } && root.sections("stacks").isEmpty
     let names = apis.flatMap { [$0.text("name"), $0.text("id")].compactMap { $0 } }
     for value in plan["apis"]?.list ?? [] {
       guard areNamed, let text = value.text, !names.contains(where: { text == $0 || text.hasPrefix("\($0)/") }) else { continue }

@@ -26,6 +26,7 @@ struct ConfigurationRules {
     telemetry(&checker)
     throttles(&checker)
     keys(&checker)
+    functions(&checker)
     unusedUpstreams(&checker)
   }
 
@@ -268,7 +269,7 @@ struct ConfigurationRules {
   private func document(_ api: ConfigurationSection, _ checker: inout ConfigurationChecker) {
     guard api["openapi"] != nil else {
       if api["name"] == nil { checker.fault(api.mark, api.path + ".name", "is required: Name in logs and metrics, unique in the file.") }
-      for key in ["id", "stages"] {
+      for key in ["id", "stages", "values"] {
         if let value = api[key] { checker.fault(value.mark, value.path, "belongs to an OpenAPI document; set `openapi`") }
       }
       if let word = api["protocol"], word.text == "rest" {
@@ -327,7 +328,7 @@ struct ConfigurationRules {
   private func unusedUpstreams(_ checker: inout ConfigurationChecker) {
     var used: Set<String> = []
     // Which ones a document uses shows when it is compiled.
-    if root.sections("apis").contains(where: { $0["openapi"] != nil }) { return }
+    if root.sections("apis").contains(where: { $0["openapi"] != nil }) || !root.sections("stacks").isEmpty { return }
     for api in root.sections("apis") {
       for member in api["routes"]?.map ?? [] { if let name = member.value.section?.text("upstream") { used.insert(name) } }
     }

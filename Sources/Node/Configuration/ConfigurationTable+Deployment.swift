@@ -83,6 +83,7 @@ extension ConfigurationTable {
       ),
       .init("payload", .size(zero: nil), "10MiB", "The most bytes of a request's body, as AWS has it; 413 beyond. At most 16MiB."),
       .init("account", .text(.name), "\"000000000000\"", "What `$context.accountId` says."),
+      .init("region", .text(.name), "us-east-1", "The region that templates, placeholders and local functions see."),
       .init("adaptive", .flag, "false", "Backends that documents name by their address shed load as upstreams with `limits.adaptive` do."),
     ])
 }

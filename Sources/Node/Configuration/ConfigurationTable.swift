@@ -12,6 +12,9 @@ enum ConfigurationTable {
       .init("admin", .section(admin), "{}", "The operator's listener."),
       .init("upstreams", .map(keys: .name, .section(upstream)), "{}", "Pools of servers that requests go to, by name."),
       .init("apis", .list(.section(api), atLeast: 0), "[]", "What is served, and by which upstream."),
+      .init("stacks", .list(.section(stack), atLeast: 0), "[]", "SAM and CloudFormation templates whose APIs are served."),
+      .init("functions", .map(keys: .name, .section(function)), "{}", "Lambda functions that integrations call, by name."),
+      .init("function_host", .section(functionHost), "{}", "How this node runs functions."),
       .init("domains", .list(.section(domain), atLeast: 0), "[]", "Domains whose paths lead to stages of OpenAPI documents."),
       .init("execute_api", .section(executeAPI), "{}", "What OpenAPI documents have in common."),
       .init("cache", .section(cache), "{}", "The response cache."),
@@ -156,6 +159,9 @@ enum ConfigurationTable {
       .optional(
         "openapi", .text(.path),
         "OpenAPI 3 or Swagger 2 document to serve, YAML or JSON, instead of `routes`. A reload deploys it on all nodes of the cluster."),
+      .optional(
+        "values", .map(keys: .nonEmpty, .text(.any)), secret: true,
+        "Values for the document's placeholders and intrinsic functions. `tidegate import` lists the ones that are missing."),
       .optional("id", .text(.name), "The API's identifier in its own host; by default ten digits made of its name."),
       .init(
         "basepath", .choice(["ignore", "prepend", "split"]), "ignore", "What becomes of a document's base path, as AWS has it at an import."
@@ -241,6 +247,7 @@ enum ConfigurationTable {
         "Where one JSON line a request goes: a file, `stdout`, or syslog. SIGUSR1 opens a file anew after a rotation."),
       .init(
         "execution", .text(.accessLog), "\"off\"", "The same for the execution logs of stages (`execution_log`)."),
+      .init("functions", .text(.accessLog), "stdout", "The same for the output of functions. Each line starts with `[NAME]`."),
       .init("level", .choice(["debug", "info", "warning", "error"]), "info", "Least severity of the node's own log on standard error."),
     ])
 

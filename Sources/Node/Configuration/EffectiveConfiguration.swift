@@ -44,7 +44,7 @@ enum EffectiveConfiguration {
   /// - Returns: the text, and the files by their numbers.
   static func portable(_ api: ConfigurationSection, hosts: [String]) -> (settings: String, files: [String]) {
     var files: [String] = []
-    var members = given(api, &files).filter { $0.name != "hosts" }
+    var members = given(api, &files).filter { $0.name != "hosts" && $0.name != "values" }
     if !hosts.isEmpty { members.append(("hosts", .list(hosts.map { .text($0) }))) }
     return (OrderedJSON.object(members).written(), files)
   }

@@ -112,13 +112,20 @@ extension DeploymentService {
           if answer?.status != 503 { state.withLock { $0.counts.fetchesFailed += 1 } }
           return again(digest, of: id, from: writer, attempt: attempt)
         }
-        store.keep([(digest, answer.body)])
-        state.withLock { state in
-          state.counts.fetched += 1
-          state.fetching.remove(digest)
-          if state.ledger[id].ruling?.digest == digest { state.ledger.keepRuling(id) }
+        // The code comes first: a stored revision counts as complete.
+        fetchCode(of: answer.body, from: asked) { [self] isComplete in
+          guard isComplete else {
+            state.withLock { $0.counts.fetchesFailed += 1 }
+            return again(digest, of: id, from: writer, attempt: attempt)
+          }
+          store.keep([(digest, answer.body)])
+          state.withLock { state in
+            state.counts.fetched += 1
+            state.fetching.remove(digest)
+            if state.ledger[id].ruling?.digest == digest { state.ledger.keepRuling(id) }
+          }
+          news()
         }
-        news()
       }
     }
   }

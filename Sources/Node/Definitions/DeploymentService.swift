@@ -2,6 +2,7 @@
 // deployed. Compiling and publishing are the main thread's, which asks here first and says afterwards what it serves. What other nodes say
 // comes by DeploymentService+Cluster.
 import Dispatch
+import Functions
 import Gateway
 import Gossip
 import Runtime
@@ -59,6 +60,7 @@ final class DeploymentService: @unchecked Sendable {
   }
 
   let store: RevisionStore
+  let code: CodeStore
   let node: String
   let log: NodeLog
   let state: Locked<State>
@@ -79,6 +81,7 @@ final class DeploymentService: @unchecked Sendable {
     self.log = log
     node = configuration.node.name
     store = RevisionStore(data: configuration.node.data, log: log)
+    code = CodeStore(folder: configuration.node.data + "/functions")
     kept = store.read()
     var random = SeededRandom.fromSystem()
     state = Locked(State(ledger: kept, serial: random.next() >> 1))
@@ -139,9 +142,12 @@ final class DeploymentService: @unchecked Sendable {
     var plan = Plan()
     var faults: [String] = []
     for refusal in files.refusals where occasion != .heard {
-      let id = refusal.id ?? ledger.id(ofPath: refusal.path)
-      if occasion == .start, refusal.isUnreadable, let id, ledger[id].ruling != nil || ledger[id].served != nil {
-        plan.unreadable.append((id, refusal.fault))
+      let ids = (refusal.id.map { [$0] } ?? ledger.ids(ofPath: refusal.path)).filter { id in
+        (ledger[id].ruling != nil || ledger[id].served != nil) && !plan.unreadable.contains { $0.id == id }
+          && (refusal.id != nil || !files.apis.contains { $0.id == id })
+      }
+      if occasion == .start, refusal.isUnreadable, !ids.isEmpty {
+        plan.unreadable += ids.map { ($0, refusal.fault) }
       } else {
         faults += refusal.fault.split(separator: "\n").map(String.init)
       }

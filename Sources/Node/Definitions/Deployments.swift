@@ -1,6 +1,7 @@
 // Owns the way from the revisions of APIs to the APIs that are served: documents imported, checked for protections that nobody here
 // enforces, compiled for each stage. Every fault of every document is told at once, each with its place. Which revision is served is
 // DeploymentService's to say.
+import AWSWire
 import Gateway
 import Runtime
 
@@ -12,10 +13,14 @@ struct CompiledAPI {
     let pools: Set<String>
     let securePools: [String: StageOptions.PoolTLS]
     let shared: Configuration.ExecuteAPI
+    let functions: FunctionTable
   }
 
   let api: DeployedAPI
   let warnings: [String]
+  /// The functions on this node that it calls.
+  let localFunctions: [any FunctionInvoker]
+  let resources: StackResources
 }
 
 /// The deployed APIs, and the domains that lead to them.
@@ -26,7 +31,12 @@ struct Deployments {
   private(set) var servers: [Backend.Server] = []
   /// What was found in documents and does not keep them from being served.
   private(set) var warnings: [String] = []
+  private(set) var localFunctions: [any FunctionInvoker] = []
+  /// The keys, usage plans and domains of the configuration and of all deployed stacks.
+  private(set) var resources: StackResources
   private var faults: [String] = []
+  /// Whether a route that cannot be served answers 501, instead of refusing its API.
+  private let isTolerant: Bool
   private let places: ConfigurationPlaces
   /// As `StageOptions` has them.
   private var securePools: [String: StageOptions.PoolTLS] = [:]
@@ -40,8 +50,10 @@ struct Deployments {
 
   /// - Parameter compiled: revisions that were compiled before; those that are served now when it returns.
   init(
-    _ configuration: Configuration, _ sources: [APISource], compiled: inout [CompiledAPI.Key: CompiledAPI]
+    _ node: CompiledNode, _ sources: [APISource], functions: FunctionService, compiled: inout [CompiledAPI.Key: CompiledAPI]
   ) throws(CompileFault) {
+    let configuration = node.configuration
+    (isTolerant, resources, warnings) = (node.isTolerant, StackResources(configuration), node.stacks.warnings)
     places = configuration.places
     let pools = Set(configuration.upstreams.map(\.name))
     for upstream in configuration.upstreams {
@@ -49,26 +61,35 @@ struct Deployments {
     }
     var served: [CompiledAPI.Key: CompiledAPI] = [:]
     for source in sources {
-      let key = CompiledAPI.Key(digest: source.digest, pools: pools, securePools: securePools, shared: configuration.executeAPI)
+      let key = CompiledAPI.Key(
+        digest: source.digest, pools: pools, securePools: securePools, shared: configuration.executeAPI, functions: node.functions)
       let (before, sound) = (warnings.count, faults.count)
       if let known = compiled[key] {
         served[key] = known
         warnings += known.warnings
-      } else if let deployed = deploy(source, configuration.executeAPI, pools), faults.count == sound {
-        served[key] = CompiledAPI(api: deployed, warnings: Array(warnings[before...]))
+      } else if let (revision, stack, resources) = unpack(source) {
+        let directory = FunctionDirectory(functions, table: node.functions, stack: stack)
+        if let deployed = deploy(revision, source, configuration.executeAPI, pools, directory.resolver), faults.count == sound {
+          served[key] = CompiledAPI(
+            api: deployed, warnings: Array(warnings[before...]), localFunctions: directory.local, resources: resources)
+        }
       }
-      if let api = served[key]?.api { apis.append(api) }
+      guard let api = served[key] else { continue }
+      apis.append(api.api)
+      localFunctions += api.localFunctions
+      resources.merge(api.resources)
     }
-    for (index, domain) in configuration.domains.enumerated() { add(domain, at: "domains[\(index)]") }
+    // No host but the listener's own is served in development.
+    for (index, domain) in resources.domains.enumerated() where !isTolerant { add(domain, at: "domains[\(index)]") }
     for (index, listener) in configuration.listeners.enumerated() {
       let api = listener.api.flatMap { find($0, at: "listeners[\(index)].api") }
-      listeners.append(api)
+      listeners.append(api.map { site(of: $0, rootStage: node.rootStage) })
     }
     for (index, api) in apis.enumerated() { domains += api.closedHosts.map { DeployedDomain(closing: $0, of: index) } }
     compiled.merge(served) { known, _ in known }
     if !faults.isEmpty { throw CompileFault(faults: faults) }
     compiled = served
-    warnings += PlanCoverage.warnings(configuration, apis)
+    warnings += PlanCoverage.warnings(configuration.including(resources), apis)
     var seen: Set<Backend.Server> = []
     for plan in apis.flatMap({ $0.stages.flatMap { [$0.plan] + ($0.canary.map { [$0] } ?? []) } }) {
       for case .server(let server) in plan.backends where seen.insert(server).inserted { servers.append(server) }
@@ -84,11 +105,25 @@ struct Deployments {
     let digest: UInt64
   }
 
-  private mutating func deploy(_ from: APISource, _ shared: Configuration.ExecuteAPI, _ pools: Set<String>) -> DeployedAPI? {
+  /// A source's revision, with the functions and resources that it has from its stack.
+  private mutating func unpack(_ from: APISource) -> (Revision, [PackagedFunction], StackResources)? {
     guard let revision = from.revision() else {
       faults.append("\(from.file(0)): the revision's documents are not here")
       return nil
     }
+    guard let text = revision.stack else { return (revision, [], StackResources()) }
+    do throws(CompileFault) {
+      guard let part = StackPart(text: text) else { throw CompileFault(description: "this build cannot read the revision's functions") }
+      return (revision, part.functions, try StackResources(part))
+    } catch {
+      faults += error.lines(from.file(0))
+      return nil
+    }
+  }
+
+  private mutating func deploy(
+    _ revision: Revision, _ from: APISource, _ shared: Configuration.ExecuteAPI, _ pools: Set<String>, _ functions: FunctionResolver
+  ) -> DeployedAPI? {
     let api: Configuration.API
     do throws(CompileFault) { api = try Configuration.API(portable: revision.settings) } catch {
       faults += error.faults.map { "\(from.file(0)): \($0)" }
@@ -131,8 +166,14 @@ struct Deployments {
         let fault = StageFault(path: "methods/\(method.operation)", reason: "only responses to GET are cached")
         faults.append(told(fault, settings.name, from))
       }
-      for fault in stage.faults(for: source.definition) { faults.append(told(fault, settings.name, from)) }
+      var checked = stage
+      // A variable without a value is not checked; the routes that use it answer 501.
+      for variable in settings.variables where isTolerant && MissingValue.occurs(in: variable.value) {
+        checked.variables[variable.name] = "x"
+      }
+      for fault in checked.faults(for: source.definition) { faults.append(told(fault, settings.name, from)) }
       var options = StageOptions()
+      options.isTolerant = isTolerant
       options.revision = from.digest.short
       options.securePools = securePools
       options.remapsHeaders = settings.remapsHeaders
@@ -141,7 +182,7 @@ struct Deployments {
       options.payloadBytesMax = shared.payloadBytesMax
       options.limit(settings, of: api, id: id)
       options.cache(settings, of: api, space: "\(id)/\(settings.name)@\(from.digest.short)")
-      let plan = compile(source, stage, identity(source), pools, settings.canary == nil ? nil : false, options)
+      let plan = compile(source, stage, identity(source), pools, settings.canary == nil ? nil : false, options, functions)
       guard let canary = settings.canary else {
         if let plan { deployed.append(DeployedStage(plan)) }
         continue
@@ -158,7 +199,7 @@ struct Deployments {
           faults.append(told(StageFault(path: fault.path, reason: reason), settings.name, from))
         }
       }
-      guard let other = compile(next, stage, identity(next), pools, true, options), let plan else { continue }
+      guard let other = compile(next, stage, identity(next), pools, true, options, functions), let plan else { continue }
       deployed.append(DeployedStage(plan, canary: other, canaryPercent: canary.percent, stickyHeader: canary.stickyHeader))
     }
     guard deployed.count == stages.count else { return nil }
@@ -191,6 +232,9 @@ struct Deployments {
     let read: DefinitionSource
     if number == 0, let first = from.first {
       read = first
+    } else if from.documents.indices.contains(number) {
+      read = DefinitionFile.imported(
+        from.documents[number], bytes: revision.documents[number], api.flavour, api.document?.importBasePath ?? .ignore)
     } else {
       do throws(DefinitionFileFault) {
         let basePath = api.document?.importBasePath ?? .ignore
@@ -204,7 +248,7 @@ struct Deployments {
     let imported = read.imported
     warnings += imported.warnings.map(\.description)
     faults += imported.errors.map(\.description)
-    let protections = imported.protections.filter { !isEnforced($0.kind, imported.definition) }
+    let protections = imported.protections.filter { !isTolerant && !isEnforced($0.kind, imported.definition) }
     for protection in imported.errors.isEmpty ? protections : [] {
       let place = protection.position.map { "\(protection.file):\($0.line):\($0.column)" } ?? protection.file
       let operation = protection.operation.isEmpty ? "the API" : protection.operation
@@ -234,10 +278,12 @@ struct Deployments {
   }
 
   private mutating func compile(
-    _ source: Source, _ stage: StageDefinition, _ identity: StageIdentity, _ pools: Set<String>, _ isCanary: Bool?, _ options: StageOptions
+    _ source: Source, _ stage: StageDefinition, _ identity: StageIdentity, _ pools: Set<String>, _ isCanary: Bool?, _ options: StageOptions,
+    _ functions: FunctionResolver
   ) -> StagePlan? {
     do throws(StageCompileFaults) {
-      return try StagePlan.compile(source.definition, stage, identity, pools: pools, isCanary: isCanary, options: options)
+      return try StagePlan.compile(
+        source.definition, stage, identity, pools: pools, isCanary: isCanary, options: options, functions: functions)
     } catch {
       for finding in error.placed(in: source.document) {
         // What is wrong in one stage is wrong in the others.
@@ -257,6 +303,16 @@ struct Deployments {
     let reason = "there is no OpenAPI document named \"\(Shown.text(name))\""
     faults.append(places.fault(place, reason, suggestion: NearMiss.nearest(to: name, among: apis.map(\.name))))
     return nil
+  }
+
+  /// What a listener that is bound to an API serves: the API, or a domain that maps the root to one of its stages.
+  private mutating func site(of api: Int, rootStage: String?) -> Int {
+    let stages = apis[api].stages.map(\.plan.identity.stage)
+    guard let rootStage, stages.contains(rootStage) else { return api }
+    let mappings = stages.enumerated().filter { $1 == rootStage || $1 != "$default" }.map { ($1 == rootStage ? "" : $1, api, Optional($0)) }
+    guard let domain = try? DeployedDomain(name: "api-\(api).invalid", mappings: mappings) else { return api }
+    domains.append(domain)
+    return apis.count + domains.count - 1
   }
 
   private mutating func add(_ domain: Configuration.Domain, at place: String) {

@@ -1,6 +1,7 @@
 // Owns the reading of what a node's own configuration says of an API: its settings and its documents, as the revision that they make.
 // Whether that revision is served is DeploymentRule's to say.
 import COpenSSL
+import CloudFormation
 import Gateway
 import Runtime
 
@@ -18,6 +19,7 @@ struct FiledAPI: Sendable {
   let name: String
   let path: String
   let source: APISource
+  var warnings: [String] = []
 }
 
 /// An API's revision as it is compiled.
@@ -28,6 +30,8 @@ struct APISource: Sendable {
   var files: [String]?
   /// Where this node's configuration gives its settings, `apis[0]`; nil as `files` is.
   var place: String?
+  /// Its documents as they were resolved, with positions in the user's files. Empty if only the revision's bytes are known.
+  var documents: [DefinitionDocument] = []
   /// Its first document, where that has been read already.
   var first: DefinitionSource?
   /// nil where the revision's bytes are not here.
@@ -39,17 +43,18 @@ struct APISource: Sendable {
 extension FiledAPI {
   /// Reads all that a configuration names, and says what is wrong with the rest.
   static func all(
-    in configuration: Configuration, known: (RevisionDigest) -> (id: String, name: String)? = { _ in nil }
+    in node: CompiledNode, known: (RevisionDigest) -> (id: String, name: String)? = { _ in nil }
   ) -> (apis: [FiledAPI], refusals: [Refusal]) {
-    var apis: [FiledAPI] = []
-    var refusals: [Refusal] = []
+    let configuration = node.configuration
+    var (apis, refusals) = (node.stacks.apis, node.stacks.refusals)
     for (index, api) in configuration.apis.enumerated() {
       guard let settings = api.document else { continue }
       let place = "apis[\(index)]"
       do throws(Refusal) {
-        let filed = try FiledAPI(api, settings, at: place, in: configuration.places, known: known)
+        let filed = try FiledAPI(api, settings, at: place, in: node, known: known)
         if let other = apis.first(where: { $0.id == filed.id }) {
-          let fault = "the API has the id \"\(filed.id)\", as `\(other.source.place ?? "")` has; give it an `id` or a `name` of its own"
+          let fault =
+            "the API has the id \"\(filed.id)\", as `\(other.source.place ?? other.path)` has; give it an `id` or a `name` of its own"
           throw Refusal(path: filed.path, id: nil, fault: configuration.places.fault(place, fault), isUnreadable: false)
         }
         apis.append(filed)
@@ -74,16 +79,28 @@ extension FiledAPI {
   ///   - place: where the configuration gives it, `apis[0]`.
   ///   - known: the API that a revision was found to be before, which spares reading the document for its title.
   init(
-    _ api: Configuration.API, _ settings: Configuration.Document, at place: String, in places: ConfigurationPlaces,
+    _ api: Configuration.API, _ settings: Configuration.Document, at place: String, in node: CompiledNode,
     known: (RevisionDigest) -> (id: String, name: String)?
   ) throws(Refusal) {
     let told = settings.id ?? (api.name.isEmpty ? nil : FiledAPI.id(of: api.name))
     func refusal(_ fault: String) -> Refusal { Refusal(path: settings.path, id: told, fault: fault) }
-    var documents: [[UInt8]] = []
+    let places = node.configuration.places
+    var inputs = TemplateInputs(stackName: api.name.isEmpty ? "app" : api.name)
+    (inputs.region, inputs.account) = (node.configuration.executeAPI.region, node.configuration.executeAPI.account)
+    inputs.values = settings.values
+    inputs.addFunctionNames(Array(node.functions.local.keys) + node.functions.remote.keys)
+    var loaded: [LoadedDocument] = []
     for file in settings.files {
-      do throws(DefinitionFileFault) { documents.append(try DefinitionFile.bytes(of: file)) } catch {
+      do throws(DefinitionFileFault) { loaded.append(try DefinitionFile.load(file, inputs: inputs)) } catch {
         throw refusal(places.fault(error, settings.place(of: file, in: place)))
       }
+    }
+    let findings = loaded.flatMap(\.findings)
+    let fatal = findings.filter { $0.refusesDeployment(isTolerant: node.isTolerant) }
+    if !fatal.isEmpty { throw refusal(fatal.map(\.explanation).joined(separator: "\n")) }
+    let documents = loaded.map { $0.originalBytes ?? $0.document.root.serialized() }
+    if let large = documents.firstIndex(where: { $0.count > DefinitionDocument.bytesMax }) {
+      throw refusal("\(settings.files[large]): with its references it has more than \(DefinitionDocument.bytesMax) bytes")
     }
     let revision = Revision(settings: settings.portable, documents: documents)
     let bytes = revision.bytes
@@ -98,10 +115,7 @@ extension FiledAPI {
     } else if let known = known(digest) {
       (id, name) = (told ?? known.id, known.name)
     } else {
-      let read: DefinitionSource
-      do throws(DefinitionFileFault) {
-        read = try DefinitionFile.read(documents[0], file: path, api.flavour, settings.importBasePath)
-      } catch { throw refusal(places.fault(error, "\(place).openapi")) }
+      let read = DefinitionFile.imported(loaded[0].document, bytes: documents[0], api.flavour, settings.importBasePath)
       guard let definition = read.imported.definition else {
         throw refusal(read.imported.errors.map(\.description).joined(separator: "\n"))
       }
@@ -109,7 +123,10 @@ extension FiledAPI {
       name = definition.name
       id = told ?? FiledAPI.id(of: name)
     }
-    source = APISource(id: id, digest: digest, files: settings.files, place: place, first: first) { revision }
+    source = APISource(id: id, digest: digest, files: settings.files, place: place, documents: loaded.map(\.document), first: first) {
+      revision
+    }
+    warnings = findings.filter { $0.kind == .warning }.map(\.description)
   }
 
   /// The identifier of an API that is given none: ten digits of base 36.

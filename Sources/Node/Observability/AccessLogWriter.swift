@@ -11,6 +11,8 @@ public enum RequestLogKind: String, Sendable {
   case execution
   /// Spans on their way to a collector.
   case trace
+  /// The output of Lambda functions.
+  case function
 }
 
 /// Why a log of requests cannot be opened.

@@ -65,7 +65,7 @@ public struct OriginServer {
     return received > 1 ? 2 : 0
   }
 
-  private static func boundAddress(_ socket: Int32) throws(SystemFault) -> SocketAddress {
+  static func boundAddress(_ socket: Int32) throws(SystemFault) -> SocketAddress {
     var storage = sockaddr_storage()
     var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
     let answer = withUnsafeMutablePointer(to: &storage) { pointer in

@@ -10,15 +10,16 @@ import Runtime
 public enum Server {
   /// Serves until the master says otherwise.
   ///
-  /// - Parameter path: the configuration file.
+  /// - Parameter path: the configuration file; nil for the configuration that `tidegate dev` generates.
   /// - Returns: the exit code: 0 drained, 1 bad start, 3 requests were cut off at the drain's deadline.
-  public static func run(configuration path: String) -> Int32 {
+  public static func run(configuration path: String?) -> Int32 {
     TLSMemory.install()
     guard let link = MasterLink.fromEnvironment() else {
       FileHandle.standardError.write(Data("tidegate: `serve` is started by `tidegate run`, not by hand\n".utf8))
       return MasterExit.badStart
     }
-    let process = ServingProcess(link: link, path: path)
+    let process = ServingProcess(
+      link: link, path: path ?? DevProject.configurationName, dev: path == nil ? DevCommand.inheritedOptions() : nil)
     guard process.start() else { return MasterExit.badStart }
     return process.serve()
   }
@@ -29,7 +30,10 @@ final class ServingProcess {
   let link: MasterLink
   let path: String
   let log = NodeLog()
-  let compiler = SnapshotCompiler()
+  let compiler: SnapshotCompiler
+  let dev: DevSession?
+  /// The function code that each stored revision needs.
+  var revisionArchives: [RevisionDigest: [SHA256Digest]] = [:]
   let registry = MetricRegistry()
   let state: ServerState
   var control: WorkerThread!
@@ -67,7 +71,8 @@ final class ServingProcess {
   /// What access logs count in, one after the other.
   let logCells: [RequestLogKind: MetricCells] = [.access: MetricCells(), .execution: MetricCells(), .trace: MetricCells()]  // lookup only
 
-  init(link: MasterLink, path: String) {
+  init(link: MasterLink, path: String, dev options: DevOptions? = nil) {
+    compiler = SnapshotCompiler(development: options)
     self.link = link
     self.path = path
     engineMetrics = EngineMetrics(registry)
@@ -76,6 +81,8 @@ final class ServingProcess {
     limiters = NodeLimiters(registry, random: &random)
     lifecycle = LifecycleMetrics(registry)
     state = ServerState(masterPid: link.masterPid, log: log)
+    dev = options.map { [state, compiler] in DevSession($0, output: compiler.functions.log) { state.wish(.reload) } }
+    if dev != nil { log.set(level: .error) }
   }
 
   // MARK: starting
@@ -90,6 +97,7 @@ final class ServingProcess {
     let (attempt, loaded, adminSockets) = (start.attempt, start.loaded, sockets.removeLast())
     let (compiled, configuration) = (loaded.compiled, loaded.compiled.configuration)
     first = configuration
+    compiler.runningAdmin = configuration.admin
     log.set(level: configuration.log.level)
     link.data(path: configuration.node.data)
     do {
@@ -119,6 +127,8 @@ final class ServingProcess {
       report("\(error)")
       return false
     }
+    pruneFunctionCode()
+    dev?.reportServing(current)
     link.status("serving, revision \(revision)")
     log.info(
       "serving",
@@ -177,6 +187,7 @@ final class ServingProcess {
     traffic = TrafficRecorder(
       registry, meters, cells: workers.map { $0.worker.cells }, cache: cache, node: configuration.node.name, data: configuration.node.data,
       kept: TrafficRecorder.Kept(configuration.metrics), log: log)
+    compiler.functions.observer.target = traffic.functions
     export = MetricExport(
       configuration.metrics, traffic, cache, workers: workers.map(\.worker), node: configuration.node.name, log: log)
     (traffic.onLook, traffic.onEnd) = (export.turn, export.end)
@@ -220,9 +231,11 @@ final class ServingProcess {
     let (peers, offset) = (peers, peers == nil ? 0 : 1)
     let keys = keys.join(compiled.configuration)
     servedKeys = keys
-    let snapshot = compiled.snapshot(
+    compiler.functions.activate(compiled)
+    let gateway = compiled.snapshot(
       observer: observer, cache: cache, peers: peers?.value.links, answering: answers, limiters: limiters, meters: meters,
       keys: keys, revision: revision)
+    let snapshot = dev?.wrapping(gateway) ?? gateway
     export.use(compiled.configuration.metrics.cloudWatch, upstreams: snapshot.upstreams.map(\.name))
     collector.use(compiled.configuration.openTelemetry, upstreams: snapshot.upstreams.map(\.name))
     reports.use(compiled.configuration.openTelemetry)
@@ -246,7 +259,7 @@ final class ServingProcess {
     if let served { control.worker.post { RetiredSnapshot(served).wait(on: $0) } }
     served = snapshot
     current = compiled
-    state.published(compiled, snapshot.application as? GatewayApplication, keys: keys, revision: revision, upstreams: upstreams)
+    state.published(compiled, gateway.application as? GatewayApplication, keys: keys, revision: revision, upstreams: upstreams)
   }
 
   /// Has the workers serve by the API keys that there are now.
@@ -304,6 +317,7 @@ final class ServingProcess {
       case .reload?: reload(bySignal: true)
       case .reopen?:
         requestLogs.reopen()
+        compiler.functions.log.reopen()
         log.info("logs reopened")
       case .drain?: return drain()
       case .masterGone?: return MasterExit.failedCleanup
@@ -356,6 +370,7 @@ final class ServingProcess {
     requestLogs.traces?.close()
     reports.close()
     for worker in workers { worker.stop() }
+    compiler.functions.stop()
     if cluster != nil { purges.close() }
     cluster?.leave()
     cluster?.stop(on: control)
@@ -374,27 +389,5 @@ final class ServingProcess {
     let complete = !state.cutOff.load(ordering: .relaxed)
     if complete { log.info("drained") } else { log.warning("the drain's deadline passed; what still ran was cut off") }
     return complete ? MasterExit.ok : MasterExit.failedCleanup
-  }
-}
-
-/// What only the control worker's thread touches, carried through others.
-///
-/// SAFETY: (@unchecked Sendable) `value` is used on the control worker's thread only.
-final class ControlBox<Value>: @unchecked Sendable {
-  let value: Value
-  init(_ value: Value) { self.value = value }
-}
-
-/// Metrics of the serving process itself.
-struct LifecycleMetrics {
-  let reloads: CounterHandle
-  let reloadFailures: CounterHandle
-
-  init(_ registry: MetricRegistry) {
-    func counter(_ name: String, _ help: String) -> CounterHandle {
-      made { () throws(MetricError) in try registry.counter(name, help: help) }
-    }
-    reloads = counter("tidegate_reloads_total", "Configurations taken over by a reload.")
-    reloadFailures = counter("tidegate_reload_failures_total", "Reloads refused; the last good configuration served on.")
   }
 }

@@ -89,6 +89,7 @@ final class NodeAnswers: NodePeer {
   func answer(_ message: NodeMessage, about: String, body: [UInt8], _ completion: @escaping @Sendable (LocalResponse) -> Void) {
     switch message {
     case .revision: deployments.giveRevision(about, completion)
+    case .code: deployments.giveCode(about, completion)
     case .standing: deployments.tellStanding(since: about, completion)
     case .traffic: traffic.answer(about, completion)
     case .lastTraffic: traffic.keep(body, completion)

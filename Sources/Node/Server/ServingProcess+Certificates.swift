@@ -31,7 +31,7 @@ extension ServingProcess {
     if changed.isEmpty { return }
     let files = JSONValue.array(changed.map { .string($0) })
     var renewed: CompiledConfiguration = current
-    do throws(CompileFault) { renewed.node = try compiler.node(current.configuration) } catch {
+    do throws(CompileFault) { renewed.node = try compiler.node(current.node.configuration, codeOf: current.node) } catch {
       log.error(
         "cannot load the changed TLS files; still using the previous certificates; correct the files",
         ["files": files, "faults": .array(error.faults.map { .string($0) })])

@@ -76,10 +76,7 @@ extension ServingProcess {
 
   private func load(_ occasion: DeploymentOccasion, doubtsOthers: Bool = false) -> Attempt {
     let bytes: [UInt8]
-    switch NamedFile.read(path, bytesMax: Configuration.fileBytesMax) {
-    case .success(let read): bytes = read
-    case .failure(let refusal): return Attempt(faults: ["\(path): \(refusal.reason)"])
-    }
+    do throws(CompileFault) { bytes = try configurationText() } catch { return Attempt(faults: error.faults) }
     let result = Configuration.load(
       bytes: bytes, file: path, environment: ProcessInfo.processInfo.environment, checkRouteKeys: SnapshotCompiler.checkRouteKeys)
     var attempt = compile(result, occasion, doubtsOthers: doubtsOthers)
@@ -96,6 +93,7 @@ extension ServingProcess {
       let refusals = StoredFormat.refusals(in: configuration.node.data)
       guard refusals.isEmpty else { return Attempt(faults: refusals) }
       deployments = DeploymentService(configuration, log: log)
+      startFunctions(configuration)
     }
     do throws(CompileFault) {
       return Attempt(loaded: try settle(try compiler.node(configuration), occasion, doubtsOthers: doubtsOthers))
@@ -106,7 +104,7 @@ extension ServingProcess {
 
   /// Finds what can be served of what the files say and of what was deployed.
   private func settle(_ node: CompiledNode, _ occasion: DeploymentOccasion, doubtsOthers: Bool = false) throws(CompileFault) -> Loaded {
-    var plan = try deployments.plan(FiledAPI.all(in: node.configuration, known: deployments.known), occasion)
+    var plan = try deployments.plan(FiledAPI.all(in: node, known: deployments.known), occasion)
     if doubtsOthers { plan.doubtOthers() }
     let compiler = compiler
     let trial = try DeploymentTrial.settle(plan.wishes) { sources throws(CompileFault) in try compiler.compile(node, sources) }
@@ -139,10 +137,12 @@ extension ServingProcess {
     let isSame = loaded.trial.served == deployments.served
     _ = deployments.commit(loaded.plan, loaded.trial)
     if !isSame {
+      limiters.keepQuotas(of: loaded.compiled.configuration, log: log)
       publish(loaded.compiled)
       link.status("serving, revision \(revision)")
     }
     deployments.serves(loaded.plan, loaded.trial)
+    pruneFunctionCode()
   }
 
   // MARK: reloading
@@ -158,7 +158,9 @@ extension ServingProcess {
   /// Takes a changed file over, or says why not and goes on as before.
   func reload(bySignal: Bool = false) {
     let asked = state.takeReloads()
-    let attempt = load(asked.isForced ? .force : .reload)
+    let edits = dev?.watcher.beginReload()
+    defer { if let edits { dev?.watcher.endReload(edits) } }
+    let attempt = load(asked.isForced || dev != nil ? .force : .reload)
     guard let loaded = attempt.loaded else { return refuse(attempt.faults, asked) }
     let compiled = loaded.compiled
     let before = current.configuration
@@ -198,6 +200,7 @@ extension ServingProcess {
     let state = state
     // What is meant for another address, such as having no token, must not come to hold at this one.
     if after.admin.listen == first.admin.listen {
+      compiler.runningAdmin = after.admin
       control.worker.post { $0.adopt(state.adminSnapshot(compiled), listings: []) }
     } else {
       state.show(certificatesOf: compiled)
@@ -211,6 +214,8 @@ extension ServingProcess {
         try? peers.value.links.use(ring, cluster: name)
       }
     }
+    pruneFunctionCode()
+    dev?.reportServing(compiled)
     mainCells.add(lifecycle.reloads)
     link.status("serving, revision \(revision)")
     log.info("reloaded", ["revision": JSONValue(revision)])
@@ -239,6 +244,7 @@ extension ServingProcess {
       ("admin.listen, and with it all of admin", before.admin.listen != after.admin.listen),
       ("cluster.listen", before.cluster?.listen != after.cluster?.listen), ("cluster.name", before.cluster?.name != after.cluster?.name),
       ("cache.ram", before.cache.ramBytes != after.cache.ramBytes), ("cache.disk", before.cache.diskBytes != after.cache.diskBytes),
+      ("function_host.isolation", before.functions.isolation != after.functions.isolation),
       ("cache.disk_key", before.cache.diskKey != after.cache.diskKey),
       ("metrics", before.metrics != metrics), ("cluster.advertise", before.cluster?.advertise != after.cluster?.advertise),
     ]
@@ -265,6 +271,7 @@ extension ServingProcess {
   private func refuse(_ faults: [String], _ asked: ServerState.AskedReload) {
     mainCells.add(lifecycle.reloadFailures)
     for tell in asked.tell { tell(.refused(faults: faults)) }
+    if let dev { return dev.reportRefused(faults) }
     log.error("reload refused; the last good configuration serves on", ["faults": .array(faults.map { .string($0) })])
   }
 }

@@ -11,6 +11,11 @@ struct CompiledNode {
   let upstreams: [UpstreamOptions]
   let listeners: [ListenerOptions]
   let admin: ListenerOptions
+  let functions: FunctionTable
+  let stacks: FiledStacks
+  /// Under `tidegate dev`: routes that cannot be served answer 501, and one stage may be served at the root.
+  let isTolerant: Bool
+  let rootStage: String?
   var certificates: CertificateWatcher = CertificateWatcher()
 }
 
@@ -24,7 +29,8 @@ struct CompiledConfiguration {
   let limits: Limits
   let forwarding: ForwardingOptions
 
-  var configuration: Configuration { node.configuration }
+  /// The node's, with the keys and usage plans of deployed stacks.
+  var configuration: Configuration { node.configuration.including(deployments.resources) }
   var listeners: [ListenerOptions] { node.listeners }
   var admin: ListenerOptions { node.admin }
   /// The stages of each deployed API, by its identifier.
@@ -76,6 +82,15 @@ final class SnapshotCompiler {
   /// Contexts by settings and contents of the files that they name: an upstream that did not change keeps its connections.
   private var clients: [String: TLSClientContext] = [:]
   private var deployed: [CompiledAPI.Key: CompiledAPI] = [:]
+  let functions: FunctionService
+  private let rootStage: String?
+  /// The admin settings that the running listener uses. A new `admin.listen` and everything with it waits for a restart.
+  var runningAdmin: Configuration.Admin?
+
+  init(development: DevOptions? = nil) {
+    functions = FunctionService(development: development.map { .init(environment: $0.project.environment, callsAWS: $0.callsAWS) })
+    rootStage = development?.stage
+  }
 
   /// Judges the route keys of one API as the configuration loader asks.
   static func checkRouteKeys(_ keys: [String]) -> [(index: Int, reason: String)] {
@@ -91,7 +106,8 @@ final class SnapshotCompiler {
     return faults
   }
 
-  func node(_ configuration: Configuration) throws(CompileFault) -> CompiledNode {
+  /// - Parameter earlier: its templates and function code are used, instead of reading those files again.
+  func node(_ configuration: Configuration, codeOf earlier: CompiledNode? = nil) throws(CompileFault) -> CompiledNode {
     let certificates = CertificateWatcher(configuration)
     var upstreams: [UpstreamOptions] = []
     for upstream in configuration.upstreams { upstreams.append(try options(upstream, configuration)) }
@@ -101,20 +117,37 @@ final class SnapshotCompiler {
     let admin = ListenerOptions(
       address: configuration.admin.listen.description, port: configuration.admin.listen.port,
       tls: try compile(configuration.admin.tls, "admin"))
-    return CompiledNode(configuration: configuration, upstreams: upstreams, listeners: listeners, admin: admin, certificates: certificates)
+    if !configuration.functions.local.isEmpty { try requireAdminCredentials(configuration) }
+    let packager = functions.packager(for: configuration)
+    let table: FunctionTable = if let earlier { earlier.functions } else { try FunctionTable(configuration, packager: packager) }
+    return CompiledNode(
+      configuration: configuration, upstreams: upstreams, listeners: listeners, admin: admin, functions: table,
+      stacks: earlier?.stacks ?? FiledStacks(configuration, packager: packager, isTolerant: functions.isDevelopment),
+      isTolerant: functions.isDevelopment, rootStage: rootStage, certificates: certificates)
+  }
+
+  /// Functions can reach loopback, so an admin listener that asks for nothing would be open to them.
+  private func requireAdminCredentials(_ configuration: Configuration) throws(CompileFault) {
+    let needsRestart = runningAdmin.map { $0.listen != configuration.admin.listen && !$0.requiresCredentials } ?? false
+    guard needsRestart || !configuration.admin.requiresCredentials else { return }
+    throw CompileFault(
+      description: "admin.token: is required on a node that runs functions, because they can reach the admin listener; "
+        + (needsRestart ? "restart the node, since `admin.listen` has changed" : "add `admin: { token: \"${TIDEGATE_ADMIN_TOKEN}\" }`"))
   }
 
   /// What a configuration and the documents that it names come to by themselves.
   func compile(files configuration: Configuration) throws(CompileFault) -> CompiledConfiguration {
-    let files = FiledAPI.all(in: configuration)
+    let node = try node(configuration)
+    let files = FiledAPI.all(in: node)
     if !files.refusals.isEmpty { throw CompileFault(faults: files.refusals.map(\.fault)) }
-    return try compile(try node(configuration), files.apis.map(\.source))
+    return try compile(node, files.apis.map(\.source))
   }
 
   /// - Parameter sources: the revisions that are to be served.
   func compile(_ node: CompiledNode, _ sources: [APISource]) throws(CompileFault) -> CompiledConfiguration {
     let configuration = node.configuration
-    let deployments = try Deployments(configuration, sources, compiled: &deployed)
+    let deployments = try Deployments(node, sources, functions: functions, compiled: &deployed)
+    if !deployments.localFunctions.isEmpty { try requireAdminCredentials(configuration) }
     var upstreams = node.upstreams
     // Documents may name the same server, and what is measured may go to one place.
     var servers = deployments.servers

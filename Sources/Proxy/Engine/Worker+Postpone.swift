@@ -24,6 +24,19 @@ extension Worker {
   /// Nanoseconds. Whoever postpones a decision answers for itself long before.
   static let decisionPatience: UInt64 = 10_000_000_000
 
+  /// Like `decide`, but first moves the request to the snapshot that is current now. Only for a request that was postponed before its
+  /// application did anything else with it.
+  public func decideWithCurrentSnapshot(_ pending: PendingDecision, _ decide: (Application, RequestView) -> Step) {
+    self.decide(pending) { request in
+      let (old, current) = (request.exchange.pointee.snapshot!, live!)
+      request.exchange.pointee.snapshot = current
+      current.pointee.exchanges &+= 1
+      old.pointee.exchanges &-= 1
+      if old.pointee.exchanges == 0 && !old.pointee.isCurrent { releasesRetired = true }
+      return decide(current.pointee.application.takeUnretainedValue(), request)
+    }
+  }
+
   /// Decides on a request that was postponed; nothing where its client has gone.
   public func decide(_ pending: PendingDecision, _ decide: (RequestView) -> Step) {
     let x = pending.exchange

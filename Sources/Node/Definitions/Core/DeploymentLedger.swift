@@ -44,6 +44,9 @@ struct DeploymentLedger: Sendable, Equatable {
   /// Whose file this was.
   func id(ofPath path: String) -> String? { ids.first { apis[$0]?.path == path } }
 
+  /// The APIs that came from a file. A template can have several.
+  func ids(ofPath path: String) -> [String] { ids.filter { apis[$0]?.path == path } }
+
   // MARK: changes
 
   /// Takes in what the register says of a name.

@@ -47,23 +47,29 @@ struct RevisionDigest: Hashable, Comparable, Sendable, CustomStringConvertible {
 struct Revision: Sendable, Equatable {
   /// Of all its documents and settings together.
   static let bytesMax = 24 << 20
+  /// Version 2 adds `stack`. A revision without one is still written as version 1, so that it keeps its digest.
   private static let format: UInt8 = 1
+  private static let stackFormat: UInt8 = 2
 
   /// What the configuration gives for the API, as JSON, with the number of a document in the place of each file's name.
   let settings: String
   let documents: [[UInt8]]
+  /// For an API of a stack: the text of its `StackPart`.
+  let stack: String?
 
-  init(settings: String, documents: [[UInt8]]) {
+  init(settings: String, documents: [[UInt8]], stack: String? = nil) {
+    self.stack = stack
     self.settings = settings
     self.documents = documents
   }
 
   var bytes: [UInt8] {
     var writer = ByteWriter(reserving: documents.reduce(settings.utf8.count + 64) { $0 + $1.count })
-    writer.write(Revision.format)
+    writer.write(stack == nil ? Revision.format : Revision.stackFormat)
     writer.write(string: settings)
     writer.writeVarint(UInt64(documents.count))
     for document in documents { writer.writeLengthPrefixed(document) }
+    if let stack { writer.write(string: stack) }
     return writer.bytes
   }
 
@@ -73,14 +79,16 @@ struct Revision: Sendable, Equatable {
     let read = bytes.withUnsafeBytes { bytes in
       Result { () throws(ByteReadError) -> Revision in
         var reader = ByteReader(bytes)
-        guard try reader.readUInt8() == Revision.format else { throw .notAllowed(at: 0) }
+        let format = try reader.readUInt8()
+        guard format == Revision.format || format == Revision.stackFormat else { throw .notAllowed(at: 0) }
         let settings = try reader.readString(limit: Revision.bytesMax)
         let count = try reader.readVarint()
         guard count <= UInt64(reader.remaining) else { throw .overLimit(at: reader.position) }
         var documents: [[UInt8]] = []
         for _ in 0..<count { documents.append(Array(try reader.readLengthPrefixed(limit: Revision.bytesMax))) }
+        let stack = format == Revision.stackFormat ? try reader.readString(limit: Revision.bytesMax) : nil
         try reader.expectEnd()
-        return Revision(settings: settings, documents: documents)
+        return Revision(settings: settings, documents: documents, stack: stack)
       }
     }
     self = try read.get()

@@ -1,0 +1,72 @@
+// The settings of functions and stacks as values.
+import APIModel
+import AWSWire
+
+extension Configuration {
+  public struct FunctionSettings: Sendable, Equatable {
+    public enum Isolation: String, Sendable { case bubblewrap, none }
+
+    /// Functions that run on this node, in the order of the file.
+    public var local: [FunctionDefinition]
+    /// Functions at AWS, by the name that definitions use for them.
+    public var remote: [String: FunctionReference]
+    public var isolation: Isolation
+    /// A file, `stdout` or a syslog address. Nil if function logs are off.
+    public var log: String?
+  }
+
+  public struct Stack: Sendable, Equatable {
+    public struct Concurrency: Sendable, Equatable {
+      public var min: Int
+      public var max: Int
+      public var queue: Int
+    }
+
+    public struct Function: Sendable, Equatable {
+      public var code: String?
+      public var command: [String]?
+      public var concurrency: Concurrency?
+    }
+
+    public struct API: Sendable, Equatable {
+      public var name: String?
+      public var hosts: [String]?
+    }
+
+    public var name: String
+    public var template: String
+    public var parameters: [String: String] = [:]
+    public var values: [String: String] = [:]
+    /// By logical id.
+    public var functions: [String: Function] = [:]
+    public var apis: [String: API] = [:]
+  }
+}
+
+extension Configuration.Stack {
+  /// The name of a stack that is given none: the template's file name, or its folder if the file has a conventional name.
+  ///
+  /// - Parameter path: relative to the configuration file, so that all nodes derive the same name.
+  static func defaultName(forTemplate path: String) -> String {
+    let generic: Set<Substring> = ["", "template", "cdk", "build", "cloudformation-template-update-stack"]
+    let stems: [Substring] = path.split(separator: "/").map { $0.prefix { $0 != "." } }
+    return stems.last { !generic.contains($0) }.map { plainName(String($0)) } ?? "app"
+  }
+
+  /// `text` as a valid name: at most 64 letters, digits, `-`, `_` and `.`.
+  static func plainName(_ text: String) -> String {
+    let characters: [Character] = text.prefix(64).map { $0.isASCII && ($0.isLetter || $0.isNumber || "_.".contains($0)) ? $0 : "-" }
+    return characters.isEmpty ? "-" : String(characters)
+  }
+}
+
+extension FunctionDefinition {
+  mutating func apply(_ concurrency: Configuration.Stack.Concurrency) {
+    (concurrencyMin, concurrencyMax, queueMax) = (concurrency.min, concurrency.max, concurrency.queue)
+  }
+}
+
+extension Configuration.Admin {
+  /// Whether a process on this machine needs a secret to use the admin listener.
+  var requiresCredentials: Bool { token != nil || tls?.clientMode == .required }
+}

@@ -1,0 +1,66 @@
+// The configuration keys for functions and stacks.
+
+extension ConfigurationTable {
+  static let function = SectionTable(
+    name: "functions", doc: "A Lambda function. It runs on this node, or at AWS if `remote` is set.",
+    keys: [
+      .optional("runtime", .text(.nonEmpty), "`nodejs20.x`, `python3.11`, `provided.al2023` and the like. Other runtimes need `command`."),
+      .optional("code", .text(.path), "A folder or a zip file, at most 250MiB unpacked. A reload picks up changes."),
+      .optional("inline", .text(.nonEmpty), "The source of the handler's module, instead of `code`. Write `$$` for a dollar sign."),
+      .optional("handler", .text(.nonEmpty), "The module and the function that handles events: `index.handler`."),
+      .optional("command", .list(.text(.any), atLeast: 1), "A program that implements the Lambda Runtime API, and its arguments."),
+      .init("layers", .list(.text(.path), atLeast: 0), "[]", "Up to five folders or zip files, unpacked in order into `/opt`."),
+      .init("environment", .map(keys: .nonEmpty, .text(.any)), "{}", secret: true, "Environment variables. None is inherited."),
+      .init("timeout", .duration(zero: nil), "3s", "How long a call may run, at most 15m."),
+      .init("memory", .size(zero: nil), "128MiB", "A process that uses more memory is stopped."),
+      .init("scratch", .size(zero: nil), "512MiB", "The size of the function's `/tmp`."),
+      .init("concurrency", .section(concurrency), "{}", "How many processes run on this node."),
+      .init("idle", .duration(zero: nil), "5m", "How long a process above `concurrency.min` may be idle before it is stopped."),
+      .init("log_format", .choice(["text", "json"]), "text", "Lambda's log format."),
+      .optional("remote", .text(.nonEmpty), "The ARN of a function at AWS. It is called with the node's AWS credentials."),
+    ])
+
+  static let concurrency = SectionTable(
+    name: "concurrency", doc: "The processes of a function on one node. A process handles one call at a time.",
+    keys: [
+      .init("min", .integer(0...1000), "0", "Processes that are started in advance and never expire."),
+      .init("max", .integer(0...1000), "10", "The highest number of processes. 0 throttles every call."),
+      .init("queue", .integer(0...100_000), "1000", "Calls that may wait for a process. Further calls get 429."),
+    ])
+
+  static let functionHost = SectionTable(
+    name: "function_host", doc: "How this node runs functions.",
+    keys: [
+      .init(
+        "isolation", .choice(["bubblewrap", "none"]), "bubblewrap",
+        "With `none`, functions run as the node's user and can read its data and configuration. A change needs a restart.")
+    ])
+
+  static let stack = SectionTable(
+    name: "stacks[]", doc: "A SAM or CloudFormation template. A reload deploys its APIs and functions on all nodes of the cluster.",
+    keys: [
+      .required("template", .text(.path), "The template, in YAML or JSON, or a `cdk.out` folder with one stack."),
+      .optional("name", .text(.name), "`AWS::StackName`, from which API ids are derived. By default it comes from the template's path."),
+      .init("parameters", .map(keys: .nonEmpty, .text(.any)), "{}", secret: true, "Values for the template's `Parameters`."),
+      .init("values", .map(keys: .nonEmpty, .text(.any)), "{}", secret: true, "The values that `tidegate import` lists as missing."),
+      .init("functions", .map(keys: .nonEmpty, .section(stackFunction)), "{}", "Settings for single functions, by logical id."),
+      .init("apis", .map(keys: .nonEmpty, .section(stackAPI)), "{}", "Settings for single APIs, by logical id."),
+    ])
+
+  static let stackFunction = SectionTable(
+    name: "functions of a stack", doc: "Settings that replace or complete those of a function in a template.",
+    keys: [
+      .optional("code", .text(.path), "A folder or a zip file, instead of the location in the template."),
+      .optional("command", .list(.text(.any), atLeast: 1), "The program that starts a Java, .NET, Ruby or image function."),
+      .optional("concurrency", .section(concurrency), "How many processes run on each node, instead of what the template says."),
+    ])
+
+  static let stackAPI = SectionTable(
+    name: "apis of a stack", doc: "Settings that a template cannot express for an API.",
+    keys: [
+      .optional("name", .text(.name), "The name in logs, metrics and `listeners[].api`, instead of the name in the template."),
+      .optional(
+        "hosts", .list(.text(.hostPattern), atLeast: 1),
+        "Hosts that serve the API, besides `ID.execute-api.localhost`. The only API of a configuration answers on every host."),
+    ])
+}

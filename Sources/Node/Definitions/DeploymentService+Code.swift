@@ -1,0 +1,95 @@
+// Transfers the function code of revisions between nodes, over the peer link, in pieces.
+import Cache
+import Dispatch
+import Functions
+import Gateway
+import Proxy
+import Runtime
+
+extension DeploymentService {
+  fileprivate static let pieceBytes: Int = 4 << 20
+
+  /// Responds with one piece of an archive. A piece shorter than `pieceBytes` is the last.
+  ///
+  /// - Parameter request: `DIGEST/OFFSET`.
+  func giveCode(_ request: String, _ completion: @escaping @Sendable (LocalResponse) -> Void) {
+    let parts: [Substring] = request.split(separator: "/")
+    guard parts.count == 2, let digest = SHA256Digest(hex: String(parts[0])), let offset = UInt32(parts[1]) else {
+      return completion(LocalResponse(status: 400))
+    }
+    queue.async { [code] in
+      let piece: [UInt8]? = code.read(digest, offset: Int(offset), count: DeploymentService.pieceBytes)
+      completion(piece.map { LocalResponse(status: 200, body: $0) } ?? LocalResponse(status: 404))
+    }
+  }
+
+  /// Fetches the archives of a revision that this node does not have yet. Call it on `queue`, where `completion` runs too.
+  ///
+  /// - Parameter completion: receives whether all archives are now stored.
+  func fetchCode(of revision: [UInt8], from node: CacheMember, completion: @escaping @Sendable (Bool) -> Void) {
+    CodeTransfer(self, archives: (try? Revision(revision))?.archives ?? [], from: node, completion: completion).advance()
+  }
+
+  /// The archives that stored revisions need. Nil while a revision is being fetched, or if one cannot be read.
+  ///
+  /// - Parameter known: the archives of each revision, kept by the caller so that a revision is read only once.
+  func neededArchives(known: inout [RevisionDigest: [SHA256Digest]]) -> Set<SHA256Digest>? {
+    guard let revisions = state.withLock({ $0.fetching.isEmpty ? $0.ledger.revisions : nil }) else { return nil }
+    known = known.filter { revisions.contains($0.key) }
+    for digest in revisions where known[digest] == nil {
+      guard let revision = store.revision(digest) else { return nil }
+      known[digest] = revision.archives
+    }
+    return Set(known.values.joined())
+  }
+}
+
+/// The download of some archives from one node.
+///
+/// SAFETY: (@unchecked Sendable) it is used only on the deployment service's queue.
+private final class CodeTransfer: @unchecked Sendable {
+  private static let pieceTimeout: UInt64 = 30_000_000_000
+
+  private let service: DeploymentService
+  private let node: CacheMember
+  private let completion: @Sendable (Bool) -> Void
+  private var archives: [SHA256Digest]
+  private var download: CodeStore.Download?
+
+  init(_ service: DeploymentService, archives: [SHA256Digest], from node: CacheMember, completion: @escaping @Sendable (Bool) -> Void) {
+    self.service = service
+    self.archives = archives
+    self.node = node
+    self.completion = completion
+  }
+
+  /// Requests the next piece, or completes.
+  func advance() {
+    while download == nil, let last = archives.last, service.code.contains(last) { archives.removeLast() }
+    guard let digest = archives.last else { return completion(true) }
+    let about: String = "\(digest)/\(download?.offset ?? 0)"
+    service.cache.ask(node, .code, about: about, bytesMax: DeploymentService.pieceBytes, within: CodeTransfer.pieceTimeout) { response in
+      self.service.queue.async { [self] in
+        guard let response, response.status == 200 else { return completion(false) }
+        receive(response.body, of: digest)
+      }
+    }
+  }
+
+  private func receive(_ piece: [UInt8], of digest: SHA256Digest) {
+    do throws(CodeError) {
+      if download == nil { download = try CodeStore.Download(digest, into: service.code) }
+      try download?.append(piece)
+      if piece.count < DeploymentService.pieceBytes {
+        try download?.finish()
+        download = nil
+      }
+    } catch {
+      service.log.error(
+        "cannot store function code from another node; still serving the previous revision and trying again",
+        ["reason": .string(error.description)])
+      return completion(false)
+    }
+    advance()
+  }
+}

@@ -1,0 +1,42 @@
+// Wraps the gateway under `tidegate dev`: a request waits until earlier edits are served, and is printed when it ends.
+import Proxy
+import Runtime
+
+/// SAFETY: (@unchecked Sendable) all properties are constant, and each is safe to use from any thread.
+final class DevApplication: Application, @unchecked Sendable {
+  private let gateway: Application
+  private let watcher: ProjectWatcher
+  private let log: FunctionLog
+
+  init(_ gateway: Application, watcher: ProjectWatcher, log: FunctionLog) {
+    self.gateway = gateway
+    self.watcher = watcher
+    self.log = log
+    super.init()
+  }
+
+  override func decide(_ request: RequestView) -> Step {
+    let isCurrent: Bool = watcher.isCurrent {
+      let (pending, worker): (PendingDecision, Worker) = (request.postpone(), request.worker)
+      return { worker.post { $0.decideWithCurrentSnapshot(pending) { (($0 as? DevApplication)?.gateway ?? $0).decide($1) } } }
+    }
+    return isCurrent ? gateway.decide(request) : .held
+  }
+
+  override func finished(_ exchange: ExchangeRef, _ worker: Worker) {
+    let status: String = exchange.pointee.status == 0 ? "aborted" : String(exchange.pointee.status)
+    log.write("\(exchange.methodName.text) \(exchange.path.text)\(exchange.query.text) \(status) \(exchange.elapsed / 1_000_000) ms")
+    gateway.finished(exchange, worker)
+  }
+
+  override func routeName(_ route: Int32) -> String { gateway.routeName(route) }
+  override func routeText(_ route: Int32) -> ByteView { gateway.routeText(route) }
+  override func callerName(_ caller: Int32) -> String { gateway.callerName(caller) }
+  override func writeLogLine(_ exchange: ExchangeRef, to line: inout TextBuffer) -> Bool { gateway.writeLogLine(exchange, to: &line) }
+  override func executionLines(_ exchange: ExchangeRef) -> [UInt8]? { gateway.executionLines(exchange) }
+  override func handle(_ request: LocalRequest, _ reply: LocalReply) { gateway.handle(request, reply) }
+
+  override func responding(_ exchange: ExchangeRef, _ response: ByteView, status: Int, _ worker: Worker) {
+    gateway.responding(exchange, response, status: status, worker)
+  }
+}

@@ -1,0 +1,69 @@
+// `tidegate dev`: runs a node with a generated configuration and a temporary data folder.
+import Foundation
+import Runtime
+
+public enum DevCommand {
+  /// The serving process reads its options from this variable, because a command line is visible to other users.
+  private static let variable: String = "TIDEGATE_DEV_OPTIONS"
+
+  /// Serves until a signal arrives. Call it on the main thread before other threads exist.
+  ///
+  /// - Returns: the exit code of `tidegate run`.
+  public static func run(_ given: DevOptions) -> Int32 {
+    var options: DevOptions = given
+    options.file = given.file ?? ProjectOptions.conventionalFile
+    guard options.file != nil else {
+      return refuse("found no template or OpenAPI document in this folder; name one: `tidegate dev path/to/template.yaml`")
+    }
+    do throws(Quantities.Refusal) { options.listen = try address(given.listen).description } catch {
+      return refuse("--listen \(Shown.text(given.listen)): \(error.reason)")
+    }
+    guard let folder = TemporaryFolder(prefix: "tidegate-dev") else {
+      return refuse("cannot create a temporary folder: \(String(cString: strerror(errno))); set TMPDIR to a writable folder")
+    }
+    (options.dataFolder, options.adminPort) = (folder.path, freePort(on: "127.0.0.1"))
+    guard let encoded = try? JSONEncoder().encode(options) else { return refuse("the options are not valid text") }
+    setenv(variable, String(decoding: encoded, as: UTF8.self), 1)
+    return withExtendedLifetime(folder) { Master.run(arguments: ["--development"]) }
+  }
+
+  /// The options that `run` passed to the serving process.
+  static func inheritedOptions() -> DevOptions? {
+    guard let text = getenv(variable) else { return nil }
+    return try? JSONDecoder().decode(DevOptions.self, from: Data(String(cString: text).utf8))
+  }
+
+  /// Accepts a port alone, `localhost`, and port 0 for any free port.
+  private static func address(_ text: String) throws(Quantities.Refusal) -> HostPort {
+    let full: String = text.allSatisfy(\.isNumber) ? "127.0.0.1:" + text : text.hasPrefix(":") ? "127.0.0.1" + text : text
+    if let refusal = TextForm.listenAddress.refusal(of: full) { throw refusal }
+    let parsed: HostPort = try HostPort.parse(full, portMin: 0)
+    let host: String = parsed.host == "localhost" ? "127.0.0.1" : parsed.host
+    return HostPort(host: host, port: parsed.port == 0 ? freePort(on: host) : parsed.port)
+  }
+
+  /// A port that the kernel considers free right now, or 0.
+  private static func freePort(on host: String) -> UInt16 {
+    let keeper = SocketKeeper()
+    guard let socket = try? keeper.listen(HostPort(host: host, port: 0).description, count: 1).first else { return 0 }
+    return withExtendedLifetime(keeper) { (try? OriginServer.boundAddress(socket))?.port ?? 0 }
+  }
+
+  private static func refuse(_ reason: String) -> Int32 {
+    NodeCommands.complain("tidegate: \(reason)")
+    return MasterExit.badStart
+  }
+}
+
+/// A private folder that is deleted with this object.
+final class TemporaryFolder {
+  let path: String
+
+  init?(prefix: String) {
+    var name: [CChar] = Array((NSTemporaryDirectory() + prefix + "-XXXXXX").utf8CString)
+    guard mkdtemp(&name) != nil else { return nil }
+    path = String(decoding: name.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
+  }
+
+  deinit { try? FileManager.default.removeItem(atPath: path) }
+}

@@ -1,0 +1,80 @@
+// The state of `tidegate dev` in the serving process: it supplies the configuration and prints what is served.
+import Gateway
+import Proxy
+import Runtime
+
+/// Confined to the main thread.
+final class DevSession {
+  let options: DevOptions
+  let watcher: ProjectWatcher
+  private let output: FunctionLog
+  private let adminToken: String = (0..<2).map { _ in String(UInt64.random(in: (1 << 60)...(.max)), radix: 36) }.joined()
+  private var notices: [String] = []
+  /// What was printed last, so that an edit to code does not print all routes again.
+  private var summary: [String] = []
+  private var lastFaults: [String] = []
+
+  init(_ options: DevOptions, output: FunctionLog, reload: @escaping @Sendable () -> Void) {
+    self.options = options
+    self.output = output
+    watcher = ProjectWatcher(reload: reload)
+  }
+
+  /// Reads the project, starts to watch its files, and returns the configuration that serves it.
+  func configuration() throws(CompileFault) -> [UInt8] {
+    let project = DevProject(options, adminToken: adminToken)
+    watcher.watch(project.paths)
+    guard project.faults.isEmpty else { throw CompileFault(faults: project.faults) }
+    notices = project.notices
+    return project.configuration
+  }
+
+  /// The snapshot with its application wrapped in a `DevApplication`.
+  func wrapping(_ snapshot: Snapshot) -> Snapshot {
+    Snapshot(
+      application: DevApplication(snapshot.application, watcher: watcher, log: output), upstreams: snapshot.upstreams,
+      listeners: snapshot.listeners, limits: snapshot.limits, forwarding: snapshot.forwarding, revision: snapshot.revision)
+  }
+
+  func reportServing(_ compiled: CompiledConfiguration) {
+    let lines: [String] = compiled.deployments.warnings.map { "warning: \($0)" } + notices + routes(compiled)
+    defer { (summary, lastFaults) = (lines, []) }
+    if lines == summary {
+      if !lastFaults.isEmpty { output.write("The errors are fixed; serving the current files.") }
+      return
+    }
+    for line in lines + [""] { output.write(line) }
+    guard summary.isEmpty else { return }
+    output.write("Web page: http://127.0.0.1:\(options.adminPort)/ui (any user name, password \(adminToken))")
+    output.write("Ready. Edits apply to the next request. Press Ctrl-C to stop.")
+  }
+
+  func reportRefused(_ faults: [String]) {
+    guard faults != lastFaults else { return }
+    lastFaults = faults
+    for fault in faults { output.write("error: \(fault)") }
+    output.write("The edit was not applied; still serving the previous version.")
+  }
+
+  private func routes(_ compiled: CompiledConfiguration) -> [String] {
+    compiled.configuration.listeners.flatMap { listener -> [String] in
+      guard let api = compiled.deployments.apis.first(where: { $0.stages[0].plan.identity.apiID == listener.api }) else { return [] }
+      return api.stages.flatMap { stage -> [String] in
+        let name: String = stage.plan.identity.stage
+        let base: String = "http://\(listener.address)" + (name == "$default" || name == options.stage ? "" : "/\(name)")
+        let heading: String = "\(api.name) (\(stage.plan.kind == .rest ? "REST" : "HTTP") API, stage \(name))"
+        return ["", heading] + DevSession.table(stage.plan.operations.map(\.summary), base: base)
+      }
+    }
+  }
+
+  private static func table(_ routes: [RouteSummary], base: String) -> [String] {
+    let rows: [(method: String, url: String, target: String)] = routes.map { route in
+      let path: String = route.path == "$default" ? "/*" : route.path
+      return (route.method, base + path, route.unavailableReason.map { "501: \($0)" } ?? route.integration)
+    }
+    let width: Int = min(rows.map(\.url.count).max() ?? 0, 70)
+    func padded(_ text: String, _ width: Int) -> String { text + String(repeating: " ", count: max(0, width - text.count)) }
+    return rows.isEmpty ? ["  no routes"] : rows.map { "  \(padded($0.method, 7)) \(padded($0.url, width))  \($0.target)" }
+  }
+}

@@ -1,0 +1,120 @@
+// Notices edits to a project's files with inotify, and holds requests back until those edits are served.
+import Foundation
+import Functions
+import Runtime
+
+/// Counts changes to files. The kernel queues an event before the edit's system call returns, so a request that was sent after an edit
+/// always finds that event.
+final class ProjectWatcher: Sendable {
+  private struct State {
+    /// By watch descriptor: the names that matter in that folder, or nil for all.
+    var filters: [Int32: Set<String>?] = [:]
+    var changes: UInt64 = 0
+    var served: UInt64 = 0
+    /// Some folder could not be watched, so every request has to look at the files.
+    var isIncomplete: Bool = false
+    var waiting: [(changes: UInt64, resume: @Sendable () -> Void)] = []
+  }
+
+  private static let events = UInt32(IN_MODIFY | IN_ATTRIB | IN_CREATE | IN_DELETE | IN_MOVED_FROM | IN_MOVED_TO | IN_DELETE_SELF)
+  /// An editor or a build tool writes several times in a row. Without a request, a reload waits this long for the rest.
+  private static let settleSeconds: TimeInterval = 0.15
+
+  private let descriptor: Int32 = inotify_init1(Int32(IN_NONBLOCK | IN_CLOEXEC))
+  private let state = Locked(State())
+  private let reload: @Sendable () -> Void
+
+  /// - Parameter reload: asks the main thread to call `beginReload`, read the files, and call `endReload`.
+  init(reload: @escaping @Sendable () -> Void) {
+    self.reload = reload
+    guard descriptor >= 0 else { return }
+    Thread.detachNewThread { [self] in
+      while true {
+        var watched = pollfd(fd: descriptor, events: Int16(POLLIN), revents: 0)
+        guard poll(&watched, 1, -1) > 0 else { continue }
+        Thread.sleep(forTimeInterval: ProjectWatcher.settleSeconds)
+        if state.withLock({ countChanges(&$0) }) { reload() }
+      }
+    }
+  }
+
+  /// Watches files, folders with everything below them, and paths that do not exist yet.
+  func watch(_ paths: [String]) {
+    for path in Set(paths) {
+      let url: URL = URL(fileURLWithPath: path).standardizedFileURL
+      for var entry in Set([url, url.resolvingSymlinksInPath()]) {
+        while entry.path != "/" && !FunctionPackager.isFolder(entry.deletingLastPathComponent().path) { entry.deleteLastPathComponent() }
+        add(entry.deletingLastPathComponent().path, name: entry.lastPathComponent)
+      }
+      guard FunctionPackager.isFolder(path) else { continue }
+      add(path, name: nil)
+      for entry in (try? FunctionPackager.workingCopy(path))?.entries ?? [] {
+        if case .folder = entry.kind { add(path + "/" + entry.path, name: nil) }
+      }
+    }
+  }
+
+  private func add(_ folder: String, name: String?) {
+    state.withLock { state in
+      let watch: Int32 = inotify_add_watch(descriptor, folder, ProjectWatcher.events)
+      guard watch >= 0 else {
+        state.isIncomplete = state.isIncomplete || errno != ENOENT
+        return
+      }
+      let known: Set<String>? = state.filters[watch] ?? .some([])
+      state.filters.updateValue(name.flatMap { known?.union([$0]) }, forKey: watch)
+    }
+  }
+
+  /// Whether everything that was edited so far is served. If not, `resume` is called, on another thread, as soon as it is.
+  func isCurrent(otherwise resume: () -> @Sendable () -> Void) -> Bool {
+    let (isCurrent, isNews): (Bool, Bool) = state.withLock { state in
+      if state.isIncomplete { state.changes += 1 }
+      let isNews: Bool = countChanges(&state) || state.isIncomplete
+      if state.changes != state.served { state.waiting.append((state.changes, resume())) }
+      return (state.changes == state.served, isNews)
+    }
+    if isNews { reload() }
+    return isCurrent
+  }
+
+  /// - Returns: the argument for `endReload`.
+  func beginReload() -> UInt64 {
+    state.withLock { state in
+      _ = countChanges(&state)
+      return state.changes
+    }
+  }
+
+  /// Releases the requests that waited for this reload, whether it succeeded or not.
+  func endReload(_ changes: UInt64) {
+    let due: [@Sendable () -> Void] = state.withLock { state in
+      state.served = changes
+      defer { state.waiting.removeAll { $0.changes <= changes } }
+      return state.waiting.filter { $0.changes <= changes }.map(\.resume)
+    }
+    for resume in due { resume() }
+  }
+
+  /// Reads the queued events, and returns whether one of them matters.
+  private func countChanges(_ state: inout State) -> Bool {
+    var buffer = [UInt8](repeating: 0, count: 8192)
+    var matters: Bool = false
+    while case let count = read(descriptor, &buffer, buffer.count), count > 0 {
+      var offset: Int = 0
+      while offset < count {
+        // SAFETY: the kernel returns whole events: a header of 16 bytes, then a name of the length that the header gives.
+        let (watch, length): (Int32, UInt32) = buffer.withUnsafeBytes {
+          ($0.loadUnaligned(fromByteOffset: offset, as: Int32.self), $0.loadUnaligned(fromByteOffset: offset + 12, as: UInt32.self))
+        }
+        let name = String(decoding: buffer[(offset + 16)..<(offset + 16 + Int(length))].prefix { $0 != 0 }, as: UTF8.self)
+        offset += 16 + Int(length)
+        // An overflow of the queue has no name and no known watch, so it counts as a change.
+        let names: Set<String>? = state.filters[watch] ?? nil
+        matters = matters || name.isEmpty || (names?.contains(name) ?? !FunctionPackager.isNoise(name))
+      }
+    }
+    if matters { state.changes += 1 }
+    return matters
+  }
+}

@@ -1,0 +1,105 @@
+// Writes the log lines of functions to a file, standard output or syslog, without ever blocking the thread that reports them.
+import Dispatch
+import Foundation
+import Runtime
+
+/// A bounded buffer in front of a `LineSink`. When the reader falls behind, lines are dropped and a line says how many.
+///
+/// SAFETY: (@unchecked Sendable) `sink` and `unsent` are used only on `queue`; everything else is behind `state`'s lock.
+final class FunctionLog: @unchecked Sendable {
+  private struct State {
+    var pending: [UInt8] = []
+    var dropped: Int = 0
+    var isScheduled: Bool = false
+  }
+
+  private static let bufferBytesMax: Int = 4 << 20
+  /// Lines are collected for this long, so that a busy function costs one write for many lines.
+  private static let batchInterval: DispatchTimeInterval = .milliseconds(20)
+
+  private let state = Locked(State())
+  private let queue = DispatchQueue(label: "function-log")
+  private var sink: (any LineSink)?
+  private var unsent: ArraySlice<UInt8> = []
+
+  /// Sends all further lines to `sink`. Nil discards them.
+  func use(_ sink: (any LineSink)?) {
+    queue.sync {
+      flush()
+      self.sink = sink
+    }
+  }
+
+  func reopen() { queue.async { [self] in try? sink?.reopen() } }
+
+  /// Adds a line that starts with the function's name. Lambda's runtimes separate the lines of one message with carriage returns.
+  func write(function: String, _ line: String) {
+    guard line.utf8.contains(0x0D) else { return write("[\(function)] \(line)") }
+    for (index, part) in line.utf8.split(separator: 0x0D).enumerated() {
+      write("[\(function)] \(index == 0 ? "" : "  ")\(String(decoding: part, as: UTF8.self))")
+    }
+  }
+
+  /// Adds one line. Control characters other than tabs are replaced, so that a function's output cannot fake or hide other lines.
+  func write(_ line: String) {
+    let schedules: Bool = state.withLock { state in
+      guard state.pending.count < FunctionLog.bufferBytesMax else {
+        state.dropped += 1
+        return false
+      }
+      let start: Int = state.pending.count
+      state.pending += line.utf8
+      for index in start..<state.pending.count where state.pending[index] < 0x20 && state.pending[index] != 0x09 {
+        state.pending[index] = 0x20
+      }
+      state.pending.append(0x0A)
+      defer { state.isScheduled = true }
+      return !state.isScheduled
+    }
+    if schedules { schedule() }
+  }
+
+  /// Writes what the reader accepts now.
+  func close() {
+    queue.sync {
+      flush()
+      sink?.end()
+    }
+  }
+
+  private func schedule() {
+    queue.asyncAfter(deadline: .now() + FunctionLog.batchInterval) { [self] in
+      flush()
+      let isDone: Bool = state.withLock { state in
+        state.isScheduled = !unsent.isEmpty || !state.pending.isEmpty
+        return !state.isScheduled
+      }
+      if !isDone { schedule() }
+    }
+  }
+
+  private func flush() {
+    guard sendUnsent() else { return }
+    unsent = state.withLock { state in
+      if state.dropped > 0 { state.pending += "[tidegate] dropped \(state.dropped) log lines because the reader is too slow\n".utf8 }
+      defer { (state.pending, state.dropped) = ([], 0) }
+      return state.pending[...]
+    }
+    _ = sendUnsent()
+  }
+
+  /// - Returns: whether the sink has taken everything.
+  private func sendUnsent() -> Bool {
+    while !unsent.isEmpty {
+      let outcome: LineOutcome? = unsent.withUnsafeBufferPointer { sink?.write($0, UnsafeBufferPointer(start: nil, count: 0)) }
+      switch outcome {
+      case nil: unsent = []
+      case .taken(let count, _)?, .refused(let count, _, _)?, .enough(let count)?:
+        if count == 0 { return false }
+        unsent = unsent.dropFirst(count)
+      case .busy?, .failed?: return false
+      }
+    }
+    return true
+  }
+}

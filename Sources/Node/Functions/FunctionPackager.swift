@@ -1,0 +1,61 @@
+// Turns the code locations of a function into archives of the code store.
+import APIModel
+import Foundation
+import Functions
+import Runtime
+
+struct FunctionPackager {
+  /// Nil only checks the code, for commands that must not write to the node's data folder.
+  var store: CodeStore?
+  /// Whether a code folder is used where it is. Layers, zip files and inline code always go through the store.
+  var usesWorkingCopies: Bool = false
+  /// Files and folders that are left out of packages, because a function must not read them.
+  var excluded: [String] = []
+
+  /// Problems with the code become blockers of the result.
+  func package(_ definition: FunctionDefinition, blockers: [String] = []) -> PackagedFunction {
+    var function = PackagedFunction(definition)
+    function.blockers = blockers
+    guard blockers.isEmpty else { return function }
+    var size = CodeSize()
+    do throws(CodeError) {
+      if usesWorkingCopies, case .path(let path)? = definition.code, FunctionPackager.isFolder(path) {
+        let folder: String = URL(fileURLWithPath: path).resolvingSymlinksInPath().path
+        function.workingCopy = .init(folder: folder, fingerprint: String(try FunctionPackager.workingCopy(folder).fingerprint, radix: 16))
+      } else if let code = definition.code {
+        function.code = try archive(code, of: definition, &size)
+      }
+      for layer in definition.layers { if let digest = try archive(layer, of: definition, &size) { function.layers.append(digest) } }
+    } catch { function.blockers = [error.description] }
+    return function
+  }
+
+  private func archive(
+    _ code: FunctionDefinition.Code, of definition: FunctionDefinition, _ size: inout CodeSize
+  ) throws(CodeError) -> SHA256Digest? {
+    let source = try CodeSource(code, of: definition, excluded: excluded, size: &size)
+    return try store?.add(source)
+  }
+
+  static func isFolder(_ path: String) -> Bool {
+    var status = stat()
+    return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
+  }
+
+  /// The files of a folder whose changes restart a function. Logs are left out, above all this process's own output.
+  static func workingCopy(_ folder: String) throws(CodeError) -> CodeFolder {
+    let outputs: [stat] = [STDOUT_FILENO, STDERR_FILENO].compactMap { descriptor in
+      var status = stat()
+      return fstat(descriptor, &status) == 0 ? status : nil
+    }
+    var unlimited: CodeSize?
+    return try CodeFolder(folder, size: &unlimited) { name, status in
+      isNoise(name) || outputs.contains { $0.st_ino == status.st_ino && $0.st_dev == status.st_dev }
+    }
+  }
+
+  /// Whether a file of this name is a log, a cache or an editor's temporary file.
+  static func isNoise(_ name: String) -> Bool {
+    [".log", ".out", ".swp", ".swx", "~"].contains { name.hasSuffix($0) } || ["__pycache__", ".git", ".aws-sam"].contains(name)
+  }
+}

@@ -1,0 +1,135 @@
+// Connects the node to the processes of local functions and to the Lambda service. Both start only when a definition needs them.
+import AWSWire
+import Foundation
+import Functions
+import Proxy
+import Runtime
+
+/// Creates the invokers of functions. Confined to the main thread.
+///
+/// Until `start` is called it only checks functions, which is what `validate` and `explain` need.
+final class FunctionService {
+  /// The differences between `tidegate dev` and `tidegate run`.
+  struct Development {
+    /// Added to the environment of every function.
+    var environment: [String: String] = [:]
+    /// Whether an ARN that names no local function is called at AWS.
+    var callsAWS: Bool = false
+  }
+
+  let log = FunctionLog()
+  let observer = DeferredFunctionObserver()
+  private let development: Development?
+  private var store: CodeStore?
+  private var options: FunctionHostOptions?
+  private var host: FunctionHost?
+  private var client: LambdaClient?
+  private var warn: @Sendable (String) -> Void = { _ in }
+  /// Where the log goes now.
+  private var logPlace: String?
+
+  init(development: Development? = nil) { self.development = development }
+
+  var isDevelopment: Bool { development != nil }
+  var callsUndeclaredFunctions: Bool { development?.callsAWS ?? true }
+
+  /// Makes the service run functions. The isolation, the region and the data folder of this configuration hold until a restart.
+  func start(_ configuration: Configuration, store: CodeStore, warn: @escaping @Sendable (String) -> Void) {
+    let data: String = URL(fileURLWithPath: configuration.node.data).standardizedFileURL.path
+    var options = FunctionHostOptions(
+      isolation: configuration.functions.isolation == .none ? .none : .bubblewrap, stateFolder: data + "/functions/host")
+    (options.region, options.account) = (configuration.executeAPI.region, configuration.executeAPI.account)
+    options.hiddenPaths = [data, URL(fileURLWithPath: configuration.file).standardizedFileURL.deletingLastPathComponent().path]
+    options.log = { [log] function, line in log.write(function: function, line) }
+    start(options, store: store, warn: warn)
+  }
+
+  func start(_ options: FunctionHostOptions, store: CodeStore, warn: @escaping @Sendable (String) -> Void) {
+    var options: FunctionHostOptions = options
+    options.environment = development?.environment ?? [:]
+    if isDevelopment { options.toolsFolder = FunctionService.userCacheFolder }
+    (options.warn, options.observer) = (warn, observer)
+    (self.options, self.store, self.warn) = (options, store, warn)
+  }
+
+  private static var userCacheFolder: String? {
+    let environment: [String: String] = ProcessInfo.processInfo.environment
+    let cache: String? = environment["XDG_CACHE_HOME"] ?? environment["HOME"].map { $0 + "/.cache" }
+    return cache.flatMap { $0.hasPrefix("/") ? $0 + "/tidegate" : nil }
+  }
+
+  func packager(for configuration: Configuration) -> FunctionPackager {
+    let logs: [String] = [configuration.log.access, configuration.log.execution, configuration.functions.log].compactMap { $0 }
+    return FunctionPackager(
+      store: store, usesWorkingCopies: isDevelopment,
+      excluded: [configuration.file, configuration.node.data] + logs + configuration.privateKeyFiles)
+  }
+
+  // MARK: Invokers
+
+  func invoker(for function: PackagedFunction) throws(UnavailableFunction) -> any FunctionInvoker {
+    if !function.blockers.isEmpty { throw UnavailableFunction(description: function.blockers.joined(separator: "; ")) }
+    guard let store, let options else { return CheckedFunction() }
+    let copy: PackagedFunction.WorkingCopy? = isDevelopment ? function.workingCopy : nil
+    do {
+      let host: FunctionHost = try self.host ?? FunctionHost(options)
+      self.host = host
+      let code: String? = try copy?.folder ?? function.code.map { try store.unpacked([$0]) }
+      let layers: String? = function.layers.isEmpty ? nil : try store.unpacked(function.layers)
+      return try host.function(
+        FunctionDeployment(definition: function.definition, codeFolder: code, layersFolder: layers, version: copy?.fingerprint ?? ""))
+    } catch { throw UnavailableFunction(description: "\(error)") }
+  }
+
+  func invoker(atAWS reference: FunctionReference) -> any FunctionInvoker {
+    guard let options else { return CheckedFunction() }
+    let client: LambdaClient =
+      self.client ?? LambdaClient(environment: ProcessInfo.processInfo.environment, defaultRegion: options.region, warn: warn)
+    self.client = client
+    return client.function(reference)
+  }
+
+  // MARK: Serving
+
+  /// Applies a published configuration: its functions get their minimum processes, and replaced ones stop when their calls have ended.
+  func activate(_ compiled: CompiledConfiguration) {
+    let place: String? = compiled.configuration.functions.log
+    if place != logPlace && (host != nil || isDevelopment) {
+      do throws(AccessLogFault) {
+        log.use(try place.map { place throws(AccessLogFault) in try AccessLog.sink(place, .function) })
+        logPlace = place
+      } catch { warn("\(error); function logs are not written to it") }
+    }
+    host?.activate(compiled.deployments.localFunctions.compactMap { $0 as? LocalFunction })
+  }
+
+  /// Deletes code that nothing needs any more.
+  ///
+  /// - Parameter archives: those of stored revisions and of the configuration. Nil if they are not known right now.
+  func prune(keeping archives: Set<SHA256Digest>?) { store?.prune(archives: archives, folders: host?.foldersInUse() ?? []) }
+
+  /// Stops all function processes. Call it when no worker serves any more.
+  func stop() {
+    host?.shutdown()
+    client?.shutdown()
+    (host, client) = (nil, nil)
+    store?.close()
+    log.close()
+  }
+}
+
+/// Stands for a function in a configuration that is only checked.
+private final class CheckedFunction: FunctionInvoker {
+  func invoke(_ request: FunctionRequest, on worker: Worker, handler: @escaping (FunctionEvent) -> Void) -> any FunctionCall {
+    preconditionFailure("a configuration that was compiled only to be checked is being served")
+  }
+}
+
+extension Configuration {
+  /// The files that hold TLS private keys and session ticket keys.
+  fileprivate var privateKeyFiles: [String] {
+    let servers: [ServerTLS] = (listeners.map(\.tls) + [admin.tls]).compactMap { $0 }
+    let clients: [Certificate] = (upstreams.map { $0.tls?.clientCertificate } + [admin.client]).compactMap { $0 }
+    return servers.flatMap { $0.certificates.map(\.key) + $0.ticketKeys } + clients.map(\.key)
+  }
+}

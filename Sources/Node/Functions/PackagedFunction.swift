@@ -1,0 +1,75 @@
+// A function whose code is identified by content, and its form in a stored revision.
+import APIModel
+import Runtime
+
+/// A function that any node with its archives can run.
+struct PackagedFunction: Hashable, Sendable {
+  /// A code folder that `tidegate dev` uses in place, instead of an archive.
+  struct WorkingCopy: Hashable, Sendable {
+    var folder: String
+    var fingerprint: String
+  }
+
+  /// Without `code` and `layers`, which are paths on one machine.
+  var definition: FunctionDefinition
+  var code: SHA256Digest?
+  var layers: [SHA256Digest] = []
+  var workingCopy: WorkingCopy?
+  /// Why the function cannot run. Empty if it can.
+  var blockers: [String] = []
+
+  init(_ definition: FunctionDefinition) {
+    self.definition = definition
+    (self.definition.code, self.definition.layers) = (nil, [])
+  }
+
+  var archives: [SHA256Digest] { (code.map { [$0] } ?? []) + layers }
+}
+
+extension PackagedFunction {
+  /// The integer settings by their stored names.
+  private static var numbers: [(name: String, path: WritableKeyPath<FunctionDefinition, Int>)] {
+    [
+      ("timeout_ms", \.timeoutMilliseconds), ("memory", \.memoryBytes), ("scratch", \.scratchBytes), ("min", \.concurrencyMin),
+      ("max", \.concurrencyMax), ("queue", \.queueMax), ("idle_ms", \.idleMilliseconds),
+    ]
+  }
+
+  /// Equal functions give equal JSON, because it is part of a revision's digest.
+  var json: JSONValue {
+    func texts(_ all: [String]) -> JSONValue { .array(all.map { .string($0) }) }
+    let optional: [(String, String?)] = [
+      ("runtime", definition.runtime), ("handler", definition.handler), ("code", code?.description), ("folder", workingCopy?.folder),
+      ("fingerprint", workingCopy?.fingerprint),
+    ]
+    var members: [JSONMember] = [
+      JSONMember("name", .string(definition.name)), JSONMember("command", texts(definition.command)),
+      JSONMember("layers", texts(layers.map(\.description))), JSONMember("blockers", texts(blockers)),
+      JSONMember("log_format", .string(definition.logFormat.rawValue)),
+      JSONMember("environment", .object(definition.environment.sorted { $0.key < $1.key }.map { JSONMember($0.key, .string($0.value)) })),
+    ]
+    for case (let name, let text?) in optional { members.append(JSONMember(name, .string(text))) }
+    for (name, path) in PackagedFunction.numbers { members.append(JSONMember(name, JSONValue(definition[keyPath: path]))) }
+    return .object(members)
+  }
+
+  init?(json: JSONValue) {
+    func texts(_ name: String) -> [String] { (json[name]?.arrayValue ?? []).compactMap(\.stringValue) }
+    guard let name = json["name"]?.stringValue, let format = json["log_format"]?.stringValue.flatMap(FunctionDefinition.LogFormat.init)
+    else { return nil }
+    self.init(FunctionDefinition(name: name))
+    (definition.runtime, definition.handler) = (json["runtime"]?.stringValue, json["handler"]?.stringValue)
+    (definition.command, definition.logFormat, blockers) = (texts("command"), format, texts("blockers"))
+    for member in json["environment"]?.objectValue ?? [] { definition.environment[member.name] = member.value.stringValue }
+    for (name, path) in PackagedFunction.numbers {
+      guard let number = json[name]?.intValue, number >= 0 else { return nil }
+      definition[keyPath: path] = Int(number)
+    }
+    code = json["code"]?.stringValue.flatMap { SHA256Digest(hex: $0) }
+    layers = texts("layers").compactMap { SHA256Digest(hex: $0) }
+    guard layers.count == texts("layers").count, (code == nil) == (json["code"] == nil) else { return nil }
+    if let folder = json["folder"]?.stringValue, let fingerprint = json["fingerprint"]?.stringValue {
+      workingCopy = WorkingCopy(folder: folder, fingerprint: fingerprint)
+    }
+  }
+}

@@ -1,0 +1,16 @@
+// The counters of reloads.
+import Runtime
+
+/// Metrics of the serving process itself.
+struct LifecycleMetrics {
+  let reloads: CounterHandle
+  let reloadFailures: CounterHandle
+
+  init(_ registry: MetricRegistry) {
+    func counter(_ name: String, _ help: String) -> CounterHandle {
+      made { () throws(MetricError) in try registry.counter(name, help: help) }
+    }
+    reloads = counter("tidegate_reloads_total", "Configurations taken over by a reload.")
+    reloadFailures = counter("tidegate_reload_failures_total", "Reloads refused; the last good configuration served on.")
+  }
+}

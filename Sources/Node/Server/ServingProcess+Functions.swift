@@ -1,0 +1,32 @@
+// The serving process's part in running functions and in `tidegate dev`.
+import Functions
+import Proxy
+import Runtime
+
+extension ServingProcess {
+  /// Lets the compiler start functions. Called once, with the first configuration that can be read.
+  func startFunctions(_ configuration: Configuration) {
+    let (log, output, isDevelopment): (NodeLog, FunctionLog, Bool) = (log, compiler.functions.log, dev != nil)
+    compiler.functions.start(configuration, store: deployments.code) { warning in
+      if isDevelopment { output.write("warning: \(warning)") } else { log.warning("functions", ["warning": .string(warning)]) }
+    }
+  }
+
+  /// Deletes function code that no stored revision and no configured function needs. Call it after deployments have been committed.
+  func pruneFunctionCode() {
+    let configured: Set<SHA256Digest> = current.node.stacks.archives.union(current.node.functions.local.values.flatMap(\.archives))
+    // On the queue of code transfers, so that none of them counts on an archive that is about to be deleted.
+    deployments.queue.sync {
+      compiler.functions.prune(keeping: deployments.neededArchives(known: &revisionArchives)?.union(configured))
+    }
+  }
+
+  /// The text of the configuration: the file, or what `tidegate dev` generates.
+  func configurationText() throws(CompileFault) -> [UInt8] {
+    if let dev { return try dev.configuration() }
+    switch NamedFile.read(path, bytesMax: Configuration.fileBytesMax) {
+    case .success(let bytes): return bytes
+    case .failure(let refusal): throw CompileFault(faults: ["\(path): \(refusal.reason)"])
+    }
+  }
+}

@@ -1,0 +1,101 @@
+// Expands the template of a configured stack and applies the configuration's settings to the result.
+import APIModel
+import CloudFormation
+import Foundation
+import Runtime
+
+struct ExpandedStack {
+  let settings: Configuration.Stack
+  let definition: StackDefinition
+
+  /// - Throws: if the template cannot be read at all. All other problems are findings of the definition.
+  init(_ settings: Configuration.Stack, region: String, account: String) throws(DefinitionFileFault) {
+    self.settings = settings
+    let path: String = try TemplateFile.locate(settings.template)
+    let template: DefinitionDocument = try DefinitionFile.document(try DefinitionFile.bytes(of: path), file: path)
+    guard StackDefinition.isTemplate(template.root) else {
+      throw DefinitionFileFault(file: path, position: nil, reason: "is not a SAM or CloudFormation template: it has no `Resources`")
+    }
+    var inputs = TemplateInputs(stackName: settings.name)
+    (inputs.region, inputs.account, inputs.parameters, inputs.values) = (region, account, settings.parameters, settings.values)
+    inputs.code = settings.functions.compactMapValues { $0.code.map { URL(fileURLWithPath: $0).path } }
+    inputs.commands = settings.functions.compactMapValues(\.command)
+    var definition = StackDefinition(template: template, inputs: inputs)
+    for index in definition.functions.indices {
+      guard let concurrency = settings.functions[definition.functions[index].logicalID]?.concurrency else { continue }
+      definition.functions[index].definition.apply(concurrency)
+    }
+    let known: [String] = definition.apis.map(\.logicalID)
+    for name in settings.apis.keys.sorted() where !known.contains(name) {
+      let message: String = "the template has no API \(Shown.text(name)); it has \(known.joined(separator: ", "))"
+      definition.findings.append(TemplateFinding(.error, file: path, position: nil, message: message))
+    }
+    for index in definition.apis.indices {
+      definition.findings += ExpandedStack.dropInvalidLogFormats(of: &definition.apis[index])
+    }
+    definition.files.append(path)
+    self.definition = definition
+  }
+
+  /// An access log format that this build cannot write is no reason to refuse the stack.
+  private static func dropInvalidLogFormats(of api: inout StackDefinition.API) -> [TemplateFinding] {
+    guard var stages = api.settings["stages"]?.objectValue else { return [] }
+    var warnings: [TemplateFinding] = []
+    for (index, stage) in stages.enumerated() {
+      guard let refusal = stage.value["access_log"]?.stringValue.flatMap(TextForm.logFormat.refusal) else { continue }
+      stages[index].value = stage.value.setting("access_log", nil)
+      let message: String = "\(api.logicalID), stage \(stage.name): using the default access log format, because: \(refusal.reason)"
+      warnings.append(TemplateFinding(.warning, file: api.document.file, position: nil, message: message))
+    }
+    api.settings = api.settings.setting("stages", .object(stages))
+    return warnings
+  }
+
+  /// The REST and HTTP APIs.
+  var servableAPIs: [StackDefinition.API] { definition.apis.filter { $0.kind != .websocket } }
+
+  /// The name of an API in logs and metrics. SAM gives the stack's name to all of its implicit APIs, so equal names get a suffix.
+  func name(of api: StackDefinition.API) -> String {
+    if let name = settings.apis[api.logicalID]?.name { return name }
+    let isShared: Bool = definition.apis.count { $0.name == api.name } > 1
+    let name: String = MissingValue.occurs(in: api.name) ? api.logicalID : isShared ? "\(api.name.prefix(30))-\(api.logicalID)" : api.name
+    return Configuration.Stack.plainName(name)
+  }
+
+  /// The functions whose names appear in the API's document or in its stage variables.
+  func functions(of api: StackDefinition.API) -> [StackDefinition.Function] {
+    var words: Set<Substring> = []
+    func collect(_ value: JSONValue) {
+      switch value {
+      case .string(let text): words.formUnion(text.split { !($0.isLetter || $0.isNumber || "-_.".contains($0)) })
+      case .array(let items): items.forEach(collect)
+      case .object(let members): for member in members { collect(member.value) }
+      case .null, .bool, .number: break
+      }
+    }
+    collect(api.document.root)
+    collect(api.settings)
+    // A name can also be assembled from a stage variable and other text, such as `orders-${stageVariables.env}`.
+    let isDynamic: Bool = words.contains { $0.hasPrefix("stageVariables.") }
+    return definition.functions.filter { isDynamic || words.contains($0.definition.name[...]) }
+  }
+}
+
+extension TemplateInputs {
+  /// Lets a document name a configured function directly, where a bare name would otherwise count as a missing value.
+  mutating func addFunctionNames(_ names: some Sequence<String>) {
+    // The key is one that no placeholder has, so that `${orders}` in a mapping template stays as it is.
+    for name in names { values["function \(name)"] = name }
+  }
+}
+
+extension TemplateFinding {
+  /// - Parameter isTolerant: missing values and unsupported features refuse only the routes that need them.
+  func refusesDeployment(isTolerant: Bool) -> Bool { isTolerant ? kind == .error : kind != .warning }
+
+  /// The finding with the configuration line that resolves it.
+  var explanation: String {
+    guard case .missing(_, let line?) = kind, !message.contains(line) else { return description }
+    return "\(description); add `\(line)`"
+  }
+}

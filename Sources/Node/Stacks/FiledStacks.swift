@@ -1,0 +1,72 @@
+// Turns the stacks of a configuration into one revision for each API, so that they are deployed like OpenAPI documents.
+import APIModel
+import CloudFormation
+import Gateway
+import Runtime
+
+/// The APIs of all stacks of a configuration. Their function code is in the code store.
+struct FiledStacks {
+  private(set) var apis: [FiledAPI] = []
+  /// One for each stack that cannot be deployed. None of its APIs is in `apis`.
+  private(set) var refusals: [FiledAPI.Refusal] = []
+  private(set) var warnings: [String] = []
+  private(set) var archives: Set<SHA256Digest> = []
+
+  /// - Parameter isTolerant: missing values and unsupported features refuse only the routes that need them, not the stack.
+  init(_ configuration: Configuration, packager: FunctionPackager, isTolerant: Bool) {
+    let (region, account): (String, String) = (configuration.executeAPI.region, configuration.executeAPI.account)
+    for (index, settings) in configuration.stacks.enumerated() {
+      let place: String = "stacks[\(index)]"
+      do throws(CompileFault) {
+        let stack: ExpandedStack
+        do throws(DefinitionFileFault) { stack = try ExpandedStack(settings, region: region, account: account) } catch {
+          throw CompileFault(faults: [configuration.places.fault(error, "\(place).template")])
+        }
+        try check(stack, isTolerant: isTolerant)
+        let isOnly: Bool = configuration.apis.isEmpty && configuration.stacks.count == 1 && stack.servableAPIs.count == 1
+        var packaged: [String: PackagedFunction] = [:]
+        apis += try stack.servableAPIs.map { api throws(CompileFault) in
+          let functions: [PackagedFunction] = stack.functions(of: api).map { function in
+            let result = packaged[function.logicalID] ?? packager.package(function.definition, blockers: function.blockers)
+            packaged[function.logicalID] = result
+            return result
+          }
+          return try FiledStacks.file(api, of: stack, functions: functions, takesAllHosts: isOnly, at: place)
+        }
+        archives.formUnion(packaged.values.flatMap(\.archives))
+      } catch { refusals.append(FiledAPI.Refusal(path: settings.template, id: nil, fault: error.description)) }
+    }
+  }
+
+  private mutating func check(_ stack: ExpandedStack, isTolerant: Bool) throws(CompileFault) {
+    let findings: [TemplateFinding] = stack.definition.findings
+    let fatal: [TemplateFinding] = findings.filter { $0.refusesDeployment(isTolerant: isTolerant) }
+    if !fatal.isEmpty { throw CompileFault(faults: fatal.map(\.explanation)) }
+    if stack.servableAPIs.isEmpty { throw CompileFault(faults: ["\(stack.settings.template): the template has no REST or HTTP API"]) }
+    warnings += findings.filter { $0.kind == .warning }.map(\.description)
+  }
+
+  private static func file(
+    _ api: StackDefinition.API, of stack: ExpandedStack, functions: [PackagedFunction], takesAllHosts: Bool, at place: String
+  ) throws(CompileFault) -> FiledAPI {
+    let name: String = stack.name(of: api)
+    let hosts: [String]? = stack.settings.apis[api.logicalID]?.hosts ?? (takesAllHosts ? ["*"] : nil)
+    let settings: JSONValue = api.settings.setting("name", .string(name)).setting("id", .string(api.id))
+      .setting("protocol", .string(api.kind.rawValue)).setting("openapi", "0").setting(
+        "hosts", hosts.map { .array($0.map { .string($0) }) })
+    let part = StackPart(
+      stack: stack.settings.name, functions: functions, settings: StackPart.settings(of: api.id, in: stack.definition.settings))
+    let bytes: [UInt8] = api.document.root.serialized()
+    let revision = Revision(settings: OrderedJSON(literal: settings).written(), documents: [bytes], stack: part.text)
+    let stored: [UInt8] = revision.bytes
+    guard bytes.count <= DefinitionDocument.bytesMax, stored.count <= Revision.bytesMax else {
+      throw CompileFault(faults: [
+        "\(api.document.file): the API \(api.logicalID) expands to \(bytes.count) bytes; the limit is \(DefinitionDocument.bytesMax)"
+      ])
+    }
+    let source = APISource(id: api.id, digest: RevisionDigest(of: stored), files: [api.document.file], documents: [api.document]) {
+      revision
+    }
+    return FiledAPI(id: api.id, name: name, path: stack.settings.template, source: source)
+  }
+}

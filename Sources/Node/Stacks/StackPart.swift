@@ -1,0 +1,35 @@
+// What the revision of an API carries from its stack: the functions that the API calls, and its keys, usage plans and domains.
+import Gateway
+import Proxy
+import Runtime
+
+struct StackPart: Sendable {
+  var stack: String
+  var functions: [PackagedFunction]
+  /// The sections `api_keys`, `usage_plans` and `domains` as configuration text, limited to this API. Keys appear only as digests.
+  var settings: String
+
+  var text: String {
+    let json: JSONValue = ["stack": .string(stack), "functions": .array(functions.map(\.json)), "settings": .string(settings)]
+    return json.text()
+  }
+
+  init(stack: String, functions: [PackagedFunction], settings: String) {
+    self.stack = stack
+    self.functions = functions
+    self.settings = settings
+  }
+
+  init?(text: String) {
+    guard let json = try? JSONValue.parse(Array(text.utf8), limits: JSONLimits(bytesMax: Revision.bytesMax)),
+      let stack = json["stack"]?.stringValue, let settings = json["settings"]?.stringValue, let listed = json["functions"]?.arrayValue
+    else { return nil }
+    self.init(stack: stack, functions: listed.compactMap(PackagedFunction.init(json:)), settings: settings)
+    if functions.count != listed.count { return nil }
+  }
+}
+
+extension Revision {
+  /// The archives of function code that the revision needs.
+  var archives: [SHA256Digest] { stack.flatMap(StackPart.init(text:))?.functions.flatMap(\.archives) ?? [] }
+}

@@ -1,0 +1,124 @@
+// The API keys, usage plans and domains that deployed stacks add to a node's configuration.
+import Gateway
+import Proxy
+import Runtime
+
+struct StackResources: Sendable {
+  private(set) var keys: [APIKey] = []
+  private(set) var plans: [UsagePlan] = []
+  private(set) var domains: [Configuration.Domain] = []
+
+  private static let table = SectionTable(
+    name: "stack", doc: "", keys: ConfigurationTable.root.keys.filter { ["api_keys", "usage_plans", "domains"].contains($0.name) })
+
+  init() {}
+
+  /// Reads a revision's settings. Keys and plans get the stack's name as a prefix, so that stacks cannot collide.
+  init(_ part: StackPart) throws(CompileFault) {
+    var checker = ConfigurationChecker(file: "", environment: [:], checkFiles: false)
+    let tree: YAMLNode? = try? YAMLTree.compose(Array(part.settings.utf8), limits: YAMLLimits())
+    guard let root = tree.flatMap({ checker.check($0, .section(StackResources.table), at: "").section }) else {
+      throw CompileFault(description: "the keys, usage plans and domains of the stack \(part.stack) cannot be read")
+    }
+    let rules = ConfigurationRules(root: root, checkRouteKeys: ConfigurationRules.basicRouteKeyCheck)
+    for member in root["usage_plans"]?.map ?? [] {
+      guard let plan = member.value.section else { continue }
+      for section in [plan] + (plan["methods"]?.map ?? []).compactMap(\.value.section) { rules.checkLimits(section, &checker) }
+    }
+    for member in root["api_keys"]?.map ?? [] where member.value.section?.text("sha256") == nil {
+      checker.fault(member.mark, member.value.path, "has no value")
+    }
+    if !checker.faults.isEmpty { throw CompileFault(unplaced: checker.faults.map { "stack \(part.stack): \($0.path): \($0.reason)" }) }
+    let builder = ConfigurationBuilder(file: "", processors: 1)
+    keys = builder.apiKeys(root).map { key in
+      APIKey(
+        name: "\(part.stack).\(key.name)", digest: key.digest, isEnabled: key.isEnabled, plans: key.plans.map { "\(part.stack).\($0)" })
+    }
+    plans = (root["usage_plans"]?.map ?? []).map { builder.usagePlan("\(part.stack).\($0.key)", $0.value.mustBeSection) }
+    domains = root.sections("domains").map(builder.domain)
+  }
+
+  /// The resources of the configuration itself.
+  init(_ configuration: Configuration) {
+    (keys, plans, domains) = (configuration.apiKeys, configuration.usagePlans, configuration.domains)
+  }
+
+  /// Adds another API's resources. A plan or a domain that covers several APIs arrives once with each of them.
+  mutating func merge(_ other: StackResources) {
+    var indices: [SHA256Digest: Int] =
+      other.keys.isEmpty ? [:] : Dictionary(keys.enumerated().map { ($1.digest, $0) }) { first, _ in first }
+    for key in other.keys {
+      if let index = indices[key.digest] {
+        keys[index].plans += key.plans.filter { !keys[index].plans.contains($0) }
+        keys[index].isEnabled = keys[index].isEnabled && key.isEnabled
+      } else {
+        indices[key.digest] = keys.count
+        keys.append(key)
+      }
+    }
+    for plan in other.plans {
+      if let index = plans.firstIndex(where: { $0.name == plan.name }) { plans[index].apis += plan.apis } else { plans.append(plan) }
+    }
+    for domain in other.domains {
+      if let index = domains.firstIndex(where: { $0.name == domain.name }) {
+        domains[index].mappings += domain.mappings
+      } else {
+        domains.append(domain)
+      }
+    }
+  }
+}
+
+extension Configuration {
+  /// This configuration with the keys and usage plans of deployed stacks.
+  func including(_ resources: StackResources) -> Configuration {
+    var merged: Configuration = self
+    (merged.apiKeys, merged.usagePlans) = (resources.keys, resources.plans)
+    return merged
+  }
+}
+
+extension StackPart {
+  /// The part of a stack's settings that concerns one API, as configuration text.
+  static func settings(of api: String, in stack: JSONValue) -> String {
+    func isOwn(_ target: JSONValue) -> Bool { target.stringValue?.prefix { $0 != "/" } == api[...] }
+    let plans: [JSONMember] = (stack["usage_plans"]?.objectValue ?? []).compactMap { plan in
+      let own: [JSONValue] = (plan.value["apis"]?.arrayValue ?? []).filter(isOwn)
+      return own.isEmpty ? nil : JSONMember(plan.name, plan.value.setting("apis", .array(own)))
+    }
+    let hasher = SHA256Hasher()
+    let keys: [JSONMember] = (stack["api_keys"]?.objectValue ?? []).compactMap { key in
+      let own: [JSONValue] = (key.value["plans"]?.arrayValue ?? []).filter { name in plans.contains { $0.name == name.stringValue } }
+      // The text of a marker must never become a valid key.
+      guard !own.isEmpty, let value = key.value["value"]?.stringValue, !MissingValue.occurs(in: value) else { return nil }
+      let digest: JSONValue = .string(hasher.digest(value).description)
+      return JSONMember(key.name, key.value.setting("value", nil).setting("sha256", digest).setting("plans", .array(own)))
+    }
+    let domains: [JSONValue] = (stack["domains"]?.arrayValue ?? []).compactMap { domain in
+      let own: [JSONMember] = (domain["mappings"]?.objectValue ?? []).filter { isOwn($0.value) }
+      return own.isEmpty || MissingValue.occurs(in: domain.text()) ? nil : domain.setting("mappings", .object(own))
+    }
+    return OrderedJSON(literal: ["api_keys": .object(keys), "usage_plans": .object(plans), "domains": .array(domains)]).written()
+  }
+}
+
+extension JSONValue {
+  /// This object with one member replaced, added or, for `Optional.none`, removed.
+  func setting(_ name: String, _ value: JSONValue?) -> JSONValue {
+    .object((objectValue ?? []).filter { $0.name != name } + (value.map { [JSONMember(name, $0)] } ?? []))
+  }
+}
+
+extension OrderedJSON {
+  /// The value as configuration text in which no dollar sign starts an environment variable.
+  init(literal value: JSONValue) {
+    switch value {
+    case .null: self = .number("null")
+    case .bool(let flag): self = .flag(flag)
+    case .number(let text): self = .number(text)
+    case .string(let text): self = .text(text.split(separator: "$", omittingEmptySubsequences: false).joined(separator: "$$"))
+    case .array(let items): self = .list(items.map(OrderedJSON.init(literal:)))
+    case .object(let members): self = .object(members.map { ($0.name, OrderedJSON(literal: $0.value)) })
+    }
+  }
+}

@@ -1,0 +1,106 @@
+// The commands for local development, `dev` and `invoke`, with the texts of `--help`.
+import ArgumentParser
+import Foundation
+import Node
+
+/// An option value of the form `NAME=VALUE`.
+struct Assignment: ExpressibleByArgument {
+  let name: String
+  let value: String
+
+  init?(argument: String) {
+    guard let equals = argument.firstIndex(of: "="), equals > argument.startIndex else { return nil }
+    (name, value) = (String(argument[..<equals]), String(argument[equals...].dropFirst()))
+  }
+
+  static func dictionary(_ all: [Assignment]) -> [String: String] { Dictionary(all.map { ($0.name, $0.value) }) { _, last in last } }
+}
+
+struct ProjectArguments: ParsableArguments {
+  @Option(name: .customLong("parameter"), help: ArgumentHelp("A value for a template parameter.", valueName: "name=value"))
+  var parameters: [Assignment] = []
+  @Option(name: .customLong("value"), help: ArgumentHelp("A value that is reported as missing.", valueName: "name=value"))
+  var values: [Assignment] = []
+  @Option(help: ArgumentHelp("The folder or zip file with a function's code, instead of the template's.", valueName: "logical-id=path"))
+  var code: [Assignment] = []
+  @Option(name: .customLong("command"), help: ArgumentHelp("The shell command that starts a function.", valueName: "logical-id=command"))
+  var commands: [Assignment] = []
+  @Option(
+    name: .customLong("env"),
+    help: ArgumentHelp("An environment variable for all functions. A name alone passes this shell's value.", valueName: "name[=value]"))
+  var environment: [String] = []
+  @Option(help: "The region that the template and its functions see.") var region: String = "us-east-1"
+
+  func options() throws -> ProjectOptions {
+    var options = ProjectOptions()
+    (options.parameters, options.values) = (Assignment.dictionary(parameters), Assignment.dictionary(values))
+    (options.code, options.commands, options.region) = (Assignment.dictionary(code), Assignment.dictionary(commands), region)
+    for text in environment {
+      let given: Assignment? = Assignment(argument: text)
+      guard let value = given?.value ?? ProcessInfo.processInfo.environment[text] else {
+        throw ValidationError("--env \(text): this variable is not set; write --env \(text)=VALUE")
+      }
+      options.environment[given?.name ?? text] = value
+    }
+    return options
+  }
+}
+
+struct Dev: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    abstract: "Serve a SAM or CloudFormation template, or an OpenAPI document, for local development.",
+    discussion: """
+      Needs no configuration file, Docker or AWS account. The first API answers at ADDRESS/STAGE/, further APIs on the next ports. \
+      Edits to code and template apply to the next request. A route that cannot be served or protected answers 501 with the reason. \
+      Functions run as plain processes of your user. Options with a name and a value can be repeated.
+      """)
+  @Argument(help: "A template, a cdk.out folder or an OpenAPI document. By default, the one in the current folder.") var file: String?
+  @Option(name: .shortAndLong, help: ArgumentHelp("Where the first API listens.", valueName: "address"))
+  var listen: String = "127.0.0.1:3000"
+  @Option(help: ArgumentHelp("Serve this stage at the root, without its name in the path.", valueName: "name")) var stage: String?
+  @OptionGroup var project: ProjectArguments
+  @Option(
+    name: .customLong("function"),
+    help: ArgumentHelp("A function that the file calls but does not define.", valueName: "name=folder/module.handler"))
+  var functions: [Assignment] = []
+  @Flag(help: "Call functions that have a full ARN and no local code at AWS, with your credentials.") var aws: Bool = false
+  @Option(name: .customLong("variable"), help: ArgumentHelp("A stage variable, for an OpenAPI document.", valueName: "name=value"))
+  var variables: [Assignment] = []
+  @Option(name: .customLong("protocol"), help: ArgumentHelp("The API type of an OpenAPI document.", valueName: "rest|http"))
+  var flavour: String?
+
+  func run() throws {
+    guard [nil, "rest", "http"].contains(flavour) else { throw ValidationError("--protocol must be rest or http") }
+    var options = DevOptions()
+    (options.file, options.listen, options.stage, options.flavour, options.callsAWS) = (file, listen, stage, flavour, aws)
+    (options.functions, options.variables) = (Assignment.dictionary(functions), Assignment.dictionary(variables))
+    options.project = try project.options()
+    throw ExitCode(DevCommand.run(options))
+  }
+}
+
+struct Invoke: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    abstract: "Call a function with an event and print its result.",
+    discussion: """
+      Needs no running node: a local function runs once, as a plain process of your user. The result goes to standard output and the \
+      function's log to standard error. Exit code 1: the function failed or could not be called.
+      """)
+  @Argument(help: "A name from `functions`, or a function's logical id or name in a template.") var name: String
+  @Option(name: .shortAndLong, help: ArgumentHelp("A file with the event as JSON, or - for standard input.", valueName: "file"))
+  var event: String?
+  @Option(help: ArgumentHelp("The event itself. The default is {}.", valueName: "json")) var payload: String?
+  @Option(name: .shortAndLong, help: ArgumentHelp("The configuration file. By default tidegate.yaml, if it exists.", valueName: "file"))
+  var config: String?
+  @Option(name: .shortAndLong, help: ArgumentHelp("A template, instead of a configuration file.", valueName: "file")) var template: String?
+  @OptionGroup var project: ProjectArguments
+
+  func run() throws {
+    guard config == nil || template == nil else { throw ValidationError("pass either --config or --template, not both") }
+    guard event == nil || payload == nil else { throw ValidationError("pass either --event or --payload, not both") }
+    var command = InvokeCommand(name: name)
+    (command.configuration, command.template, command.eventFile, command.payload) = (config, template, event, payload)
+    command.project = try project.options()
+    throw ExitCode(command.run())
+  }
+}
