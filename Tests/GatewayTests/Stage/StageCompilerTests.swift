@@ -54,9 +54,9 @@ import Testing
       #""/a":{"post":{\#(body)}},"/b":{"post":{\#(body)}}"#,
       #"""
       "x-amazon-apigateway-request-validators":{"v":{"validateRequestBody":true}},"x-amazon-apigateway-request-validator":"v",
-      "components":{"schemas":{"Pet":{"type":"object","properties":{"age":{"type":"whole"}}}}}
+      "components":{"schemas":{"Pet":{"type":"object","properties":{"age":{"minimum":"whole"}}}}}
       """#)
-    #expect(try faults(text).map(\.pointer.description) == ["/components/schemas/Pet/properties/age/type"])
+    #expect(try faults(text).map(\.pointer.description) == ["/components/schemas/Pet/properties/age/minimum"])
   }
 
   @Test func whatStageVariablesSpoilFailsRequestsAndNotTheDeployment() throws {

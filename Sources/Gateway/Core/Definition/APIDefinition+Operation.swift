@@ -16,15 +16,12 @@ extension APIDefinition {
     public var responses: NamedValues<MethodResponse> = [:]
     /// Without one, an API cannot be deployed.
     public var integration: Integration?
-    /// The names of values that the operation depends on and that the user has yet to supply.
+    /// Missing values that the operation depends on and that left no marker in its texts. `missingValues(of:)` lists all.
     public var missingValues: [String] = []
     /// Mistakes that do not stop an import but leave the operation without a usable backend.
     public var defects: [String] = []
     /// Whether the operation only stands in for a path whose content is missing, so that no other route takes its requests.
     public var isStandIn: Bool = false
-
-    /// Why the operation must not be served. Empty if the definition is complete.
-    public var blockers: [String] { missingValues.map { "the value `\($0)` is missing" } + defects }
 
     public init() {}
   }

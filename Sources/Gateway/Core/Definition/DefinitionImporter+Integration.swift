@@ -8,7 +8,7 @@ extension DefinitionImporter {
   ) -> APIDefinition.Integration? {
     guard let target = resolved(node, "integration"), let fields = fields(target, .integration) else { return nil }
     guard let kind = word(fields["type"], "the type of an integration", as: APIDefinition.Integration.Kind.self) else {
-      if fields["type"] == nil { fail(target, "the integration has no type: http, http_proxy, mock, aws or aws_proxy") }
+      if fields["type"] == nil, missing.isEmpty { fail(target, "the integration has no type: http, http_proxy, mock, aws or aws_proxy") }
       return nil
     }
     if definition.kind == .http, !kind.isProxy {

@@ -25,21 +25,6 @@ extension DefinitionImporter {
     _ = collectingMissing { $0.tolerating(read) }
   }
 
-  /// The missing values in the texts that an integration sends to its backend or to the client. Credentials are not sent.
-  static func missingValues(in integration: APIDefinition.Integration) -> [String] {
-    var texts = [integration.uri, integration.subtype, integration.tls?.serverNameToVerify].compactMap { $0 }
-    if case .vpcLink(let link) = integration.connection { texts.append(link) }
-    texts += integration.responses.compactMap(\.selectionPattern) + integration.cacheKeyParameters
-    let tables =
-      [integration.requestParameters, integration.requestTemplates] + integration.responseParameters.map(\.value)
-      + integration.responses.flatMap { [$0.parameters, $0.templates] }
-    return texts.flatMap { MissingValue.names(in: $0) } + tables.flatMap { missingValues(in: $0) }
-  }
-
-  private static func missingValues(in table: NamedValues<String>) -> [String] {
-    table.flatMap { MissingValue.names(in: $0.name) + MissingValue.names(in: $0.value) }
-  }
-
   /// The path with each marker replaced by characters that a path may contain, so that its routes can be listed.
   static func listable(path: String) -> String {
     MissingValue.names(in: path).reduce(path) { path, name in
@@ -49,14 +34,7 @@ extension DefinitionImporter {
 
   /// Adds to each operation the missing values of the whole API and of the models that it validates.
   mutating func attributeMissingValues() {
-    var shared = missing + definition.binaryMediaTypes.flatMap { MissingValue.names(in: $0) }
-    for entry in definition.gatewayResponses {
-      shared += Self.missingValues(in: entry.value.parameters) + Self.missingValues(in: entry.value.templates)
-    }
-    if definition.kind == .http, let cors = definition.cors {
-      shared += (cors.allowOrigins + cors.allowMethods + cors.allowHeaders + cors.exposeHeaders).flatMap { MissingValue.names(in: $0) }
-    }
-    let (ofAPI, ofModels, validators) = (Self.distinct(shared), missingValuesByModel(), definition.requestValidators)
+    let (ofAPI, ofModels, validators) = (Self.distinct(missing), missingValuesByModel(), definition.requestValidators)
     func complete(_ operation: inout APIDefinition.Operation) {
       var names = operation.missingValues + ofAPI
       if let validator = operation.requestValidator, validators[validator]?.validatesBody == true {

@@ -26,7 +26,6 @@ extension DefinitionImporter {
       place.hasUnknownParameters = !unknown.isEmpty
       operation.integration = readIntegration(integration, place, operation)
       if let read = operation.integration {
-        missing += DefinitionImporter.missingValues(in: read)
         operation.defects = DefinitionImporter.defects(of: read)
         for defect in operation.defects { warn(integration, "\(defect); \(place.text) cannot be served") }
       }

@@ -48,7 +48,6 @@ extension DefinitionImporter {
         }
         continue
       }
-      if name == "Fn::Transform", recordMissing(element) { continue }
       if !name.hasPrefix("/"), name != "$default", !MissingValue.occurs(in: name) {
         warn(element, "a path begins with a slash; this one is read as /\(Shown.text(name))")
       }

@@ -167,7 +167,7 @@ extension DefinitionImporter {
       let entry = DocumentNode(value: .string(origin), pointer: place)
       fail(entry, "\"\(Shown.text(origin))\" is no origin; it begins with http:// or https://, or is *")
     }
-    for (index, origin) in cors.allowOrigins.enumerated() where origin.dropLast().contains("*") {
+    for (index, origin) in cors.allowOrigins.enumerated() where origin.contains("://") && origin.dropLast().contains("*") {
       let place = DocumentPointer(node.pointer.tokens + ["allowOrigins", String(index)])
       findings.add(.warning, place, "\"\(Shown.text(origin))\" allows no origin: a star stands alone, or behind http:// or https://")
     }

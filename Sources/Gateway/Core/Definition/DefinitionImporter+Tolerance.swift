@@ -48,6 +48,9 @@ extension DefinitionImporter {
       }
       return refuse(node, message + ", and ignoring it could leave routes open", suggestion: near)
     }
+    if name == "securityDefinitions" || name == "securitySchemes", node.pointer.tokens.count == 1 || rules.knows("schemas") {
+      return warn(node, "\"\(shown)\" is no member of \(rules.what); only the schemes that an operation names are read")
+    }
     let near = nearest(name, rules.names)
     // A cache without its keys would serve one caller's response to another.
     if near == "cacheKeyParameters" || (rules.isStrict && (near != nil || patience == 0)) {

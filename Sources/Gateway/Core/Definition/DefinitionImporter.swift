@@ -96,6 +96,8 @@ struct DefinitionImporter {
     result.reserveCapacity(members.count)
     for member in members {
       let child = DocumentNode(value: member.value, pointer: node.pointer.appending(member.name))
+      // A file that could not be read may have held any member.
+      if member.name == "$ref", recordMissing(child) { continue }
       if let index = seen[member.name] {
         report(repeated: member.name, earlier: result[index].node.value, child, what)
         result[index].node = child
@@ -118,8 +120,7 @@ struct DefinitionImporter {
     var fields: [String: DocumentNode] = [:]
     for (name, child) in members(node, rules.what) {
       if !rules.knows(name) {
-        // An include that could not be read may have held any member.
-        if name == "Fn::Transform" || MissingValue.occurs(in: name) { recordMissing(child) }
+        if MissingValue.occurs(in: name) { recordMissing(child) }
         report(unknown: name, child, rules)
       } else if child.value == .null {
         // YAML writes it where nothing stands after the colon.

@@ -22,7 +22,7 @@ extension APIDefinition {
 
   /// The names of the `MissingValue` markers in everything that an operation uses, each once.
   public func missingValues(of operation: Operation) -> [String] {
-    MissingValue.names(inAny: (operation.integration?.texts ?? []) + validationTexts(of: operation))
+    MissingValue.names(inAny: (operation.integration?.texts ?? []) + operation.missingValues.map(MissingValue.marker))
   }
 
   /// The same for the settings that all routes share.
@@ -31,20 +31,6 @@ extension APIDefinition {
     if let cors { texts += cors.allowOrigins + cors.allowMethods + cors.allowHeaders + cors.exposeHeaders }
     for response in gatewayResponses { texts += response.value.parameters.texts + response.value.templates.texts }
     return MissingValue.names(inAny: texts)
-  }
-
-  /// The parameter names and schemas that an operation's validator checks, including referenced models.
-  private func validationTexts(of operation: Operation) -> [String] {
-    guard let validator = operation.requestValidator.flatMap({ requestValidators[$0] }) else { return [] }
-    var texts: [String] = validator.validatesParameters ? operation.requestParameters.map(\.name) : []
-    var pending: [String] = validator.validatesBody ? operation.requestModels.map(\.value) : []
-    var seen: Set<String> = []
-    while let name = pending.popLast() {
-      guard seen.insert(name).inserted, let text = models[name]?.schema.text() else { continue }
-      texts.append(text)
-      pending += text.split(separator: "#/components/schemas/").dropFirst().map { String($0.prefix { $0 != "\"" && $0 != "/" }) }
-    }
-    return texts
   }
 }
 
