@@ -12,9 +12,8 @@ struct Tidegate: ParsableCommand {
       """,
     version: Version.text,
     subcommands: [
-      Run.self, Dev.self, Invoke.self, Serve.self, Validate.self, Explain.self, Test.self, Reload.self, Healthcheck.self, Status.self,
-      Top.self, Stats.self,
-      Members.self, Leave.self, Keys.self,
+      Run.self, Dev.self, Import.self, Invoke.self, Serve.self, Validate.self, Explain.self, Test.self, Reload.self, Healthcheck.self,
+      Status.self, Top.self, Stats.self, Members.self, Leave.self, Keys.self,
       Purge.self, CacheCommand.self, DeploymentsCommand.self, DefinitionCommand.self, TemplateCommand.self,
       OriginCommand.self, VersionCommand.self, Completions.self,
     ])

@@ -51,9 +51,14 @@ struct DocumentOptions: ParsableArguments {
   @Option(help: ArgumentHelp("A document whose methods, models and so on are merged into it; may be repeated.", valueName: "file"))
   var merge: [String] = []
   @Flag(help: "Take warnings for faults.") var failOnWarnings = false
+  @Option(help: ArgumentHelp("A value for a placeholder or an intrinsic function; may be repeated.", valueName: "name=value"))
+  var value: [NamedValue] = []
 
   var reading: DefinitionCommands.Reading {
-    .init(file: file, merged: merge, flavour: flavour, basePath: basepath, failsOnWarnings: failOnWarnings)
+    var reading = DefinitionCommands.Reading(
+      file: file, merged: merge, flavour: flavour, basePath: basepath, failsOnWarnings: failOnWarnings)
+    reading.values = NamedValue.table(value)
+    return reading
   }
 }
 

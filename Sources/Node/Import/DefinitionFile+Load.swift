@@ -22,10 +22,12 @@ extension DefinitionFile {
     let source = try document(bytes, file: path)
     var bundler = ReferenceBundler(source, inputs: inputs)
     let bundled = try bundler.bundle()
-    var placeholders = AddressPlaceholders(inputs: inputs)
-    let document = placeholders.resolve(bundled)
+    let resolved = ResolvedDocument(bundled, inputs: inputs)
+    // The resolver does not know the bundler's markers, which are reported already.
+    let markers = bundler.missingNames.map { Shown.text(MissingValue.marker($0)) }
+    let findings = resolved.findings.filter { finding in !markers.contains { finding.message.contains($0) } }
     return LoadedDocument(
-      document: document, findings: bundler.findings + placeholders.findings, files: [path] + bundler.files,
-      originalBytes: document.root == source.root ? bytes : nil)
+      document: resolved.document, findings: bundler.findings + findings, files: [path] + bundler.files + resolved.files,
+      originalBytes: resolved.document.root == source.root ? bytes : nil)
   }
 }

@@ -177,7 +177,7 @@ struct ReferenceBundler {
       findings.append(finding)
       findingSites.append(site)
     }
-    return replacing(with: .string(MissingValue.marker(name)))
+    return replacing(with: ["$ref": .string(MissingValue.marker(name))])
   }
 
   private func refusal(_ reason: String) -> DefinitionFileFault {

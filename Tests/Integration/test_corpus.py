@@ -1,0 +1,27 @@
+"""`tidegate import` reads the target share of real documents and templates. Tests/Corpus/shares.py does the counting."""
+import os
+import pathlib
+import subprocess
+import sys
+import unittest
+
+from harness import ROOT, binary
+
+CORPUS = pathlib.Path(os.environ.get("TIDEGATE_CORPUS", ROOT.parent / "shared/corpus"))
+
+
+@unittest.skipUnless(CORPUS.is_dir(), f"no corpus at {CORPUS}; set TIDEGATE_CORPUS")
+class Corpus(unittest.TestCase):
+    def check(self, kind):
+        command = [sys.executable, "-B", ROOT / "Tests/Corpus/shares.py", CORPUS, "--only", kind, "--verbose"]
+        result = subprocess.run(command, env={**os.environ, "TIDEGATE_BIN": binary()}, capture_output=True, text=True, check=False)
+        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+
+    def test_documents(self):
+        self.check("documents")
+
+    def test_templates(self):
+        self.check("templates")
+
+    def test_sam_translator_pairs(self):
+        self.check("pairs")
