@@ -28,7 +28,9 @@ import Testing
   static func checkSandbox() throws {
     let test = try TestHost(.bubblewrap) { ($0.hiddenPaths, $0.toolsFolder) = (["/usr/share/doc", "/etc/services"], nil) }
     let other = try test.deploy("provided.al2", ["bootstrap": shell, "other.txt": "other"])
-    let function = try test.deploy("provided.al2", ["bootstrap": shell, "own.txt": "own"]) { $0.scratchBytes = 1 << 20 }
+    let function = try test.deploy("provided.al2", ["bootstrap": shell, "own.txt": "own"]) {
+      ($0.scratchBytes, $0.concurrencyMax) = (1 << 20, 1)
+    }
     func works(_ command: String) throws -> Bool { try function.call("(\(command)) >/dev/null 2>&1; printf $?").text == "0" }
     #expect(try other.call("echo x >/tmp/note; cat /tmp/note").text == "x\n")
     #expect(try function.call("cat own.txt; pwd").text == "own/var/task\n")

@@ -2,6 +2,7 @@
 import APIModel
 import AWSWire
 import Glibc
+import Runtime
 import Testing
 
 @testable import Functions
@@ -32,11 +33,34 @@ import Testing
     #expect(calls[3].events.isEmpty && test.recorder["began"] == 4 && test.recorder["started"] == 3)
   }
 
+  /// With this many connections, the engine batches its reads and writes and may move them to io_uring.
   @Test func manyCallsEachGetTheirOwnResult() throws {
     let test = try TestHost()
-    let function = try test.node(PoolTests.source) { $0.concurrencyMax = 2 }
-    let calls = (0..<1000).map { test.start(function, "\($0)") }
-    for (index, call) in calls.enumerated() { #expect(try call.wait().result().json[0]?.intValue == Int64(index)) }
+    let function = try test.node("exports.handler = async (event) => event") {
+      ($0.concurrencyMin, $0.concurrencyMax, $0.queueMax) = (6, 6, 5000)
+    }
+    let payloads = (0..<5000).map { "\"\($0)\(String(repeating: "é", count: $0 % 701 == 0 ? 100_000 : 1))\"" }
+    let results = Locked([Int: FunctionEvent]())
+    let starter = test.start(function)
+    starter.onWorker {
+      for (index, payload) in payloads.enumerated() {
+        _ = function.invoke(FunctionRequest(payload: Array(payload.utf8)), on: starter.worker) { event in
+          results.withLock { $0[index] = event }
+        }
+      }
+    }
+    try #require(eventually { results.withLock { $0.count } == payloads.count })
+    let texts = try results.withLock { $0 }.sorted { $0.key < $1.key }.map { try [$0.value].result().text }
+    #expect(zip(texts, payloads).count { $0 != $1 } == 0)
+  }
+
+  @Test func slowCallsInSequenceShareAProcess() throws {
+    let test = try TestHost()
+    let script = TestHost.bootstrap(#"timeout 0.1 tail -f /dev/null; post "$id/response" -d 1"#)
+    let function = try test.deploy("provided.al2", ["bootstrap": script])
+    // Each call arrives while the runtime is between its response and its next request.
+    for _ in 0..<5 { #expect(try function.call().text == "1") }
+    #expect(test.recorder["started"] < 4)
   }
 
   @Test func theQueueIsLimitedInBytesAndTime() throws {

@@ -8,6 +8,8 @@ import Runtime
 final class FunctionPool: @unchecked Sendable {
   /// How often scaling is evaluated while calls wait, in nanoseconds.
   private static let queueInterval: UInt64 = 20_000_000
+  /// How long a process that has responded is expected to request the next event, in nanoseconds.
+  private static let finishingGrace: UInt64 = 1_000_000_000
   /// Starting a process blocks the thread briefly, so larger numbers are spread over several ticks.
   private static let startsPerTick: Int = 8
 
@@ -249,6 +251,8 @@ final class FunctionPool: @unchecked Sendable {
       if process.state == .starting { load.starting += 1 }
       guard process.isRunning else { continue }
       load.running += 1
+      // A caller's next call can arrive before the process has asked for it. That call needs no new process.
+      if process.state == .finishing && now - process.stateSince < FunctionPool.finishingGrace { load.queued = max(load.queued - 1, 0) }
       load.youngestCallAge = min(load.youngestCallAge, now - process.stateSince)
     }
     if load.running == 0 { load.youngestCallAge = 0 }
