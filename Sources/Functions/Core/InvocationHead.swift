@@ -7,13 +7,13 @@ struct InvocationHead {
   static let fieldBytesMax: Int = 4096
 
   private(set) var bytes: [UInt8] = []
-  private var random: SeededRandom
+  private var generator: SeededRandom
 
-  init(random: SeededRandom) { self.random = random }
+  init(generator: SeededRandom) { self.generator = generator }
 
   /// A version 4 UUID.
   mutating func makeRequestID() -> String {
-    let (high, low): (UInt64, UInt64) = (random.next(), random.next())
+    let (high, low): (UInt64, UInt64) = (generator.next(), generator.next())
     bytes.removeAll(keepingCapacity: true)
     appendHex(high >> 32, digits: 8, then: "-")
     appendHex(high >> 16, digits: 4, then: "-4")
@@ -38,9 +38,9 @@ struct InvocationHead {
     } else {
       append("Root=1-")
       appendHex(now.secondsSinceEpoch, digits: 8, then: "-")
-      appendHex(random.next(), digits: 8, then: "")
-      appendHex(random.next(), digits: 16, then: ";Parent=")
-      appendHex(random.next(), digits: 16, then: ";Sampled=0")
+      appendHex(generator.next(), digits: 8, then: "")
+      appendHex(generator.next(), digits: 16, then: ";Parent=")
+      appendHex(generator.next(), digits: 16, then: ";Sampled=0")
     }
     if let clientContext, clientContext.count <= InvocationHead.fieldBytesMax {
       append("\r\nLambda-Runtime-Client-Context: ")

@@ -1,15 +1,18 @@
 // Installs the packages that Lambda's Python runtime provides, if the interpreter lacks them.
 import Glibc
+import Runtime
 
 /// Installs with `pip --target` into a folder of the node, which changes no Python installation and is allowed under PEP 668.
 struct PythonPackages: Sendable {
   private static let requirements: [String: String] = ["awslambdaric": "awslambdaric>=2,<5", "boto3": "boto3>=1.26,<2"]
   private static let installSeconds: Int = 300
+  /// A failed installation is not repeated for each function of a deployment.
+  private static let retryDelay: Duration = .seconds(30)
 
   let toolsFolder: String
   let warn: @Sendable (String) -> Void
-  /// Folders whose optional package could not be installed. They are not tried again for each function.
-  private var failedFolders: Set<String> = []
+  /// The last failure, by folder.
+  private var failures: [String: (error: FunctionError, time: MonotonicTime)] = [:]
 
   init(toolsFolder: String, warn: @escaping @Sendable (String) -> Void) { (self.toolsFolder, self.warn) = (toolsFolder, warn) }
 
@@ -18,14 +21,17 @@ struct PythonPackages: Sendable {
     var folders: [String] = []
     for package in ["awslambdaric", "boto3"] where python.packageFolders[package] == nil {
       let folder: String = "\(try Files.makeFolder(toolsFolder))/\(package)-\(python.abi)"
-      guard !failedFolders.contains(folder) else { continue }
+      let mayTry: Bool = failures[folder].map { SystemTime().monotonic() - $0.time >= PythonPackages.retryDelay } ?? true
       do {
-        if !Files.isFolder(folder) { try install(package, for: python, into: folder) }
-        folders.append(folder)
+        if mayTry && !Files.isFolder(folder) { try install(package, for: python, into: folder) }
       } catch {
-        guard package == "boto3" else { throw error }
-        failedFolders.insert(folder)
-        warn("\(error); until then, functions that import boto3 must bring their own copy")
+        failures[folder] = (error, SystemTime().monotonic())
+        if package == "boto3" { warn("\(error); until then, functions that import boto3 must bring their own copy") }
+      }
+      if Files.isFolder(folder) {
+        folders.append(folder)
+      } else if package != "boto3", let failure = failures[folder] {
+        throw failure.error
       }
     }
     return folders

@@ -7,6 +7,7 @@ struct MemoryWatch {
   private static let idleInterval: UInt64 = 1_000_000_000
   /// Listing the tree reads one file per thread, so it is done less often than sampling.
   private static let rescanInterval: UInt64 = 500_000_000
+  private static let idleRescanInterval: UInt64 = 10_000_000_000
 
   /// When the next sample is due.
   private(set) var due: UInt64
@@ -15,17 +16,19 @@ struct MemoryWatch {
   private let limit: Int
   private var members: [pid_t] = []
   private var scanned: UInt64 = 0
+  private var wasActiveSinceScan: Bool = true
   private var sampled: UInt64
 
   init(root: pid_t, limit: Int, now: UInt64) {
     (tree, self.limit, sampled, due) = (ProcessTree(root: root), limit, now, now + MemoryWatch.busyInterval)
   }
 
-  mutating func noteActivity() { due = min(due, sampled + MemoryWatch.busyInterval) }
+  mutating func noteActivity() { (due, wasActiveSinceScan) = (min(due, sampled + MemoryWatch.busyInterval), true) }
 
   /// Returns whether the processes are within the limit.
   mutating func sample(now: UInt64, rescan: Bool) -> Bool {
-    if rescan || now - scanned >= MemoryWatch.rescanInterval { (members, scanned) = (tree.descendants(), now) }
+    let interval: UInt64 = wasActiveSinceScan ? MemoryWatch.rescanInterval : MemoryWatch.idleRescanInterval
+    if rescan || now - scanned >= interval { (members, scanned, wasActiveSinceScan) = (tree.descendants(), now, false) }
     var bytes: Int = members.reduce(0) { $0 + ProcessTree.anonymousBytes(of: $1) }
     if bytes > limit {
       // Forked processes share pages, which the quick sum counts once for each of them.

@@ -25,7 +25,7 @@ final class Supervisor: @unchecked Sendable {
   let worker: Worker
   let inbox: SupervisorInbox = SupervisorInbox()
   let api: RuntimeAPI = RuntimeAPI()
-  var head: InvocationHead = InvocationHead(random: .fromSystem())
+  var head: InvocationHead = InvocationHead(generator: .fromSystem())
   /// For reading the output of processes.
   var readBuffer: [UInt8] = [UInt8](repeating: 0, count: 64 << 10)
   /// The size of the payloads in all queues.
