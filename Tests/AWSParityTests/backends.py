@@ -8,10 +8,6 @@ import uuid
 JSON = [("Content-Type", "application/json")]
 
 
-def compact(value):
-    return json.dumps(value, separators=(",", ":"), ensure_ascii=False)
-
-
 def static(body, status=200, fields=JSON):
     """One answer to everything."""
 
@@ -25,20 +21,6 @@ def static(body, status=200, fields=JSON):
 def echo_body(exchange):
     """The bytes that it receives."""
     exchange.respond(200, JSON, exchange.read())
-
-
-def echo_event(exchange):
-    """A function that returns its event; without a payload that is an empty object."""
-    exchange.respond(200, JSON, compact(_event(exchange)).encode())
-
-
-def echo_event_as_text(exchange):
-    """A function that returns its event written as JSON, so as a string."""
-    exchange.respond(200, JSON, compact(compact(_event(exchange))).encode())
-
-
-def _event(exchange):
-    return json.loads(exchange.read() or b"{}")
 
 
 def status(exchange):

@@ -8,8 +8,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 # What a file of this number needs as a whole, and the gateway does not have yet.
 LATER = {
-    "05": "needs Lambda functions", "06": "needs Lambda functions", "11": "needs integrations with AWS services",
-    "12": "needs execution logs", "13": "needs the control plane", "17": "needs Lambda functions and authorizers",
+    "11": "needs integrations with AWS services", "12": "needs execution logs", "13": "needs the control plane",
 }
 
 # Members for people: where a case comes from, and remarks.

@@ -41,6 +41,9 @@ class Recording:
             if len(recorded) != len(came):
                 return [f"{place} has {len(came)} elements instead of {len(recorded)}: {shown(came)}"]
             return [d for i, (r, c) in enumerate(zip(recorded, came)) for d in self.values(r, c, f"{place}/{i}", partial)]
+        # The recorder also puts one placeholder in the place of a list with one value.
+        if isinstance(recorded, str) and isinstance(came, list) and len(came) == 1 and TOKEN.fullmatch(recorded):
+            came = came[0]
         if isinstance(recorded, str) and isinstance(came, (str, int)) and TOKEN.fullmatch(recorded):
             return self.text(recorded, str(came), place)
         if isinstance(recorded, str) and isinstance(came, str):

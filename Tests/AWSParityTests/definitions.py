@@ -3,8 +3,9 @@ canaries (files 03, 04 and 10)."""
 import json
 import re
 
-import backends
-from cases import Fields, Later, Unclear
+import handlers
+import lambdas
+from cases import Fields, Unclear
 from documents import document, keyed, mock, operation, verb
 from expected import Expected
 from integrations import url
@@ -19,6 +20,8 @@ KEYED = re.compile(
 def defined(case, bed, definitions):
     """`definition` names one that the cases of a file share."""
     name = case.take("definition")
+    if isinstance(name, str) and lambdas.calls_functions(definitions.get(name, name)):
+        return lambdas.invoked(definitions.get(name, name), case, bed)
     if not isinstance(name, str) or name not in definitions:
         if words := KEYED.fullmatch(str(name)):
             return _keyed(words, case, bed)
@@ -66,10 +69,10 @@ def _validated(definition, bed, request, wanted):
         integration = {
             "type": "mock", "requestTemplates": given.take("requestTemplates", {}),
             "responses": {"default": {"statusCode": "200", "responseTemplates": given.take("responseTemplates", {})}}}
-    elif given.take("lambda") == "echo-event":
-        integration = {"type": "http_proxy", "httpMethod": "POST", "uri": url(bed.upstream(backends.function_url), "/")}
+    elif given.take("type").upper() == "AWS_PROXY" and given.take("lambda") == "echo-event":
+        integration = lambdas.proxy(bed.function(handlers.EVENT_AS_BODY))
     else:
-        raise Later("needs Lambda functions")
+        raise Unclear(f"no translation for an integration of type {given.take('type')}")
     required, models = definition.take("requestParameters", {}), definition.take("requestModels", {})
     item = {verb(method): operation(integration, required, models) for method in definition.take("methods")}
     schemas = json.loads(MODEL.sub(r"#/components/schemas/\1", json.dumps(definition.take("models", {}))))

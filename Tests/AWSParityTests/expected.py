@@ -7,6 +7,8 @@ from compare import EDGE, TOKEN, Recording, decoded, shown
 
 # The parser's own words follow these; only they were meant to be compared.
 UNREADABLE = "Could not process payload"
+# Members of a function's error that differ between runtimes and calls. The recorded functions ran on Python, ours on Node.js.
+OF_THE_RUNTIME = ("requestId", "stackTrace", "trace")
 
 
 def body_of(fields):
@@ -20,6 +22,17 @@ def without_edge(value):
     """A template may list header fields by name; those of AWS's edge do not count there either."""
     value = decoded(value)
     return {n: v for n, v in value.items() if not EDGE.fullmatch(n.lower())} if isinstance(value, dict) else value
+
+
+def without_runtime(value):
+    value = decoded(value)
+    return {n: v for n, v in value.items() if n not in OF_THE_RUNTIME} if isinstance(value, dict) and "errorMessage" in value else value
+
+
+def unwrapped(value):
+    """The event inside the result of a function that returns its event as a proxy response's body."""
+    value = decoded(value)
+    return decoded(value["body"]) if isinstance(value, dict) and {"statusCode", "body"} <= value.keys() else value
 
 
 def unmeasured(headers, whose):
@@ -50,6 +63,9 @@ class Expected:
         self.stored, self.stored_type = stored and body_of(stored), fields.take("backendContentType")
         if stored and self.stored is None:
             raise Unclear("backendReceived has neither bodyText nor bodyBase64")
+        self.event, self.header_names = fields.take("lambdaEvent"), fields.take("headerNames")
+        self.trace = fields.take("x-amzn-trace-id", "absent") if "x-amzn-trace-id" in fields else None
+        self.is_from_function = False
         self.recording = Recording()
 
     def filled(self, known):
@@ -68,10 +84,13 @@ class Expected:
         found += self.recording.headers(self.some_headers, response.fields, "the response's")
         if self.all_headers is not None:
             # An echo of ours has a length of its own.
-            recorded = self.all_headers if self.saw_headers is None else unmeasured(self.all_headers, "response")
+            is_echo = self.saw_headers is not None or self.is_from_function and self.has_body and self.status == 200
+            recorded = unmeasured(self.all_headers, "response") if is_echo else self.all_headers
             found += self.recording.headers(recorded, response.fields, "the response's", complete=True)
         found += [f"the response has {name}: {response.get(name)!r}" for name in self.absent if response.all(name)]
-        found += self._body(response)
+        found += self._header_names(response) + self._body(response)
+        if self.event is not None:
+            found += self.recording.values(self.event, self._text(response), "the event")
         found += [f"the body is {shown(response.body)}, without {piece!r}" for piece in self.pieces if piece.encode() not in response.body]
         if self.saw or self.saw_headers is not None or self.saw_some_headers:
             found += self._echo(response)
@@ -79,13 +98,29 @@ class Expected:
             found += self._store(upstream)
         return found
 
+    def _header_names(self, response):
+        found, names = [], {name.lower() for name, _ in response.fields} - {"connection"}
+        if self.header_names is not None:
+            recorded = {name.lower() for name in self.header_names if not EDGE.fullmatch(name.lower())} - {"connection"}
+            if names != recorded:
+                found.append(f"the response has the headers {sorted(names)} instead of {sorted(recorded)}")
+        if self.trace in ("present", "absent"):
+            if ("x-amzn-trace-id" in names) != (self.trace == "present"):
+                found.append(f"x-amzn-trace-id is not {self.trace}")
+        elif self.trace is not None:
+            found += self.recording.headers({"x-amzn-trace-id": self.trace}, response.fields, "the response's")
+        return found
+
     def _body(self, response):
         if self.bytes is not None and response.body != self.bytes and not self._is_unreadable(self.bytes.decode("latin-1"), response):
             return [f"the body is {shown(response.body)} instead of {shown(self.bytes)}"]
         if self.has_json and not self._is_unreadable(json.dumps(self.json), response):
-            return self.recording.values(self.json, self._text(response), "the body")
+            return self.recording.values(without_runtime(self.json), without_runtime(self._text(response)), "the body")
         if self.part is not None:
             return self.recording.values(self.part, self._text(response), "the body", partial=True)
+        if self.has_body and self.saw_headers is None and self.is_from_function:
+            recorded, came = (without_edge(unwrapped(value)) for value in (self.body, self._text(response)))
+            return self.recording.values(recorded, came, "the body")
         if self.has_body and self.saw_headers is None:
             return self.recording.values(self.body, self._text(response), "the body")
         return []
@@ -113,7 +148,8 @@ class Expected:
             recorded = unmeasured(self.saw_headers, "request") if TOKEN.search(json.dumps(self.body)) else self.saw_headers
             found += self.recording.headers(recorded, headers, "the backend's", complete=True)
             if self.has_body:
-                found += self.recording.values(without_edge(self.body), without_edge(report["data"]), "what the backend was sent")
+                sent = report.get("data", report.get("body"))
+                found += self.recording.values(without_edge(self.body), without_edge(sent), "what the backend was sent")
         for name, value in self.saw.items():
             if name == "headers":
                 # Some recordings leave out what AWS's own front of the backend adds.

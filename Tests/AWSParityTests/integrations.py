@@ -1,19 +1,18 @@
-"""Translates cases that have an integration or a whole document, a request, and what came of it (files 01, 02, 07, 08 and 09).
+"""Translates cases that have an integration or a whole document, a request, and what came of it (files 01, 02 and 06 to 09).
 
-Functions and buckets of AWS become HTTP backends where nothing else is asked of them than to store, to answer or to echo."""
+Lambda functions run as Node.js processes. S3 buckets become HTTP backends that store bodies."""
 import json
 import re
 
 import backends
-from cases import Fields, Later, Unclear
+import handlers
+from cases import Fields, Unclear
 from documents import document, mock, operation, verb
 from expected import Expected, body_of
 from testbed import Request
 
 BUCKET = re.compile(r"arn:aws:apigateway:[^:]+:s3:path/(.+)")
-BEHAVIOURS = {
-    "echo-raw-body": backends.echo_body, "lambda-echo-event": backends.echo_event, "http-echo": backends.function_url,
-}
+BEHAVIOURS = {"echo-raw-body": backends.echo_body, "http-echo": backends.function_url}
 
 
 def url(upstream, path=""):
@@ -22,7 +21,10 @@ def url(upstream, path=""):
 
 def integrated(case, bed):
     """`integration`, with templates and mappings in it or beside it."""
-    given, request, wanted = case.part("integration"), Request(case.part("request")), case.part("expected")
+    words = case.take("integration")
+    # Some cases describe the integration in words, which begin with its type.
+    given = Fields({"type": re.match(r"\w+", words)[0]}) if isinstance(words, str) else case.part("integration")
+    request, wanted = Request(case.part("request")), case.part("expected")
     expected = Expected(wanted)
     # Both are said by the other members as well.
     case.take("kind"), case.take("direction")
@@ -30,8 +32,11 @@ def integrated(case, bed):
     path = given.take("path") or case.take("path") or request.path
     kind, uri, upstream = _backend(given.take("type", "HTTP").lower(), case, given, bed)
     integration = {"type": kind, "responses": _responses(case, given)}
+    is_function = kind in ("aws", "aws_proxy")
+    if is_function:
+        expected.is_from_function = True
     if kind != "mock":
-        integration |= {"httpMethod": given.take("httpMethod", method), "uri": uri}
+        integration |= {"httpMethod": given.take("httpMethod", "POST" if is_function else method), "uri": uri}
     for name in ("requestParameters", "requestTemplates", "contentHandling", "passthroughBehavior"):
         value = given.take(name) or case.take(name)
         if value:
@@ -59,8 +64,9 @@ def _backend(kind, case, given, bed):
     uri, described, answer = given.take("uri", ""), given.take("backend", ""), case.part("backend")
     if kind == "mock":
         return kind, None, None
-    if kind == "aws_proxy" or "lambda" in described:
-        raise Later("needs Lambda functions")
+    if kind == "aws_proxy" or "lambda" in described or answer.remark("kind").startswith("lambda"):
+        handler = handlers.described(answer) if "kind" in answer else handlers.named(described) or handlers.EVENT_AS_BODY
+        return "aws_proxy" if kind == "aws_proxy" else "aws", bed.function(handler), None
     if bucket := BUCKET.fullmatch(uri):
         upstream = bed.upstream(backends.Store())
         return "http", url(upstream, "/" + bucket[1].replace("{{bucket}}", "bucket")), upstream
@@ -80,10 +86,6 @@ def _handler(answer):
     behaviour = answer.take("kind", "static")
     if behaviour in BEHAVIOURS:
         return BEHAVIOURS[behaviour]
-    if behaviour == "lambda-static":
-        return backends.static(json.dumps(answer.take("returns")).encode())
-    if behaviour.startswith("lambda"):
-        raise Later("needs Lambda functions")
     if behaviour != "static":
         raise Unclear(f"no backend is known by the name of {behaviour!r}")
     body = json.dumps(answer.take("bodyJson")).encode() if "bodyJson" in answer else body_of(answer)
@@ -99,7 +101,7 @@ def _responses(case, given):
     templates = case.take("responseTemplates") or given.take("responseTemplates")
     parameters = case.take("responseParameters") or given.take("responseParameters")
     responses = {}
-    for members in given.take("integrationResponses", [single]):
+    for members in given.take("integrationResponses") or case.take("integrationResponses", [single]):
         response = {n: v for n, v in members.items() if v is not None and n != "selectionPattern"}
         pattern = members.get("selectionPattern") or "default"
         if pattern in responses:
@@ -140,7 +142,7 @@ def functional(case, bed):
     case.take("kind")
     expected = Expected(case.part("expected"))
     integration = {
-        "type": "http", "httpMethod": "POST", "uri": url(bed.upstream(backends.echo_event_as_text), "/"),
+        "type": "aws", "httpMethod": "POST", "uri": bed.function(handlers.EVENT_AS_TEXT),
         "requestTemplates": {"application/json": case.take("template")},
         "responses": {"default": {"statusCode": "200", "responseTemplates": {"application/json": "$input.path('$')"}}}}
     api = bed.api(document({"/": {"post": operation(integration)}}))

@@ -2,7 +2,9 @@
 so it is no pass but a failure."""
 import controlplane
 import definitions
+import events
 import integrations
+import lambdas
 import signatures
 import tables
 import units
@@ -30,6 +32,8 @@ SHAPES = (
     (("integrationResponse", "request"), integrations.integrated),
     (("passthroughBehavior", "contentType"), tables.passed_through),
     (("requestParameters", "expected"), tables.changed),
+    (("event",), events.shaped),
+    (("backend", "expected"), lambdas.returned),
     (("expected",), controlplane.exported),
 )
 

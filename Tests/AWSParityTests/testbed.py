@@ -11,14 +11,17 @@ import tempfile
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Integration"))
 
+import handlers  # noqa: E402
 from certificates import Authority  # noqa: E402
 from documents import written  # noqa: E402
-from harness import Gateway, binary, configuration, free_port  # noqa: E402
+from harness import Gateway, binary, configuration, free_port, loopback  # noqa: E402
 from upstream import Upstream  # noqa: E402
 from wire import head  # noqa: E402
 
 # What the recorded client (Python's requests) sends of its own accord.
 CLIENT = {"User-Agent": "python-requests/2.32.3", "Accept-Encoding": "gzip, deflate", "Accept": "*/*", "Connection": "keep-alive"}
+# The recorder replaces every account id with this one.
+ACCOUNT = "111111111111"
 
 
 class Request:
@@ -27,6 +30,10 @@ class Request:
     def __init__(self, fields):
         self.method, self.path = fields.take("method", "GET"), fields.take("path", "/")
         self.query, self.host = fields.take("query", ""), fields.take("host")
+        self.stage = None
+        if target := fields.take("rawTarget"):
+            self.stage, slash, rest = target[1:].partition("/")
+            self.path = slash + rest
         named = {name.lower(): (name, value) for name, value in {**CLIENT, **fields.take("headers", {})}.items()}
         self.body = None
         if fields.has("bodyBase64"):
@@ -64,11 +71,11 @@ class Api:
         self.prefix = "" if stage == "$default" else f"/{stage}"
         self.refusal = None
 
-    def ask(self, request):
+    def ask(self, request, with_certificate=False):
         """The response; a request with a host of its own is for a domain, whose paths have no stage."""
         if self.refusal:
             raise Refused(self.refusal)
-        with self.bed.gateway.wire() as wire:
+        with self.bed.wire(with_certificate) as wire:
             wire.send(request.bytes("" if request.host else self.prefix, f"{self.name}.execute-api.localhost"))
             return wire.read(request.method)
 
@@ -79,7 +86,7 @@ class Testbed:
     def __init__(self):
         self._stack = contextlib.ExitStack()
         self._entries, self._files, self._apis, self._domains = {}, {}, [], {}
-        self._plans = {}
+        self._plans, self._functions, self._client = {}, {}, None
         self._authority, self.gateway = None, None
 
     def __enter__(self):
@@ -102,14 +109,39 @@ class Testbed:
 
     def secure_upstream(self, handler):
         """The same behind TLS, as `localhost`, with a certificate that the gateway trusts."""
-        if not self._authority:
-            self._authority = self._stack.enter_context(Authority())
-            self._certificate = self._authority.issue("localhost", "DNS:localhost")
+        self._issue_certificate()
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(*self._certificate)
         upstream = self._stack.enter_context(Upstream(tls=context))
         upstream.on(None, handler)
         return upstream
+
+    def _issue_certificate(self):
+        if not self._authority:
+            self._authority = self._stack.enter_context(Authority())
+            self._certificate = self._authority.issue("localhost", "DNS:localhost")
+
+    def function(self, handler):
+        """The integration URI of a Node.js function whose handler has this body. It runs as a process of the gateway."""
+        name = "f" + hashlib.sha256(handler.encode()).hexdigest()[:12]
+        if name not in self._functions:
+            folder = self._stack.enter_context(tempfile.TemporaryDirectory(prefix="function-"))
+            pathlib.Path(folder, "index.js").write_text(handlers.module(handler))
+            self._functions[name] = {"runtime": "nodejs20.x", "code": folder, "handler": "index.handler", "timeout": "20s"}
+        arn = f"arn:aws:lambda:us-east-1:{ACCOUNT}:function:{name}"
+        return f"arn:aws:apigateway:us-east-1:lambda:path/2015-03-31/functions/{arn}/invocations"
+
+    # ---- clients
+    def ask_for_certificates(self):
+        """Adds a second listener, which requires a client certificate."""
+        self._issue_certificate()
+        if not self._client:
+            self._client = ssl.create_default_context(cafile=self._authority.certificate)
+            self._client.load_cert_chain(*self._authority.issue("client", client=True))
+
+    def wire(self, with_certificate):
+        options = {"index": 1, "tls": self._client, "server_name": "localhost"} if with_certificate else {}
+        return self.gateway.wire(timeout=30, **options)
 
     # ---- APIs
     def api(self, document, stage="dev", variables=None, canary=None, **options):
@@ -149,7 +181,17 @@ class Testbed:
             if any(entry["name"] == api for entry in entries):
                 sections["usage_plans"][value] = plan
                 sections["api_keys"][value] = {"value": value, "plans": [value], "enabled": enabled}
-        return configuration(upstreams={}, apis=list(entries), **{name: section for name, section in sections.items() if section})
+        config = configuration(upstreams={}, apis=list(entries), **{name: section for name, section in sections.items() if section})
+        if self._functions:
+            config |= {"functions": self._functions, "function_host": {"isolation": "none"},
+                       "execute_api": {"region": "us-east-1", "account": ACCOUNT}}
+            config["admin"]["token"] = "a-token-that-no-case-uses"
+        if self._client:
+            certificate, key = self._certificate
+            config["listeners"].append({"address": loopback(free_port()), "tls": {
+                "certificates": [{"certificate": str(certificate), "key": str(key)}],
+                "client": {"mode": "required", "trust": str(self._authority.certificate)}}})
+        return config
 
     def refusal(self, config):
         """What `tidegate validate` has against a configuration, or None."""

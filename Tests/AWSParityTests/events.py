@@ -1,0 +1,87 @@
+"""Replays the request behind one of AWS's sample events, and compares the keys and JSON types of the event that results (file 17).
+
+The samples were edited by hand, so their values are not compared."""
+import base64
+import json
+import urllib.parse
+
+import handlers
+from cases import Fields, Later
+from compare import shown
+from documents import document, operation, verb
+from lambdas import proxy
+from testbed import Request
+
+# The request chooses the keys of these maps. Headers are compared without case, and the request may have more.
+HEADERS = ("headers", "multiValueHeaders")
+NOT_REPLAYED = ("host", "content-length", "connection", "transfer-encoding")
+# Members that AWS added after some samples were published. The recorded events have them.
+NEWER = ("deploymentId", "principalOrgId")
+
+
+def shaped(case, bed):
+    case.take("checks")
+    sample = case.take("event")
+    context = sample.get("requestContext") or {}
+    _require_support(sample, context, case.take("api", "REST"))
+    version = sample.get("version")
+    method = sample.get("httpMethod") or context["http"]["method"]
+    key = sample.get("routeKey") or sample["resource"]
+    route = operation(proxy(bed.function(handlers.EVENT_AS_BODY), version))
+    if context.get("operationName"):
+        route["operationId"] = context["operationName"]
+    template = "/$default" if key == "$default" else key.split(" ")[-1]
+    if key == "$default":
+        route["isDefaultRoute"] = True
+    api = bed.api(document({template: {verb("ANY"): route}}), stage="$default" if version else "dev",
+                  variables=sample.get("stageVariables"), protocol="http" if version else "rest")
+    identity = context.get("authentication") or context.get("identity") or {}
+    if identity.get("clientCert"):
+        bed.ask_for_certificates()
+    request = _request(sample, method, template)
+
+    def check():
+        response = api.ask(request, with_certificate=bool(identity.get("clientCert")))
+        if response.status != 200:
+            return [f"status {response.status}: {shown(response.body)}"]
+        return _differences(sample, json.loads(response.body), "event")
+
+    return check
+
+
+def _require_support(sample, context, protocol):
+    if protocol == "WEBSOCKET" or context.get("connectionId"):
+        raise Later("needs WebSocket APIs")
+    if "type" in sample or "policyDocument" in sample or context.get("authorizer"):
+        raise Later("needs authorizers")
+    if any((context.get("identity") or {}).get(name) for name in ("accessKey", "caller", "userArn", "cognitoIdentityId")):
+        raise Later("needs IAM and resource policies")
+
+
+def _request(sample, method, template):
+    path = "/" if template == "/$default" else template
+    for name, value in (sample.get("pathParameters") or {}).items():
+        path = path.replace(f"{{{name}}}", urllib.parse.quote(value)).replace(f"{{{name}+}}", urllib.parse.quote(value))
+    headers = {name: value for name, value in (sample.get("headers") or {}).items() if name.lower() not in NOT_REPLAYED}
+    if sample.get("cookies"):
+        headers["Cookie"] = "; ".join(sample["cookies"])
+    parameters = sample.get("multiValueQueryStringParameters") or sample.get("queryStringParameters") or {}
+    body = (sample.get("body") or "").encode()
+    return Request(Fields({
+        "method": method, "path": path, "query": urllib.parse.urlencode(parameters, doseq=True), "headers": headers,
+        "bodyBase64": (body if sample.get("isBase64Encoded") else base64.b64encode(body)).decode()}))
+
+
+def _differences(sample, event, place):
+    if type(sample) is not type(event):
+        return [f"{place} is {shown(event)}, where the sample has {shown(sample)}"]
+    if isinstance(sample, list):
+        return _differences(sample[0], event[0], f"{place}/0") if sample and event else []
+    if not isinstance(sample, dict):
+        return []
+    if place.rsplit("/", 1)[-1] in HEADERS:
+        sample = {name.lower(): value for name, value in sample.items() if name.lower() not in NOT_REPLAYED}
+        event = {name.lower(): value for name, value in event.items() if name.lower() in sample}
+    found = [f"{place}/{name} is missing" for name in sample if name not in event]
+    found += [f"{place}/{name} is not in the sample" for name in event if name not in sample and name not in NEWER]
+    return found + [one for name in sample if name in event for one in _differences(sample[name], event[name], f"{place}/{name}")]
