@@ -22,6 +22,8 @@ CHAOS ?=
 BENCH ?=
 # Handed on to ops/quickstart: `make run QUICKSTART="--ports auto"`.
 QUICKSTART ?=
+# The first of the two ports of `make run-serverless`.
+PORT ?= 3000
 
 BINARY := .build/release/tidegate
 # Debug builds, which compile the tests too, take no warning. Release builds, which users make with compilers we have not seen, do.
@@ -44,7 +46,7 @@ SANITIZED := test_http1 test_http2 test_malformed test_tls test_forwarding test_
 	test_cluster test_cache test_cache_together test_cache_documents test_cohorts test_limits test_keys test_stage_cache test_metrics test_telemetry \
 	test_cache_endings test_cache_replicas test_stage_hostile test_ring
 
-.PHONY: help setup setup-run resolve build build-tools build-tests run run-petstore test test-full check lint format docs clean
+.PHONY: help setup setup-run resolve build build-tools build-tests run run-petstore run-serverless test test-full check lint format docs clean
 .PHONY: test-unit test-python test-integration test-parity test-vectors test-budgets test-simulation test-kills test-asan test-tsan
 .PHONY: fuzz simulate simulate-many chaos bench bench-gossip bench-steps bench-cache bench-throttle
 .DEFAULT_GOAL := help
@@ -79,6 +81,10 @@ run: build ## build, then start the quickstart: three nodes, two upstreams, a st
 
 run-petstore: build ## build, then serve examples/petstore: a document made for AWS API Gateway, with a backend
 	@ops/quickstart --example petstore --binary $(BINARY) $(QUICKSTART)
+
+run-serverless: build ## build, then serve examples/node-hello and examples/flask from their SAM templates
+	@ops/setup serverless
+	@ops/run-serverless $(BINARY) $(PORT)
 
 test: ## everything that must pass: lint, unit tests, integration tests, AWS cases, budgets
 	@$(RUN_STEPS) 'make test' $(TEST_STAGES)
