@@ -8,7 +8,8 @@ let acrossRooms: [SwiftSetting] = [
   .unsafeFlags(["-cross-module-optimization", "-enforce-exclusivity=unchecked"], .when(configuration: .release))
 ]
 
-/// Built only if TIDEGATE_FUZZ is set: `make fuzz` links them with libFuzzer, and `make test` with the replay driver at the end of this file.
+/// Built only if TIDEGATE_FUZZ is set: `make fuzz` links them with libFuzzer, and `make test` with the replay driver at the end of
+/// this file.
 let fuzzers: [Target] =
   Context.environment["TIDEGATE_FUZZ"] == nil
   ? []
@@ -56,7 +57,8 @@ let package = Package(
     .target(name: "AWSWire", dependencies: ["Runtime", "Proxy", "COpenSSL", "CZlib"], swiftSettings: acrossRooms),
     .target(name: "CloudFormation", dependencies: ["Runtime", "APIModel"], swiftSettings: acrossRooms),
     .target(
-      name: "Functions", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "CEpoll", "CZip", "CProcess"], swiftSettings: acrossRooms
+      name: "Functions", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "CEpoll", "COpenSSL", "CZip", "CProcess"],
+      swiftSettings: acrossRooms
     ),
     .target(
       name: "Gateway", dependencies: ["Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "CPCRE2", "CZlib", "CBrotli"],

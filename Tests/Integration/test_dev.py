@@ -5,7 +5,7 @@ import socket
 import unittest
 
 from harness import free_port
-from serverless import Dev, Project, command, function, get, proxy_document, returning, template, write
+from serverless import Dev, Project, command, function, get, node_settings, proxy_document, returning, template, write
 
 ECHO = "exports.handler = async (event) => { console.log('seen', event.rawPath); return {statusCode: 200, body: JSON.stringify(event)}; };"
 ENVIRONMENT = "exports.handler = async () => process.env;"
@@ -46,7 +46,8 @@ class Development(unittest.TestCase):
 
     def test_a_function_stays_warm_while_only_logs_and_other_functions_change(self):
         counter = "let calls = 0; exports.handler = async () => ({statusCode: 200, body: String(++calls)});"
-        dev = self.serve({"template.yaml": template(Count=function("/count", CodeUri="."), Other=function("/other", InlineCode=returning("a"))),
+        dev = self.serve({"template.yaml": template(Count=function("/count", CodeUri="."),
+            Other=function("/other", InlineCode=returning("a"))),
                           "index.js": counter})
         self.assertEqual(dev.get("/count").body, b"1")
         dev.wait_for("GET /count 200")
@@ -89,7 +90,8 @@ class Development(unittest.TestCase):
     def test_options_supply_parameters_values_and_variables_and_nothing_else_is_inherited(self):
         variables = {"ENV": {"Ref": "Env"}, "IMPORTED": {"Fn::ImportValue": "shared-topic"}}
         body = {**template(Hello=function(Environment={"Variables": variables})), "Parameters": {"Env": {"Type": "String"}}}
-        dev = self.serve({"app.json": body, "src/index.js": ENVIRONMENT}, "app.json", "--parameter", "Env=a${b}", "--value", "shared-topic=t",
+        dev = self.serve({"app.json": body, "src/index.js": ENVIRONMENT}, "app.json", "--parameter", "Env=a${b}", "--value",
+                         "shared-topic=t",
                          "--env", "PASSED", environment={"PASSED": "yes", "PRIVATE": "no"})
         seen = json.loads(dev.get("/hello").body)
         self.assertEqual([seen.get(name) for name in ("ENV", "IMPORTED", "PASSED", "PRIVATE")], ["a${b}", "t", "yes", None])
@@ -115,10 +117,35 @@ class Development(unittest.TestCase):
                 self.assertIn(cause, result.stderr)
 
 
+class OfflineCommands(unittest.TestCase):
+    def setUp(self):
+        self.folder = self.enterContext(Project({
+            "template.yaml": template(Rest=function("/rest/{id}", "Api"), Http=function("/http")), "src/index.js": returning("")}))
+
+    def test_a_test_file_can_name_an_api_of_a_template(self):
+        case = {"request": {"path": "/rest/7"}, "function": {"result": {"statusCode": 201, "body": "made"}}, "expect": {"status": 201}}
+        write(self.folder, {"good.json": {"api": "template.yaml", "resource": "ServerlessRestApi", "cases": [case]},
+                            "wrong.json": {"api": "template.yaml", "resource": "ServerlessHttpApi", "cases": [case]},
+                            "vague.json": {"api": "template.yaml", "cases": [case]}})
+        good, wrong, vague = (command("test", name, folder=self.folder) for name in ("good.json", "wrong.json", "vague.json"))
+        self.assertEqual((good.returncode, wrong.returncode, vague.returncode), (0, 1, 1), good.stdout + good.stderr)
+        self.assertIn("404 came", wrong.stdout)
+        self.assertIn("set `resource`", vague.stderr)
+
+    def test_explain_follows_a_request_into_a_stack(self):
+        write(self.folder, {"tidegate.yaml": node_settings(
+            stacks=[{"template": "template.yaml", "apis": {"ServerlessRestApi": {"hosts": ["*"]}}}])})
+        result = command("explain", "GET", "/Prod/rest/7", folder=self.folder)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        self.assertRegex(result.stdout, r"(?m)^api +app-ServerlessRestApi, REST")
+        self.assertRegex(result.stdout, r"(?m)^function +\S+:function:Rest, payload 1.0")
+
+
 class Invoke(unittest.TestCase):
     def setUp(self):
         code = "exports.handler = async (e) => { console.log('working'); if (e.fail) throw new Error('as asked'); return {got: e}; };"
-        self.folder = self.enterContext(Project({"template.yaml": template(Hello=function()), "src/index.js": code, "event.json": {"n": 2}}))
+        self.folder = self.enterContext(Project({"template.yaml": template(Hello=function()), "src/index.js": code,
+                                                 "event.json": {"n": 2}}))
 
     def test_the_result_goes_to_standard_output_and_the_log_to_standard_error(self):
         for arguments, stdin, event in (([], None, {}), (["--event", "event.json"], None, {"n": 2}), (["-e", "-"], "[3]", [3])):

@@ -53,7 +53,8 @@ class Failures(unittest.TestCase):
             self.assertRegex(gateway.admin("/metrics", fields=AUTHORIZED).text, r'(?m)^tidegate_\w+errors_total\{function="broken"\} 1$')
 
     def test_calls_beyond_the_processes_wait_their_turn(self):
-        with serving({"f": node(concurrency={"max": 2})}, {"f/index.js": HANDLER}) as gateway, concurrent.futures.ThreadPoolExecutor(20) as pool:
+        with serving({"f": node(concurrency={"max": 2})}, {"f/index.js": HANDLER}) as gateway, concurrent.futures.ThreadPoolExecutor(
+            20) as pool:
             self.assertEqual(list(pool.map(lambda _: get(gateway.port(), "/s/f/ok").status, range(100))), [200] * 100)
 
 
@@ -64,10 +65,12 @@ class Settings(unittest.TestCase):
             self.assertEqual(get(gateway.port(), "/s/f").body, b"one")
             self.assertEqual(reload(gateway)[0], 200)
             self.assertEqual(get(gateway.port(), "/s/f").body, b"two")
-            wait_until(lambda: (gateway.folder / "logs/functions.log").read_text().count("[f] REPORT") == 2, "both calls are in the log file")
+            wait_until(lambda: (gateway.folder / "logs/functions.log").read_text().count("[f] REPORT") == 2,
+                       "both calls are in the log file")
 
     def test_values_fill_the_placeholders_of_a_document(self):
-        document = json.dumps(proxy_document("f")).replace("us-east-1", "${AWS::Region}").replace("functions/f/", "functions/${Orders.Arn}/")
+        document = json.dumps(proxy_document("f")).replace("us-east-1", "${AWS::Region}").replace("functions/f/",
+            "functions/${Orders.Arn}/")
         config = node_settings(functions={"f": node()}, apis=[{"openapi": "api.json", "stages": {"s": {}}}])
         files = {"api.json": document, "f/index.js": returning("found")}
         with Project({"tidegate.yaml": config, **files}) as folder:
@@ -82,7 +85,8 @@ class Settings(unittest.TestCase):
         files = {"api.json": proxy_document("hello"), "f/index.js": ""}
         for functions, admin, cause in (
                 ({"hello": node()}, {}, "admin.token"), ({"helo": node()}, None, "did you mean helo"),
-                ({"hello": {"code": "f"}}, None, "functions.hello.runtime"), ({"hello": node(timeout="16m")}, None, "functions.hello.timeout"),
+                ({"hello": {"code": "f"}}, None, "functions.hello.runtime"),
+                ({"hello": node(timeout="16m")}, None, "functions.hello.timeout"),
                 ({"hello": {"remote": "not an arn"}}, None, "functions.hello.remote"),
                 ({"hello": node(concurrency={"min": 3, "max": 2})}, None, "concurrency.max")):
             config = node_settings(functions=functions, apis=[{"openapi": "api.json", "stages": {"s": {}}}])
@@ -100,9 +104,11 @@ class Isolation(unittest.TestCase):
             environment = get(gateway.port(), "/s/f/environment").body.decode()
             self.assertEqual(json.loads(environment)["OWN"], "mine")
             self.assertNotIn("of-the-node", environment)
-            paths = ["index.js", "tidegate.yaml", "var", str(gateway.path), str(gateway.folder / "var"), str(gateway.folder / "other/index.js"),
+            paths = ["index.js", "tidegate.yaml", "var", str(gateway.path), str(gateway.folder / "var"),
+                     str(gateway.folder / "other/index.js"),
                      f"/proc/{gateway.serving_pid}/environ"]
-            self.assertEqual(json.loads(get(gateway.port(), "/s/f/files", method="POST", body=json.dumps(paths).encode()).body), ["index.js"])
+            self.assertEqual(json.loads(get(gateway.port(), "/s/f/files", method="POST", body=json.dumps(paths).encode()).body),
+                             ["index.js"])
             self.assertEqual([gateway.admin(path).status for path in ("/config", "/readyz")], [401, 200])
 
     def test_no_process_of_a_function_outlives_a_killed_node(self):

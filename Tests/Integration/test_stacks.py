@@ -50,7 +50,8 @@ class Cluster(unittest.TestCase):
         layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer.zip"}}
         first = self.start(self.member("a", [], {
             "app/template.yaml": template(Hello=function(Layers=[{"Ref": "Shared"}]), Shared=layer), "app/src/index.js": code,
-            "app/src/data.bin": data, "app/layer.zip": archive({"nodejs/node_modules/shared/index.js": "module.exports = '!';"})}, stacks=STACK))
+            "app/src/data.bin": data, "app/layer.zip": archive({"nodejs/node_modules/shared/index.js": "module.exports = '!';"})},
+            stacks=STACK))
         expected = hashlib.sha256(data).hexdigest() + "!"
         second = self.start(self.member("b", [first.config["cluster"]["listen"]]))
         wait_until(lambda: body(second) == expected, "the second node runs the function", 60)
@@ -98,7 +99,8 @@ class Revisions(unittest.TestCase):
         for broken, cause in (
                 ("Resources: [", "template.yaml"),
                 ({**good, "Resources": {**good["Resources"], "Hello": function(CodeUri="absent")}}, "absent"),
-                ({**good, "Resources": {**good["Resources"], "Rest": function("/rest", "Api", event={"Auth": {"Authorizer": "AWS_IAM"}})}}, "IAM"),
+                ({**good, "Resources": {**good["Resources"], "Rest": function("/rest", "Api",
+                    event={"Auth": {"Authorizer": "AWS_IAM"}})}}, "IAM"),
                 ({**good, "Resources": {**good["Resources"], "Hello": function(
                     Environment={"Variables": {"A": {"Fn::ImportValue": "shared-topic"}}})}}, "shared-topic")):
             write(gateway.folder, {"app/template.yaml": broken})
@@ -173,7 +175,8 @@ class Packages(unittest.TestCase):
     def test_a_file_is_never_written_through_a_link(self):
         code = archive({"index.js": returning(""), "real/keep": "", "link": ("real",), "link/file": "x"})
         config = node_settings(stacks=STACK)
-        with Project({"tidegate.yaml": config, "app/template.yaml": template(Hello=function(CodeUri="c.zip")), "app/c.zip": code}) as folder:
+        with Project({"tidegate.yaml": config, "app/template.yaml": template(Hello=function(CodeUri="c.zip")),
+                      "app/c.zip": code}) as folder:
             result = command("run", folder=folder)
             self.assertEqual(result.returncode, 1)
             self.assertIn("cannot unpack into link", result.stderr)

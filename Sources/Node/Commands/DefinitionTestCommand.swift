@@ -37,18 +37,15 @@ extension DefinitionCommands {
 
   /// The stage as the server would compile it. What protects an API is not asked offline, and any upstream may be named.
   private static func plan(_ test: StageTest) throws(StageTestFaults) -> StagePlan {
-    let source: DefinitionSource
-    switch DefinitionFile.read(test.api, test.flavour, test.basePath) {
-    case .failure(let fault): throw StageTestFaults(lines: [fault.description])
-    case .success(let read): source = read
-    }
+    let api = try TestedAPI(test)
+    let source = api.source
     guard let definition = source.imported.definition else { throw StageTestFaults(lines: source.imported.errors.map(\.description)) }
-    let faults = test.stage.faults(for: definition)
-    if !faults.isEmpty { throw StageTestFaults(lines: faults.map { "stage \(test.stage.name): \($0)" }) }
+    let faults = api.stage.faults(for: definition)
+    if !faults.isEmpty { throw StageTestFaults(lines: faults.map { "stage \(api.stage.name): \($0)" }) }
     let identity = StageIdentity(
-      apiID: "test", apiName: definition.name, stage: test.stage.name, accountID: StageOptions().accountID, deploymentID: "test")
+      apiID: "test", apiName: definition.name, stage: api.stage.name, accountID: StageOptions().accountID, deploymentID: "test")
     do throws(StageCompileFaults) {
-      return try StagePlan.compile(definition, test.stage, identity, pools: nil, functions: .offline)
+      return try StagePlan.compile(definition, api.stage, identity, pools: nil, functions: .offline)
     } catch { throw StageTestFaults(lines: error.placed(in: source.document).map(\.description)) }
   }
 }

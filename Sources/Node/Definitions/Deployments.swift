@@ -63,6 +63,7 @@ struct Deployments {
     for source in sources {
       let key = CompiledAPI.Key(
         digest: source.digest, pools: pools, securePools: securePools, shared: configuration.executeAPI, functions: node.functions)
+      warnings += source.warnings
       let (before, sound) = (warnings.count, faults.count)
       if let known = compiled[key] {
         served[key] = known

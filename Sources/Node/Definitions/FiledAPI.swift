@@ -19,7 +19,6 @@ struct FiledAPI: Sendable {
   let name: String
   let path: String
   let source: APISource
-  var warnings: [String] = []
 }
 
 /// An API's revision as it is compiled.
@@ -32,6 +31,8 @@ struct APISource: Sendable {
   var place: String?
   /// Its documents as they were resolved, with positions in the user's files. Empty if only the revision's bytes are known.
   var documents: [DefinitionDocument] = []
+  /// What resolving those documents has warned about.
+  var warnings: [String] = []
   /// Its first document, where that has been read already.
   var first: DefinitionSource?
   /// nil where the revision's bytes are not here.
@@ -123,10 +124,12 @@ extension FiledAPI {
       name = definition.name
       id = told ?? FiledAPI.id(of: name)
     }
-    source = APISource(id: id, digest: digest, files: settings.files, place: place, documents: loaded.map(\.document), first: first) {
+    source = APISource(
+      id: id, digest: digest, files: settings.files, place: place, documents: loaded.map(\.document),
+      warnings: findings.filter { $0.kind == .warning }.map(\.description), first: first
+    ) {
       revision
     }
-    warnings = findings.filter { $0.kind == .warning }.map(\.description)
   }
 
   /// The identifier of an API that is given none: ten digits of base 36.

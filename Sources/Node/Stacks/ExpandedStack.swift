@@ -54,12 +54,13 @@ struct ExpandedStack {
   /// The REST and HTTP APIs.
   var servableAPIs: [StackDefinition.API] { definition.apis.filter { $0.kind != .websocket } }
 
-  /// The name of an API in logs and metrics. SAM gives the stack's name to all of its implicit APIs, so equal names get a suffix.
+  /// The name of an API in logs and metrics. An API without a usable name of its own is named after the stack, as SAM does.
   func name(of api: StackDefinition.API) -> String {
     if let name = settings.apis[api.logicalID]?.name { return name }
-    let isShared: Bool = definition.apis.count { $0.name == api.name } > 1
-    let name: String = MissingValue.occurs(in: api.name) ? api.logicalID : isShared ? "\(api.name.prefix(30))-\(api.logicalID)" : api.name
-    return Configuration.Stack.plainName(name)
+    let isUsable: Bool =
+      api.name != api.logicalID && !MissingValue.occurs(in: api.name) && definition.apis.count { $0.name == api.name } == 1
+    let derived: String = definition.apis.count == 1 ? settings.name : "\(settings.name.prefix(30))-\(api.logicalID.suffix(33))"
+    return Configuration.Stack.plainName(isUsable ? api.name : derived)
   }
 
   /// The functions whose names appear in the API's document or in its stage variables.

@@ -96,7 +96,8 @@ extension StackPart {
     }
     let domains: [JSONValue] = (stack["domains"]?.arrayValue ?? []).compactMap { domain in
       let own: [JSONMember] = (domain["mappings"]?.objectValue ?? []).filter { isOwn($0.value) }
-      return own.isEmpty || MissingValue.occurs(in: domain.text()) ? nil : domain.setting("mappings", .object(own))
+      guard !own.isEmpty, !MissingValue.occurs(in: domain.text()) else { return Optional<JSONValue>.none }
+      return domain.setting("mappings", .object(own))
     }
     return OrderedJSON(literal: ["api_keys": .object(keys), "usage_plans": .object(plans), "domains": .array(domains)]).written()
   }

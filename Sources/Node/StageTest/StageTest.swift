@@ -11,6 +11,13 @@ struct StageTest {
   let basePath: DefinitionImportOptions.BasePath
   let stage: StageDefinition
   let cases: [Case]
+  /// `api` as a stack, with the file's `parameters` and `values`.
+  let stack: Configuration.Stack
+  /// The logical id of the API, in a template that has several.
+  let resource: String?
+  /// Whether the file has `stage`, and its own `variables`. A template supplies the rest.
+  let namesStage: Bool
+  let variables: [String: String]
 
   struct Case {
     let name: String

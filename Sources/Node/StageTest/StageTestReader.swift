@@ -40,9 +40,16 @@ struct StageTestReader {
 
   private mutating func test() -> StageTest? {
     let root = DocumentPointer()
-    guard let members = members(document.root, root, ["api", "protocol", "basepath", "stage", "variables", "cases"]) else { return nil }
+    let keys = ["api", "resource", "parameters", "values", "protocol", "basepath", "stage", "variables", "cases"]
+    guard let members = members(document.root, root, keys) else { return nil }
+    var (variables, stack): ([String: String], Configuration.Stack) = ([:], Configuration.Stack(name: "test", template: ""))
+    for (name, value) in fields(members["parameters"], root.appending("parameters")) { stack.parameters[name] = value }
+    for (name, value) in fields(members["values"], root.appending("values")) { stack.values[name] = value }
+    let resource = text(members["resource"], root.appending("resource"))
     var stage = StageDefinition(name: text(members["stage"], root.appending("stage")) ?? "test")
-    for (name, value) in fields(members["variables"], root.appending("variables")) { stage.variables[name] = value ?? "" }
+    for (name, value) in fields(members["variables"], root.appending("variables")) {
+      (stage.variables[name], variables[name]) = (value ?? "", value ?? "")
+    }
     let word = text(members["protocol"], root.appending("protocol"))
     let flavour = word.flatMap { Configuration.API.Flavour(rawValue: $0) }
     if word != nil && flavour == nil { fail(root.appending("protocol"), "a protocol is rest or http") }
@@ -57,10 +64,11 @@ struct StageTestReader {
     for (index, value) in list.enumerated() {
       if let one = self.case(value, root.appending("cases").appending(index), positions[index]) { cases.append(one) }
     }
-    return path.map {
-      StageTest(
-        api: NamedFile.resolve($0, besides: document.file), flavour: flavour, basePath: basePath ?? .ignore, stage: stage, cases: cases)
-    }
+    guard let path else { return nil }
+    stack.template = NamedFile.resolve(path, besides: document.file)
+    return StageTest(
+      api: stack.template, flavour: flavour, basePath: basePath ?? .ignore, stage: stage, cases: cases, stack: stack, resource: resource,
+      namesStage: members["stage"] != nil, variables: variables)
   }
 
   private mutating func `case`(_ value: JSONValue, _ pointer: DocumentPointer, _ position: DocumentPosition?) -> StageTest.Case? {
