@@ -89,7 +89,9 @@ final class APICatalog {
       let isOther: Bool = target.unresolved.allSatisfy { name in
         association.template.resources[String(name.dropFirst(association.template.prefix.count).prefix { $0 != "." })] != nil
       }
-      if protected.isEmpty, !isOther { protected = drafts.entries.map(\.value).filter { $0.kind == .rest } }
+      if protected.isEmpty, !isOther || !(association.written.doubts + association.properties.doubts).isEmpty {
+        protected = drafts.entries.map(\.value).filter { $0.kind == .rest }
+      }
       association.isUsed = !protected.isEmpty
       let reason: String = "\(Shown.text(association.id)) attaches a web ACL, which this gateway cannot enforce"
       for draft in protected { draft.block(expansion.unenforced(association.id, at: association.origin, reason)) }

@@ -35,6 +35,13 @@ final class APIDraft {
       tree = resource.template.evaluator.resolve(file)
       isStandAlone = true
     }
+    if let variable = tree.knownText?.after("${"), variable.hasSuffix("}") {
+      // A variable of a deployment tool, such as the Serverless Framework's `${file(api.yaml)}`.
+      let path: String = variable.after("file(").map { String($0.prefix { $0 != ")" }) } ?? String(variable.dropLast())
+      let file: Node = resource.expansion.document(
+        at: Node(path, at: tree.origin), besides: resource.template.file, what: "the OpenAPI document")
+      tree = resource.template.evaluator.resolve(file)
+    }
     if let text = tree.knownText, let parsed = try? JSONValue.parse(text) { tree = Node(parsed, at: tree.origin) }
     if !tree.isMap, !tree.isNull, tree.unresolved.isEmpty {
       doubts.append(resource.mistake(at: tree, "\(body) must be an OpenAPI document"))

@@ -34,10 +34,7 @@ struct RouteAuthorization {
       guard !id.isNull else { return operation.doubts.append(route.mistake("its AuthorizationType needs an AuthorizerId")) }
       let message: String = "\(Shown.text(route.id)) uses an authorizer that this stack does not create, so the route is not served"
       operation.doubts += id.unresolved + [stack.expansion.cause(route.id + ".AuthorizerId", .unsupported, at: id.origin, message)]
-      // The route is listed as protected, by an authorizer that cannot be called.
-      let uri: Node = .markers(operation.doubts, at: id.origin)
-      let unknown: Node = ["type": "request", "authorizerUri": uri, "authorizerResultTtlInSeconds": Node(integer: 0)]
-      draft.document.schemes.set(route.id, APIDocument.scheme(authorizer: unknown, header: "Unused", authType: "custom", at: id.origin))
+      draft.document.schemes.set(route.id, APIDocument.unknownAuthorizer(operation.doubts, at: id.origin))
       return APIDocument.require(route.id, in: &operation)
     }
     operation.doubts += authorizer.doubts

@@ -60,6 +60,25 @@ struct APIDocument {
     return name == "any" || name == "*" ? anyMethod : methods.contains(name) ? name : nil
   }
 
+  /// The operation with the names of AWS's extensions in lower case. The importer takes them in any case.
+  static func withLowercaseExtensions(_ operation: Node) -> Node {
+    guard operation.isMap else { return operation }
+    var result: Node = operation
+    result.content = .map(
+      operation.members.map { ($0.name.lowercased().hasPrefix("x-amazon-") ? $0.name.lowercased() : $0.name, $0.value) })
+    return result
+  }
+
+  /// Spells methods and extensions in one way, so that a default protection finds every operation.
+  mutating func normalizeOperations() {
+    for (path, item) in paths.entries where item.isMap {
+      var normal: Node = item
+      normal.content = .map(
+        item.members.map { (APIDocument.member(forMethod: $0.name) ?? $0.name, APIDocument.withLowercaseExtensions($0.value)) })
+      paths.set(path, normal)
+    }
+  }
+
   static func method(ofMember member: String) -> String { member == anyMethod ? "ANY" : member.uppercased() }
 
   static func routeKey(_ path: String, _ member: String) -> String {
@@ -151,10 +170,18 @@ struct APIDocument {
     return scheme
   }
 
+  /// An authorizer that cannot be called, so that a route is listed as protected while its real authorizer is unresolved.
+  static func unknownAuthorizer(_ names: [String], at origin: Origin?) -> Node {
+    let uri: Node = Node.markers(names, at: origin)
+    let settings: Node = ["type": "request", "authorizerUri": uri, "authorizerResultTtlInSeconds": Node(integer: 0)]
+    return scheme(authorizer: settings, header: "Unused", authType: "custom", at: origin)
+  }
+
   /// Makes an operation require a scheme.
   static func require(_ name: String, scopes: Node = .null, in operation: inout Node) {
     var security: Node = operation["security"]
-    guard security.isList || security.isNull else { return }
+    // An unresolved `security` blocks the operation as it is.
+    guard security.string == nil || security.unresolved.isEmpty else { return }
     var requirement: Node = Node(.map([(name, Node(scopes.items))]))
     requirement.doubts = scopes.unresolved
     security.content = .list(security.items.filter { $0.members.count != 1 || $0[name].isNull } + [requirement])

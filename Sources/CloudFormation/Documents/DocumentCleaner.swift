@@ -50,7 +50,7 @@ struct DocumentCleaner {
   init(for root: Node, expansion: Expansion, isStandAlone: Bool) {
     var isTemplated: Bool = false
     root.visit { node in
-      for (name, value) in node.members where DocumentCleaner.addressMembers.contains(name) {
+      for (name, value) in node.members where DocumentCleaner.addressMembers.contains(name) && node["type"].string != nil {
         isTemplated = isTemplated || value.items.compactMap(\.string).contains(where: Placeholders.hasToolPlaceholder)
       }
     }

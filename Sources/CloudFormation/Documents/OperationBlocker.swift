@@ -13,13 +13,13 @@ enum OperationBlocker {
     var result: Node = root
     result["paths"] = paths.mapChildren { path, written in
       let doubts: [String] = shared + MissingValue.names(in: path ?? "") + written.doubts + written["parameters"].allDoubts
-      guard !doubts.isEmpty || !written.allDoubts.isEmpty || written.members.contains(where: { !$0.value["security"].unresolved.isEmpty })
-      else { return written }
+      guard !doubts.isEmpty || !written.unresolved.isEmpty else { return written }
       // A path in another file cannot be marked, so it is replaced.
       let item: Node = written["$ref"].isNull ? written : target(of: written, in: root) ?? [APIDocument.anyMethod: [:]]
       return item.mapChildren { member, operation in
-        guard APIDocument.methods.contains(member ?? "") else { return operation }
-        return block(operation, (doubts + operation.allDoubts + operation["security"].unresolved).distinct, root: root)
+        guard APIDocument.member(forMethod: member ?? "") != nil else { return operation }
+        let beside: [String] = operation.members.filter { $0.name.lowercased() != APIDocument.integration }.flatMap(\.value.unresolved)
+        return block(APIDocument.withLowercaseExtensions(operation), (doubts + operation.allDoubts + beside).distinct, root: root)
       }
     }
     return result

@@ -101,8 +101,8 @@ struct Placeholders {
 
   /// An ARN or an id. Its placeholders may also be bare words, such as `ACCOUNT_ID` or `YOUR_FUNCTION`.
   private func resolveIdentifier(_ text: String, at origin: Origin?) -> String {
-    // Only Lambda's URIs have no path parameters, and only theirs are never percent-encoded.
-    let hasPath: Bool = text.hasPrefix("arn:") && text.includes(":apigateway:") && !text.includes(":lambda:path/")
+    // A path may have parameters and percent-encoding. Lambda's URIs and other ARNs have neither.
+    let hasPath: Bool = text.hasPrefix("arn:") ? text.includes(":apigateway:") && !text.includes(":lambda:path/") : text.includes("/")
     var result: String = text
     for (opening, closing) in hasPath ? [("<", ">")] : Placeholders.looseStyles {
       let shielded: [String] = result.parts(separatedBy: "${")
@@ -114,16 +114,22 @@ struct Placeholders {
         }
       }.joined(separator: "${")
     }
-    guard !MissingValue.occurs(in: result) || result.hasPrefix("arn:") else { return result }
-    var fields: [String] = result.parts(separatedBy: ":")
-    for index in fields.indices where index == 0 || !fields[index - 1].hasSuffix("<missing") {
+    guard result.hasPrefix("arn:") || !hasPath && !MissingValue.occurs(in: result) else { return result }
+    // The colon of a marker separates no fields.
+    var fields: [String] = []
+    for part in result.parts(separatedBy: ":") {
+      if fields.last?.hasSuffix("<missing") == true { fields[fields.count - 1] += ":" + part } else { fields.append(part) }
+    }
+    for index in fields.indices where !MissingValue.occurs(in: fields[index]) {
       let distance: Int? = [3, 4].first { index >= $0 && fields[index - $0].hasSuffix("arn") && fields[index - $0 + 1].hasPrefix("aws") }
       let isAccount: Bool = distance == 4 && fields[index - 2] != "apigateway"
       fields[index] = fields[index].parts(separatedBy: "/").map { word in
         let name: String = word.after("$") ?? word
         guard name.isWord(allowing: "_-") else { return word }
         let isRegion: Bool = distance == 3 && !(word.last?.isNumber ?? false)
-        let isStandIn: Bool = name != word || word.uppercased().hasPrefix("YOUR_") || word.uppercased().hasPrefix("YOUR-")
+        let isStandIn: Bool =
+          name != word && word != "$LATEST" && word != "$default" || word.uppercased().hasPrefix("YOUR_")
+          || word.uppercased().hasPrefix("YOUR-")
         guard isStandIn || isRegion || isAccount && word != "aws" && !word.allSatisfy(\.isNumber) else { return word }
         return given(name, at: origin) ?? missing(name, at: origin)
       }.joined(separator: "/")

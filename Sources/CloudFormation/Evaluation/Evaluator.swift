@@ -62,10 +62,17 @@ struct Evaluator {
         members.compactMap { name, value in
           expansion.charge(name.utf8.count, at: node.origin)
           let child: Node? = evaluateChild(value)
-          return dataMembers.contains(name) && child?.unresolved.isEmpty == false ? (name, value) : child.map { (name, $0) }
+          return isData(name, at: value.origin) && child?.unresolved.isEmpty == false ? (name, value) : child.map { (name, $0) }
         })
     }
     return result
+  }
+
+  /// An integration response or a security scheme may be called `default` too.
+  private func isData(_ name: String, at origin: Origin?) -> Bool {
+    guard dataMembers.contains(name) else { return false }
+    let way: [String] = origin?.pointer.tokens.map { $0.lowercased() } ?? []
+    return !way.contains { $0.hasPrefix("security") || $0.hasPrefix("x-amazon-") && $0 != APIDocument.anyMethod }
   }
 
   /// Nil for `AWS::NoValue`. A null that the file has stays.

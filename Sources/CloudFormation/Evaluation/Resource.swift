@@ -54,7 +54,15 @@ final class Resource {
       return expansion.invalid(at: properties[name].origin, "\(Shown.text(id)).\(name) refers to itself through a cycle of references")
     }
     defer { pending.remove(name) }
-    let value: Node = template.evaluator.resolve(properties[name])
+    var value: Node = template.evaluator.resolve(properties[name])
+    // No stage can have such a name, so it is a variable of a deployment tool, such as `${self:provider.stage}`.
+    if name == "StageName", let text = value.string {
+      let origin: Origin? = value.origin
+      let filled: String = text.replacingSpans("${", "}") {
+        expansion.value($0, at: origin, "the placeholder \(Shown.text($0)) has no value").text
+      }
+      value = Node(filled, at: origin)
+    }
     values[name] = value
     return value
   }

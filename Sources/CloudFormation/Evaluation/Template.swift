@@ -95,7 +95,9 @@ final class Template: Namespace {
   func condition(_ name: String, at origin: Origin?) -> Truth {
     if let truth = truths[name] { return truth }
     guard let written = conditions[name] else {
-      return .unknown([expansion.mistake(at: origin, "the condition \(Shown.text(name)) is not defined under Conditions")])
+      if let holds = expansion.inputs.values[prefix + name].flatMap({ Node($0).flag }) { return .known(holds) }
+      let reason: String = "the condition \(Shown.text(name)) is not defined under Conditions"
+      return .unknown([expansion.missing(prefix + name, example: "true", at: origin, reason)])
     }
     truths[name] = .unknown([expansion.mistake(at: written.origin, "the condition \(Shown.text(name)) depends on itself")])
     let truth: Truth = ConditionEvaluator(evaluator: evaluator).truth(of: written)
@@ -110,7 +112,8 @@ final class Template: Namespace {
     if let given = expansion.inputs.values[full] { return Node(given) }
     if let value = SAMGeneratedNames(template: self).reference(name, attribute: attribute, at: origin) { return value }
     guard doubts.isEmpty else { return .markers(doubts, at: origin) }
-    return expansion.invalid(at: origin, "\(Shown.text(name)) is neither a parameter nor a resource of the template")
+    // Some teams keep a template in several files and join them before they deploy, so the user may supply the name.
+    return expansion.value(full, at: origin, "\(Shown.text(name)) is neither a parameter nor a resource of the template")
   }
 
   func importedValue(_ name: String, at origin: Origin?) -> Node {

@@ -42,13 +42,23 @@ enum StackFunctions {
 
   private static func neededNames(_ readers: [FunctionReader], _ mentions: [Node]) -> Set<String> {
     var pending: [String] = []
+    var patterns: Set<String> = []
     for tree in mentions {
       tree.visit { node in
         for (name, value) in node.members {
           let texts: [Node] = name == "variables" ? value.members.map(\.value) : name == "uri" || name == "authorizerUri" ? [value] : []
-          pending += texts.flatMap { $0.string?.words(allowing: "_-") ?? [] }
+          for text in texts.compactMap(\.string) {
+            pending += text.words(allowing: "_-")
+            let function: String = text.parts(separatedBy: ":function:").dropFirst().first?.parts(separatedBy: ":")[0] ?? ""
+            if function.includes("${") { patterns.insert(function.replacingAll("/invocations", with: "")) }
+          }
         }
       }
+    }
+    // A name such as `orders-${stageVariables.env}` may be any function that starts and ends alike.
+    for pattern in patterns where readers.first?.resource.expansion.charge(readers.count * 8, at: nil) == true {
+      let (start, end): (String, String) = (pattern.parts(separatedBy: "${")[0], pattern.parts(separatedBy: "}").last ?? "")
+      if !(start + end).isEmpty { pending += readers.map(\.definition.name).filter { $0.hasPrefix(start) && $0.hasSuffix(end) } }
     }
     let byName: [String: [FunctionReader]] = Dictionary(grouping: readers, by: \.definition.name)
     var needed: Set<String> = []

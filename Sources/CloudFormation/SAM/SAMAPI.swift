@@ -12,6 +12,7 @@ struct SAMAPI {
     let isREST: Bool = api.type == "AWS::Serverless::Api"
     draft = APIDraft(api, kind: isREST ? .rest : .http, body: "DefinitionBody", location: "DefinitionUri")
     auth = SAMAuth(draft)
+    draft.document.normalizeOperations()
     draft.applySharedProperties()
     addModels()
     let routes: SAMRoutes = SAMRoutes(draft: draft, auth: auth)
@@ -54,6 +55,7 @@ struct SAMAPI {
 
   private func addGatewayResponses() {
     for (type, given) in members(of: "GatewayResponses") {
+      if !given.isMap, given.unresolved.isEmpty { api.fail(at: given, "a gateway response must be a map") }
       var response: Node = [
         "statusCode": given["StatusCode"].integer.map(Node.init(integer:)) ?? given["StatusCode"],
         "responseTemplates": given["ResponseTemplates"],

@@ -57,7 +57,12 @@ final class SAMAuth {
   private func require(_ name: Node, scopes: Node, in operation: inout Node) {
     guard let text = name.knownText, ["NONE", "AWS_IAM"].contains(text) || authorizers[text] != nil else {
       let message: String = "the authorizer \(Shown.text(name.text ?? name.json.text())) is not defined under Auth.Authorizers"
-      let unresolved: [String] = name.unresolved + (auth["Authorizers"].isMap ? [] : auth["Authorizers"].unresolved)
+      // The authorizer may be defined in a part of the API that is absent.
+      let unresolved: [String] = name.unresolved + draft.document.root.doubts
+      if let text = name.knownText, !unresolved.isEmpty {
+        let scheme: Node = APIDocument.unknownAuthorizer(unresolved, at: name.origin)
+        APIDocument.require(draft.document.addScheme(scheme, preferring: text), in: &operation)
+      }
       return operation.doubts += unresolved.isEmpty ? [api.mistake(at: name, message)] : unresolved
     }
     if text == "AWS_IAM", draft.document.schemes[text] == nil { draft.document.schemes.set(text, APIDocument.iamScheme) }

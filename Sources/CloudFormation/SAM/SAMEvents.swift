@@ -45,15 +45,30 @@ enum SAMEvents {
       for (_, entry) in events.members {
         let isPlain: Bool = entry["Type"].string != nil && !entry["Properties"].members.contains { $0.name.hasPrefix("Fn::") }
         let event: Node = isPlain ? entry : template.evaluator.evaluate(entry)
-        guard let flavor = flavors.first(where: { $0.event == event["Type"].string }), template.resources[flavor.implicitID] == nil,
-          event["Properties"][flavor.idProperty].isNull
-        else { continue }
+        guard let flavor = flavors.first(where: { $0.event == event["Type"].string }) else { continue }
+        let id: Node = event["Properties"][flavor.idProperty]
+        if let name = id["Ref"].string, !flavors.contains(where: { $0.implicitID == name }) {
+          addStandIn(name, flavor, to: template, at: id.origin)
+        }
+        guard id.isNull, template.resources[flavor.implicitID]?.type != flavor.type else { continue }
+        template.resources[flavor.implicitID]?.warn("SAM replaces this resource by its implicit API, which has the same logical id")
         var api: Node = ["Type": Node(flavor.type), "Implicit": Node(flag: true)]
         if flavor.event == "Api" { api["Properties"] = ["StageName": "Prod"] }
         api.origin = entry.origin
         template.add(flavor.implicitID, api)
       }
     }
+  }
+
+  /// Stands in for an API that the template refers to and does not define, so that its routes are listed. They are not served.
+  private static func addStandIn(_ name: String, _ flavor: Flavor, to template: Template, at origin: Origin?) {
+    guard template.resources[name] == nil, !template.declares(parameter: name) else { return }
+    let id: String = template.prefix + name
+    let message: String = "the API \(Shown.text(id)) is not defined, so its routes are not served; add its \(flavor.type) to the template"
+    var api: Node = ["Type": Node(flavor.type), "Implicit": Node(flag: true), "Properties": ["StageName": "default"]]
+    api.origin = origin
+    api.doubts = [template.expansion.cause(id, .missing(name: id, line: nil), at: origin, message)]
+    template.add(name, api)
   }
 
   /// The events by the id of their API. Other kinds of events are reported as skipped.

@@ -40,7 +40,7 @@ struct SAMGeneratedNames {
     }
     guard resource.type.hasSuffix("Api") else { return nil }
     // A stage whose name is not a literal word has a hash at the end of its id.
-    let stage: String = resource.properties["StageName"].text ?? ""
+    let stage: String = resource.stageName
     let isHashed: Bool = rest.hasPrefix("Stage") && rest.count == 15
     if isHashed || [stage + "Stage", "Stage", "ApiGatewayDefaultStage", "DefaultStage"].contains(rest) { return Node(resource.stageName) }
     return ["Deployment", "UsagePlan", "ApiKey"].first(where: rest.hasPrefix).map { Node(resource.id + $0) }

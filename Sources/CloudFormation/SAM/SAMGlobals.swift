@@ -20,7 +20,7 @@ enum SAMGlobals {
     var members: OrderedMap<Node> = OrderedMap(global.members)
     for (name, value) in local.members { members.set(name, members[name].map { merge($0, value) } ?? value) }
     var result: Node = Node(.map(members.entries), at: local.origin)
-    result.doubts = global.doubts
+    result.doubts = global.doubts + local.doubts
     return result
   }
 

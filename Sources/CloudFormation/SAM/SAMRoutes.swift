@@ -89,7 +89,7 @@ struct SAMRoutes {
     guard !request.isNull else { return }
     operation.doubts += request.unresolved
     guard let name = request["Model"].knownText, draft.document.models[name.lowercased()] != nil else {
-      if request.unresolved.isEmpty {
+      if request.unresolved.isEmpty, draft.document.root.doubts.isEmpty {
         operation.doubts.append(event.mistake(at: request, "RequestModel must name one of the API's Models"))
       }
       return
@@ -97,6 +97,9 @@ struct SAMRoutes {
     draft.document.setRequestModels([("application/json", Node(name.lowercased(), at: request.origin))], in: &operation)
     let flags: [Node] = [request["ValidateBody"], request["ValidateParameters"]]
     guard flags.contains(where: { !$0.isNull }) else { return }
+    if flags.contains(where: { $0.knownText != nil && $0.flag == nil }) {
+      operation.doubts.append(event.mistake(at: request, "ValidateBody and ValidateParameters must be true or false"))
+    }
     let (body, parameters): (Bool, Bool) = (flags[0].flag ?? false, flags[1].flag ?? false)
     let validator: String = body ? (parameters ? "body-and-params" : "body-only") : parameters ? "params-only" : "no-validation"
     draft.document.validators.set(

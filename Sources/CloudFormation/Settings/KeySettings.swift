@@ -38,9 +38,9 @@ struct KeySettings {
     }
   }
 
-  /// A name that is unique among stacks and that the configuration accepts.
+  /// A name that the configuration accepts.
   private func name(_ id: String) -> String {
-    let name: String = (expansion.inputs.stackName + "-" + id).words(allowing: "._-").joined(separator: "-")
+    let name: String = id.words(allowing: "._-").joined(separator: "-")
     return name.utf8.count <= 64 ? name : name.suffix(53) + "-" + Resource.physicalID(of: name)
   }
 
@@ -119,7 +119,7 @@ struct KeySettings {
         key.owner.fail(at: value, "the value of an API key has 20 to 128 visible ASCII characters")
         continue
       }
-      // CloudFormation creates a key disabled unless it says otherwise.
+      if key.enabled.isNull { key.owner.warn("the API key is disabled, as at AWS, because it does not set Enabled") }
       let section: Node = ["value": Node(text), "enabled": Node(flag: key.enabled.flag ?? false), "plans": Node(names.map { Node($0) })]
       sections.append((name(key.id), section))
     }

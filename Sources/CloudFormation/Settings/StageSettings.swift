@@ -43,6 +43,7 @@ struct StageSettings {
     }
     let format: Node = given["AccessLogSetting"].or(given["AccessLogSettings"])["Format"]
     if let text = format.knownText { result["access_log"] = Node(text.split(whereSeparator: \.isNewline).joined(separator: " ").trimmed) }
+    if given["RouteSettings"].isList { draft.resource.fail(at: given["RouteSettings"], "RouteSettings must be a map by route key") }
     var defaults: Node = given["DefaultRouteSettings"]
     var specific: [Node.Member] = given["RouteSettings"].members
     for entry in given["MethodSettings"].items {
