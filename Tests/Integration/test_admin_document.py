@@ -6,8 +6,8 @@ import unittest
 from harness import ROOT, Gateway, configuration, free_port, loopback
 
 SCHEMATHESIS = ROOT / "var/test/venv/bin/schemathesis"
-# Ends the node.
-LEFT_OUT = ("/drain",)
+# The first ends the node; the second takes CSV, which JSON Schema cannot describe.
+LEFT_OUT = ("/drain", "/api-keys/import")
 
 
 class Document(unittest.TestCase):

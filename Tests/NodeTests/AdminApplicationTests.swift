@@ -31,7 +31,7 @@ struct AdminApplicationTests {
     let quota = KeyQuota(apiKey: "a", plan: "gold", limit: 10, period: QuotaPeriod(.day), counted: 1)
     fixture.source.keyUsage = [KeyUsage(quota: quota, used: 1, added: 5, reset: WallTime(secondsSinceEpoch: 9))]
     let target = path.rawValue + (path == .ring ? "?key=a" : path.formats[0] == .text ? "?format=json" : "")
-    let response = fixture.response(path.tells ? .made("GET", target) : .change(target, body: bodies[path] ?? "{}"))
+    let response = fixture.response(path.tells ? .made("GET", target) : .change(target, type: path.bodyType, body: bodies[path] ?? "{}"))
     let members = try #require(try response.json().objectValue, "\(response.text)")
     for (name, type) in path.answerMembers ?? [] {
       let value = members.first { $0.name == name }?.value

@@ -74,8 +74,19 @@ final class ScriptedSource: AdminSource, @unchecked Sendable {
   func apiKeys() -> [ShownKey] { shownKeys }
   func requestKeyChange(_ change: KeyChange, _ completion: @escaping @Sendable (KeyOutcome) -> Void) {
     keyChanges.append(change)
-    completion(.done(ShownKey(name: change.name, isEnabled: true, plans: [], isInFile: false, value: "secret")))
+    completion(.done(ShownKey(name: change.name, isEnabled: true, plans: [], isInFile: false, value: "secret"), changeReceipt))
   }
+  var changeReceipt: ChangeReceipt = ChangeReceipt()
+  func requestKeyImport(csv: [UInt8], _ completion: @escaping @Sendable (KeyOutcome) -> Void) {
+    completion(.imported(KeyImport.Summary(), changeReceipt))
+  }
+  func usage(ofKey name: String) -> [KeyUsage]? {
+    shownKeys.contains { $0.name == name } ? keyUsage.filter { $0.quota.apiKey == name } : nil
+  }
+  func offload(_ work: @escaping @Sendable () -> Void) { work() }
+  func confirmUsage(of quota: KeyQuota, _ completion: @escaping @Sendable (ChangeReceipt) -> Void) { completion(changeReceipt) }
+  func receipt(for change: ConfirmedChange) -> ChangeReceipt { changeReceipt }
+  func problems() -> [NodeProblem] { [] }
   func hotKeys() -> [String] { ["http://h/hot"] }
   func cacheQuestion(url: String, request: HeadFields) -> CacheQuestion? {
     CacheQuestion(url: url, request: request, rules: [CacheKeyRules()], ports: [8080])

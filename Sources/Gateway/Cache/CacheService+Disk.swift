@@ -34,6 +34,9 @@ extension CacheService {
 
   public var hasDisk: Bool { disk != nil }
 
+  /// The file with the history of purges, while it cannot be written.
+  public var unwritablePurgeFile: String? { disk.flatMap { $0.purges.isKept ? nil : $0.purges.path } }
+
   /// This node hears the others; often.
   public func isAmongOthers() {
     // Whoever calls must not wait for the disk.

@@ -32,8 +32,8 @@ extension GossipLoop {
   public func registered(_ name: [UInt8]) -> RegisterEntry? { facts.register.entry(name) }
 
   /// What the register holds of all names that begin so.
-  public func registered(prefix: [UInt8]) -> [RegisterEntry] {
-    facts.register.entries.filter { !$0.isDeleted && $0.name.starts(with: prefix) }
+  public func registered(prefix: [UInt8], includingDeleted: Bool = false) -> [RegisterEntry] {
+    facts.register.entries.filter { (includingDeleted || !$0.isDeleted) && $0.name.starts(with: prefix) }
   }
 
   /// Takes back entries of the register that this node has kept itself.

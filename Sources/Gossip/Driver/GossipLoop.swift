@@ -255,7 +255,6 @@ public final class GossipLoop: @unchecked Sendable {
         do throws(PacketRefusal) {
           let packet = try opener.open(UnsafeRawBufferPointer(bytes), wall: wall)
           note(packet.key, at: wall)
-          reachability.receivedDatagram()
           try take(packet.plaintext, from: sender)
         } catch { refusals.count(error) }
       }
@@ -286,6 +285,7 @@ public final class GossipLoop: @unchecked Sendable {
         refusals.count(.malformed)
       }
     }
+    reachability.received(messages, by: membership.me)
     if !messages.isEmpty { perform(membership.received(messages, from: sender, now: now)) }
   }
 
@@ -358,6 +358,7 @@ public final class GossipLoop: @unchecked Sendable {
     status.streamBytesReceived = streamBytes.received
     status.streamBytesSent = streamBytes.sent
     (status.isUnreachable, status.identityUser) = (reachability.isUnreachable, identityUser)
+    status.wasEverReached = reachability.wasEverReached
     let fresh = status
     published.withLock { $0 = fresh }
     onView?(fresh)

@@ -98,6 +98,7 @@ extension AdminApplication {
       JSONMember("limits", LimitViews.limits(source.limits())),
       JSONMember("certificates", certificates),
       JSONMember("changes", .array(source.recentChanges().map(AdminViews.change))),
+      JSONMember("problems", ChangeViews.problems(source.problems())),
     ])
   }
 

@@ -50,7 +50,9 @@ final class AdminApplication: Application, @unchecked Sendable {
     super.init()
   }
 
-  override func decide(_ request: RequestView) -> Step { .local }
+  override func decide(_ request: RequestView) -> Step {
+    request.contentLength > (AdminPath(rawValue: request.path.text) ?? .index).bodyBytesMax ? .fault(.bodyTooLarge) : .local
+  }
 
   override func handle(_ request: LocalRequest, _ reply: LocalReply) {
     let waiting = WaitingReply(reply)
@@ -65,7 +67,7 @@ final class AdminApplication: Application, @unchecked Sendable {
       guard var done = operatorRequest else { return }
       done.status = response.status
       // What was refused may hold anything, also what nobody has asked for.
-      if response.status >= 400 { done.body = "" }
+      if !done.tookEffect { done.body = "" }
       source.record(done)
     }
     switch respond(to: request) {
@@ -99,8 +101,9 @@ final class AdminApplication: Application, @unchecked Sendable {
     case .refused: return nil
     }
     // Written anew, so that no padding hides what was asked.
-    let asked = (try? JSONValue.parse(request.body))?.serialized() ?? request.body
-    let body = path.question == nil ? "" : String(decoding: asked.prefix(1024), as: UTF8.self)
+    let isShown = path.question != nil && request.body.count <= path.bodyBytesMax
+    let asked = isShown ? (try? JSONValue.parse(request.body))?.serialized() ?? request.body : []
+    let body = String(decoding: asked.prefix(1024), as: UTF8.self)
     return OperatorRequest(target: request.target, body: body, client: request.clientAddress, admission: admission, status: 0)
   }
 
@@ -145,8 +148,10 @@ final class AdminApplication: Application, @unchecked Sendable {
   }
 
   private func route(_ request: LocalRequest) -> Answer {
-    if AWSCall.isCall(request, of: CloudWatchQuestion.service) { return cloudWatch(request) }
     let path = AdminPath(rawValue: request.path)
+    // A chunked body has no length that `decide` could check.
+    if request.body.count > (path ?? .index).bodyBytesMax { return .now(.message(413, "Content Too Large")) }
+    if AWSCall.isCall(request, of: CloudWatchQuestion.service) { return cloudWatch(request) }
     // What other nodes say is not for everybody who may ask this one.
     if path?.isFree != true || AdminPath.value(of: "scope", in: request.query) == "cluster" {
       let admission = gate.admission(request)
@@ -164,7 +169,7 @@ final class AdminApplication: Application, @unchecked Sendable {
     let isChange = request.method == "POST"
     let fits = isChange ? path.changes : path.tells && (request.method == "GET" || request.method == "HEAD")
     guard fits else { return .now(.message(405, "\(path.rawValue) knows \(path.methods) only.", [("Allow", path.methods)])) }
-    if isChange, let refusal = gate.refusalToChange(request) { return .now(refusal) }
+    if isChange, let refusal = gate.refusalToChange(request, bodyType: path.bodyType) { return .now(refusal) }
     guard let format = path.format(query: request.query) else {
       return .now(.message(400, "\(path.rawValue) knows format=\(path.formats.map(\.rawValue).joined(separator: " or ")) only."))
     }
@@ -238,15 +243,17 @@ final class AdminApplication: Application, @unchecked Sendable {
     case .limits:
       return .now(AdminViews.response(LimitViews.limits(source.limits()), format))
     case .usage:
-      let key = AdminPath.value(of: "key", in: request.query)
-      if let key, !source.apiKeys().contains(where: { $0.name == key }) {
-        return .now(.message(404, "There is no API key \(Shown.text(key))."))
+      guard let key = AdminPath.value(of: "key", in: request.query) else {
+        return .later { [source] tell in source.offload { tell(AdminViews.response(LimitViews.usage(source.usage()), format)) } }
       }
-      return .now(AdminViews.response(LimitViews.usage(source.usage().filter { key == nil || $0.quota.apiKey == key }), format))
+      guard let usage = source.usage(ofKey: key) else { return .now(.message(404, "There is no API key \(Shown.text(key)).")) }
+      return .now(AdminViews.response(LimitViews.usage(usage), format))
     case .extendQuota:
-      return .now(LimitViews.extend(request, source))
+      return LimitViews.extend(request, source)
     case .apiKeys:
-      return .now(AdminViews.response(KeyViews.keys(source.apiKeys()), format))
+      return .later { [source] tell in source.offload { tell(AdminViews.response(KeyViews.keys(source.apiKeys()), format)) } }
+    case .importKeys:
+      return .later { [source, body = request.body] tell in source.requestKeyImport(csv: body) { tell(KeyViews.changed($0)) } }
     case .createKey, .changeKey, .rotateKey, .deleteKey:
       do throws(KeyViews.Refusal) {
         let change = try KeyViews.change(path, request)
@@ -269,7 +276,9 @@ final class AdminApplication: Application, @unchecked Sendable {
     case .logLevel:
       return request.method == "POST" ? setLogLevel(request, format, isForAll: false) : .now(AdminViews.logLevel(source.logLevel, format))
     case .reload:
-      do throws(Quantities.Refusal) { return .reload(try ReloadQuestion(query: request.query), AdminViews.reload) } catch {
+      do throws(Quantities.Refusal) {
+        return .reload(try ReloadQuestion(query: request.query)) { [source] in AdminViews.reload($0, source.receipt(for: .deployment)) }
+      } catch {
         return .now(.message(400, error.reason))
       }
     case .drain:
@@ -289,6 +298,7 @@ extension AdminApplication {
       + ReportMetrics.families(source.certificates()) + ClusterMetrics.families(source.cluster()) + CacheViews.families(source.cache())
       + DeploymentViews.families(source.deployments()) + [
         ReportMetrics.behind(source.secondsBehindCloudWatch()), ReportMetrics.wrongSecrets(source.wrongSecrets),
+        ChangeViews.family(source.problems()),
       ]
   }
 
@@ -330,7 +340,9 @@ extension AdminApplication {
   private func purge(_ request: LocalRequest) -> Answer {
     do throws(PurgeQuestion.Refusal) {
       let question = try PurgeQuestion(request, now: time.wall())
-      return .purge(question.purge, within: question.patience) { CacheViews.purged(question.purge, $0) }
+      return .purge(question.purge, within: question.patience) { [source] in
+        CacheViews.purged(question.purge, $0, source.receipt(for: .purge))
+      }
     } catch {
       return .now(.message(400, error.reason))
     }

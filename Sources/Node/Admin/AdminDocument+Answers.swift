@@ -38,6 +38,8 @@ extension AdminPath {
     case .purge: [("purged", "object"), ("id", "string"), ("applied", "array"), ("awaited", "array")]
     case .createKey, .changeKey, .rotateKey: [("name", "string"), ("enabled", "boolean"), ("plans", "array"), ("in_file", "boolean")]
     case .deleteKey: nil
+    case .importKeys:
+      [("created", "integer"), ("updated", "integer"), ("unchanged", "integer"), ("durable", "boolean"), ("warnings", "array")]
     case .extendQuota:
       [
         ("key", "string"), ("plan", "string"), ("period", "string"), ("limit", "integer"), ("added", "integer"), ("used", "integer"),

@@ -50,7 +50,7 @@ extension AdminPath {
       result.append(AdminParameter("force", "Deploy documents that have not changed as well.", ["type": "boolean", "default": false]))
     case .index, .health, .readiness, .metrics, .statistics, .upstreams, .members, .keys, .limits, .configuration, .deployments, .stages,
       .certificates, .overview, .page, .document, .logLevel, .drain, .leave, .extendQuota, .apiKeys, .createKey, .changeKey, .rotateKey,
-      .deleteKey:
+      .deleteKey, .importKeys:
       break
     }
     return result
@@ -80,10 +80,11 @@ extension AdminPath {
       let units: JSONValue = ["type": "integer", "minimum": 1, "maximum": 1_000_000_000_000]
       return object(["key": text, "plan": text, "add": units], needed: ["key", "plan", "add"])
     case .createKey: return object(["name": name, "plans": plans], needed: ["name"])
-    case .changeKey: return object(["name": name, "plans": plans, "enabled": ["type": "boolean"]], needed: ["name"])
-    case .rotateKey, .deleteKey: return object(["name": name], needed: ["name"])
+    case .changeKey: return object(["name": text, "plans": plans, "enabled": ["type": "boolean"]], needed: ["name"])
+    case .rotateKey, .deleteKey: return object(["name": text], needed: ["name"])
     case .index, .health, .readiness, .metrics, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits, .usage,
-      .configuration, .deployments, .apis, .stages, .certificates, .overview, .page, .document, .reload, .drain, .leave, .apiKeys:
+      .configuration, .deployments, .apis, .stages, .certificates, .overview, .page, .document, .reload, .drain, .leave, .apiKeys,
+      .importKeys:
       return nil
     }
   }
@@ -117,7 +118,8 @@ enum AdminDocument {
           ],
           "responses": [
             "Refusal": [
-              "description": "Why not: 400 a bad question, 401 no token, 403 or 421 a foreign name or page, 404, 405, 409, 415, 422, 503.",
+              "description":
+                "Why not: 400 a bad question, 401 no token, 403 or 421 a foreign name or page, 404, 405, 409, 413, 415, 422, 503.",
               "content": ["application/json": ["schema": ["type": "object"]]],
             ]
           ],
@@ -134,11 +136,11 @@ enum AdminDocument {
     let parameters = path.parameters.filter { !(isChange && $0.name == "format") }
     if !parameters.isEmpty { members.append(JSONMember("parameters", .array(parameters.map(parameter)))) }
     if isChange {
-      let schema = path.question ?? [:]
+      let schema: JSONValue = path == .importKeys ? ["type": "string"] : path.question ?? [:]
       members.append(
         JSONMember(
           "requestBody",
-          ["required": true, "content": ["application/json": ["schema": schema]]]))
+          ["required": true, "content": .object([JSONMember(path.bodyType, ["schema": schema])])]))
     }
     let content = path.mediaTypes.map {
       JSONMember($0, ["schema": $0 == "application/json" ? path.answerSchema : ["type": "string"]])
@@ -148,6 +150,10 @@ enum AdminDocument {
     ]
     if path == .readiness {
       responses.append(JSONMember("503", ["description": "Not now, for the reasons named.", "content": .object(content)]))
+    }
+    if [.createKey, .changeKey, .rotateKey, .deleteKey, .importKeys, .extendQuota].contains(path) {
+      responses.append(
+        JSONMember("507", ["description": "The change is in effect, but no node has stored it.", "content": .object(content)]))
     }
     responses.append(JSONMember("default", ["$ref": "#/components/responses/Refusal"]))
     members.append(JSONMember("responses", .object(responses)))

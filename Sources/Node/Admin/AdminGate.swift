@@ -188,7 +188,7 @@ struct AdminGate: Sendable {
   }
 
   /// Why a request that would change something is refused; nil when it is not.
-  func refusalToChange(_ request: LocalRequest) -> LocalResponse? {
+  func refusalToChange(_ request: LocalRequest, bodyType: String = "application/json") -> LocalResponse? {
     let admission = admission(request)
     if admission.changesNothing {
       return .message(403, "This \(admission == .readToken ? "token" : "certificate") may ask, and change nothing.")
@@ -201,9 +201,10 @@ struct AdminGate: Sendable {
       return .message(403, "Origin is not this listener's own.")
     }
     let type = request.field("content-type")?.split(separator: ";", maxSplits: 1).first
-    guard let type, type.lowercased().filter({ $0 != " " && $0 != "\t" }) == "application/json" else {
-      return .message(415, "Content-Type must be application/json.")
+    guard let type, type.lowercased().filter({ $0 != " " && $0 != "\t" }) == bodyType else {
+      return .message(415, "Content-Type must be \(bodyType).")
     }
+    guard bodyType == "application/json" else { return nil }
     if !request.body.isEmpty, (try? JSONValue.parse(request.body)) == nil { return .message(400, "The body is not JSON.") }
     return nil
   }

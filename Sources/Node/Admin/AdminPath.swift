@@ -41,11 +41,12 @@ public enum AdminPath: String, CaseIterable, Sendable {
   case changeKey = "/api-keys/change"
   case rotateKey = "/api-keys/rotate"
   case deleteKey = "/api-keys/delete"
+  case importKeys = "/api-keys/import"
 
   /// Whether a POST changes something here.
   public var changes: Bool {
     switch self {
-    case .logLevel, .reload, .drain, .leave, .purge, .extendQuota, .createKey, .changeKey, .rotateKey, .deleteKey: true
+    case .logLevel, .reload, .drain, .leave, .purge, .extendQuota, .createKey, .changeKey, .rotateKey, .deleteKey, .importKeys: true
     case .index, .document, .health, .readiness, .metrics, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits,
       .usage, .configuration, .deployments, .apis, .stages, .certificates, .overview, .page, .apiKeys:
       false
@@ -61,7 +62,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
     case .health, .readiness: true
     case .index, .document, .metrics, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits, .usage,
       .configuration, .deployments, .apis, .stages, .certificates, .overview, .page, .logLevel, .reload, .drain, .leave, .purge,
-      .extendQuota, .apiKeys, .createKey, .changeKey, .rotateKey, .deleteKey:
+      .extendQuota, .apiKeys, .createKey, .changeKey, .rotateKey, .deleteKey, .importKeys:
       false
     }
   }
@@ -91,6 +92,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
     case .changeKey: "Changes a key that was made so: {\"name\":…, \"enabled\":false, \"plans\":[…]}."
     case .rotateKey: "Gives such a key another value: {\"name\":…}."
     case .deleteKey: "Deletes such a key: {\"name\":…}."
+    case .importKeys: "Imports API keys from a file in AWS's CSV format, sent as text/csv. A file with an error changes nothing."
     case .configuration: "The configuration in effect, secrets redacted."
     case .apis: "Requests by API, stage and route, over all nodes, in the last minutes: /apis?minutes=5."
     case .stages: "Every stage that is served: its addresses, deployment, canary, variables, limits, cache and logs."
@@ -106,6 +108,11 @@ public enum AdminPath: String, CaseIterable, Sendable {
     }
   }
 
+  /// The media type of a POST's body. No HTML form can send either.
+  var bodyType: String { self == .importKeys ? "text/csv" : "application/json" }
+
+  var bodyBytesMax: Int { self == .importKeys ? 16 << 20 : 1 << 20 }
+
   /// The methods for `Allow` (RFC 9110 §10.2.1).
   public var methods: String { [tells ? "GET, HEAD" : nil, changes ? "POST" : nil].compactMap(\.self).joined(separator: ", ") }
 
@@ -119,7 +126,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
     case .page: [.text]
     case .metrics: [.text]
     case .document, .reload, .drain, .leave, .purge, .extendQuota, .createKey, .changeKey, .rotateKey,
-      .deleteKey:
+      .deleteKey, .importKeys:
       [.json]
     }
   }
@@ -139,7 +146,7 @@ extension AdminPath {
       .stages, .certificates, .overview, .logLevel:
       true
     case .index, .document, .usage, .deployments, .apis, .page, .reload, .drain, .leave, .purge, .extendQuota, .apiKeys, .createKey,
-      .changeKey, .rotateKey, .deleteKey:
+      .changeKey, .rotateKey, .deleteKey, .importKeys:
       false
     }
   }

@@ -66,6 +66,26 @@ protocol AdminSource: AnyObject, Sendable {
   /// What API keys have used of their quotas.
   func usage() -> [KeyUsage]
 
+  /// The same for one key; nil if there is no such key.
+  func usage(ofKey name: String) -> [KeyUsage]?
+
+  /// Runs work that may take long, such as listing all keys, on another thread. `usage()` and `apiKeys()` are called there.
+  func offload(_ work: @escaping @Sendable () -> Void)
+
+  /// Stores what `addUsage` has added, and sends it to the other nodes.
+  /// - Parameter completion: to be called once, on any thread.
+  func confirmUsage(of quota: KeyQuota, _ completion: @escaping @Sendable (ChangeReceipt) -> Void)
+
+  /// Whether this node has stored a change that it has just made, and which nodes it cannot reach. From any thread.
+  func receipt(for change: ConfirmedChange) -> ChangeReceipt
+
+  /// Stores that cannot be written, and the loss of the cluster.
+  func problems() -> [NodeProblem]
+
+  /// Imports keys in AWS's CSV format.
+  /// - Parameter completion: to be called once, on any thread.
+  func requestKeyImport(csv: [UInt8], _ completion: @escaping @Sendable (KeyOutcome) -> Void)
+
   /// Lets a key ask for more in the present period.
   /// - Returns: what it then has; nil where there is no such key, or no quota of such a plan for it.
   func addUsage(_ units: UInt64, key: String, plan: String) -> KeyUsage?
@@ -131,6 +151,9 @@ protocol AdminSource: AnyObject, Sendable {
   func requestLeave(_ completion: @escaping @Sendable () -> Void)
 }
 
+/// A change that collects the other nodes' confirmations by itself.
+enum ConfirmedChange { case deployment, purge }
+
 /// What one node answers to a question for all of them.
 struct NodeView: Sendable {
   var node: String
@@ -151,6 +174,8 @@ struct OperatorRequest: Sendable, Equatable {
   var admission: String
   /// That it was answered with.
   var status: Int
+
+  var tookEffect: Bool { status < 400 || status == ChangeViews.notDurableStatus }
 }
 
 /// How a reload ended.

@@ -81,21 +81,24 @@ enum AdminViews {
     return LocalResponse(status: 200, fields: [("Content-Type", format.contentType)], body: writer.bytes)
   }
 
-  @Sendable static func reload(_ outcome: ReloadOutcome) -> LocalResponse {
+  static func reload(_ outcome: ReloadOutcome, _ receipt: ChangeReceipt) -> LocalResponse {
     switch outcome {
     case .applied(let revision, let warnings, let deployments):
-      response(
+      // The configuration is this node's own; only deployments concern the others. A failed write is among `warnings` already.
+      let isShared = deployments.apis.contains { $0.outcome == .deployed || $0.outcome == .withdrawn }
+      let reach = isShared ? ChangeReceipt(unreached: receipt.unreached, isolation: receipt.isolation).warnings : []
+      return response(
         .object(
-          [JSONMember("revision", JSONValue(revision)), JSONMember("warnings", .array(warnings.map { .string($0) }))]
-            + DeploymentViews.members(deployments)))
+          [JSONMember("revision", JSONValue(revision)), JSONMember("warnings", ChangeViews.list(warnings + reach))]
+            + DeploymentViews.members(deployments) + ChangeViews.members(receipt)))
     case .refused(let faults):
-      response(
+      return response(
         .object([
           JSONMember("message", "The configuration is refused; the one in effect stays."),
           JSONMember("faults", .array(faults.map { .string($0) })),
         ]), status: 422)
     case .unavailable(let reason):
-      .message(409, reason)
+      return .message(409, reason)
     }
   }
 

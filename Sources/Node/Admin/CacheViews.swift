@@ -65,18 +65,19 @@ enum CacheViews {
   }
 
   /// - Parameter report: nil where nothing was done, because too many purges wait, or this node ends.
-  static func purged(_ purge: Purge, _ report: PurgeReport?) -> LocalResponse {
+  static func purged(_ purge: Purge, _ report: PurgeReport?, _ receipt: ChangeReceipt) -> LocalResponse {
     guard let report else {
       return .message(503, "This node takes no purge now: too many wait, or it is about to end. Try again, or ask another node.")
     }
     let (kind, text) = purge.description
     let what = JSONValue.object([JSONMember(kind, text.map { .string($0) } ?? .bool(true)), JSONMember("soft", .bool(purge.isSoft))])
     return AdminViews.response(
-      .object([
-        JSONMember("purged", what), JSONMember("id", .string(report.id)),
-        JSONMember("applied", .array(report.applied.map { .string($0) })),
-        JSONMember("awaited", .array(report.awaited.map { .string($0) })),
-      ]))
+      .object(
+        [
+          JSONMember("purged", what), JSONMember("id", .string(report.id)),
+          JSONMember("applied", .array(report.applied.map { .string($0) })),
+          JSONMember("awaited", .array(report.awaited.map { .string($0) })), JSONMember("warnings", ChangeViews.list(receipt.warnings)),
+        ] + ChangeViews.members(receipt)))
   }
 
   static func families(_ view: CacheView) -> [MetricFamily] {

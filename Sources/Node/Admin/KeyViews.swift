@@ -15,8 +15,12 @@ enum KeyViews {
 
   static func changed(_ outcome: KeyOutcome) -> LocalResponse {
     switch outcome {
-    case .done(let key): AdminViews.response(self.key(key))
-    case .refused(let status, let reason): .message(status, reason)
+    case .done(let key, let receipt): ChangeViews.response(self.key(key), receipt)
+    case .imported(let summary, let receipt):
+      ChangeViews.response(
+        ["created": JSONValue(summary.created), "updated": JSONValue(summary.updated), "unchanged": JSONValue(summary.unchanged)], receipt,
+        warnings: summary.warnings)
+    case .refused(let refusal): .message(refusal.status, refusal.message)
     }
   }
 
@@ -33,8 +37,9 @@ enum KeyViews {
     if let stranger = members.first(where: { !known.contains($0.name) }) {
       throw Refusal(reason: "`\(Shown.text(stranger.name))` is unknown; \(path.rawValue) knows \(known.joined(separator: ", ")).")
     }
-    guard let name = body["name"]?.stringValue, (1...128).contains(name.utf8.count),
-      name.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != UInt8(ascii: "\"") })
+    // Imported keys may have other names than created ones.
+    guard let name = body["name"]?.stringValue, !name.isEmpty,
+      path != .createKey || name.utf8.count <= 128 && name.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != UInt8(ascii: "\"") })
     else { throw Refusal(reason: "`name` is 1 to 128 visible ASCII characters.") }
     let plans = body["plans"]?.arrayValue?.compactMap(\.stringValue)
     if let given = body["plans"], plans == nil || plans?.count != given.arrayValue?.count || plans?.count ?? 0 > ManagedKey.plansMax {

@@ -94,16 +94,16 @@ enum LimitViews {
   }
 
   /// Carries `POST /usage/extend` out.
-  static func extend(_ request: LocalRequest, _ source: any AdminSource) -> LocalResponse {
+  static func extend(_ request: LocalRequest, _ source: any AdminSource) -> AdminApplication.Answer {
     guard let body = try? JSONValue.parse(request.body), let members = body.objectValue, body.duplicateName == nil,
       members.allSatisfy({ ["key", "plan", "add"].contains($0.name) }), let key = body["key"]?.stringValue,
       let plan = body["plan"]?.stringValue, let units = body["add"]?.doubleValue.flatMap(UInt64.init(exactly:)),
       (1...1_000_000_000_000).contains(units)
-    else { return .message(400, "The body is a JSON object such as {\"key\":\"acme\",\"plan\":\"gold\",\"add\":1000}.") }
+    else { return .now(.message(400, "The body is a JSON object such as {\"key\":\"acme\",\"plan\":\"gold\",\"add\":1000}.")) }
     guard let usage = source.addUsage(units, key: key, plan: plan) else {
-      return .message(404, "The plan \(Shown.text(plan)) has no quota for a key \(Shown.text(key)).")
+      return .now(.message(404, "The plan \(Shown.text(plan)) has no quota for a key \(Shown.text(key))."))
     }
-    return AdminViews.response(self.usage(usage))
+    return .later { tell in source.confirmUsage(of: usage.quota) { tell(ChangeViews.response(self.usage(usage), $0)) } }
   }
 
   private static func date(_ nanoseconds: UInt64) -> String { WallTime(nanoseconds: nanoseconds).rfc3339 }

@@ -60,7 +60,10 @@ extension ClusterService {
       let worker = workers[turn.next(of: workers.count)]
       worker.post { $0.serve(descriptor, from: remote, listener: ClusterPeers.listener) }
     }
-    loop.onView = { status in control.worker.post { _ in peers.value.look(status) } }
+    loop.onView = { [weak self] status in
+      self?.remember(status)
+      control.worker.post { _ in peers.value.look(status) }
+    }
   }
 
   private static func write(_ standing: ClockStanding, to log: NodeLog) {

@@ -33,6 +33,9 @@ final class ClusterService: @unchecked Sendable {
     var keys: [String]
     var isLeaving = false
     var definitions: UInt64 = 0
+    var known: KnownPeers
+    /// Whether the seeds name another node than this one.
+    var expectsPeers: Bool = false
     /// What was said of members whose definitions are others; by member, lookup only.
     var warned: [MemberID: UInt64] = [:]
   }
@@ -40,6 +43,8 @@ final class ClusterService: @unchecked Sendable {
   let identity: NodeIdentity
   let loop: GossipLoop
   private let name: String
+  /// When this node began to look for the others.
+  private let began: DispatchTime = .now()
   let log: NodeLog
   private let state: Locked<State>
   private let joined = DispatchSemaphore(value: 0)
@@ -66,32 +71,48 @@ final class ClusterService: @unchecked Sendable {
   ///   - tickets: the ring into which the cluster's ticket keys go.
   ///   - purges: what the cluster's log is for; it is started already.
   ///   - deployments: what its register is for; so are `keys` and `export`.
+  ///   - control: resolves the seeds.
   init(
     _ configuration: Configuration, _ cluster: Configuration.Cluster, client: SocketAddress?, tickets: TLSTicketKeyRing,
-    purges: PurgeService, deployments: DeploymentService, keys: ManagedKeys, export: MetricExport, log: NodeLog
+    purges: PurgeService, deployments: DeploymentService, keys: ManagedKeys, export: MetricExport, control: WorkerThread, log: NodeLog
   ) throws {
     (self.deployments, self.keys, self.export) = (deployments, keys, export)
     self.log = log
     self.purges = purges
     name = cluster.name
     var random = SeededRandom.fromSystem()
-    do throws(NodeIdentity.Fault) {
-      identity = try NodeIdentity(folder: configuration.node.data, fresh: random.next(), wall: SystemTime().wall())
-    } catch { throw Fault(description: "cluster: \(error.description)") }
     guard let bind = SocketAddress(cluster.listen.description) else {
       throw Fault(description: "cluster.listen: \(cluster.listen) is no address")
     }
     let ring = try ClusterService.ring(cluster)
-    state = Locked(State(keys: ring.keys.map(\.id.description)))
+    store = ClusterStore(folder: configuration.node.data, log: log)
+    var facts: FactState?
+    let known: KnownPeers
+    do throws(DataFile.Fault) { (facts, known) = (try store.read(), try store.readPeers()) } catch {
+      throw Fault(description: error.refusal)
+    }
+    if keys.wasDamaged { facts?.markIncomplete(now: SystemTime().wall()) }
+    let survey = ClusterSurvey(cluster, bind: bind, ring: ring, known: known, on: control)
+    do throws(NodeIdentity.Fault) {
+      identity = try NodeIdentity(
+        folder: configuration.node.data, fresh: random.next(), wall: SystemTime().wall(), address: survey.advertised, find: survey.find)
+    } catch { throw Fault(description: "cluster: \(error.description)") }
+    if let (id, reason) = identity.replaced {
+      log.warning(
+        "the data folder's identity belongs to another node; this node has a new identity and keeps the data",
+        ["old": .string(id.description), "id": .string(identity.id.description), "reason": .string(reason)])
+    }
+    state = Locked(State(keys: ring.keys.map(\.id.description), known: known))
     let admin = SocketAddress(configuration.admin.listen.description)
     let record = MemberRecord(
-      name: configuration.node.name, peer: ClusterService.advertised(cluster, bind), client: client, admin: admin,
+      name: configuration.node.name, peer: survey.advertised, client: client, admin: admin,
       zone: configuration.node.zone ?? "", weightPercent: UInt16((configuration.node.weight * 100).rounded()), build: Version.number)
-    store = ClusterStore(folder: configuration.node.data, log: log)
     self.tickets = ClusterTickets(tickets, log: log)
     var options = GossipOptions(
       me: identity.id, generation: identity.generation, record: record, bind: bind, cluster: cluster.name, keys: ring, seed: random.next())
-    options.state = store.read()
+    options.state = facts
+    options.facts.separatelyStoredPrefix = ManagedKey.prefix
+    options.choosesAddress = survey.isGuess
     options.isSettled = !purges.mayHaveMissed
     loop = try GossipLoop(options)
     listenForNews()
@@ -109,33 +130,6 @@ final class ClusterService: @unchecked Sendable {
     } catch {
       throw Fault(description: "cluster.keys: \(error)")
     }
-  }
-
-  /// Where others reach this node: as configured, or where it listens, or, where it listens everywhere, the address by which this machine
-  /// reaches its first seed that is written as an address, or else the rest of the world, over IPv4 or, without it, IPv6.
-  private static func advertised(_ cluster: Configuration.Cluster, _ bind: SocketAddress) -> SocketAddress {
-    if let place = cluster.advertise, let address = SocketAddress(place.description) { return address }
-    guard bind.isUnspecified else { return bind }
-    // RFC 5737, RFC 3849: nobody is there, but the routing table knows the way.
-    let elsewhere = ["192.0.2.1", "2001:db8::1"].compactMap { SocketAddress(host: $0, port: 9) }
-    let seeds = cluster.seeds.compactMap { SocketAddress($0) } + elsewhere
-    let port = bind.port
-    return (seeds.lazy.compactMap { ClusterService.ownAddress(towards: $0) }.first ?? SocketAddress(ipv4: 0x7f00_0001, port: 0)).withPort(
-      port)
-  }
-
-  /// The address from which this machine would speak to `peer`: asked of the routing table, nothing is sent.
-  private static func ownAddress(towards peer: SocketAddress) -> SocketAddress? {
-    let probe = socket(peer.domain, Int32(SOCK_DGRAM.rawValue), 0)
-    defer { close(probe) }
-    guard probe >= 0, peer.withSockaddr({ connect(probe, $0, $1) }) == 0 else { return nil }
-    var storage = sockaddr_storage()
-    var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
-    // SAFETY: sockaddr_storage is made to be viewed as any sockaddr.
-    let named = withUnsafeMutablePointer(to: &storage) { pointer in
-      pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(probe, $0, &length) }
-    }
-    return named == 0 ? SocketAddress(storage) : nil
   }
 
   private func listenForNews() {
@@ -161,7 +155,7 @@ final class ClusterService: @unchecked Sendable {
       switch notice {
       case .identityTaken(let address):
         log.error(
-          "another process runs under this node's identity; give each node a data folder of its own",
+          "another process runs under this node's identity, so the cluster ignores this node; restart it to get a new identity",
           ["peer": .string(address.description)])
       case .refused(let reason, let address):
         log.warning("a node and this one cannot be in one cluster", ["peer": .string(address.description), "reason": .string(reason)])
@@ -216,12 +210,12 @@ final class ClusterService: @unchecked Sendable {
         return nil
       }, box.toOpaque())
     precondition(result == 0, "no thread for gossip: \(String(cString: strerror(result)))")
-    let loop = loop
-    seeds = control.sync { worker in
-      ControlBox(ClusterSeeds(worker: worker) { addresses, isComplete in loop.post { $0.seek(addresses, isComplete: isComplete) } })
+    seeds = control.sync { [self] worker in
+      ControlBox(
+        ClusterSeeds(worker: worker) { [weak self] addresses, isComplete in self?.found(seeds: addresses, isComplete: isComplete) })
     }
     seek(texts, on: control)
-    if joined.wait(timeout: .now() + ClusterService.joinPatience) == .timedOut {
+    if joined.wait(timeout: max(began + ClusterService.joinPatience, .now() + .milliseconds(500))) == .timedOut {
       loop.post { $0.endFirstJoin() }
       _ = joined.wait(timeout: .now() + ClusterService.joinPatience)
     }
@@ -229,8 +223,30 @@ final class ClusterService: @unchecked Sendable {
     return nil
   }
 
+  private func found(seeds addresses: [SocketAddress], isComplete: Bool) {
+    let own = loop.status.members.first(where: \.isSelf)?.record.peer
+    let others = addresses.filter { $0 != own && !AdvertisedAddress.isOwn($0, listening: loop.address) }
+    if !addresses.isEmpty { state.withLock { $0.expectsPeers = !others.isEmpty } }
+    // A name may resolve only after the start. A route to loopback is no better than the address chosen then.
+    let route = AdvertisedAddress.route(from: loop.address, to: others).flatMap { $0.isLoopback ? nil : $0 }
+    loop.post { loop in
+      if let route { loop.advertise(host: route) }
+      loop.seek(addresses, isComplete: isComplete)
+    }
+  }
+
+  var expectsPeers: Bool { state.withLock { $0.expectsPeers } }
+
+  /// The names of members that should be there and are not.
+  func missingPeers(_ status: GossipStatus) -> [String] { state.withLock { $0.known }.missing(from: status.members) }
+
+  func remember(_ status: GossipStatus) {
+    if let known = state.withLock({ $0.known.update(status.members) ? $0.known : nil }) { store.keep(known) }
+  }
+
   private func seek(_ texts: [String], on control: WorkerThread) {
     let (seeds, loop) = (seeds!, loop)
+    state.withLock { $0.expectsPeers = !texts.isEmpty }
     control.worker.post { _ in
       seeds.value.seek(texts) { !loop.status.members.contains { !$0.isSelf && ($0.state == .alive || $0.state == .suspect) } }
     }

@@ -1,62 +1,82 @@
-// Owns: the file in which a node keeps its shared facts over a restart.
-import CEpoll
+// The files in which a node stores its shared facts and its peers over a restart. A write that fails is retried.
 import Dispatch
-import Glibc
 import Gossip
 import Runtime
 
-/// Writes states one after the other on a queue of its own: nothing that gossips waits for a disk.
+/// Writes on a queue of its own: nothing that gossips waits for a disk.
 final class ClusterStore: Sendable {
+  private struct State {
+    /// What is not on disk yet. Of several versions that wait, only the last is written.
+    var facts: FactState?
+    var peers: KnownPeers?
+    var fault: String?
+    var isRetryDue: Bool = false
+  }
+
   private static let bytesMax = 64 << 20
 
   let path: String
+  private let peersPath: String
   private let log: NodeLog
   private let queue = DispatchQueue(label: "cluster state")
-  private let hasFailed = Locked(false)
-  /// Of states that wait the last alone is written.
-  private let newest = Locked<FactState?>(nil)
+  private let state: Locked<State> = Locked(State())
 
-  /// - Parameter folder: the node's data folder, which is there.
+  /// - Parameter folder: the node's data folder, which exists before the first write.
   init(folder: String, log: NodeLog) {
     path = folder + "/cluster-state"
+    peersPath = folder + "/" + KnownPeers.fileName
     self.log = log
   }
 
-  /// What was kept; nil for nothing. What cannot be read is said and left behind: the others tell what this node has forgotten.
-  func read() -> FactState? {
-    guard access(path, F_OK) == 0 else { return nil }
-    switch NamedFile.read(path, bytesMax: ClusterStore.bytesMax) {
-    case .failure(let refusal):
-      log.warning("the cluster state cannot be read; starting without it", ["file": .string(path), "reason": .string(refusal.reason)])
-      return nil
-    case .success(let bytes):
-      if let state = try? FactState(bytes) { return state }
-      log.warning("the cluster state is damaged; starting without it", ["file": .string(path)])
-      return nil
-    }
+  /// Why the last write failed; nil if it succeeded.
+  var fault: String? { state.withLock { $0.fault } }
+
+  /// What was stored; nil for nothing. A damaged file is logged and ignored, because the other nodes have the same facts.
+  func read() throws(DataFile.Fault) -> FactState? {
+    guard let bytes = try DataFile.read(path, bytesMax: ClusterStore.bytesMax) else { return nil }
+    if let state = try? FactState(bytes) { return state }
+    log.warning("the cluster state is damaged; starting without it", ["file": .string(path)])
+    return nil
   }
 
+  func readPeers() throws(DataFile.Fault) -> KnownPeers { KnownPeers(try DataFile.read(peersPath, bytesMax: ClusterStore.bytesMax) ?? []) }
+
   /// Keeps a state, soon.
-  func keep(_ state: FactState) {
-    newest.withLock { $0 = state }
-    queue.async { [self] in
-      guard let state = newest.withLock({ $0.take() }) else { return }
-      if NamedFile.replace(path, state.bytes) {
-        hasFailed.withLock { $0 = false }
-        return
-      }
-      let cause = String(cString: strerror(errno))
-      let isNews = hasFailed.withLock { failed in
-        defer { failed = true }
-        return !failed
-      }
-      if isNews { log.error("the cluster state cannot be written", ["file": .string(path), "reason": .string(cause)]) }
-    }
+  func keep(_ facts: FactState) {
+    state.withLock { $0.facts = facts }
+    queue.async { [self] in write() }
+  }
+
+  func keep(_ peers: KnownPeers) {
+    state.withLock { $0.peers = peers }
+    queue.async { [self] in write() }
   }
 
   /// Calls `work` once everything so far is kept, or has failed to be.
   func after(_ work: @escaping @Sendable () -> Void) { queue.async(execute: work) }
 
-  /// Waits until everything is kept.
-  func flush() { queue.sync {} }
+  /// Waits until everything is kept, or has failed to be.
+  func flush() { queue.sync { write() } }
+
+  private func write() {
+    let (facts, peers) = state.withLock { ($0.facts.take(), $0.peers.take()) }
+    if facts == nil && peers == nil { return }
+    do throws(DataFile.Fault) {
+      if let facts { try DataFile.replace(path, facts.bytes) }
+      if let peers { try DataFile.replace(peersPath, peers.bytes) }
+      if state.withLock({ $0.fault.take() }) != nil { log.info("the cluster state is stored on disk again") }
+    } catch {
+      let (isNews, wasRetryDue) = state.withLock { state in
+        (state.facts, state.peers) = (state.facts ?? facts, state.peers ?? peers)
+        defer { (state.fault, state.isRetryDue) = (error.description, true) }
+        return (state.fault == nil, state.isRetryDue)
+      }
+      if isNews { log.error("the cluster state cannot be written", ["file": .string(path), "reason": .string(error.description)]) }
+      if wasRetryDue { return }
+      queue.asyncAfter(deadline: .now() + .seconds(1)) { [weak self] in
+        self?.state.withLock { $0.isRetryDue = false }
+        self?.write()
+      }
+    }
+  }
 }

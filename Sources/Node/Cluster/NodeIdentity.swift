@@ -9,7 +9,27 @@ import Runtime
 final class NodeIdentity {
   let id: MemberID
   let generation: UInt64
+  /// The identity that the data folder held, and why this node does not use it. Nil unless the folder is a copy.
+  let replaced: (id: MemberID, reason: String)?
   private let lock: Int32
+
+  /// What the cluster knows of a stored identity.
+  struct Sighting {
+    var address: SocketAddress
+    var generation: UInt64
+    /// The cluster takes it for alive or suspect.
+    var isPresent: Bool
+    /// A process with that identity responds at `address`.
+    var responds: Bool
+  }
+
+  private struct Stored {
+    var id: MemberID
+    var generation: UInt64
+    /// The advertised address and the `place` of the last start. Release 0.1.0 stored neither.
+    var address: SocketAddress?
+    var place: UInt64?
+  }
 
   /// Why there is no identity, as a sentence.
   struct Fault: Error, CustomStringConvertible {
@@ -22,8 +42,13 @@ final class NodeIdentity {
   /// its folder, or the clock was set back.
   /// - Parameters:
   ///   - folder: the node's data folder; made where it is missing.
-  ///   - fresh: 64 random bits, used where there is no identity yet.
-  init(folder: String, fresh: UInt64, wall: WallTime) throws(Fault) {
+  ///   - fresh: 64 random bits, used where there is no identity yet, or the stored one belongs to another node.
+  ///   - address: what this node will advertise.
+  ///   - find: asks the cluster for a stored identity, given its last address.
+  init(
+    folder: String, fresh: UInt64, wall: WallTime, address: SocketAddress? = nil,
+    find: (MemberID, SocketAddress?) -> Sighting? = { _, _ in nil }
+  ) throws(Fault) {
     do { try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true) } catch {
       throw Fault(description: "the data folder \(folder) cannot be made: \(error.localizedDescription)")
     }
@@ -35,27 +60,72 @@ final class NodeIdentity {
         description: "the data folder \(folder) belongs to another node that runs; give each node a folder of its own (node.data)")
     }
     let path = folder + "/identity"
-    let known = NodeIdentity.read(path)
-    if known == nil && access(path, F_OK) == 0 {
+    let place = NodeIdentity.place(of: lock)
+    var known: Stored?
+    var sighting: Sighting?
+    var reason: String?
+    do throws(Fault) {
+      known = try NodeIdentity.read(path)
+      sighting = known.flatMap { find($0.id, $0.address) }
+      if let known { reason = try NodeIdentity.reasonToReplace(known, address: address, place: place, sighting) }
+    } catch {
       close(lock)
-      throw Fault(description: "\(path) cannot be read; remove it to give this node a new identity")
+      throw error
     }
+    replaced = known.flatMap { known in reason.map { (known.id, $0) } }
+    let previous = max(known?.generation ?? 0, min(sighting?.generation ?? 0, 1 << 61))
+    if reason != nil { known = nil }
     id = known?.id ?? MemberID(fresh)
-    generation = max((known?.generation ?? 0) + 1, wall.nanoseconds / 1_000_000)
-    let text = "format \(StoredFormat.identity.version)\nid \(id)\ngeneration \(generation)\n"
+    generation = max(previous + 1, wall.nanoseconds / 1_000_000)
+    var text = "format \(StoredFormat.identity.version)\nid \(id)\ngeneration \(generation)\n"
+    if let address { text += "address \(address)\nplace \(place)\n" }
     // A full disk keeps no known node from starting, as long as the clock makes its next generation a greater one.
     let isByClock = known != nil && generation == wall.nanoseconds / 1_000_000
-    guard NamedFile.replace(path, Array(text.utf8)) || isByClock else {
-      let cause = String(cString: strerror(errno))
-      close(lock)
-      throw Fault(description: "\(path) cannot be written: \(cause)")
+    do throws(DataFile.Fault) { try DataFile.replace(path, Array(text.utf8)) } catch {
+      if isByClock { return }
+      // All properties are set, so `deinit` releases the lock.
+      throw Fault(description: error.description)
     }
   }
 
   deinit { close(lock) }
 
-  private static func read(_ path: String) -> (id: MemberID, generation: UInt64)? {
-    guard let bytes = try? NamedFile.read(path, bytesMax: 4_096).get() else { return nil }
+  /// Why a stored identity may belong to another node; nil if it is this node's. A new identity loses no keys, counts or deployments, so
+  /// doubt counts as a reason.
+  private static func reasonToReplace(
+    _ known: Stored, address: SocketAddress?, place: UInt64, _ sighting: Sighting?
+  ) throws(Fault) -> String? {
+    if let sighting, sighting.responds {
+      guard sighting.address != address else {
+        throw Fault(
+          description: "a running node has this node's identity and address \(sighting.address); "
+            + "give each node its own cluster.listen and cluster.advertise")
+      }
+      return "the node at \(sighting.address) runs under it"
+    }
+    if known.place == place { return nil }
+    if let sighting, sighting.isPresent, sighting.address != address { return "the cluster knows it at \(sighting.address)" }
+    guard let last = known.address, last != address else { return nil }
+    return "the folder was copied from the node at \(last)"
+  }
+
+  /// A number that changes when the folder is copied, be it file by file or as part of a machine's image.
+  private static func place(of lock: Int32) -> UInt64 {
+    var status = stat()
+    fstat(lock, &status)
+    let machine = (try? NamedFile.read("/etc/machine-id", bytesMax: 4_096).get()) ?? []
+    return StableHash.hash("\(status.st_ino) \(MachineDefaults.hostName ?? "") \(String(decoding: machine, as: UTF8.self))")
+  }
+
+  private static func read(_ path: String) throws(Fault) -> Stored? {
+    let bytes: [UInt8]?
+    do throws(DataFile.Fault) { bytes = try DataFile.read(path, bytesMax: 4_096) } catch { throw Fault(description: error.refusal) }
+    guard let bytes else { return nil }
+    guard let stored = parse(bytes) else { throw Fault(description: "\(path) cannot be read; remove it to give this node a new identity") }
+    return stored
+  }
+
+  private static func parse(_ bytes: [UInt8]) -> Stored? {
     var values: [Substring: Substring] = [:]
     for line in String(decoding: bytes, as: UTF8.self).split(separator: "\n") {
       let words = line.split(separator: " ")
@@ -65,6 +135,8 @@ final class NodeIdentity {
     guard let id = values["id"].flatMap({ UInt64($0, radix: 16) }), let generation = values["generation"].flatMap({ UInt64($0) }),
       generation < 1 << 62
     else { return nil }
-    return (MemberID(id), generation)
+    return Stored(
+      id: MemberID(id), generation: generation, address: values["address"].flatMap { SocketAddress(String($0)) },
+      place: values["place"].flatMap { UInt64($0) })
   }
 }

@@ -31,6 +31,31 @@ final class RegisterWrite: @unchecked Sendable {
     return try write.wait().get()
   }
 
+  /// Writes several names, whatever they hold, and stops at the first refusal. Waits; not for the loop's own thread.
+  static func overwrite(
+    _ writes: [(name: [UInt8], value: [UInt8]?)], by loop: GossipLoop?, after last: HybridStamp
+  ) -> (entries: [RegisterEntry], refusal: WriteRefusal?) {
+    guard let loop else {
+      var clock = HybridClock(notBefore: last)
+      let now = SystemTime().wall().nanoseconds
+      return (
+        writes.map { RegisterEntry(name: $0.name, value: $0.value, version: WriteVersion(clock.stamp(now: now), by: MemberID(0))) }, nil
+      )
+    }
+    let result = Locked<(entries: [RegisterEntry], refusal: WriteRefusal?)>(([], nil))
+    let done = DispatchSemaphore(value: 0)
+    loop.post { loop in
+      result.withLock { result in
+        do throws(WriteRefusal) {
+          for (name, value) in writes { result.entries.append(try loop.write(name, value).get()) }
+        } catch { result.refusal = error }
+      }
+      done.signal()
+    }
+    done.wait()
+    return result.withLock { $0 }
+  }
+
   private func end(_ result: WriteResult) {
     self.result = result
     written.signal()

@@ -20,8 +20,10 @@ struct Glance {
     case dim = "2"
   }
 
-  /// Everybody who should be there lives, and every endpoint may take traffic.
-  var isWell: Bool { lost.isEmpty && down.isEmpty && silent.isEmpty }
+  /// Everybody who should be there lives, every endpoint may take traffic, and no node reports a problem.
+  var isWell: Bool { lost.isEmpty && down.isEmpty && silent.isEmpty && problems.isEmpty }
+
+  private var problems: [String] { ChangeViews.problemLines(nodes.map { ($0.name, $0.value) }) }
 
   private var nodes: [JSONMember] { overview["nodes"]?.objectValue ?? [] }
   private var silent: [String] { nodes.filter(\.value.isNull).map(\.name) }
@@ -63,6 +65,7 @@ struct Glance {
   func text(routesMax: Int = 20) -> String {
     let living = everybody.filter { $0["state"]?.stringValue == "alive" }.count
     var lines = ["\(members["cluster"]?.stringValue.map { "cluster \($0): " } ?? "")\(living) node\(living == 1 ? "" : "s") alive"]
+    lines += problems.map { painted($0, .bad) }
     if !lost.isEmpty { lines.append(painted("not answering: \(lost.joined(separator: ", "))", .bad)) }
     if !silent.isEmpty { lines.append(painted("no figures from: \(silent.joined(separator: ", "))", .warn)) }
     if !down.isEmpty { lines.append(painted("endpoints down: \(down.joined(separator: ", "))", .bad)) }

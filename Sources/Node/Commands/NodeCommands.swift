@@ -174,6 +174,7 @@ public enum NodeCommands {
     func names(_ list: String) -> String { (said[list]?.arrayValue ?? []).compactMap(\.stringValue).joined(separator: ", ") }
     let awaited = names("awaited")
     return "purged on \(names("applied"))" + (awaited.isEmpty ? "" : "; on its way to \(awaited)") + " (\(said["id"]?.stringValue ?? ""))"
+      + (said["warnings"]?.arrayValue ?? []).compactMap(\.stringValue).map { "\nwarning: \($0)" }.joined()
   }
 
   private static func show(_ page: String, _ path: String, _ json: Bool) -> Int32 { show(page + "?format=\(json ? "json" : "text")", path) }

@@ -55,8 +55,9 @@ extension Configuration {
     var checker = ConfigurationChecker(file: file, environment: environment, checkFiles: checkFiles)
     let checked = checker.check(tree, .section(ConfigurationTable.root), at: "")
     if let root = checked.section { ConfigurationRules(root: root, checkRouteKeys: checkRouteKeys).apply(to: &checker) }
-    guard checker.faults.isEmpty, let root = checked.section else { return failed(checker.faults, checker.warnings) }
-    let builder = ConfigurationBuilder(file: file, processors: ProcessInfo.processInfo.activeProcessorCount)
+    guard checker.faults.isEmpty, var root = checked.section else { return failed(checker.faults, checker.warnings) }
+    if checkFiles { MachineDefaults.apply(to: &root) }
+    let builder = ConfigurationBuilder(file: file, processors: MachineLimits.current.processors)
     return ConfigurationResult(configuration: builder.configuration(root), faults: [], warnings: inOrder(checker.warnings))
   }
 

@@ -6,7 +6,8 @@ extension ConfigurationTable {
     keys: [
       .init(
         "ram", .size(zero: nil), "256MiB",
-        "Memory for cached responses, everything included; at least 1MiB. Takes effect at the next start."),
+        "Memory for cached responses, everything included; at least 1MiB. The default is at most a quarter of the control group's memory "
+          + "limit. Takes effect at the next start."),
       .optional(
         "disk", .size(zero: "no cache on disk"),
         "Disk for cached responses on this node, log files included, below `node.data`; at least 32MiB. Takes effect at the next start."),

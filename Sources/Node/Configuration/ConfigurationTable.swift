@@ -31,7 +31,10 @@ enum ConfigurationTable {
   static let node = SectionTable(
     name: "node", doc: "This process and its machine.",
     keys: [
-      .init("name", .text(.name), "tidegate", "Name of this node, unique in its cluster; it appears in logs and metrics."),
+      .init(
+        "name", .text(.name), "tidegate",
+        "Name of this node, unique in its cluster; it appears in logs and metrics. Without it the node takes the host name. It is called "
+          + "`tidegate` only if its data folder was first used under another name."),
       .init(
         "zone", .text(.any), "\"\"",
         "Failure domain (rack, availability zone). Upstreams with `zone_aware` prefer endpoints of the same zone."),
@@ -39,7 +42,9 @@ enum ConfigurationTable {
         "weight", .number(0.1...100), "1",
         "Share of the cluster's cache and counters that this node keeps, relative to others. Takes effect at the next start."),
       .init("data", .text(.path), "var", "Folder for what must survive a restart."),
-      .init("workers", .integer(0...1024), "0", "Threads that serve requests; 0 is one for each processor of the machine."),
+      .init(
+        "workers", .integer(0...1024), "0",
+        "Threads that serve requests; 0 is one for each processor that CPU affinity and the control group's quota allow."),
       .init("drain", .duration(zero: "close at once"), "30s", "How long requests that run may take to finish after SIGTERM or SIGINT."),
       .init(
         "drain_delay", .duration(zero: "close the listeners at once"), "0",

@@ -1,5 +1,5 @@
 // Owns what a node keeps of deployments below its data folder: the ledger, and the revisions that it names. A disk that fails stops nobody:
-// what could not be written stays in memory, is said, and is written with what comes next.
+// what could not be written stays in memory, is said, and is retried every second.
 import Cache
 import Foundation
 import Runtime
@@ -13,6 +13,8 @@ final class RevisionStore: Sendable {
     var revisions: [RevisionDigest: [UInt8]] = [:]
     /// Why not.
     var fault: String?
+    var isRetryDue: Bool = false
+    var isClosed: Bool = false
   }
 
   private static let ledgerKey = Array("ledger".utf8)
@@ -35,7 +37,7 @@ final class RevisionStore: Sendable {
   func read() -> DeploymentLedger {
     guard DiskFolder.hasDatabase(folder) else { return DeploymentLedger() }
     return state.withLock { state in
-      guard let database = open(&state) else { return DeploymentLedger() }
+      guard let database = openForReading(&state) else { return DeploymentLedger() }
       do throws(DiskFault) {
         guard let bytes = try database.record(RevisionStore.ledgerKey) else { return DeploymentLedger() }
         guard let ledger = try? DeploymentLedger(bytes) else {
@@ -45,7 +47,7 @@ final class RevisionStore: Sendable {
         // Revisions that were written when the node died before it knew what they were for.
         let known = Set(ledger.revisions.map(RevisionStore.key))
         let strays = try database.keys().filter { $0 != RevisionStore.ledgerKey && !known.contains($0) }
-        if !strays.isEmpty { try database.write([], removing: strays) }
+        if !strays.isEmpty { try? state.database?.write([], removing: strays) }
         return ledger
       } catch {
         fail(error, &state)
@@ -58,7 +60,7 @@ final class RevisionStore: Sendable {
 
   func bytes(of digest: RevisionDigest) -> [UInt8]? {
     let (bytes, database) = state.withLock { state in
-      (state.revisions[digest], state.fault != nil && state.revisions[digest] == nil ? open(&state) : state.database)
+      (state.revisions[digest], state.fault != nil && state.revisions[digest] == nil ? openForReading(&state) : state.database)
     }
     if let bytes { return bytes }
     do throws(DiskFault) { return try database?.record(RevisionStore.key(digest)) } catch {
@@ -91,7 +93,7 @@ final class RevisionStore: Sendable {
   func close() {
     state.withLock { state in
       catchUp(&state)
-      state.database = nil
+      (state.database, state.isClosed) = (nil, true)
     }
   }
 
@@ -99,7 +101,7 @@ final class RevisionStore: Sendable {
 
   /// Writes what a disk that failed has not taken.
   private func catchUp(_ state: inout State) {
-    if state.ledger != nil || !state.revisions.isEmpty { write(&state, removing: []) }
+    if state.ledger != nil || !state.revisions.isEmpty || state.fault != nil { write(&state, removing: []) }
   }
 
   private func write(_ state: inout State, removing: [[UInt8]]) {
@@ -112,6 +114,9 @@ final class RevisionStore: Sendable {
       state.fault = nil
     } catch { fail(error, &state) }
   }
+
+  /// Opening for writing needs free space. What is stored must be served on a full disk too.
+  private func openForReading(_ state: inout State) -> RecordDatabase? { open(&state) ?? (try? RecordDatabase(folder: folder, .readOnly)) }
 
   private func open(_ state: inout State) -> RecordDatabase? {
     if let database = state.database { return database }
@@ -150,5 +155,15 @@ final class RevisionStore: Sendable {
         ["folder": .string(folder), "reason": .string(fault.description)])
     }
     state.fault = fault.description
+    if state.isRetryDue { return }
+    state.isRetryDue = true
+    DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(1)) { [weak self] in self?.retry() }
+  }
+
+  private func retry() {
+    state.withLock { state in
+      state.isRetryDue = false
+      if !state.isClosed { catchUp(&state) }
+    }
   }
 }

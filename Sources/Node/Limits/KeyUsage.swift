@@ -12,9 +12,8 @@ public struct KeyQuota: Sendable, Equatable {
   /// What it is counted under.
   let counted: UInt64
 
-  static func all(of keys: [APIKey], by plans: [UsagePlan]) -> [KeyQuota] {
-    let plans = Dictionary(plans.map { ($0.name, $0) }) { first, _ in first }
-    return keys.flatMap { key in
+  static func all(of keys: [APIKey], by plans: [String: UsagePlan]) -> [KeyQuota] {
+    keys.flatMap { key in
       key.plans.compactMap { name in
         guard let quota = plans[name]?.quota, let period = quota.quotaPeriod else { return nil }
         return KeyQuota(apiKey: key.name, plan: name, limit: quota.units, period: period, counted: quota.key(for: key.name))

@@ -3,8 +3,8 @@ import Gateway
 import Gossip
 import Runtime
 
-/// SAFETY: (@unchecked Sendable) `loop` is written once, before clients are listened to, and lives as long as the process serves; `store`
-/// is the main thread's; the key is behind a lock.
+/// SAFETY: (@unchecked Sendable) `loop` is written once, before clients are listened to, and lives as long as the process serves; the
+/// store and the key are behind locks.
 final class NodeLimiters: RateLimiters, @unchecked Sendable {
   private let key: Locked<KeyedHash.Key>
   /// The counts of limits that each node keeps for itself, and of a node without others.
@@ -12,7 +12,7 @@ final class NodeLimiters: RateLimiters, @unchecked Sendable {
   var loop: Unmanaged<GossipLoop>?
   /// Requests at once, as `own`.
   fileprivate let ownConcurrency = SharedConcurrency {}
-  private var store: QuotaStore?
+  private let store: Locked<QuotaStore?> = Locked(nil)
 
   init(_ registry: MetricRegistry, random: inout SeededRandom) {
     key = Locked(KeyedHash.Key(low: random.next(), high: random.next()))
@@ -31,13 +31,23 @@ final class NodeLimiters: RateLimiters, @unchecked Sendable {
   /// Keeps what is used of quotas over restarts, from the first configuration on that has some. Before clients are listened to, or at a
   /// reload.
   func keepQuotas(of configuration: Configuration, log: NodeLog) {
-    guard store == nil, configuration.usagePlans.contains(where: { $0.quota != nil }) else { return }
-    store = QuotaStore(data: configuration.node.data, quotas, log: log)
+    guard store.withLock({ $0 == nil }), configuration.usagePlans.contains(where: { $0.quota != nil }) else { return }
+    let opened = QuotaStore(data: configuration.node.data, quotas, log: log)
+    store.withLock { $0 = opened }
+  }
+
+  /// Why quota counts would not survive a restart; nil if they would.
+  var fault: String? { store.withLock { $0 }?.fault }
+
+  /// See `QuotaStore.flush`.
+  func flush(_ completion: @escaping @Sendable (String?) -> Void) {
+    guard let store = store.withLock({ $0 }) else { return completion("the node has not opened its quota counts yet") }
+    store.flush(completion)
   }
 
   /// When nobody counts any more.
   func close() {
-    store?.close()
+    store.withLock { $0 }?.close()
     loop?.release()
     loop = nil
   }

@@ -19,7 +19,10 @@ final class QuotaStore: @unchecked Sendable {
   private var database: RecordDatabase?
   /// What could not be written yet; the newest of each quota holds.
   private var waiting: [UInt64: [UInt8]] = [:]
-  private var hasFailed = false
+  /// What was written and may not have reached the device. It is written again if the database fails.
+  private var unsynced: [UInt64: [UInt8]] = [:]
+  private let failure: Locked<String?> = Locked(nil)
+  private var isRetryDue: Bool = false
   private let syncing = DispatchQueue(label: "quotas sync")
   private var isSyncDue = false
   private var hasEnded = false
@@ -46,13 +49,26 @@ final class QuotaStore: @unchecked Sendable {
   /// Waits until everything is kept and the database closed: nothing of it may run while the process ends.
   func close() {
     let last = queue.sync { () -> RecordDatabase? in
-      save()
+      save(isRetry: true)
       hasEnded = true
       defer { database = nil }
       return database
     }
     syncing.sync {}
     try? last?.sync()
+  }
+
+  /// Why counts would not survive a restart; nil if they would.
+  var fault: String? { failure.withLock { $0 } }
+
+  /// Brings all counts to the device.
+  /// - Parameter completion: called once, on any thread, with the reason if that has failed.
+  func flush(_ completion: @escaping @Sendable (String?) -> Void) {
+    queue.async { [self] in
+      if hasEnded { return completion("the node is stopping") }
+      save(isRetry: true)
+      sync { completion($0 ?? self.fault) }
+    }
   }
 
   private func read() -> [QuotaFact] {
@@ -71,18 +87,19 @@ final class QuotaStore: @unchecked Sendable {
     }
   }
 
-  private func save() {
+  /// While the disk fails, only retries try it, so that it is not opened again for every request.
+  private func save(isRetry: Bool = false) {
     if hasEnded { return }
     let (kept, gone) = quotas.takeUnsaved(now: SystemTime().wall().nanoseconds)
     for (key, facts) in kept { waiting[key] = QuotaStore.record(facts) }
-    if waiting.isEmpty && gone.isEmpty { return }
+    if fault == nil ? waiting.isEmpty && gone.isEmpty : !isRetry { return }
     do throws(DiskFault) {
       guard let database = try open() else { return }
       try database.write(waiting.map { (QuotaStore.key($0), $1) }, removing: gone.map(QuotaStore.key), isSynced: false)
       syncSoon()
+      unsynced.merge(waiting) { _, newer in newer }
       waiting.removeAll(keepingCapacity: true)
-      if hasFailed { log.info("quotas are kept on disk again", ["folder": .string(folder)]) }
-      hasFailed = false
+      if failure.withLock({ $0.take() }) != nil { log.info("quotas are kept on disk again", ["folder": .string(folder)]) }
     } catch { fail(error) }
   }
 
@@ -91,9 +108,24 @@ final class QuotaStore: @unchecked Sendable {
     isSyncDue = true
     queue.asyncAfter(deadline: .now() + QuotaStore.syncAfter) { [self] in
       isSyncDue = false
-      guard let database else { return }
-      syncing.async { [self] in
-        do throws(DiskFault) { try database.sync() } catch { queue.async { [self] in fail(error) } }
+      sync { _ in }
+    }
+  }
+
+  private func sync(_ completion: @escaping @Sendable (String?) -> Void) {
+    guard let database else { return completion(nil) }
+    let batch = unsynced
+    unsynced = [:]
+    syncing.async { [self] in
+      do throws(DiskFault) {
+        try database.sync()
+        completion(nil)
+      } catch {
+        queue.async { [self] in
+          unsynced.merge(batch) { newer, _ in newer }
+          fail(error)
+          completion(error.description)
+        }
       }
     }
   }
@@ -117,12 +149,20 @@ final class QuotaStore: @unchecked Sendable {
   /// A database that has failed once takes no more writes: the next one opens it again.
   private func fail(_ fault: DiskFault) {
     database = nil
-    if !hasFailed {
+    waiting.merge(unsynced) { newer, _ in newer }
+    unsynced = [:]
+    if self.fault == nil {
       log.error(
         "what API keys use is kept in memory alone and would not survive a restart",
         ["folder": .string(folder), "reason": .string(fault.description)])
     }
-    hasFailed = true
+    failure.withLock { $0 = fault.description }
+    if isRetryDue { return }
+    isRetryDue = true
+    queue.asyncAfter(deadline: .now() + .seconds(1)) { [weak self] in
+      self?.isRetryDue = false
+      self?.save(isRetry: true)
+    }
   }
 
   // MARK: records

@@ -62,7 +62,6 @@ final class ServingProcess {
   private var keys: ManagedKeys!
   /// What the workers serve by.
   private var served: Snapshot?
-  private var servedKeys: [APIKey] = []
   let limiters: NodeLimiters
   private let cacheMetrics: CacheMetrics
   private let engineMetrics: EngineMetrics
@@ -105,12 +104,12 @@ final class ServingProcess {
       if let settings = configuration.cluster {
         peers = ControlBox(PeerWatch(try ClusterPeers(try ClusterService.ring(settings), cluster: settings.name), cache))
       }
-      startPurging(configuration)
+      try startPurging(configuration)
       publish(compiled)
+      let joining = SystemTime().monotonic()
       try prepareCluster(configuration)
       // Behind it: what operators write from the first moment on, purges above all, is for the whole cluster.
       startControl(compiled, adminSockets)
-      let joining = SystemTime().monotonic()
       if let refusal = joinCluster(configuration) {
         report("no node lets this one in: \(refusal)")
         return false
@@ -167,7 +166,9 @@ final class ServingProcess {
         isInCluster: configuration.cluster != nil),
       workers: count, metrics: cacheMetrics, report: DiskEvents.writer(to: log))
     func make(_ index: Int, _ count: Int, _ name: String) throws -> WorkerThread {
-      let options = WorkerOptions(index: index, count: count, seed: random.next(), cells: MetricCells(), metrics: engineMetrics)
+      var options = WorkerOptions(index: index, count: count, seed: random.next(), cells: MetricCells(), metrics: engineMetrics)
+      options.descriptors =
+        name == "control" ? .admin(limit: DescriptorBudget.processLimit) : .traffic(limit: DescriptorBudget.processLimit)
       return WorkerThread(try Worker(options), name: name)
     }
     // Not counted among the workers that share limits and logs: it serves the admin listener, checks health and resolves names.
@@ -204,13 +205,13 @@ final class ServingProcess {
   }
 
   /// Before there are requests, and before the control worker serves.
-  private func startPurging(_ configuration: Configuration) {
+  private func startPurging(_ configuration: Configuration) throws {
     let state = state
     deployments.cache = cache
     deployments.wake = { state.wish(.deployments) }
     purges = PurgeService(cache, node: configuration.node.name, log: log)
     purges.start()
-    keys = ManagedKeys(data: configuration.node.data, node: configuration.node.name, log: log)
+    keys = try ManagedKeys(data: configuration.node.data, node: configuration.node.name, log: log)
     keys.changed = { state.wish(.keys) }
     state.setCache(cache, purges, deployments, limiters, traffic, keys)
     state.setExport(export)
@@ -230,7 +231,6 @@ final class ServingProcess {
     // The other nodes stand in front of what is configured.
     let (peers, offset) = (peers, peers == nil ? 0 : 1)
     let keys = keys.join(compiled.configuration)
-    servedKeys = keys
     compiler.functions.activate(compiled)
     let gateway = compiled.snapshot(
       observer: observer, cache: cache, peers: peers?.value.links, answering: answers, limiters: limiters, meters: meters,
@@ -259,11 +259,11 @@ final class ServingProcess {
     if let served { control.worker.post { RetiredSnapshot(served).wait(on: $0) } }
     served = snapshot
     current = compiled
-    state.published(compiled, gateway.application as? GatewayApplication, keys: keys, revision: revision, upstreams: upstreams)
+    state.published(compiled, gateway.application as? GatewayApplication, revision: revision, upstreams: upstreams)
   }
 
   /// Has the workers serve by the API keys that there are now.
-  private func publishKeys() { state.serveKeys { if keys.join(current.configuration) != servedKeys { publish(current) } } }
+  private func publishKeys() { state.serveKeys { publish(current) } }
 
   /// Ties all that is shared to the cluster's loop, which takes in what is written before it runs.
   private func prepareCluster(_ configuration: Configuration) throws {
@@ -271,7 +271,7 @@ final class ServingProcess {
     let client = configuration.listeners.first.flatMap { SocketAddress($0.address.description) }
     let service = try ClusterService(
       configuration, settings, client: client, tickets: compiler.clusterTickets, purges: purges, deployments: deployments, keys: keys,
-      export: export, log: log)
+      export: export, control: control, log: log)
     cluster = service
     limiters.join(service.loop)
     state.setCluster(service)

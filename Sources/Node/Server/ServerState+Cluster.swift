@@ -95,7 +95,7 @@ final class NodeAnswers: NodePeer {
     case .lastTraffic: traffic.keep(body, completion)
     case .view: state.tell(about, completion)
     case .logLevel: completion(state.follow(logLevel: about))
-    case .change: completion(LocalResponse(status: 501))
+    case .change: state.receiveChange(body, completion)
     }
   }
 }

@@ -24,9 +24,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
     var reloads = AskedReload()
     var wishes: Wishes = []
     /// Who has changed an API key, and waits until it is served by.
-    var awaitingKeys: [DispatchSemaphore] = []
-    /// The quotas of each API key.
-    var quotas: [KeyQuota] = []
+    var awaitingKeys: [@Sendable () -> Void] = []
     /// How routes with a cache make keys, and the listeners' ports.
     var keyRules: [CacheKeyRules] = []
     var application: GatewayApplication?
@@ -69,14 +67,14 @@ final class ServerState: AdminSource, @unchecked Sendable {
   private(set) var cacheService: CacheService!
   private var purges: PurgeService!
   private var export: MetricExport?
-  private var deploymentService: DeploymentService!
-  private var limiters: NodeLimiters!
+  private(set) var deploymentService: DeploymentService!
+  private(set) var limiters: NodeLimiters!
   private(set) var traffic: TrafficRecorder!
-  private var keys: ManagedKeys!
+  private(set) var keys: ManagedKeys!
   /// What the admin listener serves by; other nodes ask it too.
   let admin = Locked<AdminApplication?>(nil)
   private(set) var control: Worker!
-  private let clusterService = Locked<ClusterService?>(nil)
+  let clusterService = Locked<ClusterService?>(nil)
   private let started = SystemTime().monotonic()
   /// Readable when there are wishes.
   let wishes: Int32
@@ -110,9 +108,8 @@ final class ServerState: AdminSource, @unchecked Sendable {
     self.purges = purges
   }
 
-  /// - Parameter keys: all that are served by.
   func published(
-    _ compiled: CompiledConfiguration, _ application: GatewayApplication?, keys: [APIKey], revision: UInt64,
+    _ compiled: CompiledConfiguration, _ application: GatewayApplication?, revision: UInt64,
     upstreams: ControlBox<UpstreamRegistry>
   ) {
     let configuration = compiled.configuration
@@ -129,7 +126,6 @@ final class ServerState: AdminSource, @unchecked Sendable {
         api.routes.compactMap { RouteCaching($0.cache ?? api.cache, api: api.name, needsKey: $0.needsKey ?? api.needsKey)?.key }
       }
       $0.ports = configuration.listeners.map(\.address.port)
-      $0.quotas = KeyQuota.all(of: keys, by: configuration.usagePlans)
     }
   }
 
@@ -186,7 +182,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
     admin.withLock { $0 = application }
     show(certificatesOf: compiled)
     var limits = compiled.limits
-    limits.bodyBytesMax = 1 << 20
+    limits.bodyBytesMax = AdminPath.importKeys.bodyBytesMax
     return Snapshot(
       application: application, upstreams: [], listeners: [compiled.admin], limits: limits, forwarding: ForwardingOptions(via: ""),
       revision: published.withLock { $0.revision })
@@ -201,6 +197,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
       state.isDraining ? ["draining"] : state.isReady ? [] : ["starting"]
     }
     for name in upstreams?.value.unresolved ?? [] { reasons.append("upstream \(name): its names are not resolved yet") }
+    if let reason = clusterService.withLock({ $0 }).flatMap({ $0.exclusion($0.loop.status) }) { reasons.append(reason) }
     return reasons
   }
 
@@ -277,45 +274,6 @@ final class ServerState: AdminSource, @unchecked Sendable {
       refused: limiters.refused(LimitViews.refusedMax).map { (record: $0, remaining: limiters.remaining($0.key)) })
   }
 
-  func usage() -> [KeyUsage] { limiters.usage(of: published.withLock { $0.quotas }) }
-
-  func addUsage(_ units: UInt64, key: String, plan: String) -> KeyUsage? {
-    guard let quota = published.withLock({ $0.quotas.first { $0.apiKey == key && $0.plan == plan } }) else { return nil }
-    log.info("quota extended", ["key": .string(key), "plan": .string(plan), "units": JSONValue(units)])
-    return limiters.add(units, to: quota)
-  }
-
-  func apiKeys() -> [ShownKey] { keys.shown }
-
-  func requestKeyChange(_ change: KeyChange, _ completion: @escaping @Sendable (KeyOutcome) -> Void) {
-    keys.apply(change) { [self] outcome in
-      // Who is told that it is done may ask with the key at once. A main thread that drains, or is busy, is not waited for for long.
-      if case .done = outcome {
-        let served = DispatchSemaphore(value: 0)
-        published.withLock { $0.awaitingKeys.append(served) }
-        wish(.keys)
-        _ = served.wait(timeout: .now() + .seconds(2))
-      }
-      completion(outcome)
-    }
-  }
-
-  /// Has `publish` give the workers the API keys that there are now, and tells who waits for that when all have them.
-  func serveKeys(by publish: () -> Void) {
-    let waiting = published.withLock { state in
-      defer { state.awaitingKeys = [] }
-      return state.awaitingKeys
-    }
-    publish()
-    if waiting.isEmpty { return }
-    let group = DispatchGroup()
-    for worker in workers {
-      group.enter()
-      worker.post { _ in group.leave() }
-    }
-    group.notify(queue: .global()) { for served in waiting { served.signal() } }
-  }
-
   func hotKeys() -> [String] { cacheService.hotKeys(max: 20) }
 
   func cacheQuestion(url: String, request: HeadFields) -> CacheQuestion? {
@@ -359,7 +317,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
   func stages() -> JSONValue { published.withLock { $0.stages } }
 
   func record(_ request: OperatorRequest) {
-    if request.status < 400 {
+    if request.tookEffect {
       published.withLock { $0.changes = Array(([(SystemTime().wall(), request)] + $0.changes).prefix(ServerState.changesMax)) }
     }
     log.record(

@@ -90,8 +90,9 @@ extension ServingProcess {
     guard let configuration = result.configuration else { return Attempt(faults: result.faults.map(\.description)) }
     if deployments == nil {
       // This is the first use of the data folder.
-      let refusals = StoredFormat.refusals(in: configuration.node.data)
+      let refusals = StartCheck.refusals(configuration)
       guard refusals.isEmpty else { return Attempt(faults: refusals) }
+      MachineDefaults.mark(configuration.node)
       deployments = DeploymentService(configuration, log: log)
       startFunctions(configuration)
     }

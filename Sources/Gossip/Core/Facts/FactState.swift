@@ -12,6 +12,9 @@ public struct FactState: Sendable, Equatable {
   public var entries: [RegisterEntry]
   public var log: LogState
 
+  /// Declares that entries are missing, so that no other node replaces its register with this one.
+  public mutating func markIncomplete(now: WallTime) { birth = HybridStamp(milliseconds: now.nanoseconds / 1_000_000).value }
+
   /// A larger register is stored without the entries of `FactLimits.separatelyStoredPrefix`, because the state is rewritten as a whole.
   static let completeEntriesMax: Int = 256
 }

@@ -15,6 +15,8 @@ extension SharedFacts {
   public mutating func restore(_ entries: [RegisterEntry], now: FactTime) {
     for entry in entries where register.merge(entry, clock: &clock, now: now.wall) != .known {
       (changedAt, isDirty) = (now.monotonic, true)
+      // Most of a large set is known everywhere; digests find the rest.
+      if entries.count > FactState.completeEntriesMax { register.news.remove(entry.name) }
     }
   }
 

@@ -54,7 +54,7 @@ public struct QuotaBook: Sendable {
   }
 
   /// Quotas at once; requests of others pass uncounted.
-  static let entriesMax = 1 << 17
+  static let entriesMax = 1 << 19
   /// Members that a quota is counted for: more than a cluster has, since one that loses its data comes back as another.
   static let rowsMax = 1 << 14
   /// Below so many units for each member the owner decides.

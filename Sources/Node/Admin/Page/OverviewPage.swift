@@ -23,7 +23,7 @@ struct OverviewPage {
       """
       <header>
       <h1>Tidegate</h1>
-      <p id="state" data-live role="status">\(state)</p>
+      <p id="state" data-live role="status">\(problems)\(state)</p>
       <p class="dim" id="teller" data-live>\(cluster.map { "Cluster \($0.name), told by" } ?? "Told by") \(identity.name), \
       version \(identity.version)</p>
       </header>
@@ -80,6 +80,8 @@ struct OverviewPage {
       ($0.record.name, $0.id) < ($1.record.name, $1.id)
     }
   }
+
+  private var problems: [Markup] { ChangeViews.problemLines(nodes).map { "<span class=\"bad\">● \($0)</span><br>" } }
 
   private var state: Markup {
     let lost = members.filter { $0.state == .dead || $0.state == .suspect }

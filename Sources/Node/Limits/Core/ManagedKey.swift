@@ -87,7 +87,7 @@ struct ShownKey: Sendable, Equatable {
 
 /// What came of a change.
 enum KeyOutcome: Sendable, Equatable {
-  case done(ShownKey)
-  /// - Parameter status: of the response.
-  case refused(status: Int, String)
+  case done(ShownKey, ChangeReceipt)
+  case imported(KeyImport.Summary, ChangeReceipt)
+  case refused(KeyRefusal)
 }

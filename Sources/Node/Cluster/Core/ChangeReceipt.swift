@@ -1,0 +1,45 @@
+// How far an operator's change has got: whether it survives a restart, and which nodes have it.
+
+struct ChangeReceipt: Sendable, Equatable {
+  /// Why this node could not store the change; nil if it did.
+  var fault: String?
+  var isStoredOnPeer: Bool = false
+  /// The nodes that serve the change, this one among them.
+  var applied: [String] = []
+  /// Live nodes that have not confirmed it.
+  var awaited: [String] = []
+  /// Members that are down or cut off.
+  var unreached: [String] = []
+  /// Why this node is not part of its cluster; nil if it is, or has none.
+  var isolation: String?
+
+  var isDurable: Bool { fault == nil || isStoredOnPeer }
+
+  /// One sentence for each way in which the change is incomplete.
+  var warnings: [String] {
+    var warnings: [String] = []
+    if let fault {
+      warnings.append(
+        isStoredOnPeer
+          ? "Another node has stored the change, but this one has not: \(fault). It keeps trying."
+          : "The change is in effect but not durable, and a restart would undo it: \(fault). The node keeps trying to store it.")
+    }
+    if let isolation { warnings.append("The change has not reached the other nodes: \(isolation).") }
+    if !awaited.isEmpty { warnings.append("The change is not confirmed by \(awaited.joined(separator: ", ")), and is still being sent.") }
+    if !unreached.isEmpty {
+      warnings.append("The change has not reached \(unreached.joined(separator: ", ")). A node gets it when it rejoins the cluster.")
+    }
+    return warnings
+  }
+}
+
+/// Something that needs an operator, shown by `tidegate status` and the web page.
+struct NodeProblem: Sendable, Equatable {
+  enum Kind: String, Sendable, CaseIterable {
+    case writeFailed = "write_failed"
+    case isolated
+  }
+
+  var kind: Kind
+  var message: String
+}

@@ -1,0 +1,56 @@
+// What must hold before a node opens its data folder for writing: enough descriptors, and stores that can be read. A node that started
+// without a store would serve without its keys, quotas or deployments, and later overwrite them.
+import Cache
+import Foundation
+import Proxy
+
+enum StartCheck {
+  /// Why the node does not start, as a whole message.
+  struct Fault: Error, CustomStringConvertible {
+    let description: String
+  }
+
+  /// Descriptors that a node needs besides those of its workers: stores, logs, gossip, and room for a few connections.
+  private static let descriptorsBase: Int = 96
+  /// Descriptors of one worker besides its listening sockets.
+  private static let descriptorsPerWorker: Int = 6
+
+  /// One error message for each reason not to start. Writes nothing.
+  static func refusals(_ configuration: Configuration) -> [String] {
+    let needed = descriptorsBase + configuration.node.workers * (descriptorsPerWorker + configuration.listeners.count)
+    let limit = DescriptorBudget.processLimit
+    guard limit >= needed else {
+      return [
+        "the limit on open files is \(limit), but this node needs at least \(needed) file descriptors. The data folder was not changed. "
+          + "Raise the hard limit (ulimit -n, or LimitNOFILE in systemd), or lower node.workers."
+      ]
+    }
+    let folder = configuration.node.data
+    // The disk cache stays off while its folder is unreadable, and keeps its files.
+    let unreadable = StoredFormat.all.filter { $0.name != "cache" }.compactMap { store -> String? in
+      do throws(DataFile.Fault) { try check(folder + "/" + store.name) } catch { return error.refusal }
+      return nil
+    }
+    return unreadable.isEmpty ? StoredFormat.refusals(in: folder) : unreadable
+  }
+
+  private static func check(_ path: String) throws(DataFile.Fault) {
+    guard try DataFile.status(path) != nil, try checkReadable(path) else { return }
+    guard let names = try? FileManager.default.contentsOfDirectory(atPath: path) else { throw DataFile.Fault("cannot list \(path)") }
+    // Another process that uses the database may delete files meanwhile.
+    for name in names where try DataFile.status(path + "/" + name) != nil { _ = try checkReadable(path + "/" + name) }
+    guard DiskFolder.hasDatabase(path), !path.hasSuffix("/metrics") else { return }
+    do throws(DiskFault) { _ = try RecordDatabase(folder: path, .readOnly) } catch {
+      if error.kind != .corrupt { throw DataFile.Fault("cannot read \(path): \(error.message)") }
+    }
+  }
+
+  /// - Returns: whether `path` is a folder.
+  private static func checkReadable(_ path: String) throws(DataFile.Fault) -> Bool {
+    let file = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC)
+    guard file >= 0 else { throw DataFile.Fault(cannot: "read", path) }
+    defer { close(file) }
+    var status = stat()
+    return fstat(file, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
+  }
+}
