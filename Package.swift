@@ -1,5 +1,5 @@
 // swift-tools-version:6.2
-// The house: one target a room, arrows point down only (docs/architecture.md; Tests/TidyTests holds them).
+// The house: one target a room, arrows point down only (docs/internals/architecture.md; Tests/TidyTests holds them).
 import PackageDescription
 
 /// Release builds see across rooms, so that a step from one room to the next costs a call and not a witness. Exclusive access is checked at

@@ -30,7 +30,7 @@ struct Test: ParsableCommand {
     abstract: "Run test cases against an OpenAPI document, without a gateway, a backend or a socket.",
     discussion: """
       A file names a document, a stage and cases: a request, what the backend answers, and what is expected of the answer and of what the \
-      backend gets. docs/serving.md describes it; examples/petstore/petstore.test.yaml is one. Exit code 1: a case failed.
+      backend gets. docs/guides/openapi.md describes it; examples/petstore/petstore.test.yaml is one. Exit code 1: a case failed.
       """)
   @Argument(help: ArgumentHelp("Test files, YAML or JSON.", valueName: "file")) var files: [String]
 

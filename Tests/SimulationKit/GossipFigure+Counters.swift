@@ -165,8 +165,8 @@ extension GossipFigure {
     }
   }
 
-  /// The bound of docs/gossip.md for buckets that are exhausted all the time: λ D, with D = flush and half a round trip, twice where an
-  /// owner collects.
+  /// The bound of docs/internals/gossip.md for buckets that are exhausted all the time: λ D, with D = flush and half a round trip,
+  /// twice where an owner collects.
   private static func distance(_ milliseconds: UInt64) -> GossipFigure {
     GossipFigure(name: "limit 10,000 over round trips of \(milliseconds) ms, N = 3, 9, 12, load 2 x", bar: "ten windows within λ D") {
       short in

@@ -1,4 +1,4 @@
-// Owns: which room may know which (docs/architecture.md draws the same arrows), and which rooms there are.
+// Owns: which room may know which (docs/internals/architecture.md draws the same arrows), and which rooms there are.
 
 /// The plan: rooms by name, and what each may import besides itself.
 enum House {
@@ -58,7 +58,7 @@ extension TidyRule {
   static let rooms: [TidyRule] = [
     TidyRule(
       name: "room",
-      instead: "Move the file into a room that docs/architecture.md knows, or add the room there and to TidyRule+Rooms.swift."
+      instead: "Move the file into a room that docs/internals/architecture.md knows, or add the room there and to TidyRule+Rooms.swift."
     ) { file in
       guard file.isSource || file.isTest else { return [] }
       let known = House.imports(of: file) != nil

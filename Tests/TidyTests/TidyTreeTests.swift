@@ -54,7 +54,7 @@ enum Tree {
     for name in try Tree.names("Sources") where House.rooms[name] == nil && !House.bridges.contains(name) {
       #expect(
         House.isSystemLibrary(name),
-        "Sources/\(name) is no room. Put its files into a room that docs/architecture.md knows, or add the room there and here.")
+        "Sources/\(name) is no room. Put its files into a room that docs/internals/architecture.md knows, or add the room there and here.")
       for file in try Tree.names("Sources/\(name)") {
         #expect(
           file == "module.modulemap" || file.hasSuffix(".h"),

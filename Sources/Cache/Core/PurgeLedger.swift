@@ -25,7 +25,7 @@ public struct FetchTime: Sendable, Equatable {
 public struct PurgeLedger: Sendable {
   /// Purges that are remembered at least. A response that was under way for longer than so many is not stored.
   public static let countMax = 1_024
-  /// Milliseconds by which the clocks of two nodes may differ (docs/gossip.md, Time).
+  /// Milliseconds by which the clocks of two nodes may differ (docs/internals/gossip.md, Time).
   public static let clockMargin: Int64 = 2_000
 
   /// The number of the last purge; 0 before the first.

@@ -130,7 +130,8 @@ public struct Membership: Sendable {
   public internal(set) var nextDeadline: UInt64
 
   /// - Parameters:
-  ///   - generation: grows with every start of this identity (docs/gossip.md: the greater of the last one plus one and the wall clock).
+  ///   - generation: grows with every start of this identity (docs/internals/gossip.md: the greater of the last one plus one and the
+  ///     wall clock).
   ///   - seed: of the node's own generator.
   ///   - now: monotonic nanoseconds, as in all calls.
   public init(me: MemberID, generation: UInt64, record: MemberRecord, options: MembershipOptions = .init(), seed: UInt64, now: UInt64) {

@@ -1,4 +1,4 @@
-// The numbers of membership in one place. docs/gossip.md says what follows from them.
+// The numbers of membership in one place. docs/internals/gossip.md says what follows from them.
 
 /// How a node watches the others. Times in nanoseconds.
 public struct MembershipOptions: Sendable, Equatable {

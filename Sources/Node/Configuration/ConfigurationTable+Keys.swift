@@ -2,7 +2,8 @@
 
 extension ConfigurationTable {
   static let apiKey = SectionTable(
-    name: "api_keys", doc: "A key that clients send in `x-api-key`: exactly one of `value` and `sha256` says which (docs/keys.md).",
+    name: "api_keys",
+    doc: "A key that clients send in `x-api-key`: exactly one of `value` and `sha256` says which (docs/guides/api-keys.md).",
     keys: [
       .optional("value", .text(.apiKey), secret: true, "The key: 20 to 128 visible ASCII characters; best given as `${NAME}`."),
       .optional("sha256", .text(.sha256), "Its SHA-256 instead, 64 hexadecimal digits: `printf %s KEY | sha256sum`."),

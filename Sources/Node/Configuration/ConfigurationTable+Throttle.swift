@@ -5,7 +5,7 @@ extension ConfigurationTable {
   static let throttlesMax = 4
 
   static let throttle = SectionTable(
-    name: "throttle", doc: "A limit on requests. All nodes of a cluster count together (docs/limits.md).",
+    name: "throttle", doc: "A limit on requests. All nodes of a cluster count together (docs/guides/rate-limits.md).",
     keys: [
       .optional(
         "rate", .text(.requestRate), "Requests in the long run: `1000` a second, `30/m` a minute, also `/h` and `/d`. This or `concurrent`."

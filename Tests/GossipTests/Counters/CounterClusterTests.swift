@@ -119,7 +119,7 @@ import Testing
     far.delay = 40_000_000...42_000_000
     var cluster = CounterSimulation(seed: 6, nodes: 10, policy: policy(100), load: 200, network: far)
     cluster.run(until: 12)
-    // 2 r D with D = 2 (5 + 42) ms, docs/gossip.md.
+    // 2 r D with D = 2 (5 + 42) ms, docs/internals/gossip.md.
     let error = abs(cluster.admitted(from: 2, to: 12) - 1_000)
     #expect(error <= 20, "\(error)")
   }

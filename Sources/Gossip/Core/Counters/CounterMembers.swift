@@ -140,7 +140,7 @@ struct CounterMembers: Sendable {
   /// Within a view's delay D each of N nodes may admit what it believes is left: N (r D + 1) units at once, whatever is offered. While
   /// twice as much is left, D longer by a late flush, no node can be that wrong unless a burst comes, which `CounterTable.isHasty` sees; so
   /// a limit that is not in danger costs no questions. A limit of many units per second is spared them altogether: there the load and not
-  /// the number of nodes bounds the error (docs/gossip.md).
+  /// the number of nodes bounds the error (docs/internals/gossip.md).
   func askedBelow(_ policy: CounterPolicy, _ limits: CounterLimits) -> Int64 {
     if peers.count < 2 { return .min }
     if isStarting { return .max }
