@@ -82,6 +82,16 @@ import Testing
     #expect(test.recorder["started"] == 1 && test.recorder["began"] == 9 && test.recorder["failed"] == 4)
   }
 
+  @Test func theFirstReportHasThePeakMemory() throws {
+    let test = try TestHost()
+    let function = try test.node("exports.handler = async () => Buffer.alloc(64 << 20, 1).length") {
+      ($0.logFormat, $0.memoryBytes) = (.json, 512 << 20)
+    }
+    _ = try function.call()
+    let used: Int64? = try JSONValue.parse(test.lines.last ?? "")["record"]?["metrics"]?["maxMemoryUsedMB"]?.intValue
+    #expect((64..<512).contains(used ?? 0))
+  }
+
   @Test func nodeLogsAsJSON() throws {
     let test = try TestHost()
     let function = try test.node("exports.handler = async () => { console.debug('hidden'); console.warn({a: 1}) }") {

@@ -73,7 +73,15 @@ struct ProcessTree {
 
   /// Like `anonymousBytes`, with shared pages divided among their processes. The kernel walks the page tables for it.
   static func proportionalAnonymousBytes(of pid: pid_t) -> Int {
-    let line: Substring? = Files.text("/proc/\(pid)/smaps_rollup").split(separator: "\n").first { $0.hasPrefix("Pss_Anon:") }
-    return line?.split(separator: " ").dropFirst().first.flatMap { Int($0) }.map { $0 << 10 } ?? anonymousBytes(of: pid)
+    bytes("Pss_Anon:", in: "/proc/\(pid)/smaps_rollup") ?? anonymousBytes(of: pid)
+  }
+
+  /// The most memory that the process has had resident, including mapped files.
+  static func peakResidentBytes(of pid: pid_t) -> Int { bytes("VmHWM:", in: "/proc/\(pid)/status") ?? 0 }
+
+  /// Reads a line such as "VmHWM:  12 kB".
+  private static func bytes(_ label: String, in path: String) -> Int? {
+    let line: Substring? = Files.text(path).split(separator: "\n").first { $0.hasPrefix(label) }
+    return line?.split(whereSeparator: \.isWhitespace).dropFirst().first.flatMap { Int($0) }.map { $0 << 10 }
   }
 }

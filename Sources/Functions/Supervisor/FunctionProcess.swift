@@ -22,6 +22,8 @@ final class FunctionProcess {
   private static let stopTimeout: UInt64 = 5_000_000_000
   /// The least time that a process has between its response and its request for the next event.
   private static let finishTimeout: UInt64 = 2_000_000_000
+  /// After a call of this length, reading /proc for its report costs little in comparison.
+  private static let longCall: UInt64 = 100_000_000
 
   let pool: FunctionPool
   let supervisor: Supervisor
@@ -113,6 +115,7 @@ final class FunctionProcess {
     (self.call, upload) = (nil, nil)
     enter(.finishing, deadline: max(deadline, now + FunctionProcess.finishTimeout))
     flushLogs()
+    if initDuration != nil || duration >= FunctionProcess.longCall { memory.readHighWaterMark() }
     if let line = pool.platformLog.end(requestID: call.requestID) { log(line) }
     let report: PlatformLog.Report = PlatformLog.Report(
       requestID: call.requestID, duration: duration, initDuration: initDuration, usedBytes: memory.peakBytes, failure: failure)

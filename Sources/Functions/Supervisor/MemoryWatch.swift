@@ -25,6 +25,11 @@ struct MemoryWatch {
 
   mutating func noteActivity() { (due, wasActiveSinceScan) = (min(due, sampled + MemoryWatch.busyInterval), true) }
 
+  /// Raises `peakBytes` to the kernel's high-water mark, which also covers the interpreter's code and peaks between samples.
+  mutating func readHighWaterMark() {
+    for pid in members { peakBytes = max(peakBytes, min(ProcessTree.peakResidentBytes(of: pid), limit)) }
+  }
+
   /// Returns whether the processes are within the limit.
   mutating func sample(now: UInt64, rescan: Bool) -> Bool {
     let interval: UInt64 = wasActiveSinceScan ? MemoryWatch.rescanInterval : MemoryWatch.idleRescanInterval
