@@ -88,6 +88,12 @@ enum SAMEvents {
           continue
         }
         guard let flavor = flavors.first(where: { $0.event == type }) else {
+          if let meant = flavors.first(where: { $0.event.lowercased() == type.words().joined().lowercased() }) {
+            stack.expansion.demand([
+              event.mistake(at: entry["Type"], "there is no event type \(Shown.text(type)); did you mean \(meant.event)?")
+            ])
+            continue
+          }
           resource.warn(at: entry, "the event \(Shown.text(name)) of type \(Shown.text(type)) is skipped; only APIs invoke functions here")
           continue
         }
