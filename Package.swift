@@ -22,6 +22,7 @@ let fuzzers: [Target] =
     .executableTarget(name: "fuzz-paths", dependencies: ["VTL"], path: "Tests/Fuzz/Paths"),
     .executableTarget(name: "fuzz-schemas", dependencies: ["Gateway"], path: "Tests/Fuzz/Schemas"),
     .executableTarget(name: "fuzz-definitions", dependencies: ["Gateway", "Runtime"], path: "Tests/Fuzz/Definitions"),
+    .executableTarget(name: "fuzz-stacks", dependencies: ["CloudFormation", "APIModel", "Runtime"], path: "Tests/Fuzz/Stacks"),
   ]
 
 let package = Package(
@@ -97,6 +98,7 @@ let package = Package(
     .executableTarget(name: "sign-request", dependencies: ["AWSWire", "Runtime"], path: "Tests/SignRequest", swiftSettings: acrossRooms),
     .testTarget(name: "GossipTests", dependencies: ["Gossip", "SimulationKit"]),
     .testTarget(name: "VTLTests", dependencies: ["VTL", "Runtime"]),
+    .testTarget(name: "CloudFormationTests", dependencies: ["CloudFormation", "APIModel", "Runtime"]),
     .testTarget(name: "AWSWireTests", dependencies: ["AWSWire", "Runtime"]),
     .testTarget(name: "NodeTests", dependencies: ["Node"]),
     .testTarget(name: "TidyTests"),

@@ -1,0 +1,67 @@
+// Fuzzes the expansion of templates and the resolution of documents: any JSON gives a result, the same every time, in which every
+// marker has a finding.
+import APIModel
+import CloudFormation
+import Glibc
+import Runtime
+
+@_silgen_name("LLVMFuzzerRunDriver")
+func runFuzzer(
+  _ count: UnsafeMutablePointer<Int32>, _ arguments: UnsafeMutablePointer<UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>>,
+  _ body: @convention(c) (UnsafePointer<UInt8>?, Int) -> Int32
+) -> Int32
+
+/// LeakSanitizer does not see references with Swift's own bits in them, such as those in a String, and would report every lazy global.
+@_cdecl("__lsan_is_turned_off")
+func leakSanitizerIsTurnedOff() -> Int32 { 1 }
+
+/// Ends the run when a property does not hold; libFuzzer keeps the input.
+func require(_ holds: Bool, _ what: @autoclosure () -> String) {
+  if !holds { fatalError(what()) }
+}
+
+/// The input is a template or a document. Its member `Files` holds the files that it can include or nest, by path.
+@_cdecl("LLVMFuzzerTestOneInput")
+func testOneInput(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
+  let input: [UInt8] = Array(UnsafeBufferPointer(start: bytes, count: count))
+  guard let document = try? DefinitionDocument(file: "template.json", json: input) else { return 0 }
+  var inputs = TemplateInputs(
+    stackName: "fuzz",
+    read: { path in
+      let root: JSONValue? = path == document.file ? document.root : document.root["Files"]?[path]
+      return root.map { .document(DefinitionDocument(file: path, root: $0)) } ?? .absent
+    }, exists: { $0.hasPrefix("code") })
+  inputs.values = ["Given": "value", "Flag": "true"]
+  guard StackDefinition.isTemplate(document.root) else {
+    let (first, second) = (ResolvedDocument(document, inputs: inputs), ResolvedDocument(document, inputs: inputs))
+    require(first.document.root == second.document.root && first.findings == second.findings, "a second resolution differs")
+    check(first.document, first.findings)
+    return 0
+  }
+  let (first, second) = (StackDefinition(template: document, inputs: inputs), StackDefinition(template: document, inputs: inputs))
+  require(first.findings == second.findings && first.settings == second.settings, "a second expansion has other findings or settings")
+  require(first.apis.map(\.document.root) == second.apis.map(\.document.root), "a second expansion has other documents")
+  for api in first.apis where api.kind != .websocket {
+    check(api.document, first.findings)
+    require(api.settings["stages"]?.objectValue?.isEmpty == false, "\(api.logicalID) has no stage")
+  }
+  for function in first.functions where function.blockers.isEmpty {
+    require(!function.definition.environment.values.contains(where: MissingValue.occurs), "\(function.logicalID) would run with a marker")
+  }
+  return 0
+}
+
+func hasMarker(_ value: JSONValue) -> Bool {
+  value.stringValue.map(MissingValue.occurs) ?? (value.arrayValue ?? value.objectValue?.map(\.value) ?? []).contains(where: hasMarker)
+}
+
+func check(_ document: DefinitionDocument, _ findings: [TemplateFinding]) {
+  require(!hasMarker(document.root) || findings.contains { $0.kind != .warning }, "a marker has no finding: \(document.root.text())")
+  require(findings.allSatisfy { !$0.message.isEmpty }, "a finding has no message")
+  let paths: [DocumentPointer] = (document.root["paths"]?.objectValue ?? []).map { DocumentPointer(["paths", $0.name, "get"]) }
+  require(document.positions(paths).count == paths.count, "positions are missing")
+}
+
+var count = CommandLine.argc
+var arguments = CommandLine.unsafeArgv
+exit(runFuzzer(&count, &arguments, testOneInput))
