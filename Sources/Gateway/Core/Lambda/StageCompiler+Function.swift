@@ -3,7 +3,7 @@ import AWSWire
 import Runtime
 
 extension StageCompiler {
-  /// - Returns: nil after an error, and also if stage variables make the URI invalid. As at AWS, such a route deploys and responds with 500.
+  /// - Returns: nil after an error, or if stage variables make the URI invalid. As at AWS, such a route deploys and responds with 500.
   mutating func function(
     _ integration: APIDefinition.Integration, operationName: String?, at pointer: DocumentPointer
   ) -> FunctionPlan? {
