@@ -104,6 +104,8 @@ def _mapped_response(case, given, wanted, bed):
 def rendered_uri(case, bed):
     """The text behind the scheme becomes a path of the backend: a name that a variable makes up has no address here."""
     uri, expected = (case.take(name).split("://", 1)[-1] for name in ("uri", "expected"))
+    # In a document `${name}` is a placeholder that needs a value. `$${` puts the literal text into the URI.
+    uri = re.sub(r"\$\{(?!stageVariables\.)", "$${", uri)
     upstream = bed.upstream(backends.static(b"{}"))
     values = case.take("pathParameters", {})
     integration = {
