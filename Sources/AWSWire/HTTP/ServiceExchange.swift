@@ -66,11 +66,16 @@ final class ServiceExchange: ResponseSink {
   private func describe(_ fault: Fault) -> String {
     switch fault {
     case .upstreamUnreachable, .connectTimeout, .noHealthyEndpoint:
-      "cannot connect to \(endpoint.origin)" + (endpoint.isSecure ? ", or its certificate is not trusted (see AWS_CA_BUNDLE)" : "")
+      "cannot connect to \(endpoint.origin)" + (latestConnectFailure.map { ": \($0)" } ?? "")
     case .upstreamReset: "\(endpoint.origin) closed the connection before its response was complete"
-    case .circuitOpen, .pendingTimeout: "too many requests to \(endpoint.origin) are in flight"
+    case .circuitOpen, .pendingTimeout, .overloaded: "too many requests to \(endpoint.origin) are in flight"
     case _: "the request to \(endpoint.origin) failed: \(fault.label)"
     }
+  }
+
+  private var latestConnectFailure: ConnectFailure? {
+    let addresses: [EndpointReport] = worker.report().upstreams.first { $0.name == endpoint.origin }?.endpoints ?? []
+    return addresses.filter { $0.connectFailure != nil }.min { $0.connectFailureAge < $1.connectFailureAge }?.connectFailure
   }
 
   private func finish(_ failure: AWSFailure?) {
