@@ -34,6 +34,7 @@ struct OverviewPage {
       <section aria-label="Routes"><h2>Routes <span class="dim">in the last five minutes</span></h2>
       <input id="filter" type="search" placeholder="Filter routes" aria-label="Filter routes" autocomplete="off">
       <div id="routes" data-live>\(routeTable)</div></section>
+      <section id="functions" data-live aria-label="Functions">\(functionTable)</section>
       <section id="upstreams" data-live aria-label="Upstreams">\(upstreamTable)</section>
       <section id="cache" data-live aria-label="Cache">\(cacheTable)</section>
       <section id="limits" data-live aria-label="Limits">\(limitTable)</section>
