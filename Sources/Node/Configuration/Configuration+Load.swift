@@ -57,7 +57,7 @@ extension Configuration {
     if let root = checked.section { ConfigurationRules(root: root, checkRouteKeys: checkRouteKeys).apply(to: &checker) }
     guard checker.faults.isEmpty, var root = checked.section else { return failed(checker.faults, checker.warnings) }
     if checkFiles { MachineDefaults.apply(to: &root) }
-    let builder = ConfigurationBuilder(file: file, processors: MachineLimits.current.processors)
+    let builder = ConfigurationBuilder(file: file, processors: MachineLimits.current.processors, environment: environment)
     return ConfigurationResult(configuration: builder.configuration(root), faults: [], warnings: inOrder(checker.warnings))
   }
 

@@ -139,9 +139,10 @@ public struct Configuration: Sendable, Equatable {
   public struct CloudWatch: Sendable, Equatable {
     public var endpoint: ServiceURL
     public var region: String
-    public var keyID: String
+    /// Nil: AWS's credential chain provides the keys.
+    public var keyID: String?
     /// Secrets.
-    public var secret: String
+    public var secret: String?
     public var sessionToken: String?
   }
 

@@ -7,6 +7,7 @@ import Runtime
 struct ConfigurationBuilder {
   let file: String
   let processors: Int
+  var environment: [String: String] = [:]
 
   func configuration(_ root: ConfigurationSection) -> Configuration {
     Configuration(
@@ -47,9 +48,10 @@ struct ConfigurationBuilder {
       bytesMax: section.needSize("size"), namespace: section.needText("namespace"), logGroup: section.needText("log_group"),
       embedded: embedded == "off" ? nil : embedded,
       cloudWatch: section.section("cloudwatch").map { service in
-        .init(
-          endpoint: service.service("endpoint"), region: service.needText("region"), keyID: service.needText("access_key"),
-          secret: service.needText("secret_key"), sessionToken: service.text("session_token"))
+        guard let settings = try? Configuration.CloudWatch(service, environment: environment) else {
+          preconditionFailure("`\(service.path)` passed the check without being complete")
+        }
+        return settings
       })
   }
 

@@ -22,6 +22,7 @@ struct ConfigurationRules {
     disk(&checker)
     accessLogs(&checker)
     metrics(&checker)
+    cloudWatch(&checker)
     executionLogs(&checker)
     telemetry(&checker)
     throttles(&checker)

@@ -221,10 +221,12 @@ enum ConfigurationTable {
   static let cloudWatch = SectionTable(
     name: "cloudwatch", doc: "Where metrics are sent by PutMetricData.",
     keys: [
-      .required("endpoint", .text(.serviceURL), "Such as `https://monitoring.eu-central-1.amazonaws.com`."),
-      .required("region", .text(.nonEmpty), "The region that requests are signed for."),
-      KeyEntry("access_key", .text(.nonEmpty), required: true, "Id of the key that signs; it needs `cloudwatch:PutMetricData`."),
-      KeyEntry("secret_key", .text(.nonEmpty), required: true, secret: true, "Its secret; best given as `${NAME}`."),
+      .optional(
+        "endpoint", .text(.serviceURL), "Default: `AWS_ENDPOINT_URL_CLOUDWATCH`, `AWS_ENDPOINT_URL`, or else the region's endpoint at AWS."),
+      .optional("region", .text(.nonEmpty), "The region that requests are signed for. Default: `AWS_REGION` or `AWS_DEFAULT_REGION`."),
+      .optional(
+        "access_key", .text(.nonEmpty), "Id of the key that signs; it needs `cloudwatch:PutMetricData`. Default: AWS's credential chain."),
+      .optional("secret_key", .text(.nonEmpty), secret: true, "Its secret; best given as `${NAME}`."),
       .optional("session_token", .text(.nonEmpty), secret: true, "What belongs to a temporary key."),
     ])
 

@@ -31,8 +31,8 @@ struct AWSSettings: Sendable {
   var region: String { variable("AWS_REGION") ?? setting("AWS_DEFAULT_REGION", key: "region") ?? defaultRegion }
 
   /// Where to send requests (Reference Guide, "Service-specific endpoints").
-  /// - Parameter service: `lambda` or `sts`.
-  func endpoint(of service: String, region: String) throws(AWSFailure) -> ServiceEndpoint {
+  /// - Parameter service: its name in the settings, such as `lambda`. It also begins the host name unless `hostPrefix` is given.
+  func endpoint(of service: String, hostPrefix: String? = nil, region: String) throws(AWSFailure) -> ServiceEndpoint {
     guard !region.isEmpty, region.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "-") }) else {
       throw AWSFailure("the region is not a name like eu-west-1; check AWS_REGION, AWS_DEFAULT_REGION and the profile's region")
     }
@@ -47,6 +47,6 @@ struct AWSSettings: Sendable {
       }
     }
     let suffix: String = AWSSettings.suffixes.first { region.hasPrefix($0.prefix) }?.suffix ?? "amazonaws.com"
-    return try ServiceEndpoint("https://\(service).\(region).\(suffix)", setting: "the endpoint of \(service)")
+    return try ServiceEndpoint("https://\(hostPrefix ?? service).\(region).\(suffix)", setting: "the endpoint of \(service)")
   }
 }
