@@ -75,7 +75,23 @@ import Testing
     #expect(stage.canary?.variables == [.init(name: "backend", value: "next.internal")])
     #expect(configuration.domains.first?.mappings.map(\.name) == ["", "v1/pets"])
     let execute = configuration.executeAPI
-    #expect(execute == .init(suffix: "execute-api.internal", account: "123456789012", payloadBytesMax: 4 << 20, isAdaptive: true))
+    #expect(
+      execute
+        == .init(suffix: "execute-api.internal", account: "123456789012", payloadBytesMax: 4 << 20, isAdaptive: true, region: "eu-west-1"))
+  }
+
+  @Test func everyKeyOfAFunctionAndAStackReachesItsSetting() throws {
+    let configuration = try #require(ConfigurationVectors.load(ConfigurationVectors.good("every-key")).configuration)
+    let hello = try #require(configuration.functions.local.first)
+    #expect(hello.code == .path("hello") && hello.layers == [.path("shared.zip")] && hello.environment == ["MODE": "test"])
+    #expect(
+      [hello.timeoutMilliseconds, hello.idleMilliseconds, hello.memoryBytes, hello.scratchBytes] == [5_000, 60_000, 256 << 20, 1 << 30])
+    #expect([hello.concurrencyMin, hello.concurrencyMax, hello.queueMax] == [1, 4, 9] && hello.logFormat == .json)
+    #expect(configuration.functions.remote["legacy"]?.region == "eu-west-1" && configuration.functions.log == "functions.log")
+    let stack = try #require(configuration.stacks.first)
+    #expect(stack.name == "shop" && stack.parameters == ["Env": "prod"] && stack.values == ["OrdersTable": "orders"])
+    #expect(stack.functions["Checkout"]?.concurrency == .init(min: 20, max: 20, queue: 1_000), "max follows a larger min")
+    #expect(stack.apis["Api"] == .init(name: "orders", hosts: ["orders.example.com"]))
   }
 
   @Test func everyKeyOfAnUpstreamReachesItsSetting() throws {

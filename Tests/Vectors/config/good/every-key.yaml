@@ -123,6 +123,7 @@ apis:
   - name: pets
     openapi: petstore.yaml
     id: a1b2c3
+    values: { Pets.Arn: hello }
     protocol: rest
     hosts: [pets.example.com]
     basepath: prepend
@@ -142,7 +143,30 @@ apis:
           "GET /pets/{id}": { http_cache: {}, execution_log: error, data_trace: false }
 domains:
   - { name: api.example.com, mappings: { "": pets/prod, v1/pets: pets } }
-execute_api: { suffix: execute-api.internal, account: "123456789012", payload: 4MiB, adaptive: true }
+execute_api: { suffix: execute-api.internal, account: "123456789012", payload: 4MiB, adaptive: true, region: eu-west-1 }
+functions:
+  hello:
+    runtime: nodejs20.x
+    code: hello
+    handler: index.handler
+    layers: [shared.zip]
+    environment: { MODE: test }
+    timeout: 5s
+    memory: 256MiB
+    scratch: 1GiB
+    concurrency: { min: 1, max: 4, queue: 9 }
+    idle: 1m
+    log_format: json
+  tiny: { command: [ruby, runtime.rb], runtime: python3.11, inline: "pass" }
+  legacy: { remote: "arn:aws:lambda:eu-west-1:123456789012:function:legacy" }
+function_host: { isolation: none }
+stacks:
+  - template: orders/template.yaml
+    name: shop
+    parameters: { Env: prod }
+    values: { OrdersTable: orders }
+    functions: { Checkout: { code: checkout.zip, command: [java, -jar, runtime.jar], concurrency: { min: 20 } } }
+    apis: { Api: { name: orders, hosts: [Orders.example.com] } }
 cache: { ram: 256MiB, disk: 4GB, disk_key: AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=, replicas: 2, hot_copies: false, fills: 64 }
 throttle: { rate: 1000 }
 api_keys:
@@ -175,7 +199,7 @@ opentelemetry:
   service: edge
   traces: 0.5
   metrics: 30s
-log: { access: access.log, execution: execution.log, level: warning }
+log: { access: access.log, execution: execution.log, functions: functions.log, level: warning }
 limits:
   target: 4KiB
   header_bytes: 32KiB
