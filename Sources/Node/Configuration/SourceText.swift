@@ -1,4 +1,4 @@
-// Decodes the bytes of a YAML or JSON file, and names the invisible causes of syntax errors.
+// Decodes the bytes of a YAML or JSON file, and names the common causes of syntax errors.
 
 enum SourceText {
   static let noBreakSpace: Unicode.Scalar = "\u{A0}"
@@ -41,15 +41,17 @@ enum SourceText {
     }
   }
 
-  /// A tab or a no-break space that explains a syntax error in the given lines.
-  ///
-  /// - Parameter tabsIndent: whether the format allows tabs as indentation, as JSON does.
-  static func whitespaceFault(in bytes: some Collection<UInt8>, lines: ClosedRange<Int>, tabsIndent: Bool) -> YAMLFault? {
+  /// Explains a syntax error in the given lines by a tab, a no-break space or the syntax of another format.
+  static func cause(in bytes: some Collection<UInt8>, lines: ClosedRange<Int>, isJSON: Bool) -> YAMLFault? {
     let all = bytes.split(separator: 0x0A, maxSplits: lines.upperBound, omittingEmptySubsequences: false)
     for number in lines.reversed() where all.indices.contains(number - 1) {
       let line = Array(String(decoding: all[number - 1], as: UTF8.self).unicodeScalars)
+      let start = line.firstIndex { !$0.properties.isWhitespace } ?? 0
+      if let reason = foreignSyntax(line[start...], isJSON: isJSON) {
+        return YAMLFault(mark: YAMLMark(line: number, column: start + 1), reason: reason)
+      }
       let indentation = line.prefix { $0 == " " || $0 == "\t" || $0 == "-" }
-      if !tabsIndent, let tab = indentation.firstIndex(of: "\t") {
+      if !isJSON, let tab = indentation.firstIndex(of: "\t") {
         return YAMLFault(mark: YAMLMark(line: number, column: tab + 1), reason: "this line is indented with a tab; indent with spaces")
       }
       // Between two words it is part of the text. After punctuation or indentation it takes the place of a separator.
@@ -59,6 +61,13 @@ enum SourceText {
       }
     }
     return nil
+  }
+
+  private static func foreignSyntax(_ line: ArraySlice<Unicode.Scalar>, isJSON: Bool) -> String? {
+    func starts(_ prefix: String) -> Bool { line.starts(with: prefix.unicodeScalars) }
+    if starts("```") { return "this line is a Markdown code fence; remove it" }
+    if starts("%{") || starts("{%") { return "this line is a directive of a templating tool; render the file first" }
+    return isJSON && (starts("//") || starts("/*") || starts("#")) ? "JSON has no comments; remove this one" : nil
   }
 
   /// Whether an unquoted key shows that a no-break space was meant as indentation or as a separator.

@@ -228,7 +228,7 @@ struct YAMLTree {
     let lines = max(1, mark.line - 1)...mark.line
     let cause =
       state.error == YAML_READER_ERROR
-      ? SourceText.encodingFault(in: input) : SourceText.whitespaceFault(in: input, lines: lines, tabsIndent: false)
+      ? SourceText.encodingFault(in: input) : SourceText.cause(in: input, lines: lines, isJSON: false)
     if let cause { return YAMLFault(mark: cause.mark, reason: "is not YAML: " + cause.reason) }
     let problem = state.problem.map { String(cString: $0) } ?? "cannot be parsed"
     let context = state.context.map { " " + String(cString: $0) } ?? ""

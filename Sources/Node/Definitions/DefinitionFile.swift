@@ -22,17 +22,6 @@ struct DefinitionSource: Sendable {
 }
 
 public enum DefinitionFile {
-  /// Reads and imports a file.
-  ///
-  /// - Parameter flavour: nil for what the document says: AWS marks what it exports of HTTP APIs.
-  static func read(
-    _ path: String, _ flavour: Configuration.API.Flavour?, _ basePath: DefinitionImportOptions.BasePath
-  ) -> Result<DefinitionSource, DefinitionFileFault> {
-    do throws(DefinitionFileFault) { return .success(try read(try bytes(of: path), file: path, flavour, basePath)) } catch {
-      return .failure(error)
-    }
-  }
-
   static func bytes(of path: String) throws(DefinitionFileFault) -> [UInt8] {
     switch NamedFile.read(path, bytesMax: DefinitionDocument.bytesMax) {
     case .success(let bytes): return bytes
@@ -95,6 +84,7 @@ public enum DefinitionFile {
 
   private static func parse(_ bytes: [UInt8], _ file: String) throws(YAMLFault) -> DefinitionDocument {
     let first = bytes.first { $0 != 0x20 && $0 != 0x09 && $0 != 0x0A && $0 != 0x0D }
+    guard first != nil else { throw YAMLFault(mark: .none, reason: "holds no document") }
     let isNamedYAML = file.hasSuffix(".yaml") || file.hasSuffix(".yml")
     guard file.hasSuffix(".json") || (first == UInt8(ascii: "{") && !isNamedYAML) else { return try yaml(bytes, file) }
     do throws(JSONError) {
@@ -102,9 +92,10 @@ public enum DefinitionFile {
     } catch {
       if let quoted = quotingPlaceholders(bytes), let read = try? DefinitionDocument(file: file, json: quoted) { return read }
       if !file.hasSuffix(".json"), let read = try? yaml(bytes, file) { return read }
+      let advice = ["unexpected '}'", "unexpected ']'"].contains("\(error.reason)") ? "; look for a trailing comma before it" : ""
       let cause =
-        SourceText.encodingFault(in: bytes) ?? SourceText.whitespaceFault(in: bytes, lines: error.line...error.line, tabsIndent: true)
-        ?? YAMLFault(mark: YAMLMark(line: error.line, column: error.column), reason: "\(error.reason)")
+        SourceText.encodingFault(in: bytes) ?? SourceText.cause(in: bytes, lines: error.line...error.line, isJSON: true)
+        ?? YAMLFault(mark: YAMLMark(line: error.line, column: error.column), reason: "\(error.reason)\(advice)")
       throw YAMLFault(mark: cause.mark, reason: "is not JSON: " + cause.reason)
     }
   }

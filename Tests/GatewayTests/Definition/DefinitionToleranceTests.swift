@@ -35,7 +35,7 @@ import Testing
     #""X-Amazon-Apigateway-Auth":{"type":"AWS_IAM"}"#, #""x-amazon-apigateway-Auth":{"type":"AWS_IAM"}"#,
     #""x-amazon-apigateway-authorization":{}"#, #""x-amazon-apigateway-api-key-required":true"#, #""x-amazon-apigateway-policy":{}"#,
     #""X-AMAZON-APIGATEWAY-POLICY":{}"#, #""Security":[{"key":[]}]"#, #""security":[{"key":[]}],"security":[]"#, #""security":[null]"#,
-    #""responses":{"security":[{"key":[]}]}"#, #""parameters":{\#(iam)}"#,
+    #""responses":{"security":[{"key":[]}]}"#, #""parameters":{\#(iam)}"#, #""responses":{\#(iam)}"#,
   ])
   func aProtectionThatWouldBeLostIsAnError(_ members: String) throws {
     let result = try Sample.import(Sample.get("\(members),\(Sample.mock)", #""components":{"securitySchemes":\#(Self.key)}"#))

@@ -53,6 +53,10 @@ import Testing
   @Test(arguments: ["", ".", "0x", "0x-1", "1e", "1.2.3", "5s", ".inf", "--1"])
   func otherTextIsNoNumber(_ text: String) { #expect(ScalarSpelling.number(text) == nil) }
 
+  @Test func aWholeNumberMayHaveAPoint() {
+    #expect(["3000.0", "3e3", "0xBB8", "3000.5", "1e400"].map(ScalarSpelling.integer) == [3000, 3000, 3000, nil, nil])
+  }
+
   @Test func emptyDocumentsDoNotCount() throws {
     #expect(try read("---\n# licence\n---\na: 1\n---\n# end\n") == ["a": 1])
     #expect(fault(Array("a: 1\n---\n---\nb: 2".utf8)).contains("3:1: a second document"))
@@ -70,6 +74,7 @@ import Testing
   @Test(arguments: [
     ("a:\n\tb: 1", "2:1", "tab"), ("a:\n  b: 1\n\tc: 2", "3:1", "tab"), ("a:\n\u{A0}\u{A0}b: 1", "2:1", "no-break space"),
     ("a: 1\nb:\u{A0}2\nc: 3", "2:3", "no-break space"), ("{a: 1,\u{A0}b: 2}", "1:7", "no-break space"),
+    ("```yaml\na: 1\n```", "1:1", "Markdown"), ("a:\n  %{ if x }\n  b: 1", "2:3", "templating tool"),
   ])
   func invisibleMistakesAreNamed(_ text: String, _ position: String, _ cause: String) {
     let message = fault(Array(text.utf8))

@@ -145,12 +145,8 @@ extension DefinitionImporter {
   private mutating func readResponses(_ fields: Fields, _ operation: inout APIDefinition.Operation) {
     guard let node = fields["responses"] else { return }
     for (status, element) in members(node, "the responses") {
-      if status.hasPrefix(AWSExtension.prefix) {
-        warn(element, "\"\(Shown.text(status))\" does not belong to the responses; it is ignored")
-        continue
-      }
-      if status.hasPrefix("x-") {
-        note(element, "\"\(Shown.text(status))\" is another tool's extension; nothing here reads it")
+      if status.lowercased().hasPrefix("x-") {
+        report(unknown: status, element, ObjectRules("the responses", ""))
         continue
       }
       if element.value == .null, DefinitionImporter.isStatus(status) {

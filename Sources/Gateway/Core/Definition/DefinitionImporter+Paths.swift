@@ -40,12 +40,8 @@ extension DefinitionImporter {
   private mutating func readPaths(_ node: DocumentNode) -> [PathItem] {
     var items: [PathItem] = []
     for (name, element) in members(node, "the paths") {
-      if name.hasPrefix("x-") {
-        if name.hasPrefix(AWSExtension.prefix) {
-          warn(element, "\"\(Shown.text(name))\" does not belong to the paths; it is ignored")
-        } else {
-          note(element, "\"\(Shown.text(name))\" is another tool's extension; nothing here reads it")
-        }
+      if name.lowercased().hasPrefix("x-") {
+        report(unknown: name, element, ObjectRules("the paths", ""))
         continue
       }
       if !name.hasPrefix("/"), name != "$default", !MissingValue.occurs(in: name) {

@@ -101,7 +101,8 @@ extension DefinitionImporter {
   private mutating func readExtensions(_ fields: Fields) {
     let source = tolerating { $0.word(fields[AWSExtension.apiKeySource], "the API key source", as: APIDefinition.APIKeySource.self) }
     definition.apiKeySource = source ?? .header
-    for type in strings(fields[AWSExtension.binaryMediaTypes], "the binary media types") where !definition.binaryMediaTypes.contains(type) {
+    let binaryTypes = tolerating { $0.strings(fields[AWSExtension.binaryMediaTypes], "the binary media types") }
+    for type in binaryTypes where !definition.binaryMediaTypes.contains(type) {
       definition.binaryMediaTypes.append(type)
       guard !type.contains("/"), let node = fields[AWSExtension.binaryMediaTypes] else { continue }
       warn(node, "\"\(Shown.text(type))\" is no media type and matches nothing; write type/subtype, such as image/png or */*")
@@ -176,12 +177,15 @@ extension DefinitionImporter {
 
   mutating func readEndpoint(_ node: DocumentNode) {
     guard let fields = fields(node, .endpoint) else { return }
-    for type in elements(fields["types"], "the endpoint types") {
-      if let scope = word(type, "an endpoint type", as: APIDefinition.Endpoint.Scope.self) { definition.endpoint.scopes.append(scope) }
+    descriptive { importer in
+      for type in importer.elements(fields["types"], "the endpoint types") {
+        guard let scope = importer.word(type, "an endpoint type", as: APIDefinition.Endpoint.Scope.self) else { continue }
+        importer.definition.endpoint.scopes.append(scope)
+      }
+      let family = importer.word(fields["ipAddressType"], "the IP address type", as: APIDefinition.Endpoint.AddressFamily.self)
+      let endpoints = importer.strings(fields["vpcEndpointIds"], "the VPC endpoints")
+      (importer.definition.endpoint.addressFamily, importer.definition.endpoint.vpcEndpointIDs) = (family, endpoints)
     }
-    definition.endpoint.addressFamily = word(
-      fields["ipAddressType"], "the IP address type", as: APIDefinition.Endpoint.AddressFamily.self)
-    descriptive { $0.definition.endpoint.vpcEndpointIDs = $0.strings(fields["vpcEndpointIds"], "the VPC endpoints") }
     if definition.endpoint.scopes.contains(.private) {
       warn(node, "a private API is served to whoever reaches this gateway's listeners; VPC endpoints are not looked at")
     }

@@ -22,7 +22,8 @@ extension DefinitionImporter {
     var entries: [(name: String, node: DocumentNode)] = []
     let unknown = collectingMissing { entries = $0.members(node, "the security schemes") }
     missingSchemes += unknown
-    for (name, element) in entries { readSecurityScheme(name, element) }
+    // An operation that names a scheme without content gets an error of its own.
+    for (name, element) in entries { tolerating(if: element.value.objectValue == nil) { $0.readSecurityScheme(name, element) } }
   }
 
   private mutating func readSecurityScheme(_ name: String, _ element: DocumentNode) {

@@ -52,8 +52,8 @@ extension DefinitionImporter {
       return warn(node, "\"\(shown)\" is no member of \(rules.what); only the schemes that an operation names are read")
     }
     let near = nearest(name, rules.names)
-    // A cache without its keys would serve one caller's response to another.
-    if near == "cacheKeyParameters" || (rules.isStrict && (near != nil || patience == 0)) {
+    // A cache without its keys would serve one caller's response to another, and the default host would stay reachable.
+    if near == "cacheKeyParameters" || near == "disableExecuteApiEndpoint" || (rules.isStrict && (near != nil || patience == 0)) {
       refuse(node, "\"\(shown)\" is no member of \(rules.what)", suggestion: near)
     } else if name.unicodeScalars.contains("\u{A0}") {
       warn(node, "\"\(shown)\" contains a no-break space (U+00A0) and is ignored; use a plain space", suggestion: near)

@@ -183,7 +183,7 @@ struct DefinitionImporter {
   /// A whole number, also as a string, as exports write some.
   mutating func integer(_ node: DocumentNode?, _ what: String, _ range: ClosedRange<Int>) -> Int? {
     guard let node else { return nil }
-    guard let text = node.value.numberText ?? node.value.stringValue, let value = Int(ScalarSpelling.number(text) ?? text) else {
+    guard let text = node.value.numberText ?? node.value.stringValue, let value = ScalarSpelling.integer(text) else {
       mismatch(node, what, "a whole number")
       return nil
     }

@@ -117,7 +117,7 @@ extension ObjectRules {
   static let requestValidator = ObjectRules("a request validator", "validateRequestBody validateRequestParameters")
   static let gatewayResponse = ObjectRules("a gateway response", "statusCode responseParameters responseTemplates")
   static let endpoint = ObjectRules(
-    AWSExtension.endpointConfiguration, "types ipAddressType vpcEndpointIds disableExecuteApiEndpoint", isStrict: true)
+    AWSExtension.endpointConfiguration, "types ipAddressType vpcEndpointIds disableExecuteApiEndpoint")
   static let cors = ObjectRules(
-    AWSExtension.cors, "allowOrigins allowCredentials exposeHeaders maxAge allowMethods allowHeaders", isStrict: true)
+    AWSExtension.cors, "allowOrigins allowCredentials exposeHeaders maxAge allowMethods allowHeaders")
 }

@@ -12,6 +12,12 @@ public enum ScalarSpelling {
     }
   }
 
+  /// A whole number in any spelling, also `3000.0` and `3e3`.
+  public static func integer(_ text: String) -> Int? {
+    guard let number = number(text) else { return nil }
+    return Int(number) ?? Double(number).flatMap { Int(exactly: $0) }
+  }
+
   /// The JSON spelling of a finite number of YAML 1.2's core schema (section 10.3.2): `0x10` is `16`, `.5` is `0.5`, `+5.` is `5`.
   public static func number(_ text: String) -> String? {
     guard text.utf8.count <= 400 else { return nil }

@@ -38,7 +38,9 @@ extension APIDefinition.Integration {
   /// The name or ARN of the function that is called, as the URI has it. Nil if the integration calls no function.
   public var functionName: String? {
     guard kind == .aws || kind == .awsProxy, subtype == nil else { return nil }
-    return uri.flatMap { FunctionURI($0) }?.function
+    // The template engine blocks a route by appending markers to its URI.
+    let written = uri.map { uri in uri.firstRange(of: "invocations<missing:").map { uri[..<$0.lowerBound] + "invocations" } ?? uri[...] }
+    return written.flatMap { FunctionURI(String($0)) }?.function
   }
 
   /// The type and the target in one line, for example `aws_proxy hello`.
