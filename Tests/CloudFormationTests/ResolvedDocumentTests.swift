@@ -38,6 +38,12 @@ struct ResolvedDocumentTests {
     #expect(ResolvedDocument(try source("'type': 'http_proxy', 'uri': '\(uri)'"), inputs: inputs()).findings == [])
   }
 
+  @Test(arguments: ["'${S}'", "{'Fn::Transform': {'Name': 'AWS::Include', 'Parameters': {'Location': 'S'}}}"])
+  func aPathWithUnknownOperationsRefersToAMarker(item: String) throws {
+    let resolved = ResolvedDocument(try document("{'openapi': '3.0.1', 'paths': {'/a': \(item)}}"), inputs: inputs())
+    #expect(resolved.document.root.at("paths", "/a") == ["$ref": .string(MissingValue.marker("S"))])
+  }
+
   @Test func theDefaultResponseIsNotSampleData() throws {
     let written = try source("'type': 'mock', 'responses': {'default': {'responseTemplates': {'a/b': {'Ref': 'Text'}}}}")
     #expect(ResolvedDocument(written, inputs: inputs()).findings.missing == ["Text"])

@@ -14,8 +14,10 @@ enum OperationBlocker {
     result["paths"] = paths.mapChildren { path, written in
       let doubts: [String] = shared + MissingValue.names(in: path ?? "") + written.doubts + written["parameters"].allDoubts
       guard !doubts.isEmpty || !written.unresolved.isEmpty else { return written }
-      // A path in another file cannot be marked, so it is replaced.
-      let item: Node = written["$ref"].isNull ? written : target(of: written, in: root) ?? [APIDocument.anyMethod: [:]]
+      var item: Node = target(of: written, in: root) ?? written
+      // A path whose operations are not known refers to a marker. The importer reserves it, so that no wider route takes its requests.
+      let isUnknown: Bool = item["$ref"].isNull ? item.isMap && item.members.isEmpty : item["$ref"].unresolved.isEmpty
+      if isUnknown, !doubts.isEmpty { item["$ref"] = .markers(doubts, at: item.origin) }
       return item.mapChildren { member, operation in
         guard APIDocument.member(forMethod: member ?? "") != nil else { return operation }
         let beside: [String] = operation.members.filter { $0.name.lowercased() != APIDocument.integration }.flatMap(\.value.unresolved)
