@@ -47,7 +47,7 @@ final class CredentialChainTests {
   }
 
   private static func json(_ key: String, expires: String = "2026-01-01T01:00:00Z") -> String {
-    #"{"Version": 1, "AccessKeyId": "\#(key)", "SecretAccessKey": "secret-of-\#(key)", "Token": "token-\#(key)", "Expiration": "\#(expires)"}"#
+    #"{"Version":1,"AccessKeyId":"\#(key)","SecretAccessKey":"secret-of-\#(key)","Token":"token-\#(key)","Expiration":"\#(expires)"}"#
   }
 
   private static func xml(_ key: String) -> String {
