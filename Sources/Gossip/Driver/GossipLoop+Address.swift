@@ -17,10 +17,12 @@ extension SocketAddress {
 }
 
 extension GossipLoop {
-  /// Advertises another host address. Does nothing if the address is configured, or once this node has a working peer.
+  /// Advertises another host address. Does nothing if the address is configured, or once a live peer has reached it.
   public func advertise(host: SocketAddress) {
     let peer = host.withPort(membership.record.peer.port)
-    guard choosesAddress, isAlone || reachability.isUnreachable, !membership.isLeaving, peer != membership.record.peer else { return }
+    // A peer that this node has contacted first is present before it has tried the address.
+    let isUnproven = isAlone || reachability.isUnreachable || !reachability.wasEverReached
+    guard choosesAddress, isUnproven, !membership.isLeaving, peer != membership.record.peer else { return }
     update { $0.peer = peer }
     onNotice?(.advertises(peer))
   }
