@@ -15,7 +15,9 @@ extension SharedFacts {
   /// Bytes of items in one record of a stream.
   private static let recordBytes = 48 << 10
   /// Bytes of the register, and of the verdicts, in one answer; the rest comes with the next question.
-  private static let answerBytes = 1 << 20
+  private static let answerBytes = 3 << 20
+  /// The same for a large register. Encoding and merging delay probes, so each step must be short.
+  private static let partialAnswerBytes: Int = 128 << 10
 
   /// Whether this node has learned from another, or agreed with one, since it started.
   public var isCompared: Bool { !difference.isFirst }
@@ -86,7 +88,8 @@ extension SharedFacts {
     let start = Int(random.below(UInt64(buckets.count)))
     var chosen: [Item] = []
     var bytes = 0
-    for bucket in buckets[start...] + buckets[..<start] where bytes < SharedFacts.answerBytes {
+    let bytesMax = register.count > RegisterLimits.protocol1EntriesMax ? SharedFacts.partialAnswerBytes : SharedFacts.answerBytes
+    for bucket in buckets[start...] + buckets[..<start] where bytes < bytesMax {
       let more = items(self, bucket)
       bytes += more.reduce(0) { $0 + FactBatch.bytes(of: $1) }
       chosen += more
@@ -112,7 +115,7 @@ extension SharedFacts {
     // A large register comes in several answers. Ask for the next one at once, as long as they bring something.
     let isPartial =
       !flags.contains(.isWhole)
-      && records.reduce(0) { $0 + ($1.part == .registerEntries ? $1.body.count : 0) } >= SharedFacts.answerBytes
+      && records.reduce(0) { $0 + ($1.part == .registerEntries ? $1.body.count : 0) } >= SharedFacts.partialAnswerBytes
     if !flags.contains(.isStale) || flags.contains(.isWhole) { isFirst = false }
     do throws(ByteReadError) {
       let isReplaced = isStale && flags == .isWhole && theirBirth == birth
