@@ -3,10 +3,11 @@ import contextlib
 import errno
 import json
 import os
+import shutil
 import signal
 import unittest
 
-from harness import wait_until
+from harness import ROOT, wait_until
 from machines import Machine, Node
 from test_cluster import gossip_address, node, states
 from test_deployments import document
@@ -242,6 +243,20 @@ class Journal(unittest.TestCase):
         self.gateway.start()
         self.assertEqual([self.gateway.call(value) for value in self.values[:2]], [403, 403])
         self.assertEqual([path.read_bytes() for path in self.gateway.data.glob("api-keys.journal.unread-*")], [damaged])
+
+
+class StoredVersion1(unittest.TestCase):
+    """The fixture is from a node that imported key-0 to key-3, deleted key-0, imported key-4, and was killed while it had a peer."""
+
+    def test_it_opens_whole(self):
+        config = member("unused")
+        del config["node"]["name"]
+        gateway = Node(self, config)
+        shutil.copytree(ROOT / "Tests/Vectors/formats/version-1", gateway.data)
+        gateway.start()
+        self.assertEqual([gateway.call(f"value-{number:020}") for number in range(5)], [403, 200, 200, 200, 200])
+        self.assertIn("no contact with peer", gateway.status()[1])
+        self.assertEqual(gateway.json("/stats")["node"]["name"], os.uname().nodename)
 
 
 if __name__ == "__main__":
