@@ -198,6 +198,12 @@ class SeveralFiles(Case):
         for reference, words in (("pipe.yaml", "not a regular file"), ("bad.yaml", "line 2"), ("empty.json#/a", "has nothing at")):
             self.assert_each(self.report(self.write("api.json", document({"/a": {"$ref": reference}})), code=1)["errors"], words)
 
+    def test_a_long_chain_of_schemas_is_no_deep_nesting(self):
+        chain = {f"S{index}": {"properties": {"next": {"$ref": f"#/S{(index + 1) % 200}"}}} for index in range(200)}
+        self.write("chain.json", chain)
+        report = self.report(self.write("api.json", document({}, components={"schemas": {"First": {"$ref": "chain.json#/S0"}}})))
+        self.assertEqual((report["warnings"], report["errors"]), ([], []))
+
     def test_references_that_multiply_are_refused(self):
         levels = {f"l{level}": [{"$ref": f"#/l{level + 1}"}] * 10 for level in range(12)}
         self.write("levels.json", {**levels, "l12": "x" * 100_000})

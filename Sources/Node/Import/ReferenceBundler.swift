@@ -9,6 +9,9 @@ struct ReferenceBundler {
   /// Values that are copied from other files. Every 64 bytes of text count as one more.
   static let valuesMax: Int = 1 << 19
   static let depthMax: Int = 128
+  /// Below this depth a schema is copied to `shelf` instead, so that a long chain of schemas does not nest.
+  private static let inlineDepthMax: Int = 32
+  private static let shelf: [String] = ["x-tidegate-bundled", "schemas"]
 
   /// A value in a file.
   private struct Target: Hashable {
@@ -30,6 +33,8 @@ struct ReferenceBundler {
   private var copies: [Target: DocumentPointer] = [:]
   /// The targets that are being copied.
   private var open: Set<Target> = []
+  /// The schemas that go to `shelf`, each named by its index.
+  private var shelved: [(target: Target, path: String, value: JSONValue, isOptional: Bool)] = []
   /// The outermost references that were replaced.
   private var sites: Set<DocumentPointer> = []
   private var site: DocumentPointer = DocumentPointer()
@@ -46,7 +51,16 @@ struct ReferenceBundler {
   ///
   /// - Throws: past a limit.
   mutating func bundle() throws(DefinitionFileFault) -> DefinitionDocument {
-    let root = try copy(source.root, in: source.file, isOptional: false)
+    var root = try copy(source.root, in: source.file, isOptional: false)
+    var schemas: [JSONMember] = []
+    while schemas.count < shelved.count {
+      let (name, next) = ("S\(schemas.count)", shelved[schemas.count])
+      (way, open) = (Self.shelf + [name], [next.target])
+      schemas.append(JSONMember(name, try copy(next.value, in: next.path, isOptional: next.isOptional)))
+    }
+    if !schemas.isEmpty, let members = root.objectValue {
+      root = .object(members + [JSONMember(Self.shelf[0], .object([JSONMember(Self.shelf[1], .object(schemas))]))])
+    }
     for (index, position) in source.positions(findingSites).enumerated() { findings[index].position = position }
     let (source, sites) = (source, sites)
     guard !sites.isEmpty else { return source }
@@ -132,6 +146,12 @@ struct ReferenceBundler {
       return broken(reference, "\(Shown.text(name)) has nothing at \(Shown.text(fragment)); correct the reference")
     }
     if let first = copies[target], isInSchema || open.contains(target) { return replacing(with: ["$ref": .string(first.fragment)]) }
+    if isInSchema, way.count > Self.inlineDepthMax, way.last != "properties" {
+      let location = DocumentPointer(Self.shelf + ["S\(shelved.count)"])
+      copies[target] = location
+      shelved.append((target, path, value, isOptional))
+      return replacing(with: ["$ref": .string(location.fragment)])
+    }
     if copies[target] == nil { copies[target] = DocumentPointer(way) }
     open.insert(target)
     defer { open.remove(target) }
