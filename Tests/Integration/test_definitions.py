@@ -87,7 +87,9 @@ class BadDocuments(unittest.TestCase):
     def check(self, files, place, path, words):
         """One line, which begins with place and path and has the words."""
         code, said = validate(files)
-        self.assertEqual((code, len(said)), (1, 1), said)
+        is_warning = place.startswith("warning: ")
+        said = [line for line in said if not (is_warning and ": good; " in line)]
+        self.assertEqual((code, len(said)), (0 if is_warning else 1, 1), said)
         self.assertEqual(said[0][:len(place) + 2 + len(path)], f"{place}: {path}", said[0])
         self.assertIn(words, said[0][len(place) + len(path):])
 
@@ -101,12 +103,17 @@ class BadDocuments(unittest.TestCase):
     def test_what_an_import_refuses_has_its_line(self):
         faults = json.loads((VECTORS / "definitions/faults.json").read_text(), object_pairs_hook=Members)
         for fault in map(dict, dict(faults)["faults"]):
+            # The loader reports an absent file before the importer sees the reference; test_import.py covers that.
+            if "outside of the document" in fault["words"]:
+                continue
             with self.subTest(fault["name"]):
                 document = Document(fault["document"])
                 kind = "protocol: http" if fault.get("kind") == "HTTP" else "protocol: rest, stages: { prod: {} }"
                 config = f'listeners: [{{ address: "127.0.0.1:0" }}]\napis: [{{ openapi: api.json, {kind} }}]\n'
                 code, said = validate({"tidegate.yaml": config, "api.json": "\n".join(document.lines)})
-                self.assertEqual((code, len(said)), (1, 1), said)
+                is_warning = fault.get("severity") == "warning"
+                said = [line.removeprefix("warning: ") for line in said if line.startswith("warning: ") == is_warning]
+                self.assertEqual((code, len(said)), (0 if is_warning else 1, 1), said)
                 file, line, _, rest = said[0].split(":", 3)
                 # What is missing is told at what lacks it.
                 self.assertEqual((file, int(line)), ("api.json", document.places[fault["at"]]), said)
@@ -128,7 +135,7 @@ class BadDocuments(unittest.TestCase):
         config = 'listeners: [{ address: "127.0.0.1:0" }]\napis:\n' + "".join(
             f"  - {{ openapi: {name}.yaml, name: {name}, stages: {{ prod: {{}} }} }}\n" for name in ("a", "b", "c"))
         bad = "openapi: 3.0.1\ninfo: { title: Pets }\npaths:\n  /pets: { get: {} }\n"
-        code, said = validate({"tidegate.yaml": config, "a.yaml": bad, "b.yaml": "openapi: 3.0.1\ninfo: {}\n", "c.yaml": bad})
+        code, said = validate({"tidegate.yaml": config, "a.yaml": bad, "b.yaml": "openapi: 3.0.1\ninfo: { title: \"\\a\" }\n", "c.yaml": bad})
         self.assertEqual(code, 1)
         self.assertEqual([line.split(":")[:2] for line in said], [["a.yaml", "4"], ["b.yaml", "1"], ["b.yaml", "2"], ["c.yaml", "4"]])
 
