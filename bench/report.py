@@ -8,7 +8,7 @@ import subprocess
 
 from works import PEERS
 
-# For each table its markers in the README and its columns; a gateway that takes part in several guises is shown by its best one.
+# For each table its markers in performance.md and its columns; a gateway that takes part in several guises is shown by its best one.
 TABLES = {
     'proxy': (('<!-- last run -->', '<!-- end of last run -->'), ('tidegate', 'nginx', 'haproxy', 'envoy', 'caddy')),
     'limits': (('<!-- last limits run -->', '<!-- end of last limits run -->'), ('tidegate', 'haproxy')),
@@ -82,7 +82,7 @@ def tables(rows):
 
 
 def summary(rows, name):
-    """A table of the README, in Markdown."""
+    """A table of performance.md, in Markdown."""
     columns = TABLES[name][1]
     lines = ['| work | ' + ' | '.join(columns) + ' | ratio | bar | |', '|---' * (len(columns) + 4) + '|']
     for row in rows:
@@ -144,7 +144,7 @@ def headline(c):
 
 
 def keep(readme, rows, c):
-    """Puts the run between its tables' markers in the README."""
+    """Puts the run between its tables' markers in docs/reference/performance.md."""
     with open(readme) as f:
         text = f.read()
     for name in tables(rows):

@@ -111,7 +111,7 @@ class CachingTable(unittest.TestCase):
         self.assertGreaterEqual(len(self.cases), 250)
         for case in self.cases:
             with self.subTest(case=case.id):
-                self.assertRegex(case.clause, r"^(RFC \d{4} \d+(\.\d+)*|docs/cache\.md)$")
+                self.assertRegex(case.clause, r"^(RFC \d{4} \d+(\.\d+)*|docs/reference/cache\.md)$")
                 self.assertIn(case.route, ROUTES)
 
 

@@ -29,14 +29,15 @@ class ExitCodes(unittest.TestCase):
     maxDiff = None
 
     def test_the_operators_page_has_them(self):
-        table = (ROOT / "docs/operations.md").read_text().split("## Commands")[1].split("\n## ")[0]
+        table = (ROOT / "docs/reference/commands.md").read_text().split("## Commands")[1].split("\n## ")[0]
         told = {}
         for commands, codes in re.findall(r"^\| (`.*) \| [^|]* \| ([^|]+) \|$", table.replace("\\|", "/"), re.M):
             for command in re.findall(r"`((?:keys |cache |definition )?[a-z]+)", commands):
                 told[command] = {int(code) for code in re.findall(r"(?:^|, )(\d+)", codes)}
         seen = {command: set() for command in told}
         # What ends with the process's life is test_lifecycle's; a shell is not needed for the last.
-        for command in ("run", "origin", "completions"):
+        # The commands for functions and `init` have test modules of their own.
+        for command in ("run", "origin", "completions", "dev", "invoke", "init"):
             del seen[command]
 
         def runs(command, *arguments):
@@ -60,13 +61,13 @@ class ExitCodes(unittest.TestCase):
         runs("validate", "--config", "/nonexistent")
         runs("keys generate")
         runs("test", ROOT / "examples/petstore/petstore.test.yaml")
-        for command in ("definition describe", "definition export"):
+        for command in ("import", "definition describe", "definition export"):
             runs(command, ROOT / "examples/petstore/petstore.yaml")
         with tempfile.NamedTemporaryFile("w", suffix=".yaml") as file:
             file.write("#set($a = 1)$a")
             file.flush()
             runs("template", "render", file.name)
-        for command in ("test", "definition describe", "definition export"):
+        for command in ("test", "import", "definition describe", "definition export"):
             runs(command, "/nonexistent")
         runs("template", "render", "/nonexistent")
         self.assertEqual(seen, {command: told[command] for command in seen}, "codes that no run has ended with")

@@ -1,4 +1,4 @@
-"""The examples, as somebody new starts them: what the README shows is what comes, and Ctrl-C leaves nothing behind."""
+"""The examples, as somebody new starts them: what the manual shows is what comes, and Ctrl-C leaves nothing behind."""
 import json
 import os
 import re
@@ -14,8 +14,8 @@ VARIABLE = re.compile(r"^(Date|x-amzn-RequestId|x-amz-apigw-id|X-Amzn-Trace-Id):
 
 
 def shown(heading):
-    """The commands of a section of the README with their output: [(line, output)]."""
-    section = (ROOT / "README.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
+    """The commands of a section of the OpenAPI guide with their output: [(line, output)]."""
+    section = (ROOT / "docs/guides/openapi.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     blocks = re.findall(r"^```\n(.*?)^```", section, re.M | re.S)
     return [(line, output) for block in blocks for line, output in re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", block, re.M)]
 
@@ -39,22 +39,22 @@ class Petstore(unittest.TestCase):
         return cls.child.wait(40)
 
     def say(self, line):
-        """What a command of the README prints, whatever ports were free."""
+        """What a command of the guide prints, whatever ports were free."""
         address = self.started["nodes"][0]["listen"]
         words = [word.replace("127.0.0.1:8080", address) for word in shlex.split(line)]
         said = subprocess.run([*words, "--silent", "--show-error"], capture_output=True, text=True, timeout=30)
         self.assertEqual(said.returncode, 0, said.stderr)
         return said.stdout.replace("\r\n", "\n")
 
-    def test_the_readme_shows_what_comes(self):
-        examples = [example for example in shown("An API made for AWS") if example[0].startswith("curl ")]
+    def test_the_guide_shows_what_comes(self):
+        examples = [example for example in shown("Try the example") if example[0].startswith("curl ")]
         self.assertEqual(len(examples), 3)
         for line, output in examples:
             with self.subTest(line):
                 self.assertEqual(VARIABLE.sub(r"\1: …", self.say(line)).rstrip("\n"), VARIABLE.sub(r"\1: …", output).rstrip("\n"))
 
-    def test_what_needs_no_gateway_says_what_the_readme_shows(self):
-        examples = [example for example in shown("An API made for AWS") if not example[0].startswith("curl ")]
+    def test_what_needs_no_gateway_says_what_the_guide_shows(self):
+        examples = [example for example in shown("Try the example") if not example[0].startswith("curl ")]
         self.assertEqual(len(examples), 2)
         for line, output in examples:
             with self.subTest(line):

@@ -16,7 +16,7 @@ from upstream import Upstream
 BODIES = {"too-many": b'{"message":"Too Many Requests"}', "exceeded": b'{"message":"Limit Exceeded"}', "forbidden": b'{"message":"Forbidden"}'}
 STEP = re.compile(r"(?P<method>[A-Z]+) (?P<target>\S+)(?P<how>.*?) -> (?P<status>\d+)(?P<what>.*)")
 MOCK = {"type": "mock", "requestTemplates": {"application/json": '{"statusCode": 200}'}, "responses": {"default": {"statusCode": "200"}}}
-# A second, and what it takes until all have seen who has come (docs/gossip.md, "The fan-out rule").
+# A second, and what it takes until all have seen who has come (docs/internals/gossip.md, "Sending counts").
 HANDING_OVER_SECONDS = 2
 ONE_EACH = {
     "name": "one-each", "protocol": "http", "hosts": ["one-each.test"], "routes": {"GET /": {"mock": 200}},

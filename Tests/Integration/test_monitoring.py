@@ -36,7 +36,7 @@ class Monitoring(unittest.TestCase):
         with Gateway(everything(ROOT / "var")) as gateway:
             text = gateway.admin("/metrics").text
         there = {name for name, _ in parse_metrics(text)} | set(re.findall(r"^# TYPE (\S+)", text, re.M))
-        for file in ("alerts.yml", "rules.yml", "grafana.json", "../../docs/operations.md"):
+        for file in ("alerts.yml", "rules.yml", "grafana.json", "../../docs/guides/monitoring.md"):
             # What rules make has names of its own.
             asked = set(NAME.findall(re.sub(r"- record: .*", "", (FOLDER / file).read_text())))
             self.assertGreater(len(asked), 4)
@@ -61,7 +61,7 @@ class Monitoring(unittest.TestCase):
         self.assertEqual(path.read_text(), written, "docs/reference/metrics.md is older than the code; run `make docs`")
 
     def test_the_operators_page_has_every_path_and_command(self):
-        page = (ROOT / "docs/operations.md").read_text()
+        page = (ROOT / "docs/reference/admin-api.md").read_text() + (ROOT / "docs/reference/commands.md").read_text()
         with Gateway(configuration(upstreams={}, routes={"GET /": {"mock": 200}})) as gateway:
             paths = json.loads(gateway.admin("/?format=json").text)["paths"]
         self.assertGreater(len(paths), 15)
@@ -73,7 +73,7 @@ class Monitoring(unittest.TestCase):
         self.assertEqual([command for command in commands if f"`{command}" not in page and command not in ("version", "help")], [])
 
     def test_the_operators_page_has_every_signal(self):
-        page = (ROOT / "docs/operations.md").read_text()
+        page = (ROOT / "docs/reference/commands.md").read_text()
         told = set(re.findall(r"^\| `([A-Z0-9]+)`(?:, `([A-Z0-9]+)`)? \|", page.split("## Signals")[1].split("\n## ")[0], re.M))
         with Gateway(configuration(upstreams={}, routes={"GET /": {"mock": 200}})) as gateway:
             status = pathlib.Path(f"/proc/{gateway.process.pid}/status").read_text()
@@ -86,7 +86,7 @@ class Monitoring(unittest.TestCase):
         self.assertTrue(json.loads((FOLDER / "grafana.json").read_text())["panels"])
         widgets = json.loads((FOLDER / "cloudwatch-dashboard.json").read_text())["widgets"]
         metrics = {row[1] for widget in widgets for row in widget["properties"].get("metrics", []) if isinstance(row[0], str)}
-        named = (ROOT / "docs/metrics.md").read_text().split("## CloudWatch's names")[1].split("\nDimensions")[0]
+        named = (ROOT / "docs/reference/cloudwatch.md").read_text().split("## API metrics")[1].split("\nDimensions")[0]
         self.assertGreater(len(metrics), 4)
         self.assertEqual({metric for metric in metrics if f"`{metric}`" not in named}, set())
 

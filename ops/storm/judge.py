@@ -1,6 +1,6 @@
 """Whether an answer is one that the cache may give: whole and exactly what the origin said, for this request, no staler than its rules
 allow, and not older than what is known to have been changed or purged. Every rule is a function of the answer, of when its request
-began, and of what the origin stamped on it; what the rules go by is said in docs/cache.md, "How it is tested"."""
+began, and of what the origin stamped on it; what the rules go by is said in docs/internals/cache.md, "Tests"."""
 import json
 import threading
 import time
