@@ -127,7 +127,7 @@ class OneNode(Deploying):
 
     def test_a_bad_document_keeps_the_old_one(self):
         gateway = self.single(document("one"))
-        for bad in (b"{no document", b'{"openapi": "3.0.1", "info": {"title": "shop"}, "paths": {"x": {}}}'):
+        for bad in (b"{no document", b'{"openapi": "9.0", "info": {"title": "shop"}, "paths": {}}'):
             put(gateway, bad)
             status, said = reload(gateway)
             self.assertEqual(status, 422)

@@ -44,6 +44,22 @@ class Development(unittest.TestCase):
         write(self.folder, {"src/lib/new/text.js": "module.exports = 'b';"})
         self.assertEqual(dev.get("/hello").body, b"b")
 
+    def test_an_edit_to_a_linked_package_applies(self):
+        code = "exports.handler = async () => ({statusCode: 200, body: require('shared')});"
+        dev = self.serve({"template.yaml": template(Hello=function()), "src/index.js": code, "src/node_modules/.keep": "",
+                          "shared/index.js": "module.exports = 'a';"})
+        (self.folder / "src/node_modules/shared").symlink_to("../../shared")
+        self.assertEqual(dev.get("/hello").body, b"a")
+        write(self.folder, {"shared/index.js": "module.exports = 'b';"})
+        self.assertEqual(dev.get("/hello").body, b"b")
+
+    def test_an_api_keeps_its_port_when_another_is_added(self):
+        for kind, other, path in (("Api", "HttpApi", "/Prod/hello"), ("HttpApi", "Api", "/hello")):
+            dev = self.serve({"template.yaml": template(B=function(kind=kind)), "src/index.js": returning("hi")}, port=two_free_ports())
+            write(self.folder, {"template.yaml": template(A=function("/new", other), B=function(kind=kind))})
+            self.assertEqual(dev.get(path).body, b"hi")
+            dev.wait_for(f":{dev.port + 1}/")
+
     def test_a_function_stays_warm_while_only_logs_and_other_functions_change(self):
         counter = "let calls = 0; exports.handler = async () => ({statusCode: 200, body: String(++calls)});"
         dev = self.serve({"template.yaml": template(Count=function("/count", CodeUri="."),
@@ -73,7 +89,7 @@ class Development(unittest.TestCase):
             Absent=function("/absent", "Api", CodeUri="not-built"),
             Reader=function("/reader", "Api", Environment={"Variables": {"TABLE": {"Fn::GetAtt": ["Orders", "StreamArn"]}}}))})
         self.assertEqual(dev.get("/Prod/open").body, b"open")
-        for path, reason in (("/signed", "IAM"), ("/absent", "not-built"), ("/reader", "Orders.StreamArn")):
+        for path, reason in (("/signed", "IAM"), ("/absent", "--code Absent="), ("/reader", "Orders.StreamArn")):
             response = dev.get("/Prod" + path)
             self.assertEqual(response.status, 501, path)
             self.assertIn(reason, json.loads(response.body)["message"])

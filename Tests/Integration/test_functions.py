@@ -81,6 +81,23 @@ class Settings(unittest.TestCase):
         with node_with(config, files) as gateway:
             self.assertEqual(get(gateway.port(), "/s/f").body, b"found")
 
+    def test_a_placeholder_in_a_response_header_is_served_as_written_like_in_0_1_0(self):
+        response = {"statusCode": "200", "responseParameters": {"method.response.header.X-Text": "'${literal}'"}}
+        mock = {"type": "mock", "requestTemplates": {"application/json": '{"statusCode": 200}'}, "responses": {"default": response}}
+        document = {"openapi": "3.0.1", "info": {"title": "t", "version": "1"}, "paths": {"/a": {"get": {
+            "responses": {"200": {"description": "", "headers": {"X-Text": {}}}}, "x-amazon-apigateway-integration": mock}}}}
+        with node_with(node_settings(apis=[{"openapi": "api.json", "stages": {"s": {}}}]), {"api.json": document}) as gateway:
+            self.assertEqual(get(gateway.port(), "/s/a").get("x-text"), "${literal}")
+            self.assertIn("literal", command("validate", folder=gateway.folder).stderr)
+
+    def test_an_es_module_imports_a_package_of_a_layer(self):
+        package = "layer/nodejs/node_modules/shared/"
+        files = {"f/index.mjs": "import text from 'shared'; export const handler = async () => ({statusCode: 200, body: text});",
+                 package + "package.json": {"type": "module", "exports": {"import": "./main.js"}},
+                 package + "main.js": "export default 'in';"}
+        with serving({"f": node(layers=["layer"])}, files) as gateway:
+            self.assertEqual(get(gateway.port(), "/s/f").body, b"in", gateway.process.output)
+
     def test_wrong_settings_are_refused_with_their_place(self):
         files = {"api.json": proxy_document("hello"), "f/index.js": ""}
         for functions, admin, cause in (
@@ -99,14 +116,16 @@ class Settings(unittest.TestCase):
 class Isolation(unittest.TestCase):
     def test_a_function_sees_neither_the_secrets_of_the_node_nor_the_files_of_another_function(self):
         functions = {"f": node(code=".", environment={"OWN": "mine"}), "other": node("other")}
-        secrets = {"AWS_SECRET_ACCESS_KEY": "of-the-node", "NODE_SECRET": "of-the-node"}
-        with serving(functions, {"index.js": HANDLER, "other/index.js": returning("")}, secrets) as gateway:
+        secrets = {"AWS_SECRET_ACCESS_KEY": "of-the-node", "NODE_SECRET": "of-the-node", "AWS_WEB_IDENTITY_TOKEN_FILE": "token"}
+        private = {"token": "", ".aws/credentials": "", "access.log.1": "", ".venv/pyvenv.cfg": ""}
+        files = {"index.js": HANDLER, "other/index.js": returning(""), **private}
+        with serving(functions, files, secrets, log={"access": "access.log"}) as gateway:
             environment = get(gateway.port(), "/s/f/environment").body.decode()
             self.assertEqual(json.loads(environment)["OWN"], "mine")
             self.assertNotIn("of-the-node", environment)
             paths = ["index.js", "tidegate.yaml", "var", str(gateway.path), str(gateway.folder / "var"),
                      str(gateway.folder / "other/index.js"),
-                     f"/proc/{gateway.serving_pid}/environ"]
+                     f"/proc/{gateway.serving_pid}/environ", gateway.process.output_path.name, *private]
             self.assertEqual(json.loads(get(gateway.port(), "/s/f/files", method="POST", body=json.dumps(paths).encode()).body),
                              ["index.js"])
             self.assertEqual([gateway.admin(path).status for path in ("/config", "/readyz")], [401, 200])

@@ -113,6 +113,14 @@ class Revisions(unittest.TestCase):
         gateway.start()
         self.assertEqual((body(gateway), get(gateway.port(), "/Prod/rest", host="rest.test").body), ("good", b"good"))
 
+    def test_two_stacks_of_one_template_both_survive_its_loss(self):
+        stacks = [{**STACK[0], "name": name, "apis": {"ServerlessHttpApi": {"hosts": [f"{name}.test"]}}} for name in ("one", "two")]
+        gateway = self.start({"app/template.yaml": template(Hello=function()), "app/src/index.js": returning("good")}, stacks=stacks)
+        gateway.stop()
+        shutil.rmtree(gateway.folder / "app")
+        gateway.start()
+        self.assertEqual([get(gateway.port(), "/hello", host=host).body for host in ("one.test", "two.test")], [b"good", b"good"])
+
     def test_unchanged_code_is_the_same_revision_and_withdrawn_code_is_deleted(self):
         gateway = self.start({"app/template.yaml": template(Hello=function()), "app/src/index.js": returning("same")})
         write(gateway.folder, {"app/src/index.js": returning("same")})

@@ -91,6 +91,7 @@ struct FunctionReader {
       let built: String = Expansion.path(".aws-sam/build/" + owner.id.replacingAll(".", with: "/"), besides: expansion.source.file)
       if expansion.exists(built) {
         path = built
+        warnings.append((location, "\(Shown.text(owner.id)) runs from \(Shown.text(built)); edits to its source apply after `sam build`"))
       } else {
         warnings.append(
           (location, "\(Shown.text(owner.id)) is not built here (\(Shown.text(method))); if it needs a build, run `sam build`"))

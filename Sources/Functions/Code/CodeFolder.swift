@@ -15,8 +15,8 @@ public struct CodeFolder {
     var isExecutable: Bool { status.st_mode & 0o111 != 0 }
   }
 
-  /// Version control data and caches that tools write next to the code. They are never part of a function.
-  private static let ignoredNames: Set<String> = [".git", "__pycache__"]
+  /// Version control data, credentials and what tools write next to the code. They are never part of a function.
+  private static let ignoredNames: Set<String> = [".git", ".aws", ".aws-sam", "__pycache__"]
 
   public let root: String
   public private(set) var entries: [Entry] = []
@@ -39,7 +39,8 @@ public struct CodeFolder {
     }
   }
 
-  static func fingerprint(_ status: stat, seed: UInt64) -> UInt64 {
+  /// A hash of the inode data that changes when a file is written or replaced.
+  public static func fingerprint(_ status: stat, seed: UInt64) -> UInt64 {
     let words: [Int] = [
       Int(truncatingIfNeeded: status.st_ino), status.st_size, Int(status.st_mode), status.st_mtim.tv_sec, status.st_mtim.tv_nsec,
       status.st_ctim.tv_sec, status.st_ctim.tv_nsec,
@@ -56,7 +57,8 @@ public struct CodeFolder {
         if errno == ENOENT { continue }
         throw CodeError(cannot: "read", root + "/" + path)
       }
-      if skips(name, status) { continue }
+      let isVirtualEnvironment: Bool = status.st_mode & S_IFMT == S_IFDIR && access("\(root)/\(path)/pyvenv.cfg", F_OK) == 0
+      if isVirtualEnvironment || skips(name, status) { continue }
       try size?.add(bytes: status.st_mode & S_IFMT == S_IFREG ? UInt64(status.st_size) : 0, of: root)
       switch status.st_mode & S_IFMT {
       case S_IFREG: entries.append(Entry(path: path, kind: .file, status: status))

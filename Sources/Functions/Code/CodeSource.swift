@@ -17,7 +17,8 @@ public struct CodeSource {
 
   /// - Parameters:
   ///   - function: gives the file name of inline code.
-  ///   - excluded: files and folders that are never packaged, such as the node's configuration and data.
+  ///   - excluded: files and folders that are never packaged, such as the node's configuration and data. Its AWS credentials
+  ///     are always left out.
   ///   - size: the total of the function's code and layers so far.
   public init(_ code: FunctionDefinition.Code, of function: FunctionDefinition, excluded: [String], size: inout CodeSize) throws(CodeError)
   {
@@ -44,7 +45,7 @@ public struct CodeSource {
   }
 
   private static func folder(_ path: String, excluded: [String], size: inout CodeSize) throws(CodeError) -> CodeFolder {
-    let inodes: [stat] = excluded.compactMap { path in
+    let inodes: [stat] = (excluded + NodeCredentials.paths).compactMap { path in
       var status = stat()
       return stat(path, &status) == 0 ? status : nil
     }

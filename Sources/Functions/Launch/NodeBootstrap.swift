@@ -95,12 +95,35 @@ enum NodeBootstrap {
       }
     }
 
+    // Node.js ignores NODE_PATH for `import`, but Lambda finds the packages of layers there too. The hook costs a thread, so it is
+    // registered only if a layer has packages. It needs Node.js 18.19 or newer.
+    function resolveImportsInLayers() {
+      const isPackages = (folder) => path.basename(folder) === 'node_modules' && fs.existsSync(folder);
+      const folders = (env.NODE_PATH ?? '').split(':').filter(isPackages);
+      const parents = folders.map((folder) => pathToFileURL(path.join(folder, '..', 'index.js')).href);
+      const hook = `export async function resolve(name, context, next) {
+        const importer = context.parentURL;
+        let failure;
+        for (const parentURL of [importer, ...(/^[./]|:/.test(name) ? [] : ${JSON.stringify(parents)})]) {
+          try {
+            return await next(name, { ...context, parentURL });
+          } catch (error) {
+            failure ??= error;
+            if (error.code !== 'ERR_MODULE_NOT_FOUND') break;
+          }
+        }
+        throw failure;
+      }`;
+      if (parents.length > 0) require('node:module').register?.(`data:text/javascript,${encodeURIComponent(hook)}`);
+    }
+
     async function loadModule(folder, name) {
       const base = path.resolve(env.LAMBDA_TASK_ROOT, folder, name);
       const requireFromTask = createRequire(path.join(env.LAMBDA_TASK_ROOT, 'index.js'));
       const file = ['', '.js', '.mjs', '.cjs'].map((extension) => base + extension).find(isFile);
       if (!file) return requireFromTask(requireFromTask.resolve(name, { paths: [env.LAMBDA_TASK_ROOT, path.dirname(base)] }));
       const isModule = file.endsWith('.mjs') || (file.endsWith('.js') && isInModulePackage(path.dirname(file)));
+      if (isModule) resolveImportsInLayers();
       return isModule ? import(pathToFileURL(file).href) : requireFromTask(file);
     }
 

@@ -21,10 +21,6 @@ struct Sandbox: Sendable {
     "mime.types", "nsswitch.conf", "os-release", "passwd", "pki/ca-trust", "pki/tls/cert.pem", "pki/tls/certs", "protocols", "resolv.conf",
     "services", "ssl/cert.pem", "ssl/certs", "ssl/openssl.cnf",
   ]
-  private static let credentialVariables: [String] = [
-    "AWS_SHARED_CREDENTIALS_FILE", "AWS_CONFIG_FILE", "AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE",
-  ]
-
   private let bubblewrap: String
   /// Set if the node is root. bubblewrap then mounts as root, and setpriv changes the user.
   private let setpriv: String?
@@ -42,9 +38,7 @@ struct Sandbox: Sendable {
     self.bubblewrap = bubblewrap
     setpriv = geteuid() == 0 ? Files.executables(named: "setpriv", in: "/usr/bin:/bin").first : nil
     if geteuid() == 0 && setpriv == nil { throw refusal("/usr/bin/setpriv is missing; install util-linux") }
-    let environment: [String: String] = ChildProcess.inheritedEnvironment
-    let others: [String?] = [options.stateFolder, options.toolsFolder, environment["HOME"].map { $0 + "/.aws" }]
-    hiddenPaths = options.hiddenPaths + (others + Sandbox.credentialVariables.map { environment[$0] }).compactMap { $0 }
+    hiddenPaths = options.hiddenPaths + [options.stateFolder, options.toolsFolder].compactMap { $0 } + NodeCredentials.paths
     let trial: ChildProcess.Outcome = ChildProcess.run(
       command(mounts: [], links: [:], scratchBytes: 1 << 20) + ["/bin/sh", "-c", ":"], environment: [:], seconds: 30)
     guard trial.succeeded else {

@@ -92,7 +92,7 @@ extension FiledAPI {
     inputs.addFunctionNames(Array(node.functions.local.keys) + node.functions.remote.keys)
     var loaded: [LoadedDocument] = []
     for file in settings.files {
-      do throws(DefinitionFileFault) { loaded.append(try DefinitionFile.load(file, inputs: inputs)) } catch {
+      do throws(DefinitionFileFault) { loaded.append(try DefinitionFile.loadForServing(file, inputs: inputs)) } catch {
         throw refusal(places.fault(error, settings.place(of: file, in: place)))
       }
     }

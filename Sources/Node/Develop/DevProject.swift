@@ -17,7 +17,11 @@ struct DevProject {
   private(set) var faults: [String] = []
   private(set) var configuration: [UInt8] = []
 
-  init(_ options: DevOptions, adminToken: String) {
+  /// The ids of the APIs, in the order of their ports.
+  private(set) var apis: [String] = []
+
+  /// - Parameter earlier: the `apis` of the previous reading. They keep their order, so that adding an API moves none to another port.
+  init(_ options: DevOptions, adminToken: String, earlier: [String]) {
     do throws(DefinitionFileFault) {
       paths = [options.file ?? ""]
       let file: String = try TemplateFile.locate(options.file ?? "")
@@ -27,7 +31,8 @@ struct DevProject {
         throw DefinitionFileFault(file: file, position: nil, reason: "is a node's configuration; serve it with `tidegate run --config`")
       }
       let served: Served = StackDefinition.isTemplate(root) ? try stack(file, options) : try document(file, options)
-      let node: JSONValue = node(options, apis: served.apis, adminToken: adminToken).setting("functions", functions(options))
+      apis = earlier.filter(served.apis.contains) + served.apis.filter { !earlier.contains($0) }
+      let node: JSONValue = node(options, apis: apis, adminToken: adminToken).setting("functions", functions(options))
       configuration = Array(OrderedJSON(literal: node.setting(served.key, [served.entry])).written().utf8)
     } catch { faults.append(error.description) }
   }
@@ -62,7 +67,7 @@ struct DevProject {
     var inputs = TemplateInputs(stackName: "dev")
     (inputs.region, inputs.values) = (options.project.region, options.project.values)
     inputs.addFunctionNames(options.functions.keys)
-    let loaded: LoadedDocument = try DefinitionFile.load(file, inputs: inputs)
+    let loaded: LoadedDocument = try DefinitionFile.loadForServing(file, inputs: inputs)
     paths += loaded.files
     notices = loaded.findings.compactMap(DevProject.notice)
     let flavour: Configuration.API.Flavour? = options.flavour.flatMap(Configuration.API.Flavour.init)
@@ -113,14 +118,7 @@ struct DevProject {
     switch finding.kind {
     case .error, .warning: return nil
     case .unsupported: return "not supported: \(finding)"
-    case .missing(_, nil): return "missing: \(finding)"
-    case .missing(let name, let line?):
-      // The line is `parameters: { NAME: ... }`, `values: { NAME: ... }` or `functions: { ID: { code: ... } }`.
-      let words: [Substring] = line.split { " {}:".contains($0) }
-      let option: String =
-        words.count > 2 && words[0] == "functions"
-        ? "--\(words[2]) \(words[1])" : (words.first == "parameters" ? "--parameter \(name)" : "--value \(name)")
-      return "missing: " + finding.description.replacingOccurrences(of: "; add `\(line)`", with: "") + "; pass `\(option)=...`"
+    case .missing: return "missing: " + ProjectOptions.naming(optionIn: finding.description)
     }
   }
 }

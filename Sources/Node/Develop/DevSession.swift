@@ -10,6 +10,7 @@ final class DevSession {
   private let output: FunctionLog
   private let adminToken: String = (0..<2).map { _ in String(UInt64.random(in: (1 << 60)...(.max)), radix: 36) }.joined()
   private var notices: [String] = []
+  private var apis: [String] = []
   /// What was printed last, so that an edit to code does not print all routes again.
   private var summary: [String] = []
   private var lastFaults: [String] = []
@@ -22,10 +23,10 @@ final class DevSession {
 
   /// Reads the project, starts to watch its files, and returns the configuration that serves it.
   func configuration() throws(CompileFault) -> [UInt8] {
-    let project = DevProject(options, adminToken: adminToken)
+    let project = DevProject(options, adminToken: adminToken, earlier: apis)
     watcher.watch(project.paths)
     guard project.faults.isEmpty else { throw CompileFault(faults: project.faults) }
-    notices = project.notices
+    (notices, apis) = (project.notices, project.apis)
     return project.configuration
   }
 

@@ -46,11 +46,9 @@ final class ProjectWatcher: Sendable {
         while entry.path != "/" && !FunctionPackager.isFolder(entry.deletingLastPathComponent().path) { entry.deleteLastPathComponent() }
         add(entry.deletingLastPathComponent().path, name: entry.lastPathComponent)
       }
-      guard FunctionPackager.isFolder(path) else { continue }
-      add(path, name: nil)
-      for entry in (try? FunctionPackager.workingCopy(path))?.entries ?? [] {
-        if case .folder = entry.kind { add(path + "/" + entry.path, name: nil) }
-      }
+      guard FunctionPackager.isFolder(path), let tree = try? WorkingTree(path) else { continue }
+      for folder in tree.folders { add(folder, name: nil) }
+      watch(tree.linkedFiles)
     }
   }
 
@@ -111,7 +109,7 @@ final class ProjectWatcher: Sendable {
         offset += 16 + Int(length)
         // An overflow of the queue has no name and no known watch, so it counts as a change.
         let names: Set<String>? = state.filters[watch] ?? nil
-        matters = matters || name.isEmpty || (names?.contains(name) ?? !FunctionPackager.isNoise(name))
+        matters = matters || name.isEmpty || (names?.contains(name) ?? !WorkingTree.isNoise(name))
       }
     }
     if matters { state.changes += 1 }

@@ -21,7 +21,7 @@ struct FunctionPackager {
     do throws(CodeError) {
       if usesWorkingCopies, case .path(let path)? = definition.code, FunctionPackager.isFolder(path) {
         let folder: String = URL(fileURLWithPath: path).resolvingSymlinksInPath().path
-        function.workingCopy = .init(folder: folder, fingerprint: String(try FunctionPackager.workingCopy(folder).fingerprint, radix: 16))
+        function.workingCopy = .init(folder: folder, fingerprint: String(try WorkingTree(folder).fingerprint, radix: 16))
       } else if let code = definition.code {
         function.code = try archive(code, of: definition, &size)
       }
@@ -40,22 +40,5 @@ struct FunctionPackager {
   static func isFolder(_ path: String) -> Bool {
     var status = stat()
     return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
-  }
-
-  /// The files of a folder whose changes restart a function. Logs are left out, above all this process's own output.
-  static func workingCopy(_ folder: String) throws(CodeError) -> CodeFolder {
-    let outputs: [stat] = [STDOUT_FILENO, STDERR_FILENO].compactMap { descriptor in
-      var status = stat()
-      return fstat(descriptor, &status) == 0 ? status : nil
-    }
-    var unlimited: CodeSize?
-    return try CodeFolder(folder, size: &unlimited) { name, status in
-      isNoise(name) || outputs.contains { $0.st_ino == status.st_ino && $0.st_dev == status.st_dev }
-    }
-  }
-
-  /// Whether a file of this name is a log, a cache or an editor's temporary file.
-  static func isNoise(_ name: String) -> Bool {
-    [".log", ".out", ".swp", ".swx", "~"].contains { name.hasSuffix($0) } || ["__pycache__", ".git", ".aws-sam"].contains(name)
   }
 }

@@ -60,9 +60,17 @@ final class FunctionService {
 
   func packager(for configuration: Configuration) -> FunctionPackager {
     let logs: [String] = [configuration.log.access, configuration.log.execution, configuration.functions.log].compactMap { $0 }
+      .filter(TextForm.accessLog.isFile)
+    let rotated: [String] = logs.flatMap { log -> [String] in
+      let url: URL = URL(fileURLWithPath: log)
+      let (folder, name): (String, String) = (url.deletingLastPathComponent().path, url.lastPathComponent)
+      let names: [String] = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+      return names.filter { $0.hasPrefix(name + ".") || $0.hasPrefix(name + "-") }.map { folder + "/" + $0 }
+    }
+    let output: [String] = ["/proc/self/fd/1", "/proc/self/fd/2"]
     return FunctionPackager(
       store: store, usesWorkingCopies: isDevelopment,
-      excluded: [configuration.file, configuration.node.data] + logs + configuration.privateKeyFiles)
+      excluded: [configuration.file, configuration.node.data] + logs + rotated + output + configuration.privateKeyFiles)
   }
 
   // MARK: Invokers

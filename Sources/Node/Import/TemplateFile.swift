@@ -9,13 +9,19 @@ enum TemplateFile {
 
   /// The one file that `path` names.
   ///
-  /// - Throws: for a folder that has no stack or several.
+  /// - Throws: for a folder that has no stack, or several with an API.
   static func locate(_ path: String) throws(DefinitionFileFault) -> String {
-    let files = try all(at: path)
+    var files = try all(at: path)
+    if files.count > 1, case let serving = files.filter(mentionsAPI), !serving.isEmpty { files = serving }
     guard files.count == 1 else {
       throw DefinitionFileFault(file: path, position: nil, reason: "has several stacks; name one of \(files.joined(separator: ", "))")
     }
     return files[0]
+  }
+
+  private static func mentionsAPI(_ file: String) -> Bool {
+    let text = String(decoding: (try? DefinitionFile.bytes(of: file)) ?? [], as: UTF8.self)
+    return ["AWS::ApiGateway", "AWS::Serverless::", "AWS::CloudFormation::Stack"].contains { text.contains($0) }
   }
 
   /// The path itself, or for a folder the templates of its stacks. Nested stacks are left to their parents.

@@ -27,16 +27,22 @@ struct FiledStacks {
         var packaged: [String: PackagedFunction] = [:]
         apis += try stack.servableAPIs.map { api throws(CompileFault) in
           let functions: [PackagedFunction] = stack.functions(of: api).map { function in
-            let result = packaged[function.logicalID] ?? packager.package(function.definition, blockers: function.blockers)
+            let result =
+              packaged[function.logicalID]
+              ?? packager.package(
+                function.definition, blockers: isTolerant ? function.blockers.map(ProjectOptions.naming) : function.blockers)
             packaged[function.logicalID] = result
             return result
           }
           return try FiledStacks.file(api, of: stack, functions: functions, takesAllHosts: isOnly, at: place)
         }
         archives.formUnion(packaged.values.flatMap(\.archives))
-      } catch { refusals.append(FiledAPI.Refusal(path: settings.template, id: nil, fault: error.description)) }
+      } catch { refusals.append(FiledAPI.Refusal(path: FiledStacks.origin(settings), id: nil, fault: error.description)) }
     }
   }
+
+  /// What the ledger records as the source of a stack's APIs. Several stacks can share a template.
+  private static func origin(_ stack: Configuration.Stack) -> String { "\(stack.template)#\(stack.name)" }
 
   private mutating func check(_ stack: ExpandedStack, isTolerant: Bool) throws(CompileFault) {
     let findings: [TemplateFinding] = stack.definition.findings
@@ -67,6 +73,6 @@ struct FiledStacks {
     let source = APISource(id: api.id, digest: RevisionDigest(of: stored), files: [api.document.file], documents: [api.document]) {
       revision
     }
-    return FiledAPI(id: api.id, name: name, path: stack.settings.template, source: source)
+    return FiledAPI(id: api.id, name: name, path: origin(stack.settings), source: source)
   }
 }

@@ -26,7 +26,7 @@ struct TestedAPI {
       var inputs = TemplateInputs(stackName: "test")
       inputs.values = test.stack.values
       let loaded: LoadedDocument = try TestedAPI.reading { () throws(DefinitionFileFault) in
-        try DefinitionFile.load(test.api, inputs: inputs)
+        try DefinitionFile.loadForServing(test.api, inputs: inputs)
       }
       try TestedAPI.check(loaded.findings)
       document = loaded.document
