@@ -12,6 +12,7 @@ struct Tidegate: ParsableCommand {
       """,
     version: Version.text,
     subcommands: [
+      InitCommand.self,
       Run.self, Dev.self, Import.self, Invoke.self, Serve.self, Validate.self, Explain.self, Test.self, Reload.self, Healthcheck.self,
       Status.self, Top.self, Stats.self, Members.self, Leave.self, Keys.self,
       Purge.self, CacheCommand.self, DeploymentsCommand.self, DefinitionCommand.self, TemplateCommand.self,
