@@ -7,8 +7,8 @@ struct Tidegate: ParsableCommand {
     commandName: "tidegate",
     abstract: "A self-hosted API gateway.",
     discussion: """
-      Exit codes: 0 ok, 1 bad start or refused, 2 forced by a second signal, 3 requests were cut off when draining.
-      Signals to a running node: TERM or INT drain (a second one forces), HUP reloads, USR1 reopens the logs.
+      Exit codes: 0 success, 1 failed to start or refused, 2 forced by a second signal, 3 draining cut off requests.
+      Signals to a running node: TERM or INT drains (a second one forces an exit), HUP reloads, USR1 reopens the logs.
       """,
     version: Version.text,
     subcommands: [
@@ -29,8 +29,8 @@ struct Run: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Run a node.",
     discussion: """
-      A small master process opens the sockets and keeps one serving process alive: should that one crash, the master starts it again \
-      on the same sockets within a second and keeps a report in the node's data folder.
+      A small master process opens the sockets and supervises one serving process. If that process crashes, the master restarts it on the \
+      same sockets within a second and writes a crash report to the node's data folder.
       """)
   @OptionGroup var options: ConfigurationOption
 
@@ -48,10 +48,10 @@ struct Serve: ParsableCommand {
 
 struct Validate: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Check a configuration file, by the code that `run` and a reload use.",
-    discussion: "Every fault is printed with its file, line and path. Exit code 0: it would be served.")
+    abstract: "Check a configuration file with the same checks as `run` and `reload`.",
+    discussion: "Prints every error with its file, line and key path. Exit code 0: the configuration is valid.")
   @OptionGroup var options: ConfigurationOption
-  @Flag(name: .shortAndLong, help: "Print nothing but faults.")
+  @Flag(name: .shortAndLong, help: "Print only errors.")
   var quiet = false
 
   func run() throws { throw ExitCode(NodeCommands.validate(configuration: options.file, quiet: quiet)) }
@@ -59,14 +59,15 @@ struct Validate: ParsableCommand {
 
 struct Reload: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Have a running node take its changed configuration file over, and deploy changed OpenAPI documents on all nodes.",
+    abstract: "Reload a running node's configuration and deploy changed OpenAPI documents to all nodes.",
     discussion: """
-      Asks the admin address that the file names. A bad file changes nothing and is said with its faults; exit code 1, also where another \
-      node has deployed the same API at the same time. A document that has not changed since its last deployment replaces nothing.
+      Connects to the admin address in the configuration file. An invalid file changes nothing: its errors are printed and the exit code \
+      is 1. The exit code is also 1 if another node deployed the same API at the same time. A document that has not changed since its \
+      last deployment is not deployed again.
       """)
   @OptionGroup var options: ConfigurationOption
-  @Flag(help: "Deploy documents also where they have not changed, or another node has deployed something newer.") var force = false
-  @Option(help: ArgumentHelp("How long to wait for the other nodes, 5s at most.", valueName: "duration")) var wait: String?
+  @Flag(help: "Deploy documents even if they are unchanged or another node has deployed a newer revision.") var force = false
+  @Option(help: ArgumentHelp("How long to wait for the other nodes, at most 5s.", valueName: "duration")) var wait: String?
   @Flag(help: "Print JSON.") var json = false
 
   func run() throws { throw ExitCode(NodeCommands.reload(configuration: options.file, force: force, wait: wait, json: json)) }
@@ -74,8 +75,8 @@ struct Reload: ParsableCommand {
 
 struct DeploymentsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "deployments", abstract: "List the APIs that were deployed, and which nodes serve them.",
-    discussion: "Asks the admin address that the file names.")
+    commandName: "deployments", abstract: "List the deployed APIs and the nodes that serve them.",
+    discussion: "Connects to the admin address in the configuration file.")
   @OptionGroup var options: ConfigurationOption
   @Flag(help: "Print JSON.") var json = false
 
@@ -84,7 +85,7 @@ struct DeploymentsCommand: ParsableCommand {
 
 struct Healthcheck: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Ask a running node whether it is ready: exit code 0 or 1, for a container's health check.")
+    abstract: "Check whether a running node is ready (exit code 0 or 1), for container health checks.")
   @OptionGroup var options: ConfigurationOption
 
   func run() throws { throw ExitCode(NodeCommands.healthcheck(configuration: options.file)) }
@@ -93,7 +94,7 @@ struct Healthcheck: ParsableCommand {
 struct Members: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "List the nodes of the cluster as a running node sees them.",
-    discussion: "Asks the admin address that the file names. States: alive, suspect, dead, left.")
+    discussion: "Connects to the admin address in the configuration file. States: alive, suspect, dead, left.")
   @OptionGroup var options: ConfigurationOption
   @Flag(help: "Print JSON.") var json = false
 
@@ -102,8 +103,8 @@ struct Members: ParsableCommand {
 
 struct Leave: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Have a running node say goodbye to its cluster.",
-    discussion: "The node goes on serving, alone, until it is started again. To stop a node, send it TERM: it drains, then says goodbye.")
+    abstract: "Make a running node leave its cluster.",
+    discussion: "The node keeps serving on its own until it is restarted. To stop a node, send it TERM: it drains, then leaves.")
   @OptionGroup var options: ConfigurationOption
 
   func run() throws { throw ExitCode(NodeCommands.leave(configuration: options.file)) }
@@ -111,18 +112,19 @@ struct Leave: ParsableCommand {
 
 struct Purge: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Purge the response cache on all nodes, by way of a running one.",
+    abstract: "Purge the response cache on all nodes.",
     discussion: """
-      Asks the admin address that the file names, which says which nodes have applied the purge, and which it still waits for: those that \
-      live and were slow, and hear of it all the same. A node that is down applies it before it serves what it had. Exit code 0: purged.
+      Connects to the admin address in the configuration file. Prints the nodes that have applied the purge and those that are pending. \
+      Pending nodes are alive but slow, and still receive the purge. A node that is down applies it before it serves from its cache \
+      again. Exit code 0: purged.
       """)
   @OptionGroup var options: ConfigurationOption
-  @Option(help: "This URL: http://host/path?query; // in place of http:// for both schemes.") var url: String?
-  @Option(help: "All URLs that begin so.") var prefix: String?
-  @Option(help: "All responses with this tag in Cache-Tag or Surrogate-Key.") var tag: String?
-  @Flag(help: "Everything.") var all = false
-  @Flag(help: "Mark stale instead of removing: it is validated before it is served again.") var soft = false
-  @Option(help: ArgumentHelp("How long to wait for the other nodes, 5s at most.", valueName: "duration")) var wait: String?
+  @Option(help: "Purge this URL: http://host/path?query. Write // instead of http:// for both schemes.") var url: String?
+  @Option(help: "Purge all URLs with this prefix.") var prefix: String?
+  @Option(help: "Purge all responses with this tag in Cache-Tag or Surrogate-Key.") var tag: String?
+  @Flag(help: "Purge the whole cache.") var all = false
+  @Flag(help: "Mark entries stale instead of removing them. They are revalidated before they are served again.") var soft = false
+  @Option(help: ArgumentHelp("How long to wait for the other nodes, at most 5s.", valueName: "duration")) var wait: String?
   @Flag(help: "Print JSON.") var json = false
 
   private var wishes: [NodeCommands.PurgeWish] {
@@ -130,7 +132,7 @@ struct Purge: ParsableCommand {
   }
 
   func validate() throws {
-    if wishes.count != 1 { throw ValidationError("say what to purge: one of --url, --prefix, --tag and --all") }
+    if wishes.count != 1 { throw ValidationError("specify what to purge: exactly one of --url, --prefix, --tag and --all") }
   }
 
   func run() throws {
@@ -140,19 +142,19 @@ struct Purge: ParsableCommand {
 
 struct CacheCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "cache", abstract: "Look into the response cache of a running node.", subcommands: [InspectCache.self])
+    commandName: "cache", abstract: "Inspect the response cache of a running node.", subcommands: [InspectCache.self])
 }
 
 struct InspectCache: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "inspect", abstract: "Print what is stored for a URL, without bodies, and which node owns it.",
+    commandName: "inspect", abstract: "Print the cache entries for a URL, without bodies, and the node that owns them.",
     discussion: """
-      Asks the admin address that the file names. Each node shows its own entries; the owner is the first in rank. Where a route's \
-      `key.headers` or the response's Vary names fields, give those of the request by `--header`.
+      Connects to the admin address in the configuration file. Each node shows its own entries; the first node in the ranking is the \
+      owner. If the route's `key.headers` or the response's Vary lists headers, pass the request's values with `--header`.
       """)
   @OptionGroup var options: ConfigurationOption
   @Argument(help: "http://host/path?query") var url: String
-  @Option(name: [.customShort("H"), .customLong("header")], help: "A field of the request, 'Name: value'; may be repeated.")
+  @Option(name: [.customShort("H"), .customLong("header")], help: "A request header, 'Name: value'; may be repeated.")
   var headers: [String] = []
   @Flag(help: "Print JSON.") var json = false
 
@@ -163,16 +165,17 @@ struct InspectCache: ParsableCommand {
 
 struct Keys: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Make a cluster key, or list the ids of those in use.",
+    abstract: "Generate a cluster key, or list the ids of the keys in use.",
     discussion: """
-      To change keys while all goes on: add the new one behind the old in every node's file, then put it first in every file, then take \
-      the old one out of every file; `tidegate reload` after each step.
+      To rotate keys without downtime, edit every node's file three times: add the new key after the old one, move the new key first, \
+      then remove the old key. Run `tidegate reload` after each step.
       """,
     subcommands: [ListKeys.self, GenerateKey.self])
 }
 
 struct ListKeys: ParsableCommand {
-  static let configuration = CommandConfiguration(commandName: "list", abstract: "Print the ids of a running node's keys; the first seals.")
+  static let configuration = CommandConfiguration(
+    commandName: "list", abstract: "Print the ids of a running node's cluster keys. The first key encrypts.")
   @OptionGroup var options: ConfigurationOption
   @Flag(help: "Print JSON.") var json = false
 
@@ -187,12 +190,12 @@ struct GenerateKey: ParsableCommand {
 
 struct OriginCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "origin", abstract: "Run a small HTTP origin to try things with.",
+    commandName: "origin", abstract: "Run a small HTTP backend for testing.",
     discussion: """
       Paths: /get, /anything, /status/{code}, /delay/{seconds}, /bytes/{n}, /stream/{n}, /cache/{seconds}, /headers, /health, and a \
-      WebSocket echo at /ws. Every response says in X-Origin which origin it came from.
+      WebSocket echo at /ws. The X-Origin header of every response identifies the backend.
       """)
-  @Option(name: .shortAndLong, help: ArgumentHelp("Where to listen.", valueName: "address"))
+  @Option(name: .shortAndLong, help: ArgumentHelp("The address to listen on.", valueName: "address"))
   var listen = "127.0.0.1:9001"
   @Flag(name: .shortAndLong, help: "Do not print the address.")
   var quiet = false
@@ -214,7 +217,7 @@ struct Completions: ParsableCommand {
   var shell: String
 
   func run() throws {
-    guard let kind = CompletionShell(rawValue: shell) else { throw ValidationError("unknown shell `\(shell)`; bash, zsh or fish") }
+    guard let kind = CompletionShell(rawValue: shell) else { throw ValidationError("unknown shell `\(shell)`; use bash, zsh or fish") }
     print(Tidegate.completionScript(for: kind))
   }
 }

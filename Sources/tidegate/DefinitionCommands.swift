@@ -4,19 +4,19 @@ import Node
 
 struct Explain: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Tell what a node would do with a request, without sending one.",
+    abstract: "Show how a node would handle a request, without sending it.",
     discussion: """
       For example: tidegate explain GET http://shop.example.com/v1/pets/7 -H 'Accept: text/plain'
-      Prints which API, stage and route it meets, what the backend would get, and under which key its response is cached; or why nothing \
-      takes it. Exit code 1: nothing does.
+      Prints the matching API, stage and route, the request that the backend would receive, and the cache key. If nothing matches, prints \
+      the reason and exits with code 1.
       """)
-  @Argument(help: "GET, POST and so on.") var method: String
-  @Argument(help: "http://host/path?query, or a path alone for the first listener.") var url: String
+  @Argument(help: "The HTTP method, such as GET or POST.") var method: String
+  @Argument(help: "http://host/path?query, or only a path for the first listener.") var url: String
   @OptionGroup var options: ConfigurationOption
-  @Option(name: [.customShort("H"), .long], help: ArgumentHelp("A header field; may be repeated.", valueName: "name: value"))
+  @Option(name: [.customShort("H"), .long], help: ArgumentHelp("A request header; may be repeated.", valueName: "name: value"))
   var header: [String] = []
-  @Option(help: ArgumentHelp("The body; - for standard input.", valueName: "file")) var body: String?
-  @Flag(help: "Take the canary where chance would decide.") var canary = false
+  @Option(help: ArgumentHelp("A file with the body, or - for standard input.", valueName: "file")) var body: String?
+  @Flag(help: "Use the canary if the choice would be random.") var canary = false
   @Flag(help: "Print JSON.") var json = false
 
   func run() throws {
@@ -29,8 +29,9 @@ struct Test: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Run test cases against an OpenAPI document, without a gateway, a backend or a socket.",
     discussion: """
-      A file names a document, a stage and cases: a request, what the backend answers, and what is expected of the answer and of what the \
-      backend gets. docs/guides/openapi.md describes it; examples/petstore/petstore.test.yaml is one. Exit code 1: a case failed.
+      A test file specifies a document, a stage and cases. A case has a request, the backend's response, and expectations for the \
+      client's response and the backend's request. See docs/guides/openapi.md and examples/petstore/petstore.test.yaml. Exit code 1: a \
+      case failed.
       """)
   @Argument(help: ArgumentHelp("Test files, YAML or JSON.", valueName: "file")) var files: [String]
 
@@ -39,18 +40,18 @@ struct Test: ParsableCommand {
 
 struct DefinitionCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "definition", abstract: "Look at an OpenAPI document as the gateway reads it.",
+    commandName: "definition", abstract: "Describe or export an OpenAPI document as the gateway imports it.",
     subcommands: [DescribeDefinition.self, ExportDefinition.self])
 }
 
 struct DocumentOptions: ParsableArguments {
   @Argument(help: ArgumentHelp("An OpenAPI 3 or Swagger 2 document, YAML or JSON.", valueName: "file"))
   var file: String
-  @Option(name: .customLong("protocol"), help: "rest or http; by default what the document says.") var flavour: String?
-  @Option(help: "What becomes of the document's base path: ignore, prepend or split.") var basepath = "ignore"
-  @Option(help: ArgumentHelp("A document whose methods, models and so on are merged into it; may be repeated.", valueName: "file"))
+  @Option(name: .customLong("protocol"), help: "rest or http; by default inferred from the document.") var flavour: String?
+  @Option(help: "How to treat the document's base path: ignore, prepend or split.") var basepath = "ignore"
+  @Option(help: ArgumentHelp("A document whose methods, models and other parts are merged in; may be repeated.", valueName: "file"))
   var merge: [String] = []
-  @Flag(help: "Take warnings for faults.") var failOnWarnings = false
+  @Flag(help: "Treat warnings as errors.") var failOnWarnings = false
   @Option(help: ArgumentHelp("A value for a placeholder or an intrinsic function; may be repeated.", valueName: "name=value"))
   var value: [NamedValue] = []
 
@@ -64,8 +65,8 @@ struct DocumentOptions: ParsableArguments {
 
 struct DescribeDefinition: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "describe", abstract: "Print what a document defines, in the words of AWS's control plane.",
-    discussion: "Faults are printed with their places; exit code 1. What the document wants protected does not matter here.")
+    commandName: "describe", abstract: "Print the API that a document defines, in the format of AWS's management API.",
+    discussion: "Errors are printed with their locations; exit code 1. Authorization requirements do not prevent the description.")
   @OptionGroup var document: DocumentOptions
   @Option(help: "The API's identifier.") var id = "0000000000"
   @Flag(help: "Print JSON instead of a list of operations.") var json = false
@@ -77,14 +78,14 @@ struct DescribeDefinition: ParsableCommand {
 
 struct ExportDefinition: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "export", abstract: "Print a document anew, as AWS exports an API.",
-    discussion: "An export with the extensions `apigateway` is imported as the definition that it was made of.")
+    commandName: "export", abstract: "Print a document in the form in which AWS exports an API.",
+    discussion: "Importing an export made with `--extensions apigateway` reproduces the original definition.")
   @OptionGroup var document: DocumentOptions
-  @Option(help: "oas30, or of a REST API swagger.") var format = "oas30"
-  @Option(help: "Which extensions to write: integrations, authorizers, apigateway (all), several with commas; none by default.")
+  @Option(help: "oas30, or swagger (REST APIs only).") var format = "oas30"
+  @Option(help: "Comma-separated extensions to include: integrations, authorizers, apigateway (all). None by default.")
   var extensions = ""
   @Option(help: "The host at which the stage is served.") var host: String?
-  @Option(help: "The stage.") var stage = "prod"
+  @Option(help: "The stage name.") var stage = "prod"
 
   func run() throws {
     throw ExitCode(DefinitionCommands.export(document.reading, format: format, extensions: extensions, host: host, stage: stage))
@@ -93,24 +94,25 @@ struct ExportDefinition: ParsableCommand {
 
 struct TemplateCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "template", abstract: "Try mapping templates.", subcommands: [RenderTemplate.self])
+    commandName: "template", abstract: "Test mapping templates.", subcommands: [RenderTemplate.self])
 }
 
 struct RenderTemplate: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "render", abstract: "Print what a mapping template makes of a body and parameters.",
+    commandName: "render", abstract: "Render a mapping template with a body and parameters.",
     discussion: """
       For example: echo '{"pets": 3}' | tidegate template render summary.vm --body - --path id=7
-      What the template overrides is printed behind the text, on standard error. Faults have line and column; exit code 1.
+      Overrides that the template sets are printed after the output, on standard error. Errors have a line and column; exit code 1.
       """)
-  @Argument(help: ArgumentHelp("The template; - for standard input.", valueName: "file")) var file: String
-  @Option(help: ArgumentHelp("The body; - for standard input.", valueName: "file")) var body: String?
-  @Option(help: ArgumentHelp("A header field; may be repeated, like the others.", valueName: "name=value")) var header: [String] = []
+  @Argument(help: ArgumentHelp("The template file, or - for standard input.", valueName: "file")) var file: String
+  @Option(help: ArgumentHelp("A file with the body, or - for standard input.", valueName: "file")) var body: String?
+  @Option(help: ArgumentHelp("A request header. All name=value options may be repeated.", valueName: "name=value")) var header: [String] =
+    []
   @Option(help: ArgumentHelp("A query parameter.", valueName: "name=value")) var query: [String] = []
   @Option(help: ArgumentHelp("A path parameter.", valueName: "name=value")) var path: [String] = []
   @Option(help: ArgumentHelp("A value of $context.", valueName: "name=value")) var context: [String] = []
   @Option(help: ArgumentHelp("A stage variable.", valueName: "name=value")) var variable: [String] = []
-  @Option(help: "apigateway, or velocity for the rules of Apache Velocity itself.") var dialect = "apigateway"
+  @Option(help: "apigateway, or velocity for standard Apache Velocity behavior.") var dialect = "apigateway"
 
   func run() throws {
     throw ExitCode(

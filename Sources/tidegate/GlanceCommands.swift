@@ -4,8 +4,8 @@ import Node
 
 struct Status: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Print how the cluster is: nodes, endpoints, and the busiest routes of the last five minutes.",
-    discussion: "Asks the admin address that the file names, for all nodes. Exit code 0: every node and every endpoint is well.")
+    abstract: "Print the cluster's status: nodes, endpoints, and the busiest routes of the last five minutes.",
+    discussion: "Connects to the admin address in the configuration file. Exit code 0: all nodes and endpoints are healthy.")
   @OptionGroup var options: ConfigurationOption
 
   func run() throws { throw ExitCode(NodeCommands.status(configuration: options.file)) }
@@ -13,15 +13,15 @@ struct Status: ParsableCommand {
 
 struct Top: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Show what `status` prints, anew every second, until Ctrl-C.",
-    discussion: "Colours appear on a terminal only, and not where NO_COLOR is set.")
+    abstract: "Show the output of `status`, refreshed every second, until Ctrl-C.",
+    discussion: "Uses color only on a terminal, and only if NO_COLOR is not set.")
   @OptionGroup var options: ConfigurationOption
-  @Option(name: .shortAndLong, help: ArgumentHelp("Between two looks.", valueName: "seconds")) var interval = 1.0
-  @Option(name: [.customShort("n"), .customLong("count")], help: "End after so many looks.") var count: Int?
+  @Option(name: .shortAndLong, help: ArgumentHelp("The time between refreshes.", valueName: "seconds")) var interval = 1.0
+  @Option(name: [.customShort("n"), .customLong("count")], help: "Exit after this many refreshes.") var count: Int?
 
   func validate() throws {
-    if !(0.1...3600).contains(interval) { throw ValidationError("--interval is 0.1 to 3600 seconds") }
-    if let count, count < 1 { throw ValidationError("--count is at least 1") }
+    if !(0.1...3600).contains(interval) { throw ValidationError("--interval must be between 0.1 and 3600 seconds") }
+    if let count, count < 1 { throw ValidationError("--count must be at least 1") }
   }
 
   func run() throws { throw ExitCode(NodeCommands.top(configuration: options.file, seconds: interval, count: count)) }
@@ -29,9 +29,10 @@ struct Top: ParsableCommand {
 
 struct Stats: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Print a running node's figures, or those of all nodes.", discussion: "Asks the admin address that the file names.")
+    abstract: "Print the statistics of a running node, or of all nodes.",
+    discussion: "Connects to the admin address in the configuration file.")
   @OptionGroup var options: ConfigurationOption
-  @Flag(help: "Of every node, by its name.") var cluster = false
+  @Flag(help: "Print the statistics of every node, by name.") var cluster = false
   @Flag(help: "Print JSON.") var json = false
 
   func run() throws { throw ExitCode(NodeCommands.stats(configuration: options.file, cluster: cluster, json: json)) }
