@@ -19,20 +19,20 @@ public enum ConfigurationReference {
   private static let preface = """
     # Configuration
 
-    <!-- Made from Sources/Node/Configuration/ConfigurationTable*.swift: a test of NodeTests compares it, and writes it anew when
+    <!-- Generated from Sources/Node/Configuration/ConfigurationTable*.swift: a test in NodeTests compares it, and rewrites it when
     TIDEGATE_WRITE_REFERENCE is set. -->
 
-    One YAML file configures one node: `tidegate run --config FILE`. `tidegate validate --config FILE` checks it as a start or a
-    reload does and prints every fault at once, with line, column, place and reason. Editors read
+    One YAML file configures one node: `tidegate run --config FILE`. `tidegate validate --config FILE` runs the same checks as
+    startup and reload, and prints every error with its line, column, key path and reason. Editors can use
     [configuration.schema.json](configuration.schema.json).
 
     - **Durations** have a unit: `500us`, `500ms`, `2s`, `1m`, `1h`, `1d`. A plain `0` needs none.
     - **Sizes** are bytes, or have a unit of 1000 (`KB`, `MB`, `GB`, `TB`) or of 1024 (`KiB`, `MiB`, `GiB`, `TiB`).
-    - **Addresses** are `host:port`; an IPv6 address stands in brackets, `[::1]:8080`.
+    - **Addresses** are `host:port`; an IPv6 address goes in brackets, `[::1]:8080`.
     - **Paths** of files are relative to the folder of the configuration file.
-    - **Environment variables**: `${NAME}` in a value is replaced by the variable, which must be set; `${NAME:-text}` takes `text` when
+    - **Environment variables**: `${NAME}` in a value is replaced by the variable, which must be set; `${NAME:-text}` uses `text` when
       it is unset or empty; `$$` is a dollar sign. Keys are never replaced, and a variable cannot add structure.
-    - **Unknown and repeated keys** are faults. Anchors, aliases, merge keys (`<<`) and the core tags work.
+    - **Unknown and repeated keys** are errors. Anchors, aliases, merge keys (`<<`) and the core tags work.
     - **Flags** are `true` or `false`; `yes`, `no`, `on` and `off` work too.
     - A file has at most 4 MiB, 64 levels and 200,000 values after its aliases are expanded.
 
@@ -86,7 +86,7 @@ public enum ConfigurationReference {
   private static func fallback(_ key: KeyEntry) -> String {
     if key.required { return "required" }
     guard let fallback = key.fallback else { return "none" }
-    if case .section = key.shape { return "its defaults" }
+    if case .section = key.shape { return "section defaults" }
     return "`\(fallback)`"
   }
 
@@ -121,8 +121,8 @@ extension TextForm {
     case .hostName: "host name"
     case .authority: "host, or `host:port`"
     case .urlPath: "URL path"
-    case .fieldName: "field name"
-    case .fieldValue: "field value"
+    case .fieldName: "header name"
+    case .fieldValue: "header value"
     case .retryCondition: "condition"
     case .status: "status or class"
     case .routeKey: "route key"

@@ -6,84 +6,92 @@ extension ConfigurationTable {
     keys: [
       .init(
         "variables", .map(keys: .nonEmpty, .text(.any)), "{}",
-        "Stage variables, which mappings, templates and URIs of integrations may use."),
-      .optional("canary", .section(canary), "A share of the requests that another document or other variables answer."),
+        "Stage variables, for use in mappings, templates and integration URIs."),
+      .optional("canary", .section(canary), "Serve a share of the requests with another document or other variables."),
       .optional(
         "throttle", .some(throttle, atMost: throttlesMax),
-        "Limits on the stage's requests, those of operations with limits of their own aside; instead of what the API says."),
-      .optional("cache", .section(stageCache), "Keep backends' responses to GET, as AWS's stage cache does; `{}` for five minutes."),
-      .init("methods", .map(keys: .routeKey, .section(method)), "{}", "Settings of single operations: `GET /pets/{id}`."),
-      .init("remap_headers", .flag, "true", "Give header fields that AWS renames their `x-amzn-Remapped-` names."),
+        "Rate limits for the stage, except operations that have their own. Overrides the API's setting."),
+      .optional("cache", .section(stageCache), "Cache backend responses to GET, like AWS's stage cache. `{}` caches for five minutes."),
+      .init(
+        "methods", .map(keys: .routeKey, .section(method)), "{}", "Settings for individual operations, by key such as `GET /pets/{id}`."),
+      .init("remap_headers", .flag, "true", "Rename the headers that AWS renames, with the prefix `x-amzn-Remapped-`."),
       .optional(
         "access_log", .text(.logFormat),
-        "How its requests stand in the access log (`log.access`): text with `$context` variables, or AWS's `json`, `clf`, `xml` or `csv`."),
+        "The stage's format in the access log (`log.access`): text with `$context` variables, or AWS's `json`, `clf`, `xml` or `csv`."),
       .init(
         "execution_log", .choice(["off", "error", "info"]), "off",
-        "Write to `log.execution` how requests are carried out, as AWS's execution logs say it: all, or those that end in an error of the "
-          + "gateway's own."),
-      .optional("detailed_metrics", .flag, "Count its requests by operation too, instead of what `metrics.by_route` says."),
-      .init("data_trace", .flag, "false", "Execution logs also say what requests and responses hold; secrets in header fields are masked."),
+        "Write AWS-style execution logs to `log.execution`: `info` for all requests, `error` for those that end in a gateway error."),
+      .optional("detailed_metrics", .flag, "Also record metrics per operation. Overrides `metrics.by_route`."),
+      .init("data_trace", .flag, "false", "Include request and response contents in execution logs. Secrets in headers are masked."),
     ])
 
   static let method = SectionTable(
     name: "methods", doc: "An operation of a stage.",
     keys: [
-      .optional("throttle", .some(throttle, atMost: throttlesMax), "Limits on its requests, instead of what the stage says."),
-      .init("cost", .integer(1...1_000_000), "1", "What a request counts for in limits."),
-      .optional("cache", .section(stageCache), "What is kept of its responses, instead of what the stage says."),
-      .optional("http_cache", .section(routeCache), "Caching by the rules of HTTP, instead of what the API's and the stage's `cache` say."),
-      .optional("api_key_required", .flag, "Whether it asks for an API key, instead of what the API says; the document's own wish holds."),
-      .init("priority", .choice(["low", "normal", "high"]), "normal", "Who goes first where an upstream with `adaptive` limits is full."),
-      .optional("detailed_metrics", .flag, "Count its requests by themselves too, instead of what the stage says."),
-      .optional("execution_log", .choice(["off", "error", "info"]), "What `log.execution` gets of it, instead of what the stage says."),
-      .optional("data_trace", .flag, "Whether that includes what requests and responses hold, instead of what the stage says."),
+      .optional("throttle", .some(throttle, atMost: throttlesMax), "Rate limits for this operation. Overrides the stage's setting."),
+      .init("cost", .integer(1...1_000_000), "1", "How many units one request uses of rate limits and quotas."),
+      .optional("cache", .section(stageCache), "Stage cache settings for this operation. Overrides the stage's setting."),
+      .optional("http_cache", .section(routeCache), "Cache by HTTP rules (RFC 9111). Overrides the `cache` of the API and the stage."),
+      .optional(
+        "api_key_required", .flag, "Require an API key. Overrides the API's setting, but a requirement in the document always applies."),
+      .init(
+        "priority", .choice(["low", "normal", "high"]), "normal",
+        "Priority of these requests when an upstream with `adaptive` limits is at capacity."),
+      .optional("detailed_metrics", .flag, "Also record separate metrics for this operation. Overrides the stage's setting."),
+      .optional(
+        "execution_log", .choice(["off", "error", "info"]), "Execution log level for this operation. Overrides the stage's setting."),
+      .optional("data_trace", .flag, "Include request and response contents in execution logs. Overrides the stage's setting."),
     ])
 
   static let stageCache = SectionTable(
     name: "cache of a stage",
-    doc: "What is kept of backends' responses to GET. Requests share a response that agree in the document's `cacheKeyParameters`.",
+    doc: "Caching of backend responses to GET. Requests with the same values for the document's `cacheKeyParameters` share an entry.",
     keys: [
-      .init("enabled", .flag, "true", "`false` keeps nothing."),
-      .init("ttl", .duration(zero: "nothing is kept"), "300s", "How long, whatever the response says."),
-      .init("error_ttl", .duration(zero: "none is kept"), "0", "The same for statuses from 400 on."),
-      .init("status_ttl", .map(keys: .status, .duration(zero: "none is kept")), "{}", "The same by status, `404` or `3xx`, before both."),
+      .init("enabled", .flag, "true", "`false` turns the stage cache off."),
+      .init("ttl", .duration(zero: "not cached"), "300s", "How long a response is cached, regardless of its headers."),
+      .init("error_ttl", .duration(zero: "not cached"), "0", "TTL of responses with status 400 or higher."),
+      .init(
+        "status_ttl", .map(keys: .status, .duration(zero: "not cached")), "{}",
+        "TTL by status (`404`) or class (`3xx`). Overrides `ttl` and `error_ttl`."),
       .init(
         "invalidation", .choice(["allow", "fail", "warn", "ignore"]), "warn",
-        "What `Cache-Control: max-age=0` of a client does: `allow` fetches anew and keeps that, `fail` is answered with 403, `warn` with "
-          + "what is kept and a `Warning`, `ignore` with what is kept."),
+        "How to handle a client's `Cache-Control: max-age=0`: `allow` refreshes the entry, `fail` returns 403, `warn` returns the "
+          + "cached response with a `Warning` header, and `ignore` returns the cached response."),
     ])
 
   static let canary = SectionTable(
-    name: "canary", doc: "A share of a stage's requests.",
+    name: "canary", doc: "A canary release that receives a share of a stage's requests.",
     keys: [
-      .required("percent", .number(0...100), "Of the stage's requests."),
-      .optional("openapi", .text(.path), "The document that answers them; the stage's own by default."),
-      .init("variables", .map(keys: .nonEmpty, .text(.any)), "{}", "In the place of the stage's variables, or beside them."),
+      .required("percent", .number(0...100), "Percentage of the stage's requests that go to the canary."),
+      .optional("openapi", .text(.path), "The canary's OpenAPI document. By default, the stage's own."),
+      .init("variables", .map(keys: .nonEmpty, .text(.any)), "{}", "Stage variables that the canary overrides or adds."),
       .optional(
         "sticky", .text(.fieldName),
-        "A header field by whose value a client stays with its choice, the same on every node. By default each request is drawn anew."),
+        "A header whose value pins a client to the canary or the stage, on every node. By default each request is assigned at random."),
     ])
 
   static let domain = SectionTable(
-    name: "domains[]", doc: "A domain for stages of OpenAPI documents.",
+    name: "domains[]", doc: "A custom domain for stages of OpenAPI documents.",
     keys: [
-      .required("name", .text(.hostPattern), "Host, or `*.example.com`."),
+      .required("name", .text(.hostPattern), "A host name, or a wildcard such as `*.example.com`."),
       .required(
         "mappings", .map(keys: .any, .text(.nonEmpty)),
-        "First parts of paths, empty or `(none)` for all others, and what they lead to: `API/stage`, or `API` where a stage follows."
+        "Maps base paths to `API/stage`, or to `API` if the stage follows in the path. An empty key or `(none)` matches all other paths."
       ),
     ])
 
   static let executeAPI = SectionTable(
-    name: "execute_api", doc: "What OpenAPI documents have in common.",
+    name: "execute_api", doc: "Settings shared by all APIs that are defined by OpenAPI documents.",
     keys: [
       .init(
         "suffix", .text(.hostName), "execute-api.localhost",
-        "Every API of a document is served at the host `ID.SUFFIX`, its stage in the path."
+        "Each API is served at the host `ID.SUFFIX`, with the stage in the path."
       ),
-      .init("payload", .size(zero: nil), "10MiB", "The most bytes of a request's body, as AWS has it; 413 beyond. At most 16MiB."),
-      .init("account", .text(.name), "\"000000000000\"", "What `$context.accountId` says."),
+      .init("payload", .size(zero: nil), "10MiB", "Maximum request body size, as at AWS; larger bodies get 413. At most 16MiB."),
+      .init("account", .text(.name), "\"000000000000\"", "The value of `$context.accountId`."),
       .init("region", .text(.name), "us-east-1", "The region that templates, placeholders and local functions see."),
-      .init("adaptive", .flag, "false", "Backends that documents name by their address shed load as upstreams with `limits.adaptive` do."),
+      .init(
+        "adaptive", .flag, "false",
+        "Apply adaptive load shedding (an upstream's `limits.adaptive`) to backends that documents specify by address."),
     ])
 }

@@ -3,39 +3,42 @@
 extension ConfigurationTable {
   static let apiKey = SectionTable(
     name: "api_keys",
-    doc: "A key that clients send in `x-api-key`: exactly one of `value` and `sha256` says which (docs/guides/api-keys.md).",
+    doc: "An API key, which clients send in `x-api-key`. Set exactly one of `value` and `sha256` (docs/guides/api-keys.md).",
     keys: [
-      .optional("value", .text(.apiKey), secret: true, "The key: 20 to 128 visible ASCII characters; best given as `${NAME}`."),
-      .optional("sha256", .text(.sha256), "Its SHA-256 instead, 64 hexadecimal digits: `printf %s KEY | sha256sum`."),
-      .init("enabled", .flag, "true", "`false` refuses it; what it has used is kept."),
+      .optional("value", .text(.apiKey), secret: true, "The key: 20 to 128 visible ASCII characters. Pass it as `${NAME}`."),
+      .optional("sha256", .text(.sha256), "The key's SHA-256 digest, 64 hexadecimal digits: `printf %s KEY | sha256sum`."),
+      .init("enabled", .flag, "true", "`false` rejects the key. Its recorded usage is retained."),
       .init(
-        "plans", .list(.text(.name), atLeast: 0), "[]", "Usage plans that it belongs to. Without one that covers an API it opens nothing."),
+        "plans", .list(.text(.name), atLeast: 0), "[]", "The key's usage plans. It grants access only to APIs that one of them covers."),
     ])
 
   static let usagePlan = SectionTable(
-    name: "usage_plans", doc: "What the API keys of a plan may ask for, each for itself.",
+    name: "usage_plans", doc: "A usage plan. Its limits and quota apply to each API key separately.",
     keys: [
-      .required("apis", .list(.text(.nonEmpty), atLeast: 1), "APIs by name, or single stages of documents: `Petstore/prod`."),
-      .optional("throttle", .some(throttle, atMost: throttlesMax), "Limits on a key's requests, asked before those of routes and APIs."),
+      .required(
+        "apis", .list(.text(.nonEmpty), atLeast: 1), "The APIs that the plan covers, by name, or individual stages such as `Petstore/prod`."
+      ),
+      .optional("throttle", .some(throttle, atMost: throttlesMax), "Rate limits per key, checked before those of routes and APIs."),
       .init(
-        "methods", .map(keys: .routeKey, .section(planMethod)), "{}", "More limits on a key's requests to one route: `GET /pets/{id}`."),
-      .optional("quota", .section(quota), "How much a key may ask for in a day, a week or a month."),
+        "methods", .map(keys: .routeKey, .section(planMethod)), "{}",
+        "Additional rate limits per key for individual routes, such as `GET /pets/{id}`."),
+      .optional("quota", .section(quota), "The number of requests allowed per key in a day, week or month."),
     ])
 
   static let planMethod = SectionTable(
-    name: "methods of a usage plan", doc: "A route, as a usage plan limits it.",
+    name: "methods of a usage plan", doc: "A usage plan's settings for one route.",
     keys: [
       KeyEntry(
         "throttle", .some(throttle, atMost: throttlesMax), required: true,
-        "Limits on a key's requests to it, asked before those of the plan.")
+        "Rate limits per key for this route, checked before those of the plan.")
     ])
 
   static let quota = SectionTable(
-    name: "quota", doc: "How much a key may ask for. What it has used outlives restarts and is counted over all nodes.",
+    name: "quota", doc: "A quota per API key. Usage is counted across all nodes and survives restarts.",
     keys: [
-      .required("limit", .integer(1...4_000_000_000), "Requests, or what they count for (`cost`)."),
-      .required("period", .choice(["day", "week", "month"]), "When it begins anew, at midnight UTC."),
+      .required("limit", .integer(1...4_000_000_000), "Requests allowed per period, each weighted by its `cost`."),
+      .required("period", .choice(["day", "week", "month"]), "How often the quota resets, at midnight UTC."),
       .init(
-        "offset", .integer(0...27), "0", "Days by which a week begins later than on Sunday, and a month later than on its first."),
+        "offset", .integer(0...27), "0", "Shifts the start of the period by this many days from Sunday (week) or from the first (month)."),
     ])
 }

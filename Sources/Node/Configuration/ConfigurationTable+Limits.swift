@@ -2,37 +2,42 @@
 
 extension ConfigurationTable {
   static let limits = SectionTable(
-    name: "limits", doc: "What one client may cost.",
+    name: "limits", doc: "Size limits and timeouts for client requests and connections.",
     keys: [
-      .init("target", .size(zero: nil), "10KiB", "Longest request target; beyond it 414."),
-      .init("header_bytes", .size(zero: nil), "64KiB", "All header fields of a request together, at most 256 KiB; beyond it 431."),
-      .init("header_count", .integer(1...256), "128", "Header fields of a request; beyond it 431."),
-      .init("body", .size(zero: "no limit, bodies are streamed"), "0", "Longest request body; beyond it 413."),
-      .init("head_timeout", .duration(zero: nil), "10s", "Time from the first byte of a request to the end of its header; beyond it 408."),
+      .init("target", .size(zero: nil), "10KiB", "Maximum length of the request target; longer ones get 414."),
+      .init(
+        "header_bytes", .size(zero: nil), "64KiB", "Maximum total size of a request's headers, at most 256 KiB; larger requests get 431."),
+      .init("header_count", .integer(1...256), "128", "Maximum number of request headers; requests with more get 431."),
+      .init("body", .size(zero: "no limit, bodies are streamed"), "0", "Maximum request body size; larger bodies get 413."),
+      .init(
+        "head_timeout", .duration(zero: nil), "10s",
+        "Maximum time from a request's first byte to the end of its headers; slower requests get 408."),
       .init(
         "body_timeout", .duration(zero: nil), "30s",
-        "Longest pause within a request body (408), and of a client that takes a response (the connection is closed)."),
+        "Maximum pause while a client sends a body (it gets 408) or reads a response (the connection is closed)."),
       .init(
         "half_close_timeout", .duration(zero: "no limit"), "2s",
-        "Longest pause in a response after an HTTP/1 client has closed its sending side; beyond it the request is cancelled."),
+        "Maximum pause in a response after an HTTP/1 client has closed its sending side. After that, the request is cancelled."),
       .init("idle_timeout", .duration(zero: nil), "75s", "How long a connection stays open between requests."),
       .init(
         "tunnel_timeout", .duration(zero: nil), "1h",
-        "How long an upgraded connection may be silent both ways, and a gRPC stream before its response begins."),
-      .init("connections", .integer(1...10_000_000), "65536", "Client connections per worker; beyond it new ones wait until one closes."),
-      .init("http2", .section(http2Limits), "{}", "Bounds for HTTP/2 connections."),
+        "Idle timeout of an upgraded connection (no data in either direction), and of a gRPC stream before its response starts."),
+      .init(
+        "connections", .integer(1...10_000_000), "65536",
+        "Maximum client connections per worker. Further connections wait until one closes."),
+      .init("http2", .section(http2Limits), "{}", "Limits for HTTP/2 connections."),
     ])
 
   static let http2Limits = SectionTable(
-    name: "limits.http2", doc: "Bounds for one HTTP/2 connection of a client.",
+    name: "limits.http2", doc: "Limits for each HTTP/2 client connection.",
     keys: [
-      .init("max_streams", .integer(1...10_000), "128", "Streams open at once (SETTINGS_MAX_CONCURRENT_STREAMS)."),
+      .init("max_streams", .integer(1...10_000), "128", "Maximum concurrent streams (SETTINGS_MAX_CONCURRENT_STREAMS)."),
       .init(
         "control_frames", .integer(10...1_000_000), "400",
-        "RST_STREAM, PING, SETTINGS, PRIORITY and empty frames in one second; beyond it GOAWAY (ENHANCE_YOUR_CALM). "
-          + "A PING, or a reset of an answered stream, does not count if it follows a response frame."),
+        "Maximum RST_STREAM, PING, SETTINGS, PRIORITY and empty frames per second; more cause GOAWAY (ENHANCE_YOUR_CALM). A PING, or "
+          + "a reset of a stream that has a response, does not count if it follows a response frame."),
       .init(
         "stream_buffer", .size(zero: nil), "128KiB",
-        "What waits on one stream for a slow reader before its source is paused; 16 KiB to 1 GiB."),
+        "Data buffered per stream for a slow reader before the sender is paused; 16 KiB to 1 GiB."),
     ])
 }

@@ -5,30 +5,34 @@ extension ConfigurationTable {
   static let throttlesMax = 4
 
   static let throttle = SectionTable(
-    name: "throttle", doc: "A limit on requests. All nodes of a cluster count together (docs/guides/rate-limits.md).",
+    name: "throttle", doc: "A rate or concurrency limit, counted across all nodes of the cluster (docs/guides/rate-limits.md).",
     keys: [
       .optional(
-        "rate", .text(.requestRate), "Requests in the long run: `1000` a second, `30/m` a minute, also `/h` and `/d`. This or `concurrent`."
+        "rate", .text(.requestRate),
+        "Sustained request rate: `1000` per second, `30/m` per minute, also `/h` and `/d`. Set this or `concurrent`."
       ),
-      .optional("concurrent", .integer(1...1_000_000_000), "Requests at once, instead of `rate`: each counts until it is answered."),
+      .optional(
+        "concurrent", .integer(1...1_000_000_000),
+        "Maximum concurrent requests, instead of `rate`. A request counts until it has its response."),
       .optional(
         "burst", .integer(1...1_000_000_000),
-        "The most at once: what the bucket holds. By default the rate's number: 1000 of `1000`, 30 of `30/m`."),
+        "Largest burst (the bucket size). Defaults to the number in `rate`: 1000 for `1000`, 30 for `30/m`."),
       .init(
         "algorithm", .choice(["token_bucket", "gcra", "sliding_window"]), "token_bucket",
-        "`token_bucket`, and `gcra`, which decides the same, let `burst` through at once and `rate` in the long run; `sliding_window` lets "
-          + "through what the rate says in any of its times, such as 30 in any minute."),
+        "`token_bucket` and `gcra` are equivalent: they allow `burst` requests at once and `rate` on average. `sliding_window` "
+          + "allows the rate's number in any window of its length, such as 30 in any minute."),
       .init(
         "by", .list(.text(.limitSubject), atLeast: 0), "[]",
-        "Whose requests are counted together: `client` (its address), `header:NAME`, `query:NAME`, `claim:NAME` (of a bearer JWT, "
-          + "not verified), `api_key`, or several. By default all are."
+        "Count separately for each value of `client` (IP address), `header:NAME`, `query:NAME`, `claim:NAME` (from a bearer JWT, not "
+          + "verified), `api_key`, or a combination. By default all requests share one counter."
       ),
-      .init("ipv4_prefix", .integer(8...32), "32", "Leading bits of an IPv4 address that make a client."),
-      .init("ipv6_prefix", .integer(16...128), "64", "Leading bits of an IPv6 address that make a client."),
-      .init("except", .list(.text(.network), atLeast: 0), "[]", "Networks whose requests are neither counted nor refused."),
+      .init("ipv4_prefix", .integer(8...32), "32", "IPv4 addresses that share a prefix of this length count as one client."),
+      .init("ipv6_prefix", .integer(16...128), "64", "IPv6 addresses that share a prefix of this length count as one client."),
+      .init("except", .list(.text(.network), atLeast: 0), "[]", "Networks whose requests are neither counted nor rejected."),
       .init(
-        "scope", .choice(["cluster", "node"]), "cluster", "`node` lets each node count for itself, so that the limit grows with them."),
-      .init("dry_run", .flag, "false", "Count what would be refused, and refuse nothing."),
-      .init("fields", .flag, "true", "Tell clients what is left, by the fields `RateLimit` and `RateLimit-Policy`."),
+        "scope", .choice(["cluster", "node"]), "cluster",
+        "With `node`, each node counts separately, so the total limit grows with the number of nodes."),
+      .init("dry_run", .flag, "false", "Count the requests that would be rejected, but allow them."),
+      .init("fields", .flag, "true", "Report the remaining allowance in the `RateLimit` and `RateLimit-Policy` response headers."),
     ])
 }

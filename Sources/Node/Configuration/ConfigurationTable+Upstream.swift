@@ -2,35 +2,38 @@
 
 extension ConfigurationTable {
   static let upstream = SectionTable(
-    name: "upstreams", doc: "A pool of servers that answer alike. Every worker keeps its own connections to it.",
+    name: "upstreams", doc: "A pool of interchangeable backend servers. Each worker has its own connections to it.",
     keys: [
       .required(
         "endpoints", .list(.either(.text(.endpoint), endpoint), atLeast: 1),
-        "Servers: `host:port`, `srv:_service._tcp.name`, or the long form. Names are resolved again when their TTL ends."),
+        "Servers: `host:port`, `srv:_service._tcp.name`, or the long form. Names are resolved again when their TTL expires."),
       .init(
         "dns_family", .choice(["auto", "ipv4", "ipv6"]), "auto",
         "Which addresses of a name are used. `auto` uses both families, except addresses to which this machine has no route."),
       .init(
         "protocol", .choice(["http1", "http2"]), "http1",
-        "Protocol spoken; `http2` without `tls` is spoken with prior knowledge. gRPC needs `http2`."),
-      .optional("tls", .section(upstreamTLS), "Speak TLS to the endpoints; `{}` for the defaults."),
+        "The protocol used with the endpoints. `http2` without `tls` uses prior knowledge (h2c). gRPC needs `http2`."),
+      .optional("tls", .section(upstreamTLS), "Connect to the endpoints with TLS; `{}` for the defaults."),
       .init(
         "balance", .either(.choice(balancePolicies), balance), "least_requests",
-        "How an endpoint is chosen: a policy, or the long form."),
-      .optional("health", .section(health), "Active health checks; without them only `ejection` watches."),
-      .init("ejection", .section(ejection), "{}", "Passive checks: endpoints whose answers fail are left alone for a while."),
+        "Load balancing: a policy name, or the long form."),
+      .optional("health", .section(health), "Active health checks. Without them, only `ejection` detects failing endpoints."),
+      .init(
+        "ejection", .section(ejection), "{}", "Passive health checks: endpoints whose requests fail leave the rotation for a while."),
       .init(
         "panic_threshold", .number(0...1), "0.5",
-        "When less than this share of the endpoints is healthy, health is ignored and all of them are used; 0 never."),
-      .init("limits", .section(upstreamLimits), "{}", "Circuit breaking: beyond these a request is answered 503 at once."),
-      .init("retries", .section(retries), "{}", "Second chances on another endpoint."),
-      .init("timeouts", .section(timeouts), "{}", "How long an upstream may take."),
+        "If less than this share of the endpoints is healthy, all of them are used regardless of health. 0 disables this."),
+      .init("limits", .section(upstreamLimits), "{}", "Circuit breaking: requests over these limits get 503 immediately."),
+      .init("retries", .section(retries), "{}", "Retries of failed requests on another endpoint."),
+      .init("timeouts", .section(timeouts), "{}", "Timeouts for requests to the upstream."),
       .init(
         "slow_start", .duration(zero: "full share at once"), "0",
-        "Time in which an endpoint that is new or healthy again grows to its full share."),
-      .init("keepalive", .section(keepalive), "{}", "Connections kept for later requests."),
-      .init("zone_aware", .flag, "true", "Prefer endpoints of the node's own zone, and spill over when they are too few."),
-      .init("host", .choice(["preserve", "endpoint"]), "preserve", "`Host` that an endpoint sees: the client's, or the endpoint's own."),
+        "Time over which a new or recovered endpoint ramps up to its full share of traffic."),
+      .init("keepalive", .section(keepalive), "{}", "Reuse of idle connections."),
+      .init("zone_aware", .flag, "true", "Prefer endpoints in the node's own zone, and use other zones when there are too few."),
+      .init(
+        "host", .choice(["preserve", "endpoint"]), "preserve",
+        "The `Host` header sent to an endpoint: the client's (`preserve`) or the endpoint's own (`endpoint`)."),
     ])
 
   static let balancePolicies = ["round_robin", "least_requests", "peak_ewma", "hash"]
@@ -39,36 +42,39 @@ extension ConfigurationTable {
     name: "endpoints[]", doc: "One server, or the servers behind one name.",
     keys: [
       .required("address", .text(.endpoint), "`host:port`, or `srv:_service._tcp.name` for SRV records."),
-      .init("weight", .integer(1...10_000), "1", "Share of the traffic, relative to the other endpoints. SRV records bring their own."),
+      .init(
+        "weight", .integer(1...10_000), "1", "Share of the traffic, relative to the other endpoints. SRV records supply their own weight."),
       .init("zone", .text(.any), "\"\"", "Failure domain of the endpoint."),
       .init(
         "priority", .integer(0...7), "0",
-        "Endpoints of a higher number serve only when those of the lower ones are unhealthy. SRV records bring their own."),
+        "Endpoints with a higher number are used only when those with lower numbers are unhealthy. SRV records supply their own priority."),
     ])
 
   static let upstreamTLS = SectionTable(
-    name: "tls of an upstream", doc: "TLS towards an upstream.",
+    name: "tls of an upstream", doc: "TLS for connections to an upstream.",
     keys: [
       .init("verify", .flag, "true", "Verify the endpoint's certificate and its name."),
-      .optional("server_name", .text(.hostName), "Name asked for (SNI) and verified; without it the host of the endpoint's address."),
-      .optional("trust", .text(.certificate), "PEM file: the authorities to trust instead of the system's; they need not be roots."),
-      .optional("certificate", .text(.certificate), "PEM file: our client certificate, then its chain."),
-      .optional("key", .text(.privateKey), "PEM file: its private key."),
+      .optional("server_name", .text(.hostName), "The name to send (SNI) and verify. By default, the host in the endpoint's address."),
+      .optional("trust", .text(.certificate), "PEM file: CA certificates to trust instead of the system's. They need not be roots."),
+      .optional("certificate", .text(.certificate), "PEM file: the gateway's client certificate, then its chain."),
+      .optional("key", .text(.privateKey), "PEM file: the private key of the client certificate."),
     ])
 
   static let balance = SectionTable(
-    name: "balance", doc: "How an endpoint is chosen.",
+    name: "balance", doc: "Load balancing across the endpoints.",
     keys: [
       .required(
         "policy", .choice(balancePolicies),
-        "`round_robin` by weight; `least_requests` of two drawn at random; `peak_ewma` by latency; `hash` keeps a key on its endpoint."),
+        "`round_robin` rotates by weight, `least_requests` picks the less busy of two random endpoints, `peak_ewma` picks by "
+          + "latency, and `hash` sends the same key to the same endpoint."),
       .optional(
         "on", .choice(["header", "cookie", "path", "client"]),
-        "For `hash`: what the key is; `client` (the address) by default. Without a value a request is balanced at random."),
-      .optional("name", .text(.fieldName), "For `hash` on `header` or `cookie`: its name."),
+        "For `hash`: the source of the key, by default `client` (IP address). Requests without a value are balanced at random."),
+      .optional("name", .text(.fieldName), "For `hash` on `header` or `cookie`: the name of the header or cookie."),
       .optional(
         "load_bound", .number(1...100),
-        "For `hash`: an endpoint takes at most this many times the average load (1.25 by default), then the next one in rank does."),
+        "For `hash`: an endpoint's maximum load as a multiple of the average (default 1.25). The excess goes to the next endpoint in "
+          + "rank."),
     ])
 
   static let health = SectionTable(
@@ -76,88 +82,88 @@ extension ConfigurationTable {
     keys: [
       .init(
         "type", .choice(["http", "tcp", "grpc"]), "http",
-        "`http` asks for `path`, `tcp` connects, `grpc` calls `grpc.health.v1.Health/Check`."),
-      .optional("path", .text(.urlPath), "For `http`: what is asked for; `/` by default."),
-      .optional("service", .text(.nonEmpty), "For `grpc`: the service asked about; the server as a whole by default."),
+        "`http` requests `path`, `tcp` opens a connection, and `grpc` calls `grpc.health.v1.Health/Check`."),
+      .optional("path", .text(.urlPath), "For `http`: the path to request; `/` by default."),
+      .optional("service", .text(.nonEmpty), "For `grpc`: the service to check; the whole server by default."),
       .optional("host", .text(.authority), "For `http` and `grpc`: the `Host` sent; the endpoint's own by default."),
       .init("interval", .duration(zero: nil), "5s", "Time between two checks of an endpoint."),
-      .init("timeout", .duration(zero: nil), "1s", "Longest time for one check."),
-      .init("jitter", .number(0...1), "0.1", "Share of the interval by which each check is moved at random."),
+      .init("timeout", .duration(zero: nil), "1s", "Timeout of one check."),
+      .init("jitter", .number(0...1), "0.1", "Random variation in the time of each check, as a share of `interval`."),
       .init(
         "healthy", .integer(1...100), "2",
-        "Checks in a row that make an endpoint healthy again. The first check of a new endpoint decides alone."),
-      .init("unhealthy", .integer(1...100), "3", "Failed checks in a row that make an endpoint unhealthy."),
-      .optional("expect", .section(expectation), "For `http`: what a healthy answer looks like."),
+        "Consecutive successful checks that make an endpoint healthy again. For a new endpoint, the first check decides."),
+      .init("unhealthy", .integer(1...100), "3", "Consecutive failed checks that make an endpoint unhealthy."),
+      .optional("expect", .section(expectation), "For `http`: the response that counts as healthy."),
     ])
 
   static let expectation = SectionTable(
-    name: "expect", doc: "What a healthy answer looks like.",
+    name: "expect", doc: "The response that counts as healthy.",
     keys: [
-      .init("status", .list(.text(.status), atLeast: 1), "[2xx]", "Statuses: `200`, or a class such as `2xx`."),
-      .optional("body", .text(.nonEmpty), "Text that the first 64 KiB of the body must hold."),
+      .init("status", .list(.text(.status), atLeast: 1), "[2xx]", "Accepted statuses: a code such as `200`, or a class such as `2xx`."),
+      .optional("body", .text(.nonEmpty), "Text that must appear in the first 64 KiB of the body."),
     ])
 
   static let ejection = SectionTable(
     name: "ejection",
     doc: "Passive health checks. A connect failure, a reset, a timeout and the statuses 502, 503 and 504 count as failures.",
     keys: [
-      .init("consecutive", .integer(0...10_000), "5", "Failures in a row that eject an endpoint; 0 never."),
-      .init("failure_ratio", .number(0...1), "0", "Share of failures within `interval` that ejects an endpoint; 0 never."),
-      .init("min_requests", .integer(1...1_000_000), "20", "Requests within `interval` below which `failure_ratio` does not count."),
-      .init("interval", .duration(zero: nil), "10s", "Window of `failure_ratio`."),
+      .init("consecutive", .integer(0...10_000), "5", "Consecutive failures that eject an endpoint. 0 disables this."),
+      .init("failure_ratio", .number(0...1), "0", "Share of failed requests within `interval` that ejects an endpoint. 0 disables this."),
+      .init("min_requests", .integer(1...1_000_000), "20", "Minimum number of requests within `interval` for `failure_ratio` to apply."),
+      .init("interval", .duration(zero: nil), "10s", "The time window for `failure_ratio`."),
       .init(
         "base_time", .duration(zero: nil), "30s",
-        "Length of an endpoint's first ejection; each further one in a row is longer by as much again."),
-      .init("max_time", .duration(zero: nil), "5m", "Length that no ejection exceeds."),
-      .init("max_share", .number(0...1), "0.5", "Largest share of the endpoints that is ejected at once, rounded down."),
+        "Duration of an endpoint's first ejection. Each consecutive ejection is longer by this amount."),
+      .init("max_time", .duration(zero: nil), "5m", "Maximum duration of an ejection."),
+      .init("max_share", .number(0...1), "0.5", "Maximum share of the endpoints that can be ejected at once, rounded down."),
     ])
 
   static let upstreamLimits = SectionTable(
-    name: "limits of an upstream", doc: "Circuit breaking, for the node: shared out among its workers.",
+    name: "limits of an upstream", doc: "Circuit breaking. The limits apply per node and are divided among its workers.",
     keys: [
-      .init("connections", .integer(1...1_000_000), "4096", "Connections to all endpoints together."),
-      .init("pending", .integer(0...1_000_000), "4096", "Requests that wait for a connection."),
-      .init("requests", .integer(1...1_000_000), "16384", "Requests under way at once, waiting ones included."),
+      .init("connections", .integer(1...1_000_000), "4096", "Maximum connections to all endpoints combined."),
+      .init("pending", .integer(0...1_000_000), "4096", "Maximum requests waiting for a connection."),
+      .init("requests", .integer(1...1_000_000), "16384", "Maximum requests in flight, including those that are waiting."),
       .init(
         "adaptive", .flag, "false",
-        "Find out by the time that answers take how much the upstream can do at once, and refuse the rest early (503)."),
+        "Estimate the upstream's capacity from its latency, and reject excess requests early with 503."),
     ])
 
   static let retries = SectionTable(
     name: "retries",
-    doc: "Second chances. A request is never sent again once more than 64 KiB of its body, or the response head, has been passed on.",
+    doc: "Retries. A request is not retried once more than 64 KiB of its body, or the response headers, have been forwarded.",
     keys: [
       .init(
         "on", .list(.text(.retryCondition), atLeast: 0), "[connect_failure, reset, refused_stream]",
-        "What is tried again: `connect_failure`, `reset` (closed before the response head), `timeout` (no response head in time), "
-          + "`refused_stream`, `gateway_error` (502, 503, 504), a status of 400 to 599 such as `503`, or a class such as `5xx`."),
-      .init("attempts", .integer(1...10), "3", "Most tries of one request, the first one included; 1 never retries."),
-      .init("budget", .section(retryBudget), "{}", "Bound on all retries together, so that they cannot bury a failing upstream."),
+        "Conditions to retry: `connect_failure`, `reset` (closed before the response headers), `timeout` (no response headers in "
+          + "time), `refused_stream`, `gateway_error` (502, 503, 504), a status from 400 to 599 such as `503`, or a class such as `5xx`."),
+      .init("attempts", .integer(1...10), "3", "Maximum attempts per request, including the first. 1 disables retries."),
+      .init("budget", .section(retryBudget), "{}", "A limit on total retries, so that they cannot overload a failing upstream."),
       .init(
         "unsafe_methods", .flag, "false",
-        "Also retry methods that are not idempotent (RFC 9110 §9.2.2), such as POST, once they may have reached the upstream."),
+        "Also retry non-idempotent methods (RFC 9110 §9.2.2), such as POST, even if the request may have reached the upstream."),
     ])
 
   static let retryBudget = SectionTable(
-    name: "budget", doc: "Bound on retries, per worker.",
+    name: "budget", doc: "The retry budget, per worker.",
     keys: [
-      .init("ratio", .number(0...1), "0.2", "Retries per request, on average over ten seconds."),
-      .init("min_per_second", .integer(0...100_000), "10", "Retries a second that are always allowed."),
+      .init("ratio", .number(0...1), "0.2", "Maximum ratio of retries to requests, averaged over ten seconds."),
+      .init("min_per_second", .integer(0...100_000), "10", "Retries per second that are always allowed."),
     ])
 
   static let timeouts = SectionTable(
-    name: "timeouts", doc: "How long an upstream may take; beyond it the client gets 504.",
+    name: "timeouts", doc: "Timeouts for requests to the upstream. When one expires, the client gets 504.",
     keys: [
-      .init("connect", .duration(zero: nil), "2s", "TCP connection and TLS handshake."),
-      .init("first_byte", .duration(zero: "no limit"), "30s", "From the request sent to the response head."),
-      .init("idle", .duration(zero: "no limit"), "60s", "Longest pause within a response."),
-      .init("request", .duration(zero: "no limit"), "0", "The whole request, all tries together."),
+      .init("connect", .duration(zero: nil), "2s", "Time for the TCP connection and the TLS handshake."),
+      .init("first_byte", .duration(zero: "no limit"), "30s", "Time from sending the request to receiving the response headers."),
+      .init("idle", .duration(zero: "no limit"), "60s", "Maximum pause within a response."),
+      .init("request", .duration(zero: "no limit"), "0", "Total time for the request, including all attempts."),
     ])
 
   static let keepalive = SectionTable(
-    name: "keepalive", doc: "Connections kept for later requests, per worker.",
+    name: "keepalive", doc: "The pool of idle connections, per worker.",
     keys: [
-      .init("connections", .integer(0...100_000), "64", "Most idle connections to one endpoint; 0 keeps none."),
+      .init("connections", .integer(0...100_000), "64", "Maximum idle connections per endpoint. 0 disables reuse."),
       .init(
         "idle", .duration(zero: nil), "50s",
         "How long an idle connection is kept. A shorter `Keep-Alive: timeout=` from the upstream takes precedence."),
