@@ -28,34 +28,34 @@ public struct CacheMetrics: Sendable {
   public init(_ registry: MetricRegistry) {
     func counter(_ result: String) -> CounterHandle {
       let name = "tidegate_cache_requests_total"
-      let help = "Requests of routes with a cache, by what it did: hit, or why it asked the origin (RFC 9211)."
+      let help = "Requests to cached routes, by result: a hit, or the reason for going to the origin (RFC 9211)."
       do { return try registry.counter(name, help: help, labels: MetricLabels([(name: "result", value: result)])) } catch {
         preconditionFailure("\(name): \(error)")
       }
     }
     peers = ["answered", "failed"].map { result in
       let name = "tidegate_cache_peer_requests_total"
-      let help = "Requests handed to the node that owns their key, by whether it answered."
+      let help = "Requests forwarded to the node that owns their cache key, by whether it responded."
       do { return try registry.counter(name, help: help, labels: MetricLabels([(name: "result", value: result)])) } catch {
         preconditionFailure("\(name): \(error)")
       }
     }
     copies = CopyEvent.allCases.map { event in
       let name = "tidegate_cache_copies_total"
-      let help = "What other nodes were told of to keep copies or to drop them, by whether they did; shed: not told, too much waited."
+      let help = "Requests to other nodes to store or drop a replica, by result; shed: not sent because the queue was full."
       do { return try registry.counter(name, help: help, labels: MetricLabels([(name: "result", value: "\(event)")])) } catch {
         preconditionFailure("\(name): \(error)")
       }
     }
     questions = ["answered", "refused", "aborted"].map { result in
       let name = "tidegate_cache_peer_questions_total"
-      let help = "Questions of other nodes, by what became of them: refused are those that another node has to answer."
+      let help = "Cache requests from other nodes, by result; refused: another node is responsible for the key."
       do { return try registry.counter(name, help: help, labels: MetricLabels([(name: "result", value: result)])) } catch {
         preconditionFailure("\(name): \(error)")
       }
     }
     let name = "tidegate_cache_disk_hits_total"
-    do { diskHits = try registry.counter(name, help: "Hits that were answered from the disk tier; all others were in RAM.") } catch {
+    do { diskHits = try registry.counter(name, help: "Cache hits served from disk. All other hits came from RAM.") } catch {
       preconditionFailure("\(name): \(error)")
     }
     hits = counter("hit")

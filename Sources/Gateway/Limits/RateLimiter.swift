@@ -100,7 +100,7 @@ struct LimitMetrics: Sendable {
     func counter(_ result: String) -> CounterHandle {
       let name = "tidegate_limited_requests_total"
       let help =
-        "Requests of routes with limits or API keys, by what was said; dry_run: would have been refused; asked: another node decided."
+        "Requests subject to limits or API keys, by result; dry_run: would have been rejected; asked: another node decided."
       do { return try registry.counter(name, help: help, labels: MetricLabels([(name: "result", value: result)])) } catch {
         preconditionFailure("\(name): \(error)")
       }

@@ -43,17 +43,17 @@ public struct TrafficMeter: Sendable {
       try registry.histogram(name, help: help, labels: MetricLabels(labels), layout: TrafficMeter.latencyLayout, ladder: .latency)
     }
     // In a row, so that a request's counts lie side by side.
-    requests = try counter("tidegate_api_requests_total", "Requests, by API, stage and route; those of no route have an empty one.")
-    let errors = "Requests answered with an error, by API, stage and route."
+    requests = try counter("tidegate_api_requests_total", "Requests, by API, stage and route. The route is empty if none matched.")
+    let errors = "Requests with an error response, by API, stage and route."
     clientErrors = try counter("tidegate_api_errors_total", errors, (name: "class", value: "4xx"))
     serverErrors = try counter("tidegate_api_errors_total", errors, (name: "class", value: "5xx"))
-    let cached = "Requests that a cache answered, or could not, by API, stage and route."
+    let cached = "Cache hits and misses, by API, stage and route."
     cacheHits = try counter("tidegate_api_cached_total", cached, (name: "result", value: "hit"))
     cacheMisses = try counter("tidegate_api_cached_total", cached, (name: "result", value: "miss"))
     self.latency = try latency(
-      "tidegate_api_latency_seconds", "Time from a request's head to the end of its response, by API, stage and route.")
+      "tidegate_api_latency_seconds", "Time from the request headers to the end of the response, by API, stage and route.")
     integrationLatency = try latency(
-      "tidegate_api_integration_latency_seconds", "Time until a backend began to answer, by API, stage and route.")
+      "tidegate_api_integration_latency_seconds", "Time until the backend started its response, by API, stage and route.")
     bytes = try registry.histogram(
       "tidegate_api_processed_bytes", help: "Bytes of a request and its response, by API, stage and route.",
       labels: MetricLabels(labels), layout: TrafficMeter.bytesLayout, ladder: .bytes)

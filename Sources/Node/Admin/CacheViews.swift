@@ -95,24 +95,24 @@ enum CacheViews {
       MetricSeries(labels: ["effect": $0.0], value: .counter($0.1))
     }
     return DiskViews.families(report.disk) + [
-      gauge("tidegate_cache_memory_bytes", "Memory of the cache's RAM tier.", memory.bytes),
-      gauge("tidegate_cache_memory_entries", "Entries in the RAM tier.", memory.entries),
+      gauge("tidegate_cache_memory_bytes", "Memory used by the RAM cache.", memory.bytes),
+      gauge("tidegate_cache_memory_entries", "Entries in the RAM cache.", memory.entries),
       MetricFamily(
-        name: "tidegate_cache_evictions_total", help: "Entries that had to go for others, on trial or proved.", kind: .counter,
+        name: "tidegate_cache_evictions_total", help: "Cache entries evicted to free space, by eviction queue.", kind: .counter,
         series: evictions),
       MetricFamily(
-        name: "tidegate_cache_memory_refused_total", help: "Responses that the RAM tier did not take, by why.", kind: .counter,
+        name: "tidegate_cache_memory_refused_total", help: "Responses that the RAM cache did not store, by reason.", kind: .counter,
         series: [("too_large", memory.refusedTooLarge), ("no_room", memory.refusedNoRoom)].map {
           MetricSeries(labels: ["reason": $0.0], value: .counter($0.1))
         }),
-      gauge("tidegate_cache_fills", "Fetches under way that other requests may follow.", report.fills),
-      gauge("tidegate_cache_copies_waiting", "Offers of copies to other nodes that wait or are under way.", report.copiesWaiting),
+      gauge("tidegate_cache_fills", "Cache fills in flight that other requests can join.", report.fills),
+      gauge("tidegate_cache_copies_waiting", "Replica offers to other nodes that are queued or in flight.", report.copiesWaiting),
       counter("tidegate_cache_purges_total", "Purges that were applied to this node.", report.purges.purges),
-      gauge("tidegate_cache_purges_waiting", "Purges that wait for their sweep.", report.purges.waiting),
+      gauge("tidegate_cache_purges_waiting", "Purges waiting for their sweep of the cache.", report.purges.waiting),
       MetricFamily(
         name: "tidegate_cache_purged_entries_total", help: "Entries that purges removed or marked stale.", kind: .counter, series: purged),
       counter(
-        "tidegate_cache_stores_overtaken_total", "Responses that were not stored because a purge had overtaken them.",
+        "tidegate_cache_stores_overtaken_total", "Responses not cached because a purge superseded them.",
         report.purges.overtaken),
     ]
   }

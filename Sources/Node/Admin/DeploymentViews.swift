@@ -139,19 +139,19 @@ enum DeploymentViews {
     }
     return [
       counter(
-        "tidegate_deployments_applied_total", "Times that this node began to serve another revision of an API, or none.",
+        "tidegate_deployments_applied_total", "Times this node switched an API to another revision or withdrew it.",
         [(.none, view.counts.applied)]),
       counter(
         "tidegate_deployments_refused_total", "Revisions deployed elsewhere that this node could not serve.",
         [(.none, view.counts.refused)]),
       gauge(
-        "tidegate_deployments_behind", "APIs of which this node serves an older revision, because it cannot serve what was deployed.",
+        "tidegate_deployments_behind", "APIs left at an older revision because this node cannot serve the deployed one.",
         view.refused),
       counter(
-        "tidegate_deployment_fetches_total", "Revisions that other nodes were asked for.",
+        "tidegate_deployment_fetches_total", "Revisions requested from other nodes.",
         [(["result": "ok"], view.counts.fetched), (["result": "failed"], view.counts.fetchesFailed)]),
       gauge(
-        "tidegate_deployments_kept", "Whether what was deployed would survive a restart of this node.", view.fault == nil ? 1 : 0),
+        "tidegate_deployments_kept", "1 if deployments would survive a restart of this node, otherwise 0.", view.fault == nil ? 1 : 0),
     ]
   }
 }

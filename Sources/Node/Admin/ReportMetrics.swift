@@ -9,13 +9,14 @@ enum ReportMetrics {
       MetricFamily(name: name, help: help, kind: .gauge(.sum), series: [MetricSeries(labels: labels, value: .gauge(Int64(value)))])
     }
     return [
-      gauge("tidegate_build_info", "1; the labels say what runs.", 1, ["version": identity.version, "node": identity.name]),
-      gauge("tidegate_uptime_seconds", "Time since the serving process began.", Int(clamping: uptimeSeconds)),
-      gauge("tidegate_workers", "Workers that answered.", report.workers),
+      gauge(
+        "tidegate_build_info", "Always 1. The labels identify the running build.", 1, ["version": identity.version, "node": identity.name]),
+      gauge("tidegate_uptime_seconds", "Time since the serving process started.", Int(clamping: uptimeSeconds)),
+      gauge("tidegate_workers", "Workers that reported their metrics.", report.workers),
       gauge("tidegate_configuration_revision", "Revision of the configuration in effect.", Int(clamping: report.revision)),
-      gauge("tidegate_connections_open", "Downstream connections.", report.connections),
-      gauge("tidegate_requests_in_flight", "Requests under way.", report.exchanges),
-      gauge("tidegate_buffer_bytes", "Bytes that requests and connections hold in buffers.", report.bufferBytes),
+      gauge("tidegate_connections_open", "Open client connections.", report.connections),
+      gauge("tidegate_requests_in_flight", "Requests in flight.", report.exchanges),
+      gauge("tidegate_buffer_bytes", "Bytes buffered for requests and connections.", report.bufferBytes),
     ] + workers(report.loads) + endpoints(report.upstreams) + upstreams(report.upstreams)
   }
 
@@ -25,10 +26,10 @@ enum ReportMetrics {
       return MetricFamily(name: name, help: help, kind: kind, series: series)
     }
     return [
-      family("tidegate_worker_busy_seconds_total", "Time that the worker's thread has spent on a processor.", .counter) {
+      family("tidegate_worker_busy_seconds_total", "CPU time used by the worker's thread.", .counter) {
         .real(Double($0.busy) / 1e9)
       },
-      family("tidegate_worker_connections", "Downstream connections of the worker.", .gauge(.sum)) { .gauge(Int64($0.connections)) },
+      family("tidegate_worker_connections", "Open client connections of the worker.", .gauge(.sum)) { .gauge(Int64($0.connections)) },
     ]
   }
 
@@ -38,7 +39,7 @@ enum ReportMetrics {
       MetricSeries(
         labels: ["listener": listener, "subject": certificate.subject, "serial": certificate.serial], value: .gauge(certificate.notAfter))
     }
-    let help = "When a listener's certificate ends, in seconds since 1970."
+    let help = "Expiry time of a listener's certificate, in seconds since 1970."
     return [MetricFamily(name: "tidegate_certificate_not_after_seconds", help: help, kind: .gauge(.max), series: series)]
   }
 
@@ -46,13 +47,13 @@ enum ReportMetrics {
   static func behind(_ seconds: Int?) -> MetricFamily {
     MetricFamily(
       name: "tidegate_cloudwatch_behind_seconds",
-      help: "How much of the finished minutes CloudWatch does not have yet, where `metrics.cloudwatch` sends them.", kind: .gauge(.max),
+      help: "How far the export to CloudWatch (`metrics.cloudwatch`) lags behind the completed minutes.", kind: .gauge(.max),
       series: seconds.map { [MetricSeries(labels: .none, value: .gauge(Int64($0)))] } ?? [])
   }
 
   static func wrongSecrets(_ count: UInt64) -> MetricFamily {
     MetricFamily(
-      name: "tidegate_admin_wrong_secrets_total", help: "Requests to the admin listener with a token or password that is none of its own.",
+      name: "tidegate_admin_wrong_secrets_total", help: "Admin requests with a wrong token or password.",
       kind: .counter, series: [MetricSeries(labels: .none, value: .counter(count))])
   }
 
@@ -70,7 +71,7 @@ enum ReportMetrics {
     return [
       family("tidegate_endpoint_healthy", "1 while the endpoint may take traffic.", now) { .gauge($0.isHealthy ? 1 : 0) },
       family("tidegate_endpoint_ejected", "1 while the endpoint is ejected.", now) { .gauge($0.isEjected ? 1 : 0) },
-      family("tidegate_endpoint_requests_in_flight", "Requests under way at the endpoint.", now) { .gauge(Int64($0.active)) },
+      family("tidegate_endpoint_requests_in_flight", "Requests in flight to the endpoint.", now) { .gauge(Int64($0.active)) },
       family("tidegate_endpoint_connections", "Connections to the endpoint.", now) { .gauge(Int64($0.connections)) },
       family("tidegate_endpoint_requests_total", "Attempts sent to the endpoint.", .counter) { .counter($0.requests) },
       family("tidegate_endpoint_failures_total", "Attempts that failed at the endpoint.", .counter) { .counter($0.failures) },
@@ -89,7 +90,7 @@ enum ReportMetrics {
     }
     return [
       family("tidegate_upstream_requests_waiting", "Requests that wait for a connection.", .gauge(.sum)) { .gauge(Int64($0.pending)) },
-      family("tidegate_upstream_panic_picks_total", "Picks that ignored health because too few endpoints had it.", .counter) {
+      family("tidegate_upstream_panic_picks_total", "Endpoint choices that ignored health because too few were healthy.", .counter) {
         .counter($0.panicPicks)
       },
       MetricFamily(

@@ -32,7 +32,7 @@ struct AccessLogMetrics: Sendable {
   init(_ registry: MetricRegistry, _ kind: RequestLogKind = .access) {
     dropped = made { () throws(MetricError) in
       try registry.counter(
-        "tidegate_\(kind)_log_dropped_total", help: "Lines that the \(kind) log lost because what takes them did not keep up.")
+        "tidegate_\(kind)_log_dropped_total", help: "Lines dropped from the \(kind) log because its destination was too slow.")
     }
     errors = made { () throws(MetricError) in
       try registry.counter("tidegate_\(kind)_log_errors_total", help: "Failed attempts to write or open the \(kind) log.")

@@ -21,25 +21,25 @@ public struct TrafficMetrics: Sendable {
     var classes = InlineArray<6, CounterHandle>(repeating: .discard)
     for (i, name) in TrafficMetrics.classNames.enumerated() {
       classes[i + 1] = made { () throws(MetricError) in
-        try registry.counter("tidegate_responses_total", help: "Responses to requests, by class of status.", labels: ["class": name])
+        try registry.counter("tidegate_responses_total", help: "Responses, by status class.", labels: ["class": name])
       }
     }
     self.classes = classes
     duration = made { () throws(MetricError) in
       try registry.histogram(
-        TrafficMetrics.durationName, help: "Time from a request's head to the end of its response.", ladder: .latency)
+        TrafficMetrics.durationName, help: "Time from the request headers to the end of the response.", ladder: .latency)
     }
     upstreamFirstByte = made { () throws(MetricError) in
       try registry.histogram(
-        "tidegate_upstream_first_byte_seconds", help: "Time from a request's departure upstream to the response's first byte.",
+        "tidegate_upstream_first_byte_seconds", help: "Time from sending a request upstream to the first response byte.",
         ladder: .latency)
     }
     func counter(_ name: String, _ help: String) -> CounterHandle {
       made { () throws(MetricError) in try registry.counter(name, help: help) }
     }
-    bytesReceived = counter("tidegate_request_bytes_total", "Bytes of requests, heads and bodies.")
+    bytesReceived = counter("tidegate_request_bytes_total", "Request bytes, including headers and bodies.")
     bytesSent = counter("tidegate_response_bytes_total", "Bytes of response bodies.")
-    errors = counter("tidegate_request_errors_total", "Requests answered with a 5xx, or whose response the gateway had to break off.")
+    errors = counter("tidegate_request_errors_total", "Requests with a 5xx response, or whose response the gateway aborted.")
   }
 
   /// The counter of a class, 1 to 5.

@@ -10,7 +10,7 @@ struct LifecycleMetrics {
     func counter(_ name: String, _ help: String) -> CounterHandle {
       made { () throws(MetricError) in try registry.counter(name, help: help) }
     }
-    reloads = counter("tidegate_reloads_total", "Configurations taken over by a reload.")
-    reloadFailures = counter("tidegate_reload_failures_total", "Reloads refused; the last good configuration served on.")
+    reloads = counter("tidegate_reloads_total", "Successful configuration reloads.")
+    reloadFailures = counter("tidegate_reload_failures_total", "Reloads rejected. The previous configuration stayed in use.")
   }
 }
