@@ -68,4 +68,4 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "CloudWatch lacks the metrics of the last {{ $value | humanizeDuration }}"
-          description: "They are kept and sent later. The log of the node that sends says why: `metrics do not reach CloudWatch`."
+          description: "They are kept and sent later. The log of the node that sends says why: `cannot send metrics to CloudWatch`."

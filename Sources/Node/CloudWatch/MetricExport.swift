@@ -141,7 +141,7 @@ final class MetricExport: @unchecked Sendable {
     let now = time.wall().nanoseconds / 1_000_000_000
     let minute = UInt32(now / 60)
     if let left = clock.read(minute) {
-      log.warning("the clock had run ahead; metrics go on from the minute that it left")
+      log.warning("the clock was ahead and has been corrected; metrics resume from the minute before the jump")
       (written, waitsUntil, doubted) = (min(written, left), 0, left)
     }
     if !isSending, let left = doubted.take(), let noted, noted > left { note(left) }
@@ -204,7 +204,7 @@ final class MetricExport: @unchecked Sendable {
         EmbeddedMetrics.line($0.series, $0.count, minute: $0.minute, namespace: namespace, group: logGroup, node: node) + "\n"
       }
       if !sink.add(lines.joined()) {
-        log.error("embedded metrics were dropped: nobody has taken those before them", ["lines": JSONValue(lines.count)])
+        log.error("embedded metrics were dropped: the destination has not accepted earlier ones", ["lines": JSONValue(lines.count)])
       }
       written = last
     }
@@ -301,7 +301,7 @@ final class MetricExport: @unchecked Sendable {
           // One of them holds up the others no longer than it takes to find it.
           let rest = batch.halves
           if rest.count > 1 { return put((rest + batches.dropFirst())[...], to: target, last) }
-          log.error("CloudWatch takes a minute of a series never; it is left out", ["reason": .string(words)])
+          log.error("CloudWatch permanently rejected a data point; skipping it", ["reason": .string(words)])
         }
         taken.formUnion(batch.keys)
         // Should another node go on, it repeats no minute that is through.
@@ -319,7 +319,7 @@ final class MetricExport: @unchecked Sendable {
       taken = []
       return note(last)
     }
-    if failures == 0 { log.warning("metrics do not reach CloudWatch; they are kept and sent later", ["reason": .string(fault)]) }
+    if failures == 0 { log.warning("cannot send metrics to CloudWatch; they are retained and sent later", ["reason": .string(fault)]) }
     // 5 s at first, doubled up to 160 s.
     waitsUntil = time.wall().nanoseconds / 1_000_000_000 + 5 << min(failures, 5)
     failures += 1

@@ -20,7 +20,7 @@ extension ClusterService {
       case .writeLost(let mine, _) where mine.name == MetricExport.sendersName: break
       case .writeLost(let mine, let winner):
         log.warning(
-          "a write of this node was overtaken by one that had not seen it",
+          "a write by this node was superseded by a concurrent write",
           [
             "name": .string(String(decoding: mine.name, as: UTF8.self)), "winner": .string(winner.version.writer.description),
           ])
@@ -71,9 +71,9 @@ extension ClusterService {
     case .unknown: break
     case .agrees: log.debug("this node's clock agrees with the others'")
     case .fast(let milliseconds):
-      log.error("this node's clock is fast; going by the others'", ["milliseconds": JSONValue(milliseconds)])
+      log.error("this node's clock is fast; using cluster time; check NTP", ["milliseconds": JSONValue(milliseconds)])
     case .slow(let milliseconds):
-      log.error("this node's clock is slow; going by the others'", ["milliseconds": JSONValue(milliseconds)])
+      log.error("this node's clock is slow; using cluster time; check NTP", ["milliseconds": JSONValue(milliseconds)])
     case .disputed: log.error("the clocks of the cluster differ, and no majority agrees on the time")
     }
   }
@@ -100,9 +100,9 @@ final class ClusterTickets: Sendable {
     let sealing = keys.sealing.flatMap(bytes)
     do throws(TLSFault) {
       try ring.replace([sealing ?? own] + others)
-      log.debug("ticket keys in force", ["keys": JSONValue(others.count + 1), "shared": .bool(sealing != nil)])
+      log.debug("TLS ticket keys in use", ["keys": JSONValue(others.count + 1), "shared": .bool(sealing != nil)])
     } catch {
-      log.error("ticket keys of the cluster cannot be used", ["reason": .string("\(error)")])
+      log.error("cannot use the cluster's TLS ticket keys", ["reason": .string("\(error)")])
     }
   }
 }

@@ -147,7 +147,7 @@ final class ClusterService: @unchecked Sendable {
       case .left: log.info("member left", fields)
       case .suspected: log.info("member suspected", fields)
       case .died: log.warning("member died", fields)
-      case .updated: log.debug("member says something new", fields)
+      case .updated: log.debug("member updated", fields)
       case .forgotten: log.debug("member forgotten", fields)
       }
     }
@@ -158,7 +158,7 @@ final class ClusterService: @unchecked Sendable {
           "another process runs under this node's identity, so the cluster ignores this node; restart it to get a new identity",
           ["peer": .string(address.description)])
       case .refused(let reason, let address):
-        log.warning("a node and this one cannot be in one cluster", ["peer": .string(address.description), "reason": .string(reason)])
+        log.warning("a peer and this node cannot be in one cluster", ["peer": .string(address.description), "reason": .string(reason)])
       case .advertises(let address): log.info("advertising another address", ["peer": .string(address.description)])
       case .unreachable(let address):
         log.error(
@@ -184,7 +184,7 @@ final class ClusterService: @unchecked Sendable {
       defer { state.warned[member.id] = member.record.revision }
       return state.warned[member.id] != member.record.revision
     }
-    if isOther { log.warning("a member serves other definitions than this node", ["member": .string(member.record.name)]) }
+    if isOther { log.warning("a member serves different API definitions than this node", ["member": .string(member.record.name)]) }
   }
 
   /// Keeps what connects the upstreams to the cluster, and tells it from now on.
@@ -257,7 +257,7 @@ final class ClusterService: @unchecked Sendable {
     if cluster.keys != before?.keys, let ring = try? ClusterService.ring(cluster) {
       state.withLock { $0.keys = ring.keys.map(\.id.description) }
       loop.post { $0.use(ring) }
-      log.info("cluster keys taken over", ["keys": .array(ring.keys.map { .string($0.id.description) })])
+      log.info("cluster keys loaded", ["keys": .array(ring.keys.map { .string($0.id.description) })])
     }
     if cluster.seeds != before?.seeds { seek(cluster.seeds, on: control) }
     loop.post { $0.update { $0.zone = zone ?? "" } }

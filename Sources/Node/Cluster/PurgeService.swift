@@ -173,7 +173,7 @@ final class PurgeService: PurgeSpreader, @unchecked Sendable {
     let stamp = Int64(clamping: entry.stamp.milliseconds)
     let known = Purge(decoding: entry.body, stamp: stamp)
     // A later build's purge may mean anything.
-    if known == nil { log.warning("a purge cannot be read; everything is purged", ["id": .string(PurgeService.name(entry))]) }
+    if known == nil { log.warning("cannot read a purge; clearing the whole cache", ["id": .string(PurgeService.name(entry))]) }
     let purge = known ?? .all(stamp: stamp)
     say(purge, PurgeService.name(entry))
     var meant = purge
@@ -184,7 +184,7 @@ final class PurgeService: PurgeSpreader, @unchecked Sendable {
 
   /// Purges were missed that nobody can tell any more.
   func missed() {
-    log.warning("purges were missed that cannot be told any more; the cache is dropped")
+    log.warning("missed purges are no longer in the purge log; clearing the local cache")
     cache.apply(.all(stamp: Int64(SystemTime().wall().nanoseconds / 1_000_000)))
   }
 

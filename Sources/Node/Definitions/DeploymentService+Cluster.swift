@@ -42,7 +42,7 @@ extension DeploymentService {
     }
     while !state.withLock({ $0.isCompared && $0.fetching.isEmpty }) {
       if progress.wait(timeout: deadline) == .timedOut {
-        log.warning("not all that the other nodes have deployed is known yet; serving what is here")
+        log.warning("deployments from other nodes have not all arrived yet; serving the local revisions")
         return
       }
     }

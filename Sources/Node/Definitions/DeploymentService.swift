@@ -222,7 +222,7 @@ final class DeploymentService: @unchecked Sendable {
     kept = ledger
     for id in overtaken { follow(id) }
     for (id, fault) in plan.unreadable {
-      log.error("a definition cannot be read; its last deployed revision is served", ["api": .string(id), "fault": .string(fault)])
+      log.error("cannot read an API definition; serving its last deployed revision", ["api": .string(id), "fault": .string(fault)])
     }
     return report
   }
@@ -281,12 +281,12 @@ final class DeploymentService: @unchecked Sendable {
     for id in changed {
       let node = ledger[id].ruling?.deployment.node ?? node
       log.info(
-        now[id] == nil ? "an API is served no more" : "a deployment is served",
+        now[id] == nil ? "API withdrawn" : "deployment applied",
         ["api": .string(id), "revision": now[id].map { .string($0.short) } ?? .null, "deployed_by": .string(node)])
     }
     for id in fresh {
       log.error(
-        "a deployment cannot be served here; what was served before goes on",
+        "cannot apply a deployment on this node; still serving the previous revision",
         [
           "api": .string(id), "revision": isRefused[id]?.digest.map { .string($0.short) } ?? "withdrawn",
           "faults": .string(isRefused[id]?.reason ?? ""),

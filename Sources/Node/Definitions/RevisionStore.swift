@@ -41,7 +41,7 @@ final class RevisionStore: Sendable {
       do throws(DiskFault) {
         guard let bytes = try database.record(RevisionStore.ledgerKey) else { return DeploymentLedger() }
         guard let ledger = try? DeploymentLedger(bytes) else {
-          log.error("what was deployed cannot be read: another version wrote it", ["folder": .string(folder)])
+          log.error("cannot read the stored deployments: another version wrote them", ["folder": .string(folder)])
           return DeploymentLedger()
         }
         // Revisions that were written when the node died before it knew what they were for.
@@ -110,7 +110,7 @@ final class RevisionStore: Sendable {
     do throws(DiskFault) {
       try database.write(records, removing: removing)
       (state.ledger, state.revisions) = (nil, [:])
-      if state.fault != nil { log.info("deployments are kept on disk again", ["folder": .string(folder)]) }
+      if state.fault != nil { log.info("deployments are stored on disk again", ["folder": .string(folder)]) }
       state.fault = nil
     } catch { fail(error, &state) }
   }
@@ -125,7 +125,7 @@ final class RevisionStore: Sendable {
         guard error.kind == .corrupt else { throw error }
         let path = try DiskFolder.setAside(folder)
         log.error(
-          "what was deployed cannot be used and was set aside", ["folder": .string(path), "reason": .string(error.description)])
+          "the stored deployments are unusable and were set aside", ["folder": .string(path), "reason": .string(error.description)])
         state.database = try make()
       }
       return state.database
@@ -151,7 +151,7 @@ final class RevisionStore: Sendable {
     state.database = nil
     if state.fault == nil {
       log.error(
-        "deployments are kept in memory alone and would not survive a restart",
+        "cannot store deployments on disk; they would not survive a restart",
         ["folder": .string(folder), "reason": .string(fault.description)])
     }
     state.fault = fault.description

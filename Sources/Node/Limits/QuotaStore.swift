@@ -99,7 +99,7 @@ final class QuotaStore: @unchecked Sendable {
       syncSoon()
       unsynced.merge(waiting) { _, newer in newer }
       waiting.removeAll(keepingCapacity: true)
-      if failure.withLock({ $0.take() }) != nil { log.info("quotas are kept on disk again", ["folder": .string(folder)]) }
+      if failure.withLock({ $0.take() }) != nil { log.info("quota usage is stored on disk again", ["folder": .string(folder)]) }
     } catch { fail(error) }
   }
 
@@ -139,7 +139,7 @@ final class QuotaStore: @unchecked Sendable {
       guard error.kind == .corrupt else { throw error }
       let path = try DiskFolder.setAside(folder)
       log.error(
-        "what API keys have used cannot be read and was set aside; the other nodes tell what they know",
+        "the stored quota usage is unreadable and was set aside; recovering it from other nodes",
         ["folder": .string(path), "reason": .string(error.description)])
       database = try RecordDatabase(folder: folder)
     }
@@ -153,7 +153,7 @@ final class QuotaStore: @unchecked Sendable {
     unsynced = [:]
     if self.fault == nil {
       log.error(
-        "what API keys use is kept in memory alone and would not survive a restart",
+        "cannot store quota usage on disk; it would not survive a restart",
         ["folder": .string(folder), "reason": .string(fault.description)])
     }
     failure.withLock { $0 = fault.description }

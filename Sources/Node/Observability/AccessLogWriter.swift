@@ -138,12 +138,12 @@ final class AccessLogWriter {
     if isFailing { return }
     isFailing = true
     log.error(
-      "a log of requests cannot be written", ["log": .string(kind.rawValue), "to": .string(sink.name), "cause": .string(reason)])
+      "cannot write a request log", ["log": .string(kind.rawValue), "to": .string(sink.name), "cause": .string(reason)])
   }
 
   private func recovered() {
     isFailing = false
-    log.info("a log of requests is written again", ["log": .string(kind.rawValue), "to": .string(sink.name)])
+    log.info("a request log is writable again", ["log": .string(kind.rawValue), "to": .string(sink.name)])
   }
 
   /// What was logged so far goes to the old file, what comes to a new one of the same name. When that cannot be opened, the old one
@@ -156,7 +156,7 @@ final class AccessLogWriter {
     } catch {
       cells.add(metrics.errors)
       log.error(
-        "a log of requests was not opened anew",
+        "cannot reopen a request log",
         ["log": .string(kind.rawValue), "to": .string(sink.name), "cause": .string(String(cString: strerror(error.errno)))])
     }
   }
@@ -200,7 +200,7 @@ final class AccessLogWriter {
     }
     cells.add(metrics.dropped, UInt64(lost))
     log.error(
-      "lines of a log of requests were lost at the end",
+      "request log lines were lost at shutdown",
       ["log": .string(kind.rawValue), "to": .string(sink.name), "lines": JSONValue(lost)])
   }
 }

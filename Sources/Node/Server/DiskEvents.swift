@@ -24,14 +24,14 @@ enum DiskEvents {
   static func writer(to log: NodeLog) -> @Sendable (DiskReport) -> Void {
     { report in
       switch report {
-      case .on(let isEmpty): log.info("the cache's disk tier is on", ["empty": .bool(isEmpty)])
+      case .on(let isEmpty): log.info("the disk cache is on", ["empty": .bool(isEmpty)])
       case .off(let fault, let wait, _):
         log.error(
-          "the cache's disk tier is off; requests go on without it",
+          "the disk cache is off; requests are served without it",
           ["reason": .string(fault.description), "retry_after_seconds": JSONValue(Double(wait) / 1e9)])
       case .setAside(let path, let fault):
         log.error(
-          "files of the cache's disk tier cannot be used and were set aside",
+          "disk cache files are unusable and were set aside",
           ["folder": .string(path), "reason": .string(fault.description)])
       }
     }

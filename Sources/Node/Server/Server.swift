@@ -387,7 +387,7 @@ final class ServingProcess {
     cache.close()
     requestLogs.close()
     let complete = !state.cutOff.load(ordering: .relaxed)
-    if complete { log.info("drained") } else { log.warning("the drain's deadline passed; what still ran was cut off") }
+    if complete { log.info("drained") } else { log.warning("drain timed out; the remaining requests were cut off") }
     return complete ? MasterExit.ok : MasterExit.failedCleanup
   }
 }

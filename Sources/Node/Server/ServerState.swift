@@ -309,7 +309,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
       return refused.count
     }
     guard let count else { return }
-    log.warning("the admin listener was shown a wrong secret", ["client": .string(client.hostText), "times": JSONValue(count)])
+    log.warning("admin request rejected: wrong token or password", ["client": .string(client.hostText), "times": JSONValue(count)])
   }
 
   func recentChanges() -> [(time: WallTime, request: OperatorRequest)] { published.withLock { $0.changes } }
@@ -330,7 +330,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
   }
 
   func requestDrain() {
-    log.info("drain asked for by the admin endpoint")
+    log.info("drain requested through the admin API")
     kill(masterPid, SIGTERM)
   }
 }

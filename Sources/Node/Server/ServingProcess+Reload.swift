@@ -45,7 +45,8 @@ extension ServingProcess {
       .start)
     kept.bytes = bytes
     guard let good = kept.loaded else { return nil }
-    log.error("the configuration is bad; serving by the last good one", ["faults": .array(faults.map { .string($0) })])
+    log.error(
+      "the configuration is invalid; using the last valid one; correct the file and reload", ["faults": .array(faults.map { .string($0) })])
     mainCells.add(lifecycle.reloadFailures)
     return (kept, good)
   }
@@ -132,7 +133,9 @@ extension ServingProcess {
   func deploy(_ occasion: DeploymentOccasion) {
     let loaded: Loaded
     do throws(CompileFault) { loaded = try settle(current.node, occasion) } catch {
-      log.error("what was deployed cannot be served; what was served before goes on", ["faults": .array(error.faults.map { .string($0) })])
+      log.error(
+        "cannot apply deployment; still serving the previous revision; run `tidegate deployments` for details",
+        ["faults": .array(error.faults.map { .string($0) })])
       return
     }
     let isSame = loaded.trial.served == deployments.served
@@ -259,7 +262,7 @@ extension ServingProcess {
     DeploymentConfirmation.begin(deployed, at: deployments, within: patience) { report in
       for api in report.apis where api.outcome == .kept {
         log.warning(
-          "an API is served by another revision than this node's file holds",
+          "the active revision of an API differs from this node's file",
           [
             "api": .string(api.name), "revision": api.revision.map { .string($0) } ?? .null, "node": .string(api.node),
             "reason": api.reason.map { .string($0) } ?? .null,
@@ -273,6 +276,8 @@ extension ServingProcess {
     mainCells.add(lifecycle.reloadFailures)
     for tell in asked.tell { tell(.refused(faults: faults)) }
     if let dev { return dev.reportRefused(faults) }
-    log.error("reload refused; the last good configuration serves on", ["faults": .array(faults.map { .string($0) })])
+    log.error(
+      "reload refused; still using the previous configuration; correct the errors and reload",
+      ["faults": .array(faults.map { .string($0) })])
   }
 }

@@ -80,7 +80,7 @@ final class MetricReports: @unchecked Sendable {
       if hasFailed { log.info("metrics reach the collector again") }
       hasFailed = false
     case .refused(let reason), .failed(let reason), .postponed(let reason, _):
-      if !hasFailed { log.warning("metrics do not reach the collector", ["reason": .string(reason)]) }
+      if !hasFailed { log.warning("cannot send metrics to the collector", ["reason": .string(reason)]) }
       hasFailed = true
     }
   }

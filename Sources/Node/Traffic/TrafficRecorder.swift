@@ -180,9 +180,9 @@ final class TrafficRecorder: @unchecked Sendable {
       "hours_kept": JSONValue(UInt64(kept.byHour / 60)),
     ]
     if isTooMuch {
-      log.warning("metrics take more room than they may, and are kept for less time", facts)
+      log.warning("metrics exceed metrics.size; shortening their retention", facts)
     } else {
-      log.info("there is room for metrics again, and they are kept for longer", facts)
+      log.info("metrics fit in metrics.size again; extending their retention", facts)
     }
     return isTooMuch
   }

@@ -178,14 +178,14 @@ final class TrafficStore {
   private func use<Result>(_ work: (RecordDatabase) throws(DiskFault) -> Result) -> Result? {
     do throws(DiskFault) {
       let result = try work(try open())
-      if hasFailed { log.info("metrics are kept on disk again", ["folder": .string(folder)]) }
+      if hasFailed { log.info("metrics are stored on disk again", ["folder": .string(folder)]) }
       hasFailed = false
       return result
     } catch {
       database = nil
       if !hasFailed {
         log.error(
-          "metrics are kept in memory alone: the last minutes, and none after a restart",
+          "cannot store metrics on disk; only recent minutes are available, and a restart loses them",
           ["folder": .string(folder), "reason": .string(error.description)])
       }
       hasFailed = true
@@ -202,7 +202,7 @@ final class TrafficStore {
     do throws(DiskFault) { opened = try RecordDatabase(folder: folder) } catch {
       guard error.kind == .corrupt else { throw error }
       let path = try DiskFolder.setAside(folder)
-      log.error("metrics of earlier cannot be read and were set aside", ["folder": .string(path), "reason": .string(error.description)])
+      log.error("the metrics history is unreadable and was set aside", ["folder": .string(path), "reason": .string(error.description)])
       opened = try RecordDatabase(folder: folder)
     }
     if try opened.record(TrafficStore.formatKey) == nil {
