@@ -31,7 +31,10 @@ extension DefinitionImporter {
     checkPath(fields["uri"], integration)
     guard let node = fields["responseParameters"] else { return }
     guard definition.kind == .http else {
-      return warn(node, "the responseParameters of a REST API stand in each of the integration's responses; these are ignored")
+      return warn(
+        node,
+        "these responseParameters need an HTTP API (`protocol: http`) and are ignored; "
+          + "a REST API sets them in each of the integration's responses")
     }
     for (status, element) in members(node, "responseParameters") {
       guard DefinitionImporter.isStatus(status) else {
@@ -71,7 +74,8 @@ extension DefinitionImporter {
       fail(
         node,
         "Invalid mapping expression specified: \(Shown.text(name)); the target of a request mapping has the form "
-          + "integration.request.header.NAME, with header, querystring or path",
+          + "integration.request.header.NAME, with header, querystring or path; "
+          + "append:, overwrite: and remove: need an HTTP API (`protocol: http`)",
         suggestion: near(to: name, ["integration.request.header", "integration.request.querystring", "integration.request.path"]))
     }
     checkRequestSource(text, node, place, operation)
