@@ -33,7 +33,7 @@ import Testing
     let document = "listeners: [{ address: 127.0.0.1:80 }]\n" + (0..<1000).map { "zebra\($0): 1\n" }.joined()
     let faults = ConfigurationVectors.load(document).faults
     #expect(faults.count == ConfigurationResult.faultsMax + 1)
-    #expect(faults.last?.reason == "has more than 100 faults; the others are not shown")
+    #expect(faults.last?.reason == "has more than 100 errors; the others are not shown")
     #expect(faults.first?.line == 2)
   }
 
@@ -55,10 +55,10 @@ import Testing
   @Test(arguments: [
     ("upstreams: { a: { endpoints: [127.0.0.1:1] } }", "upstreams.a: no route uses this upstream"),
     ("admin: { listen: 127.0.0.1:1, token: short }", "admin.token: is shorter than 16 characters and can be guessed"),
-    ("admin: { listen: 10.0.0.1:1, token: a-token-of-some-length }", "admin.listen: the token travels in clear text"),
+    ("admin: { listen: 10.0.0.1:1, token: a-token-of-some-length }", "admin.listen: the token is sent over the network unencrypted"),
     (
       "upstreams: { a: { endpoints: [127.0.0.1:1], tls: { verify: false } } }\napis: [{ name: b, routes: { $default: { upstream: a } } }]",
-      "upstreams.a.tls.verify: whoever stands between"
+      "upstreams.a.tls.verify: without verification, an attacker"
     ),
   ])
   func whatDeservesASecondLookIsAWarning(_ lines: String, _ expected: String) {

@@ -66,7 +66,7 @@ public struct AdminClient {
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
     setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, socklen_t(MemoryLayout<timeval>.size))
     guard target.withSockaddr({ connect(fd, $0, $1) }) == 0 else {
-      throw Failure(description: "nobody answers at the admin address \(address): \(String(cString: strerror(errno)))")
+      throw Failure(description: "cannot connect to the admin address \(address): \(String(cString: strerror(errno)))")
     }
     let bytes =
       try certificate.map { path throws(Failure) in try exchangeTLS(fd, Array(text.utf8), trust: path) }
@@ -108,7 +108,7 @@ public struct AdminClient {
     let trusted = [trust, certificateInUse].compactMap { try? NamedFile.read($0, bytesMax: 1 << 20).get() }
     guard let shown = TLSSession.peerCertificate(session),
       String(decoding: Array(trusted.joined()), as: UTF8.self).contains(shown.pem.trimmed)
-    else { throw Failure(description: "\(address) shows another certificate than \(trust); SIGHUP has a node read its files anew") }
+    else { throw Failure(description: "\(address) presents a different certificate than \(trust); send the node SIGHUP to reload it") }
     guard SSL_write(session, request, Int32(request.count)) > 0 else { return [] }
     return readAll { Int(SSL_read(session, $0, Int32($1))) }
   }

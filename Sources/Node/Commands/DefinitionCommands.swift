@@ -72,18 +72,18 @@ public enum DefinitionCommands {
   /// Prints the document that AWS would export.
   public static func export(_ reading: Reading, format: String, extensions: String, host: String?, stage: String) -> Int32 {
     let formats: [String: DefinitionExportOptions.Format] = ["oas30": .oas30, "swagger": .swagger]
-    guard let form = formats[format] else { return refuse("\(format) is no format; write oas30 or swagger") }
+    guard let form = formats[format] else { return refuse("\(format) is not a format; write oas30 or swagger") }
     let known: [String: DefinitionExportOptions.Extensions] = [
       "integrations": .integrations, "authorizers": .authorizers, "apigateway": .apigateway,
     ]
     var chosen: DefinitionExportOptions.Extensions = []
     for name in extensions.split(separator: ",").map(String.init) {
-      guard let found = known[name] else { return refuse("\(name) are no extensions; write integrations, authorizers or apigateway") }
+      guard let found = known[name] else { return refuse("\(name) is not an extension; write integrations, authorizers or apigateway") }
       chosen.formUnion(found)
     }
     guard let definition = read(reading)?.definition else { return 1 }
     // ExportApi has no other format (API Gateway V2 reference).
-    if definition.kind == .http && form == .swagger { return refuse("an HTTP API is exported as oas30 alone") }
+    if definition.kind == .http && form == .swagger { return refuse("an HTTP API can be exported only as oas30") }
     for resource in definition.resources where form == .swagger {
       for method in resource.methods where Set(method.operation.requestModels.map(\.value)).count > 1 {
         complain("warning: \(resource.path): Swagger has one body model for all media types, here the first; oas30 keeps them")
@@ -105,11 +105,11 @@ public enum DefinitionCommands {
     let (flavour, basePath) = (reading.flavour, reading.basePath)
     let kind = flavour.map { Configuration.API.Flavour(rawValue: $0) }
     if case .some(.none) = kind {
-      _ = refuse("\(flavour ?? "") is no protocol; write rest or http")
+      _ = refuse("\(flavour ?? "") is not a protocol; write rest or http")
       return nil
     }
     guard let basePath = DefinitionImportOptions.BasePath(rawValue: basePath) else {
-      _ = refuse("\(basePath) says nothing of a base path; write ignore, prepend or split")
+      _ = refuse("\(basePath) is not a base path mode; write ignore, prepend or split")
       return nil
     }
     var last: DefinitionImport?

@@ -54,7 +54,7 @@ extension NodeCommands {
     var target = typed.url
     if !target.hasPrefix("/") {
       guard isSecure || target.hasPrefix("http://") else {
-        complain("\"\(Shown.text(target))\" is no URL; write http://host/path, or a path for the first listener")
+        complain("\"\(Shown.text(target))\" is not a URL; write http://host/path, or a path for the first listener")
         return nil
       }
       let rest = target.dropFirst(isSecure ? 8 : 7)
@@ -65,7 +65,7 @@ extension NodeCommands {
     var fields: [MessageField] = []
     for header in typed.headers {
       guard let colon = header.firstIndex(of: ":"), colon > header.startIndex else {
-        complain("\"\(Shown.text(header))\" is no header; write \"Name: value\"")
+        complain("\"\(Shown.text(header))\" is not a header; write \"Name: value\"")
         return nil
       }
       fields.append(MessageField(String(header[..<colon]), header[header.index(after: colon)...].trimmingCharacters(in: .whitespaces)))
@@ -86,7 +86,7 @@ extension NodeCommands {
       circumstances.choosesCanary = asCanary
       return (request, circumstances)
     } catch {
-      complain("the gateway refuses to read such a request: \(error.status.code) \(error.status.reason)")
+      complain("the gateway would reject this request: \(error.status.code) \(error.status.reason)")
       return nil
     }
   }

@@ -114,7 +114,7 @@ public enum NodeCommands {
       try client.post("/leave")
     } said: { answer in
       if answer.status == 200 {
-        print("the node has left the cluster and serves alone until it is started again")
+        print("the node has left the cluster and serves on its own until it is restarted")
         return 0
       }
       complain("refused (\(answer.status)): \(answer.body)")

@@ -12,7 +12,7 @@ public enum TemplateCommands {
     dialect: String
   ) -> Int32 {
     let dialects: [String: TemplateDialect] = ["apigateway": .apiGateway, "velocity": .velocity]
-    guard let rules = dialects[dialect] else { return refuse("\(dialect) is no dialect; write apigateway or velocity") }
+    guard let rules = dialects[dialect] else { return refuse("\(dialect) is not a dialect; write apigateway or velocity") }
     guard let source = read(file), let payload = body.map(read) ?? [] else { return 1 }
     guard let headers = pairs(headers), let query = pairs(query), let path = pairs(path), let context = pairs(context),
       let variables = pairs(variables)

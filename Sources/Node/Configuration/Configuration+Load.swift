@@ -50,7 +50,7 @@ extension Configuration {
       limits.bytesMax = fileBytesMax
       tree = try YAMLTree.compose(bytes, limits: limits)
     } catch { return failure(error.mark, error.reason) }
-    guard let tree else { return failure(.none, "is empty; at least `listeners` must stand in it") }
+    guard let tree else { return failure(.none, "is empty; it needs at least `listeners`") }
 
     var checker = ConfigurationChecker(file: file, environment: environment, checkFiles: checkFiles)
     let checked = checker.check(tree, .section(ConfigurationTable.root), at: "")

@@ -23,7 +23,7 @@ struct ConfigurationChecker {
     guard !isFull else { return }
     guard faults.count < ConfigurationResult.faultsMax else {
       isFull = true
-      faults.append(made(.none, "", "has more than \(ConfigurationResult.faultsMax) faults; the others are not shown", nil))
+      faults.append(made(.none, "", "has more than \(ConfigurationResult.faultsMax) errors; the others are not shown", nil))
       return
     }
     faults.append(made(mark, path, reason, suggestion))
@@ -92,7 +92,7 @@ struct ConfigurationChecker {
     } else if key.unicodeScalars.contains(SourceText.noBreakSpace) {
       fault(mark, place, "unknown key; it contains " + SourceText.noBreakSpaceAdvice)
     } else if table.keys.isEmpty {
-      fault(mark, place, "unknown key; nothing is known here")
+      fault(mark, place, "unknown key; this section has no keys")
     } else {
       let names = table.keys.map(\.name)
       let near = NearMiss.nearest(to: key, among: names)
@@ -105,7 +105,7 @@ struct ConfigurationChecker {
       fault(node.mark, path, "a list is expected, and this is \(Self.kind(node))")
       return .faulty
     }
-    if nodes.count < atLeast { fault(node.mark, path, "at least \(atLeast == 1 ? "one entry" : "\(atLeast) entries") must stand here") }
+    if nodes.count < atLeast { fault(node.mark, path, "at least \(atLeast == 1 ? "one entry" : "\(atLeast) entries") must be listed") }
     var values: [CheckedValue] = []
     for (index, node) in nodes.enumerated() where !isFull { values.append(check(node, item, at: "\(path)[\(index)]", given: given)) }
     return .list(values)

@@ -19,7 +19,7 @@ extension ConfigurationRules {
       check(key, of: plans, &checker)
       switch (key["value"], key["sha256"]) {
       case (let value?, let digest?):
-        checker.fault(digest.mark, digest.path, "stands beside `value`; one of the two says what the key is")
+        checker.fault(digest.mark, digest.path, "cannot be used with `value`; set only one of them")
         _ = value
       case (nil, nil): checker.fault(key.mark, key.path, "has neither `value` nor `sha256`")
       case (let given?, nil), (nil, let given?):
@@ -102,7 +102,8 @@ extension ConfigurationRules {
       }
       for api in apis {
         if let other = before.first(where: { UsagePlan.overlap($0.api, byName(api)) })?.plan {
-          checker.fault(value.mark, value.path, "covers `\(Shown.text(api))` as `\(Shown.text(other))` does; a key has one plan for an API")
+          checker.fault(
+            value.mark, value.path, "covers `\(Shown.text(api))` as `\(Shown.text(other))` does; a key can have only one plan per API")
         }
         covered.append((byName(api), name))
       }

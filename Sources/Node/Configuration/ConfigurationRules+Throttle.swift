@@ -59,20 +59,22 @@ extension ConfigurationRules {
     guard limit["concurrent"] == nil else { return check(concurrent: limit, &checker) }
     if limit["rate"] == nil { checker.fault(limit.mark, limit.path, "has neither `rate` nor `concurrent`") }
     let isWindow = limit.text("algorithm") == "sliding_window"
-    if isWindow, let burst = limit["burst"] { checker.fault(burst.mark, burst.path, "belongs to `token_bucket`; a window has none") }
+    if isWindow, let burst = limit["burst"] {
+      checker.fault(burst.mark, burst.path, "belongs to `token_bucket`; remove it, since a sliding window has no burst")
+    }
     guard let rate = limit["rate"], let value = rate.text.flatMap({ try? RequestRate($0) }), let burst = ConfigurationRules.burst(limit)
     else {
       return
     }
     if CounterPolicy(isWindow ? .slidingWindow : .bucket, limit: value.units, period: value.period, burst: UInt32(burst)) == nil {
-      checker.fault(rate.mark, rate.path, "is too slow: what may be asked for at once must flow in within 52 days")
+      checker.fault(rate.mark, rate.path, "is too slow: the bucket must refill within 52 days; raise the rate")
     }
   }
 
   private func check(concurrent limit: ConfigurationSection, _ checker: inout ConfigurationChecker) {
     for key in ["rate", "burst", "algorithm"] {
       guard let value = limit[key], value.given else { continue }
-      checker.fault(value.mark, value.path, "stands beside `concurrent`, which counts requests at once and knows no time")
+      checker.fault(value.mark, value.path, "cannot be used with `concurrent`, which is not a rate limit")
     }
   }
 

@@ -51,7 +51,7 @@ struct ConfigurationRules {
 
   private func disk(_ checker: inout ConfigurationChecker) {
     guard let disk = root.section("cache")?["disk"], let bytes = disk.size, bytes > 0, bytes < 32 << 20 else { return }
-    checker.fault(disk.mark, disk.path, "a cache on disk needs 32MiB at least; 0 is none")
+    checker.fault(disk.mark, disk.path, "the disk cache needs at least 32MiB; 0 turns it off")
   }
 
   // MARK: Logs
@@ -60,7 +60,7 @@ struct ConfigurationRules {
     guard root.section("log")?.text("access") ?? "off" == "off" else { return }
     for api in root.sections("apis") {
       for wanted in [api["access_log"]] + (api["stages"]?.map ?? []).map({ $0.value.section?["access_log"] }) {
-        if let wanted, wanted.text != "off" { checker.fault(wanted.mark, wanted.path, "needs `log.access`: where its lines go") }
+        if let wanted, wanted.text != "off" { checker.fault(wanted.mark, wanted.path, "needs `log.access`; set it to a destination") }
       }
     }
   }
@@ -70,12 +70,13 @@ struct ConfigurationRules {
     if let metrics = root.section("metrics"), metrics["cloudwatch"] != nil, let emf = metrics["emf"],
       emf.text?.hasPrefix("tcp://") ?? false
     {
-      checker.warn(emf.mark, emf.path, "stands beside `cloudwatch`: an agent that hands these on has every request counted twice there")
+      checker.warn(
+        emf.mark, emf.path, "is set together with `cloudwatch`: if an agent forwards these, CloudWatch counts every request twice")
     }
     guard let metrics = root.section("metrics"), metrics["cloudwatch"] != nil || metrics.text("emf") ?? "off" != "off",
       let namespace = metrics["namespace"], let name = namespace.text, name.hasPrefix("AWS/") || name.hasPrefix(":")
     else { return }
-    checker.fault(namespace.mark, namespace.path, "CloudWatch takes no namespace that begins with `AWS/` or a colon")
+    checker.fault(namespace.mark, namespace.path, "CloudWatch accepts no namespace that begins with `AWS/` or a colon")
   }
 
   private func executionLogs(_ checker: inout ConfigurationChecker) {
@@ -84,7 +85,7 @@ struct ConfigurationRules {
       let stages = api["stages"]?.map ?? []
       for part in stages + stages.flatMap({ $0.value.section?["methods"]?.map ?? [] }) {
         guard let wanted = part.value.section?["execution_log"], let level = wanted.text, level != "off" else { continue }
-        checker.fault(wanted.mark, wanted.path, "needs `log.execution`: the file that it goes to")
+        checker.fault(wanted.mark, wanted.path, "needs `log.execution`; set it to a destination")
       }
     }
   }
@@ -92,7 +93,7 @@ struct ConfigurationRules {
   private func telemetry(_ checker: inout ConfigurationChecker) {
     let own = Self.ownFields.union(["host", "content-type", "content-encoding"])
     for member in root.section("opentelemetry")?["headers"]?.map ?? [] where own.contains(member.key.lowercased()) {
-      checker.fault(member.mark, member.value.path, "is the gateway's own; remove it")
+      checker.fault(member.mark, member.value.path, "is set by the gateway; remove it")
     }
   }
 
@@ -137,9 +138,9 @@ struct ConfigurationRules {
     if let readToken = admin["read_token"], let text = readToken.text {
       if token == nil && client == "off" {
         checker.fault(
-          readToken.mark, readToken.path, "needs `admin.token` or client certificates beside it: else nobody could change anything")
+          readToken.mark, readToken.path, "also needs `admin.token` or client certificates; otherwise nobody has write access")
       } else if token?.text == text {
-        checker.fault(readToken.mark, readToken.path, "is the same as `admin.token`, which changes things")
+        checker.fault(readToken.mark, readToken.path, "is the same as `admin.token`, which grants write access")
       }
     }
     guard !address.isLoopback else { return }
@@ -147,9 +148,9 @@ struct ConfigurationRules {
     if token == nil, !wantsCertificate {
       checker.fault(
         listen.mark, listen.path,
-        "`\(address)` is reached from beyond this machine; set `admin.token`, or `admin.tls.client` with `mode: required`")
+        "`\(address)` is reachable from other machines; set `admin.token`, or `admin.tls.client` with `mode: required`")
     } else if admin["tls"] == nil {
-      checker.warn(listen.mark, listen.path, "the token travels in clear text beyond this machine; set `admin.tls`")
+      checker.warn(listen.mark, listen.path, "the token is sent over the network unencrypted; set `admin.tls`")
     }
   }
 
@@ -182,7 +183,7 @@ struct ConfigurationRules {
       }
     }
     if let verify = tls["verify"], verify.flag == false {
-      checker.warn(verify.mark, verify.path, "whoever stands between here and the endpoints can read and change everything")
+      checker.warn(verify.mark, verify.path, "without verification, an attacker on the network can read and change the traffic")
       if let trust = tls["trust"] { checker.fault(trust.mark, trust.path, "has no effect while `verify` is `false`") }
     }
   }
@@ -279,7 +280,7 @@ struct ConfigurationRules {
       return
     }
     if let routes = api["routes"], routes.given {
-      checker.fault(routes.mark, routes.path, "stands beside `openapi`; the document has the routes")
+      checker.fault(routes.mark, routes.path, "cannot be used with `openapi`; the document defines the routes")
     }
     if let stages = api["stages"], stages.map?.isEmpty ?? false {
       checker.fault(stages.mark, stages.path, "an API needs a stage, `prod: {}` for example")
@@ -290,19 +291,19 @@ struct ConfigurationRules {
     _ route: ConfigurationSection, _ upstreams: [String], _ known: Set<String>, _ checker: inout ConfigurationChecker
   ) {
     switch (route["upstream"], route["mock"]) {
-    case (nil, nil): checker.fault(route.mark, route.path, "needs an answer: `upstream` or `mock`")
-    case (_?, let mock?): checker.fault(mock.mark, mock.path, "stands beside `upstream`; one of them answers, not both")
+    case (nil, nil): checker.fault(route.mark, route.path, "needs `upstream` or `mock`")
+    case (_?, let mock?): checker.fault(mock.mark, mock.path, "cannot be used with `upstream`; set only one of them")
     case (nil, let mock?):
       for key in ["timeout", "host"] {
         if let value = route[key] { checker.fault(value.mark, value.path, "has no effect on a mock") }
       }
       for member in mock.section?["headers"]?.map ?? [] where Self.ownFields.contains(member.key.lowercased()) {
-        checker.fault(member.mark, member.value.path, "is the gateway's own; remove it")
+        checker.fault(member.mark, member.value.path, "is set by the gateway; remove it")
       }
     case (let upstream?, nil):
       guard let name = upstream.text, !known.contains(name) else { return }
       checker.fault(
-        upstream.mark, upstream.path, "`\(Shown.text(name))` is no upstream of this file",
+        upstream.mark, upstream.path, "`\(Shown.text(name))` is not a defined upstream",
         suggestion: NearMiss.nearest(to: name, among: upstreams))
     }
   }
@@ -322,7 +323,7 @@ struct ConfigurationRules {
       guard let value, let bytes = value.size, !range.contains(bytes) else { continue }
       checker.fault(
         value.mark, value.path,
-        "must lie between \(Quantities.written(range.lowerBound)) and \(Quantities.written(range.upperBound))")
+        "must be between \(Quantities.written(range.lowerBound)) and \(Quantities.written(range.upperBound))")
     }
   }
 
@@ -344,10 +345,10 @@ struct ConfigurationRules {
       if key == "$default" { return nil }
       let parts = key.split(separator: " ", omittingEmptySubsequences: false)
       guard parts.count == 2, parts[1].utf8.first == UInt8(ascii: "/") else {
-        return (index, "is no route key; write `METHOD /path`, `ANY /path` or `$default`")
+        return (index, "is not a route key; write `METHOD /path`, `ANY /path` or `$default`")
       }
       guard !parts[0].isEmpty, parts[0].utf8.allSatisfy({ $0 >= UInt8(ascii: "A") && $0 <= UInt8(ascii: "Z") || $0 == 0x2D }) else {
-        return (index, "`\(Shown.text(String(parts[0])))` is no method; write it in capitals, or `ANY`")
+        return (index, "`\(Shown.text(String(parts[0])))` is not a method; write it in capitals, or `ANY`")
       }
       return nil
     }

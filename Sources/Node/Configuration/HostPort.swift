@@ -37,17 +37,17 @@ public struct HostPort: Sendable, Hashable, CustomStringConvertible {
     if bracketed { host = String(host.dropFirst().dropLast()) }
     let isIPv6 = addressBytes(host)?.count == 16
     if bracketed != isIPv6 {
-      if addressBytes(text)?.count == 16 { throw .init("an IPv6 address stands in brackets before its port: `[\(text)]:8080`") }
+      if addressBytes(text)?.count == 16 { throw .init("an IPv6 address needs brackets before its port: `[\(text)]:8080`") }
       throw .init(
         bracketed
-          ? "`\(Shown.text(host))` is no IPv6 address; brackets are for those"
-          : "an IPv6 address stands in brackets: `[\(Shown.text(host))]:\(Shown.text(String(text[text.index(after: colon)...])))`")
+          ? "`\(Shown.text(host))` is not an IPv6 address; remove the brackets"
+          : "an IPv6 address needs brackets: `[\(Shown.text(host))]:\(Shown.text(String(text[text.index(after: colon)...])))`")
     }
     guard !host.isEmpty else { throw .init("the host is missing; write `host:port`, or `0.0.0.0:port` for every address") }
     if !isIPv6, let reason = nameFault(host) { throw .init(reason) }
     let digits = text[text.index(after: colon)...]
     guard !digits.isEmpty, digits.utf8.allSatisfy(Characters.isDigit), let port = UInt16(digits), port >= portMin else {
-      throw .init("`\(Shown.text(String(digits)))` is no port; write a number from \(portMin) to 65535")
+      throw .init("`\(Shown.text(String(digits)))` is not a port; write a number from \(portMin) to 65535")
     }
     return HostPort(host: isIPv6 ? canonical(host) : host.lowercased(), port: port)
   }
@@ -64,7 +64,7 @@ public struct HostPort: Sendable, Hashable, CustomStringConvertible {
       }
     guard wellFormed else { return "`\(Shown.text(name))` is neither an IP address nor a host name" }
     if let last = labels.last, last.utf8.allSatisfy(Characters.isDigit), addressBytes(name) == nil {
-      return "`\(Shown.text(name))` is no IPv4 address"
+      return "`\(Shown.text(name))` is not an IPv4 address"
     }
     return nil
   }
@@ -105,7 +105,7 @@ public enum EndpointAddress: Sendable, Hashable, CustomStringConvertible {
     let name = String(text.dropFirst(4))
     let labels = name.split(separator: ".", omittingEmptySubsequences: false)
     guard labels.count >= 3, labels[0].hasPrefix("_"), labels[1].hasPrefix("_"), HostPort.nameFault(name) == nil else {
-      throw .init("`\(Shown.text(name))` is no SRV name; write `srv:_service._tcp.name`")
+      throw .init("`\(Shown.text(name))` is not an SRV name; write `srv:_service._tcp.name`")
     }
     return .service(name.lowercased())
   }

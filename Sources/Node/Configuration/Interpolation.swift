@@ -43,7 +43,7 @@ enum Interpolation {
     let name = String(parts[0])
     guard isName(name) else {
       return .fault(
-        reason: "`${\(Shown.text(String(inside)))}` holds no variable name (letters, digits and `_`); write `$$` for a dollar sign")
+        reason: "`${\(Shown.text(String(inside)))}` is not a variable name (letters, digits and `_`); write `$$` for a dollar sign")
     }
     if parts.count == 2 {
       if let value = environment[name], !value.isEmpty { return .text(value) }

@@ -91,7 +91,7 @@ enum TextForm: String, Sendable, CaseIterable {
       case .any: break
       case .nonEmpty, .path, .certificate, .privateKey, .ticketKey, .accessLog:
         if text.isEmpty { throw .init("is empty") }
-        if self != .nonEmpty, text.utf8.contains(0) { throw .init("a path cannot hold a NUL character") }
+        if self != .nonEmpty, text.utf8.contains(0) { throw .init("a path cannot contain a NUL character") }
         if self == .accessLog, text.hasPrefix(SyslogAddress.scheme) { _ = try SyslogAddress.parse(text) }
       case .name: try Self.checkName(text)
       case .listenAddress: try Self.checkListen(text)
@@ -105,17 +105,17 @@ enum TextForm: String, Sendable, CaseIterable {
       case .urlPath: try Self.checkURLPath(text)
       case .fieldName:
         guard !text.isEmpty, text.utf8.count <= 256, text.utf8.allSatisfy(Characters.isToken) else {
-          throw .init("`\(Shown.text(text))` is no field name (RFC 9110 §5.1)")
+          throw .init("`\(Shown.text(text))` is not a header name (RFC 9110 §5.1)")
         }
       case .fieldValue:
         guard text.utf8.allSatisfy({ $0 == 9 || ($0 >= 0x20 && $0 != 0x7F) }) else {
-          throw .init("a field value cannot hold control characters (RFC 9110 §5.5)")
+          throw .init("a header value cannot contain control characters (RFC 9110 §5.5)")
         }
       case .retryCondition:
         guard !Self.retryConditions.contains(text) else { return nil }
         guard let codes = try? StatusSet.codes(text), codes.lowerBound >= 400 else {
           let words = Self.retryConditions.joined(separator: ", ")
-          throw .init("`\(Shown.text(text))` is no retry condition; use \(words), a status of 400 to 599, or `5xx`")
+          throw .init("`\(Shown.text(text))` is not a retry condition; use \(words), a status of 400 to 599, or `5xx`")
         }
       case .status: _ = try StatusSet.codes(text)
       case .routeKey: if text.isEmpty || text.utf8.count > 4096 { throw .init("a route key has 1 to 4096 bytes") }
@@ -156,7 +156,7 @@ enum TextForm: String, Sendable, CaseIterable {
     let fits =
       !text.isEmpty && text.utf8.count <= 64
       && text.utf8.allSatisfy { Characters.isLetter($0) || Characters.isDigit($0) || $0 == 0x2D || $0 == 0x5F || $0 == 0x2E }
-    if !fits { throw .init("`\(Shown.text(text))` is no name; use 1 to 64 letters, digits, `-`, `_` and `.`") }
+    if !fits { throw .init("`\(Shown.text(text))` is not a valid name; use 1 to 64 letters, digits, `-`, `_` and `.`") }
   }
 
   private static func checkListen(_ text: String) throws(Quantities.Refusal) {
@@ -168,7 +168,7 @@ enum TextForm: String, Sendable, CaseIterable {
 
   private static func checkNetwork(_ text: String) throws(Quantities.Refusal) {
     guard AddressRange(text) != nil else {
-      throw .init("`\(Shown.text(text))` is no network; write an IP address with its prefix, such as `10.0.0.0/8` or `fd00::/8`")
+      throw .init("`\(Shown.text(text))` is not a network; write an IP address with its prefix, such as `10.0.0.0/8` or `fd00::/8`")
     }
     if AddressRange.hasHostBits(text) { throw .init("`\(text)` has bits set beyond its prefix; write the first address of the network") }
   }
@@ -179,7 +179,7 @@ enum TextForm: String, Sendable, CaseIterable {
       throw .init("a host has no port and no scheme; write `example.com`, `*.example.com` or `*`")
     }
     let name = text.hasPrefix("*.") ? String(text.dropFirst(2)) : text
-    if name.utf8.contains(UInt8(ascii: "*")) { throw .init("`*` stands alone or for the first label: `*` or `*.example.com`") }
+    if name.utf8.contains(UInt8(ascii: "*")) { throw .init("`*` must be the whole host or its first label: `*` or `*.example.com`") }
     if let reason = HostPort.nameFault(name) { throw .init(reason) }
   }
 
@@ -191,7 +191,7 @@ enum TextForm: String, Sendable, CaseIterable {
   private static func checkURLPath(_ text: String) throws(Quantities.Refusal) {
     guard text.utf8.first == UInt8(ascii: "/") else { throw .init("a path starts with `/`") }
     guard text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != UInt8(ascii: "#") }) else {
-      throw .init("a path holds visible ASCII without `#`; percent-encode the rest")
+      throw .init("a path may contain only visible ASCII without `#`; percent-encode the rest")
     }
   }
 

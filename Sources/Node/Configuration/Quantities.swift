@@ -38,7 +38,7 @@ enum Quantities {
     guard !digits.isEmpty else { throw Refusal("a duration such as `500ms`, `2s`, `1m` or `1h` is expected") }
     guard !unitName.isEmpty else { throw Refusal("the duration has no unit; write `\(digits.prefix(20))s` or `\(digits.prefix(20))ms`") }
     guard let unit = durationUnits.first(where: { $0.name == unitName }) else {
-      throw Refusal("`\(Shown.text(unitName))` is no unit of time; use ns, us, ms, s, m, h or d")
+      throw Refusal("`\(Shown.text(unitName))` is not a unit of time; use ns, us, ms, s, m, h or d")
     }
     let (nanoseconds, overflow) = (Int(digits) ?? .max).multipliedReportingOverflow(by: unit.factor)
     guard !overflow, nanoseconds <= yearNanoseconds else { throw Refusal("the duration is longer than 365 days") }
@@ -50,7 +50,7 @@ enum Quantities {
     let (digits, unitName) = split(text)
     guard !digits.isEmpty else { throw Refusal("a size such as `64KiB`, `256MiB` or `4GiB` is expected") }
     guard let unit = unitName.isEmpty ? sizeUnits.last : sizeUnits.first(where: { $0.name == unitName }) else {
-      throw Refusal("`\(Shown.text(unitName))` is no unit of size; use B, KB, MB, GB, TB, KiB, MiB, GiB or TiB")
+      throw Refusal("`\(Shown.text(unitName))` is not a unit of size; use B, KB, MB, GB, TB, KiB, MiB, GiB or TiB")
     }
     let (bytes, overflow) = (Int(digits) ?? .max).multipliedReportingOverflow(by: unit.factor)
     guard !overflow, bytes <= 1 << 50 else { throw Refusal("the size is larger than 1024 TiB") }

@@ -21,13 +21,13 @@ struct RequestRate: Equatable {
     let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
     let unit = parts.count == 2 ? parts[1] : "s"
     guard let time = RequestRate.units.first(where: { $0.name == unit })?.nanoseconds else {
-      throw .init("`\(Shown.text(unit))` is no time of a rate; write `30/s`, `30/m`, `30/h` or `30/d`")
+      throw .init("`\(Shown.text(unit))` is not a unit for a rate; write `30/s`, `30/m`, `30/h` or `30/d`")
     }
     let value: Double
     do throws(Quantities.Refusal) { value = try Quantities.number(parts[0], in: 0...1_000_000_000) } catch {
       throw .init("a rate such as `1000`, `0.5` or `30/m` is expected: \(error.reason)")
     }
-    guard value > 0 else { throw .init("a rate is above 0; to refuse everything take the route out") }
+    guard value > 0 else { throw .init("a rate must be above 0; to reject all requests, remove the route") }
     whole = UInt32(value.rounded(.up))
     // 0.5 a second is 1 in two seconds: the least whole number of requests.
     if let factor = (1...1000).first(where: { RequestRate.isWhole(value * Double($0)) }) {

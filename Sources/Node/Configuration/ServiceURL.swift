@@ -13,14 +13,14 @@ public struct ServiceURL: Sendable, Equatable {
   /// - Parameter takesPath: whether the service may lie below a path.
   static func parse(_ text: String, takesPath: Bool = false) throws(Quantities.Refusal) -> ServiceURL {
     let isSecure = text.hasPrefix("https://")
-    guard isSecure || text.hasPrefix("http://") else { throw .init("a service is named by `https://host` or `http://host:port`") }
+    guard isSecure || text.hasPrefix("http://") else { throw .init("the URL must be `https://host` or `http://host:port`") }
     var authority = text.dropFirst(isSecure ? 8 : 7)
     while authority.hasSuffix("/") { authority.removeLast() }
     let path = authority.firstIndex(of: "/").map { String(authority[$0...]) } ?? ""
     authority.removeLast(path.count)
-    if authority.contains("?") || !path.isEmpty && !takesPath { throw .init("a service has no path here; write `https://host`") }
+    if authority.contains("?") || !path.isEmpty && !takesPath { throw .init("this URL cannot have a path; write `https://host`") }
     guard path.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != UInt8(ascii: "?") && $0 != UInt8(ascii: "#") }) else {
-      throw .init("the path of a service holds visible ASCII, and no `?` or `#`")
+      throw .init("the URL's path may contain only visible ASCII, and no `?` or `#`")
     }
     if HostPort.nameFault(String(authority)) == nil {
       return ServiceURL(isSecure: isSecure, host: String(authority), port: isSecure ? 443 : 80, path: path)

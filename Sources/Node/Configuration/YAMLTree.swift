@@ -96,7 +96,7 @@ struct YAMLTree {
       let first = try next(input)
       // An empty document, as a stray `---` makes one, does not count.
       if first.kind != .scalar || !first.plain || !first.text.isEmpty {
-        guard root == nil else { throw YAMLFault(mark: start.mark, reason: "a second document starts here; one file holds one") }
+        guard root == nil else { throw YAMLFault(mark: start.mark, reason: "a second document starts here; a file may contain only one") }
         root = try node(from: first, depth: 0, input)
       }
       _ = try next(input)

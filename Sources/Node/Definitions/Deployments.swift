@@ -160,7 +160,7 @@ struct Deployments {
       for method in settings.methods { stage.methodSettings[method.operation] = StageDefinition.MethodSettings() }
       for method in settings.methods {
         if case .some(.some) = method.caching, method.httpCache?.isEnabled == true {
-          let fault = StageFault(path: "methods/\(method.operation)", reason: "has `cache` and `http_cache`; one of them keeps responses")
+          let fault = StageFault(path: "methods/\(method.operation)", reason: "has `cache` and `http_cache`; set only one of them")
           faults.append(told(fault, settings.name, from))
         }
         guard case .some(.some) = method.caching, !["GET", "ANY"].contains(method.operation.prefix { $0 != " " }) else { continue }
@@ -196,7 +196,7 @@ struct Deployments {
           guarded.methodSettings[method.operation] = StageDefinition.MethodSettings()
         }
         for fault in guarded.faults(for: next.definition) {
-          let reason = "asks for a key or has a limit, but in the canary's document: \(fault.reason)"
+          let reason = "requires a key or has a limit, but in the canary's document: \(fault.reason)"
           faults.append(told(StageFault(path: fault.path, reason: reason), settings.name, from))
         }
       }
@@ -273,7 +273,7 @@ struct Deployments {
     switch kind {
     case .authorizer(let name, _): "the authorizer \"\(Shown.text(name))\""
     case .iam: "IAM"
-    case .apiKey: "an API key that an authorizer gives"
+    case .apiKey: "an API key from an authorizer"
     case .resourcePolicy: "a resource policy"
     }
   }

@@ -142,7 +142,7 @@ final class RevisionStore: Sendable {
       // What stages are given in variables may be secret.
       try FileManager.default.createDirectory(
         atPath: folder, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-    } catch { throw DiskFault(.io, "\(folder) cannot be made: \(error.localizedDescription)") }
+    } catch { throw DiskFault(.io, "cannot create \(folder): \(error.localizedDescription)") }
     return try RecordDatabase(folder: folder)
   }
 

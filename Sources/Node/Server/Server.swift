@@ -111,7 +111,7 @@ final class ServingProcess {
       // Behind it: what operators write from the first moment on, purges above all, is for the whole cluster.
       startControl(compiled, adminSockets)
       if let refusal = joinCluster(configuration) {
-        report("no node lets this one in: \(refusal)")
+        report("cannot join the cluster: \(refusal)")
         return false
       }
       limiters.keepQuotas(of: configuration, log: log)

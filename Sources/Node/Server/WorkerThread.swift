@@ -28,7 +28,7 @@ final class WorkerThread: @unchecked Sendable {
         CrashRecorder.withAlternateStack { me.worker.run() }
         return nil
       }, box.toOpaque())
-    precondition(result == 0, "no thread for \(name): \(String(cString: strerror(result)))")
+    precondition(result == 0, "cannot start a thread for \(name): \(String(cString: strerror(result)))")
     isStarted = true
   }
 
