@@ -33,10 +33,10 @@ import Testing
     arguments: [
       ("", "JSON object"), ("[]", "JSON object"), ("{}", "One of"), (#"{"soft":true}"#, "One of"),
       (#"{"url":"http://a/","tag":"b"}"#, "One of"),
-      (#"{"tag":"a","tag":"b"}"#, "twice"), (#"{"tags":["a"]}"#, "`tags` is unknown"), (#"{"all":false}"#, "`all` is true"),
-      (#"{"all":"true"}"#, "`all` is true"), (#"{"url":1}"#, "`url` is a text"), (#"{"url":"/a"}"#, "`url` has to begin"),
-      (#"{"prefix":""}"#, "`prefix` is empty"), (#"{"tag":"a,b"}"#, "`tag` has a"), (#"{"all":true,"soft":"yes"}"#, "`soft` is"),
-      (#"{"all":true,"soft":null}"#, "`soft` is"),
+      (#"{"tag":"a","tag":"b"}"#, "twice"), (#"{"tags":["a"]}"#, "`tags` is unknown"), (#"{"all":false}"#, "`all` must be true"),
+      (#"{"all":"true"}"#, "`all` must be true"), (#"{"url":1}"#, "`url` must be a string"), (#"{"url":"/a"}"#, "`url` has to begin"),
+      (#"{"prefix":""}"#, "`prefix` is empty"), (#"{"tag":"a,b"}"#, "`tag` has a"), (#"{"all":true,"soft":"yes"}"#, "`soft` must be"),
+      (#"{"all":true,"soft":null}"#, "`soft` must be"),
     ])
   func refused(body: String, reason: String) throws {
     let response = ask(body)

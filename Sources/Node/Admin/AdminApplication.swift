@@ -75,7 +75,7 @@ final class AdminApplication: Application, @unchecked Sendable {
     case .now(let response): send(response)
     case .report(let render): source.gatherReports(on: worker) { send(render($0)) }
     case .reload(let question, let render):
-      reply.after(AdminApplication.patience) { send(AdminApplication.finished(.message(504, "The reload has not ended yet."))) }
+      reply.after(AdminApplication.patience) { send(AdminApplication.finished(.message(504, "The reload has not finished yet."))) }
       source.requestReload(question) { outcome in worker.post { _ in send(render(outcome)) } }
     case .deployments(let render): source.gatherStandings { standings in worker.post { _ in send(render(standings)) } }
     case .drain(let response):
@@ -157,7 +157,7 @@ final class AdminApplication: Application, @unchecked Sendable {
       let admission = gate.admission(request)
       let saysPassword = request.field("authorization")?.lowercased().hasPrefix("basic ") ?? false
       if admission == .refused && path == .page && (request.query == OverviewPage.login || saysPassword) {
-        return .now(.message(401, "The listener's token is needed, as the password.", [("WWW-Authenticate", "Basic realm=\"tidegate\"")]))
+        return .now(.message(401, "The admin token is required as the password.", [("WWW-Authenticate", "Basic realm=\"tidegate\"")]))
       }
       if admission == .refused && path == .page && request.field("authorization") == nil { return .now(OverviewPage.question()) }
       if admission == .refused {
@@ -165,7 +165,7 @@ final class AdminApplication: Application, @unchecked Sendable {
       }
       if let refusal = gate.refusalToTell(request, admission) { return .now(refusal) }
     }
-    guard let path else { return .now(.message(404, "There is no such path; / lists those that there are.")) }
+    guard let path else { return .now(.message(404, "There is no such path; GET / lists all paths.")) }
     let isChange = request.method == "POST"
     let fits = isChange ? path.changes : path.tells && (request.method == "GET" || request.method == "HEAD")
     guard fits else { return .now(.message(405, "\(path.rawValue) knows \(path.methods) only.", [("Allow", path.methods)])) }

@@ -17,24 +17,25 @@ extension AdminPath {
   var parameters: [AdminParameter] {
     var result: [AdminParameter] = []
     if formats.count > 1 {
-      result.append(AdminParameter("format", "The form of the answer.", ["enum": .array(formats.map { .string($0.rawValue) })]))
+      result.append(AdminParameter("format", "The response format.", ["enum": .array(formats.map { .string($0.rawValue) })]))
     }
     if hasScope || self == .apis {
       let usual = self == .apis ? "cluster" : "node"
-      result.append(AdminParameter("scope", "Who answers: this node or all.", ["enum": ["node", "cluster"], "default": .string(usual)]))
+      result.append(
+        AdminParameter("scope", "Report on this node or on all nodes.", ["enum": ["node", "cluster"], "default": .string(usual)]))
     }
     let wait = AdminParameter(
       "wait", "How long to wait for the other nodes, 5s at most.", ["type": "string", "pattern": "^(0|[1-5]s|[1-9][0-9]{0,2}ms)$"])
     switch self {
     case .ring: result.append(AdminParameter("key", "A URL, or a key of the cache.", ["type": "string", "minLength": 1]))
     case .cache:
-      result.append(AdminParameter("url", "The URL whose entries are wanted.", ["type": "string", "format": "uri"]))
+      result.append(AdminParameter("url", "The URL whose cache entries to show.", ["type": "string", "format": "uri"]))
       result.append(
         AdminParameter(
           "header", "`Name:value`, a field of the request whose response is wanted, where keys or variants go by it; may be repeated.",
           ["type": "string", "pattern": "^[!#$%&'*+.^_`|~0-9A-Za-z-]{1,64}:[ -~]{0,200}$"]))
       result.append(
-        AdminParameter("key", "The key of an entry, as an answer shows it.", ["type": "string", "pattern": "^([0-9a-f]{2})+$"]))
+        AdminParameter("key", "The key of a cache entry, as shown in a response.", ["type": "string", "pattern": "^([0-9a-f]{2})+$"]))
     case .usage: result.append(AdminParameter("key", "The name of an API key.", ["type": "string"]))
     case .apis:
       let range: JSONValue = ["type": "integer", "minimum": 1, "maximum": JSONValue(UInt64(TrafficViews.minutesMax)), "default": 5]
@@ -146,10 +147,10 @@ enum AdminDocument {
       JSONMember($0, ["schema": $0 == "application/json" ? path.answerSchema : ["type": "string"]])
     }
     var responses = [
-      JSONMember(path == .drain ? "202" : "200", ["description": "What was asked for.", "content": .object(content)])
+      JSONMember(path == .drain ? "202" : "200", ["description": "Success.", "content": .object(content)])
     ]
     if path == .readiness {
-      responses.append(JSONMember("503", ["description": "Not now, for the reasons named.", "content": .object(content)]))
+      responses.append(JSONMember("503", ["description": "Unavailable, for the listed reasons.", "content": .object(content)]))
     }
     if [.createKey, .changeKey, .rotateKey, .deleteKey, .importKeys, .extendQuota].contains(path) {
       responses.append(

@@ -87,10 +87,10 @@ struct AdminGate: Sendable {
     case .open:
       // A page elsewhere may send such a call, and learns nothing.
       if request.fields.contains(where: { $0.name.lowercased() == "origin" && !isOwn(origin: $0.value, isSecure: request.isSecure) }) {
-        return AWSFault("AccessDenied", "Origin is not this listener's own.", status: 403)
+        return AWSFault("AccessDenied", "The Origin header does not match the admin listener.", status: 403)
       }
       if standing(ofHost: request.authority, isSecure: request.isSecure) != .foreign { return nil }
-      return AWSFault("AccessDenied", "Host is not one of this listener's names; ask by its address.", status: 403)
+      return AWSFault("AccessDenied", "The Host header does not name the admin listener; use its IP address.", status: 403)
     case .refused: break
     }
     let signed = SignedRequest(
@@ -105,9 +105,9 @@ struct AdminGate: Sendable {
       case .missing:
         return AWSFault("MissingAuthenticationToken", "The request must be signed by a key of `admin.access_keys`.", status: 403)
       case .malformed(let reason): return AWSFault("IncompleteSignature", "\(reason).")
-      case .unknownKey: return AWSFault("InvalidClientTokenId", "The key is none of `admin.access_keys`.", status: 403)
-      case .expired: return AWSFault("RequestExpired", "The request was signed more than five minutes ago, or ahead, by this node's clock.")
-      case .mismatch: return AWSFault("SignatureDoesNotMatch", "The signature is not that of the key's secret.", status: 403)
+      case .unknownKey: return AWSFault("InvalidClientTokenId", "The access key is not in `admin.access_keys`.", status: 403)
+      case .expired: return AWSFault("RequestExpired", "The signature's time differs from this node's clock by more than five minutes.")
+      case .mismatch: return AWSFault("SignatureDoesNotMatch", "The signature does not match the key's secret.", status: 403)
       }
     }
   }
@@ -184,7 +184,7 @@ struct AdminGate: Sendable {
     if admission == .token || admission == .readToken || standing(ofHost: request.authority, isSecure: request.isSecure) != .foreign {
       return nil
     }
-    return .message(421, "Host is not one of this listener's names; ask by its address.")
+    return .message(421, "The Host header does not name the admin listener; use its IP address.")
   }
 
   /// Why a request that would change something is refused; nil when it is not.
@@ -194,11 +194,11 @@ struct AdminGate: Sendable {
       return .message(403, "This \(admission == .readToken ? "token" : "certificate") may ask, and change nothing.")
     }
     guard standing(ofHost: request.authority, isSecure: request.isSecure) == .own else {
-      return .message(403, "Host is not one of this listener's own names with its port.")
+      return .message(403, "The Host header does not match the admin listener's name and port.")
     }
     let origins = request.fields.filter { $0.name.lowercased() == "origin" }
     guard origins.allSatisfy({ isOwn(origin: $0.value, isSecure: request.isSecure) }) else {
-      return .message(403, "Origin is not this listener's own.")
+      return .message(403, "The Origin header does not match the admin listener.")
     }
     let type = request.field("content-type")?.split(separator: ";", maxSplits: 1).first
     guard let type, type.lowercased().filter({ $0 != " " && $0 != "\t" }) == bodyType else {

@@ -94,7 +94,7 @@ enum AdminViews {
     case .refused(let faults):
       return response(
         .object([
-          JSONMember("message", "The configuration is refused; the one in effect stays."),
+          JSONMember("message", "The configuration was rejected; the previous one is still in effect."),
           JSONMember("faults", .array(faults.map { .string($0) })),
         ]), status: 422)
     case .unavailable(let reason):

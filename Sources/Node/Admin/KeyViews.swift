@@ -40,17 +40,17 @@ enum KeyViews {
     // Imported keys may have other names than created ones.
     guard let name = body["name"]?.stringValue, !name.isEmpty,
       path != .createKey || name.utf8.count <= 128 && name.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != UInt8(ascii: "\"") })
-    else { throw Refusal(reason: "`name` is 1 to 128 visible ASCII characters.") }
+    else { throw Refusal(reason: "`name` must be 1 to 128 visible ASCII characters.") }
     let plans = body["plans"]?.arrayValue?.compactMap(\.stringValue)
     if let given = body["plans"], plans == nil || plans?.count != given.arrayValue?.count || plans?.count ?? 0 > ManagedKey.plansMax {
-      throw Refusal(reason: "`plans` is a list of names of usage plans, \(ManagedKey.plansMax) at most.")
+      throw Refusal(reason: "`plans` must be a list of at most \(ManagedKey.plansMax) usage plan names.")
     }
     switch path {
     case .createKey: return .create(name: name, plans: plans ?? [])
     case .rotateKey: return .rotate(name: name)
     case .deleteKey: return .delete(name: name)
     case _:
-      if let enabled = body["enabled"], enabled.boolValue == nil { throw Refusal(reason: "`enabled` is true or false.") }
+      if let enabled = body["enabled"], enabled.boolValue == nil { throw Refusal(reason: "`enabled` must be true or false.") }
       return .change(name: name, isEnabled: body["enabled"]?.boolValue, plans: plans)
     }
   }

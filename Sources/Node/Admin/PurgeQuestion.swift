@@ -31,16 +31,16 @@ struct PurgeQuestion {
     let chosen = members.filter { kinds.contains($0.name) }
     guard chosen.count == 1, let what = chosen.first else { throw Refusal(reason: "One of url, prefix, tag and all is needed.") }
     let soft = body["soft"].map { $0.boolValue }
-    if case .some(nil) = soft { throw Refusal(reason: "`soft` is true or false.") }
+    if case .some(nil) = soft { throw Refusal(reason: "`soft` must be true or false.") }
     purge = try PurgeQuestion.purge(what, isSoft: (soft ?? nil) ?? false, stamp: Int64(clamping: now.nanoseconds / 1_000_000))
   }
 
   private static func purge(_ what: JSONMember, isSoft: Bool, stamp: Int64) throws(Refusal) -> Purge {
     if what.name == "all" {
-      guard what.value.boolValue == true else { throw Refusal(reason: "`all` is true.") }
+      guard what.value.boolValue == true else { throw Refusal(reason: "`all` must be true.") }
       return .all(isSoft: isSoft, stamp: stamp)
     }
-    guard let text = what.value.stringValue else { throw Refusal(reason: "`\(what.name)` is a text.") }
+    guard let text = what.value.stringValue else { throw Refusal(reason: "`\(what.name)` must be a string.") }
     do throws(PurgeRefusal) {
       switch what.name {
       case "url": return try .url(Array(text.utf8), isSoft: isSoft, stamp: stamp)

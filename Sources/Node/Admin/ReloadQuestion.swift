@@ -18,7 +18,7 @@ public struct ReloadQuestion: Sendable, Equatable {
     switch AdminPath.value(of: "force", in: query) {
     case nil, "false": break
     case "true": isForced = true
-    case _: throw Quantities.Refusal("`force` is true or false.")
+    case _: throw Quantities.Refusal("`force` must be true or false.")
     }
   }
 }

@@ -209,7 +209,7 @@ final class ClusterService: @unchecked Sendable {
         CrashRecorder.withAlternateStack { me.loop.run() }
         return nil
       }, box.toOpaque())
-    precondition(result == 0, "no thread for gossip: \(String(cString: strerror(result)))")
+    precondition(result == 0, "cannot start the gossip thread: \(String(cString: strerror(result)))")
     seeds = control.sync { [self] worker in
       ControlBox(
         ClusterSeeds(worker: worker) { [weak self] addresses, isComplete in self?.found(seeds: addresses, isComplete: isComplete) })

@@ -50,14 +50,14 @@ final class NodeIdentity {
     find: (MemberID, SocketAddress?) -> Sighting? = { _, _ in nil }
   ) throws(Fault) {
     do { try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true) } catch {
-      throw Fault(description: "the data folder \(folder) cannot be made: \(error.localizedDescription)")
+      throw Fault(description: "cannot create the data folder \(folder): \(error.localizedDescription)")
     }
     lock = open(folder + "/identity.lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
     guard lock >= 0 else { throw Fault(description: "\(folder)/identity.lock: \(String(cString: strerror(errno)))") }
     guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
       close(lock)
       throw Fault(
-        description: "the data folder \(folder) belongs to another node that runs; give each node a folder of its own (node.data)")
+        description: "the data folder \(folder) belongs to another node that is running; give each node a folder of its own (node.data)")
     }
     let path = folder + "/identity"
     let place = NodeIdentity.place(of: lock)

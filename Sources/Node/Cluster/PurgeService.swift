@@ -63,7 +63,7 @@ final class PurgeService: PurgeSpreader, @unchecked Sendable {
         CrashRecorder.withAlternateStack { me.cache.purges.run() }
         return nil
       }, box.toOpaque())
-    precondition(result == 0, "no thread for purges: \(String(cString: strerror(result)))")
+    precondition(result == 0, "cannot start the purge thread: \(String(cString: strerror(result)))")
     self.thread = thread
   }
 

@@ -52,7 +52,7 @@ final class MasterLoop {
     tg_raise_file_limit()
     signalDescriptor = signalfd(-1, &mask, Int32(SFD_CLOEXEC) | Int32(SFD_NONBLOCK))
     if signalDescriptor < 0 {
-      MasterLog.line(.error, "no signal descriptor", [("cause", String(cString: strerror(errno)))])
+      MasterLog.line(.error, "cannot create a signal descriptor", [("cause", String(cString: strerror(errno)))])
       return nil
     }
   }

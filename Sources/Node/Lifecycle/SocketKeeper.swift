@@ -138,7 +138,7 @@ final class SocketKeeper {
       return ControlFailure(kind: .notHere, message: "\(text) is not an address of this machine")
     case EACCES:
       return ControlFailure(
-        kind: .forbidden, message: "\(text) needs a privilege: ports below 1024 want CAP_NET_BIND_SERVICE or another port")
+        kind: .forbidden, message: "\(text) needs a privilege: for ports below 1024, grant CAP_NET_BIND_SERVICE or use another port")
     default:
       return ControlFailure(kind: .system, message: "cannot listen on \(text): \(String(cString: strerror(cause)))")
     }

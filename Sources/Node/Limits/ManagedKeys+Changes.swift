@@ -15,7 +15,7 @@ extension ManagedKeys {
     let isDeleted = if case .delete = change { true } else { false }
     // A key that the file's key hides would be valid again when that one goes, so it can be deleted.
     if isFiled && !(isDeleted && current != nil) {
-      throw KeyRefusal(409, "The key \(Shown.text(name)) stands in the configuration file, which alone can change it.")
+      throw KeyRefusal(409, "The key \(Shown.text(name)) is defined in the configuration file; change it there.")
     }
     var value: String?
     var next = current
@@ -46,7 +46,7 @@ extension ManagedKeys {
       written = try RegisterWrite.write(
         ManagedKey.registerName(name), isDeleted ? nil : registerValue(next), over: over, by: loop, after: withBook(\.lastStamp))
     } catch {
-      if case .conflict = error { throw KeyRefusal(409, "Somebody else has changed the key just now; look at it and try again.") }
+      if case .conflict = error { throw KeyRefusal(409, "The key was changed concurrently; check it and try again.") }
       throw KeyRefusal(503, "The cluster takes no more keys: \(error).")
     }
     take(written, if: written.overrides)
