@@ -138,6 +138,7 @@ class GettingStarted(unittest.TestCase):
         script = command.replace("$(jobs -p)", " ".join(str(job.pid) for job in self.jobs))
         done = subprocess.run(["bash", "-c", script], cwd=self.folder, env=self.environment, capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, 0, f"{command}\n{done.stdout}{done.stderr}")
+        self.assertNotIn("warning:", done.stdout + done.stderr, command)
         if entered := re.search(r"\bcd (\S+)$", command):
             self.folder /= entered[1]
         return done.stdout
