@@ -1,4 +1,5 @@
 """Many API keys: what creating them costs, and their import in AWS's CSV format."""
+import contextlib
 import json
 import pathlib
 import re
@@ -8,6 +9,7 @@ from harness import full_only, wait_until
 from machines import Node
 from test_durability import member, wait_for_each_other
 from test_keys import ACME, keyed
+from wire import Wire, chunk, head
 
 
 def value(number):
@@ -115,6 +117,28 @@ class Import(unittest.TestCase):
         self.assertIn("name the columns", upload(self.gateway, f"a,{value(1)}\n")[1]["message"])
         self.assertEqual(upload(self.gateway, rows([1]), "text/plain")[0], 415)
         self.assertEqual(self.listed(), {})
+
+
+class LargeBodies(unittest.TestCase):
+    TOKEN = "t" * 32
+
+    def setUp(self):
+        config = keyed()
+        config["admin"] = {**config["admin"], "token": self.TOKEN}
+        self.gateway = Node(self, config).start()
+
+    def status(self, path, token, end=b""):
+        fields = [("Authorization", f"Bearer {token}"), ("Content-Type", "text/csv"), ("Transfer-Encoding", "chunked")]
+        address = self.gateway.config["admin"]["listen"]
+        with Wire(int(address.rpartition(":")[2])) as wire:
+            with contextlib.suppress(ConnectionError):
+                wire.send(head("POST", path, fields, host=address) + chunk(rows([1]).encode() + b"\n" * (1 << 20)) + end)
+            return wire.read().status
+
+    def test_only_an_authenticated_import_may_exceed_one_mebibyte(self):
+        self.assertEqual(self.status("/api-keys/import", "wrong"), 413, "refused before the body has ended")
+        self.assertEqual(self.status("/api-keys/create", self.TOKEN), 413, "refused before the body has ended")
+        self.assertEqual(self.status("/api-keys/import", self.TOKEN, b"0\r\n\r\n"), 200)
 
 
 if __name__ == "__main__":

@@ -1,6 +1,9 @@
 """What ordinary clients and servers send: long and raw targets, empty bodies, bare line feeds, half-closes and PROXY ports."""
 import contextlib
 import json
+import os
+import pathlib
+import signal
 import socket
 import subprocess
 import threading
@@ -157,6 +160,38 @@ class LeavingClients(DetailsTestCase):
             wire.send(head("GET", "/"))
             wire.socket.shutdown(socket.SHUT_WR)
             self.assertEqual(wire.read().body, b"ok")
+
+    def test_a_half_closed_client_gets_the_slow_response_to_a_post(self):
+        config = configuration(self.upstream.port, limits={"half_close_timeout": "100ms"})
+        self.upstream.on(None, lambda x: (x.read(), threading.Event().wait(0.6), x.respond()))
+        with Gateway(config) as gateway, gateway.wire() as wire:
+            wire.send(head("POST", "/", [("Content-Length", "1")]) + b"a")
+            wire.socket.shutdown(socket.SHUT_WR)
+            self.assertEqual(wire.read().body, b"ok")
+
+
+class ClosingUpstreams(DetailsTestCase):
+    def test_a_post_that_was_not_sent_yet_moves_to_a_new_connection(self):
+        sockets = []
+        self.upstream.on(None, lambda x: (x.read(), sockets.append(x.socket), x.respond()))
+        client = self.client()
+        self.assertEqual(client.request("GET", "/plain").status, 200)
+        # The gateway finds the request and the close of the idle connection in the same turn.
+        pid = self.gateway.serving_pid
+        client.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+
+        def all_threads_are(state):
+            return all(f"({state})" in file.read_text() for file in pathlib.Path(f"/proc/{pid}/task").glob("*/status"))
+        wait_until(lambda: all_threads_are("sleeping"), "the gateway is between two turns")
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            wait_until(lambda: all_threads_are("stopped"), "the gateway is paused")
+            stream = client.start("POST", "/plain", end=False)
+            client.send(stream, b"a", end=True)
+            sockets[0].shutdown(socket.SHUT_RDWR)
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        self.assertEqual(client.finish(stream).status, 200)
 
 
 class ProxyPorts(GatewayTestCase):

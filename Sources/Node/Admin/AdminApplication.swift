@@ -54,6 +54,11 @@ final class AdminApplication: Application, @unchecked Sendable {
     request.contentLength > (AdminPath(rawValue: request.path.text) ?? .index).bodyBytesMax ? .fault(.bodyTooLarge) : .local
   }
 
+  override func acceptsLargeBody(_ head: LocalRequest) -> Bool {
+    let admission = gate.admission(head)
+    return AdminPath(rawValue: head.path) == .importKeys && admission != .refused && !admission.changesNothing
+  }
+
   override func handle(_ request: LocalRequest, _ reply: LocalReply) {
     let waiting = WaitingReply(reply)
     let worker = reply.worker

@@ -213,6 +213,7 @@ public final class LocalReply {
 
 extension Worker {
   public static let localBodyBytesMax = 16 << 20
+  public static let localBodyBytesUsual: Int = 1 << 20
 
   func beginLocal(_ x: ExchangeRef) {
     x.pointee.isLocal = true
@@ -237,14 +238,21 @@ extension Worker {
     }
     let most = x.pointee.reply?._withUnsafeGuaranteedRef { $0.bodyBytesMax } ?? Worker.localBodyBytesMax
     if x.pointee.collected.count + n > most { return fail(x, .bodyTooLarge) }
+    let wasUsual = x.pointee.collected.count <= Worker.localBodyBytesUsual
     x.pointee.collected.append(p, n, pool)
+    if wasUsual && x.pointee.collected.count > Worker.localBodyBytesUsual && x.pointee.reply == nil {
+      let head = localRequest(x, body: [])
+      guard x.pointee.snapshot!.pointee.application._withUnsafeGuaranteedRef({ $0.acceptsLargeBody(head) }) else {
+        return fail(x, .bodyTooLarge)
+      }
+    }
     if !end { return }
     // Whoever has held the request has its reply already, and may let go of it within the call.
     guard let held = x.pointee.reply?.takeUnretainedValue() else { return handleLocal(x) }
     held.tellWhole()
   }
 
-  private func handleLocal(_ x: ExchangeRef) {
+  private func localRequest(_ x: ExchangeRef, body: [UInt8]) -> LocalRequest {
     let p = parseAgain(x)
     let fields = (0..<request.pointee.count).map { k in
       let f = request.pointee.fields[k]
@@ -252,13 +260,18 @@ extension Worker {
     }
     let query = x.query
     let c = x.pointee.downstream!
-    let local = LocalRequest(
+    return LocalRequest(
       method: x.methodName.text, target: x.path.text + query.text, path: x.path.text,
       query: query.count > 0 ? String(query.text.dropFirst()) : "", authority: x.authority.text, fields: fields,
-      body: x.pointee.collected.isEmpty
-        ? [] : Array(UnsafeBufferPointer(start: x.pointee.collected.start, count: x.pointee.collected.count)),
+      body: body,
       clientAddress: c.pointee.peer, protocolName: x.protocolName, isSecure: c.pointee.tls != nil,
       wantsUpgrade: x.pointee.wantsUpgrade, clientSubject: c.pointee.tls.flatMap { TLSSession.peerCertificateSubject($0) })
+  }
+
+  private func handleLocal(_ x: ExchangeRef) {
+    let body =
+      x.pointee.collected.isEmpty ? [] : Array(UnsafeBufferPointer(start: x.pointee.collected.start, count: x.pointee.collected.count))
+    let local = localRequest(x, body: body)
     let reply = LocalReply(self, x)
     x.pointee.reply = .passRetained(reply)
     x.pointee.snapshot!.pointee.application._withUnsafeGuaranteedRef { $0.handle(local, reply) }

@@ -39,6 +39,10 @@ extension Worker {
   private func halfCloseTimedOut(_ c: ConnectionRef) {
     guard c.pointee.sawEnd, limits.halfCloseTimeout != 0, let x = c.pointee.exchange else { return }
     if x.responseProgress != c.pointee.halfCloseProgress { return watchHalfClosed(c) }
+    // Cancelling a request that changes something would leave its outcome unknown.
+    guard x.pointee.responseHeadSent || x.pointee.method == .get || x.pointee.method == .head else {
+      return setDeadline(c, limits.halfCloseTimeout)
+    }
     x.pointee.downstreamEnded = true
     abandon(x)
     cutOff(c)

@@ -49,8 +49,11 @@ extension Worker {
     if !stale { record(x, .failure) }
     let endpoint = x.pointee.endpoint
     let alternative = kind == .connectFailed || kind == .connectTimeout ? endpointOfOtherFamily(x) : nil
+    // A request that was postponed on a kept connection has not been sent, so any method can be repeated.
+    let isUnsent = stale && x.pointee.upstream?.pointee.wire == .http1 && !x.pointee.requestHeadSent
     dropUpstream(x)
-    guard pool.pointee.options.retry.mayRetry(kind, retrySituation(x)) && pool.pointee.budget.withdraw(now: now) else {
+    guard pool.pointee.options.retry.mayRetry(isUnsent ? .connectFailed : kind, retrySituation(x)) && pool.pointee.budget.withdraw(now: now)
+    else {
       return fail(x, fault(of: kind))
     }
     if let endpoint { x.pointee.tried.insert(endpoint.pointee.slot) }
