@@ -7,11 +7,12 @@ import shutil
 import signal
 import unittest
 
-from harness import ROOT, wait_until
+from harness import ROOT, configuration, wait_until
 from machines import Machine, Node
 from test_cluster import gossip_address, node, states
 from test_deployments import document
 from test_keys import ACME, keyed, usage
+from upstream import Upstream
 
 QUOTA = {"quota": {"limit": 100, "period": "month"}}
 # Without these two capabilities, file modes apply to root as well.
@@ -42,10 +43,10 @@ class FullDisk(unittest.TestCase):
     def setUp(self):
         self.machine = Machine(self)
 
-    def start(self, config, **options):
+    def start(self, config, size="48m", **options):
         gateway = Node(self, config, self.machine, **options)
         gateway.data.mkdir()
-        self.machine.run(f"mount -t tmpfs -o size=48m none {gateway.data}")
+        self.machine.run(f"mount -t tmpfs -o size={size} none {gateway.data}")
         return gateway.start()
 
     def fill(self, gateway):
@@ -105,6 +106,49 @@ class FullDisk(unittest.TestCase):
         gateway.process.kill()
         (gateway.folder / "shop.json").unlink()
         self.assertEqual(gateway.start().json("/deployments")["deployments"][0]["revision"], body["deployments"][0]["revision"])
+
+    def start_with_cached_response(self):
+        with self.machine.network():
+            upstream = self.enterContext(Upstream())
+        routes = {"$default": {"upstream": "main", "cache": {"default_ttl": "1h"}}}
+        gateway = self.start(configuration(upstream.port, routes=routes, cache={"ram": "16MiB", "disk": "32MiB"}), size="160m")
+        wait_until(lambda: gateway.json("/cache")["disk"]["on"], "the disk cache is on")
+        gateway.get("/page")
+        gateway.stop()
+        gateway.start()
+        wait_until(lambda: gateway.json("/cache")["disk"]["on"], "the disk cache is on")
+        self.assertEqual((gateway.get("/page").status, len(upstream.seen)), (200, 1), "the response is on disk")
+        return gateway, upstream
+
+    def fill_purge_file(self, gateway):
+        """Leaves no room for another purge, not even in the file's last block."""
+        with open(self.machine.path(gateway.data / "cache-purges"), "ab") as file:
+            file.write(bytes(-file.tell() % os.sysconf("SC_PAGE_SIZE")))
+        self.fill(gateway)
+
+    def test_a_purge_that_cannot_be_written_drops_the_disk_cache(self):
+        gateway, upstream = self.start_with_cached_response()
+        intact = self.machine.path(gateway.data / "cache-purges").read_bytes()
+        self.fill_purge_file(gateway)
+        status, body = gateway.post("/purge", all=True)
+        self.assertEqual((status, body["durable"]), (200, True))
+        gateway.process.kill()
+        file = self.machine.path(gateway.data / "cache-purges")
+        self.assertFalse(file.exists() and file.read_bytes().startswith(intact), "the file without the purge is gone")
+        self.machine.path(gateway.data / "ballast").unlink()
+        gateway.start()
+        wait_until(lambda: gateway.json("/cache")["disk"]["on"], "the disk cache is on")
+        self.assertEqual((gateway.get("/page").status, len(upstream.seen)), (200, 2))
+
+    def test_a_purge_whose_file_can_be_neither_written_nor_deleted_says_so(self):
+        gateway, _ = self.start_with_cached_response()
+        self.fill_purge_file(gateway)
+        # A mount point cannot be deleted.
+        self.machine.run(f"cd {gateway.data}; mount --bind cache-purges cache-purges")
+        body = gateway.post("/purge", all=True)[1]
+        self.assertFalse(body["durable"])
+        self.assertIn("cannot write or delete", json.dumps(body["warnings"]))
+        self.assertIn("purges would not survive a restart", gateway.status()[1])
 
     def test_a_change_that_a_peer_has_stored_is_durable(self):
         full = self.start(member("full"))
@@ -206,6 +250,12 @@ class UnreadableStores(unittest.TestCase):
                 self.assertEqual(contents(data), before)
         self.assertEqual(self.gateway.start().call(self.value), 200)
 
+    def test_a_store_on_a_volume_of_its_own_starts(self):
+        for name in ("metrics", "usage", "definitions"):
+            (self.gateway.data / name / "lost+found").mkdir(mode=0)
+            self.addCleanup((self.gateway.data / name / "lost+found").rmdir)
+        self.assertEqual(self.gateway.start().call(self.value), 200)
+
     def test_too_few_descriptors_stop_the_start_and_nothing_changes(self):
         before = contents(self.gateway.data)
         for limit in (16, 24, 32, 40, 64, 102):
@@ -222,6 +272,8 @@ class Journal(unittest.TestCase):
         self.gateway = Node(self, keyed()).start()
         self.values = [self.gateway.create_key(f"key-{number}") for number in range(8)]
         self.gateway.stop()
+        # The snapshot cannot be replaced, so deletions stay in the journal.
+        (self.gateway.data / "api-keys.new").mkdir()
         self.gateway.start()
         for name in ("key-0", "key-1"):
             self.gateway.post("/api-keys/delete", name=name)
@@ -232,17 +284,76 @@ class Journal(unittest.TestCase):
         self.journal.write_bytes(self.journal.read_bytes()[:-3])
         self.gateway.start()
         self.assertEqual([self.gateway.call(value) for value in self.values[:3]], [403, 200, 200])
+        wait_until(lambda: "was not written completely" in self.gateway.process.output, "the log says so")
         self.gateway.post("/api-keys/delete", name="key-2")
         self.gateway.process.kill()
         self.gateway.start()
         self.assertEqual([self.gateway.call(value) for value in self.values[:4]], [403, 200, 403, 200])
 
-    def test_damage_revives_no_deleted_key(self):
-        damaged = self.journal.read_bytes().replace(b"key-0", b"key-9")
+    def test_a_last_record_that_a_power_loss_left_unwritten_is_ignored(self):
+        self.journal.write_bytes(self.journal.read_bytes()[:-20] + bytes(20))
+        self.gateway.start()
+        self.assertEqual([self.gateway.call(value) for value in self.values[:3]], [403, 200, 200])
+
+    def assert_set_aside(self, name):
+        damaged = self.journal.read_bytes().replace(name, b"key-9")
         self.journal.write_bytes(damaged)
         self.gateway.start()
         self.assertEqual([self.gateway.call(value) for value in self.values[:2]], [403, 403])
         self.assertEqual([path.read_bytes() for path in self.gateway.data.glob("api-keys.journal.unread-*")], [damaged])
+
+    def test_damage_revives_no_deleted_key(self):
+        self.assert_set_aside(b"key-0")
+
+    def test_damage_in_the_last_record_revives_no_deleted_key(self):
+        self.assert_set_aside(b"key-1")
+
+
+class Rollback(unittest.TestCase):
+    """Release 0.1.0 reads the snapshot of the keys and ignores the journal."""
+
+    def test_a_deletion_reaches_the_snapshot_without_a_clean_stop(self):
+        for count in (8, 2_000):
+            with self.subTest(count):
+                gateway = Node(self, keyed()).start()
+                journal = gateway.data / "api-keys.journal"
+                rows = "Name,Key,UsagePlanIds\n" + "".join(f"key-{number},value-{number:020},gold\n" for number in range(count))
+                gateway.admin("/api-keys/import", "POST", {"Content-Type": "text/csv"}, rows)
+                self.assertEqual(gateway.post("/api-keys/delete", name="key-0")[0], 200)
+                if count > 8:
+                    wait_until(lambda journal=journal: not journal.exists(), "the journal is folded into the snapshot", 30)
+                gateway.process.kill()
+                journal.unlink(missing_ok=True)
+                gateway.start()
+                self.assertEqual([gateway.call(f"value-{number:020}") for number in (0, 1)], [403, 200])
+
+
+class SharedFolder(unittest.TestCase):
+    """A single node is replaced by one that starts on the same folder before the first has stopped."""
+
+    def setUp(self):
+        self.old = Node(self, keyed()).start()
+        self.values = [self.old.create_key(f"key-{number}") for number in range(8)]
+        self.old.stop()
+        self.values.append(self.old.start().create_key("key-8"))
+        self.new = Node(self, keyed(node={"data": str(self.old.data), "workers": 1})).start()
+        self.assertEqual(self.new.post("/api-keys/delete", name="key-0")[0], 200)
+
+    def assert_only_the_deleted_key_is_gone(self):
+        self.new.process.kill()
+        self.new.start()
+        self.assertEqual([self.new.call(value) for value in self.values], [403] + [200] * (len(self.values) - 1))
+
+    def test_the_stop_of_one_undoes_no_change_of_the_other(self):
+        self.old.stop()
+        self.assert_only_the_deleted_key_is_gone()
+
+    def test_changes_of_both_are_stored(self):
+        self.assertEqual(self.old.post("/api-keys/rotate", name="key-0")[0], 404)
+        self.values += [gateway.create_key(f"late-{number}") for number, gateway in enumerate([self.old, self.new, self.new, self.old])]
+        self.old.stop()
+        self.values.append(self.new.create_key("last"))
+        self.assert_only_the_deleted_key_is_gone()
 
 
 class StoredVersion1(unittest.TestCase):

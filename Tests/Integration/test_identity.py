@@ -17,7 +17,7 @@ def own(gateway):
 def forget_place(gateway):
     """Makes the identity file look like one of release 0.1.0."""
     file = gateway.data / "identity"
-    file.write_text(re.sub(r"(?m)^(format|address|place) .*\n", "", file.read_text()))
+    file.write_text(re.sub(r"(?m)^(format|address|place|boot) .*\n", "", file.read_text()))
 
 
 class CopiedFolders(unittest.TestCase):
@@ -120,6 +120,25 @@ class DefaultName(unittest.TestCase):
         self.gateway.start()
         self.assertEqual((own(self.gateway)["name"], self.gateway.json("/config")["node"]["name"]), ("edge-7.example",) * 2)
 
+    def test_a_new_container_on_the_same_volume_keeps_identity_and_name(self):
+        before = own(self.gateway)["id"]
+        for number in (2, 3):
+            self.gateway.process.kill()
+            self.machine.run(f"hostname container-{number}")
+            self.gateway.config["cluster"]["listen"] = f"127.0.0.{number}:7946"
+            self.gateway.write(self.gateway.config)
+            after = own(self.gateway.start())
+            self.assertEqual((after["id"], after["name"]), (before, "edge-7.example"))
+
+    def test_a_copy_is_named_after_its_own_host(self):
+        before = own(self.gateway)["id"]
+        self.gateway.stop()
+        self.machine.run("hostname edge-8.example")
+        copy = Node(self, {**self.gateway.config, "cluster": member("unused")["cluster"]}, self.machine)
+        shutil.copytree(self.gateway.data, copy.data)
+        self.assertEqual(own(copy.start())["name"], "edge-8.example")
+        self.assertNotEqual(own(copy)["id"], before)
+
     def test_a_folder_of_an_earlier_release_keeps_its_name(self):
         self.gateway.stop()
         (self.gateway.data / "node-name").unlink(missing_ok=True)
@@ -137,9 +156,9 @@ class AdvertisedAddress(unittest.TestCase):
             machine.run(f"ip route add default via 10.8.{number}.1")
 
     def node(self, number, seeds, hosts="", **cluster):
-        config = keyed(node={"name": "ab"[number], "workers": 1})
+        config = keyed(node={"name": "abc"[number], "workers": 1})
         config["cluster"] = {**member("any")["cluster"], "listen": "0.0.0.0:7946", "seeds": seeds, **cluster}
-        gateway = Node(self, config, self.machines[number], files={"hosts": hosts.encode(), "resolv.conf": b"nameserver 127.0.0.1\n"})
+        gateway = Node(self, config, self.machines[number % 2], files={"hosts": hosts.encode(), "resolv.conf": b"nameserver 127.0.0.1\n"})
         gateway.machine.run(f"cd {gateway.folder}; mount --bind hosts /etc/hosts; mount --bind resolv.conf /etc/resolv.conf")
         return gateway
 
@@ -159,6 +178,7 @@ class AdvertisedAddress(unittest.TestCase):
 
     def test_a_node_that_peers_cannot_reach_is_not_ready(self):
         first = self.node(0, ["10.9.1.1:7946", "10.9.1.2:7946"]).start()
+        wait_for_each_other(first, self.node(2, ["10.9.1.1:7946"], listen="10.9.1.1:7947").start())
         second = self.node(1, ["10.9.1.1:7946"], advertise="10.9.1.99:7946").start()
         wait_until(lambda: second.admin("/readyz").status == 503, "the node notices", 30)
         for text in (second.admin("/readyz").text, second.status()[1]):
@@ -166,6 +186,15 @@ class AdvertisedAddress(unittest.TestCase):
         self.assertEqual(first.admin("/readyz").status, 200)
         second.machine.run("ip address add 10.9.1.99/24 dev cluster")
         wait_until(lambda: second.admin("/readyz").status == 200, "the node is ready once the address works", 30)
+
+    def test_all_nodes_stay_ready_if_no_datagram_passes(self):
+        machine = self.machines[0]
+        machine.run("ip rule del pref 0; ip rule add pref 100 lookup local; ip rule add pref 10 ipproto udp blackhole")
+        nodes = [Node(self, member("a"), machine).start()]
+        nodes += [Node(self, member(name, nodes[0]), machine).start() for name in "bc"]
+        for gateway in nodes[1:]:
+            wait_until(lambda gateway=gateway: "cannot reach the advertised" in gateway.admin("/overview").text, "the node notices", 30)
+        self.assertEqual([gateway.admin("/readyz").status for gateway in nodes], [200] * 3)
 
 
 if __name__ == "__main__":

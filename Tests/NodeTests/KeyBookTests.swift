@@ -50,6 +50,11 @@ import Testing
     }
   }
 
+  @Test func aNodeThatCannotHoldAChangeIsNotSaidToGetItLater() {
+    let receipt = ChangeReceipt(awaited: ["old"], outdated: ["old"])
+    #expect(receipt.warnings.count == 1 && receipt.warnings[0].contains("old runs 0.1.0"))
+  }
+
   @Test func anyTextGivesRowsOrARefusalWithALine() {
     var random = SeededRandom(seed: 3)
     let pieces = ["\"", "'", ",", "\r", "\n", " ", "é", "abcdefghij0123456789"]

@@ -12,6 +12,11 @@ struct Reachability: Sendable {
   private(set) var nextCheck: UInt64 = .max
   private(set) var isUnreachable: Bool = false
   private(set) var wasEverReached: Bool = false
+  /// Whether the other nodes reach each other meanwhile. If not, datagrams may be blocked for all of them.
+  private(set) var isUnreachableAlone: Bool = false
+  /// Exchanges with the witness, and those in which it listed a third member as alive and none as suspect. Without datagrams, members
+  /// look alive only for moments, after they have denied a suspicion over a stream.
+  private var views: (all: Int, healthy: Int) = (0, 0)
 
   /// A datagram has arrived. Pings to seeds prove nothing, because they go to the address in the sender's configuration.
   mutating func received(_ messages: [Message], by me: MemberID) {
@@ -24,15 +29,22 @@ struct Reachability: Sendable {
     }
   }
 
-  private mutating func clear() { (witness, nextCheck, isUnreachable) = (nil, .max, false) }
+  private mutating func clear() { (witness, nextCheck, isUnreachable, isUnreachableAlone, views) = (nil, .max, false, false, (0, 0)) }
 
   /// A live peer has responded to an exchange of views that this node began.
-  mutating func exchanged(with address: SocketAddress, now: UInt64) {
-    guard let witness else {
-      (witness, nextCheck) = ((address, now), now &+ Reachability.silenceMax)
-      return
-    }
-    if address == witness.address && now &- witness.since >= Reachability.silenceMax { isUnreachable = true }
+  /// - Parameters:
+  ///   - others: what it says of the members other than itself and this node.
+  ///   - advertised: this node's address.
+  mutating func exchanged(with address: SocketAddress, others: [Rumour], advertised: SocketAddress, now: UInt64) {
+    if witness == nil { (witness, nextCheck) = ((address, now), now &+ Reachability.silenceMax) }
+    guard let witness, address == witness.address else { return }
+    views.all += 1
+    if others.contains(where: { $0.state == .alive }) && !others.contains(where: { $0.state == .suspect }) { views.healthy += 1 }
+    let silence = now &- witness.since
+    guard silence >= Reachability.silenceMax else { return }
+    isUnreachable = true
+    let othersWork = silence >= 2 * Reachability.silenceMax && 4 * views.healthy > 3 * views.all
+    isUnreachableAlone = othersWork || advertised.isLoopback && !address.isLoopback
   }
 
   /// A peer that is gone proves nothing by its silence.

@@ -33,13 +33,15 @@ extension GossipLoop {
     if !local.isLoopback { advertise(host: local) }
   }
 
-  /// - Parameter responder: the first statement of the view that came back, which is the responder's own.
-  func noteExchange(with address: SocketAddress, responder: MemberStatement?) {
-    guard let responder, responder.rumour.member != membership.me, responder.rumour.state == .alive, !membership.isLeaving else {
+  /// - Parameter view: the view that came back. Its first statement is the responder's own.
+  func noteExchange(with address: SocketAddress, view: [MemberStatement]) {
+    guard let responder = view.first, responder.rumour.member != membership.me, responder.rumour.state == .alive, !membership.isLeaving
+    else {
       return reachability.exchangeFailed(with: address)
     }
     let before = reachability.isUnreachable
-    reachability.exchanged(with: address, now: now)
+    let others = view.dropFirst().map(\.rumour).filter { $0.member != membership.me }
+    reachability.exchanged(with: address, others: others, advertised: membership.record.peer, now: now)
     if reachability.isUnreachable && !before && identityUser == nil { onNotice?(.unreachable(membership.record.peer)) }
   }
 

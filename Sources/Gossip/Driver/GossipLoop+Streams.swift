@@ -236,7 +236,7 @@ extension GossipLoop {
       drop(token, stream.asked == nil ? .joined : .unreachable)
       if stream.asked != nil { return false }
       perform(membership.exchanged(theirs, with: stream.address, now: now))
-      noteExchange(with: stream.address, responder: theirs.first)
+      noteExchange(with: stream.address, view: theirs)
       return false
     case .refused(let reason):
       if reason != .busy { onNotice?(.refused(reason.explanation, stream.address)) }

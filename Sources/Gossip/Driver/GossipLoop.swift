@@ -358,7 +358,7 @@ public final class GossipLoop: @unchecked Sendable {
     status.streamBytesReceived = streamBytes.received
     status.streamBytesSent = streamBytes.sent
     (status.isUnreachable, status.identityUser) = (reachability.isUnreachable, identityUser)
-    status.wasEverReached = reachability.wasEverReached
+    (status.wasEverReached, status.isUnreachableAlone) = (reachability.wasEverReached, reachability.isUnreachableAlone)
     let fresh = status
     published.withLock { $0 = fresh }
     onView?(fresh)

@@ -90,6 +90,8 @@ public struct GossipStatus: Sendable {
   public var streamBytesSent: UInt64 = 0
   /// Other nodes respond to this one but cannot reach the address that it advertises.
   public var isUnreachable: Bool = false
+  /// The cause is with this node: the others reach each other, or it advertises a loopback address to another machine.
+  public var isUnreachableAlone: Bool = false
   /// A probe of another node has arrived at the advertised address since the start.
   public var wasEverReached: Bool = false
   /// The address of a process that has taken this node's identity. The cluster ignores this node from then on.

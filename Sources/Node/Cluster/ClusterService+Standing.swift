@@ -21,8 +21,14 @@ extension ClusterService {
     if let address = status.identityUser {
       return "the process at \(address) has taken this node's identity, so the cluster ignores this node; restart it to get a new identity"
     }
-    guard status.isUnreachable, !status.wasEverReached, let own = status.members.first(where: \.isSelf) else { return nil }
+    guard status.isUnreachableAlone, !status.wasEverReached, let own = status.members.first(where: \.isSelf) else { return nil }
     return ClusterService.unreachable(own)
+  }
+
+  /// Live members of release 0.1.0, if the register holds more than they can. They drop the changes that they have no room for.
+  func outdatedPeers(_ status: GossipStatus) -> [String] {
+    guard status.facts.registerEntries > RegisterLimits.protocol1EntriesMax else { return [] }
+    return status.members.filter { $0.isPresent && !$0.record.constants.confirmsChanges }.map(\.record.name).sorted()
   }
 
   private static func unreachable(_ own: MemberStatus) -> String {

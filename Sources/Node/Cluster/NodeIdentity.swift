@@ -28,7 +28,7 @@ final class NodeIdentity {
     var generation: UInt64
     /// The advertised address and the `place` of the last start. Release 0.1.0 stored neither.
     var address: SocketAddress?
-    var place: UInt64?
+    var place: FolderPlace?
   }
 
   /// Why there is no identity, as a sentence.
@@ -60,7 +60,9 @@ final class NodeIdentity {
         description: "the data folder \(folder) belongs to another node that is running; give each node a folder of its own (node.data)")
     }
     let path = folder + "/identity"
-    let place = NodeIdentity.place(of: lock)
+    var status = stat()
+    fstat(lock, &status)
+    let place = FolderPlace(of: status)
     var known: Stored?
     var sighting: Sighting?
     var reason: String?
@@ -78,7 +80,7 @@ final class NodeIdentity {
     id = known?.id ?? MemberID(fresh)
     generation = max(previous + 1, wall.nanoseconds / 1_000_000)
     var text = "format \(StoredFormat.identity.version)\nid \(id)\ngeneration \(generation)\n"
-    if let address { text += "address \(address)\nplace \(place)\n" }
+    if let address { text += "address \(address)\n" + place.lines }
     // A full disk keeps no known node from starting, as long as the clock makes its next generation a greater one.
     let isByClock = known != nil && generation == wall.nanoseconds / 1_000_000
     do throws(DataFile.Fault) { try DataFile.replace(path, Array(text.utf8)) } catch {
@@ -93,7 +95,7 @@ final class NodeIdentity {
   /// Why a stored identity may belong to another node; nil if it is this node's. A new identity loses no keys, counts or deployments, so
   /// doubt counts as a reason.
   private static func reasonToReplace(
-    _ known: Stored, address: SocketAddress?, place: UInt64, _ sighting: Sighting?
+    _ known: Stored, address: SocketAddress?, place: FolderPlace, _ sighting: Sighting?
   ) throws(Fault) -> String? {
     if let sighting, sighting.responds {
       guard sighting.address != address else {
@@ -103,18 +105,10 @@ final class NodeIdentity {
       }
       return "the node at \(sighting.address) runs under it"
     }
-    if known.place == place { return nil }
+    if place.matches(known.place) { return nil }
     if let sighting, sighting.isPresent, sighting.address != address { return "the cluster knows it at \(sighting.address)" }
     guard let last = known.address, last != address else { return nil }
     return "the folder was copied from the node at \(last)"
-  }
-
-  /// A number that changes when the folder is copied, be it file by file or as part of a machine's image.
-  private static func place(of lock: Int32) -> UInt64 {
-    var status = stat()
-    fstat(lock, &status)
-    let machine = (try? NamedFile.read("/etc/machine-id", bytesMax: 4_096).get()) ?? []
-    return StableHash.hash("\(status.st_ino) \(MachineDefaults.hostName ?? "") \(String(decoding: machine, as: UTF8.self))")
   }
 
   private static func read(_ path: String) throws(Fault) -> Stored? {
@@ -126,17 +120,13 @@ final class NodeIdentity {
   }
 
   private static func parse(_ bytes: [UInt8]) -> Stored? {
-    var values: [Substring: Substring] = [:]
-    for line in String(decoding: bytes, as: UTF8.self).split(separator: "\n") {
-      let words = line.split(separator: " ")
-      if words.count == 2 { values[words[0]] = words[1] }
-    }
+    let values = DataFile.values(in: bytes)
     guard let format = Int(values["format"] ?? "1"), format <= StoredFormat.identity.version else { return nil }
     guard let id = values["id"].flatMap({ UInt64($0, radix: 16) }), let generation = values["generation"].flatMap({ UInt64($0) }),
       generation < 1 << 62
     else { return nil }
     return Stored(
       id: MemberID(id), generation: generation, address: values["address"].flatMap { SocketAddress(String($0)) },
-      place: values["place"].flatMap { UInt64($0) })
+      place: FolderPlace(values))
   }
 }

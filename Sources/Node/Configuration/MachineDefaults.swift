@@ -8,7 +8,7 @@ enum MachineDefaults {
 
   /// Replaces the table's defaults in a checked document.
   static func apply(to root: inout ConfigurationSection, limits: MachineLimits = .current) {
-    if let data = root.section("node")?.text("data"), usesHostName(data), let name = hostName {
+    if let data = root.section("node")?.text("data"), let name = defaultName(data) {
       replaceDefault("node", "name", in: &root, with: .text(name))
     }
     if let limit = limits.memoryBytes, let usual = root.section("cache")?["ram"]?.size {
@@ -16,19 +16,37 @@ enum MachineDefaults {
     }
   }
 
-  /// Records in a new data folder that its node is named after the host. Call it before any store is created.
+  /// Records in the data folder that its node is named after the host, and the name. Call it before any store is created.
   static func mark(_ node: Configuration.LocalNode) {
-    let path = node.data + "/" + markerName
-    guard node.name == hostName, usesHostName(node.data), access(path, F_OK) != 0 else { return }
+    guard node.name == defaultName(node.data) else { return }
     try? FileManager.default.createDirectory(atPath: node.data, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-    try? DataFile.replace(path, Array("format 1\ndefault host\n".utf8))
+    let path = node.data + "/" + markerName
+    let bytes = Array("format 1\ndefault host\nname \(node.name)\n\(place(of: node.data)?.lines ?? "")".utf8)
+    if (try? DataFile.read(path, bytesMax: 4_096)) != bytes { try? DataFile.replace(path, bytes) }
+  }
+
+  /// The name of the first host that used the folder, so that it outlasts a container. A copy of the folder is named after its own host.
+  private static func defaultName(_ data: String) -> String? {
+    guard usesHostName(data) else { return nil }
+    let stored = DataFile.values(in: (try? DataFile.read(data + "/" + markerName, bytesMax: 4_096)) ?? [])
+    guard let name = stored["name"], place(of: data)?.matches(FolderPlace(stored)) == true else { return hostName }
+    return nodeName(Array(name.utf8))
+  }
+
+  private static func place(of folder: String) -> FolderPlace? {
+    var status = stat()
+    return stat(folder, &status) == 0 ? FolderPlace(of: status) : nil
   }
 
   /// The host's name, with characters that a node's name cannot have replaced by `-`.
   static var hostName: String? {
     var buffer = [CChar](repeating: 0, count: 256)
     guard gethostname(&buffer, buffer.count - 1) == 0 else { return nil }
-    let name = buffer.prefix { $0 != 0 }.prefix(64).map { Character(UnicodeScalar(UInt8(truncatingIfNeeded: $0))) }
+    return nodeName(buffer.prefix { $0 != 0 }.map { UInt8(truncatingIfNeeded: $0) })
+  }
+
+  private static func nodeName(_ bytes: [UInt8]) -> String? {
+    let name = bytes.prefix(64).map { Character(UnicodeScalar($0)) }
     return name.isEmpty ? nil : String(name.map { $0.isASCII && ($0.isLetter || $0.isNumber || "._".contains($0)) ? $0 : "-" })
   }
 

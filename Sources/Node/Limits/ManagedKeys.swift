@@ -5,21 +5,24 @@ import Gateway
 import Gossip
 import Runtime
 
-/// SAFETY: (@unchecked Sendable) `store` and `isRetryDue` are used on `queue` only, `changed` is set before the first change, and the rest
-/// is behind the lock.
+/// SAFETY: (@unchecked Sendable) `store`, `isRetryDue` and `isCompactionDue` are used on `queue` only, `changed` is set before the first
+/// change, and the rest is behind the lock.
 final class ManagedKeys: @unchecked Sendable {
   private struct State {
     var book: KeyBook = KeyBook()
     var loop: GossipLoop?
     /// Entries that are not on disk yet, by name.
     var unstored: [String: RegisterEntry] = [:]
-    /// Why they are not.
+    /// Whether one of them changes or deletes an existing key.
+    var mayRevoke: Bool = false
+    /// Why they are not on disk.
     var fault: String?
     var isFlushQueued: Bool = false
     var isClosed: Bool = false
   }
 
   private static let retryInterval: DispatchTimeInterval = .seconds(1)
+  private static let compactionDelay: DispatchTimeInterval = .seconds(5)
 
   let node: String
   let log: NodeLog
@@ -30,6 +33,7 @@ final class ManagedKeys: @unchecked Sendable {
   private let state: Locked<State> = Locked(State())
   private var store: KeyStore
   private var isRetryDue: Bool = false
+  private var isCompactionDue: Bool = false
   /// Asks the main thread to serve the current keys.
   var changed: @Sendable () -> Void = {}
 
@@ -48,13 +52,14 @@ final class ManagedKeys: @unchecked Sendable {
         state.book.put(entry, as: name)
       }
     }
+    queue.sync { compactLater() }
   }
 
   /// Waits until everything is stored, as one file that release 0.1.0 can also read.
   func close() {
     queue.sync {
       flush()
-      store.compact(allEntries)
+      store.compact(adopt: adopt, all: allEntries)
       // The closure holds on to the server, which holds on to this.
       changed = {}
       state.withLock { ($0.loop, $0.isClosed) = (nil, true) }
@@ -107,6 +112,7 @@ final class ManagedKeys: @unchecked Sendable {
     guard let name = ManagedKey.name(entry.name) else { return false }
     return state.withLock { state in
       if let known = state.book.entries[name], !replaces(known) { return false }
+      if state.book.managed[name] != nil { state.mayRevoke = true }
       state.book.put(entry, as: name)
       state.unstored[name] = entry
       return true
@@ -130,23 +136,51 @@ final class ManagedKeys: @unchecked Sendable {
 
   /// Stores what is not stored yet, and retries until that succeeds. Call it on `queue`; `fault` has the result.
   func flush() {
-    let batch = state.withLock { state in
-      defer { state.unstored = [:] }
-      return state.isClosed ? [:] : state.unstored
+    let (batch, mayRevoke) = state.withLock { state -> ([String: RegisterEntry], Bool) in
+      defer { (state.unstored, state.mayRevoke) = ([:], false) }
+      return (state.isClosed ? [:] : state.unstored, state.mayRevoke)
     }
     if batch.isEmpty { return }
     let hadFailed = fault != nil
     do throws(DataFile.Fault) {
-      try store.store(Array(batch.values), all: allEntries)
+      try store.store(Array(batch.values), adopt: adopt, all: allEntries)
+      // Release 0.1.0 reads only the snapshot, and must not accept a revoked key after a crash and a rollback.
+      if mayRevoke && store.isSmall { store.compact(adopt: adopt, all: allEntries) }
+      if mayRevoke { compactLater() }
       state.withLock { $0.fault = nil }
       if hadFailed { log.info("API keys are stored on disk again") }
     } catch {
       state.withLock { state in
         state.unstored.merge(batch) { newer, _ in newer }
+        state.mayRevoke = state.mayRevoke || mayRevoke
         state.fault = error.description
       }
       if !hadFailed { log.error("changes to API keys are not stored and would not survive a restart", ["reason": .string("\(error)")]) }
       retryLater()
+    }
+  }
+
+  /// Takes in what another process on the same data folder has stored, so that a change does not build on a key that was deleted there.
+  /// Call it on `queue`. A read error shows in the next `flush`.
+  func catchUp() { adopt((try? store.readForeignChanges()) ?? []) }
+
+  private func adopt(_ entries: [RegisterEntry]) {
+    if entries.isEmpty { return }
+    for entry in entries {
+      guard let name = ManagedKey.name(entry.name) else { continue }
+      state.withLock { if $0.book.entries[name].map(entry.overrides) ?? true { $0.book.put(entry, as: name) } }
+    }
+    changed()
+  }
+
+  private func compactLater() {
+    guard store.hasJournal, !isCompactionDue else { return }
+    isCompactionDue = true
+    queue.asyncAfter(deadline: .now() + ManagedKeys.compactionDelay) { [weak self] in
+      guard let self, !state.withLock({ $0.isClosed }) else { return }
+      isCompactionDue = false
+      store.compact(adopt: adopt, all: allEntries)
+      compactLater()
     }
   }
 

@@ -47,6 +47,7 @@ extension ServerState {
   func requestKeyChange(_ change: KeyChange, _ completion: @escaping @Sendable (KeyOutcome) -> Void) {
     keys.queue.async { [self] in
       do throws(KeyRefusal) {
+        keys.catchUp()
         let (key, entry) = try keys.apply(change)
         confirmKeys([entry]) { completion(.done(key, $0)) }
       } catch { completion(.refused(error)) }
@@ -56,6 +57,7 @@ extension ServerState {
   func requestKeyImport(csv: [UInt8], _ completion: @escaping @Sendable (KeyOutcome) -> Void) {
     keys.queue.async { [self] in
       do throws(KeyRefusal) {
+        keys.catchUp()
         let (summary, entries) = try keys.importKeys(csv: csv)
         confirmKeys(entries) { completion(.imported(summary, $0)) }
       } catch { completion(.refused(error)) }
@@ -127,7 +129,10 @@ extension ServerState {
     switch change {
     case .deployment: receipt.fault = deploymentService.store.fault
     // A node that is down learns of a purge from the stored log.
-    case .purge: receipt.fault = purgeFault ?? (cacheService.hasDisk ? clusterService.withLock { $0 }?.store.fault : nil)
+    case .purge:
+      receipt.fault = purgeFault ?? (cacheService.hasDisk ? clusterService.withLock { $0 }?.store.fault : nil)
+      // Purges are not in the register.
+      receipt.outdated = []
     }
     return receipt
   }
@@ -135,7 +140,8 @@ extension ServerState {
   private func clusterReceipt() -> ChangeReceipt {
     guard let cluster = clusterService.withLock({ $0 }) else { return ChangeReceipt() }
     let status = cluster.loop.status
-    return ChangeReceipt(unreached: cluster.missingPeers(status), isolation: cluster.isolation(status))
+    return ChangeReceipt(
+      unreached: cluster.missingPeers(status), outdated: cluster.outdatedPeers(status), isolation: cluster.isolation(status))
   }
 
   /// A purge file that cannot be written is deleted, which drops the whole disk cache. Only if that fails too can a purge be lost.
@@ -153,6 +159,11 @@ extension ServerState {
     let failures = writes.compactMap { what, fault in
       fault.map { NodeProblem(kind: .writeFailed, message: "\(what) would not survive a restart: \($0)") }
     }
-    return failures + (cluster.flatMap { $0.isolation($0.loop.status) }.map { [NodeProblem(kind: .isolated, message: $0)] } ?? [])
+    let receipt = clusterReceipt()
+    let outdated = receipt.outdated.map { name in
+      NodeProblem(
+        kind: .outdatedPeer, message: "\(name) runs 0.1.0, which cannot hold this many keys and may accept deleted ones; upgrade it")
+    }
+    return failures + (receipt.isolation.map { [NodeProblem(kind: .isolated, message: $0)] } ?? []) + outdated
   }
 }

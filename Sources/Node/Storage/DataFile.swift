@@ -38,6 +38,16 @@ enum DataFile {
     throw Fault(cannot: "read", path)
   }
 
+  /// The lines of a text file that consist of a name and a value.
+  static func values(in bytes: [UInt8]) -> [Substring: Substring] {
+    var values: [Substring: Substring] = [:]
+    for line in String(decoding: bytes, as: UTF8.self).split(separator: "\n") {
+      let words = line.split(separator: " ")
+      if words.count == 2 { values[words[0]] = words[1] }
+    }
+    return values
+  }
+
   /// Replaces a file atomically. The new contents survive a power loss once this returns.
   static func replace(_ path: String, _ bytes: [UInt8]) throws(Fault) {
     guard NamedFile.replace(path, bytes) else {

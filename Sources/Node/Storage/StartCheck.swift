@@ -38,7 +38,11 @@ enum StartCheck {
     guard try DataFile.status(path) != nil, try checkReadable(path) else { return }
     guard let names = try? FileManager.default.contentsOfDirectory(atPath: path) else { throw DataFile.Fault("cannot list \(path)") }
     // Another process that uses the database may delete files meanwhile.
-    for name in names where try DataFile.status(path + "/" + name) != nil { _ = try checkReadable(path + "/" + name) }
+    for name in names {
+      // No store has subfolders, but a volume of its own has `lost+found`.
+      guard let status = try DataFile.status(path + "/" + name), status.st_mode & S_IFMT != S_IFDIR else { continue }
+      _ = try checkReadable(path + "/" + name)
+    }
     guard DiskFolder.hasDatabase(path), !path.hasSuffix("/metrics") else { return }
     do throws(DiskFault) { _ = try RecordDatabase(folder: path, .readOnly) } catch {
       if error.kind != .corrupt { throw DataFile.Fault("cannot read \(path): \(error.message)") }

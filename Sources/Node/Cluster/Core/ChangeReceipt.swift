@@ -10,6 +10,8 @@ struct ChangeReceipt: Sendable, Equatable {
   var awaited: [String] = []
   /// Members that are down or cut off.
   var unreached: [String] = []
+  /// Live nodes whose version cannot hold as many keys and deployments as the cluster has.
+  var outdated: [String] = []
   /// Why this node is not part of its cluster; nil if it is, or has none.
   var isolation: String?
 
@@ -25,6 +27,8 @@ struct ChangeReceipt: Sendable, Equatable {
           : "The change is in effect but not durable, and a restart would undo it: \(fault). The node keeps trying to store it.")
     }
     if let isolation { warnings.append("The change has not reached the other nodes: \(isolation).") }
+    warnings += outdated.map { "The node \($0) runs 0.1.0 and may never apply this change; upgrade it." }
+    let awaited = awaited.filter { !outdated.contains($0) }
     if !awaited.isEmpty { warnings.append("The change is not confirmed by \(awaited.joined(separator: ", ")), and is still being sent.") }
     if !unreached.isEmpty {
       warnings.append("The change has not reached \(unreached.joined(separator: ", ")). A node gets it when it rejoins the cluster.")
@@ -38,6 +42,7 @@ struct NodeProblem: Sendable, Equatable {
   enum Kind: String, Sendable, CaseIterable {
     case writeFailed = "write_failed"
     case isolated
+    case outdatedPeer = "outdated_peer"
   }
 
   var kind: Kind

@@ -5,6 +5,7 @@ import Runtime
 
 enum KeyJournal {
   static let header: [UInt8] = Array("TGKEYJ1\n".utf8)
+  private static let sectorBytes: Int = 512
 
   static func encode(_ entries: some Sequence<RegisterEntry>) -> [UInt8] {
     var writer = ByteWriter()
@@ -30,7 +31,7 @@ enum KeyJournal {
   }
 
   /// Reads a journal. An incomplete last record is what a crash or a full disk leaves; it was never acknowledged and is ignored.
-  /// - Returns: the entries in order and the length of the intact part, or nil if an earlier record is damaged.
+  /// - Returns: the entries in order and the length of the intact part, or nil if a record is damaged.
   static func replay(_ bytes: [UInt8]) -> (entries: [RegisterEntry], length: Int)? {
     guard bytes.starts(with: header) else { return header.starts(with: bytes) || bytes.allSatisfy { $0 == 0 } ? ([], 0) : nil }
     // SAFETY: the array outlives the call; entries copy what they hold.
@@ -43,10 +44,18 @@ enum KeyJournal {
         guard let length = try? reader.readUInt32(), let complement = try? reader.readUInt32() else { return (found, start) }
         guard length == ~complement else { return all[start...].allSatisfy { $0 == 0 } ? (found, start) : nil }
         guard let content = try? reader.readBytes(Int(length)), let hash = try? reader.readUInt64() else { return (found, start) }
-        guard hash == StableHash.hash(content), let more = try? entries(in: content) else { return reader.isAtEnd ? (found, start) : nil }
+        guard hash == StableHash.hash(content), let more = try? entries(in: content) else {
+          return reader.isAtEnd && (hash == 0 || hasUnwrittenSector(all, from: start)) ? (found, start) : nil
+        }
         found += more
       }
     }
+  }
+
+  /// After a power loss a file may have its full length, with zeros in the sectors that were not written.
+  private static func hasUnwrittenSector(_ file: UnsafeRawBufferPointer, from start: Int) -> Bool {
+    let first = (start + sectorBytes - 1) / sectorBytes * sectorBytes
+    return stride(from: first, to: file.count, by: sectorBytes).contains { file[$0...].prefix(sectorBytes).allSatisfy { $0 == 0 } }
   }
 
   private static func entries(in bytes: UnsafeRawBufferPointer) throws(ByteReadError) -> [RegisterEntry] {
