@@ -16,6 +16,8 @@ STEPS ?=
 SEEDS ?= 1000
 # A folder of recorded AWS cases, for `make test-vectors`.
 VECTORS ?= ../shared/vectors
+# A folder of real definitions, for `make corpus`.
+CORPUS ?= ../shared/corpus
 # Handed on to ops/chaos.
 CHAOS ?=
 # Handed on to bench/run: `make bench BENCH="1k tls --rounds 3"`, `make bench-cache BENCH="--keep"`.
@@ -48,7 +50,7 @@ SANITIZED := test_http1 test_http2 test_malformed test_tls test_forwarding test_
 
 .PHONY: help setup setup-run resolve build build-tools build-tests run run-petstore run-serverless test test-full check lint format docs clean
 .PHONY: test-unit test-python test-integration test-parity test-vectors test-budgets test-simulation test-kills test-asan test-tsan
-.PHONY: fuzz simulate simulate-many chaos bench bench-gossip bench-steps bench-cache bench-throttle
+.PHONY: corpus fuzz simulate simulate-many chaos bench bench-gossip bench-steps bench-cache bench-throttle
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
@@ -122,6 +124,9 @@ test-parity: setup build-tools ## drive recorded AWS cases through the release b
 
 test-vectors: build-tools ## the same for any folder of cases, with a count for each file: make test-vectors VECTORS=FOLDER
 	@TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B Tests/AWSParityTests/run.py "$(VECTORS)"
+
+corpus: setup build ## the shares of real documents and templates that `tidegate import` reads: make corpus CORPUS=FOLDER
+	@TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B Tests/Corpus/shares.py "$(CORPUS)"
 
 test-simulation: setup-run ## two processes run the same lives the same way; real processes bear what simulated ones do
 	@$(SWIFT) build -c release --product simulate
