@@ -84,7 +84,7 @@ struct AdminApplicationTests {
       (.change(path.rawValue, origin: "null"), 403), (.change(path.rawValue, origin: "http://127.0.0.1:9901.evil.test"), 403),
       (.change(path.rawValue, origin: "https://127.0.0.1:9901"), 403), (.change(path.rawValue, host: "evil.test"), 421),
       (.change(path.rawValue, host: "evil.test:9901"), 421), (.change(path.rawValue, host: "127.0.0.1:9902"), 403),
-      (.change(path.rawValue, host: ""), 403), (.change(path.rawValue, body: "{"), 400),
+      (.change(path.rawValue, host: ""), 403), (.change(path.rawValue, body: "{"), path == .importKeys ? 415 : 400),
       (
         .made(
           "POST", path.rawValue,
