@@ -25,7 +25,7 @@ class CopiedFolders(unittest.TestCase):
         self.seed = Node(self, member("seed")).start()
         self.original = Node(self, member("original", self.seed)).start()
         wait_for_each_other(self.seed, self.original)
-        self.id = own(self.original)["id"]
+        self.identity = own(self.original)["id"]
         self.value = self.original.create_key("customer")
         self.assertEqual([self.original.call(self.value) for _ in range(3)], [200] * 3)
         self.original.stop()
@@ -52,7 +52,7 @@ class CopiedFolders(unittest.TestCase):
         self.original.start()
         wait_for_each_other(self.seed, self.original)
         self.assert_whole(copy.start())
-        self.assertEqual(own(self.original)["id"], self.id)
+        self.assertEqual(own(self.original)["id"], self.identity)
         self.assert_one_cluster(self.seed, self.original, copy)
 
     def test_copies_of_one_image_that_start_together_differ(self):
@@ -93,7 +93,7 @@ class CopiedFolders(unittest.TestCase):
         self.original.start().process.kill()
         self.original.config["cluster"]["listen"] = loopback(free_port())
         self.original.write(self.original.config)
-        self.assertEqual(own(self.original.start())["id"], self.id)
+        self.assertEqual(own(self.original.start())["id"], self.identity)
         self.assert_whole(self.original)
 
     def test_a_backup_is_restored_whole_without_the_cluster(self):
@@ -101,7 +101,7 @@ class CopiedFolders(unittest.TestCase):
         backup = self.copy("backup")
         shutil.rmtree(self.original.data)
         shutil.copytree(backup.data, self.original.data)
-        self.assertEqual(own(self.original.start())["id"], self.id)
+        self.assertEqual(own(self.original.start())["id"], self.identity)
         self.assert_whole(self.original)
         self.original.stop()
         self.assert_whole(backup.start())

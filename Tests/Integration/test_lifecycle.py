@@ -270,7 +270,7 @@ class Crashing(LifecycleTestCase):
 
     def test_a_request_that_traps_costs_the_others_their_connection_and_no_more(self):
         """Debug builds trap on a path when they are told to; see GatewayApplication."""
-        debug = ROOT / ".build/debug/tidegate"
+        debug = ROOT / ".build-debug/debug/tidegate"
         self.assertTrue(debug.exists(), "make test-unit builds it")
         with unittest.mock.patch.dict(os.environ, TIDEGATE_BIN=str(debug)):
             gateway = self.enterContext(Gateway(configuration(self.upstream.port), {"TIDEGATE_DEBUG_TRAP": "1"}))

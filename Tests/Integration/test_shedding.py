@@ -2,7 +2,7 @@
 import threading
 import unittest
 
-from harness import Gateway, configuration, wait_until
+from harness import Gateway, alone, configuration, wait_until
 from test_stages import REST, document, serve, to
 from upstream import Upstream
 from wire import head
@@ -11,6 +11,7 @@ from wire import head
 USUAL = 64
 
 
+@alone
 class Shedding(unittest.TestCase):
     def setUp(self):
         self.upstream, self.go, self.wires = self.enterContext(Upstream()), threading.Event(), []
