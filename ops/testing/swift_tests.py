@@ -3,6 +3,7 @@
 
 Exit codes: 0 passed, 1 failed, 2 wrong usage, 3 no test matched."""
 import argparse
+import concurrent.futures
 import json
 import subprocess
 import sys
@@ -16,6 +17,8 @@ from results import ROOT, Result
 SECONDS_MAX: int = 3600
 # EX_UNAVAILABLE, with which Swift Testing reports that it found no test.
 NO_TESTS: int = 69
+# This target takes about half of the time, so a run of all tests gives it a process of its own.
+HEAVIEST: str = r"^GossipTests\."
 
 
 def read_events(lines: list[str]) -> list[Result]:
@@ -50,6 +53,29 @@ def read_events(lines: list[str]) -> list[Result]:
     return list(found.values())
 
 
+def run(bundle: Path, selection: list[str]) -> list[Result]:
+    """Runs the selected tests in one process and prints their failures."""
+    with tempfile.TemporaryDirectory(prefix="tests-") as folder:
+        events, log = Path(folder, "events"), Path(folder, "output")
+        events.touch()
+        # One at a time: a test that waits for its own threads holds one of the pool's threads, and there is only one per core.
+        command = [str(bundle), "--testing-library", "swift-testing", "--no-parallel", *selection]
+        command += ["--event-stream-version", "0", "--event-stream-output-path", str(events)]
+        with log.open("wb") as out:
+            code = subprocess.run(["timeout", "--foreground", str(SECONDS_MAX), *command], cwd=ROOT, stdout=out, stderr=out).returncode
+        # A process that crashed may have written half a line.
+        found, output = read_events(events.read_text(errors="replace").split("\n")[:-1]), log.read_text(errors="replace")
+    if not found and code in (0, NO_TESTS):
+        return []
+    failures = results.having("failed", found)
+    for failure in failures:
+        print(f"==== FAILED {failure.name}\n{failure.detail or 'the test did not finish'}")
+    if code != 0 and not (failures and all(failure.detail for failure in failures)):
+        print(f"==== the test process exited with code {code}; its last output:", *output.splitlines()[-150:], sep="\n")
+        found += [] if failures else [Result("the test process", "failed", detail=f"exit code {code}")]
+    return found
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("pattern", nargs="?", default="", help="regular expression to find in Target.Suite/test")
@@ -59,26 +85,12 @@ def main() -> int:
     bundle = options.build.resolve() / "tidegatePackageTests.xctest"
     if not bundle.is_file():
         parser.error(f"{bundle} does not exist; run `make build-tests` first")
-    with tempfile.TemporaryDirectory(prefix="tests-") as folder:
-        events, log = Path(folder, "events"), Path(folder, "output")
-        events.touch()
-        # One at a time: a test that waits for its own threads holds one of the pool's threads, and there is only one per core.
-        command = [str(bundle), "--testing-library", "swift-testing", "--no-parallel"]
-        command += ["--event-stream-version", "0", "--event-stream-output-path", str(events)]
-        command += ["--filter", options.pattern] if options.pattern else []
-        with log.open("wb") as out:
-            code = subprocess.run(["timeout", "--foreground", str(SECONDS_MAX), *command], cwd=ROOT, stdout=out, stderr=out).returncode
-        # A process that crashed may have written half a line.
-        found, output = read_events(events.read_text(errors="replace").split("\n")[:-1]), log.read_text(errors="replace")
-    if not found and code in (0, NO_TESTS):
+    selections = [["--filter", options.pattern]] if options.pattern else [["--filter", HEAVIEST], ["--skip", HEAVIEST]]
+    with concurrent.futures.ThreadPoolExecutor(len(selections)) as pool:
+        found = [result for part in pool.map(lambda selection: run(bundle, selection), selections) for result in part]
+    if not found:
         print(f"no Swift test matches {options.pattern!r}")
         return 3
-    failures = results.having("failed", found)
-    for failure in failures:
-        print(f"==== FAILED {failure.name}\n{failure.detail or 'the test did not finish'}")
-    if code != 0 and not (failures and all(failure.detail for failure in failures)):
-        print(f"==== the test process exited with code {code}; its last output:", *output.splitlines()[-150:], sep="\n")
-        found += [] if failures else [Result("the test process", "failed", detail=f"exit code {code}")]
     for result in sorted(found, key=lambda each: -each.seconds)[:options.slowest]:
         print(f"slow   {result.seconds:6.1f} s  {result.name}")
     return results.finish({"unit": found})
