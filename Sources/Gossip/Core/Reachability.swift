@@ -21,7 +21,8 @@ struct Reachability: Sendable {
   /// A datagram has arrived. Pings to seeds prove nothing, because they go to the address in the sender's configuration.
   mutating func received(_ messages: [Message], by me: MemberID) {
     for message in messages {
-      if case .ack = message { clear() }
+      // An acknowledgement can come back to the ping's source address, so it says nothing about an address that never worked.
+      if case .ack = message, wasEverReached { clear() }
       if case .ping(_, _, me?, _) = message {
         wasEverReached = true
         clear()
