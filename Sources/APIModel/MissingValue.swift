@@ -1,6 +1,6 @@
 // The marker that stands in a definition for a value that only the user can supply.
 
-/// Marks values that a template or a document needs but that nobody has supplied.
+/// Marks values that a template or a document needs but that the user has not supplied.
 ///
 /// Resolution does not stop at such a value. It leaves a marker in the text, so that routes can still be listed. Code that serves a
 /// definition must refuse every route and function whose text contains a marker.

@@ -150,7 +150,7 @@ final class FunctionProcess {
     supervisor.wake(by: state == .stopping ? deadline : min(deadline, memory.due))
   }
 
-  /// Reports the failure to whoever waits for this process, and kills the process.
+  /// Reports the failure to the call that waits for this process, and kills the process.
   func fail(_ failure: InvocationFailure) {
     guard state != .stopping else { return }
     if state == .starting {

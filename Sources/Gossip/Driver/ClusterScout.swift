@@ -42,7 +42,7 @@ public enum ClusterScout {
       close(descriptor)
       return nil
     }
-    // An empty view introduces nobody.
+    // An empty view introduces no member.
     let talk = PeerStream(
       .asker, ring: ring, cluster: cluster, salt: .fromSystem(), content: .view([]), bytesMax: GossipLimits().viewBytesMax)
     return Attempt(descriptor: descriptor, talk: talk)

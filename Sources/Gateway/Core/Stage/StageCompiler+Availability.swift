@@ -21,7 +21,7 @@ extension StageCompiler {
     let before = faults.count
     for key in ["", name] { if let reason = options.blockedOperations[key] { fail(pointer, reason) } }
     for defect in operation.defects { fail(pointer, defect) }
-    // Whoever deploys a stage that is not tolerant checks its protections. `tidegate test` runs protected routes.
+    // Without tolerance, the code that deploys a stage checks its protections. `tidegate test` runs protected routes.
     if options.isTolerant { for reason in definition.unenforcedProtections(of: operation) { fail(pointer, reason) } }
     let used = variables.filter { MissingValue.occurs(in: $0.value) && operation.integration?.uses(stageVariable: $0.name) ?? false }
     let missing = definition.missingValues(of: operation) + MissingValue.names(inAny: [name] + used.map(\.value))
