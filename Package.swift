@@ -74,6 +74,7 @@ let package = Package(
     .target(name: "AWSWire", dependencies: ["Runtime", "Proxy", "COpenSSL", "CZlib"], swiftSettings: acrossRooms),
     .target(name: "Auth", dependencies: ["Runtime", "Proxy", "AWSWire", "APIModel", "COpenSSL"], swiftSettings: acrossRooms),
     .target(name: "CloudFormation", dependencies: ["Runtime", "APIModel"], swiftSettings: acrossRooms),
+    .target(name: "Catalog", dependencies: ["Runtime", "APIModel"], swiftSettings: acrossRooms),
     .target(
       name: "Functions", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "CEpoll", "COpenSSL", "CZip", "CProcess"],
       swiftSettings: acrossRooms
@@ -83,14 +84,16 @@ let package = Package(
       dependencies: ["Runtime", "Proxy", "Cache", "VTL", "JSONSchema", "APIModel", "AWSWire", "Auth", "CPCRE2", "CZlib", "CBrotli"],
       swiftSettings: acrossRooms),
     .target(name: "Telemetry", dependencies: ["Runtime", "Proxy", "APIModel"], swiftSettings: acrossRooms),
-    .target(name: "ControlPlane", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "CloudFormation"], swiftSettings: acrossRooms),
+    .target(
+      name: "ControlPlane", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CloudFormation"],
+      swiftSettings: acrossRooms),
     .target(name: "ACME", dependencies: ["Runtime", "Proxy", "AWSWire", "COpenSSL"], swiftSettings: acrossRooms),
     .target(name: "DNS", dependencies: ["Runtime", "CEpoll", "CLDNS"], swiftSettings: acrossRooms),
     .target(name: "Gossip", dependencies: ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"], swiftSettings: acrossRooms),
     .target(
       name: "Node",
       dependencies: [
-        "ACME", "DNS",
+        "ACME", "DNS", "Catalog",
         "Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "Auth", "CloudFormation", "Functions", "Gateway", "Gossip", "Telemetry",
         "ControlPlane", "CRocksDB",
         "CDiskHooks", "Yams", "CZip",
@@ -124,6 +127,7 @@ let package = Package(
     .testTarget(name: "VTLTests", dependencies: ["VTL", "Runtime"]),
     .testTarget(name: "CloudFormationTests", dependencies: ["CloudFormation", "APIModel", "Runtime"]),
     .testTarget(name: "AWSWireTests", dependencies: ["AWSWire", "Runtime"]),
+    .testTarget(name: "CatalogTests", dependencies: ["Catalog", "APIModel", "Runtime"]),
     .testTarget(name: "AuthTests", dependencies: ["Auth", "Runtime"]),
     .testTarget(name: "ACMETests", dependencies: ["ACME", "Runtime"]),
     .testTarget(name: "DNSTests", dependencies: ["DNS", "Runtime"]),

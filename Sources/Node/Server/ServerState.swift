@@ -2,6 +2,7 @@
 // it wakes up for.
 import CEpoll
 import Cache
+import Catalog
 import ControlPlane
 import Dispatch
 import Gateway
@@ -62,6 +63,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
   let published = Locked(Published())
   private let masterPid: Int32
   let log: NodeLog
+  let catalog: SharedCatalog = SharedCatalog()
   let mirror: RegisterMirror = RegisterMirror()
   let automaticCertificates: CertificateService
   let dns: DNSService
@@ -146,6 +148,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
   /// Lets go of the admin listener and of what is served, which hold on to this.
   func close() {
     controlPlane.close()
+    catalog.close()
     secrets.close()
     admin.withLock { $0 = nil }
     published.withLock { ($0.application, $0.stages) = (nil, { .null }) }
