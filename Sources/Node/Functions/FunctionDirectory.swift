@@ -1,4 +1,5 @@
 // Finds the function that an integration names: in the API's stack, in the node's configuration, or at AWS.
+import APIModel
 import AWSWire
 import ControlPlane
 import Gateway

@@ -1,4 +1,5 @@
 // Connects the node to the processes of local functions and to the Lambda service. Both start only when a definition needs them.
+import APIModel
 import AWSWire
 import ControlPlane
 import Foundation

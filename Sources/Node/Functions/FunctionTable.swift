@@ -1,5 +1,7 @@
 // The functions that a node's own configuration declares, with their code packaged.
+import APIModel
 import AWSWire
+import Functions
 import Runtime
 
 /// Compiled APIs depend on this table, so they are compiled again when it changes.

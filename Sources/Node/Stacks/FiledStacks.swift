@@ -1,6 +1,7 @@
 // Turns the stacks of a configuration into one revision for each API, so that they are deployed like OpenAPI documents.
 import APIModel
 import CloudFormation
+import Functions
 import Gateway
 import Runtime
 

@@ -1,4 +1,5 @@
 // What the revision of an API carries from its stack: the functions that the API calls, and its keys, usage plans and domains.
+import APIModel
 import Gateway
 import Proxy
 import Runtime

@@ -2,6 +2,7 @@
 import APIModel
 import CloudFormation
 import Foundation
+import Functions
 import Gateway
 import Runtime
 

@@ -1,10 +1,9 @@
 // The node's one function host, which deployed and uploaded functions share. It starts when the first function needs it.
-import Functions
 import Runtime
 
 /// Any thread may use it.
-final class SharedFunctionHost: Sendable {
-  enum Source { case deployed, uploaded }
+public final class SharedFunctionHost: Sendable {
+  public enum Source: Sendable { case deployed, uploaded }
 
   private struct State {
     var host: FunctionHost?
@@ -14,12 +13,14 @@ final class SharedFunctionHost: Sendable {
 
   private let state: Locked<State> = Locked(State())
 
-  /// Nil until a function has needed it.
-  var running: FunctionHost? { state.withLock { $0.host } }
+  public init() {}
 
-  func start(_ options: FunctionHostOptions) throws -> FunctionHost {
+  /// Nil until a function has needed it.
+  public var running: FunctionHost? { state.withLock { $0.host } }
+
+  public func start(_ options: FunctionHostOptions) throws -> FunctionHost {
     try state.withLock { state in
-      guard !state.isShutDown else { throw UnavailableFunction(description: "the node is stopping") }
+      guard !state.isShutDown else { throw FunctionError("the node is stopping") }
       let host: FunctionHost = try state.host ?? FunctionHost(options)
       state.host = host
       return host
@@ -27,12 +28,12 @@ final class SharedFunctionHost: Sendable {
   }
 
   /// Replaces the served functions of one source.
-  func activate(_ functions: [LocalFunction], from source: Source) {
+  public func activate(_ functions: [LocalFunction], from source: Source) {
     state.withLock { state in
       state.active[source] = functions
       state.host?.activate(state.active.values.flatMap { $0 })
     }
   }
 
-  func shutdown() { state.withLock { exchange(&$0, with: State(isShutDown: true)) }.host?.shutdown() }
+  public func shutdown() { state.withLock { exchange(&$0, with: State(isShutDown: true)) }.host?.shutdown() }
 }

@@ -1,19 +1,22 @@
 // Turns the code locations of a function into archives of the code store.
 import APIModel
 import Foundation
-import Functions
 import Runtime
 
-struct FunctionPackager {
+public struct FunctionPackager {
   /// Nil only checks the code, for commands that must not write to the node's data folder.
-  var store: CodeStore?
+  let store: CodeStore?
   /// Whether a code folder is used where it is. Layers, zip files and inline code always go through the store.
-  var usesWorkingCopies: Bool = false
+  public let usesWorkingCopies: Bool
   /// Files and folders that are left out of packages, because a function must not read them.
-  var excluded: [String] = []
+  let excluded: [String]
+
+  public init(store: CodeStore? = nil, usesWorkingCopies: Bool = false, excluded: [String] = []) {
+    (self.store, self.usesWorkingCopies, self.excluded) = (store, usesWorkingCopies, excluded)
+  }
 
   /// Problems with the code become blockers of the result.
-  func package(_ definition: FunctionDefinition, blockers: [String] = []) -> PackagedFunction {
+  public func package(_ definition: FunctionDefinition, blockers: [String] = []) -> PackagedFunction {
     var function = PackagedFunction(definition)
     function.blockers = blockers
     guard blockers.isEmpty else { return function }
@@ -37,7 +40,7 @@ struct FunctionPackager {
     return try store?.add(source)
   }
 
-  static func isFolder(_ path: String) -> Bool {
+  public static func isFolder(_ path: String) -> Bool {
     var status = stat()
     return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
   }

@@ -1,17 +1,16 @@
 // The files whose changes restart a function under `tidegate dev`.
 import Foundation
-import Functions
 import Runtime
 
 /// A code folder, and what its symbolic links point to outside it, such as the packages of an npm workspace.
-struct WorkingTree {
+public struct WorkingTree {
   private static let linksMax: Int = 256
 
   private var trees: [CodeFolder] = []
   /// Single files outside the folders.
-  private(set) var linkedFiles: [String] = []
+  public private(set) var linkedFiles: [String] = []
 
-  init(_ folder: String) throws(CodeError) {
+  public init(_ folder: String) throws(CodeError) {
     trees = [try WorkingTree.list(URL(fileURLWithPath: folder).resolvingSymlinksInPath().path)]
     var next: Int = 0
     while next < trees.count {
@@ -33,7 +32,7 @@ struct WorkingTree {
     }
   }
 
-  var folders: [String] {
+  public var folders: [String] {
     trees.flatMap { tree in
       [tree.root] + tree.entries.compactMap { entry in if case .folder = entry.kind { tree.root + "/" + entry.path } else { nil } }
     }
@@ -59,7 +58,7 @@ struct WorkingTree {
   }
 
   /// Whether a file of this name is a log, a cache or an editor's temporary file.
-  static func isNoise(_ name: String) -> Bool {
+  public static func isNoise(_ name: String) -> Bool {
     [".log", ".out", ".swp", ".swx", "~"].contains { name.hasSuffix($0) } || ["__pycache__", ".git"].contains(name)
   }
 }

@@ -1,29 +1,30 @@
 // A function whose code is identified by content, and its form in a stored revision.
-import APIModel
 import Runtime
 
 /// A function that any node with its archives can run.
-struct PackagedFunction: Hashable, Sendable {
+public struct PackagedFunction: Hashable, Sendable {
   /// A code folder that `tidegate dev` uses in place, instead of an archive.
-  struct WorkingCopy: Hashable, Sendable {
-    var folder: String
-    var fingerprint: String
+  public struct WorkingCopy: Hashable, Sendable {
+    public var folder: String
+    public var fingerprint: String
+
+    public init(folder: String, fingerprint: String) { (self.folder, self.fingerprint) = (folder, fingerprint) }
   }
 
   /// Without `code` and `layers`, which are paths on one machine.
-  var definition: FunctionDefinition
-  var code: SHA256Digest?
-  var layers: [SHA256Digest] = []
-  var workingCopy: WorkingCopy?
+  public var definition: FunctionDefinition
+  public var code: SHA256Digest?
+  public var layers: [SHA256Digest] = []
+  public var workingCopy: WorkingCopy?
   /// Why the function cannot run. Empty if it can.
-  var blockers: [String] = []
+  public var blockers: [String] = []
 
-  init(_ definition: FunctionDefinition) {
+  public init(_ definition: FunctionDefinition) {
     self.definition = definition
     (self.definition.code, self.definition.layers) = (nil, [])
   }
 
-  var archives: [SHA256Digest] { (code.map { [$0] } ?? []) + layers }
+  public var archives: [SHA256Digest] { (code.map { [$0] } ?? []) + layers }
 }
 
 extension PackagedFunction {
@@ -36,7 +37,7 @@ extension PackagedFunction {
   }
 
   /// Equal functions give equal JSON, because it is part of a revision's digest.
-  var json: JSONValue {
+  public var json: JSONValue {
     func texts(_ all: [String]) -> JSONValue { .array(all.map { .string($0) }) }
     let optional: [(String, String?)] = [
       ("runtime", definition.runtime), ("handler", definition.handler), ("code", code?.description), ("folder", workingCopy?.folder),
@@ -57,7 +58,7 @@ extension PackagedFunction {
     return .object(members)
   }
 
-  init?(json: JSONValue) {
+  public init?(json: JSONValue) {
     func texts(_ name: String) -> [String] { (json[name]?.arrayValue ?? []).compactMap(\.stringValue) }
     guard let name = json["name"]?.stringValue, let format = json["log_format"]?.stringValue.flatMap(FunctionDefinition.LogFormat.init)
     else { return nil }
