@@ -51,7 +51,7 @@ extension RequestExplanation {
     let invocation = match.invocation(request, circumstances.origin)
     invocation.body = circumstances.body[...]
     let step = invocation.begin()
-    if match.plan.cors?.preflight(invocation) != nil, case .answer(let answer) = step, answer.status < 400 {
+    if invocation.preflightResponse != nil, case .answer(let answer) = step, answer.status < 400 {
       isRouted = true
       add("cors", .string("preflight"), "a preflight: the gateway responds from the API's CORS settings, regardless of routes")
       return add(answer)

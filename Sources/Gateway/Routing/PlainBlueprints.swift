@@ -16,8 +16,8 @@ struct PlainBlueprints {
 
   init(_ api: HTTPAPI, upstreamIndex: @escaping (String) -> Int32?) {
     (self.api, self.upstreamIndex, hasCache) = (api, upstreamIndex, api.caches)
-    let shared = api.unmatchedOptions.cors.map(CORSPolicy.init)
-    let policies = api.options.map { $0.cors == api.unmatchedOptions.cors ? shared : $0.cors.map(CORSPolicy.init) }
+    let shared = api.unmatchedOptions.cors.map { CORSPolicy($0) }
+    let policies = api.options.map { $0.cors == api.unmatchedOptions.cors ? shared : $0.cors.map { CORSPolicy($0) } }
     (self.policies, unmatchedPolicy) = (policies, shared)
     // A preflight has none of the headers that `when` tests, so it gets the settings of the last entry that has some.
     let byRoute = api.entries.map { policies[$0].last { $0 != nil } ?? nil }

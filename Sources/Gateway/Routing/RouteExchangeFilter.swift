@@ -32,7 +32,7 @@ final class RouteExchangeFilter: ExchangeFilter {
       HeaderChanges.lines(of: computedHeaders, invocation.context).withView { _ = head.append(lines: $0) }
     }
     if !authorizerLines.isEmpty { authorizerLines.withView { _ = head.append(lines: $0) } }
-    if exposesHeaders { CORSWildcards.exposeHeaders(of: &head) }
+    if exposesHeaders { CORSPolicy.exposeHeaders(of: &head) }
   }
 
   override func transform(_ bytes: ByteView, isLast: Bool) -> [UInt8] { compression?.compress(bytes, isLast: isLast) ?? [] }

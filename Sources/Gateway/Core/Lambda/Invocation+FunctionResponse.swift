@@ -94,7 +94,7 @@ extension Invocation {
     }
     functionOutcome = FunctionOutcome(status: errorMessage == nil ? 200 : 500, headers: [])
     var answer = try mappedAnswer(integration, integration.responses[index], fields, payload)
-    if let cors = stage.cors { answer.fields = cors.answer(self, answer.fields) }
+    applyCORS(to: &answer.fields)
     return answer
   }
 

@@ -24,7 +24,7 @@ final class ProxyResponseWriter: ResponseMapper, @unchecked Sendable {
   }
 
   private let isREST: Bool
-  private let cors: PreflightRules?
+  private let cors: CORSPolicy?
   private let usual: Rules
   private let byStatus: [(status: Int, rules: Rules)]
 
@@ -96,7 +96,7 @@ final class ProxyResponseWriter: ResponseMapper, @unchecked Sendable {
     HeadText(UnsafeMutablePointer(mutating: start), count: request.count, capacity: 0).forEachField { name, value in
       if name.equals(ignoringCase: "origin") { origin = value }
     }
-    if let origin { cors?.writeHeaders(for: origin, to: &head) }
+    cors?.writeHeaders(origin: origin) { head.append($0) }
   }
 
   // SAFETY: each identifier has exactly the bytes that are claimed for it.

@@ -92,7 +92,7 @@ extension Invocation {
       case .rest: answer = try restAnswer(integration, status, fields, body)
       case .http where integration.mapsResponses:
         answer = try restAnswer(integration, status, fields, body)
-        if let cors = stage.cors { answer.fields = cors.answer(self, answer.fields) }
+        applyCORS(to: &answer.fields)
       case .http:
         let changes = integration.responseChanges.first { $0.status == status }?.changes
         answer = try change(status, fields, body, changes)
@@ -212,7 +212,7 @@ extension Invocation {
     _ status: Int, _ fields: [MessageField], _ body: ArraySlice<UInt8>, _ changes: ChangeMap?
   ) throws(GatewayError) -> StageAnswer {
     var kept = fields.filter { !FieldName.isOfConnection($0.name) }
-    if let cors = stage.cors { kept = cors.answer(self, kept) }
+    applyCORS(to: &kept)
     guard let changes else { return StageAnswer(status: status, fields: kept, body: body) }
     let scope = AnsweredInvocation(request: self, fields: fields, body: body)
     let made: [MessageChange]
@@ -227,7 +227,7 @@ extension Invocation {
 
   func named(_ answer: StageAnswer) -> StageAnswer {
     var answer = answer
-    if stage.kind == .http, let cors = stage.cors { answer.fields = cors.answer(self, answer.fields) }
+    applyCORS(to: &answer.fields)
     name(&answer.fields, nil)
     return answer
   }

@@ -67,9 +67,6 @@ extension Invocation {
     return nil
   }
 
-  /// Nil unless the request is a preflight that the stage's CORS settings answer.
-  var preflightResponse: StageAnswer? { stage.cors?.preflight(self).map(named) }
-
   /// - Returns: the response to a body that cannot be decompressed, else nil.
   func decodeRequestBody() -> StageAnswer? {
     execution?.begins(body)

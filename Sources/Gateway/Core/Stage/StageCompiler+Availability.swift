@@ -3,13 +3,13 @@ import Runtime
 
 extension StageCompiler {
   /// Compiles the settings that all routes share. Call it before the operations are compiled.
-  mutating func sharedSettings(_ identity: StageIdentity) -> (responses: GatewayResponses?, cors: PreflightRules?) {
+  mutating func sharedSettings(_ identity: StageIdentity) -> (responses: GatewayResponses?, cors: CORSPolicy?) {
     let before = faults.count
     compileRestrictions(identity)
     let missing = definition.missingSharedValues
     report(missing: missing, in: "the API's CORS settings, gateway responses or binary media types", at: DocumentPointer())
     let responses = missing.isEmpty ? gatewayResponses() : nil
-    let cors = definition.kind == .http && missing.isEmpty ? definition.cors.map { PreflightRules($0) } : nil
+    let cors = definition.kind == .http && missing.isEmpty ? definition.cors.map { CORSPolicy($0, style: .aws) } : nil
     guard options.isTolerant else { return (responses, cors) }
     sharedReasons = takeReasons(since: before)
     return (responses ?? (try? GatewayResponses([])), cors)

@@ -78,7 +78,7 @@ public final class StagePlan: Sendable {
   public let backends: [Backend]
   let responses: GatewayResponses
   let binaryTypes: BinaryMediaTypes
-  let cors: PreflightRules?
+  let cors: CORSPolicy?
   /// The checks of requests that match no operation.
   let unmatchedAccess: AccessRules
   /// Set for a WebSocket API. Its operations are its routes, and no path leads to them.
@@ -112,7 +112,7 @@ public final class StagePlan: Sendable {
 
   init(
     kind: APIDefinition.Kind, identity: StageIdentity, variables: NamedValues<String>, operations: [OperationPlan], routes: RouteTable,
-    backends: [Backend], responses: GatewayResponses, binaryTypes: BinaryMediaTypes, cors: PreflightRules?, remapsHeaders: Bool,
+    backends: [Backend], responses: GatewayResponses, binaryTypes: BinaryMediaTypes, cors: CORSPolicy?, remapsHeaders: Bool,
     payloadBytesMax: Int, compressionBytesMin: Int?, isCanary: Bool?, accessLog: AccessLogFormat?,
     execution: ExecutionLogging?, unmatchedAccess: AccessRules, restrictions: StageRestrictions, webSocket: WebSocketPlan? = nil
   ) {

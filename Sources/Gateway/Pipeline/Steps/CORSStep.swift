@@ -12,7 +12,7 @@ enum CORSStep {
 final class StagePreflight: RouteFilter {
   private let listsExposedHeaders: Bool
 
-  init(_ rules: PreflightRules) { listsExposedHeaders = rules.wildcards.listsExposedHeaders }
+  init(_ policy: CORSPolicy) { listsExposedHeaders = policy.listsExposedHeaders }
 
   func apply(to request: RoutedRequest) -> Step? {
     if request.view.knownMethod == .options, let response = request.invocation.preflightResponse { return request.respond(response) }

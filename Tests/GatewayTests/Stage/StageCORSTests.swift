@@ -3,7 +3,7 @@ import Testing
 
 @testable import Gateway
 
-@Suite struct PreflightRulesTests {
+@Suite struct StageCORSTests {
   private static func sample(_ cors: String) throws -> StageSample {
     try StageSample(Sample.get(Sample.proxy, #""x-amazon-apigateway-cors":{\#(cors)}"#), .http)
   }
