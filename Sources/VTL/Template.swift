@@ -2,7 +2,7 @@
 
 /// A mapping template, compiled.
 public final class Template: Sendable {
-  let source: ArraySlice<UInt8>
+  public let source: ArraySlice<UInt8>
   let block: Block
   let names: NameTable
   let macroIndices: [ArraySlice<UInt8>: Int]

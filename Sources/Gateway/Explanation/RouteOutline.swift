@@ -14,11 +14,12 @@ public struct RouteOutline: Sendable {
   public let condition: String
   public let target: String
   public let steps: [Step]
+  public let stage: StagePlan
 
   public func masked(by mask: SecretMask) -> RouteOutline {
     RouteOutline(
       series: series, condition: mask.text(condition), target: mask.text(target),
-      steps: steps.map { Step(name: $0.name, detail: mask.text($0.detail)) })
+      steps: steps.map { Step(name: $0.name, detail: mask.text($0.detail)) }, stage: stage)
   }
 }
 
@@ -32,7 +33,7 @@ extension GatewayApplication {
         let details: [PipelineStep: String] = route.details()
         return RouteOutline(
           series: compiler.meters.series[Int(plan.pointee.meter)], condition: route.condition, target: details[.integrate] ?? "",
-          steps: plan.pointee.steps.all.map { RouteOutline.Step(name: $0.name, detail: details[$0] ?? "") })
+          steps: plan.pointee.steps.all.map { RouteOutline.Step(name: $0.name, detail: details[$0] ?? "") }, stage: route.stage)
       }
     }
   }

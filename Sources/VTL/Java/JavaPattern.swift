@@ -3,10 +3,12 @@
 
 /// A compiled expression.
 public final class JavaPattern: Sendable {
+  public let text: String
   private let regex: JavaRegex
 
   /// - Throws: why the text is no expression.
   public init(_ pattern: String) throws(JavaPatternError) {
+    text = pattern
     do throws(JavaRegex.SyntaxError) {
       regex = try JavaRegex(Array(pattern.utf8)[...], stepsMax: JavaRegex.stepsMaxStandard)
     } catch { throw JavaPatternError(reason: error.reason) }
