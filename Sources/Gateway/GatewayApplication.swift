@@ -9,10 +9,10 @@ import Runtime
 /// SAFETY: (@unchecked Sendable) everything is written by `init` and only read afterwards; the pointers live as long as the object.
 public final class GatewayApplication: Application, @unchecked Sendable {
   let router: Unmanaged<Router>
-  let compiler: RoutePlanCompiler
+  let routes: ServedRoutes
+  let services: GatewayServices
   let keys: KeyTable
   let limiters: RateLimiters?
-  let meters: UnsafeMutablePointer<TrafficMeter>
   let observer: Unmanaged<ExchangeObserver>
   let cache: CacheService?
   let peerListener: Int
@@ -20,7 +20,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   let answering: (any NodePeer)?
   private let redirectsToHTTPS: Bool
   /// By route number.
-  private let routeNames: UnsafeBufferPointer<ByteView>
+  private let records: UnsafeMutableBufferPointer<UnsafePointer<RouteRecord>?>
   #if DEBUG
     /// Debug builds can be told to trap on `/.poison`, so that tests see what a crash does.
     private let trapsOnPoison: Bool = getenv("TIDEGATE_DEBUG_TRAP") != nil
@@ -41,12 +41,13 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   ///   - plans: usage plans.
   ///   - meters: count the requests of each API.
   ///   - services: what authorizers, integrations and handlers need from the node.
+  ///   - previous: the application that this one replaces. The routes of APIs that have not changed are taken from it.
   public init(
     _ set: HTTPAPISet, sites: DeployedSites = DeployedSites(apis: []), upstreams: [String], observer: ExchangeObserver,
     cache: CacheService? = nil, peerListener: Int = -1,
     definitions: UInt64 = 0, answering: (any NodePeer)? = nil, limiters: RateLimiters? = nil,
     limits: [RateLimit] = [], keys: [APIKey] = [], plans: [UsagePlan] = [], meters: TrafficMeters? = nil,
-    services: GatewayServices = GatewayServices()
+    services: GatewayServices = GatewayServices(), previous: GatewayApplication? = nil
   ) {
     self.keys = KeyTable(keys, plans)
     redirectsToHTTPS = !sites.redirects.isEmpty
@@ -56,16 +57,27 @@ public final class GatewayApplication: Application, @unchecked Sendable {
     self.peerListener = peerListener
     self.cache = cache
     self.observer = .passRetained(observer)
-    let compiler = RoutePlanCompiler(
-      integrations: IntegrationCompiler(upstreams: upstreams, cache: cache, definitions: definitions, services: services),
-      admissions: AdmissionCompiler(limiters, account: limits, keys: self.keys), meters: MeterTable(meters))
-    self.compiler = compiler
-    router = .passRetained(Router(set, sites, compiler))
-    self.meters = compiler.meters.meters
-    let names = compiler.plans.map { compiler.store(text: Array($0.pointee.withRoute(\.name).utf8)) }
-    routeNames = UnsafeBufferPointer(start: compiler.store(names), count: names.count)
+    self.services = services
+    let old: RouteEnvironment? = previous?.routes.environment
+    let indexes: [String: Int32] =
+      if let old, old.upstreams == upstreams { old.upstreamIndexes } else {
+        Dictionary(upstreams.enumerated().map { ($1, Int32($0)) }) { first, _ in first }
+      }
+    let environment = RouteEnvironment(
+      upstreams: upstreams, upstreamIndexes: indexes, cache: cache, definitions: definitions, limiters: limiters,
+      limitSecret: limiters?.secret, limits: limits, keys: self.keys, meters: meters, services: services)
+    routes = ServedRoutes(set.apis.map { .plain($0) } + sites.apis.map { .deployed($0) }, in: environment, after: previous?.routes)
+    records = routes.records
+    router = .passRetained(Router(set, sites, apis: routes.apis, access: services.access))
     super.init()
   }
+
+  /// The number of APIs whose routes were compiled for this application, and not taken from the previous one.
+  public var compiledAPICount: Int { routes.compiledCount }
+
+  /// - Parameter number: that of a plan of this application.
+  @inline(__always)
+  func record(_ number: Int32) -> UnsafePointer<RouteRecord> { records[Int(number)]! }
 
   deinit {
     router.release()
@@ -156,14 +168,14 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   func invocation(of exchange: ExchangeRef) -> Invocation? {
     if let invocation = exchange.invocation { return invocation }
     guard exchange.pointee.route >= 0 else { return nil }
-    return Invocation.attach(to: exchange, compiler.plans[Int(exchange.pointee.route)], router.takeUnretainedValue().prefix(of: exchange))
+    return Invocation.attach(to: exchange, record(exchange.pointee.route).pointee.plan, router.takeUnretainedValue().prefix(of: exchange))
   }
 
   /// API and route key, such as `shop GET /products/{id}`.
   public override func routeName(_ route: Int32) -> String { routeText(route).text }
 
   public override func routeText(_ route: Int32) -> ByteView {
-    route >= 0 && Int(route) < routeNames.count ? routeNames[Int(route)] : super.routeText(route)
+    (records.indices.contains(Int(route)) ? records[Int(route)]?.pointee.name : nil) ?? super.routeText(route)
   }
 
   public override func callerName(_ caller: Int32) -> String { caller >= 0 ? keys[Int(caller)] : "" }

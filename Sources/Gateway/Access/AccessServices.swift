@@ -3,7 +3,7 @@ import AWSWire
 import Auth
 import Proxy
 
-/// One for each snapshot.
+/// Snapshots share one until a listener or a trust store changes.
 ///
 /// SAFETY: (@unchecked Sendable) each element of `workers` is used only by the worker with that index. The rest is immutable.
 public final class AccessServices: @unchecked Sendable {
@@ -38,6 +38,12 @@ public final class AccessServices: @unchecked Sendable {
   }
 
   deinit { workers.deinitialize().deallocate() }
+
+  /// Whether routes that were compiled with one of the two can go on with it. Routes do not read `domainTrustStores`.
+  func checksAlike(_ other: AccessServices) -> Bool {
+    identities === other.identities && listeners == other.listeners
+      && trustStores.mapValues(ObjectIdentifier.init) == other.trustStores.mapValues(ObjectIdentifier.init)
+  }
 
   func endpoint(ofListener listener: Int) -> PrivateEndpoint? { listeners.indices.contains(listener) ? listeners[listener] : nil }
 

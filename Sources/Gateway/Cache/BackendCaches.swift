@@ -53,6 +53,10 @@ struct BackendCaches {
     return cache
   }
 
+  mutating func add(_ others: BackendCaches) { for (operation, cache) in others.byOperation { byOperation[operation] = cache } }
+
+  mutating func remove(_ others: BackendCaches) { for operation in others.byOperation.keys { byOperation[operation] = nil } }
+
   /// Another node asks, for a stage of its own. One that serves another revision names no operation of this one.
   func decide(_ request: RequestView, _ operation: UInt64, _ key: [UInt8], _ question: PeerQuestion) -> Step {
     guard request.knownMethod == .get || request.knownMethod == .head, let cache = byOperation[operation] else {

@@ -6,7 +6,7 @@ extension GatewayApplication {
   /// Applies a response that the cache watches for: to a HEAD, or to an unsafe method (RFC 9111 §4.3.5, §4.4).
   func updateCache(after response: ByteView, status: Int, to exchange: ExchangeRef, _ worker: Worker) {
     guard exchange.pointee.route >= 0, let cache else { return }
-    let (plan, router) = (compiler.plans[Int(exchange.pointee.route)].pointee, router.takeUnretainedValue())
+    let (plan, router) = (record(exchange.pointee.route).pointee.plan.pointee, router.takeUnretainedValue())
     if exchange.pointee.method == .head { return plan.cache?._withUnsafeGuaranteedRef { cache.renew(exchange, response, $0) } ?? () }
     cache.makeStale(exchange, response, status: status, worker, definitions: definitions) { path in
       if plan.isPlain {

@@ -26,13 +26,13 @@ public struct RouteOutline: Sendable {
 extension GatewayApplication {
   /// In the order of their definitions. A route with several entries, or with a canary, has several.
   public var routeOutlines: [RouteOutline] {
-    compiler.plans.compactMap { plan in
+    routes.apis.flatMap(\.compiler.records).map(\.pointee.plan).compactMap { plan in
       if case .select = plan.pointee.target { return nil }
-      guard plan.pointee.meter >= 0 else { return nil }
+      guard plan.pointee.number >= 0, let series = plan.pointee.withRoute(\.series) else { return nil }
       return plan.pointee.withRoute { route in
         let details: [PipelineStep: String] = route.details()
         return RouteOutline(
-          series: compiler.meters.series[Int(plan.pointee.meter)], condition: route.condition, target: details[.integrate] ?? "",
+          series: series, condition: route.condition, target: details[.integrate] ?? "",
           steps: plan.pointee.steps.all.map { RouteOutline.Step(name: $0.name, detail: details[$0] ?? "") }, stage: route.stage)
       }
     }

@@ -1,24 +1,37 @@
-// Builds the integrations of a snapshot.
+// Builds the integrations of one API.
 import AWSWire
 import Proxy
 
-/// Makes integrations from their plans. Use it only while the snapshot is compiled.
+/// Makes integrations from their plans, and records what they use of the snapshot. Use it only while the API is compiled.
 final class IntegrationCompiler {
-  let services: GatewayServices
   let cache: CacheService?
   /// The response caches in front of operations' backends.
   private(set) var backendCaches: BackendCaches = BackendCaches()
-  private let upstreams: [String: Int32]
-  /// A hash of everything that nodes must serve alike.
-  private let definitions: UInt64
+  /// The indexes that were looked up, by the upstream's name.
+  private(set) var usedUpstreams: [String: Int32?] = [:]
+  private(set) var usesDefinitions: Bool = false
+  private(set) var usesServices: Bool = false
+  private var upstreams: [String: Int32]
+  private let gatewayServices: GatewayServices
+  private let definitionsHash: UInt64
 
-  /// - Parameter upstreams: the names of the snapshot's upstreams, in its order.
-  init(upstreams: [String], cache: CacheService?, definitions: UInt64, services: GatewayServices) {
-    self.upstreams = Dictionary(upstreams.enumerated().map { ($1, Int32($0)) }) { first, _ in first }
-    self.cache = cache
-    self.definitions = definitions
-    self.services = services
+  init(_ environment: RouteEnvironment) {
+    (upstreams, cache) = (environment.upstreamIndexes, environment.cache)
+    (definitionsHash, gatewayServices) = (environment.definitions, environment.services)
   }
+
+  var services: GatewayServices {
+    usesServices = true
+    return gatewayServices
+  }
+
+  private var definitions: UInt64 {
+    usesDefinitions = true
+    return definitionsHash
+  }
+
+  /// Releases the table of all upstreams, which the API's routes may outlive.
+  func finish() { upstreams = [:] }
 
   /// The integration of an operation, behind the response cache if it has one. Nil if its backend cannot be called.
   func integration(of operation: OperationPlan, in stage: StagePlan) -> (any RouteIntegration)? {
@@ -61,7 +74,10 @@ final class IntegrationCompiler {
     FunctionIntegration(invoker, timeoutNanoseconds: timeoutNanoseconds)
   }
 
-  func index(ofUpstream name: String) -> Int32? { upstreams[name] }
+  func index(ofUpstream name: String) -> Int32? {
+    usedUpstreams.updateValue(upstreams[name], forKey: name)
+    return upstreams[name]
+  }
 
   /// The response cache of a forwarded route. Nil if the node has no cache.
   func cachePlan(_ caching: RouteCaching, upstream: String, host: String?) -> CachePlan? {

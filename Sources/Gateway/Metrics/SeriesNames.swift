@@ -12,6 +12,11 @@ struct SeriesNames {
     }
   }
 
+  /// Whether the API's series can get another name because of another API's title.
+  static func isReduced(_ api: DeployedAPI) -> Bool {
+    api.plans.contains { $0.kind == .rest && TrafficSeries($0.identity, kind: .rest).api != $0.identity.apiName }
+  }
+
   func series(of plan: StagePlan, operation: String? = nil) -> TrafficSeries {
     if plan.webSocket != nil {
       return TrafficSeries(kind: .webSocket, api: plan.identity.apiID, stage: plan.identity.stage, operation: operation)

@@ -89,6 +89,7 @@ extension ExchangeRef {
 /// The meters of a node: made when a configuration is compiled, and never given back, so that no count is lost.
 public final class TrafficMeters: Sendable {
   private struct Table {
+    /// By series without its kind: an API that has become of another kind goes on in the same cells, which are known by names alone.
     var places: [TrafficSeries: Int] = [:]
     var meters: [(series: TrafficSeries, meter: TrafficMeter)] = []
   }
@@ -112,17 +113,14 @@ public final class TrafficMeters: Sendable {
       return meter(TrafficSeries(kind: series.kind, api: series.api, stage: series.stage))
     }
     let made = table.withLock { table -> TrafficMeter? in
-      if let place = table.places[series] { return table.meters[place].meter }
-      // An API that has become of another kind goes on in the same cells, which are known by names alone.
-      let names = (series.api, series.stage, series.operation)
-      if let place = table.meters.firstIndex(where: { ($0.series.api, $0.series.stage, $0.series.operation) == names }) {
-        (table.places[table.meters[place].series], table.places[series]) = (nil, place)
+      let names: TrafficSeries = TrafficSeries(kind: .http, api: series.api, stage: series.stage, operation: series.operation)
+      if let place = table.places[names] {
         table.meters[place].series = series
         return table.meters[place].meter
       }
       // APIs that come later have their stages counted too.
       guard series.operation == nil || registry.hasRoomToSpare, let meter = try? TrafficMeter(registry, series) else { return nil }
-      table.places[series] = table.meters.count
+      table.places[names] = table.meters.count
       table.meters.append((series, meter))
       return meter
     }
@@ -131,40 +129,21 @@ public final class TrafficMeters: Sendable {
   }
 }
 
-/// The meters that a snapshot's requests name by their places.
-///
-/// SAFETY: (@unchecked Sendable) written while the snapshot is compiled, only read afterwards; the memory lives as long as the object.
-final class MeterTable: @unchecked Sendable {
+/// The meters of one API while its routes are compiled.
+final class MeterTable {
   private let all: TrafficMeters?
-  private(set) var meters: UnsafeMutablePointer<TrafficMeter>
+  private(set) var meters: [TrafficMeter] = []
   /// What each meter was requested for. It may count a wider series.
   private(set) var series: [TrafficSeries] = []
-  private var count = 0
-  private var room = 64
 
-  init(_ all: TrafficMeters?) {
-    self.all = all
-    meters = .allocate(capacity: room)
-  }
+  init(_ all: TrafficMeters?) { self.all = all }
 
-  deinit { meters.deallocate() }
-
-  /// Has an API's stage counted, also where there is no more room for each of its operations.
-  func reserve(_ series: TrafficSeries) { _ = all?.meter(series) }
-
-  /// The place of a series' meter; -1 where nothing is counted.
+  /// The index of a series' meter; -1 where nothing is counted.
   /// - Parameter isDetailed: whether an operation is counted by itself; nil: as all are.
   func place(_ series: TrafficSeries, isDetailed: Bool? = nil) -> Int32 {
     guard let all else { return -1 }
-    if count == room {
-      let larger = UnsafeMutablePointer<TrafficMeter>.allocate(capacity: room * 2)
-      larger.moveInitialize(from: meters, count: count)
-      meters.deallocate()
-      (meters, room) = (larger, room * 2)
-    }
-    (meters + count).initialize(to: all.meter(series, isDetailed: isDetailed))
+    meters.append(all.meter(series, isDetailed: isDetailed))
     self.series.append(series)
-    count += 1
-    return Int32(count - 1)
+    return Int32(meters.count - 1)
   }
 }

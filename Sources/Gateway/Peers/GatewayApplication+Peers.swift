@@ -25,7 +25,7 @@ extension GatewayApplication {
     case .stage(_, let isCanary, let api, _, _):
       guard question.kind == .one, let site = api == 0 ? site : router.site(ofAPI: api) else { return .fault(.misdirected) }
       return decideForStage(request, at: site, isCanary: isCanary, question)
-    case .backend(let operation, let key): return compiler.integrations.backendCaches.decide(request, operation, key, question)
+    case .backend(let operation, let key): return routes.backendCaches.decide(request, operation, key, question)
     }
   }
 

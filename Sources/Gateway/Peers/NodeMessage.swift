@@ -52,8 +52,8 @@ extension GatewayApplication {
     guard let message = NodeMessage(rawValue: request.method.text), let answering else { return nil }
     let about = request.only(NodeMessage.aboutField)?.text ?? ""
     let reply = HeldQuestion(request.hold())
-    let answer = { [compiler] in
-      if message == .webSocket, let hub = compiler.integrations.services.webSockets?.hub {
+    let answer = { [services] in
+      if message == .webSocket, let hub = services.webSockets?.hub {
         return hub.receive(reply.reply.takeRequestBody(), on: reply.worker) { reply.reply.send($0) }
       }
       answering.answer(message, about: about, body: reply.reply.takeRequestBody()) { response in

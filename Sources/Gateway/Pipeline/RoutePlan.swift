@@ -5,7 +5,7 @@ typealias RoutePlanRef = UnsafePointer<RoutePlan>
 
 /// What a request reads on its way through the pipeline. It holds no counted references, because all workers share it.
 ///
-/// SAFETY: `RoutePlanCompiler` allocates it, and `route` owns everything that it points to. Both live as long as the snapshot.
+/// SAFETY: `RoutePlanCompiler` allocates it, and `route` owns everything that it points to. Both live as long as `APIRoutes`.
 struct RoutePlan {
   /// What the integrate step does.
   enum Target {
@@ -25,9 +25,9 @@ struct RoutePlan {
 
   var steps: StepList
   var target: Target
-  /// The index of the route in logs and metrics; -1 for requests that match no route.
+  /// The number of the route in `ServedRoutes`, for logs; -1 for requests that match no route.
   var number: Int32
-  /// The index of the meter that counts its requests.
+  /// The same number for metrics, also for requests that match no route; -1 if its requests are not counted.
   var meter: Int32
   /// Whether it belongs to `routes:`, whose responses and errors carry the engine's headers instead of AWS's.
   var isPlain: Bool
@@ -57,6 +57,8 @@ final class RouteParts: @unchecked Sendable {
   let stage: StagePlan
   /// Nil for requests that match no route.
   let operation: OperationPlan?
+  /// What its meter was requested for; nil if it has none.
+  var series: TrafficSeries?
   var policies: [any Authorizer] = []
   var authorizers: [any Authorizer] = []
   /// What `policies` and `authorizers` were made from.

@@ -1,31 +1,34 @@
-// Builds the route plans of a snapshot, and owns their memory.
+// Builds the route plans of one API, and owns their memory.
 import Proxy
 
-/// Turns blueprints into plans. The application keeps it for as long as requests use the plans.
+/// Turns blueprints into plans. `APIRoutes` keeps it for as long as a snapshot has the plans.
 ///
 /// SAFETY: (@unchecked Sendable) only the thread that compiles the snapshot changes it. Everything that it allocates is freed with it.
 final class RoutePlanCompiler: @unchecked Sendable {
   let integrations: IntegrationCompiler
   let meters: MeterTable
-  /// By route number.
-  private(set) var plans: [RoutePlanRef] = []
+  private(set) var records: [UnsafePointer<RouteRecord>] = []
+  /// By record.
+  private(set) var numbers: [Int32] = []
+  /// Whether a route has a rate limit or needs an API key.
+  private(set) var usesLimits: Bool = false
   var webSocketStages: [StageKey: WebSocketStage] = [:]
   private var admissions: AdmissionCompiler
   private var routes: [RouteParts] = []
   private var routeGuards: [RouteGuards] = []
   private var allocations: [UnsafeMutableRawPointer] = []
 
-  init(integrations: IntegrationCompiler, admissions: AdmissionCompiler, meters: MeterTable) {
-    self.integrations = integrations
-    self.admissions = admissions
-    self.meters = meters
+  init(_ environment: RouteEnvironment) {
+    integrations = IntegrationCompiler(environment)
+    admissions = AdmissionCompiler(environment.limiters, account: environment.limits, keys: environment.keys)
+    meters = MeterTable(environment.meters)
   }
 
   deinit {
     for allocation in allocations { allocation.deallocate() }
   }
 
-  /// Copies values that hold no counted references to memory that lives as long as the snapshot.
+  /// Copies values that hold no counted references to memory that lives as long as the plans.
   func store<Value>(_ values: [Value]) -> UnsafePointer<Value> {
     let copy = UnsafeMutablePointer<Value>.allocate(capacity: max(values.count, 1))
     copy.initialize(from: values, count: values.count)
@@ -39,20 +42,32 @@ final class RoutePlanCompiler: @unchecked Sendable {
   func add(_ blueprint: RouteBlueprint, meter: Int32) -> RoutePlanRef {
     let route = compile(blueprint)
     let target = target(blueprint, route)
-    var number = Int32(plans.count)
-    if case .unmatched = blueprint.target { number = -1 }
+    route.series = meter < 0 ? nil : meters.series[Int(meter)]
+    usesLimits = usesLimits || route.admission != nil
     let (stage, operation) = (blueprint.stage, blueprint.operation)
     let plan = store([
       RoutePlan(
-        steps: blueprint.steps(hasSharedLimits: admissions.hasSharedLimits), target: target, number: number, meter: meter,
+        steps: blueprint.steps(hasSharedLimits: admissions.hasSharedLimits), target: target, number: -1, meter: -1,
         isPlain: blueprint.isPlain, checksTarget: !blueprint.isPlain || route.integration != nil,
         logsContext: stage.accessLog != nil || (operation.map(\.execution) ?? stage.execution) != nil,
         invalidatesCache: blueprint.invalidatesCache && integrations.cache != nil,
         takesKeyFromAuthorizer: blueprint.access.takesKeyFromAuthorizer, admission: route.admission.map { .passUnretained($0) },
         cache: route.cache.map { .passUnretained($0) }, rules: route.rules.map { .passUnretained($0) }, route: .passUnretained(route))
     ])
-    if number >= 0 { plans.append(plan) }
+    let (counter, name) = (meter < 0 ? TrafficMeter.discard : meters.meters[Int(meter)], store(text: Array(route.name.utf8)))
+    records.append(store([RouteRecord(meter: counter, name: name, plan: UnsafeMutablePointer(mutating: plan))]))
     return plan
+  }
+
+  /// Gives each plan its number. Call it once, before a worker sees the plans.
+  func number(by next: (UnsafePointer<RouteRecord>) -> Int32) {
+    numbers = records.map { record in
+      let (number, plan) = (next(record), record.pointee.plan)
+      if plan.pointee.withRoute(\.series) != nil { plan.pointee.meter = number }
+      if case .unmatched = plan.pointee.target { return number }
+      plan.pointee.number = number
+      return number
+    }
   }
 
   /// - Parameter plans: by the payloads of the table.
@@ -75,7 +90,7 @@ final class RoutePlanCompiler: @unchecked Sendable {
     route.cors = blueprint.cors
     route.mirror = blueprint.mirror
     route.condition = blueprint.stage.isCanary == true ? "canary" : blueprint.condition
-    // Every deployment compiles all routes again, and only the web page reads this.
+    // Only the web page reads this.
     route.details = { blueprint.stepDetails }
     (route.rules, route.requestHeaders) = (blueprint.rules, blueprint.requestHeaders)
     if let operation = blueprint.operation {

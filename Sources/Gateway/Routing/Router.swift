@@ -3,7 +3,7 @@ import Proxy
 
 /// The routes of all APIs of a snapshot.
 ///
-/// SAFETY: (@unchecked Sendable) written by `init` and only read afterwards. The compiler owns the memory that the pointers refer to.
+/// SAFETY: (@unchecked Sendable) written by `init` and only read afterwards. The application keeps the routes that the pointers refer to.
 final class Router: @unchecked Sendable {
   /// Where a request's host and path lead.
   enum Destination {
@@ -17,7 +17,7 @@ final class Router: @unchecked Sendable {
 
   let sites: DeployedSites
   private let set: HTTPAPISet
-  private let compiler: RoutePlanCompiler
+  private let tables: ConstantTexts = ConstantTexts()
   private let hosts: Unmanaged<HostTable>
   /// The APIs of plain routes. In the host table the deployed APIs follow them.
   private let plainAPIs: UnsafePointer<RouteSet>
@@ -27,19 +27,16 @@ final class Router: @unchecked Sendable {
   private let bindsListeners: Bool
   private let access: SiteAccess?
 
-  init(_ set: HTTPAPISet, _ sites: DeployedSites, _ compiler: RoutePlanCompiler) {
+  /// - Parameter apis: the routes of the plain APIs, then those of the deployed ones.
+  init(_ set: HTTPAPISet, _ sites: DeployedSites, apis: [APIRoutes], access services: AccessServices) {
     self.set = set
     self.sites = sites
-    self.compiler = compiler
     hosts = .passUnretained(set.hosts)
     plainCount = set.apis.count
     bindsListeners = sites.listeners.contains { $0 != nil }
-    access = SiteAccess(sites, compiler.integrations.services.access)
-    // Every API and stage gets its meter before any single route does.
-    for api in set.apis { compiler.meters.reserve(PlainRouteCompiler.series(of: api)) }
-    var stageCompiler = StageRouteCompiler(sites.apis, compiler)
-    stages = compiler.store(sites.apis.map { stageCompiler.compile($0) })
-    plainAPIs = compiler.store(set.apis.map { PlainRouteCompiler($0, compiler).compile() })
+    access = SiteAccess(sites, services)
+    stages = tables.store(apis.compactMap(\.stages)).baseAddress!
+    plainAPIs = tables.store(apis.compactMap(\.plain)).baseAddress!
   }
 
   /// The index of the API or domain that serves a listener or a host; negative for none.

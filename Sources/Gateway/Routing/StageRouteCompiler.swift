@@ -15,12 +15,7 @@ struct StageRouteCompiler {
   private let seriesNames: SeriesNames
   private var compiled: [ObjectIdentifier: RouteSet] = [:]
 
-  init(_ apis: [DeployedAPI], _ compiler: RoutePlanCompiler) {
-    let plans = apis.flatMap { api in api.stages.flatMap { [$0.plan] + ($0.canary.map { [$0] } ?? []) } }
-    self.compiler = compiler
-    seriesNames = SeriesNames(plans)
-    for plan in plans { compiler.meters.reserve(seriesNames.series(of: plan)) }
-  }
+  init(_ compiler: RoutePlanCompiler, names: SeriesNames) { (self.compiler, seriesNames) = (compiler, names) }
 
   /// - Returns: by stage.
   mutating func compile(_ api: DeployedAPI) -> UnsafePointer<StageRoutes> {

@@ -85,6 +85,10 @@ final class WebSocketStage: RouteSelector, @unchecked Sendable {
     return compiler.routeSet(stage.routes, plans: [], unmatched: compiler.add(blueprint, meter: -1))
   }
 
+  func hasCallback(of services: GatewayServices) -> Bool {
+    services.webSockets?.callbacks[stage.identity.apiID]?.listener == callbackListener
+  }
+
   func select(_ request: RequestView) -> RoutePlanRef? {
     if request.listener == callbackListener { return callbacks }
     return request.wantsUpgrade ? handshake ?? connections : connections
@@ -99,7 +103,7 @@ final class WebSocketStage: RouteSelector, @unchecked Sendable {
 
 extension GatewayApplication {
   /// Nil if this snapshot does not serve the stage as a WebSocket API.
-  func webSocketStage(_ key: StageKey) -> WebSocketStage? { compiler.webSocketStages[key] }
+  func webSocketStage(_ key: StageKey) -> WebSocketStage? { routes.webSocketStages[key] }
 }
 
 extension TrafficMeter {

@@ -101,11 +101,6 @@ struct StageGuard: Hashable, Sendable {
   }
 }
 
-extension DeployedAPI {
-  /// Of its stages and their canaries.
-  var plans: [StagePlan] { stages.flatMap { [$0.plan] + ($0.canary.map { [$0] } ?? []) } }
-}
-
 extension FunctionReference {
   /// The default account is a placeholder that no function at AWS has.
   var isAtAWS: Bool { region != nil && account?.contains { $0 != "0" } == true }

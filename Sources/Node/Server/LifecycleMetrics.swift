@@ -5,6 +5,7 @@ import Runtime
 struct LifecycleMetrics {
   let reloads: CounterHandle
   let reloadFailures: CounterHandle
+  let compiledAPIs: CounterHandle
 
   init(_ registry: MetricRegistry) {
     func counter(_ name: String, _ help: String) -> CounterHandle {
@@ -12,5 +13,6 @@ struct LifecycleMetrics {
     }
     reloads = counter("tidegate_reloads_total", "Successful configuration reloads.")
     reloadFailures = counter("tidegate_reload_failures_total", "Reloads rejected. The previous configuration stayed in use.")
+    compiledAPIs = counter("tidegate_apis_compiled_total", "APIs whose routes were compiled, at the start or because they changed.")
   }
 }

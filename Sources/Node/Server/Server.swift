@@ -64,6 +64,7 @@ final class ServingProcess {
   var keys: ManagedKeys!
   /// What the workers serve by.
   private var served: Snapshot?
+  private var application: GatewayApplication?
   var webSockets: WebSocketHub!
   let limiters: NodeLimiters
   private let cacheMetrics: CacheMetrics
@@ -256,7 +257,9 @@ final class ServingProcess {
     services.webSockets = WebSocketServices(hub: webSockets)
     let gateway = compiled.snapshot(
       observer: observer, cache: cache, peers: peers?.value.links, answering: answers, limiters: limiters, meters: meters,
-      keys: keys, revision: revision, services: services, callbacks: compiler.functions.callbacks)
+      keys: keys, revision: revision, services: services, callbacks: compiler.functions.callbacks, previous: application)
+    application = gateway.application as? GatewayApplication
+    mainCells.add(lifecycle.compiledAPIs, UInt64(application?.compiledAPICount ?? 0))
     let snapshot = dev?.wrapping(gateway, of: compiled) ?? gateway
     export.use(compiled.configuration.metrics.cloudWatch, upstreams: snapshot.upstreams.map(\.name))
     collector.use(compiled.configuration.openTelemetry, upstreams: snapshot.upstreams.map(\.name))
@@ -282,7 +285,7 @@ final class ServingProcess {
     if let served { control.worker.post { RetiredSnapshot(served).wait(on: $0) } }
     served = snapshot
     current = compiled
-    state.published(compiled, gateway.application as? GatewayApplication, revision: revision, upstreams: upstreams)
+    state.published(compiled, application, revision: revision, upstreams: upstreams)
   }
 
   /// Has the workers serve by the API keys that there are now.

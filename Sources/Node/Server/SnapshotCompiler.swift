@@ -44,7 +44,7 @@ struct CompiledConfiguration {
   func snapshot(
     observer: ExchangeObserver, cache: CacheService, peers: ClusterPeers?, answering: any NodePeer, limiters: RateLimiters,
     meters: TrafficMeters, keys: [APIKey], revision: UInt64, services: GatewayServices = GatewayServices(),
-    callbacks: CallbackEndpoints? = nil
+    callbacks: CallbackEndpoints? = nil, previous: GatewayApplication? = nil
   ) -> Snapshot {
     let upstreams = (peers.map { [$0.upstreamOptions] } ?? []) + self.upstreams
     var (own, sites, services) = (self.listeners, deployments.served, services)
@@ -54,7 +54,7 @@ struct CompiledConfiguration {
       apis, sites: sites, upstreams: upstreams.map(\.name), observer: observer, cache: cache,
       peerListener: peers == nil ? -1 : listeners.count - 1,
       definitions: configuration.definitions, answering: answering, limiters: limiters, limits: configuration.limitsOfAll,
-      keys: keys, plans: configuration.usagePlans, meters: meters, services: services)
+      keys: keys, plans: configuration.usagePlans, meters: meters, services: services, previous: previous)
     return Snapshot(
       application: application, upstreams: upstreams, listeners: listeners, limits: limits, forwarding: forwarding, revision: revision)
   }

@@ -48,6 +48,9 @@ public final class DeployedAPI: Sendable {
     unnamed = stages.firstIndex { $0.plan.identity.stage == "$default" && ($0.plan.kind == .http || $0.plan.webSocket != nil) }
   }
 
+  /// Of its stages and their canaries.
+  public var plans: [StagePlan] { stages.flatMap { [$0.plan] + ($0.canary.map { [$0] } ?? []) } }
+
   /// The stage that a path names, and where the path goes on behind it.
   func locate(_ path: UnsafePointer<UInt8>, _ count: Int) -> (stage: Int, rest: Int)? {
     var start = 0

@@ -12,8 +12,11 @@ extension GatewayApplication {
       return cache?.metrics.note(answered: exchange, worker) ?? ()
     }
     let meter = exchange.pointee.meter
-    if meter >= 0 { (meters + Int(meter)).pointee.count(exchange, worker.cells) }
-    if exchange.pointee.status >= 400 && meter >= 0 { compiler.integrations.services.recentErrors?.record(exchange, compiler.meters) }
+    if meter >= 0 {
+      let record = record(meter)
+      record.pointee.meter.count(exchange, worker.cells)
+      if exchange.pointee.status >= 400 { services.recentErrors?.record(exchange, record.pointee.plan) }
+    }
     observer._withUnsafeGuaranteedRef { $0.exchangeEnded(exchange, worker, self) }
   }
 }
