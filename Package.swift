@@ -70,7 +70,7 @@ let package = Package(
       swiftSettings: acrossRooms),
     .target(name: "VTL", dependencies: ["Runtime", "CPCRE2", "CVector"], swiftSettings: acrossRooms),
     .target(name: "JSONSchema", dependencies: ["Runtime", "VTL", "CPCRE2", "CIDN2"], swiftSettings: acrossRooms),
-    .target(name: "APIModel", dependencies: ["Runtime", "JSONSchema"], swiftSettings: acrossRooms),
+    .target(name: "APIModel", dependencies: ["Runtime", "VTL", "JSONSchema"], swiftSettings: acrossRooms),
     .target(name: "AWSWire", dependencies: ["Runtime", "Proxy", "COpenSSL", "CZlib"], swiftSettings: acrossRooms),
     .target(name: "Auth", dependencies: ["Runtime", "Proxy", "AWSWire", "APIModel", "COpenSSL"], swiftSettings: acrossRooms),
     .target(name: "CloudFormation", dependencies: ["Runtime", "APIModel"], swiftSettings: acrossRooms),

@@ -15,7 +15,7 @@ enum House {
     "DNS": ["Runtime", "CEpoll", "CLDNS", "Dispatch"],
     "Gossip": ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"],
     "JSONSchema": ["Runtime", "VTL", "CPCRE2", "CIDN2"],
-    "APIModel": ["Runtime", "JSONSchema"],
+    "APIModel": ["Runtime", "VTL", "JSONSchema"],
     "AWSWire": ["Runtime", "Proxy", "CEpoll", "COpenSSL", "CZlib", "Dispatch"],
     "Auth": ["Runtime", "Proxy", "AWSWire", "APIModel", "COpenSSL"],
     "Catalog": ["Runtime", "APIModel"],

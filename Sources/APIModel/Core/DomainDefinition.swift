@@ -1,30 +1,58 @@
-// Owns custom domains: their names and the mappings of their paths to stages of APIs, with the checks of these. Which mapping a request
-// takes is compiled elsewhere; certificates belong to listeners.
+// A custom domain with the mappings and rules that lead to stages, and the checks of these. Certificates belong to listeners.
 import Runtime
+
+/// An API by name or id, or one of its stages.
+public struct StageReference: Hashable, Sendable, CustomStringConvertible {
+  public var api: String
+  /// Nil if the next part of the request's path names the stage.
+  public var stage: String?
+
+  public init(api: String, stage: String?) { (self.api, self.stage) = (api, stage) }
+
+  /// Reads `API/stage` or `API`.
+  public init(_ text: String) {
+    let parts: [String] = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
+    self.init(api: parts[0], stage: parts.count > 1 ? parts[1] : nil)
+  }
+
+  public var description: String { api + (stage.map { "/\($0)" } ?? "") }
+}
 
 /// A domain that an operator gives to APIs (API Gateway developer guide, "Setting up custom domain names").
 public struct DomainDefinition: Hashable, Sendable {
-  /// What stands behind a path of the domain.
   public struct Mapping: Hashable, Sendable {
-    /// Path parts without slashes at the ends; empty for the domain as a whole.
+    /// Without slashes at the ends; empty for the whole domain.
     public var path: String
-    public var api: String
-    /// Nil where the next part of the path names the stage.
-    public var stage: String?
+    public var target: StageReference
 
-    public init(path: String, api: String, stage: String?) {
-      self.path = path
-      self.api = api
-      self.stage = stage
+    public init(path: String, target: StageReference) { (self.path, self.target) = (path, target) }
+  }
+
+  /// A routing rule. Rules apply before mappings, the lowest priority number first.
+  public struct Rule: Hashable, Sendable {
+    public var priority: Int
+    public var condition: RouteCondition
+    /// Without slashes at the ends; empty for any path.
+    public var basePath: String
+    public var stripsBasePath: Bool
+    public var target: StageReference
+
+    public init(priority: Int, condition: RouteCondition, basePath: String, stripsBasePath: Bool, target: StageReference) {
+      (self.priority, self.condition, self.target) = (priority, condition, target)
+      (self.basePath, self.stripsBasePath) = (basePath, stripsBasePath)
     }
   }
 
   /// A host, whose first label may be `*`.
   public var name: String
-  public var mappings: [Mapping] = []
-  public var tags: NamedValues<String> = [:]
+  public var mappings: [Mapping]
+  public var rules: [Rule]
+  /// The name of the trust store for mutual TLS.
+  public var trustStore: String?
 
-  public init(name: String) { self.name = name }
+  public init(name: String, mappings: [Mapping] = [], rules: [Rule] = [], trustStore: String? = nil) {
+    (self.name, self.mappings, self.rules, self.trustStore) = (name, mappings, rules, trustStore)
+  }
 
   /// Everything that is wrong with the domain by itself.
   public func faults() -> [StageFault] {
@@ -37,7 +65,7 @@ public struct DomainDefinition: Hashable, Sendable {
         faults.append(StageFault(path: path, reason: "another mapping has the path \"\(Shown.text(mapping.path))\""))
       }
       if let reason = DomainDefinition.pathFault(mapping.path) { faults.append(StageFault(path: path, reason: reason)) }
-      if mapping.api.isEmpty { faults.append(StageFault(path: path, reason: "a mapping names its API")) }
+      if mapping.target.api.isEmpty { faults.append(StageFault(path: path, reason: "a mapping names its API")) }
     }
     return faults
   }

@@ -13,9 +13,11 @@ public struct NamedValues<Value: Hashable & Sendable>: Hashable, Sendable, Rando
   public init() {}
 
   /// Later values of a name replace earlier ones.
-  public init(dictionaryLiteral elements: (String, Value)...) {
+  public init(_ elements: [(String, Value)]) {
     for (name, value) in elements { self[name] = value }
   }
+
+  public init(dictionaryLiteral elements: (String, Value)...) { self.init(elements) }
 
   public var startIndex: Int { entries.startIndex }
   public var endIndex: Int { entries.endIndex }

@@ -1,81 +1,60 @@
-// Owns what a stage says beside its deployment: variables, a canary, settings by method; and the checks of these. Which revision of an API
-// a stage points at, and when, is the definition store's.
+// A stage of an API with its variables, canary and settings by method, and the checks of these.
 import Runtime
 
 /// A stage of an API (API Gateway developer guide, "Setting up a stage for a REST API").
 public struct StageDefinition: Hashable, Sendable {
-  /// A share of the requests that another deployment answers.
+  /// A share of the requests that another deployment serves.
   public struct Canary: Hashable, Sendable {
     /// 0 to 100.
     public var percentTraffic: Double
-    /// In the place of the stage's, or beside them.
+    /// They replace the stage's variables, or add to them.
     public var variableOverrides: NamedValues<String> = [:]
-    public var usesStageCache = false
+    /// A file path, or in a revision the document's number. Nil for the stage's own document.
+    public var document: String?
+    /// Requests with the same value in this header go to the same side.
+    public var stickyHeader: String?
 
     public init(percentTraffic: Double) { self.percentTraffic = percentTraffic }
   }
 
-  /// Settings of one method, or of all; nil leaves what a wider setting says.
+  /// The settings of one operation. Nil inherits from the stage or the API; `.some(nil)` turns a setting off.
   public struct MethodSettings: Hashable, Sendable {
-    public enum LoggingLevel: String, Hashable, Sendable, CaseIterable {
-      case off = "OFF"
-      case error = "ERROR"
-      case info = "INFO"
-    }
-
-    public enum UnauthorizedCacheControl: String, Hashable, Sendable, CaseIterable {
-      case failWith403 = "FAIL_WITH_403"
-      case succeedWithResponseHeader = "SUCCEED_WITH_RESPONSE_HEADER"
-      case succeedWithoutResponseHeader = "SUCCEED_WITHOUT_RESPONSE_HEADER"
-    }
-
-    public var metricsEnabled: Bool?
-    public var loggingLevel: LoggingLevel?
-    public var dataTraceEnabled: Bool?
-    public var throttlingRate: Double?
-    public var throttlingBurst: Int?
-    public var cachingEnabled: Bool?
-    public var cacheTTLSeconds: Int?
-    public var cacheDataEncrypted: Bool?
-    public var requiresAuthorizationForCacheControl: Bool?
-    public var unauthorizedCacheControl: UnauthorizedCacheControl?
+    public var throttles: [Throttle]?
+    /// What a request counts for in limits.
+    public var cost: UInt32 = 1
+    public var needsKey: Bool?
+    public var priority: RequestPriority = .normal
+    public var isDetailed: Bool?
+    public var caching: StageCaching??
+    public var httpCache: HTTPCacheSettings?
+    public var execution: ExecutionLogging??
+    public var authorizer: AuthorizerChoice?
 
     public init() {}
-
-    /// These, and where they say nothing what a wider setting says.
-    public func filled(from wider: MethodSettings) -> MethodSettings {
-      var result = self
-      result.metricsEnabled = metricsEnabled ?? wider.metricsEnabled
-      result.loggingLevel = loggingLevel ?? wider.loggingLevel
-      result.dataTraceEnabled = dataTraceEnabled ?? wider.dataTraceEnabled
-      result.throttlingRate = throttlingRate ?? wider.throttlingRate
-      result.throttlingBurst = throttlingBurst ?? wider.throttlingBurst
-      result.cachingEnabled = cachingEnabled ?? wider.cachingEnabled
-      result.cacheTTLSeconds = cacheTTLSeconds ?? wider.cacheTTLSeconds
-      result.cacheDataEncrypted = cacheDataEncrypted ?? wider.cacheDataEncrypted
-      result.requiresAuthorizationForCacheControl = requiresAuthorizationForCacheControl ?? wider.requiresAuthorizationForCacheControl
-      result.unauthorizedCacheControl = unauthorizedCacheControl ?? wider.unauthorizedCacheControl
-      return result
-    }
   }
 
-  /// `$default` for the stage of an HTTP API that has no place in paths.
+  /// `$default` for the stage of an HTTP API that does not appear in paths.
   public var name: String
   public var description: String?
   public var variables: NamedValues<String> = [:]
   public var canary: Canary?
-  /// For all methods that have none of their own; AWS writes `*/*`.
-  public var defaultSettings = MethodSettings()
+  /// False keeps the names of the headers that AWS renames to `x-amzn-Remapped-…`.
+  public var remapsHeaders: Bool = true
+  /// An access log format. Nil inherits the API's.
+  public var accessLog: String?
+  /// Nil turns the execution log off.
+  public var execution: ExecutionLogging?
+  /// Shared by the operations that have none of their own. Nil inherits the API's.
+  public var throttles: [Throttle]?
+  /// Nil turns the stage cache off.
+  public var caching: StageCaching?
+  /// Whether requests are also counted by operation. Nil inherits the node's setting.
+  public var isDetailed: Bool?
   /// By operation, for example `GET /pets/{id}`.
   public var methodSettings: NamedValues<MethodSettings> = [:]
   public var tags: NamedValues<String> = [:]
 
   public init(name: String) { self.name = name }
-
-  /// What holds for an operation.
-  public func settings(of operation: String) -> MethodSettings {
-    methodSettings[operation]?.filled(from: defaultSettings) ?? defaultSettings
-  }
 
   /// The variables that a request has, in the canary or outside of it.
   public func variables(inCanary: Bool) -> NamedValues<String> {
@@ -115,7 +94,6 @@ extension StageDefinition {
       }
       faults += StageDefinition.faults(of: canary.variableOverrides, at: "canary/variables")
     }
-    faults += StageDefinition.faults(of: defaultSettings, at: "settings")
     let operations = definition.operationNames
     for entry in methodSettings {
       let path = "methods/\(entry.name)"
@@ -124,7 +102,6 @@ extension StageDefinition {
         let hint = near.map { "; did you mean \"\($0)\"?" } ?? ""
         faults.append(StageFault(path: path, reason: "the API has no such operation\(hint)"))
       }
-      faults += StageDefinition.faults(of: entry.value, at: path)
     }
     return faults
   }
@@ -140,20 +117,6 @@ extension StageDefinition {
       if entry.value.utf8.count > 512 || !entry.value.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) {
         faults.append(StageFault(path: "\(path)/\(entry.name)", reason: "a variable's value has at most 512 visible ASCII characters"))
       }
-    }
-    return faults
-  }
-
-  private static func faults(of settings: MethodSettings, at path: String) -> [StageFault] {
-    var faults: [StageFault] = []
-    if let rate = settings.throttlingRate, !(rate >= 0 && rate.isFinite) {
-      faults.append(StageFault(path: "\(path)/throttlingRate", reason: "a rate is a number of requests a second, from 0 on"))
-    }
-    if let burst = settings.throttlingBurst, burst < 0 {
-      faults.append(StageFault(path: "\(path)/throttlingBurst", reason: "a burst is a number of requests, from 0 on"))
-    }
-    if let seconds = settings.cacheTTLSeconds, !(0...3600).contains(seconds) {
-      faults.append(StageFault(path: "\(path)/cacheTtl", reason: "responses can be cached for 0 to 3600 seconds"))
     }
     return faults
   }

@@ -1,13 +1,5 @@
 // Owns: what a configuration adds to a response's own words, per route and status class. Reading the configuration is Node's.
-
-/// A lifetime of responses of some statuses.
-public struct StatusTTL: Sendable, Hashable {
-  public var statuses: ClosedRange<Int>
-  /// Seconds.
-  public var ttl: Int64
-
-  public init(statuses: ClosedRange<Int>, ttl: Int64) { (self.statuses, self.ttl) = (statuses, ttl) }
-}
+import Runtime
 
 /// Rules of a route, compiled. The default lets only the response itself decide.
 public struct CacheRules: Sendable, Equatable {

@@ -1,6 +1,7 @@
 // Builds the integrations of one API.
 import AWSWire
 import Proxy
+import Runtime
 
 /// Makes integrations from their plans, and records what they use of the snapshot. Use it only while the API is compiled.
 final class IntegrationCompiler {

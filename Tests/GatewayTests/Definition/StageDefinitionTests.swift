@@ -22,35 +22,19 @@ import Testing
     stage.variables = ["a-b": "c", "d": "e f"]
     stage.canary = .init(percentTraffic: 101)
     stage.canary?.variableOverrides = ["": "x"]
-    stage.defaultSettings.throttlingRate = -1
-    stage.defaultSettings.throttlingBurst = -1
-    var settings = StageDefinition.MethodSettings()
-    settings.cacheTTLSeconds = 3601
-    stage.methodSettings = ["GET /pet": settings]
+    stage.methodSettings = ["GET /pet": .init()]
     let faults = stage.faults(for: try definition())
     #expect(
       faults.map(\.path) == [
-        "name", "variables/a-b", "variables/d", "canary/percentTraffic", "canary/variables/", "settings/throttlingRate",
-        "settings/throttlingBurst", "methods/GET /pet", "methods/GET /pet/cacheTtl",
+        "name", "variables/a-b", "variables/d", "canary/percentTraffic", "canary/variables/", "methods/GET /pet",
       ])
-    #expect(faults[7].reason.contains("did you mean \"GET /pets\"?"))
+    #expect(faults[5].reason.contains("did you mean \"GET /pets\"?"))
   }
 
   @Test func theDefaultStageIsAnHTTPAPIsOwn() throws {
     let http = try Sample.definition(Sample.openAPI(""), .http)
     #expect(StageDefinition(name: "$default").faults(for: http) == [])
     #expect(StageDefinition(name: "$default").faults(for: try definition()).count == 1)
-  }
-
-  @Test func narrowSettingsFillUpFromWideOnes() {
-    var stage = StageDefinition(name: "a")
-    stage.defaultSettings.metricsEnabled = true
-    stage.defaultSettings.throttlingRate = 5
-    var settings = StageDefinition.MethodSettings()
-    settings.throttlingRate = 1
-    stage.methodSettings = ["GET /a": settings]
-    #expect(stage.settings(of: "GET /a").metricsEnabled == true && stage.settings(of: "GET /a").throttlingRate == 1)
-    #expect(stage.settings(of: "GET /b") == stage.defaultSettings)
   }
 
   @Test func aCanaryOverridesVariables() {
@@ -69,13 +53,13 @@ import Testing
   ])
   func domainsAndTheirMappingsAreChecked(_ name: String, _ path: String, _ count: Int) {
     var domain = DomainDefinition(name: name)
-    domain.mappings = [.init(path: path, api: "petstore", stage: "prod")]
+    domain.mappings = [.init(path: path, target: .init("petstore/prod"))]
     #expect(domain.faults().count == count)
   }
 
   @Test func twoMappingsOfAPathAreAFault() {
     var domain = DomainDefinition(name: "a.test")
-    domain.mappings = [.init(path: "x", api: "a", stage: nil), .init(path: "x", api: "", stage: nil)]
+    domain.mappings = [.init(path: "x", target: .init("a")), .init(path: "x", target: .init(""))]
     #expect(domain.faults().map(\.path) == ["mappings/1", "mappings/1"])
   }
 }

@@ -148,19 +148,3 @@ public struct AuthorizerCatalog: Hashable, Sendable {
     issuers.filter { (url + "/").hasPrefix($0.prefix + "/") }.max { $0.prefix.count < $1.prefix.count } ?? IssuerSettings(prefix: url)
   }
 }
-
-/// Which authorizer of the configuration protects a route.
-public struct AuthorizerChoice: Hashable, Sendable {
-  /// The name that opens a route although its API has an authorizer.
-  public static let open: String = "none"
-  /// The name that requires a SigV4 signature.
-  public static let iam: String = "aws_iam"
-  /// The names that need no entry under `authorizers`.
-  public static let builtIn: [String] = [open, iam]
-
-  public var name: String
-  /// A token needs at least one of them.
-  public var scopes: [String]
-
-  public init(name: String, scopes: [String] = []) { (self.name, self.scopes) = (name, scopes) }
-}

@@ -167,7 +167,7 @@ enum DomainOperations {
       throw ControlError.conflict("\(request.isV2 ? "ApiMapping key" : "Base path") already exists for this domain name")
     }
     var definition = DomainDefinition(name: changed.string("domainName"))
-    definition.mappings = [.init(path: path, api: api, stage: mapping[text: "stage"])]
+    definition.mappings = [.init(path: path, target: StageReference(api: api, stage: mapping[text: "stage"]))]
     if let fault = definition.faults().first { throw ControlError.badRequest("Invalid base path: \(fault.reason)") }
     changed[at: "_mappings"][at: id] = mapping
     try GatewayLimit.mappings.check(changed[at: "_mappings"].members.count)

@@ -3,35 +3,7 @@
 import Cache
 import Runtime
 
-/// The cache settings of an operation.
-public struct StageCaching: Hashable, Sendable {
-  /// What becomes of `Cache-Control: max-age=0`, by which clients ask for a fresh response.
-  public enum Invalidation: String, Hashable, Sendable, CaseIterable {
-    /// It is fetched, and kept in the place of the old one.
-    case allow
-    /// 403.
-    case fail
-    /// What is kept is given, with a `Warning`.
-    case warn
-    case ignore
-  }
-
-  public var seconds: Int64
-  /// Of statuses from 400 on; 0: none is kept.
-  public var errorSeconds: Int64
-  /// Before both; the first that has a status holds.
-  public var statusTTLs: [StatusTTL]
-  public var invalidation: Invalidation
-  /// Of `authorization` and `cookie`, those whose senders share responses unless an authorizer reads them.
-  public var ignoredCredentials: Set<String> = []
-
-  public init(seconds: Int64 = 300, errorSeconds: Int64 = 0, statusTTLs: [StatusTTL] = [], invalidation: Invalidation = .warn) {
-    self.seconds = seconds
-    self.errorSeconds = errorSeconds
-    self.statusTTLs = statusTTLs
-    self.invalidation = invalidation
-  }
-
+extension StageCaching {
   /// How long a response is kept; 0: not at all. A part, or that nothing has changed, is no answer for others.
   func lifetime(of status: Int) -> Int64 {
     if status < 200 || status == 206 || status == 304 { return 0 }

@@ -1,5 +1,6 @@
 // How many requests an upstream gets at once, found by how long its answers take: a server that is full answers no more of them, only
 // later, so that what is sent beyond its capacity does nothing but wait. Pure: times come in, a limit goes out.
+import Runtime
 
 /// A limit on requests under way that follows an upstream's capacity.
 ///
@@ -184,9 +185,4 @@ public struct AdaptiveLimit: Sendable {
       baseline = min(baseline, average)
     }
   }
-}
-
-/// Who goes first where not all can.
-public enum RequestPriority: String, Sendable, CaseIterable {
-  case low, normal, high
 }

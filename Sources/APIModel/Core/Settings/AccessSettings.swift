@@ -2,21 +2,21 @@
 import Runtime
 
 /// Lists of client addresses.
-public struct AddressFilter: Sendable, Equatable {
+public struct AddressFilter: Hashable, Sendable {
   /// Nil allows every address that is not denied.
   public var allowed: [AddressRange]?
   public var denied: [AddressRange]
 
   public init(allowed: [AddressRange]?, denied: [AddressRange]) { (self.allowed, self.denied) = (allowed, denied) }
 
-  func admits(_ client: SocketAddress?) -> Bool {
+  public func admits(_ client: SocketAddress?) -> Bool {
     guard let address = client?.unmapped else { return false }
     return !denied.contains { $0.contains(address) } && allowed?.contains { $0.contains(address) } != false
   }
 }
 
 /// The restrictions that the configuration puts on a whole API.
-public struct AccessSettings: Sendable, Equatable {
+public struct AccessSettings: Hashable, Sendable {
   public var addresses: AddressFilter?
   /// A resource policy as JSON text. It replaces the one of a document.
   public var policy: String?
@@ -28,7 +28,7 @@ public struct AccessSettings: Sendable, Equatable {
 }
 
 /// What a listener that serves private APIs stands for.
-public struct PrivateEndpoint: Sendable, Equatable {
+public struct PrivateEndpoint: Hashable, Sendable {
   /// The value of `aws:SourceVpce`.
   public var id: String?
   /// The value of `aws:SourceVpc`.

@@ -1,7 +1,7 @@
 // What a plain route does besides its integration: when it applies, and how it changes requests and responses.
 import Runtime
 
-public struct RouteOptions: Sendable, Equatable {
+public struct RouteOptions: Hashable, Sendable {
   /// Nil: the entry takes every request of its route key.
   public var condition: RouteCondition?
   /// Nil unless the route is one target of a `split`.
@@ -18,21 +18,21 @@ public struct RouteOptions: Sendable, Equatable {
   public init() {}
 
   /// Keeps the cached responses of an entry apart from those for which the upstream got another request.
-  var cacheSpace: String {
+  public var cacheSpace: String {
     let headers = requestHeaders.set.map { "set \($0.name): \($0.value.text)" } + requestHeaders.add.map { "\($0.name): \($0.value.text)" }
     let parts = [condition?.summary, rewrite?.text].compactMap { $0 } + headers + requestHeaders.remove
     return parts.isEmpty ? "" : " " + String(StableHash.hash(parts.joined(separator: "\n")), radix: 36)
   }
 
   /// The targets of a split follow each other and divide the numbers below `total` among them.
-  public struct Share: Sendable, Equatable {
+  public struct Share: Hashable, Sendable {
     public var range: Range<Int>
     public var total: Int
 
     public init(range: Range<Int>, total: Int) { (self.range, self.total) = (range, total) }
   }
 
-  public struct Compression: Sendable, Equatable {
+  public struct Compression: Hashable, Sendable {
     public var bytesMin: Int
     /// Media types in lower case, as `ValuePattern` reads them.
     public var types: [String]
@@ -40,7 +40,7 @@ public struct RouteOptions: Sendable, Equatable {
     public init(bytesMin: Int, types: [String]) { (self.bytesMin, self.types) = (bytesMin, types) }
   }
 
-  public struct Mirror: Sendable, Equatable {
+  public struct Mirror: Hashable, Sendable {
     public var upstream: String
     public var percent: Double
     /// Requests with larger bodies are not mirrored.

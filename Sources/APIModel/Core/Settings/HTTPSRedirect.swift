@@ -1,6 +1,6 @@
 // Where a listener that redirects to HTTPS sends its clients.
 
-public struct HTTPSRedirect: Sendable, Equatable {
+public struct HTTPSRedirect: Hashable, Sendable {
   public let port: Int
   public let status: Int
 
@@ -10,7 +10,7 @@ public struct HTTPSRedirect: Sendable, Equatable {
   ///   - authority: the request's host, with or without a port.
   ///   - target: its path and query.
   /// - Returns: nil if the request names no host.
-  func location(authority: ArraySlice<UInt8>, target: [UInt8]) -> [UInt8]? {
+  public func location(authority: ArraySlice<UInt8>, target: [UInt8]) -> [UInt8]? {
     let hostEnd = authority.firstIndex(of: UInt8(ascii: "]")).map { $0 + 1 } ?? authority.firstIndex(of: UInt8(ascii: ":"))
     let host = authority[..<(hostEnd ?? authority.endIndex)]
     if host.isEmpty { return nil }

@@ -1,6 +1,5 @@
 // Owns what a limit on requests is: how many in what time, counted for whom, and who hears of it. Pure: who counts is RateLimiter's, and
 // which requests it is asked for is ThrottlePlan's.
-import Proxy
 import Runtime
 
 /// How often something may be asked for.
@@ -80,61 +79,13 @@ public struct RateLimit: Hashable, Sendable {
   }
 
   /// The time in which what may be consumed at once flows in, in whole seconds, at least 1.
-  var windowSeconds: UInt64 {
+  public var windowSeconds: UInt64 {
     let seconds = algorithm == .slidingWindow ? Double(period) / 1e9 : Double(burst) * Double(period) / Double(units) / 1e9
     return UInt64(max(seconds.rounded(.up), 1))
   }
 
   /// What may be consumed in that time: all that flows in, where a small burst takes less than a second.
-  var quota: UInt32 {
+  public var quota: UInt32 {
     algorithm == .slidingWindow ? units : max(burst, UInt32(min(Double(units) * 1e9 / Double(period), Double(UInt32.max))))
-  }
-}
-
-/// What stands between a request and its route: the limits in the order in which they are asked, what a request counts for in them, and
-/// whether it needs an API key.
-public struct AdmissionRules: Hashable, Sendable {
-  public var limits: [RateLimit]
-  public var cost: UInt32
-  public var needsKey: Bool
-  public var priority: RequestPriority
-
-  public init(
-    _ limits: [RateLimit] = [], cost: UInt32 = 1, needsKey: Bool = false, priority: RequestPriority = .normal
-  ) {
-    self.priority = priority
-    self.limits = limits
-    self.cost = cost
-    self.needsKey = needsKey
-  }
-}
-
-/// What became of a request to consume from a limit.
-public struct RateVerdict: Sendable, Equatable {
-  public enum Outcome: UInt8, Sendable {
-    case allowed
-    case denied
-    /// Somebody else has to be asked (`RateLimiter.ask`).
-    case undecided
-  }
-
-  public var outcome: Outcome
-  /// Units left of the limit, over all nodes that share it.
-  public var remaining: UInt32
-  /// Nanoseconds until all are there again if nobody consumes any.
-  public var reset: UInt64
-  /// Nanoseconds until the same would be allowed.
-  public var retryAfter: UInt64
-  /// Whom to ask, in the words of whoever said so.
-  public var decider: UInt64
-  /// The request counts until `RateLimiter.release`.
-  public var isHeld = false
-
-  public init(_ outcome: Outcome, remaining: UInt32 = 0, reset: UInt64 = 0, retryAfter: UInt64 = 0, decider: UInt64 = 0) {
-    self.outcome = outcome
-    self.remaining = remaining
-    self.reset = reset
-    self.retryAfter = retryAfter
-    self.decider = decider
   }
 }

@@ -1,8 +1,8 @@
 // A route that calls several backends and merges their JSON, as the configuration describes it.
 
-public struct AggregateDefinition: Sendable, Equatable {
-  public struct Part: Sendable, Equatable {
-    public enum Backend: Sendable, Equatable {
+public struct AggregateDefinition: Hashable, Sendable {
+  public struct Part: Hashable, Sendable {
+    public enum Backend: Hashable, Sendable {
       case upstream(String)
       /// A name or an ARN.
       case function(String)
@@ -48,5 +48,5 @@ public struct AggregateError: Error, Equatable, Sendable {
   public var place: [String]
   public let message: String
 
-  init(_ message: String, at place: [String] = []) { (self.message, self.place) = (message, place) }
+  public init(_ message: String, at place: [String] = []) { (self.message, self.place) = (message, place) }
 }
