@@ -37,8 +37,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   ///   - answering: responds to other nodes' requests about this node.
   ///   - limiters: needed if there are limits or API keys.
   ///   - limits: those of all APIs together. They apply after a route's own.
-  ///   - keys: API keys, no two with the same value.
-  ///   - plans: usage plans.
+  ///   - keys: the API keys and usage plans. Routes do not depend on them.
   ///   - meters: count the requests of each API.
   ///   - services: what authorizers, integrations and handlers need from the node.
   ///   - previous: the application that this one replaces. The routes of APIs that have not changed are taken from it.
@@ -46,10 +45,10 @@ public final class GatewayApplication: Application, @unchecked Sendable {
     _ set: HTTPAPISet, sites: DeployedSites = DeployedSites(apis: []), upstreams: [String], observer: ExchangeObserver,
     cache: CacheService? = nil, peerListener: Int = -1,
     definitions: UInt64 = 0, answering: (any NodePeer)? = nil, limiters: RateLimiters? = nil,
-    limits: [RateLimit] = [], keys: [APIKey] = [], plans: [UsagePlan] = [], meters: TrafficMeters? = nil,
+    limits: [RateLimit] = [], keys: KeyTable = KeyTable(), meters: TrafficMeters? = nil,
     services: GatewayServices = GatewayServices(), previous: GatewayApplication? = nil
   ) {
-    self.keys = KeyTable(keys, plans)
+    self.keys = keys
     redirectsToHTTPS = !sites.redirects.isEmpty
     self.limiters = limiters
     self.answering = answering
@@ -65,7 +64,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
       }
     let environment = RouteEnvironment(
       upstreams: upstreams, upstreamIndexes: indexes, cache: cache, definitions: definitions, limiters: limiters,
-      limitSecret: limiters?.secret, limits: limits, keys: self.keys, meters: meters, services: services)
+      limitSecret: limiters?.secret, limits: limits, meters: meters, services: services)
     routes = ServedRoutes(set.apis.map { .plain($0) } + sites.apis.map { .deployed($0) }, in: environment, after: previous?.routes)
     records = routes.records
     router = .passRetained(Router(set, sites, apis: routes.apis, access: services.access))
@@ -74,6 +73,9 @@ public final class GatewayApplication: Application, @unchecked Sendable {
 
   /// The number of APIs whose routes were compiled for this application, and not taken from the previous one.
   public var compiledAPICount: Int { routes.compiledCount }
+
+  /// See `KeyTable.apply`.
+  public func updateKeys(_ updates: [KeyUpdate]) -> Bool { keys.apply(updates) }
 
   /// - Parameter number: that of a plan of this application.
   @inline(__always)
@@ -168,7 +170,9 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   func invocation(of exchange: ExchangeRef) -> Invocation? {
     if let invocation = exchange.invocation { return invocation }
     guard exchange.pointee.route >= 0 else { return nil }
-    return Invocation.attach(to: exchange, record(exchange.pointee.route).pointee.plan, router.takeUnretainedValue().prefix(of: exchange))
+    return Invocation.attach(
+      to: exchange, record(exchange.pointee.route).pointee.plan, router.takeUnretainedValue().prefix(of: exchange),
+      keys: .passUnretained(keys))
   }
 
   /// API and route key, such as `shop GET /products/{id}`.
@@ -178,7 +182,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
     (records.indices.contains(Int(route)) ? records[Int(route)]?.pointee.name : nil) ?? super.routeText(route)
   }
 
-  public override func callerName(_ caller: Int32) -> String { caller >= 0 ? keys[Int(caller)] : "" }
+  public override func callerName(_ caller: Int32) -> String { keys.name(of: caller) ?? "" }
 
   public override func executionLines(_ exchange: ExchangeRef) -> [UInt8]? {
     exchange.invocation?.executionLines(RequestOutcome(exchange))

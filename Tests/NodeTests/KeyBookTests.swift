@@ -28,6 +28,7 @@ import Testing
         switch update {
         case .set(let key): served[key.digest] = key
         case .remove(let digest): served[digest] = nil
+        case .setPlan, .removePlan: Issue.record("no plan has changed")
         }
       }
       #expect(Set(served.values) == Set(book.served))

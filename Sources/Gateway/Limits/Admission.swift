@@ -9,9 +9,9 @@ struct Passage {
   enum Post: UInt8 { case plan, route, quota, through }
 
   var post = Post.plan
-  /// The usage plan that lets it in; -1: none is needed.
-  var grant: Int32 = -1
-  var tally = ThrottleTally()
+  /// The limits of the usage plan that admits the request.
+  var grant: CompiledUsagePlan.Grant = CompiledUsagePlan.Grant()
+  var tally: ThrottleTally
 }
 
 enum AdmissionStep {
@@ -27,11 +27,13 @@ enum AdmissionStep {
 final class Admission: @unchecked Sendable {
   private let gate: Unmanaged<KeyGate>?
   private let throttle: Unmanaged<ThrottlePlan>?
+  private let cost: UInt32
   private let metrics: LimitMetrics
 
-  init(_ gate: KeyGate?, _ throttle: ThrottlePlan?, _ metrics: LimitMetrics) {
+  init(_ gate: KeyGate?, _ throttle: ThrottlePlan?, cost: UInt32, _ metrics: LimitMetrics) {
     self.gate = gate.map { .passRetained($0) }
     self.throttle = throttle.map { .passRetained($0) }
+    self.cost = cost
     self.metrics = metrics
   }
 
@@ -43,19 +45,19 @@ final class Admission: @unchecked Sendable {
   /// Records the caller's API key in the exchange.
   ///
   /// - Returns: the usage plan that admits the key, or -1.
-  func usagePlan(of key: ByteView?, _ request: RequestView) -> Int32 { gate?._withUnsafeGuaranteedRef { $0.admit(key, request) } ?? -1 }
+  func usagePlan(of key: ByteView?, _ request: RequestView, in keys: Unmanaged<KeyTable>) -> Int32 {
+    gate?._withUnsafeGuaranteedRef { gate in keys._withUnsafeGuaranteedRef { $0.admit(key, request, at: gate) } } ?? -1
+  }
 
   func countRefusedKey(_ request: RequestView) { request.worker.cells.add(metrics.keyRefused) }
 
-  /// The name of the key that `usagePlan` has recorded.
-  func keyName(_ caller: Int32) -> String? { caller < 0 ? nil : gate?._withUnsafeGuaranteedRef { $0.name(of: caller) } }
-
   /// Where a request begins its way through the limits.
-  func begin(_ request: RequestView, usagePlan: Int32) -> Passage {
-    var passage = Passage()
-    passage.grant = usagePlan
+  func begin(_ request: RequestView, usagePlan: Int32, in keys: Unmanaged<KeyTable>) -> Passage {
+    var passage = Passage(tally: ThrottleTally(cost: cost, keys: keys, gate: gate))
+    guard usagePlan >= 0, let gate else { return passage }
+    passage.grant = gate._withUnsafeGuaranteedRef { gate in keys._withUnsafeGuaranteedRef { $0.plans[Int(usagePlan)].grant(at: gate) } }
     // A caller whose quota is used up takes nothing from the limits that all share.
-    if let quota = grant(passage)?.quota, quota._withUnsafeGuaranteedRef({ $0.isExhausted(request) }) { passage.post = .quota }
+    if passage.grant.quota?._withUnsafeGuaranteedRef({ $0.isExhausted(request, cost: cost, keys) }) == true { passage.post = .quota }
     return passage
   }
 
@@ -94,15 +96,11 @@ final class Admission: @unchecked Sendable {
     return isRefused ? fault(passage) : nil
   }
 
-  private func grant(_ passage: Passage) -> KeyGate.Grant? {
-    passage.grant < 0 ? nil : gate?._withUnsafeGuaranteedRef { $0.grants[Int(passage.grant)] }
-  }
-
   private func plan(_ passage: Passage) -> Unmanaged<ThrottlePlan>? {
     switch passage.post {
-    case .plan: grant(passage)?.throttle
+    case .plan: passage.grant.throttle
     case .route: throttle
-    case .quota: grant(passage)?.quota
+    case .quota: passage.grant.quota
     case .through: nil
     }
   }
@@ -119,19 +117,15 @@ final class Admission: @unchecked Sendable {
   private func fault(_ passage: Passage) -> Fault { passage.post == .quota ? .quotaExceeded : .throttled }
 }
 
-/// Compiles what stands before routes. What several of them share is made once.
+/// Compiles what stands before routes.
 struct AdmissionCompiler {
   private let limiters: RateLimiters?
   private let account: [RateLimit]
-  let keys: KeyTable
-  /// By API, stage and what a method has for itself.
-  private var gates: [String: KeyGate] = [:]
 
   /// - Parameter account: limits of all APIs together, asked after those of a route.
-  init(_ limiters: RateLimiters?, account: [RateLimit], keys: KeyTable) {
+  init(_ limiters: RateLimiters?, account: [RateLimit]) {
     self.limiters = limiters
     self.account = account
-    self.keys = keys
   }
 
   /// Whether there are limits that apply to all APIs.
@@ -142,38 +136,16 @@ struct AdmissionCompiler {
   ///   - stage: nil for an API without stages.
   ///   - route: its key, `GET /pets/{id}`.
   /// - Returns: nil where nothing stands before it, or nobody keeps limits.
-  mutating func admission(_ rules: AdmissionRules, _ names: [String], stage: String?, route: String) -> Admission? {
+  func admission(_ rules: AdmissionRules, _ names: [String], stage: String?, route: String) -> Admission? {
     guard let limiters else { return nil }
     let limits = AdmissionCompiler.ordered(rules.limits) + AdmissionCompiler.ordered(account)
-    let throttle = limits.isEmpty ? nil : ThrottlePlan(limits, cost: rules.cost, limiters, keys)
-    let gate = rules.needsKey ? gate(names, stage, route, rules.cost, limiters) : nil
-    return throttle == nil && gate == nil ? nil : Admission(gate, throttle, limiters.metrics)
+    let throttle = limits.isEmpty ? nil : ThrottlePlan(limits, limiters)
+    let gate = rules.needsKey ? KeyGate(names, stage: stage, route: route) : nil
+    return throttle == nil && gate == nil ? nil : Admission(gate, throttle, cost: rules.cost, limiters.metrics)
   }
 
   /// Those of single clients first: what one of them is refused takes nothing from what all share.
   private static func ordered(_ limits: [RateLimit]) -> [RateLimit] {
     limits.filter { !$0.subjects.isEmpty } + limits.filter(\.subjects.isEmpty)
-  }
-
-  private mutating func gate(_ names: [String], _ stage: String?, _ route: String, _ cost: UInt32, _ limiters: RateLimiters) -> KeyGate {
-    let isSpecial = keys.plans.contains { $0.methodLimits[route] != nil }
-    let place = "\(names.joined(separator: "\n"))\n\(stage ?? "")\n\(cost)\n\(isSpecial ? route : "")"
-    if let known = gates[place] { return known }
-    let grants = keys.plans.map { plan in
-      guard plan.covers(names, stage: stage) else { return KeyGate.Grant() }
-      // A method is one of an API and its stage, though others may have one of its name.
-      let own = (plan.methodLimits[route] ?? []).map { limit in
-        var limit = limit
-        limit.scope += " of \(names[0])\(stage.map { "/\($0)" } ?? "")"
-        return limit
-      }
-      let limits = own + plan.limits
-      return KeyGate.Grant(
-        isCovered: true, throttle: limits.isEmpty ? nil : .passRetained(ThrottlePlan(limits, cost: cost, limiters, keys)),
-        quota: plan.quota.map { .passRetained(ThrottlePlan([$0], cost: cost, limiters, keys)) })
-    }
-    let gate = KeyGate(keys, grants)
-    gates[place] = gate
-    return gate
   }
 }

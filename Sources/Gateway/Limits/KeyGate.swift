@@ -1,51 +1,100 @@
-// Owns what usage plans grant to requests of one API or stage: which of them lets a key in, and under which limits.
+// Matches routes with usage plans. Both sides are compiled by themselves, so a change of a plan rebuilds no route, and the reverse.
+import APIModel
 import Proxy
 import Runtime
 
-/// The usage plans as the routes of an API meet them.
+/// What usage plans can call a route that needs an API key. Names are compared by their hashes.
+final class KeyGate: Sendable {
+  /// Secret, so that nobody can choose a name that collides with another API's.
+  private static let secret: KeyedHash.Key = {
+    var random = SeededRandom.fromSystem()
+    return KeyedHash.Key(low: random.next(), high: random.next())
+  }()
+
+  /// The API's name and id, without and with the stage.
+  let targets: InlineArray<4, UInt64>
+  let route: UInt64
+  /// A plan's limit for a method counts separately in each API and stage. This text extends the limit's scope.
+  let scope: String
+  /// The hash of `scope`, which is the same on all nodes.
+  let salt: UInt64
+
+  /// - Parameters:
+  ///   - names: the API's name, and its id if it has one.
+  ///   - stage: nil for an API without stages.
+  init(_ names: [String], stage: String?, route: String) {
+    let all: [UInt64] = (names + (stage.map { stage in names.map { "\($0)/\(stage)" } } ?? [])).map(KeyGate.hash)
+    targets = InlineArray { all[$0 % all.count] }
+    self.route = KeyGate.hash(route)
+    scope = " of \(names[0])\(stage.map { "/\($0)" } ?? "")"
+    salt = StableHash.hash(scope)
+  }
+
+  // SAFETY: the bytes are only hashed during the call.
+  static func hash(_ name: String) -> UInt64 { Array(name.utf8).withUnsafeBytes { KeyedHash.hash($0, key: secret) } }
+}
+
+/// One version of a usage plan, as requests read it. Its key table calls `free`.
 ///
-/// SAFETY: (@unchecked Sendable) everything is written by `init` and only read afterwards; the pointers live as long as the object.
-final class KeyGate: @unchecked Sendable {
-  /// What a plan grants here.
-  struct Grant {
-    var isCovered = false
+/// SAFETY: the buffers are written by `init` only.
+struct CompiledUsagePlan {
+  /// What a plan grants to the requests of one route.
+  struct Grant: Sendable {
     var throttle: Unmanaged<ThrottlePlan>?
     var quota: Unmanaged<ThrottlePlan>?
   }
 
-  private let table: Unmanaged<KeyTable>
-  /// By plan.
-  let grants: UnsafeMutableBufferPointer<Grant>
+  /// Sorted hashes of the APIs and stages that it covers.
+  private let targets: UnsafeMutableBufferPointer<UInt64>
+  /// Sorted hashes of the routes that have their own limits, and those limits followed by the plan's.
+  private let routes: UnsafeMutableBufferPointer<UInt64>
+  private let routeThrottles: UnsafeMutableBufferPointer<Unmanaged<ThrottlePlan>>
+  private let common: Grant
 
-  init(_ table: KeyTable, _ grants: [Grant]) {
-    self.table = .passRetained(table)
-    self.grants = .allocate(capacity: grants.count)
-    _ = self.grants.initialize(from: grants)
+  init(_ plan: UsagePlan, _ limiters: RateLimiters) {
+    func store<Element>(_ elements: [Element]) -> UnsafeMutableBufferPointer<Element> {
+      let buffer = UnsafeMutableBufferPointer<Element>.allocate(capacity: elements.count)
+      _ = buffer.initialize(from: elements)
+      return buffer
+    }
+    let methods: [(route: UInt64, limits: [RateLimit])] =
+      plan.methodLimits.filter { !$0.value.isEmpty }.map { (KeyGate.hash($0.key), $0.value) }.sorted { $0.route < $1.route }
+    targets = store(plan.apis.map(KeyGate.hash).sorted())
+    routes = store(methods.map(\.route))
+    routeThrottles = store(methods.map { .passRetained(ThrottlePlan($0.limits + plan.limits, perStage: $0.limits.count, limiters)) })
+    common = Grant(
+      throttle: plan.limits.isEmpty ? nil : .passRetained(ThrottlePlan(plan.limits, limiters)),
+      quota: plan.quota.map { .passRetained(ThrottlePlan([$0], limiters)) })
   }
 
-  deinit {
-    for grant in grants {
-      grant.throttle?.release()
-      grant.quota?.release()
-    }
-    grants.deallocate()
-    table.release()
+  func free() {
+    for throttle in routeThrottles { throttle.release() }
+    common.throttle?.release()
+    common.quota?.release()
+    targets.deallocate()
+    routes.deallocate()
+    routeThrottles.deallocate()
   }
 
-  func name(of caller: Int32) -> String { table._withUnsafeGuaranteedRef { $0[Int(caller)] } }
+  @inline(__always)
+  func covers(_ gate: KeyGate) -> Bool {
+    for at in gate.targets.indices where CompiledUsagePlan.index(of: gate.targets[at], in: targets) != nil { return true }
+    return false
+  }
 
-  /// Looks for the plan by which the client's key lets it in; -1 for none.
-  func admit(_ value: ByteView?, _ request: RequestView) -> Int32 {
-    table._withUnsafeGuaranteedRef { table in
-      let key = table.find(value, request)
-      if key < 0 { return -1 }
-      request.setCaller(key)
-      let entry = table.entries[Int(key)]
-      if !entry.isEnabled { return -1 }
-      for at in Int(entry.firstPlan)..<Int(entry.firstPlan + entry.planCount) where grants[Int(table.planNumbers[at])].isCovered {
-        return table.planNumbers[at]
-      }
-      return -1
+  @inline(__always)
+  func grant(at gate: KeyGate) -> Grant {
+    CompiledUsagePlan.index(of: gate.route, in: routes).map { Grant(throttle: routeThrottles[$0], quota: common.quota) } ?? common
+  }
+
+  @inline(__always)
+  private static func index(of hash: UInt64, in sorted: UnsafeMutableBufferPointer<UInt64>) -> Int? {
+    var (low, high): (Int, Int) = (0, sorted.count)
+    while low < high {
+      let middle: Int = (low &+ high) >> 1
+      if sorted[middle] == hash { return middle }
+      if sorted[middle] < hash { low = middle &+ 1 } else { high = middle }
     }
+    return nil
   }
 }

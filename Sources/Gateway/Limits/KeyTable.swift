@@ -1,21 +1,16 @@
-// The API keys of a snapshot, indexed by the hash of what a client sends: no key is stored, and the time of a lookup says nothing about
-// one. Changes are appended while workers read, so that creating a key does not cost a new snapshot.
+// The API keys and usage plans that are served. Keys are indexed by the hash of what a client sends: no key is stored, and the time of a
+// lookup says nothing about one. Changes are appended while workers read, so that they cost no new snapshot.
+import APIModel
 import Proxy
 import Runtime
 import Synchronization
 
-/// A change to the keys that are served.
-public enum KeyUpdate: Sendable, Equatable {
-  /// Adds the key, or replaces the one with the same digest.
-  case set(APIKey)
-  case remove(SHA256Digest)
-}
-
-/// The keys of a snapshot, and the usage plans that they belong to.
+/// Successive snapshots share a table until it is full.
 ///
-/// SAFETY: (@unchecked Sendable) one thread at a time appends. An entry is complete before a releasing store puts its index into `places`,
-/// and it never changes afterwards. Readers get indexes only from acquiring loads. The pointers live as long as the object.
-final class KeyTable: @unchecked Sendable {
+/// SAFETY: (@unchecked Sendable) one thread at a time appends. An entry or a plan is complete before a releasing store puts its index into
+/// `places` or `currentPlans`, and it never changes afterwards. Readers get indexes only from acquiring loads. The pointers live as long as
+/// the object.
+public final class KeyTable: @unchecked Sendable {
   struct Entry {
     var digest: SHA256Digest
     /// What its requests are counted by.
@@ -27,73 +22,110 @@ final class KeyTable: @unchecked Sendable {
     var planCount: Int32
   }
 
-  /// The least number of updates that a table takes. A larger table takes as many as it has keys, so rebuilding costs O(1) per update.
+  /// The least number of updates that a table takes. A larger table takes as many as it has items, so rebuilding costs O(1) per update.
   private static let spareMin: Int = 256
   /// Plan numbers that are reserved for each update.
   private static let plansPerUpdate: Int = 5
 
   /// By entry. Only entries that `find` has returned may be read.
-  let keys: UnsafeMutableBufferPointer<APIKey>
-  let plans: [UsagePlan]
+  private let names: UnsafeMutableBufferPointer<String>
   let entries: UnsafeMutableBufferPointer<Entry>
-  /// The plans of all keys, one key's after the other's, by their index.
-  let planNumbers: UnsafeMutableBufferPointer<Int32>
+  /// Every version of every plan. Only those that `admit` has returned may be read.
+  let plans: UnsafeMutableBufferPointer<CompiledUsagePlan>
+  /// The plans of all keys, one key's after the other's. Each name of a plan has a number, whether or not the plan exists.
+  private let planNumbers: UnsafeMutableBufferPointer<Int32>
+  /// By plan number: the index in `plans` of the version that is served, or -1.
+  private let currentPlans: UnsafeMutableBufferPointer<Atomic<Int32>>
   /// Entries by their digests; -1 for an empty place.
-  private let places: UnsafeMutablePointer<Atomic<Int32>>
-  private let placeMask: Int
-  private let planIndexes: [String: Int32]
-  /// Only the appending thread uses the counts.
+  private let places: UnsafeMutableBufferPointer<Atomic<Int32>>
+  private let limiters: RateLimiters?
+  /// Only the appending thread uses the rest.
+  private var numbersByName: [String: Int32] = [:]
   private var entryCount: Int = 0
+  private var planCount: Int = 0
   private var planNumberCount: Int = 0
 
-  /// - Parameter keys: no two have one digest; plans that are not among `plans` count for nothing.
-  init(_ keys: [APIKey], _ plans: [UsagePlan]) {
-    self.plans = plans
-    planIndexes = Dictionary(plans.enumerated().map { ($1.name, Int32($0)) }) { first, _ in first }
-    let spare = max(KeyTable.spareMin, keys.count)
-    self.keys = .allocate(capacity: keys.count + spare)
+  /// - Parameters:
+  ///   - keys: no two have one digest.
+  ///   - limiters: without them, no plan admits a key.
+  public init(keys: [APIKey] = [], plans: [UsagePlan] = [], limiters: RateLimiters? = nil) {
+    func indexes(_ count: Int) -> UnsafeMutableBufferPointer<Atomic<Int32>> {
+      let buffer = UnsafeMutableBufferPointer<Atomic<Int32>>.allocate(capacity: count)
+      for at in 0..<count { buffer.initializeElement(at: at, to: Atomic(-1)) }
+      return buffer
+    }
+    self.limiters = limiters
+    let spare: Int = max(KeyTable.spareMin, keys.count)
+    names = .allocate(capacity: keys.count + spare)
     entries = .allocate(capacity: keys.count + spare)
     planNumbers = .allocate(capacity: keys.reduce(spare * KeyTable.plansPerUpdate) { $0 + $1.plans.count })
-    var size = 8
+    self.plans = .allocate(capacity: plans.count + max(KeyTable.spareMin, plans.count))
+    currentPlans = indexes(self.plans.count + planNumbers.count)
+    var size: Int = 8
     while size < 2 * entries.count { size *= 2 }
-    placeMask = size - 1
-    places = .allocate(capacity: size)
-    for place in 0..<size { (places + place).initialize(to: Atomic(-1)) }
+    places = indexes(size)
+    for plan in plans { append(plan) }
     for key in keys { append(key, isRemoved: false) }
   }
 
   deinit {
-    keys.baseAddress?.deinitialize(count: entryCount)
-    keys.deallocate()
+    names.baseAddress?.deinitialize(count: entryCount)
+    for plan in plans.prefix(planCount) { plan.free() }
+    names.deallocate()
     entries.deallocate()
+    plans.deallocate()
     planNumbers.deallocate()
+    currentPlans.deallocate()
     places.deallocate()
   }
 
   /// What the requests of a key are counted by, whatever its value.
   static func identity(of name: String) -> UInt64 { StableHash.hash(name) }
 
-  /// The name of the key that `find` returned.
-  subscript(caller: Int) -> String { keys[caller].name }
+  /// The name of the key that `find` returned; nil for -1.
+  func name(of caller: Int32) -> String? { caller < 0 ? nil : names[Int(caller)] }
 
   /// The key that a request came with; -1 for none, or none that is known.
   func find(_ value: ByteView?, _ request: RequestView) -> Int32 {
     guard let value, value.count > 0 else { return -1 }
-    let entry = locate(request.digest(of: value)).entry
+    let entry: Int32 = locate(request.digest(of: value)).entry
     return entry >= 0 && entries[Int(entry)].isRemoved ? -1 : entry
   }
 
-  /// Applies updates, which all workers see at once.
-  /// - Returns: false if the table is too full. Nothing has changed then, and the caller must build a new table.
-  func apply(_ updates: [KeyUpdate]) -> Bool {
-    let planCount = updates.reduce(0) { count, update in
-      if case .set(let key) = update { count + key.plans.count } else { count }
+  /// Records the caller's key in the exchange.
+  /// - Returns: the index in `plans` of the key's first plan that covers the route, or -1.
+  func admit(_ value: ByteView?, _ request: RequestView, at gate: KeyGate) -> Int32 {
+    let key: Int32 = find(value, request)
+    if key < 0 { return -1 }
+    request.setCaller(key)
+    let entry: Entry = entries[Int(key)]
+    if !entry.isEnabled { return -1 }
+    for at in Int(entry.firstPlan)..<Int(entry.firstPlan + entry.planCount) {
+      let plan: Int32 = currentPlans[Int(planNumbers[at])].load(ordering: .acquiring)
+      if plan >= 0 && plans[Int(plan)].covers(gate) { return plan }
     }
-    guard updates.count <= entries.count - entryCount, planCount <= planNumbers.count - planNumberCount else { return false }
+    return -1
+  }
+
+  /// Applies updates, which all workers see at once. Call it from one thread at a time.
+  /// - Returns: false if the table is too full. Nothing has changed then, and the caller must publish a new table.
+  public func apply(_ updates: [KeyUpdate]) -> Bool {
+    var needed: (entries: Int, plans: Int, numbers: Int) = (entryCount, planCount, planNumberCount)
+    for update in updates {
+      switch update {
+      case .set(let key): (needed.entries, needed.numbers) = (needed.entries + 1, needed.numbers + key.plans.count)
+      case .remove: needed.entries += 1
+      case .setPlan: needed.plans += 1
+      case .removePlan: break
+      }
+    }
+    guard needed.entries <= entries.count, needed.plans <= plans.count, needed.numbers <= planNumbers.count else { return false }
     for update in updates {
       switch update {
       case .set(let key): append(key, isRemoved: false)
       case .remove(let digest): append(APIKey(name: "", digest: digest, isEnabled: false, plans: []), isRemoved: true)
+      case .setPlan(let plan): append(plan)
+      case .removePlan(let name): if let number = numbersByName[name] { currentPlans[Int(number)].store(-1, ordering: .releasing) }
       }
     }
     return true
@@ -102,33 +134,40 @@ final class KeyTable: @unchecked Sendable {
   /// The place of a digest and the entry there, or the empty place where it belongs and -1.
   @inline(__always)
   private func locate(_ digest: SHA256Digest) -> (place: Int, entry: Int32) {
-    var place = Int(truncatingIfNeeded: digest.head) & placeMask
+    let mask: Int = places.count &- 1
+    var place: Int = Int(truncatingIfNeeded: digest.head) & mask
     while true {
-      let entry = places[place].load(ordering: .acquiring)
+      let entry: Int32 = places[place].load(ordering: .acquiring)
       if entry < 0 || entries[Int(entry)].digest == digest { return (place, entry) }
-      place = (place + 1) & placeMask
+      place = (place + 1) & mask
     }
   }
 
+  /// Each call follows a new element of `plans` or `planNumbers`, so `currentPlans` has room.
+  private func number(ofPlan name: String) -> Int32 {
+    let number: Int32 = numbersByName[name] ?? Int32(numbersByName.count)
+    numbersByName[name] = number
+    return number
+  }
+
+  private func append(_ plan: UsagePlan) {
+    guard let limiters else { return }
+    plans.initializeElement(at: planCount, to: CompiledUsagePlan(plan, limiters))
+    currentPlans[Int(number(ofPlan: plan.name))].store(Int32(planCount), ordering: .releasing)
+    planCount += 1
+  }
+
   private func append(_ key: APIKey, isRemoved: Bool) {
-    let first = planNumberCount
-    for plan in key.plans {
-      guard let index = planIndexes[plan] else { continue }
-      planNumbers.initializeElement(at: planNumberCount, to: index)
-      planNumberCount += 1
-    }
-    keys.initializeElement(at: entryCount, to: key)
     let entry = Entry(
       digest: key.digest, identity: KeyTable.identity(of: key.name), isEnabled: key.isEnabled, isRemoved: isRemoved,
-      firstPlan: Int32(first), planCount: Int32(planNumberCount - first))
+      firstPlan: Int32(planNumberCount), planCount: Int32(key.plans.count))
+    for plan in key.plans {
+      planNumbers.initializeElement(at: planNumberCount, to: number(ofPlan: plan))
+      planNumberCount += 1
+    }
+    names.initializeElement(at: entryCount, to: key.name)
     entries.initializeElement(at: entryCount, to: entry)
     places[locate(key.digest).place].store(Int32(entryCount), ordering: .releasing)
     entryCount += 1
   }
-}
-
-extension GatewayApplication {
-  /// Changes the API keys of this application while it serves. Call it from one thread at a time.
-  /// - Returns: false if the updates do not fit. Nothing has changed then; publish a new application with all keys.
-  public func updateKeys(_ updates: [KeyUpdate]) -> Bool { keys.apply(updates) }
 }

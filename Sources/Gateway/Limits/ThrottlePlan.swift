@@ -6,6 +6,12 @@ import Runtime
 
 /// How far a request has come through the limits of its route.
 struct ThrottleTally {
+  /// What the request counts for.
+  let cost: UInt32
+  /// Those of the request's snapshot.
+  let keys: Unmanaged<KeyTable>
+  /// Nil if the route needs no API key.
+  let gate: Unmanaged<KeyGate>?
   var verdicts = InlineArray<8, RateVerdict>(repeating: RateVerdict(.allowed))
   /// Limits that have said their word.
   var count = 0
@@ -51,25 +57,21 @@ final class ThrottlePlan: @unchecked Sendable {
   }
 
   let limits: [RateLimit]
-  private let cost: UInt32
+  /// How many of the first limits count separately in each API and stage.
+  private let perStage: Int
   private let limiters: RateLimiters
-  private let keys: Unmanaged<KeyTable>
   private let entries: UnsafeMutableBufferPointer<Entry>
   private let parts: UnsafeMutableBufferPointer<Part>
   private let policy: UnsafeMutableBufferPointer<UInt8>
   /// Bytes of the longest lines.
   private let linesMax: Int
 
-  /// - Parameters:
-  ///   - cost: what a request counts for.
-  ///   - keys: whose requests may be told apart.
   /// - Precondition: there are 1 to `limitsMax` limits.
-  init(_ limits: [RateLimit], cost: UInt32, _ limiters: RateLimiters, _ keys: KeyTable) {
+  init(_ limits: [RateLimit], perStage: Int = 0, _ limiters: RateLimiters) {
     precondition((1...ThrottlePlan.limitsMax).contains(limits.count), "\(limits.count) limits of one route")
     self.limits = limits
-    self.cost = cost
+    self.perStage = perStage
     self.limiters = limiters
-    self.keys = .passRetained(keys)
     var parts: [Part] = []
     let entries = limits.map { limit in
       let first = parts.count
@@ -114,7 +116,6 @@ final class ThrottlePlan: @unchecked Sendable {
   }
 
   deinit {
-    keys.release()
     for entry in entries {
       entry.limiter.release()
       entry.name.deallocate()
@@ -142,8 +143,8 @@ final class ThrottlePlan: @unchecked Sendable {
         tally.count &+= 1
         continue
       }
-      let key = key(at, request)
-      let verdict = entries[at].limiter._withUnsafeGuaranteedRef { $0.consume(key, cost: cost, now: request.wallTime) }
+      let key = key(at, request, tally.keys) ^ (at < perStage ? tally.gate?._withUnsafeGuaranteedRef { $0.salt } ?? 0 : 0)
+      let verdict = entries[at].limiter._withUnsafeGuaranteedRef { $0.consume(key, cost: tally.cost, now: request.wallTime) }
       if verdict.outcome == .undecided { return .ask(key: key, decider: verdict.decider) }
       if refuses(verdict, key, request, &tally) { return .refuse }
     }
@@ -152,14 +153,14 @@ final class ThrottlePlan: @unchecked Sendable {
   }
 
   /// Whether the first limit has too little left for anybody to give.
-  func isExhausted(_ request: RequestView) -> Bool {
-    let key = key(0, request)
+  func isExhausted(_ request: RequestView, cost: UInt32, _ keys: Unmanaged<KeyTable>) -> Bool {
+    let key = key(0, request, keys)
     return entries[0].limiter._withUnsafeGuaranteedRef { $0.isExhausted(key, cost: cost) }
   }
 
   /// Asks the node that decides about a key of the limit that is due.
   func ask(_ decider: UInt64, about key: UInt64, _ tally: ThrottleTally, completion: @escaping @Sendable (RateVerdict) -> Void) {
-    entries[tally.count].limiter._withUnsafeGuaranteedRef { $0.ask(decider, key, cost: cost, completion) }
+    entries[tally.count].limiter._withUnsafeGuaranteedRef { $0.ask(decider, key, cost: tally.cost, completion) }
   }
 
   /// Takes a verdict down; true when it ends the request.
@@ -169,7 +170,10 @@ final class ThrottlePlan: @unchecked Sendable {
     tally.count &+= 1
     if verdict.isHeld { limiters.hold(request, entries[at].limiter.takeUnretainedValue(), key) }
     if verdict.outcome != .denied { return false }
-    limiters.note(key) { (limits[at].scope, limits[at].isDryRun ? "\(limits[at].name) (dry run)" : limits[at].name, subject(at, request)) }
+    limiters.note(key) { [keys = tally.keys, gate = at < perStage ? tally.gate : nil] in
+      let scope: String = limits[at].scope + (gate?.takeUnretainedValue().scope ?? "")
+      return (scope, limits[at].isDryRun ? "\(limits[at].name) (dry run)" : limits[at].name, subject(at, request, keys))
+    }
     if entries[at].isDryRun {
       request.worker.cells.add(limiters.metrics.dryRun)
       return false
@@ -185,11 +189,11 @@ final class ThrottlePlan: @unchecked Sendable {
   }
 
   /// The key that a request is counted under.
-  private func key(_ at: Int, _ request: RequestView) -> UInt64 {
+  private func key(_ at: Int, _ request: RequestView, _ keys: Unmanaged<KeyTable>) -> UInt64 {
     let entry = entries[at]
     if entry.partCount == 0 { return entry.key }
     // No client chooses what a key is called, so that nobody can aim at a collision.
-    if entry.isByKeyAlone { return StableHash.avalanche(entry.key ^ identity(request)) }
+    if entry.isByKeyAlone { return StableHash.avalanche(entry.key ^ identity(request, keys)) }
     var hash = entry.seed
     for i in entry.firstPart..<(entry.firstPart + entry.partCount) {
       switch parts[i].kind {
@@ -201,7 +205,7 @@ final class ThrottlePlan: @unchecked Sendable {
       case .header: ThrottlePlan.add(request.only(UnsafeBufferPointer(parts[i].name)), to: &hash)
       case .query: ThrottlePlan.add(decoded: request.queryValue(UnsafeBufferPointer(parts[i].name)), to: &hash)
       case .claim: ThrottlePlan.withClaim(String(decoding: parts[i].name, as: UTF8.self), request) { ThrottlePlan.add($0, to: &hash) }
-      case .apiKey: hash.add(identity(request))
+      case .apiKey: hash.add(identity(request, keys))
       }
     }
     return hash.value()
@@ -209,7 +213,7 @@ final class ThrottlePlan: @unchecked Sendable {
 
   /// What the request's API key is counted by.
   @inline(__always)
-  private func identity(_ request: RequestView) -> UInt64 {
+  private func identity(_ request: RequestView, _ keys: Unmanaged<KeyTable>) -> UInt64 {
     keys._withUnsafeGuaranteedRef { keys in
       // Where no key is needed nobody has looked for one yet.
       if request.exchange.pointee.caller < 0 { request.setCaller(keys.find(request.first("x-api-key"), request)) }
@@ -249,7 +253,7 @@ final class ThrottlePlan: @unchecked Sendable {
   }
 
   /// Whose requests they are that were refused, for people.
-  private func subject(_ at: Int, _ request: RequestView) -> String {
+  private func subject(_ at: Int, _ request: RequestView, _ keys: Unmanaged<KeyTable>) -> String {
     limits[at].subjects.map { subject in
       switch subject {
       case .client(let ipv4Bits, let ipv6Bits):
@@ -262,8 +266,7 @@ final class ThrottlePlan: @unchecked Sendable {
       case .claim(let name):
         return "claim \(name): " + ThrottlePlan.withClaim(name, request) { value in ThrottlePlan.shown(name) { _ in value } }
       case .apiKey:
-        let caller = Int(request.exchange.pointee.caller)
-        return "API key \(caller < 0 ? "-" : keys._withUnsafeGuaranteedRef { $0.keys[caller].name })"
+        return "API key \(keys.takeUnretainedValue().name(of: request.exchange.pointee.caller) ?? "-")"
       }
     }.joined(separator: ", ")
   }

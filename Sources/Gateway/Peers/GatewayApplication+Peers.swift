@@ -50,7 +50,7 @@ extension GatewayApplication {
     guard !plan.pointee.isPlain, plan.pointee.steps.contains(.cache) else { return .fault(.misdirected) }
     var request = routed(view, plan, prefix)
     request.progress.steps = plan.pointee.steps.suffix(from: .cache)
-    let invocation = Invocation.attach(to: view.exchange, plan, prefix, relayed: (text, question))
+    let invocation = Invocation.attach(to: view.exchange, plan, prefix, keys: .passUnretained(keys), relayed: (text, question))
     if !identity.isEmpty {
       guard let decoded = IdentityCoding.decode(identity[...]) else { return .fault(.misdirected) }
       invocation.principal.identity = decoded

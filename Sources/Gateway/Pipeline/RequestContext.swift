@@ -28,20 +28,21 @@ extension Invocation {
   /// - Parameter relayed: the request of another node's client, if the exchange is that node's.
   @inline(never)
   static func attach(
-    to exchange: ExchangeRef, _ plan: RoutePlanRef, _ prefix: PathPrefix, relayed: (text: RequestText, question: PeerQuestion)? = nil
+    to exchange: ExchangeRef, _ plan: RoutePlanRef, _ prefix: PathPrefix, keys: Unmanaged<KeyTable>,
+    relayed: (text: RequestText, question: PeerQuestion)? = nil
   ) -> Invocation {
     var origin = RequestOrigin(exchange, relayed?.question)
     origin.isNamedByEngine = plan.pointee.isPlain
     let invocation = plan.pointee.withRoute { $0.stage.invocation(relayed?.text ?? RequestText(exchange), $0.operation, prefix, origin) }
     invocation.principal.identity = exchange.identity
-    if plan.pointee.steps.contains(.apiKey) { invocation.principal.apiKeyName = plan.pointee.admission?.keyName(of: exchange) }
+    if plan.pointee.steps.contains(.apiKey) { invocation.principal.apiKeyName = keys.name(of: exchange) }
     exchange.replaceHolder(with: invocation)
     return invocation
   }
 }
 
-extension Unmanaged<Admission> {
-  func keyName(of exchange: ExchangeRef) -> String? { _withUnsafeGuaranteedRef { $0.keyName(exchange.pointee.caller) } }
+extension Unmanaged<KeyTable> {
+  func name(of exchange: ExchangeRef) -> String? { _withUnsafeGuaranteedRef { $0.name(of: exchange.pointee.caller) } }
 }
 
 extension RequestText {

@@ -13,14 +13,14 @@ final class RoutePlanCompiler: @unchecked Sendable {
   /// Whether a route has a rate limit or needs an API key.
   private(set) var usesLimits: Bool = false
   var webSocketStages: [StageKey: WebSocketStage] = [:]
-  private var admissions: AdmissionCompiler
+  private let admissions: AdmissionCompiler
   private var routes: [RouteParts] = []
   private var routeGuards: [RouteGuards] = []
   private var allocations: [UnsafeMutableRawPointer] = []
 
   init(_ environment: RouteEnvironment) {
     integrations = IntegrationCompiler(environment)
-    admissions = AdmissionCompiler(environment.limiters, account: environment.limits, keys: environment.keys)
+    admissions = AdmissionCompiler(environment.limiters, account: environment.limits)
     meters = MeterTable(environment.meters)
   }
 

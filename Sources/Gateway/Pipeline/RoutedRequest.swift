@@ -28,6 +28,9 @@ public struct RoutedRequest {
   @inline(__always)
   var plan: RoutePlan { progress.plan.pointee }
 
+  @inline(__always)
+  var keys: Unmanaged<KeyTable> { progress.application._withUnsafeGuaranteedRef { .passUnretained($0.keys) } }
+
   /// The method that chose the route.
   public var method: ByteView { !plan.isPlain && plan.withRoute({ $0.stage.kind == .rest }) ? view.overriddenMethod : view.method }
 
@@ -39,7 +42,7 @@ public struct RoutedRequest {
 
   /// The request's context. The first use allocates it.
   public var invocation: Invocation {
-    view.exchange.invocation ?? Invocation.attach(to: view.exchange, progress.plan, progress.prefix)
+    view.exchange.invocation ?? Invocation.attach(to: view.exchange, progress.plan, progress.prefix, keys: keys)
   }
 
   /// The body as the client sent it. Nil if it has neither been read nor arrived with the head.

@@ -14,7 +14,6 @@ struct RouteEnvironment {
   let limitSecret: KeyedHash.Key?
   /// The limits of all APIs together.
   let limits: [RateLimit]
-  let keys: KeyTable
   let meters: TrafficMeters?
   var services: GatewayServices
 
@@ -32,7 +31,7 @@ struct RouteEnvironment {
     Changes(
       all: limits != old.limits || cache !== old.cache || limiters !== old.limiters || meters !== old.meters,
       upstreams: upstreams != old.upstreams, definitions: definitions != old.definitions,
-      limits: keys !== old.keys || limitSecret != old.limitSecret,
+      limits: limitSecret != old.limitSecret,
       services: services.access !== old.services.access || services.authorizers !== old.services.authorizers
         || services.webSockets?.hub !== old.services.webSockets?.hub)
   }

@@ -51,7 +51,10 @@ final class ComputedRequestHeaders: RouteFilter {
     }
     lines += HeaderChanges.lines(of: headers, invocation.context)
     guard request.view.replaceFields(with: lines) else { return .fault(.fieldsTooLarge) }
-    if !isForwarded { Invocation.attach(to: request.view.exchange, request.progress.plan, request.progress.prefix).body = invocation.body }
+    if !isForwarded {
+      Invocation.attach(to: request.view.exchange, request.progress.plan, request.progress.prefix, keys: request.keys).body =
+        invocation.body
+    }
     return nil
   }
 

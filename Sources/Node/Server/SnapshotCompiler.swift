@@ -54,7 +54,8 @@ struct CompiledConfiguration {
       apis, sites: sites, upstreams: upstreams.map(\.name), observer: observer, cache: cache,
       peerListener: peers == nil ? -1 : listeners.count - 1,
       definitions: configuration.definitions, answering: answering, limiters: limiters, limits: configuration.limitsOfAll,
-      keys: keys, plans: configuration.usagePlans, meters: meters, services: services, previous: previous)
+      keys: KeyTable(keys: keys, plans: configuration.usagePlans, limiters: limiters), meters: meters, services: services,
+      previous: previous)
     return Snapshot(
       application: application, upstreams: upstreams, listeners: listeners, limits: limits, forwarding: forwarding, revision: revision)
   }

@@ -20,8 +20,8 @@ enum APIKeyStep {
     let usagePlan =
       request.plan.takesKeyFromAuthorizer
       ? usagePlanOfAuthorizerKey(request, admission)
-      : admission._withUnsafeGuaranteedRef { $0.usagePlan(of: view.first("x-api-key"), view) }
-    if let invocation = view.exchange.invocation { invocation.principal.apiKeyName = admission.keyName(of: view.exchange) }
+      : admission._withUnsafeGuaranteedRef { $0.usagePlan(of: view.first("x-api-key"), view, in: request.keys) }
+    if let invocation = view.exchange.invocation { invocation.principal.apiKeyName = request.keys.name(of: view.exchange) }
     return usagePlan
   }
 
@@ -29,7 +29,9 @@ enum APIKeyStep {
   @inline(never)
   private static func usagePlanOfAuthorizerKey(_ request: RoutedRequest, _ admission: Unmanaged<Admission>) -> Int32 {
     (request.identity?.usageKey ?? []).withUnsafeBufferPointer { key in
-      admission._withUnsafeGuaranteedRef { $0.usagePlan(of: key.baseAddress.map { ByteView($0, key.count) }, request.view) }
+      admission._withUnsafeGuaranteedRef {
+        $0.usagePlan(of: key.baseAddress.map { ByteView($0, key.count) }, request.view, in: request.keys)
+      }
     }
   }
 }

@@ -9,7 +9,7 @@ enum ThrottleStep {
   static func run(_ request: RoutedRequest) -> StepOutcome {
     guard let admission = request.plan.admission else { return .next }
     return admission._withUnsafeGuaranteedRef { admission in
-      var passage = admission.begin(request.view, usagePlan: request.progress.usagePlan)
+      var passage = admission.begin(request.view, usagePlan: request.progress.usagePlan, in: request.keys)
       return proceed(request, admission, &passage)
     }
   }
