@@ -45,7 +45,7 @@ struct Serve: ParsableCommand {
 
   @Flag(help: .hidden) var development: Bool = false
 
-  func run() throws { throw ExitCode(Server.run(configuration: development ? nil : options.file)) }
+  func run() throws { throw ExitCode(development ? DevCommand.serve() : Server.run(configuration: options.file)) }
 }
 
 struct Validate: ParsableCommand {

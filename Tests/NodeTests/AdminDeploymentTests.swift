@@ -1,4 +1,5 @@
 // Owns: the cases of how deployments are shown, and of how a reload is asked for and answered.
+import Gateway
 import Gossip
 import Runtime
 import Testing
@@ -17,13 +18,12 @@ import Testing
     }
     _ = ledger.hear(.made("gone", nil, at: 1_700_000_002_000))
     ledger.serve("shop", .made("b"))
-    fixture.source.deploymentView.apis = ledger.ids.map { .init(id: $0, known: ledger[$0], stages: $0 == "shop" ? ["prod", "dev"] : []) }
-    fixture.source.deploymentView.counts = .init(applied: 3, refused: 1, fetched: 2, fetchesFailed: 5)
-    fixture.source.standings = [
+    let standings: [(node: String, standing: DeploymentStanding?)] = [
       ("edge-1", .init(serial: 1, apis: ["shop": .init(served: .made("b"))])),
       ("edge-2", .init(serial: 1, apis: ["shop": .init(served: .made("a"), refused: .made("b"), reason: "no pool")])),
       ("edge-3", .init(serial: 1, apis: ["shop": .init(served: .made("a"))])), ("edge-4", nil),
     ]
+    fixture.source.deploymentView = DeploymentView(ledger, stages: ["shop": ["prod", "dev"]]).adding(standings, mask: SecretMask())
     return fixture
   }
 
@@ -49,8 +49,7 @@ import Testing
 
   @Test func metricsCountThem() {
     let fixture = fixture()
-    fixture.source.deploymentView.refused = 1
-    fixture.source.deploymentView.fault = "full"
+    fixture.source.counts = DeploymentCounts(applied: 3, refused: 1, fetched: 2, fetchesFailed: 5, behind: 1, isStored: false)
     let text = fixture.get("/metrics").text
     for line in [
       "tidegate_deployments_applied_total 3", "tidegate_deployments_refused_total 1", "tidegate_deployments_behind 1",

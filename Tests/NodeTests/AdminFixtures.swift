@@ -48,9 +48,14 @@ final class ScriptedSource: AdminSource, @unchecked Sendable {
   func stages() -> JSONValue { ["stages": []] }
 
   var deploymentView = DeploymentView()
-  var standings: DeploymentViews.Standings = []
+  var counts = DeploymentCounts()
   func deployments() -> DeploymentView { deploymentView }
-  func gatherStandings(_ completion: @escaping @Sendable (DeploymentViews.Standings) -> Void) { completion(standings) }
+  func gatherDeployments(_ completion: @escaping @Sendable (DeploymentView) -> Void) { completion(deploymentView) }
+  func deploymentCounts() -> DeploymentCounts { counts }
+  func identityListing() -> JSONValue { IdentityService().listing }
+  func changeIdentity(_ path: AdminPath, body: [UInt8]) -> LocalResponse {
+    IdentityChanges.respond(to: path, body: body, service: IdentityService())
+  }
 
   var view: ClusterView? = ScriptedSource.three
   private(set) var leaves = 0
@@ -86,7 +91,7 @@ final class ScriptedSource: AdminSource, @unchecked Sendable {
   }
   var changeReceipt: ChangeReceipt = ChangeReceipt()
   func requestKeyImport(csv: [UInt8], _ completion: @escaping @Sendable (KeyOutcome) -> Void) {
-    completion(.imported(KeyImport.Summary(), changeReceipt))
+    completion(.imported(KeyImportSummary(), changeReceipt))
   }
   func usage(ofKey name: String) -> [KeyUsage]? {
     shownKeys.contains { $0.name == name } ? keyUsage.filter { $0.quota.apiKey == name } : nil
@@ -120,10 +125,10 @@ final class ScriptedSource: AdminSource, @unchecked Sendable {
     asked.append(target)
     completion(views)
   }
-  var found = TrafficRecorder.Found(minutes: [:], silent: [])
+  var found = ClusterTraffic(minutes: [:], silent: [])
   func findTraffic(
     _ series: [UInt64], from: UInt32, through: UInt32, periods: TrafficPeriods?, isLocal: Bool,
-    _ completion: @escaping @Sendable (TrafficRecorder.Found) -> Void
+    _ completion: @escaping @Sendable (ClusterTraffic) -> Void
   ) {
     completion(found)
   }
@@ -187,7 +192,6 @@ final class AdminFixture {
     case .now(let response), .drain(let response): response
     case .report(let render): render(source.reports)
     case .reload(_, let render): render(source.outcome)
-    case .deployments(let render): render(source.standings)
     case .leave(let render): render()
     case .purge(_, _, let render): render(source.purgeReport)
     case .inspect(let question, let render):

@@ -8,24 +8,12 @@ import Runtime
 
 /// One request. It blocks until the live nodes serve the change, so it must not run on a worker.
 struct IdentityChanges {
-  static let sessionSecondsMax: Int64 = 43_200
-
   private let service: IdentityService
   private let body: JSONValue
   private let kind: IdentityRecord.Kind
   private let name: String
 
-  static func answer(
-    _ path: AdminPath, _ format: AdminFormat, _ request: LocalRequest, _ service: IdentityService, _ source: any AdminSource
-  ) -> AdminApplication.Answer {
-    .later { [body = request.body] send in
-      source.offload {
-        send(path == .identities ? AdminViews.response(service.listing, format) : respond(to: path, body: body, service: service))
-      }
-    }
-  }
-
-  private static func respond(to path: AdminPath, body: [UInt8], service: IdentityService) -> LocalResponse {
+  static func respond(to path: AdminPath, body: [UInt8], service: IdentityService) -> LocalResponse {
     do {
       let change: IdentityChanges = try IdentityChanges(path, body: (try? JSONValue.parse(body)) ?? .null, service: service)
       return AdminViews.response(path == .createSession ? try change.session() : try change.commit(path))
@@ -35,7 +23,7 @@ struct IdentityChanges {
   }
 
   private init(_ path: AdminPath, body: JSONValue, service: IdentityService) throws(ControlError) {
-    let forms: [[JSONMember]] = IdentityViews.forms(of: path)
+    let forms: [[JSONMember]] = IdentityRequests.forms(of: path)
     guard body.duplicateName == nil, let form = forms.first(where: { body[$0[0].name] != nil }),
       let kind = IdentityRecord.Kind(rawValue: form[0].name)
     else { throw .badRequest("\(path.rawValue) needs an object with one of: \(forms.map { $0[0].name }.joined(separator: ", ")).") }
@@ -53,14 +41,16 @@ struct IdentityChanges {
     let value: JSONValue = member.value
     switch member.name {
     case "document": return value.objectValue == nil ? "a policy" : nil
-    case "seconds": return (1...sessionSecondsMax).contains(value.wholeNumber ?? 0) ? nil : "a whole number from 1 to \(sessionSecondsMax)"
+    case "seconds":
+      let most: Int64 = IdentityRequests.sessionSecondsMax
+      return (1...most).contains(value.wholeNumber ?? 0) ? nil : "a whole number from 1 to \(most)"
     case "policies":
-      let isValid: Bool = value.arrayValue.map { $0.count <= IdentityRecord.policiesMax && $0.allSatisfy(isName) } ?? false
-      return isValid ? nil : "a list of at most \(IdentityRecord.policiesMax) names"
+      let isValid: Bool = value.arrayValue.map { $0.count <= IdentityRequests.policiesMax && $0.allSatisfy(isName) } ?? false
+      return isValid ? nil : "a list of at most \(IdentityRequests.policiesMax) names"
     case "tags":
       let lengths: [Int]? = value.objectValue?.map { $0.value.stringValue?.unicodeScalars.count ?? .max }
-      let isValid: Bool = lengths.map { $0.count <= IdentityRecord.tagsMax && $0.allSatisfy { $0 <= 256 } } ?? false
-      return isValid ? nil : "an object with at most \(IdentityRecord.tagsMax) strings of up to 256 characters"
+      let isValid: Bool = lengths.map { $0.count <= IdentityRequests.tagsMax && $0.allSatisfy { $0 <= 256 } } ?? false
+      return isValid ? nil : "an object with at most \(IdentityRequests.tagsMax) strings of up to 256 characters"
     case _: return isName(value) ? nil : "a name of 1 to 64 letters, digits, -, _ and ."
     }
   }

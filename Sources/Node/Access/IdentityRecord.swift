@@ -12,8 +12,6 @@ struct IdentityRecord: Sendable {
   /// Of each kind.
   static let countMax: Int = 5_000
   static let keysPerUserMax: Int = 2
-  static let policiesMax: Int = 20
-  static let tagsMax: Int = 50
 
   let kind: Kind
   let name: String

@@ -27,7 +27,7 @@ struct IdentityRemovals: Sendable {
     // A stack's role is still the same role when the operator adds policies to it.
     for (name, source) in sources where current[name] == nil || current[name] != source && source != .stack { times[name] = now }
     sources = current
-    times = times.filter { now < $0.value + .seconds(IdentityChanges.sessionSecondsMax) }
+    times = times.filter { now < $0.value + .seconds(IdentityRequests.sessionSecondsMax) }
     if let failure { throw failure }
     let configured: [String] = sources.filter { $0.value == .configuration }.map { "configured \($0.key)" }
     let lines: [String] = (configured + times.map { "removed \($0.key) \($0.value.nanoseconds)" }).sorted()

@@ -1,11 +1,9 @@
-// The admin API's view of users, roles and policies, and the schemas of its requests.
+// The admin API's view of users, roles and policies.
 import APIModel
 import Auth
 import Runtime
 
 enum IdentityViews {
-  static let nameSchema: JSONValue = ["type": "string", "pattern": "^[A-Za-z0-9_.-]{1,64}$"]
-
   static func listing(
     _ configured: Configuration.Access, records: [IdentityRecord], roles: [ExecutionRole], directory: IdentityDirectory
   )
@@ -36,37 +34,5 @@ enum IdentityViews {
     for (name, text) in configured.policies { add(policy: name, text, source: "file") }
     func sorted(_ kind: IdentityRecord.Kind) -> JSONValue { .array((lists[kind] ?? [:]).sorted { $0.key < $1.key }.map(\.value)) }
     return ["users": sorted(.user), "roles": sorted(.role), "policies": sorted(.policy)]
-  }
-
-  /// The members that a request may have, for each thing that it can be about. The first member names the thing.
-  static func forms(of path: AdminPath) -> [[JSONMember]] {
-    let (user, role): (JSONMember, JSONMember) = (JSONMember("user", nameSchema), JSONMember("role", nameSchema))
-    let policy: JSONMember = JSONMember("policy", nameSchema)
-    let settings: [JSONMember] = [
-      JSONMember("policies", ["type": "array", "items": nameSchema, "maxItems": JSONValue(IdentityRecord.policiesMax)]),
-      JSONMember("account", nameSchema),
-      JSONMember(
-        "tags",
-        [
-          "type": "object", "additionalProperties": ["type": "string", "maxLength": 256],
-          "maxProperties": JSONValue(IdentityRecord.tagsMax),
-        ]),
-    ]
-    let seconds: JSONMember = JSONMember(
-      "seconds", ["type": "integer", "minimum": 1, "maximum": JSONValue(IdentityChanges.sessionSecondsMax)])
-    switch path {
-    case .putIdentity: return [[user] + settings, [role] + settings, [policy, JSONMember("document", ["type": "object"])]]
-    case .deleteIdentity: return [[user, JSONMember("access_key", nameSchema)], [role], [policy]]
-    case .createAccessKey: return [[user]]
-    case _: return [[role, JSONMember("session", nameSchema), seconds], [user, seconds]]
-    }
-  }
-
-  static func schema(of path: AdminPath) -> JSONValue {
-    let forms: [JSONValue] = forms(of: path).map { members in
-      let required: [JSONValue] = members.filter { $0 == members[0] || $0.name == "document" }.map { .string($0.name) }
-      return ["type": "object", "properties": .object(members), "required": .array(required), "additionalProperties": false]
-    }
-    return ["oneOf": .array(forms)]
   }
 }

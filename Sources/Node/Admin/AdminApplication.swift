@@ -18,8 +18,6 @@ final class AdminApplication: Application, @unchecked Sendable {
     case report(@Sendable ([WorkerReport]) -> LocalResponse)
     /// Answered when the reload has ended.
     case reload(ReloadQuestion, @Sendable (ReloadOutcome) -> LocalResponse)
-    /// Answered when the nodes that live have said what they serve, or have had the time to.
-    case deployments(@Sendable (DeploymentViews.Standings) -> LocalResponse)
     case drain(LocalResponse)
     /// Answered when the goodbye has been told.
     case leave(@Sendable () -> LocalResponse)
@@ -43,10 +41,9 @@ final class AdminApplication: Application, @unchecked Sendable {
   let source: any AdminSource
   let time: any TimeSource
   /// Set before the listener serves.
-  var controlPlane: ControlPlaneEndpoint?
+  var controlPlane: (any ManagementEndpoint)?
   /// For a listener without management APIs, whose budget is used otherwise.
   private let ownBudget: TransferBudget = TransferBudget()
-  var identities: IdentityService?
   var authorizers: AuthorizerService = AuthorizerService()
 
   init(
@@ -92,7 +89,6 @@ final class AdminApplication: Application, @unchecked Sendable {
     case .reload(let question, let render):
       exchange.after(AdminApplication.patience) { send(AdminApplication.finished(.message(504, "The reload has not finished yet."))) }
       source.requestReload(question) { outcome in worker.post { _ in send(render(outcome)) } }
-    case .deployments(let render): source.gatherStandings { standings in worker.post { _ in send(render(standings)) } }
     case .drain(let response):
       send(response)
       source.requestDrain()
@@ -129,7 +125,6 @@ final class AdminApplication: Application, @unchecked Sendable {
     case .now(let response): .now(AdminApplication.finished(response))
     case .report(let render): .report { AdminApplication.finished(render($0)) }
     case .reload(let question, let render): .reload(question) { AdminApplication.finished(render($0)) }
-    case .deployments(let render): .deployments { AdminApplication.finished(render($0)) }
     case .drain(let response): .drain(AdminApplication.finished(response))
     case .leave(let render): .leave { AdminApplication.finished(render()) }
     case .purge(let purge, let nanoseconds, let render): .purge(purge, within: nanoseconds) { AdminApplication.finished(render($0)) }
@@ -152,7 +147,7 @@ final class AdminApplication: Application, @unchecked Sendable {
     case .report(let render): source.gatherReports(on: worker) { completion(render($0)) }
     case .later(let begin): begin(completion)
     case .inspect(let question, let render): source.inspectCache(question) { completion(render($0)) }
-    case .reload, .deployments, .drain, .leave, .purge: completion(LocalResponse(status: 404))
+    case .reload, .drain, .leave, .purge: completion(LocalResponse(status: 404))
     }
   }
 
@@ -164,7 +159,7 @@ final class AdminApplication: Application, @unchecked Sendable {
   }
 
   private func route(_ request: LocalRequest) -> Answer {
-    if controlPlane?.deployers.isFromRoute(request) == true {
+    if controlPlane?.isFromRoute(request) == true {
       return .now(.message(403, "This request came through an API's route, and no deployer has the grant `admin_api`."))
     }
     let path = AdminPath(rawValue: request.path)
@@ -272,8 +267,9 @@ final class AdminApplication: Application, @unchecked Sendable {
       return .later { [source] tell in source.offload { tell(AdminViews.response(KeyViews.keys(source.apiKeys()), format)) } }
     case .authorizers: return .now(AdminViews.response(AuthorizerViews.state(authorizers), format))
     case .flushAuthorizers: return .later { [source] tell in source.flushAuthorizers { tell(AuthorizerViews.flushed($0)) } }
-    case .identities, .putIdentity, .deleteIdentity, .createAccessKey, .createSession:
-      return IdentityChanges.answer(path, format, request, identities ?? IdentityService(), source)
+    case .identities: return .later { [source] send in source.offload { send(AdminViews.response(source.identityListing(), format)) } }
+    case .putIdentity, .deleteIdentity, .createAccessKey, .createSession:
+      return .later { [source, body = request.body] send in source.offload { send(source.changeIdentity(path, body: body)) } }
     case .importKeys:
       return .later { [source, body = request.body] tell in source.requestKeyImport(csv: body) { tell(KeyViews.changed($0)) } }
     case .createKey, .changeKey, .rotateKey, .deleteKey:
@@ -284,7 +280,7 @@ final class AdminApplication: Application, @unchecked Sendable {
     case .purge:
       return purge(request)
     case .deployments:
-      return .deployments { [source] in DeploymentViews.deployments(source.deployments(), $0, format) }
+      return .later { [source] send in source.gatherDeployments { send(DeploymentViews.deployments($0, format)) } }
     case .apis:
       return apis(format, request)
     case .stages:

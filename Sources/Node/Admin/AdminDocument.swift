@@ -66,7 +66,7 @@ extension AdminPath {
       ["type": "object", "properties": properties, "required": needed, "additionalProperties": false]
     }
     let name: JSONValue = ["type": "string", "pattern": "^[!#-~]{1,128}$"]
-    let plans: JSONValue = ["type": "array", "items": ["type": "string"], "maxItems": JSONValue(UInt64(ManagedKey.plansMax))]
+    let plans: JSONValue = ["type": "array", "items": ["type": "string"], "maxItems": JSONValue(UInt64(KeyChange.plansMax))]
     let text: JSONValue = ["type": "string", "minLength": 1]
     switch self {
     case .purge:
@@ -85,7 +85,7 @@ extension AdminPath {
       return object(["key": text, "plan": text, "add": units], needed: ["key", "plan", "add"])
     case .createKey: return object(["name": name, "plans": plans], needed: ["name"])
     case .changeKey: return object(["name": text, "plans": plans, "enabled": ["type": "boolean"]], needed: ["name"])
-    case .putIdentity, .deleteIdentity, .createAccessKey, .createSession: return IdentityViews.schema(of: self)
+    case .putIdentity, .deleteIdentity, .createAccessKey, .createSession: return IdentityRequests.schema(of: self)
     case .rotateKey, .deleteKey: return object(["name": text], needed: ["name"])
     case .index, .health, .readiness, .metrics, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits, .usage,
       .configuration, .deployments, .apis, .stages, .certificates, .errors, .overview, .page, .document, .reload, .drain, .upgrade, .leave,

@@ -1,6 +1,7 @@
 // Owns: what the admin listener asks of the node. Workers' state may be read on their own threads only, so what comes from there comes
 // later, by a call.
 import Cache
+import ControlPlane
 import Gateway
 import Proxy
 import Runtime
@@ -26,14 +27,17 @@ protocol AdminSource: AnyObject, Sendable {
   /// - Parameter completion: to be called once, on any thread.
   func requestReload(_ question: ReloadQuestion, _ completion: @escaping @Sendable (ReloadOutcome) -> Void)
 
-  /// What was deployed, as far as this node knows.
+  /// The deployments that this node knows of, without the state of each node.
   func deployments() -> DeploymentView
-  /// For metrics: without addresses and managed stages, which take time to list.
-  func deploymentCounts() -> DeploymentView
+  /// The same with the state of each node, this one first.
+  /// - Parameter completion: to be called once, on any thread.
+  func gatherDeployments(_ completion: @escaping @Sendable (DeploymentView) -> Void)
+  func deploymentCounts() -> DeploymentCounts
 
-  /// What each node serves of it, this one first.
-  /// - Parameter completion: to be called once, on any thread; with nil for a node that does not say so soon.
-  func gatherStandings(_ completion: @escaping @Sendable ([(node: String, standing: DeploymentStanding?)]) -> Void)
+  /// The IAM users, roles and policies. Call it from `offload`.
+  func identityListing() -> JSONValue
+  /// Carries out one of the requests that `IdentityRequests` describes. It blocks, so call it from `offload`.
+  func changeIdentity(_ path: AdminPath, body: [UInt8]) -> LocalResponse
 
   /// The least severity that the node's log takes.
   var logLevel: Configuration.Log.Level { get }
@@ -156,7 +160,7 @@ protocol AdminSource: AnyObject, Sendable {
   ///   - completion: to be called once, on any thread.
   func findTraffic(
     _ series: [UInt64], from: UInt32, through: UInt32, periods: TrafficPeriods?, isLocal: Bool,
-    _ completion: @escaping @Sendable (TrafficRecorder.Found) -> Void)
+    _ completion: @escaping @Sendable (ClusterTraffic) -> Void)
 
   /// Every series that some node knows.
   /// - Parameter completion: to be called once, on any thread.
@@ -272,5 +276,11 @@ public struct AdminOptions: Sendable {
 }
 
 extension AdminSource {
-  public func deploymentCounts() -> DeploymentView { deployments() }
+  /// Writes the audit line of a caller without a valid secret, unless there have been too many of them.
+  func record(ofStranger request: OperatorRequest, _ limiter: AuditLimiter?) {
+    guard let omitted = limiter?.admit(request.client.hostText, at: SystemTime().monotonic()) else { return }
+    var line: OperatorRequest = request
+    if omitted > 0 { line.admission += " (\(omitted) earlier lines of unauthenticated callers were omitted)" }
+    record(line)
+  }
 }

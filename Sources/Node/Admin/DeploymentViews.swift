@@ -1,120 +1,95 @@
 // Owns: how the admin listener shows deployments and what a reload made of them, and the metrics of both. Pure: values in, response out.
-import Gateway
 import Proxy
 import Runtime
 
-/// Deployments as the admin endpoint shows them.
-public struct DeploymentView: Sendable {
+/// The deployments that a node knows of.
+struct DeploymentView: Sendable {
+  struct Revision: Sendable {
+    /// In hexadecimal digits. Nil if the API was withdrawn.
+    let digest: String?
+    /// When it was deployed, since 1970.
+    let milliseconds: UInt64
+    let node: String
+
+    var shortDigest: String { digest.map { String($0.prefix(12)) } ?? "withdrawn" }
+    var time: String { WallTime(nanoseconds: milliseconds &* 1_000_000).rfc3339 }
+  }
+
+  /// Whether one node serves the active revision of an API.
+  struct Standing: Sendable {
+    enum State: String, Sendable { case applied, awaited, refused, unknown }
+
+    let node: String
+    var state: State = .unknown
+    /// The digest of the revision that the node serves.
+    var served: String?
+    /// Why the node refused the active revision.
+    var reason: String?
+  }
+
   struct API: Sendable {
-    var id: String
-    var known: DeploymentLedger.API
-    /// Those that this node serves.
-    var stages: [String]
+    /// A stage of the management API has the `id` `API/STAGE`.
+    let id: String
+    let name: String
+    let active: Revision
+    /// The latest first.
+    var history: [Revision] = []
+    /// The stages that this node serves.
+    let stages: [String]
     /// Where clients reach those stages.
     var urls: [String] = []
+    var nodes: [Standing] = []
 
-    /// A stage of the management API has the `id` `API/STAGE`.
     var apiID: String { String(id.prefix { $0 != "/" }) }
   }
 
   var apis: [API] = []
-  var counts = DeploymentService.Counts()
-  /// APIs of which this node cannot serve what rules.
-  var refused = 0
-  /// Why what was deployed would not survive a restart.
+  /// Why the deployments would not survive a restart.
   var fault: String?
-  /// For the reasons of refusals, which quote documents.
-  var mask: SecretMask = SecretMask()
+}
 
-  init() {}
-
-  init(_ service: DeploymentService) {
-    let fault = service.store.fault
-    self = service.state.withLock { state in
-      var view = DeploymentView()
-      view.apis = state.ledger.ids.map { API(id: $0, known: state.ledger[$0], stages: state.stages[$0] ?? []) }
-      view.counts = state.counts
-      view.refused = state.refused.count
-      return view
-    }
-    self.fault = fault
-  }
+/// The values of the deployment metrics.
+struct DeploymentCounts: Sendable {
+  var applied: UInt64 = 0
+  var refused: UInt64 = 0
+  var fetched: UInt64 = 0
+  var fetchesFailed: UInt64 = 0
+  /// APIs whose active revision this node cannot serve.
+  var behind: Int = 0
+  var isStored: Bool = true
 }
 
 enum DeploymentViews {
-  typealias Standings = [(node: String, standing: DeploymentStanding?)]
-
   // MARK: GET /deployments
 
-  static func deployments(_ view: DeploymentView, _ standings: Standings, _ format: AdminFormat) -> LocalResponse {
-    let apis = view.apis.filter { $0.known.ruling != nil }
-    switch format {
-    case .json: return AdminViews.response(json(view, standings))
-    case .text:
-      let rows = apis.map { api in
-        let ruling = api.known.ruling
-        return [
-          ruling?.deployment.api ?? api.id, api.apiID, ruling?.digest?.short ?? "withdrawn", time(ruling?.milliseconds ?? 0),
-          ruling?.deployment.node ?? "", api.stages.joined(separator: ","),
-          standings.map { "\($0.node): \(word($0.standing, api).state)" }.joined(separator: ", "), api.urls.joined(separator: " "),
-        ]
-      }
-      return LocalResponse(text: ClusterViews.table([["API", "ID", "REVISION", "SINCE", "BY", "STAGES", "NODES", "URL"]] + rows))
+  static func deployments(_ view: DeploymentView, _ format: AdminFormat) -> LocalResponse {
+    if format == .json { return AdminViews.response(json(view)) }
+    let rows: [[String]] = view.apis.map { api in
+      [
+        api.name, api.apiID, api.active.shortDigest, api.active.time, api.active.node, api.stages.joined(separator: ","),
+        api.nodes.map { "\($0.node): \($0.state.rawValue)" }.joined(separator: ", "), api.urls.joined(separator: " "),
+      ]
     }
+    return LocalResponse(text: ClusterViews.table([["API", "ID", "REVISION", "SINCE", "BY", "STAGES", "NODES", "URL"]] + rows))
   }
 
-  static func json(_ view: DeploymentView, _ standings: Standings) -> JSONValue {
-    .object([
-      JSONMember("deployments", .array(view.apis.filter { $0.known.ruling != nil }.map { api($0, standings, view.mask) })),
-      JSONMember("kept_on_disk", .bool(view.fault == nil)), JSONMember("reason", view.fault.map { .string($0) } ?? .null),
-    ])
+  static func json(_ view: DeploymentView) -> JSONValue {
+    ["deployments": .array(view.apis.map(api)), "kept_on_disk": .bool(view.fault == nil), "reason": text(view.fault)]
   }
 
-  private static func api(_ api: DeploymentView.API, _ standings: Standings, _ mask: SecretMask) -> JSONValue {
-    let ruling = api.known.ruling
-    let nodes = standings.map { standing -> JSONMember in
-      let (state, revision, reason) = word(standing.standing, api)
-      return JSONMember(
-        standing.node,
-        .object([
-          JSONMember("state", .string(state)), JSONMember("revision", revision.map { .string($0) } ?? .null),
-          JSONMember("reason", reason.map { .string(mask.text($0)) } ?? .null),
-        ]))
+  private static func api(_ api: DeploymentView.API) -> JSONValue {
+    let nodes: [JSONMember] = api.nodes.map {
+      JSONMember($0.node, ["state": .string($0.state.rawValue), "revision": text($0.served), "reason": text($0.reason)])
     }
-    let history = api.known.history.map { kept in
-      JSONValue.object([
-        JSONMember("revision", .string(kept.digest.description)), JSONMember("deployed_at", .string(time(kept.milliseconds))),
-        JSONMember("by", .string(kept.node)),
-      ])
-    }
-    return .object([
-      JSONMember("api", .string(ruling?.deployment.api ?? "")), JSONMember("id", .string(api.apiID)),
-      JSONMember("revision", ruling?.digest.map { .string($0.description) } ?? .null),
-      JSONMember("deployed_at", .string(time(ruling?.milliseconds ?? 0))), JSONMember("by", .string(ruling?.deployment.node ?? "")),
-      JSONMember("stages", .array(api.stages.map { .string($0) })), JSONMember("nodes", .object(nodes)),
-      JSONMember("history", .array(history)), JSONMember("urls", .array(api.urls.map { .string($0) })),
-    ])
+    let history: [JSONValue] = api.history.map { ["revision": text($0.digest), "deployed_at": .string($0.time), "by": .string($0.node)] }
+    return [
+      "api": .string(api.name), "id": .string(api.apiID), "revision": text(api.active.digest), "deployed_at": .string(api.active.time),
+      "by": .string(api.active.node), "stages": ChangeViews.list(api.stages), "nodes": .object(nodes), "history": .array(history),
+      "urls": ChangeViews.list(api.urls),
+    ]
   }
 
-  /// How a node stands to what rules of an API.
-  private static func word(
-    _ standing: DeploymentStanding?, _ api: DeploymentView.API
-  ) -> (state: String, revision: String?, reason: String?) {
-    guard let standing else { return ("unknown", nil, nil) }
-    let served = standing.apis[api.id]?.served?.description
-    switch standing.verdict(on: [api.id: api.known.ruling?.digest]) {
-    case .applied: return ("applied", served, nil)
-    case .awaited: return ("awaited", served, nil)
-    case .refused(_, let reason): return ("refused", served, reason)
-    }
-  }
-
-  private static func time(_ milliseconds: UInt64) -> String {
-    String(unsafeUninitializedCapacity: CivilTime.rfc3339Bytes) { out in
-      CivilTime(WallTime(nanoseconds: milliseconds &* 1_000_000)).writeRFC3339(to: out.baseAddress!)
-      return CivilTime.rfc3339Bytes
-    }
-  }
+  private static func text(_ value: String?) -> JSONValue { value.map { .string($0) } ?? .null }
 
   // MARK: POST /reload
 
@@ -139,7 +114,7 @@ enum DeploymentViews {
 
   // MARK: metrics
 
-  static func families(_ view: DeploymentView) -> [MetricFamily] {
+  static func families(_ counts: DeploymentCounts) -> [MetricFamily] {
     func counter(_ name: String, _ help: String, _ series: [(labels: MetricLabels, value: UInt64)]) -> MetricFamily {
       MetricFamily(
         name: name, help: help, kind: .counter, series: series.map { MetricSeries(labels: $0.labels, value: .counter($0.value)) })
@@ -150,18 +125,18 @@ enum DeploymentViews {
     return [
       counter(
         "tidegate_deployments_applied_total", "Times this node switched an API to another revision or withdrew it.",
-        [(.none, view.counts.applied)]),
+        [(.none, counts.applied)]),
       counter(
         "tidegate_deployments_refused_total", "Revisions deployed elsewhere that this node could not serve.",
-        [(.none, view.counts.refused)]),
+        [(.none, counts.refused)]),
       gauge(
         "tidegate_deployments_behind", "APIs left at an older revision because this node cannot serve the deployed one.",
-        view.refused),
+        counts.behind),
       counter(
         "tidegate_deployment_fetches_total", "Revisions requested from other nodes.",
-        [(["result": "ok"], view.counts.fetched), (["result": "failed"], view.counts.fetchesFailed)]),
+        [(["result": "ok"], counts.fetched), (["result": "failed"], counts.fetchesFailed)]),
       gauge(
-        "tidegate_deployments_kept", "1 if deployments would survive a restart of this node, otherwise 0.", view.fault == nil ? 1 : 0),
+        "tidegate_deployments_kept", "1 if deployments would survive a restart of this node, otherwise 0.", counts.isStored ? 1 : 0),
     ]
   }
 }

@@ -42,8 +42,8 @@ enum KeyViews {
       path != .createKey || name.utf8.count <= 128 && name.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F && $0 != UInt8(ascii: "\"") })
     else { throw Refusal(reason: "`name` must be 1 to 128 visible ASCII characters.") }
     let plans = body["plans"]?.arrayValue?.compactMap(\.stringValue)
-    if let given = body["plans"], plans == nil || plans?.count != given.arrayValue?.count || plans?.count ?? 0 > ManagedKey.plansMax {
-      throw Refusal(reason: "`plans` must be a list of at most \(ManagedKey.plansMax) usage plan names.")
+    if let given = body["plans"], plans == nil || plans?.count != given.arrayValue?.count || plans?.count ?? 0 > KeyChange.plansMax {
+      throw Refusal(reason: "`plans` must be a list of at most \(KeyChange.plansMax) usage plan names.")
     }
     switch path {
     case .createKey: return .create(name: name, plans: plans ?? [])

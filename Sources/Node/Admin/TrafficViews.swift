@@ -11,7 +11,7 @@ enum TrafficViews {
   /// - Parameters:
   ///   - series: what had requests in that time.
   ///   - from: the first minute, since 1970; `through` is the last.
-  static func apis(_ series: [TrafficSeries], _ found: TrafficRecorder.Found, from: UInt32, through: UInt32) -> JSONValue {
+  static func apis(_ series: [TrafficSeries], _ found: ClusterTraffic, from: UInt32, through: UInt32) -> JSONValue {
     var counts: [UInt64: TrafficCount] = [:]
     var timelines: [UInt64: [UInt64]] = [:]
     var errors: [UInt64: [UInt64]] = [:]

@@ -80,7 +80,7 @@ final class CertificateIssuer: Sendable {
   }
 
   private func waitsForCluster() -> Bool {
-    let isAlone: Bool = mirror.cluster.flatMap { $0.isolation($0.loop.status) } != nil
+    let isAlone: Bool = mirror.cluster?.isIsolated() ?? false
     let now: MonotonicTime = SystemTime().monotonic()
     return state.withLock { state in
       state.aloneSince = isAlone ? state.aloneSince ?? now : nil

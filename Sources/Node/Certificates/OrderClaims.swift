@@ -36,7 +36,7 @@ final class OrderClaims: Sendable {
   func holds(_ id: String) -> Bool { OrderClaims.claim(mirror[OrderClaims.claimPrefix + id])?.holder == me }
 
   /// The members other than this node that can take over a claim.
-  var peers: [MemberStatus] { mirror.cluster?.loop.status.members.filter { !$0.isSelf && $0.isPresent } ?? [] }
+  var peers: [MemberStatus] { mirror.cluster?.loop.status.members.filter { !$0.isSelf && [.alive, .suspect].contains($0.state) } ?? [] }
 
   /// Returns false if another running node has the claim.
   ///
@@ -72,7 +72,7 @@ final class OrderClaims: Sendable {
   }
 
   /// How claims name this process.
-  var me: String { mirror.cluster.map { OrderClaims.holder($0.identity.id, $0.identity.generation) } ?? "standalone" }
+  var me: String { mirror.cluster.map { OrderClaims.holder($0.id, $0.generation) } ?? "standalone" }
 
   private var isOwn: @Sendable ([UInt8]?) -> Bool { { [me] in OrderClaims.claim($0)?.holder == me } }
 
@@ -95,7 +95,7 @@ final class OrderClaims: Sendable {
   private func claimsChanged() {
     let entries: [String: RegisterMirror.Entry] = mirror.entries(prefix: OrderClaims.claimPrefix)
     serve(Set(entries.values.compactMap { OrderClaims.claim($0.value)?.challenge }))
-    guard let member = mirror.cluster?.identity.id else { return }
+    guard let member = mirror.cluster?.id else { return }
     let recent = entries.filter { !$0.value.isOlder(than: OrderClaims.receiptAgeMax) }.sorted { $0.value.writtenAt > $1.value.writtenAt }
     if recent.isEmpty { return }
     let receipt: [UInt8] = recent.prefix(OrderClaims.receiptClaimsMax).flatMap { OrderClaims.digest($0.key, $0.value.value) }

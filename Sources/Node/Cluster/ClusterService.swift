@@ -8,20 +8,6 @@ import Gossip
 import Proxy
 import Runtime
 
-/// The cluster as the admin endpoint shows it.
-public struct ClusterView: Sendable {
-  public var name: String
-  public var status: GossipStatus
-  /// Ids of the keys that open, the first of which seals.
-  public var keys: [String]
-
-  public init(name: String, status: GossipStatus, keys: [String]) {
-    self.name = name
-    self.status = status
-    self.keys = keys
-  }
-}
-
 /// SAFETY: (@unchecked Sendable) what changes after `init` is behind `state`'s lock; the loop's own state is reached by posting to it.
 final class ClusterService: @unchecked Sendable {
   /// How long a start waits for the first seeds to answer; afterwards joining goes on beside serving.

@@ -3,6 +3,20 @@ import Gossip
 import Proxy
 import Runtime
 
+/// The cluster as the admin endpoint shows it.
+public struct ClusterView: Sendable {
+  public var name: String
+  public var status: GossipStatus
+  /// Ids of the keys that open, the first of which seals.
+  public var keys: [String]
+
+  public init(name: String, status: GossipStatus, keys: [String]) {
+    self.name = name
+    self.status = status
+    self.keys = keys
+  }
+}
+
 enum ClusterViews {
   // MARK: members
 

@@ -13,9 +13,18 @@ final class RegisterMirror: Sendable {
     func isOlder(than age: Duration) -> Bool { WallTime(nanoseconds: writtenAt * 1_000_000) + age < SystemTime().wall() }
   }
 
+  /// This node as a member of its cluster.
+  struct Membership: Sendable {
+    let loop: GossipLoop
+    let id: MemberID
+    let generation: UInt64
+    /// Whether the node is cut off from the other members.
+    let isIsolated: @Sendable () -> Bool
+  }
+
   private struct State {
     var entries: [String: Entry] = [:]
-    var cluster: ClusterService?
+    var cluster: Membership?
     var observers: [@Sendable (String) -> Void] = []
   }
 
@@ -25,10 +34,10 @@ final class RegisterMirror: Sendable {
   private let state: Locked<State> = Locked(State())
 
   /// Nil on a standalone node.
-  var cluster: ClusterService? { state.withLock { $0.cluster } }
+  var cluster: Membership? { state.withLock { $0.cluster } }
 
   /// Call it before the gossip thread starts.
-  func join(_ cluster: ClusterService) {
+  func join(_ cluster: Membership) {
     state.withLock { $0.cluster = cluster }
     let next: (@Sendable (FactEffect) -> Void)? = cluster.loop.onFact
     cluster.loop.onFact = { [weak self] effect in

@@ -29,20 +29,9 @@ public struct AdminClient {
     listen = configuration.admin.listen
     token = configuration.admin.token
     certificate = configuration.admin.tls?.certificates.first?.certificate
-    certificateInUse = AdminClient.certificateInUse(configuration)
+    certificateInUse = AdminCertificateFile.path(configuration)
     own = configuration.admin.client
     self.timeoutSeconds = timeoutSeconds
-  }
-
-  private static func certificateInUse(_ configuration: Configuration) -> String { configuration.node.data + "/admin.pem" }
-
-  /// Notes what a node shows, so that commands reach it between a certificate's renewal and the reload. Where that cannot be written they
-  /// go by the configured file alone.
-  static func trust(_ shown: [TLSCertificate], _ configuration: Configuration) {
-    if shown.isEmpty { return }
-    try? FileManager.default.createDirectory(
-      atPath: configuration.node.data, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
-    try? shown.map(\.pem).joined().write(toFile: certificateInUse(configuration), atomically: true, encoding: .utf8)
   }
 
   /// The address that is asked: an unspecified listen address is reached by loopback.

@@ -39,27 +39,7 @@ struct Glance {
     everybody.filter { ["dead", "suspect"].contains($0["state"]?.stringValue) }.compactMap { $0["name"]?.stringValue }
   }
 
-  private var down: [String] { Glance.endpointsDown(nodes.map(\.value)) }
-
-  /// Whether a node's view of an endpoint says that it is unhealthy, ejected, or failing although it still gets requests.
-  static func isDown(_ endpoint: JSONValue) -> Bool {
-    endpoint["healthy"] == false || endpoint["ejected"] == true || endpoint["failing"] == true
-  }
-
-  /// Endpoints that are down for some node.
-  /// - Parameter views: `/overview` of each node.
-  static func endpointsDown(_ views: [JSONValue]) -> [String] {
-    var found: [String] = []
-    for view in views {
-      for upstream in view["stats"]?["upstreams"]?.objectValue ?? [] {
-        for endpoint in upstream.value.arrayValue ?? [] where isDown(endpoint) {
-          let name = "\(upstream.name) \(endpoint["address"]?.stringValue ?? "")"
-          if !found.contains(name) { found.append(name) }
-        }
-      }
-    }
-    return found
-  }
+  private var down: [String] { EndpointHealth.endpointsDown(nodes.map(\.value)) }
 
   /// - Parameter routesMax: the busiest ones are shown.
   func text(routesMax: Int = 20) -> String {

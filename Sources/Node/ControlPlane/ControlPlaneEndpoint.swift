@@ -4,7 +4,7 @@ import ControlPlane
 import Proxy
 import Runtime
 
-struct ControlPlaneEndpoint: Sendable {
+struct ControlPlaneEndpoint: ManagementEndpoint {
   /// An unsigned call is recognized only to tell the client what it lacks.
   private static let unsignedPaths: [(prefix: String, service: ServiceName)] = [
     ("/restapis", .apigateway), ("/v2/apis", .apigateway), ("/conflicts", .apigateway), ("/apikeys", .apigateway),
@@ -39,8 +39,10 @@ struct ControlPlaneEndpoint: Sendable {
 
   var budget: TransferBudget { dispatcher.budget }
   var strangerAudit: AuditLimiter { dispatcher.strangerAudit }
+  var warnings: [String] { deployers.warnings }
 
-  /// Takes a request whose body has not been read yet. False if it is not a call of a management API.
+  func isFromRoute(_ request: LocalRequest) -> Bool { deployers.isFromRoute(request) }
+
   func take(_ exchange: AdminExchange) -> Bool {
     let request: LocalRequest = exchange.head
     let claim: ClaimedCredential? = ClaimedCredential(authorization: request.field("authorization"))
@@ -135,16 +137,6 @@ struct ControlPlaneEndpoint: Sendable {
       client: call.exchange.head.clientAddress,
       admission: call.isVerified ? "access key \(call.keyID)" : AdminApplication.stranger + claim, status: outcome.response.status)
     if call.isVerified { server.record(line) } else { server.record(ofStranger: line, strangerAudit) }
-  }
-}
-
-extension AdminSource {
-  /// Writes the audit line of a caller without a valid secret, unless there have been too many of them.
-  func record(ofStranger request: OperatorRequest, _ limiter: AuditLimiter?) {
-    guard let omitted = limiter?.admit(request.client.hostText, at: SystemTime().monotonic()) else { return }
-    var line: OperatorRequest = request
-    if omitted > 0 { line.admission += " (\(omitted) earlier lines of unauthenticated callers were omitted)" }
-    record(line)
   }
 }
 

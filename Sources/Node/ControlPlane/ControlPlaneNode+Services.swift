@@ -5,7 +5,7 @@ extension ControlPlaneNode {
   /// On the main thread.
   func registerServices(_ process: ServingProcess) {
     registerDeploymentServices(process)
-    register(LogsService(logs: ClusterLogs(collector: logs, server: process.state)), as: .logs)
+    register(LogsService(logs: ClusterLogs(collector: logs, cache: process.cache)), as: .logs)
     let gateway: AppliedChanges = AppliedChanges(next: APIGatewayService(host: gatewayHost), managed: managed, server: process.state)
     register(Conflicts(next: gateway), as: .apigateway)
   }

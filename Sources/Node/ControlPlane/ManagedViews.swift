@@ -14,11 +14,9 @@ extension DeploymentView {
     for source in managed.stages {
       guard let stage = source.managed else { continue }
       let name: String = served[stage.apiID]?.first?[text: "api"] ?? stage.apiID
-      let entry = RegisterEntry(
-        name: Deployment.name(of: source.id), value: Deployment(source.digest, api: name, node: stage.stamp.nodeName, over: nil).value,
-        version: WriteVersion(HybridStamp(milliseconds: stage.stamp.milliseconds), by: MemberID(0)))
+      let active = Revision(digest: source.digest.description, milliseconds: stage.stamp.milliseconds, node: stage.stamp.nodeName)
       let stageName: String = String(source.id.dropFirst(stage.apiID.count + 1))
-      view.apis.append(API(id: source.id, known: .init(ruling: RegisteredDeployment(entry)), stages: [stageName]))
+      view.apis.append(API(id: source.id, name: name, active: active, stages: [stageName]))
     }
     guard let scope else { return view }
     for (index, api) in view.apis.enumerated() {

@@ -72,7 +72,7 @@ final class DNSService: Sendable {
     let answer: [SocketAddress] = DNSMember.addresses(of: members, or: own)
     let nameservers: [SocketAddress] = DNSMember.addresses(of: members.filter(\.answersQueries), or: own)
     current.server?.serve(settings.zone(addresses: answer, nameservers: nameservers), rateLimit: settings.rateLimit)
-    let me: MemberID = mirror.cluster?.identity.id ?? MemberID(0)
+    let me: MemberID = mirror.cluster?.id ?? MemberID(0)
     let sends: Bool = own.isReady && !others.contains { $0.member.sendsUpdates && $0.member.isReady && $0.id < me }
     publisher.maintain(sends ? settings.records(answer) : nil)
     guard state.withLock({ exchange(&$0.answer, with: answer) }) != answer else { return true }
@@ -128,11 +128,11 @@ final class DNSService: Sendable {
     ]
   }
 
-  private var entryName: String? { mirror.cluster.map { DNSService.entryPrefix + $0.identity.id.description } }
+  private var entryName: String? { mirror.cluster.map { DNSService.entryPrefix + $0.id.description } }
 
   private func member(_ state: State, _ settings: Configuration.DNSSettings, isReady: Bool) -> DNSMember {
     DNSMember(
-      generation: mirror.cluster?.identity.generation ?? 0, name: settings.name.description, isReady: isReady,
+      generation: mirror.cluster?.generation ?? 0, name: settings.name.description, isReady: isReady,
       answersQueries: state.server != nil, sendsUpdates: settings.update != nil, addresses: state.addresses)
   }
 

@@ -28,10 +28,15 @@ public enum DevCommand {
     return withExtendedLifetime(folder) { Master.run(arguments: ["--development"]) }
   }
 
-  /// The options that `run` passed to the serving process.
-  static func inheritedOptions() -> DevOptions? {
-    guard let text = getenv(variable) else { return nil }
-    return try? JSONDecoder().decode(DevOptions.self, from: Data(String(cString: text).utf8))
+  /// Runs the serving process with the options that `run` passed to it.
+  public static func serve() -> Int32 {
+    guard let text = getenv(variable), let options = try? JSONDecoder().decode(DevOptions.self, from: Data(String(cString: text).utf8))
+    else { return refuse("`serve --development` is started by `tidegate dev`, not by hand") }
+    let functions = FunctionService.Development(environment: options.project.environment, callsAWS: options.callsAWS)
+    let mode = DevelopmentMode(file: options.file, rootStage: options.stage, functions: functions) {
+      DevSession(options, output: $0, authorizers: $1, reload: $2)
+    }
+    return Server.run(configuration: DevProject.configurationName, development: mode)
   }
 
   /// Accepts a port alone, `localhost`, and port 0 for any free port.

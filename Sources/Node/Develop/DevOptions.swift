@@ -24,19 +24,6 @@ public struct ProjectOptions: Codable, Sendable {
 
   static var conventionalFile: String? { conventionalFiles.first { access($0, F_OK) == 0 } }
 
-  /// A message whose advice to add a configuration line is replaced with the command-line option that has the same effect.
-  ///
-  /// The line is `parameters: { NAME: ... }`, `values: { NAME: ... }` or `functions: { ID: { code: ... } }`.
-  static func naming(optionIn message: String) -> String {
-    guard let advice = message.range(of: "; add `", options: .backwards), message.hasSuffix("}`") else { return message }
-    let parts: [String] = message[advice.upperBound...].components(separatedBy: ": ").map { part in
-      part.trimmingCharacters(in: CharacterSet(charactersIn: "{ \""))
-    }
-    let options: [String: String] = ["parameters": "parameter", "values": "value"]
-    guard parts.count > 2, let option = parts[0] == "functions" ? parts[2] : options[parts[0]] else { return message }
-    return message[..<advice.lowerBound] + "; pass `--\(option) \(parts[1])=...`"
-  }
-
   func stack(template: String) -> Configuration.Stack {
     let absolute: String = URL(fileURLWithPath: template).standardizedFileURL.path
     var stack = Configuration.Stack(name: Configuration.Stack.defaultName(forTemplate: absolute), template: template)

@@ -121,7 +121,7 @@ struct DevProject {
     switch finding.kind {
     case .error, .warning: return nil
     case .unsupported: return "not supported: \(finding)"
-    case .missing: return "missing: " + ProjectOptions.naming(optionIn: finding.description)
+    case .missing: return "missing: " + DevelopmentMode.naming(optionIn: finding.description)
     }
   }
 }

@@ -5,9 +5,9 @@ import Proxy
 import Runtime
 
 /// Confined to the main thread.
-final class DevSession {
-  let options: DevOptions
-  let watcher: ProjectWatcher
+final class DevSession: DevelopmentSession {
+  private let options: DevOptions
+  private let watcher: ProjectWatcher
   private let output: FunctionLog
   private let authorizers: AuthorizerService
   private let tokens: TestTokenIssuer
@@ -33,6 +33,11 @@ final class DevSession {
     guard project.faults.isEmpty else { throw CompileFault(faults: project.faults) }
     (notices, apis, serviceResources) = (project.notices, project.apis, project.serviceResources)
     return project.configuration
+  }
+
+  func beginReload() -> () -> Void {
+    let edits: UInt64 = watcher.beginReload()
+    return { [watcher] in watcher.endReload(edits) }
   }
 
   /// The snapshot with its application wrapped in a `DevApplication`.

@@ -39,7 +39,7 @@ public struct InvokeCommand {
       if !errors.isEmpty { throw CompileFault(faults: errors) }
       for function in expanded.definition.functions {
         let names: [String] = [function.logicalID, function.definition.name, "\(stack.name)/\(function.logicalID)"]
-        targets.append((names, .local(function.definition, blockers: function.blockers.map(ProjectOptions.naming))))
+        targets.append((names, .local(function.definition, blockers: function.blockers.map(DevelopmentMode.naming))))
       }
     }
   }

@@ -57,7 +57,7 @@ extension ManagedKeys {
   }
 
   /// Imports a file in AWS's CSV format. A file with an error changes nothing.
-  func importKeys(csv: [UInt8]) throws(KeyRefusal) -> (summary: KeyImport.Summary, entries: [RegisterEntry]) {
+  func importKeys(csv: [UInt8]) throws(KeyRefusal) -> (summary: KeyImportSummary, entries: [RegisterEntry]) {
     let hasher = SHA256Hasher()
     let (rows, warnings): ([KeyCSV.Row], [String]) = try KeyCSV.read(csv, storesDescriptions: false)
     let plan = try KeyImport(rows, into: book) { hasher.digest($0) }
@@ -76,7 +76,7 @@ extension ManagedKeys {
       if let refusal { throw KeyRefusal(503, "The cluster took only \(entries.count) of the keys (\(refusal)). Import the file again.") }
     }
     log.info("API keys imported", ["created": JSONValue(plan.summary.created), "updated": JSONValue(plan.summary.updated)])
-    var summary: KeyImport.Summary = plan.summary
+    var summary: KeyImportSummary = plan.summary
     summary.warnings = warnings + summary.warnings
     return (summary, entries)
   }

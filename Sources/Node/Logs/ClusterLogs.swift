@@ -10,7 +10,7 @@ struct ClusterLogs: Sendable {
   private static let responseBytesMax: Int = 32 << 20
 
   let collector: LogCollector
-  let server: ServerState
+  let cache: CacheService
 
   func search(_ query: LogQuery) throws -> LogPage { LogPage.merged(try ask(["search": query.json]).map(LogPage.init(json:)), for: query) }
 
@@ -26,7 +26,6 @@ struct ClusterLogs: Sendable {
   private func ask(_ request: JSONValue) throws -> [JSONValue] {
     let responses: Locked<[[UInt8]]> = Locked([])
     let pending: DispatchGroup = DispatchGroup()
-    let cache: CacheService = server.cacheService
     for peer in cache.peerNodes {
       pending.enter()
       cache.ask(peer, .logs, about: "", body: request.serialized(), bytesMax: Self.responseBytesMax, within: Self.timeoutNanoseconds) {

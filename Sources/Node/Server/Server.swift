@@ -11,17 +11,16 @@ import Telemetry
 public enum Server {
   /// Serves until the master says otherwise.
   ///
-  /// - Parameter path: the configuration file; nil for the configuration that `tidegate dev` generates.
+  /// - Parameter path: the configuration file, or in development the name that messages give the generated configuration.
   /// - Returns: the exit code: 0 drained, 1 bad start, 3 requests were cut off at the drain's deadline.
-  public static func run(configuration path: String?) -> Int32 {
+  public static func run(configuration path: String, development: DevelopmentMode? = nil) -> Int32 {
     TLSMemory.install()
     guard let link = MasterLink.fromEnvironment() else {
       FileHandle.standardError.write(Data("tidegate: `serve` is started by `tidegate run`, not by hand\n".utf8))
       return MasterExit.badStart
     }
-    if let path { SecretsFile(besides: path).applyToProcess() }
-    let process = ServingProcess(
-      link: link, path: path ?? DevProject.configurationName, dev: path == nil ? DevCommand.inheritedOptions() : nil)
+    if development == nil { SecretsFile(besides: path).applyToProcess() }
+    let process = ServingProcess(link: link, path: path, development: development)
     guard process.start() else { return MasterExit.badStart }
     return process.serve()
   }
@@ -33,7 +32,9 @@ final class ServingProcess {
   let path: String
   let log = NodeLog()
   let compiler: SnapshotCompiler
-  let dev: DevSession?
+  /// The file that the user edits, for messages.
+  let sourceFile: String
+  let dev: (any DevelopmentSession)?
   /// The function code that each stored revision needs.
   var revisionArchives: [RevisionDigest: [SHA256Digest]] = [:]
   let registry = MetricRegistry()
@@ -74,19 +75,17 @@ final class ServingProcess {
   /// What access logs count in, one after the other.
   let logCells: [RequestLogKind: MetricCells] = [.access: MetricCells(), .execution: MetricCells(), .trace: MetricCells()]  // lookup only
 
-  init(link: MasterLink, path: String, dev options: DevOptions? = nil) {
-    compiler = SnapshotCompiler(development: options)
+  init(link: MasterLink, path: String, development: DevelopmentMode?) {
+    compiler = SnapshotCompiler(development: development)
     self.link = link
-    self.path = path
+    (self.path, sourceFile) = (path, development?.file ?? path)
     engineMetrics = EngineMetrics(registry)
     cacheMetrics = CacheMetrics(registry)
     var random = SeededRandom.fromSystem()
     limiters = NodeLimiters(registry, random: &random)
     lifecycle = LifecycleMetrics(registry)
     state = ServerState(masterPid: link.masterPid, log: log, certificates: compiler.automaticCertificates)
-    dev = options.map { [state, compiler] in
-      DevSession($0, output: compiler.functions.log, authorizers: state.authorizers) { state.wish(.reload) }
-    }
+    dev = development?.makeSession(compiler.functions.log, state.authorizers) { [state] in state.wish(.reload) }
     if dev != nil { log.set(level: .error) }
   }
 

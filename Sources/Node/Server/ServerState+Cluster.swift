@@ -69,7 +69,7 @@ extension ServerState {
 
   func findTraffic(
     _ series: [UInt64], from: UInt32, through: UInt32, periods: TrafficPeriods?, isLocal: Bool,
-    _ completion: @escaping @Sendable (TrafficRecorder.Found) -> Void
+    _ completion: @escaping @Sendable (ClusterTraffic) -> Void
   ) {
     traffic.find(series: series, from: from, through: through, periods: periods, isLocal: isLocal, completion)
   }

@@ -196,10 +196,10 @@ final class ServerState: AdminSource, @unchecked Sendable {
     let shown = compiled.admin.tls?.certificates ?? []
     var options = AdminOptions(compiled.configuration.admin, port: compiled.admin.port)
     options.certifiedNames = shown.flatMap(\.names)
-    AdminClient.trust(shown, compiled.configuration)
+    AdminCertificateFile.write(shown, compiled.configuration)
     let application = AdminApplication(options, identity: identity, statistics: statistics, source: self)
     application.controlPlane = ControlPlaneEndpoint(controlPlane, compiled.configuration, server: self)
-    (application.identities, application.authorizers) = (identities, authorizers)
+    application.authorizers = authorizers
     admin.withLock { $0 = application }
     show(certificatesOf: compiled)
     var limits = compiled.limits
@@ -260,17 +260,24 @@ final class ServerState: AdminSource, @unchecked Sendable {
     wish(.reload)
   }
 
-  func deploymentCounts() -> DeploymentView { DeploymentView(deploymentService) }
+  func deploymentCounts() -> DeploymentCounts { DeploymentCounts(deploymentService) }
 
   func deployments() -> DeploymentView {
-    let scope = admin.withLock { $0 }?.controlPlane?.access.scope
-    var view: DeploymentView = DeploymentView(deploymentService).adding(controlPlane.managed, stages: stages(), scope: scope)
-    view.mask = secrets.mask
-    return view
+    var view: DeploymentView = deploymentService.state.withLock { DeploymentView($0.ledger, stages: $0.stages) }
+    view.fault = deploymentService.store.fault
+    return view.adding(controlPlane.managed, stages: stages(), scope: admin.withLock { $0 }?.controlPlane?.access.scope)
   }
 
-  func gatherStandings(_ completion: @escaping @Sendable ([(node: String, standing: DeploymentStanding?)]) -> Void) {
-    deploymentService.standings(within: 250_000_000, completion)
+  func gatherDeployments(_ completion: @escaping @Sendable (DeploymentView) -> Void) {
+    deploymentService.standings(within: 250_000_000) { [self] standings in
+      control.post { [self] _ in completion(deployments().adding(standings, mask: secrets.mask)) }
+    }
+  }
+
+  func identityListing() -> JSONValue { (identities ?? IdentityService()).listing }
+
+  func changeIdentity(_ path: AdminPath, body: [UInt8]) -> LocalResponse {
+    IdentityChanges.respond(to: path, body: body, service: identities ?? IdentityService())
   }
 
   func setExport(_ export: MetricExport) { self.export = export }

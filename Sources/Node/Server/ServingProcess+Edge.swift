@@ -21,7 +21,12 @@ extension ServingProcess {
     do throws(DataFile.Fault) {
       try state.automaticCertificates.open(configuration, mirror: state.mirror, log: log, serveDNS: dns.serve)
     } catch { throw CompileFault(description: error.refusal) }
-    if let cluster { state.mirror.join(cluster) }
+    if let cluster {
+      state.mirror.join(
+        RegisterMirror.Membership(loop: cluster.loop, id: cluster.identity.id, generation: cluster.identity.generation) {
+          cluster.isolation(cluster.loop.status) != nil
+        })
+    }
     return { server?.start(datagramSockets: datagramSockets, streamSockets: streamSockets) }
   }
 

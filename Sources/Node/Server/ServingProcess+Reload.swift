@@ -31,7 +31,7 @@ extension ServingProcess {
     // What another node once deployed must not keep this one from hearing of what has been deployed since.
     if case let again = load(.start, doubtsOthers: true), let good = again.loaded { return (again, good) }
     for fault in attempt.faults { report(fault) }
-    report("cannot start: \(attempt.faults.count) error\(attempt.faults.count == 1 ? "" : "s") in \(dev?.options.file ?? path)")
+    report("cannot start: \(attempt.faults.count) error\(attempt.faults.count == 1 ? "" : "s") in \(sourceFile)")
     return nil
   }
 
@@ -177,8 +177,8 @@ extension ServingProcess {
   /// Takes a changed file over, or says why not and goes on as before.
   func reload(bySignal: Bool = false) {
     let asked = state.takeReloads()
-    let edits = dev?.watcher.beginReload()
-    defer { if let edits { dev?.watcher.endReload(edits) } }
+    let endReload: (() -> Void)? = dev?.beginReload()
+    defer { endReload?() }
     let attempt = load(asked.isForced || dev != nil ? .force : .reload)
     guard let loaded = attempt.loaded else { return refuse(attempt.faults, asked) }
     let compiled = loaded.compiled

@@ -96,9 +96,9 @@ final class SnapshotCompiler {
   /// The admin settings that the running listener uses. A new `admin.listen` and everything with it waits for a restart.
   var runningAdmin: Configuration.Admin?
 
-  init(development: DevOptions? = nil) {
-    functions = FunctionService(development: development.map { .init(environment: $0.project.environment, callsAWS: $0.callsAWS) })
-    rootStage = development?.stage
+  init(development: DevelopmentMode? = nil) {
+    functions = FunctionService(development: development?.functions)
+    rootStage = development?.rootStage
   }
 
   /// Judges the route keys of one API as the configuration loader asks.

@@ -45,7 +45,7 @@ struct FiledStacks {
             let result =
               packaged[function.logicalID]
               ?? packager.package(
-                function.definition, blockers: isTolerant ? function.blockers.map(ProjectOptions.naming) : function.blockers)
+                function.definition, blockers: isTolerant ? function.blockers.map(DevelopmentMode.naming) : function.blockers)
             packaged[function.logicalID] = result
             return result
           }

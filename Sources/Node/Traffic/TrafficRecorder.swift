@@ -10,8 +10,6 @@ import Telemetry
 ///
 /// SAFETY: (@unchecked Sendable) what changes is used on the queue only.
 final class TrafficRecorder: @unchecked Sendable {
-  typealias Found = ClusterTraffic
-
   /// Seconds between two looks, of which one meets the end of every minute.
   private static let interval: UInt64 = 2
   /// So many looks pass between two writes.
@@ -321,9 +319,9 @@ final class TrafficRecorder: @unchecked Sendable {
   ///   - completion: called once, on the queue.
   func find(
     series: [UInt64], from: UInt32, through: UInt32, periods: TrafficPeriods? = nil, isLocal: Bool = false,
-    _ completion: @escaping @Sendable (Found) -> Void
+    _ completion: @escaping @Sendable (ClusterTraffic) -> Void
   ) {
-    if series.isEmpty || from > through { return completion(Found(minutes: [:], silent: [])) }
+    if series.isEmpty || from > through { return completion(ClusterTraffic(minutes: [:], silent: [])) }
     // A question has room for so many.
     if series.count > TrafficQuestion.seriesMax {
       let rest = Array(series.dropFirst(TrafficQuestion.seriesMax))
@@ -331,7 +329,7 @@ final class TrafficRecorder: @unchecked Sendable {
       return find(series: first, from: from, through: through, periods: periods, isLocal: isLocal) { [self] found in
         find(series: rest, from: from, through: through, periods: periods, isLocal: isLocal) { more in
           let silent = Set(found.silent + more.silent).sorted()
-          completion(Found(minutes: found.minutes.merging(more.minutes) { $1 }, silent: silent))
+          completion(ClusterTraffic(minutes: found.minutes.merging(more.minutes) { $1 }, silent: silent))
         }
       }
     }
@@ -348,7 +346,7 @@ final class TrafficRecorder: @unchecked Sendable {
     let rest = through > end ? question(from: end + 1) : nil
     find(.hours(series: series, from: from / 60 * 60, through: end), isLocal) { [self] old in
       // An hour that has begun before counts from there on.
-      var found = Found(minutes: [:], silent: old.silent)
+      var found = ClusterTraffic(minutes: [:], silent: old.silent)
       for (key, count) in old.minutes {
         found.minutes[MinuteKey(series: key.series, minute: max(key.minute, from), origin: key.origin)] = count
       }
@@ -362,11 +360,11 @@ final class TrafficRecorder: @unchecked Sendable {
     }
   }
 
-  private func find(_ question: TrafficQuestion, _ isLocal: Bool, _ completion: @escaping @Sendable (Found) -> Void) {
+  private func find(_ question: TrafficQuestion, _ isLocal: Bool, _ completion: @escaping @Sendable (ClusterTraffic) -> Void) {
     gather(question, isLocal: isLocal) { answers, silent in
       var all = MinuteSet()
       for answer in answers { for minute in answer.minutes { all.take(minute) } }
-      completion(Found(minutes: all.minutes, silent: silent))
+      completion(ClusterTraffic(minutes: all.minutes, silent: silent))
     }
   }
 

@@ -136,8 +136,8 @@ struct TrafficTests {
         AWSMember("StartTime", .moment(0)), AWSMember("EndTime", .moment(600)), AWSMember("Period", .number(60)),
         AWSMember("Statistics", .list([.text("Sum")])),
       ]))
-    #expect(throws: Never.self) { try question.answer(TrafficRecorder.Found(minutes: [:], silent: [])) }
-    let fault = #expect(throws: AWSFault.self) { try question.answer(TrafficRecorder.Found(minutes: [:], silent: ["b"])) }
+    #expect(throws: Never.self) { try question.answer(ClusterTraffic(minutes: [:], silent: [])) }
+    let fault = #expect(throws: AWSFault.self) { try question.answer(ClusterTraffic(minutes: [:], silent: ["b"])) }
     #expect(fault?.status == 500 && fault?.message.hasPrefix("b did not respond") == true)
   }
 

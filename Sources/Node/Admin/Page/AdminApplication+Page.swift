@@ -31,9 +31,7 @@ extension AdminApplication {
             finish(address.view.title, KeysPage(address: address, keys: source.apiKeys(), usage: source.usage()).markup, 200)
           }
         case .deployments:
-          source.gatherStandings { [source] standings in
-            finish(address.view.title, DeploymentsPage(view: DeploymentViews.json(source.deployments(), standings)).markup, 200)
-          }
+          source.gatherDeployments { finish(address.view.title, DeploymentsPage(view: DeploymentViews.json($0)).markup, 200) }
         }
       }
     }
@@ -86,11 +84,8 @@ extension AdminApplication {
 
   /// The latest first.
   private var activeDeployments: [(api: String, revision: String, time: String, node: String)] {
-    source.deployments().apis.compactMap(\.known.ruling).sorted { $0.milliseconds > $1.milliseconds }.map { ruling in
-      (
-        ruling.deployment.api, ruling.digest?.short ?? "withdrawn",
-        WallTime(nanoseconds: UInt64(max(0, ruling.milliseconds)) * 1_000_000).rfc3339, ruling.deployment.node
-      )
+    source.deployments().apis.sorted { $0.active.milliseconds > $1.active.milliseconds }.map {
+      ($0.name, $0.active.shortDigest, $0.active.time, $0.active.node)
     }
   }
 }

@@ -32,7 +32,7 @@ extension OverviewPage {
             at = endpoints.count - 1
           }
           endpoints[at!].seen += 1
-          if !Glance.isDown(endpoint) { endpoints[at!].healthy += 1 }
+          if !EndpointHealth.isDown(endpoint) { endpoints[at!].healthy += 1 }
           if endpoint["failures_in_a_row"]?.doubleValue ?? 0 > 0 { endpoints[at!].hasLastFailed = true }
           if endpoint["checked"] != false || endpoint["requests"]?.doubleValue ?? 0 > 0 { endpoints[at!].isTested = true }
           endpoints[at!].active += endpoint["active"]?.doubleValue ?? 0

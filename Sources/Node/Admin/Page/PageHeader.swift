@@ -49,7 +49,7 @@ struct PageHeader {
       let names = lost.map(\.record.name).joined(separator: ", ")
       return "<span class=\"bad\">● \(names) \(lost.count == 1 ? "is" : "are") not answering</span>, \(count)"
     }
-    let down = Glance.endpointsDown(nodes.compactMap(\.view))
+    let down = EndpointHealth.endpointsDown(nodes.compactMap(\.view))
     if !down.isEmpty { return "<span class=\"bad\">● endpoints down: \(down.joined(separator: ", "))</span>, \(count)" }
     let silent = nodes.filter { $0.view == nil }.map(\.name)
     if !silent.isEmpty { return "<span class=\"bad\">● no figures from \(silent.joined(separator: ", "))</span>, \(count)" }

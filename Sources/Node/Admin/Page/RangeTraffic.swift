@@ -17,7 +17,7 @@ struct RangeTraffic: Sendable {
   /// - Parameters:
   ///   - charted: the minutes of series that do not overlap.
   ///   - listed: the minutes of `series`.
-  init(_ range: TimeRange, firstMinute: UInt32, charted: TrafficRecorder.Found, listed: TrafficRecorder.Found, series: [TrafficSeries]) {
+  init(_ range: TimeRange, firstMinute: UInt32, charted: ClusterTraffic, listed: ClusterTraffic, series: [TrafficSeries]) {
     (self.range, self.firstMinute, silent) = (range, firstMinute, Set(charted.silent + listed.silent).sorted())
     steps = [TrafficCount](repeating: TrafficCount(), count: range.stepCount)
     for (key, count) in charted.minutes where key.minute >= firstMinute && key.minute - firstMinute < range.minutes {

@@ -42,38 +42,3 @@ public struct DeploymentReport: Sendable, Equatable {
 
   public init() {}
 }
-
-extension DeploymentReport.API {
-  /// What follows for an API from the rule, before anything is written.
-  /// - Parameters:
-  ///   - file: the revision that the node's file holds, where it names the API.
-  ///   - node: this node's name.
-  init(_ id: String, name: String, _ step: DeploymentStep, file: RevisionDigest?, ruling: Deployment?, node: String) {
-    self.id = id
-    self.name = name
-    switch step {
-    case .deploy: (outcome, revision, self.node, reason) = (.deployed, file?.description, node, nil)
-    case .withdraw: (outcome, revision, self.node, reason) = (.withdrawn, nil, node, nil)
-    case .follow(let why):
-      outcome = why == .same ? .unchanged : .kept
-      revision = ruling?.digest?.description
-      self.node = ruling?.node ?? node
-      switch why {
-      case .same: reason = nil
-      case .unchanged: reason = "the file has not changed since it was last read; `reload --force` deploys it"
-      case .replaced: reason = "the file holds a revision that was replaced; `reload --force` deploys it"
-      case .unreadable: reason = "the file cannot be read"
-      case .absent: reason = "it is not in this node's configuration"
-      }
-    }
-  }
-
-  /// Another deployment was made at the same time, and holds.
-  mutating func lose(to winner: Deployment) {
-    isOvertaken = true
-    outcome = .kept
-    revision = winner.digest?.description
-    node = winner.node
-    reason = "it was deployed there at the same time"
-  }
-}

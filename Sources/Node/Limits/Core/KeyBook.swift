@@ -93,15 +93,3 @@ struct KeyBook: Sendable {
     return nil
   }
 }
-
-/// Why a change to the keys was not made.
-struct KeyRefusal: Error, Sendable, Equatable {
-  /// Of the HTTP response.
-  let status: Int
-  let message: String
-
-  init(_ status: Int, _ message: String) { (self.status, self.message) = (status, message) }
-
-  /// The same refusal for a row of an imported file.
-  func at(line: Int) -> KeyRefusal { KeyRefusal(status, "Line \(line): \(message) No key was imported.") }
-}

@@ -72,7 +72,7 @@ struct KeyCSV {
     var names: [String] = []
     for plan in plans.utf8.split(whereSeparator: separators.contains).map({ String(decoding: trimmed($0), as: UTF8.self) }) {
       if !plan.isEmpty && !names.contains(plan) { names.append(plan) }
-      guard names.count <= ManagedKey.plansMax else { throw refusal("A key has at most \(ManagedKey.plansMax) usage plans.") }
+      guard names.count <= KeyChange.plansMax else { throw refusal("A key has at most \(KeyChange.plansMax) usage plans.") }
     }
     return Row(line: line, name: name, value: value, isEnabled: enabled != "false", plans: names)
   }

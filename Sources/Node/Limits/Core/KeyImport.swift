@@ -4,20 +4,13 @@ import Gateway
 import Runtime
 
 struct KeyImport: Sendable, Equatable {
-  struct Summary: Sendable, Equatable {
-    var created: Int = 0
-    var updated: Int = 0
-    var unchanged: Int = 0
-    var warnings: [String] = []
-  }
-
   private static let warningsMax: Int = 100
 
   /// Keys to write.
   private(set) var keys: [APIKey] = []
   /// Names to delete, because their values have got other names.
   private(set) var removals: [String] = []
-  private(set) var summary: Summary = Summary()
+  private(set) var summary: KeyImportSummary = KeyImportSummary()
 
   /// - Parameter digest: hashes a key's value.
   init(_ rows: [KeyCSV.Row], into book: KeyBook, digest: (String) -> SHA256Digest) throws(KeyRefusal) {

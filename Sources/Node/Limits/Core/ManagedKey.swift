@@ -7,8 +7,6 @@ struct ManagedKey: Sendable, Equatable {
   static let prefix = Array("key/".utf8)
   private static let format: UInt8 = 1
   private static let textMax = 128
-  /// As many plans as fit into an entry of the register, whatever their names.
-  static let plansMax = 5
 
   var digest: SHA256Digest
   var isEnabled = true
@@ -48,7 +46,7 @@ struct ManagedKey: Sendable, Equatable {
         let isEnabled = try reader.readUInt8() != 0
         var key = ManagedKey(digest, plans: [], node: try reader.readString(limit: ManagedKey.textMax))
         key.isEnabled = isEnabled
-        for _ in 0..<min(try reader.readVarint(), UInt64(ManagedKey.plansMax)) {
+        for _ in 0..<min(try reader.readVarint(), UInt64(KeyChange.plansMax)) {
           key.plans.append(try reader.readString(limit: ManagedKey.textMax))
         }
         return key
@@ -57,37 +55,4 @@ struct ManagedKey: Sendable, Equatable {
     guard let read else { return nil }
     self = read
   }
-}
-
-/// What an operator wants of the keys.
-enum KeyChange: Sendable, Equatable {
-  case create(name: String, plans: [String])
-  /// Gives it another value; what it has used stays.
-  case rotate(name: String)
-  case change(name: String, isEnabled: Bool?, plans: [String]?)
-  case delete(name: String)
-
-  var name: String {
-    switch self {
-    case .create(let name, _), .rotate(let name), .change(let name, _, _), .delete(let name): name
-    }
-  }
-}
-
-/// An API key as operators see it.
-struct ShownKey: Sendable, Equatable {
-  var name: String
-  var isEnabled: Bool
-  var plans: [String]
-  /// Whether the configuration file has it, which alone can change it.
-  var isInFile: Bool
-  /// Only when it has just been made: nobody can say it again.
-  var value: String?
-}
-
-/// What came of a change.
-enum KeyOutcome: Sendable, Equatable {
-  case done(ShownKey, ChangeReceipt)
-  case imported(KeyImport.Summary, ChangeReceipt)
-  case refused(KeyRefusal)
 }

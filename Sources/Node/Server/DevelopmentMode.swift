@@ -1,0 +1,39 @@
+// The ways in which `tidegate dev` changes the serving process. The command itself is in the module DevTools.
+import Foundation
+import Gateway
+import Proxy
+
+/// The settings of a serving process that runs under `tidegate dev`.
+public struct DevelopmentMode {
+  /// The user's template or document, for messages.
+  let file: String?
+  /// The stage that is served at the root.
+  let rootStage: String?
+  let functions: FunctionService.Development
+  /// Makes the session. Calling `reload` from any thread makes the process ask the session for its configuration again.
+  let makeSession: (_ output: FunctionLog, AuthorizerService, _ reload: @escaping @Sendable () -> Void) -> any DevelopmentSession
+
+  /// A message whose advice to add a configuration line is replaced with the command-line option that has the same effect.
+  ///
+  /// The line is `parameters: { NAME: ... }`, `values: { NAME: ... }` or `functions: { ID: { code: ... } }`.
+  static func naming(optionIn message: String) -> String {
+    guard let advice = message.range(of: "; add `", options: .backwards), message.hasSuffix("}`") else { return message }
+    let parts: [String] = message[advice.upperBound...].components(separatedBy: ": ").map { part in
+      part.trimmingCharacters(in: CharacterSet(charactersIn: "{ \""))
+    }
+    let options: [String: String] = ["parameters": "parameter", "values": "value"]
+    guard parts.count > 2, let option = parts[0] == "functions" ? parts[2] : options[parts[0]] else { return message }
+    return message[..<advice.lowerBound] + "; pass `--\(option) \(parts[1])=...`"
+  }
+}
+
+/// Supplies the configuration and reports on the console. The serving process calls it on the main thread.
+protocol DevelopmentSession: AnyObject {
+  func configuration() throws(CompileFault) -> [UInt8]
+  /// Call it before a reload, and call the result when the reload has ended.
+  func beginReload() -> () -> Void
+  /// The snapshot that the workers get instead of `snapshot`.
+  func wrapping(_ snapshot: Snapshot, of compiled: CompiledConfiguration) -> Snapshot
+  func reportServing(_ compiled: CompiledConfiguration)
+  func reportRefused(_ faults: [String])
+}
