@@ -41,8 +41,6 @@ public struct HTTPAPIDefinition: Sendable {
   /// The options of each route, in the same order; none for routes beyond its end.
   public var options: [RouteOptions] = []
   public var unmatchedOptions: RouteOptions = RouteOptions()
-  /// The checks of requests that match no route.
-  public var unmatchedAccess: AccessRules = AccessRules()
   /// As `AccessLogFormat` reads it; nil: its requests are logged as all others are.
   public var accessLog: String?
   /// What `$context.accountId` says there.
@@ -86,18 +84,13 @@ public struct HTTPAPI: Sendable {
   public let hosts: [HostPattern]
   /// The routes; a match's payload is the index into `entries`, and `routes.keys` has the key at that index.
   public let routes: RouteTable
-  /// For each route, its indexes into `integrations`, `options`, `admissions` and `access`.
+  /// For each route, its indexes into `integrations`, `options` and `stage.operations`.
   let entries: [Range<Int>]
   let options: [RouteOptions]
   let unmatchedOptions: RouteOptions
-  /// By entry: a stage whose only operation calls the entry's function.
-  let functionStages: [Int: StagePlan]
   /// What answers each entry, in the order of the definition.
   public let integrations: [Integration]
-  public let admissions: [AdmissionRules]
-  let access: [AccessRules]
-  let unmatchedAccess: AccessRules
-  /// Gives its requests a `$context`. It has one operation per route.
+  /// What all routes share, and each entry's access checks, limits and function.
   let stage: StagePlan
 
   /// Whether some route of it has a cache.

@@ -33,16 +33,17 @@ struct HTTPAPICompiler {
     let table = compileRoutes(definition.routes, entries)
     for (index, route) in definition.routes.enumerated() { check(route.integration, route: index) }
     guard let table, faults.count == faultsBefore else { return }
-    guard let stage = StagePlan.ofPlainRoutes(table.keys, of: definition) else {
-      return fail(.routes, "the routes exceed the limits of an API")
+    guard let restrictions = try? StageRestrictions(definition.restrictions, identity: definition.identity) else {
+      return fail(.routes, "the resource policy is not valid")
     }
+    let stage = StagePlan(
+      plainRoutes: table, operations: operations(definition, keys: table.keys, entries), identity: definition.identity,
+      restrictions: restrictions, accessLog: definition.accessLog, payloadBytesMax: definition.payloadBytesMax)
     let options = definition.routes.indices.map { $0 < definition.options.count ? definition.options[$0] : RouteOptions() }
-    let functionStages = compileFunctions(definition, keys: table.keys, entries)
     apis.append(
       HTTPAPI(
         name: name, hosts: patterns, routes: table, entries: entries, options: options, unmatchedOptions: definition.unmatchedOptions,
-        functionStages: functionStages, integrations: definition.routes.map(\.integration), admissions: definition.admissions,
-        access: definition.access, unmatchedAccess: definition.unmatchedAccess, stage: stage))
+        integrations: definition.routes.map(\.integration), stage: stage))
   }
 
   /// Something whose routes are compiled elsewhere. It may have no host, where domains alone lead to it.
@@ -86,19 +87,20 @@ struct HTTPAPICompiler {
     return entries
   }
 
-  private mutating func compileFunctions(_ definition: HTTPAPIDefinition, keys: [RouteKey], _ entries: [Range<Int>]) -> [Int: StagePlan] {
-    var stages: [Int: StagePlan] = [:]
-    for (key, entries) in zip(keys, entries) {
-      for entry in entries {
-        guard case .function(let function, let timeout) = definition.routes[entry].integration else { continue }
-        do throws(StageCompileFaults) {
-          stages[entry] = try StagePlan.ofFunction(function, timeoutNanoseconds: timeout, key: key, of: definition, functions)
-        } catch {
-          for fault in error.faults { fail(.routeKey(entry), "route \"\(key.text)\": \(fault.message)") }
+  private mutating func operations(_ definition: HTTPAPIDefinition, keys: [RouteKey], _ entries: [Range<Int>]) -> [OperationPlan] {
+    zip(keys, entries).flatMap { key, entries in
+      entries.map { entry in
+        var function: IntegrationPlan?
+        if case .function(let name, let timeout) = definition.routes[entry].integration {
+          do throws(FunctionLookupError) { function = try IntegrationPlan(function: name, timeoutNanoseconds: timeout, functions) } catch {
+            fail(.routeKey(entry), "route \"\(key.text)\": \(error.message)")
+          }
         }
+        return OperationPlan(
+          plainRoute: key, function: function, admission: definition.admissions.dropFirst(entry).first ?? AdmissionRules(),
+          access: definition.access.dropFirst(entry).first ?? AccessRules())
       }
     }
-    return stages
   }
 
   private mutating func compileRoutes(_ routes: [(key: String, integration: Integration)], _ entries: [Range<Int>]) -> RouteTable? {

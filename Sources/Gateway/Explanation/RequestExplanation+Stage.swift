@@ -56,20 +56,19 @@ extension RequestExplanation {
       add("cors", .string("preflight"), "a preflight: the gateway responds from the API's CORS settings, regardless of routes")
       return add(answer)
     }
-    guard let operation = invocation.operation else {
+    guard let operation = invocation.operation, let integration = operation.integration else {
       add(whyNot: request, match.path, match.plan.routes)
       if case .answer(let answer) = step { add(answer) }
       return
     }
     isRouted = true
-    mask.add(operation.integration.parameters.secretConstants)
+    mask.add(integration.parameters.secretConstants)
     add("route", .string(operation.name), operation.name)
     if add(ambiguityOf: invocation.text.method, match.path, RouteGuards(match.plan), match.plan.routes) { return }
     add(parameters: match.pathParameters)
     add(planOf: RouteBlueprint(match.plan, operation), invocation)
     if let reason = operation.summary.unavailableReason { return add("unavailable", .string(reason), "501: \(reason)") }
     if let handler = operation.handler { return add("handler", .string(handler.summary), handler.summary) }
-    let integration = operation.integration
     let seconds = RequestExplanation.number(Double(integration.timeout / 1_000_000) / 1000)
     let timeout = integration.kind == .mock ? "" : ", \(seconds.text()) s at most"
     add(

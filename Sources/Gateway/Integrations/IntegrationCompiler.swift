@@ -36,7 +36,7 @@ final class IntegrationCompiler {
 
   /// The integration of an operation, behind the response cache if it has one. Nil if its backend cannot be called.
   func integration(of operation: OperationPlan, in stage: StagePlan) -> (any RouteIntegration)? {
-    let integration = integration(for: operation.integration, in: stage, priority: operation.admission.priority)
+    let integration = operation.integration.flatMap { self.integration(for: $0, in: stage, priority: operation.admission.priority) }
     if let http = integration as? HTTPIntegration, let cache, let caching = operation.backendCaching {
       http.cache = backendCaches.add(caching, backend: http.upstream, http.forward, cache, definitions: definitions)
     }

@@ -118,7 +118,7 @@ final class StageSink: ResponseSink {
 
   /// The cache's own fetch goes on for as long as its body keeps coming; who collects that does not wait so long.
   private func collect(_ worker: Worker) -> Choice {
-    if passesResponseCache, let timeout = request.invocation.operation?.integration.timeout { worker.bound(fetch, to: timeout) }
+    if passesResponseCache, let timeout = request.invocation.operation?.integration?.timeout { worker.bound(fetch, to: timeout) }
     return .take
   }
 

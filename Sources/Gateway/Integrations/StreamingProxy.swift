@@ -15,7 +15,7 @@ final class StreamingProxy: @unchecked Sendable {
 
   /// Whether nothing in an operation needs a whole body or the backend's response as a value.
   static func isPossible(for operation: OperationPlan, in stage: StagePlan) -> Bool {
-    let integration = operation.integration
+    guard let integration = operation.integration else { return false }
     return integration.kind == .httpProxy && integration.target != nil && !integration.isMapped && operation.validator == nil
       && !integration.parameters.needsBody && !integration.changes.needsBody && operation.caching == nil && operation.backendCaching == nil
       && operation.execution == nil && stage.compressionBytesMin == nil && !(stage.accessLog?.readsBackendFields ?? false)
@@ -29,7 +29,7 @@ final class StreamingProxy: @unchecked Sendable {
     self.responses = responses
     forward = integration.forward
     requests = ProxyRequestWriter(operation, in: stage)
-    method = operation.integration.method.map { FixedText($0) }
+    method = operation.integration?.method.map { FixedText($0) }
     payloadBytesMax = stage.payloadBytesMax
   }
 

@@ -33,8 +33,8 @@ struct RouteBlueprint {
   var target: Target
   /// Whether it belongs to `routes:`.
   var isPlain: Bool
-  var access: AccessRules = AccessRules()
-  var admission: AdmissionRules = AdmissionRules()
+  var access: AccessRules
+  var admission: AdmissionRules
   /// The response cache of a forwarded route. The compiler adds what `access` requires.
   var caching: RouteCaching?
   var rules: CompiledRouteRules?
@@ -56,6 +56,8 @@ struct RouteBlueprint {
     self.operation = operation
     self.target = target
     self.isPlain = isPlain
+    access = operation?.access ?? AccessRules()
+    admission = operation?.admission ?? AdmissionRules()
   }
 
   /// The route of a stage's operation, or of its requests that match none.
@@ -64,8 +66,7 @@ struct RouteBlueprint {
     self.init(
       name: "\(stage.identity.apiName)/\(stage.identity.stage) \(operation?.name ?? "")", stage: stage, operation: operation,
       target: target, isPlain: false)
-    access = operation?.access ?? stage.unmatchedAccess
-    admission = operation?.admission ?? AdmissionRules()
+    if operation == nil { access = stage.unmatchedAccess }
     cors = stage.cors.map { StagePreflight($0) }
   }
 

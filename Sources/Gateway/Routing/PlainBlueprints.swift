@@ -33,7 +33,7 @@ struct PlainBlueprints {
   /// For requests that match no route.
   var unmatched: RouteBlueprint {
     var blueprint = RouteBlueprint(name: api.name, stage: api.stage, operation: nil, target: .unmatched, isPlain: true)
-    blueprint.access = api.unmatchedAccess
+    blueprint.access = api.stage.unmatchedAccess
     blueprint.rules = CompiledRouteRules(api.unmatchedOptions, editor: RouteEditor(api.unmatchedOptions, locations: nil))
     blueprint.cors = preflights.map { RouteCORS(unmatchedPolicy, preflights: $0) }
     return blueprint
@@ -43,7 +43,7 @@ struct PlainBlueprints {
   func blueprint(of entry: Int, in route: Int) -> RouteBlueprint {
     let (key, options) = (api.routes.keys[route], api.options[entry])
     var blueprint = RouteBlueprint(
-      name: "\(api.name) \(key.text)", stage: api.stage, operation: api.stage.operations[route], target: .unmatched, isPlain: true)
+      name: "\(api.name) \(key.text)", stage: api.stage, operation: api.stage.operations[entry], target: .unmatched, isPlain: true)
     let editor = RouteEditor(options, locations: locations(of: entry, key: key))
     switch api.integrations[entry] {
     case .upstream(let upstream, let timeout, let host, let caching):
@@ -66,8 +66,7 @@ struct PlainBlueprints {
       // Function parts and placeholders read the request's headers, and may trust those that the API's rules set.
       blueprint.requestHeaders = ComputedRequestHeaders(options.requestHeaders, isForwarded: false)
     case .function:
-      guard let stage = api.functionStages[entry] else { preconditionFailure("the function of \(key.text) was not compiled") }
-      (blueprint.stage, blueprint.operation, blueprint.target) = (stage, stage.operations[0], .integration)
+      blueprint.target = .integration
       blueprint.requestHeaders = ComputedRequestHeaders(options.requestHeaders, isForwarded: false)
     }
     blueprint.rules = CompiledRouteRules(options, editor: editor)
@@ -76,11 +75,9 @@ struct PlainBlueprints {
     }
     if let mirror = options.mirror, let upstream = upstreamIndex(mirror.upstream) {
       // The headers of a function route have all been changed before the mirror step.
-      let isForwarded = api.functionStages[entry] == nil
+      let isForwarded = blueprint.operation?.integration == nil
       blueprint.mirror = RequestMirror(mirror, upstream: upstream, editor: isForwarded ? editor : nil)
     }
-    if entry < api.admissions.count { blueprint.admission = api.admissions[entry] }
-    if entry < api.access.count { blueprint.access = api.access[entry] }
     blueprint.invalidatesCache = hasCache
     (blueprint.condition, blueprint.details) = (options.conditionSummary, options.stepDetails)
     return blueprint

@@ -49,7 +49,7 @@ struct HandshakePlan: RouteHandlerPlan {
   func makeHandler(for site: RouteSite) -> any RouteHandler {
     Handshake(
       self, hub: site.services.webSockets?.hub,
-      site.operation.flatMap { site.integrations.integration(for: $0.integration, in: site.stage) })
+      site.operation?.integration.flatMap { site.integrations.integration(for: $0, in: site.stage) })
   }
 }
 
@@ -127,7 +127,7 @@ final class Handshake: RouteHandler, @unchecked Sendable {
     case .failure(.timeout): return invocation.failed(GatewayError(.integrationTimeout))
     case .failure(.error(let error)): return invocation.failed(error)
     case .success(let response):
-      if invocation.operation?.integration.backend != nil { invocation.answered(response.status, response.fields) }
+      if invocation.operation?.integration?.backend != nil { invocation.answered(response.status, response.fields) }
       var answer: StageAnswer = invocation.answer(toWhole: response)
       // An integration response has no status of its own in a WebSocket API, so the integration's decides.
       if answer.status < 300, let status = event.status(of: invocation), status >= 300 { answer.status = status }

@@ -111,7 +111,7 @@ extension TrafficMeter {
   ///
   /// - Parameter error: the gateway's own, if the event failed.
   func count(_ event: SocketEvent, _ invocation: Invocation, error: GatewayError?, nanoseconds: UInt64, _ cells: MetricCells) {
-    let hasFunctionFailed: Bool = error != nil && invocation.backendStatus == 200 && invocation.operation?.integration.function != nil
+    let hasFunctionFailed: Bool = error != nil && invocation.backendStatus == 200 && invocation.operation?.integration?.function != nil
     if hasFunctionFailed || error == nil && event.status(of: invocation) ?? 0 >= 400 {
       cells.add(cacheMisses)
     } else if let error {

@@ -31,8 +31,8 @@ final class StageReview: Sendable {
     let plan: StagePlan = try compile(options)
     var blocked: [String: String] = [:]
     for operation in plan.operations {
-      let backend: Backend? = operation.integration.backend.map { plan.backends[$0] }
-      let use: GrantUse? = operation.integration.service == nil ? backend.flatMap { stageGuard.use(of: $0) } : GrantUse(.awsCredentials)
+      let backend: Backend? = operation.integration?.backend.map { plan.backends[$0] }
+      let use: GrantUse? = operation.integration?.service == nil ? backend.flatMap { stageGuard.use(of: $0) } : GrantUse(.awsCredentials)
       blocked[operation.name] = refusal(of: use)
     }
     for entry in definition.authorizers {

@@ -12,7 +12,7 @@ struct ServiceListing {
   /// Empty if no route calls a service.
   func lines(_ apis: [DeployedAPI]) -> [String] {
     let operations: [OperationPlan] = apis.flatMap(\.stages).flatMap(\.plan.operations)
-    let plans: [ServicePlan] = operations.compactMap(\.integration.service)
+    let plans: [ServicePlan] = operations.compactMap(\.integration?.service)
     guard !plans.isEmpty || operations.contains(where: { ServiceListing.namesService($0.summary.integration) }) else { return [] }
     let rows: [Row] = Set(called(by: plans) + declared.compactMap { row(of: $0, besides: plans) }).sorted { $0.line(0) < $1.line(0) }
     var lines: [String] = ["", "These AWS resources must exist; tidegate does not create them:"]

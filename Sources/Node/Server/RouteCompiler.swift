@@ -26,7 +26,6 @@ struct RouteCompiler {
     guard let restrictions = try? StageRestrictions(api.access, identity: definition.identity) else {
       preconditionFailure("the policy of `\(api.name)` passed the check without being valid")
     }
-    restrictions.apply(to: &definition.unmatchedAccess, .unmatched)
     for route in api.routes {
       let callers: CallerChecks
       do { callers = try authorizers.checks(for: route.authorizer) } catch {

@@ -41,7 +41,7 @@ struct StageTestRun {
       if test.function != nil || test.expected.function != nil {
         return ["the route calls no function; use `backend` instead of `function`"]
       }
-      let backend = match.operation.flatMap { match.plan.operations[$0].integration.backend }.map { match.plan.backends[$0] }
+      let backend = match.operation.flatMap { match.plan.operations[$0].integration?.backend }.map { match.plan.backends[$0] }
       let differences = test.expected.backend.map { compare(sent, backend, $0) } ?? []
       guard let response = test.backend else { return differences + unanswered(test.expected) }
       return differences + compare(invocation.answer(toWhole: response), test.expected)
@@ -51,7 +51,7 @@ struct StageTestRun {
   private func differences(_ test: StageTest.Case, _ call: FunctionRequest, _ invocation: Invocation) -> [String] {
     if test.backend != nil || test.expected.backend != nil { return ["the route calls a function; use `function` instead of `backend`"] }
     var found: [String] = []
-    let name = (invocation.operation?.integration.function?.reference.name ?? "") + (call.qualifier.map { ":\($0)" } ?? "")
+    let name = (invocation.operation?.integration?.function?.reference.name ?? "") + (call.qualifier.map { ":\($0)" } ?? "")
     if let wanted = test.expected.function?.name, wanted != name { found.append(differ("function name", wanted, name)) }
     if let wanted = test.expected.function?.event {
       let event = (try? JSONValue.parse(call.payload)) ?? .null

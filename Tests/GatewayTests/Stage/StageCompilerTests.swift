@@ -72,7 +72,7 @@ import Testing
     let text = Sample.openAPI(#""/a":{"get":{\#(Sample.proxy)}},"/b":{"get":{\#(Sample.proxy)}},"/c":{"get":{\#(Sample.mock)}}"#)
     let plan = try StageSample(text).plan
     #expect(plan.backends.map(\.name) == ["http://backend.test:80"])
-    #expect(plan.operations.map(\.integration.backend) == [0, 0, nil])
+    #expect(plan.operations.map(\.integration?.backend) == [0, 0, nil])
   }
 
   @Test func aBackendsNameTellsHowItsCertificateIsJudged() throws {

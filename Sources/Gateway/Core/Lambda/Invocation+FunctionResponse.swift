@@ -100,6 +100,6 @@ extension Invocation {
 
   /// `$context.integration.status`: the function's own status behind a proxy integration, otherwise the backend's.
   var integrationStatus: Int? {
-    operation?.integration.kind == .serviceProxy && backendStatus != nil ? functionOutcome?.status : backendStatus
+    operation?.integration?.kind == .serviceProxy && backendStatus != nil ? functionOutcome?.status : backendStatus
   }
 }

@@ -37,7 +37,7 @@ final class ProxyRequestWriter: @unchecked Sendable {
 
   /// Nil if the operation's mappings depend on the request, or touch a header that has rules of its own.
   init?(_ operation: OperationPlan, in stage: StagePlan) {
-    let integration = operation.integration
+    guard let integration = operation.integration else { return nil }
     isREST = stage.kind == .rest
     let own = isREST ? ProxyRequestWriter.restActions : ProxyRequestWriter.httpActions
     guard let target = ProxyTarget(operation, in: stage), let authority = integration.target?.authority,

@@ -48,7 +48,7 @@ final class ProxyResponseWriter: ResponseMapper, @unchecked Sendable {
   /// The operation's response mappings; nil unless all are fixed.
   static func changes(of operation: OperationPlan, in stage: StagePlan) -> [(status: Int, changes: FixedHeaderChanges)]? {
     var all: [(status: Int, changes: FixedHeaderChanges)] = []
-    for (status, mapping) in operation.integration.responseChanges {
+    for (status, mapping) in operation.integration?.responseChanges ?? [] {
       // A mapping comes after CORS, and would also change the `Vary` that CORS adds.
       guard let changes = FixedHeaderChanges(mapping, in: stage), changes.added.count <= MessageEditor.linesMax - 16,
         stage.cors == nil || !changes.removed.contains(where: { MessageField(name: $0, value: []).isNamed("vary") })

@@ -43,7 +43,7 @@ final class ProxyTarget: @unchecked Sendable {
     hasParameters = pieces.count > texts.count
     hasQuery = texts.contains { $0.view.bytes.contains(UInt8(ascii: "?")) }
     fixedBytes = texts.reduce(0) { $0 + $1.view.count }
-    if operation.integration.uri == nil {
+    if operation.integration?.uri == nil {
       pieces = [.wholePath]
     } else if stage.kind == .http && operation.resourcePath.isEmpty && fixedBytes <= 1 {
       // API Gateway developer guide, "Working with the $default route".
@@ -62,7 +62,7 @@ final class ProxyTarget: @unchecked Sendable {
 
   /// The URI from its path on, with the stage variables filled in and each parameter named as in the route.
   private static func parts(of operation: OperationPlan, in stage: StagePlan) -> [IntegrationURI.Piece]? {
-    let integration = operation.integration
+    guard let integration = operation.integration else { return nil }
     guard let uri = integration.uri, let target = integration.target else { return stage.kind == .http ? [] : nil }
     var parts: [IntegrationURI.Piece] = []
     var text: [UInt8] = []

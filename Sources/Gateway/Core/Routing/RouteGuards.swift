@@ -48,8 +48,8 @@ final class RouteGuards: Sendable {
 
   convenience init?(_ api: HTTPAPI) {
     func requirements(of entry: Int) -> Set<AccessRequirement> {
-      let access: AccessRules = entry < api.access.count ? api.access[entry] : AccessRules()
-      let checks: Set<AccessRequirement> = access.requirements(needsKey: entry < api.admissions.count && api.admissions[entry].needsKey)
+      let operation: OperationPlan = api.stage.operations[entry]
+      let checks: Set<AccessRequirement> = operation.access.requirements(needsKey: operation.admission.needsKey)
       if case .mock(let status, _, _) = api.integrations[entry], status >= 400 { return checks.union([.refusal]) }
       return checks
     }

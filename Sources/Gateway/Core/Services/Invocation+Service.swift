@@ -68,9 +68,8 @@ extension Invocation {
   /// Whether a request body of this length goes to S3 as it arrives, which requires that nothing reads or converts it.
   func streamsUpload(bytes: Int) -> Bool {
     guard bytes >= Invocation.streamedUploadBytesMin, bytes <= Invocation.uploadBytesMax, let operation,
-      operation.integration.service?.service.isS3 ?? false
+      let integration = operation.integration, integration.service?.service.isS3 ?? false
     else { return false }
-    let integration: IntegrationPlan = operation.integration
     guard ASCII.equals(integration.method?[...] ?? text.method, "PUT"), !integration.parameters.needsBody, field("Content-Encoding") == nil,
       operation.validator?.hasModels != true,
       integration.templates.choice(contentType: contentType, integration.passthrough) == .passthrough

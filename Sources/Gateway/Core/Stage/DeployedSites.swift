@@ -155,7 +155,7 @@ extension StagePlan {
   fileprivate func method(of request: borrowing RequestText) -> ArraySlice<UInt8> { kind == .rest ? request.chosenMethod : request.method }
 
   fileprivate func pathParameters(_ sent: [MessageField], of operation: OperationPlan?) -> [MessageField] {
-    if kind == .rest || operation?.integration.isMapped ?? false { return sent }
+    if kind == .rest || operation?.integration?.isMapped ?? false { return sent }
     return sent.map { MessageField(name: $0.name, value: PercentEncoding.decoded($0.value)) }
   }
 }

@@ -114,7 +114,7 @@ extension Invocation {
     lines.data("Method request headers", fields)
     lines.data("Method request body before transformations", execution.body)
     guard let sent = execution.sent else { return }
-    if let function = operation?.integration.function {
+    if let function = operation?.integration?.function {
       // A proxy event only repeats the lines above, and it would show their secrets unmasked.
       if function.format == .custom { lines.data("Endpoint request body after transformations", sent.body) }
       lines.add("Sending request to function \(function.reference)")
@@ -135,7 +135,7 @@ extension Invocation {
   /// Where a request to the backend goes, as a URI.
   private func backendURI(_ sent: BackendRequest) -> String {
     let isSecure =
-      switch operation?.integration.backend.map({ stage.backends[$0] }) {
+      switch operation?.integration?.backend.map({ stage.backends[$0] }) {
       case .server(let server)?: server.isSecure
       case .pool?, nil: false
       }
@@ -154,7 +154,7 @@ extension Invocation {
       let type = contentType.map(string) ?? "application/json"
       return "Request body does not match model schema for content type \(type): \(error.validationErrors ?? message)"
     case .apiConfigurationError: return "Execution failed due to configuration error: \(message)"
-    case .default5XX where [.http, .httpProxy].contains(operation?.integration.kind) && operation?.integration.target == nil:
+    case .default5XX where [.http, .httpProxy].contains(operation?.integration?.kind) && operation?.integration?.target == nil:
       return "Execution failed due to configuration error: Invalid endpoint address"
     case .integrationTimeout: return "Execution failed due to a timeout error"
     case .integrationFailure: return "Execution failed due to a network error communicating with endpoint"

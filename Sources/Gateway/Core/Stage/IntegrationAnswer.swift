@@ -29,13 +29,13 @@ extension Invocation {
   /// How many bytes of a body of unknown length must have come before it is compressed; nil where nothing is to wait.
   func bytesBeforeCoding(_ fields: [MessageField]) -> Int? {
     let isEvents = fields.value("Content-Type")?.starts(with: "text/event-stream".utf8) ?? false
-    if isEvents || operation?.integration.isStreamed ?? false || fields.value("Content-Length") != nil { return nil }
+    if isEvents || operation?.integration?.isStreamed ?? false || fields.value("Content-Length") != nil { return nil }
     return stage.compressionBytesMin.map { max($0, 1) }
   }
 
   /// Whether anything looks at the header fields of the backend's response.
   var readsBackendFields: Bool {
-    stage.kind == .http || operation?.integration.readsFields ?? true || !stage.binaryTypes.isEmpty || execution != nil
+    stage.kind == .http || operation?.integration?.readsFields ?? true || !stage.binaryTypes.isEmpty || execution != nil
       || stage.accessLog?.readsBackendFields ?? false
   }
 

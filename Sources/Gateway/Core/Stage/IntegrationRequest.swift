@@ -30,7 +30,7 @@ extension Invocation {
   public func begin() -> StageStep {
     if let refusal = checkTarget() ?? preflightResponse ?? decodeRequestBody() ?? validateRequest() { return .answer(refusal) }
     let step = mapRequest()
-    guard operation?.integration.kind == .mock, case .send(let request) = step else { return step }
+    guard operation?.integration?.kind == .mock, case .send(let request) = step else { return step }
     guard let response = request.mockResponse else { return .answer(failed(GatewayError(.apiConfigurationError))) }
     return .answer(answer(status: response.status, fields: [], body: []))
   }
@@ -40,19 +40,19 @@ extension Invocation {
     let step = socket.map { $0.mapping(for: self, carriedOut) } ?? carriedOut()
     // Its memory serves the next request while the processor still has it at hand.
     document = nil
-    if let execution, case .send(let request) = step, operation?.integration.kind != .mock { execution.sends(request) }
+    if let execution, case .send(let request) = step, operation?.integration?.kind != .mock { execution.sends(request) }
     return step
   }
 
   private func carriedOut() -> StageStep {
-    guard let operation else { return .answer(failed(GatewayError(.missingAuthenticationToken))) }
+    guard let operation, let integration = operation.integration else { return .answer(failed(GatewayError(.missingAuthenticationToken))) }
     if let reason = operation.summary.unavailableReason {
       return .answer(operation.summary.hidesReason ? failed(integrationFailed(GatewayError(.default5XX), reason)) : unavailable(reason))
     }
     do throws(GatewayError) {
       switch stage.kind {
-      case .rest: return try restRequest(operation.integration)
-      case .http: return try operation.integration.isMapped ? restRequest(operation.integration) : httpRequest(operation.integration)
+      case .rest: return try restRequest(integration)
+      case .http: return try integration.isMapped ? restRequest(integration) : httpRequest(integration)
       }
     } catch { return .answer(failed(error)) }
   }
@@ -87,7 +87,7 @@ extension Invocation {
   /// What the client has compressed is read where somebody looks into it, and where the API compresses (API Gateway developer guide,
   /// "Payload compression for REST APIs").
   private func decodeBody() throws(GatewayError) {
-    let isMapped = operation.map { stage.kind == .rest ? !$0.integration.kind.isProxy : $0.integration.isMapped } ?? false
+    let isMapped = operation?.integration.map { stage.kind == .rest ? !$0.kind.isProxy : $0.isMapped } ?? false
     let isLookedInto = isMapped || operation?.validator != nil
     guard stage.compressionBytesMin != nil || isLookedInto, !body.isEmpty, let codings = field("Content-Encoding") else { return }
     do throws(Decompressor.Fault) {

@@ -112,7 +112,7 @@ extension Invocation {
     case .routeKey: stage.kind == .http ? operation.map { .text($0.name) } ?? .absent : .absent
     case .stage: .text(stage.stageName[...])
     case .awsEndpointRequestId:
-      operation?.integration.kind == .service ? backendField(Invocation.endpointIDs).map { .text($0) } ?? .absent : .absent
+      operation?.integration?.kind == .service ? backendField(Invocation.endpointIDs).map { .text($0) } ?? .absent : .absent
     case .authorizer, .identityAccessKey, .identityAccountId, .identityApiKeyId, .identityCaller, .identityClientCert,
       .identityCognitoAuthenticationProvider, .identityCognitoAuthenticationType, .identityCognitoIdentityId,
       .identityCognitoIdentityPoolId, .identityPrincipalOrgId, .identityUser, .identityUserArn, .identityVpcId, .identityVpceId:

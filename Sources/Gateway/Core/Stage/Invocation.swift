@@ -222,7 +222,7 @@ public final class Invocation {
   /// The backend has begun to answer.
   func answered(_ status: Int, _ fields: [MessageField]) {
     backendStatus = status
-    if stage.accessLog?.readsBackendFields ?? false || operation?.integration.kind == .service { backendFields = fields }
+    if stage.accessLog?.readsBackendFields ?? false || operation?.integration?.kind == .service { backendFields = fields }
   }
 
   /// The first of some fields that the backend has sent.

@@ -1,7 +1,7 @@
 // Owns one operation of a stage, compiled: what is asked of a request, what is sent to the backend, and what is made of its answer.
 import VTL
 
-/// A method of a REST API's resource, or a route of an HTTP API.
+/// A method of a REST API's resource, a route of an HTTP API, or an entry of a plain route.
 public final class OperationPlan: Sendable {
   /// `GET /pets/{id}`, or a route's key.
   public let name: String
@@ -10,7 +10,8 @@ public final class OperationPlan: Sendable {
   let resourcePath: [UInt8]
   let resourceID: [UInt8]
   let validator: RequestValidator?
-  public let integration: IntegrationPlan
+  /// Nil for a plain route that calls no function.
+  public let integration: IntegrationPlan?
   public let admission: AdmissionRules
   public let access: AccessRules
   /// Whether callers sign their requests with IAM credentials.
@@ -29,7 +30,7 @@ public final class OperationPlan: Sendable {
 
   init(
     name: String, summary: RouteSummary, resourcePath: String, resourceID: String, validator: RequestValidator?,
-    integration: IntegrationPlan,
+    integration: IntegrationPlan?,
     admission: AdmissionRules, isDetailed: Bool?, execution: ExecutionLogging?, caching: StageCachingPlan?, backendCaching: BackendCaching?,
     access: AccessRules = AccessRules(), handler: (any RouteHandlerPlan)? = nil
   ) {

@@ -6,7 +6,7 @@ extension StagePlan {
   /// The cost grows with the number of routes.
   public func corsAllows(_ origin: String) -> Bool {
     if let cors { return cors.origins.allows(origin) }
-    let responses: [IntegrationResponsePlan] = operations.flatMap(\.integration.responses)
+    let responses: [IntegrationResponsePlan] = operations.flatMap { $0.integration?.responses ?? [] }
     return AllowedOrigins(responses.compactMap { $0.parameters.constant(ofHeader: "access-control-allow-origin") }).allows(origin)
   }
 }

@@ -71,7 +71,7 @@ public final class StagePlan: Sendable {
   public let kind: APIDefinition.Kind
   public let identity: StageIdentity
   public let variables: NamedValues<String>
-  /// In the order of the payloads of `routes`.
+  /// In the order of the payloads of `routes`. A plain route has one for each of its entries.
   public let operations: [OperationPlan]
   public let routes: RouteTable
   /// In the order that integrations refer to.
@@ -99,7 +99,7 @@ public final class StagePlan: Sendable {
   /// Whether it has an access log of its own format.
   public var hasAccessLog: Bool { accessLog != nil }
   /// The functions that its routes call, once per route.
-  public var functions: [FunctionReference] { operations.compactMap { $0.integration.function?.reference } }
+  public var functions: [FunctionReference] { operations.compactMap { $0.integration?.function?.reference } }
   // As bytes, for requests.
   let apiID: [UInt8]
   let stageName: [UInt8]

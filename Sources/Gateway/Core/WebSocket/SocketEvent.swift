@@ -58,7 +58,7 @@ final class SocketEvent {
 
   /// Runs the request mapping, during which a function on this node sees its own endpoint as the domain name.
   func mapping<Result>(for invocation: Invocation, _ map: () -> Result) -> Result {
-    isForLocalFunction = invocation.operation?.integration.function?.invoker.map { !($0 is RemoteFunction) } ?? false
+    isForLocalFunction = invocation.operation?.integration?.function?.invoker.map { !($0 is RemoteFunction) } ?? false
     defer { isForLocalFunction = false }
     return map()
   }
@@ -84,7 +84,7 @@ final class SocketEvent {
   func responseTemplate(
     _ response: IntegrationResponsePlan, _ fields: [MessageField], _ body: ArraySlice<UInt8>, _ invocation: Invocation
   ) -> TemplateChoice {
-    guard let index = invocation.operation?.integration.responses.firstIndex(where: { $0 === response }) else { return .passthrough }
+    guard let index = invocation.operation?.integration?.responses.firstIndex(where: { $0 === response }) else { return .passthrough }
     let answer = StageAnswer(status: status(of: invocation) ?? 200, fields: fields, body: body)
     return route?.responseTemplates[index].choose(scope(invocation, response: answer)).map { .template($0) } ?? .passthrough
   }

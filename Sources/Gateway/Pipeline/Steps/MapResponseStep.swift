@@ -65,7 +65,7 @@ extension MapResponseStep: IntegrationSink {
     call = nil
     guard reply.isOpen else { return }
     // A function that does not stream responds in one piece. Its result must still have the format of a stream.
-    if invocation.operation?.integration.function?.mode == .streamed && !InvokeResponse.isFunctionError(response.fields) {
+    if invocation.operation?.integration?.function?.mode == .streamed && !InvokeResponse.isFunctionError(response.fields) {
       streamData(Array(response.body))
       return streamEnded(isComplete: true)
     }

@@ -7,7 +7,7 @@ enum ReadBodyStep {
     guard request.view.exchange.hasUnreadBody else { return decode(request) }
     let (invocation, length) = (request.invocation, request.view.contentLength)
     guard invocation.streamsUpload(bytes: length) else { return collect(request) { decode($0) } }
-    invocation.upload = BodyRelay(request.view.hold(), length: length, timeout: invocation.operation?.integration.timeout ?? 0)
+    invocation.upload = BodyRelay(request.view.hold(), length: length, timeout: invocation.operation?.integration?.timeout ?? 0)
     return decode(request)
   }
 
