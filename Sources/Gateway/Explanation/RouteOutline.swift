@@ -14,12 +14,11 @@ public struct RouteOutline: Sendable {
   public let condition: String
   public let target: String
   public let steps: [Step]
-  public let stage: StagePlan
 
   public func masked(by mask: SecretMask) -> RouteOutline {
     RouteOutline(
       series: series, condition: mask.text(condition), target: mask.text(target),
-      steps: steps.map { Step(name: $0.name, detail: mask.text($0.detail)) }, stage: stage)
+      steps: steps.map { Step(name: $0.name, detail: mask.text($0.detail)) })
   }
 }
 
@@ -33,7 +32,7 @@ extension GatewayApplication {
         let details: [PipelineStep: String] = route.details()
         return RouteOutline(
           series: series, condition: route.condition, target: details[.integrate] ?? "",
-          steps: plan.pointee.steps.all.map { RouteOutline.Step(name: $0.name, detail: details[$0] ?? "") }, stage: route.stage)
+          steps: plan.pointee.steps.all.map { RouteOutline.Step(name: $0.name, detail: details[$0] ?? "") })
       }
     }
   }

@@ -1,8 +1,12 @@
 // Owns: how the admin listener shows the stages that are served, of documents and of APIs of routes alike. Pure.
 import Gateway
+import Glibc
 import Runtime
 
 enum StageViews {
+  /// For tests that compare ways of deploying: `/stages` also shows the compiled plans, with their secrets.
+  private static let showsPlans: Bool = getenv("TIDEGATE_DEBUG_PLANS") != nil
+
   /// Renders when it is called, so that a deployment does not pay for describing every other API.
   static func stages(_ compiled: CompiledConfiguration, secrets: ServedSecrets) -> @Sendable () -> JSONValue {
     let (apis, configuration) = (compiled.deployments.apis, compiled.node.configuration)
@@ -41,7 +45,7 @@ enum StageViews {
         JSONMember("sticky", stage.stickyName.map { .string($0) } ?? .null), JSONMember("variables", variables(canary, mask)),
       ])
     }
-    return .object([
+    let members: [JSONMember] = [
       JSONMember("api", .string(api.name)), JSONMember("api_id", .string(plan.identity.apiID)),
       JSONMember("stage", .string(plan.identity.stage)),
       JSONMember("protocol", .string(plan.webSocket == nil ? plan.kind.rawValue.lowercased() : "websocket")),
@@ -51,7 +55,10 @@ enum StageViews {
       JSONMember("cached_operations", JSONValue(plan.operations.count { $0.cacheSeconds > 0 })),
       JSONMember("access_log", .string(plan.hasAccessLog ? "own format" : "as all")),
       JSONMember("execution_log", .string(plan.execution?.level.rawValue ?? "off")),
-    ])
+    ]
+    guard showsPlans else { return .object(members) }
+    let plans: [JSONValue] = [plan, stage.canary].compactMap { $0?.structure }
+    return .object(members + [JSONMember("plans", .array(plans)), JSONMember("closed", .bool(!api.closedHosts.isEmpty))])
   }
 
   private static func variables(_ plan: StagePlan, _ mask: SecretMask) -> JSONValue {
