@@ -1,5 +1,6 @@
 // AWS's credential chain with a cache. `CredentialSource` selects the source, and `RefreshSchedule` decides when to fetch.
 import Dispatch
+import Proxy
 import Runtime
 
 /// Provides credentials to any thread without blocking. Nothing is read or sent before the first request.
@@ -54,7 +55,7 @@ public final class CredentialProvider: Sendable {
   init(_ base: AWSSettings, time: any TimeSource, warn: @escaping @Sendable (String) -> Void, pause: @escaping @Sendable (Duration) -> Void)
   {
     (self.base, self.pause) = (base, pause)
-    http = ServiceClient(trustPath: base.variable("AWS_CA_BUNDLE"))
+    http = ServiceClient(tls: TLSClientOptions(trustPath: base.variable("AWS_CA_BUNDLE")))
     (self.time, self.warn, role) = (time, warn, nil)
   }
 

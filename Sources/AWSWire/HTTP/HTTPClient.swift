@@ -1,4 +1,5 @@
 // An HTTP client for URLs from the configuration, such as token issuers. Responses are small and arrive in one piece.
+import Proxy
 import Runtime
 
 /// Can be used from any thread. Its own thread starts with the first request. Redirects are not followed.
@@ -40,7 +41,9 @@ public final class HTTPClient: Sendable {
   private let client: ServiceClient
 
   /// - Parameter trustPath: a PEM file of certificate authorities to use instead of the system's.
-  public init(trustPath: String? = nil) { client = ServiceClient(trustPath: trustPath) }
+  public convenience init(trustPath: String? = nil) { self.init(tls: TLSClientOptions(trustPath: trustPath)) }
+
+  public init(tls: TLSClientOptions) { client = ServiceClient(tls: tls) }
 
   /// The host of a URL that this client can call, in lower case and without brackets. Nil for any other text.
   public static func host(of url: String) -> String? { (try? ServiceEndpoint(url, setting: "the address"))?.host }
@@ -52,7 +55,7 @@ public final class HTTPClient: Sendable {
 
   /// Blocks until the response has arrived. Never call it on a worker.
   public func sendAndWait(_ request: Request) throws(AWSFailure) -> Response {
-    let response: ServiceResponse = try client.sendAndWait(try ServiceRequest(request))
+    let response: ServiceResponse = try client.sendAndWait(try ServiceRequest(request), bodyBytesMax: request.bodyBytesMax)
     return Response(status: response.status, fields: response.allFields, body: response.body)
   }
 

@@ -26,11 +26,10 @@ final class ServiceClient: Sendable {
 
   static let shutDown: AWSFailure = AWSFailure("the node is shutting down")
 
-  private let trustPath: String?
+  private let tls: TLSClientOptions
   private let state: Locked<State> = Locked(State())
 
-  /// - Parameter trustPath: a PEM file of certificate authorities to use instead of the system's.
-  init(trustPath: String?) { self.trustPath = trustPath }
+  init(tls: TLSClientOptions) { self.tls = tls }
 
   func start(_ operation: any ServiceOperation) {
     // Posting under the lock puts the request ahead of a concurrent shutdown, which then fails it.
@@ -50,9 +49,9 @@ final class ServiceClient: Sendable {
 
   func resume(_ operation: any ServiceOperation) { pools?.post { $0.resume(operation) } }
 
-  /// Blocks until a small response has arrived. Never call it on a worker.
-  func sendAndWait(_ request: ServiceRequest) throws(AWSFailure) -> ServiceResponse {
-    let operation = BufferedOperation(request)
+  /// Blocks until the whole response has arrived. Never call it on a worker.
+  func sendAndWait(_ request: ServiceRequest, bodyBytesMax: Int = 1 << 20) throws(AWSFailure) -> ServiceResponse {
+    let operation = BufferedOperation(request, bodyBytesMax: bodyBytesMax)
     start(operation)
     return try operation.wait()
   }
@@ -72,7 +71,7 @@ final class ServiceClient: Sendable {
 
   // SAFETY: the reference that is passed to the thread is released by the thread, or here if there is none.
   private func startThread() throws -> (pools: ServicePools, thread: pthread_t) {
-    let pools = try ServicePools(trustPath: trustPath)
+    let pools = try ServicePools(tls: tls)
     let reference: Unmanaged<ServicePools> = .passRetained(pools)
     var thread = pthread_t()
     let result: Int32 = pthread_create(
@@ -92,21 +91,20 @@ final class ServiceClient: Sendable {
 
 /// SAFETY: (@unchecked Sendable) `response` and `failure` are written before the semaphore is signalled and read after the wait.
 private final class BufferedOperation: ServiceOperation, @unchecked Sendable {
-  private static let bodyBytesMax: Int = 1 << 20
-
   let isBlocked: Bool = false
   private let request: ServiceRequest
+  private let bodyBytesMax: Int
   private let done: DispatchSemaphore = DispatchSemaphore(value: 0)
   private var response: ServiceResponse?
   private var failure: AWSFailure?
 
-  init(_ request: ServiceRequest) { self.request = request }
+  init(_ request: ServiceRequest, bodyBytesMax: Int) { (self.request, self.bodyBytesMax) = (request, bodyBytesMax) }
 
   func makeRequest() -> ServiceRequest { request }
 
   func receive(head: ServiceResponse) { response = head }
 
-  func receive(body: UnsafeRawBufferPointer) throws(AWSFailure) { try response?.append(body, limit: BufferedOperation.bodyBytesMax) }
+  func receive(body: UnsafeRawBufferPointer) throws(AWSFailure) { try response?.append(body, limit: bodyBytesMax) }
 
   func finish(_ failure: AWSFailure?) {
     self.failure = failure

@@ -10,7 +10,7 @@ final class ServicePools: @unchecked Sendable {
 
   private let worker: Worker
   private let registry: UpstreamRegistry
-  private let trustPath: String?
+  private let tlsOptions: TLSClientOptions
   private var tls: TLSClientContext?
   private var upstreams: [UpstreamOptions] = []
   private var revision: UInt64 = 0
@@ -18,12 +18,12 @@ final class ServicePools: @unchecked Sendable {
   /// Exchanges that wait for the first resolution of their host name.
   private var unresolved: [(exchange: ServiceExchange, upstream: Int)] = []
 
-  init(trustPath: String?) throws {
+  init(tls: TLSClientOptions) throws {
     var random: SeededRandom = SeededRandom.fromSystem()
     worker = try Worker(
       WorkerOptions(index: 0, count: 1, seed: random.next(), cells: MetricCells(), metrics: EngineMetrics(MetricRegistry())))
     registry = UpstreamRegistry(worker: worker)
-    self.trustPath = trustPath
+    tlsOptions = tls
   }
 
   func post(_ work: @escaping @Sendable (ServicePools) -> Void) { worker.post { [self] _ in work(self) } }
@@ -102,12 +102,15 @@ final class ServicePools: @unchecked Sendable {
 
   private func tlsContext() throws(AWSFailure) -> TLSClientContext {
     if let tls { return tls }
+    var options: TLSClientOptions = tlsOptions
+    options.alpn = ["http/1.1"]
     do {
-      let context = try TLSClientContext(TLSClientOptions(trustPath: trustPath, alpn: ["http/1.1"]))
+      let context = try TLSClientContext(options)
       tls = context
       return context
     } catch {
-      throw AWSFailure("cannot load the certificate authorities\(trustPath == nil ? "" : " of AWS_CA_BUNDLE"): \(error)")
+      if options.pinnedCertificates != nil { throw AWSFailure("\(error)") }
+      throw AWSFailure("cannot load the certificate authorities\(options.trustPath == nil ? "" : " of AWS_CA_BUNDLE"): \(error)")
     }
   }
 }

@@ -14,6 +14,8 @@ public struct TLSClientOptions: Sendable {
   public var minVersion: TLSVersion
   /// Protocols to offer, in order of preference: `["h2"]` for a pool that speaks HTTP/2.
   public var alpn: [String]
+  /// PEM text. If set, the server must present one of these certificates; authorities, names and dates are not checked.
+  public var pinnedCertificates: String?
 
   public init(
     verify: Bool = true, trustPath: String? = nil, certificate: TLSCertificateFiles? = nil, minVersion: TLSVersion = .tls12,
@@ -38,6 +40,7 @@ public final class TLSClientContext: @unchecked Sendable {
   private let identity: UInt64
   /// Of a context for the peer link.
   private let peers: PeerKeys?
+  private let pinnedCertificates: String?
 
   /// - Throws: ``TLSFault`` with the file and OpenSSL's reason.
   public init(_ options: TLSClientOptions) throws(TLSFault) {
@@ -62,6 +65,8 @@ public final class TLSClientContext: @unchecked Sendable {
     verify = options.verify
     identity = nextIdentity.wrappingAdd(1, ordering: .relaxed).newValue
     peers = nil
+    pinnedCertificates = options.pinnedCertificates
+    if pinnedCertificates != nil { requirePinnedCertificate() }
   }
 
   /// A context for connections of the peer link: offers the first of `peers` that is in force when a session is made, by TLS 1.3 and
@@ -75,9 +80,24 @@ public final class TLSClientContext: @unchecked Sendable {
     verify = true
     identity = nextIdentity.wrappingAdd(1, ordering: .relaxed).newValue
     self.peers = peers
+    pinnedCertificates = nil
   }
 
   deinit { SSL_CTX_free(context) }
+
+  // SAFETY: the callback runs during a handshake, and the pool of a connection retains its context.
+  private func requirePinnedCertificate() {
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nil)
+    SSL_CTX_set_cert_verify_callback(
+      context,
+      { store, owner in
+        let pinned: String = Unmanaged<TLSClientContext>.fromOpaque(owner!).takeUnretainedValue().pinnedCertificates ?? ""
+        let presented: String = X509_STORE_CTX_get0_cert(store).map { TLSCertificate($0).pem } ?? ""
+        if !presented.isEmpty && strstr(pinned, String(presented.dropLast())) != nil { return 1 }
+        X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_UNTRUSTED)
+        return 0
+      }, Unmanaged.passUnretained(self).toOpaque())
+  }
 
   /// A new session that will say hello; the caller attaches its BIO and frees it with `SSL_free`.
   ///
