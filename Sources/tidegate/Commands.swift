@@ -36,7 +36,7 @@ struct Run: ParsableCommand {
       """)
   @OptionGroup var options: ConfigurationOption
 
-  func run() throws { throw ExitCode(Master.run(arguments: ["--config", options.file])) }
+  func run() throws { throw ExitCode(NodeCommands.run(configuration: options.file)) }
 }
 
 struct Serve: ParsableCommand {

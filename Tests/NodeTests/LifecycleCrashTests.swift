@@ -89,9 +89,4 @@ struct LifecycleCrashTests {
     #expect(names.first == CrashReport.fileName(wallNanoseconds: start + 3 * 1_000_000_000, pid: 7))
     #expect(names.last == "notes.txt")
   }
-
-  @Test("log lines are JSON whatever stands in them")
-  func quoting() {
-    #expect(MasterLog.quoted("a\"b\\c\n\u{1}\u{7f}ü") == "\"a\\\"b\\\\c\\n\\u0001\\u007fü\"")
-  }
 }

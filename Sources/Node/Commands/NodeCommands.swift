@@ -4,6 +4,12 @@ import Foundation
 import Runtime
 
 public enum NodeCommands {
+  /// Runs a node's master process until it ends.
+  public static func run(configuration path: String) -> Int32 {
+    SecretsFile(besides: path).markInProcess()
+    return Master.run(arguments: ["--config", path])
+  }
+
   /// Checks a configuration as `run` and a reload do.
   ///
   /// - Returns: 0 when it would be served, 1 when not; every fault is printed.

@@ -33,7 +33,7 @@ public struct AddressOwner: Equatable, Sendable, CustomStringConvertible {
 }
 
 /// Reads the kernel's table of TCP sockets.
-enum ListeningSockets {
+public enum ListeningSockets {
   /// - Parameter table: the text of /proc/net/tcp or /proc/net/tcp6.
   /// - Returns: inodes of sockets in state LISTEN whose address collides with `address`: same port, and the same host or one of both
   ///   unspecified. A wildcard IPv6 socket may take IPv4 too, so it counts against either family.
@@ -52,7 +52,7 @@ enum ListeningSockets {
   }
 
   /// `0100007F:1F90`: words in the machine's own byte order, in hexadecimal, then the port as a number.
-  static func local(_ text: String) -> SocketAddress? {
+  public static func local(_ text: String) -> SocketAddress? {
     let parts = text.split(separator: ":")
     guard parts.count == 2, let port = UInt16(parts[1], radix: 16) else { return nil }
     let digits = Array(parts[0])
@@ -72,11 +72,11 @@ enum ListeningSockets {
 }
 
 /// Files of the proc file system, which have no size until they are read.
-enum ProcFile {
+public enum ProcFile {
   /// Bytes that are read of one file; a table longer than this is cut.
   static let bytesMax = 16 << 20
 
-  static func read(_ path: String) -> [UInt8]? {
+  public static func read(_ path: String) -> [UInt8]? {
     let file = open(path, O_RDONLY | O_CLOEXEC)
     guard file >= 0 else { return nil }
     defer { close(file) }

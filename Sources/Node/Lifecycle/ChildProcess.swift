@@ -2,7 +2,7 @@
 import CEpoll
 import Foundation
 
-enum ChildProcess {
+public enum ChildProcess {
   /// The kernel's link to the running binary. It stays valid after the file is replaced or deleted.
   static let ownBinary: String = "/proc/self/exe"
 
@@ -13,7 +13,7 @@ enum ChildProcess {
   ///   - descriptors: each `source` is open in the child as `target`.
   ///   - blocked: the child's signal mask.
   ///   - hasOwnGroup: keeps a terminal's Ctrl-C from reaching the child.
-  static func spawn(
+  public static func spawn(
     _ path: String, arguments: [String], environment: [String], descriptors: [(source: Int32, target: Int32)], blocked: [Int32] = [],
     hasOwnGroup: Bool = false
   ) -> Result<Int32, ServerProcess.SpawnError> {
@@ -47,12 +47,12 @@ enum ChildProcess {
   }
 
   /// This process's environment as `NAME=value`, with `changes` applied.
-  static func environment(changing changes: [String: String] = [:]) -> [String] {
+  public static func environment(changing changes: [String: String] = [:]) -> [String] {
     ProcessInfo.processInfo.environment.merging(changes) { $1 }.map { "\($0)=\($1)" }
   }
 
   /// The absolute path by which this program was started. Symbolic links are not resolved, so an upgrade may redirect one.
-  static func launchPath() -> String {
+  public static func launchPath() -> String {
     let name: String = CommandLine.arguments.first ?? ""
     let folders: [Substring] = (ProcessInfo.processInfo.environment["PATH"] ?? "").split(separator: ":")
     let candidates: [String] = (name.contains("/") ? [name] : folders.map { "\($0)/\(name)" })

@@ -10,7 +10,6 @@ public enum Master {
   /// - Parameter arguments: what follows `tidegate run`; the serving process gets the same after `tidegate serve`.
   /// - Returns: 0 ok, 1 bad start, 2 forced, 3 failed cleanup.
   public static func run(arguments: [String]) -> Int32 {
-    if arguments.first == "--config", let path = arguments.last { SecretsFile(besides: path).markInProcess() }
     guard let loop = MasterLoop(arguments: arguments) else { return MasterExit.badStart }
     return loop.run()
   }

@@ -110,7 +110,7 @@ public final class MasterLink {
   }
 
   /// Lets the master start the next serving process. This process gets no commands afterwards.
-  func released() { _ = socket.send(ControlRequest.released.encoded) }
+  public func released() { _ = socket.send(ControlRequest.released.encoded) }
 
   /// One line for `systemctl status`.
   public func status(_ text: String) {

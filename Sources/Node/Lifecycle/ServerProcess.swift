@@ -3,7 +3,7 @@
 import CEpoll
 import Glibc
 
-enum ServerProcess {
+public enum ServerProcess {
   /// Environment of the serving process: the descriptors of the control socket and of the crash region, and who its master is.
   static let controlVariable = "TIDEGATE_CONTROL_FD"
   static let crashVariable = "TIDEGATE_CRASH_FD"
@@ -25,11 +25,11 @@ enum ServerProcess {
       blocked: groupSignals)
   }
 
-  struct SpawnError: Error, Equatable {
+  public struct SpawnError: Error, Equatable {
     let errno: Int32
   }
 
-  static func set(_ signals: [Int32]) -> sigset_t {
+  public static func set(_ signals: [Int32]) -> sigset_t {
     var set = sigset_t()
     sigemptyset(&set)
     for signal in signals { sigaddset(&set, signal) }

@@ -13,7 +13,7 @@ public struct ControlFailure: Error, Equatable, Sendable, CustomStringConvertibl
 }
 
 /// Listening sockets by the text under which they were asked for.
-final class SocketKeeper {
+public final class SocketKeeper {
   private struct Held {
     let text: String
     /// With the port that the kernel chose, where 0 was asked for.
@@ -28,9 +28,11 @@ final class SocketKeeper {
   /// Ports that are tried when another one is offered for a taken one.
   static let offersMax: UInt16 = 32
   /// In front of an address, it asks for a UDP socket.
-  static let datagramPrefix: String = "udp:"
+  public static let datagramPrefix: String = "udp:"
 
   private var held: [Held] = []
+
+  public init() {}
 
   deinit {
     for entry in held { for descriptor in entry.descriptors { close(descriptor) } }
@@ -56,7 +58,7 @@ final class SocketKeeper {
   /// At least `count` listening sockets for the address: held ones first, new ones after. All that are held are returned, also when
   /// fewer are asked for: the kernel spreads connections over every socket of a port, so a socket that nobody accepts on would
   /// swallow its share, and closing one would reset what waits there.
-  func listen(_ text: String, count: Int) throws(ControlFailure) -> [Int32] {
+  public func listen(_ text: String, count: Int) throws(ControlFailure) -> [Int32] {
     if let index = held.firstIndex(where: { $0.text == text }) {
       while held[index].descriptors.count < count {
         held[index].descriptors.append(try SocketKeeper.open(held[index].address, text: text, shared: true))

@@ -28,11 +28,11 @@ enum MasterSignal: Equatable, Sendable {
 }
 
 /// Exit codes of `tidegate run`.
-enum MasterExit {
-  static let ok: Int32 = 0
-  static let badStart: Int32 = 1
+public enum MasterExit {
+  public static let ok: Int32 = 0
+  public static let badStart: Int32 = 1
   static let forced: Int32 = 2
-  static let failedCleanup: Int32 = 3
+  public static let failedCleanup: Int32 = 3
 }
 
 struct Supervision: Equatable, Sendable {

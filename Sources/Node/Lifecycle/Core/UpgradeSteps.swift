@@ -3,7 +3,7 @@
 
 /// The state of the latest upgrade, as the admin API reports it.
 public struct UpgradeStatus: Equatable, Sendable {
-  enum Outcome: String, Sendable {
+  public enum Outcome: String, Sendable {
     case none, running, upgraded
     /// The new binary failed its check, and the serving process was not touched.
     case refused
@@ -12,15 +12,19 @@ public struct UpgradeStatus: Equatable, Sendable {
   }
 
   /// Counts the upgrades since the master started.
-  var attempt: Int = 0
-  var outcome: Outcome = .none
-  var detail: String = ""
+  public var attempt: Int = 0
+  public var outcome: Outcome = .none
+  public var detail: String = ""
+
+  public init(attempt: Int = 0, outcome: Outcome = .none, detail: String = "") {
+    (self.attempt, self.outcome, self.detail) = (attempt, outcome, detail)
+  }
 
   var text: String { "\(attempt) \(outcome.rawValue) \(detail)" }
 }
 
 extension UpgradeStatus {
-  init?(text: String) {
+  public init?(text: String) {
     let parts: [Substring] = text.split(separator: " ", maxSplits: 2, omittingEmptySubsequences: false)
     guard parts.count == 3, let attempt = Int(parts[0]), let outcome = Outcome(rawValue: String(parts[1])) else { return nil }
     self.init(attempt: attempt, outcome: outcome, detail: String(parts[2]))
