@@ -90,10 +90,11 @@ let package = Package(
     .target(name: "ACME", dependencies: ["Runtime", "Proxy", "AWSWire", "COpenSSL"], swiftSettings: acrossRooms),
     .target(name: "DNS", dependencies: ["Runtime", "CEpoll", "CLDNS"], swiftSettings: acrossRooms),
     .target(name: "Gossip", dependencies: ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"], swiftSettings: acrossRooms),
+    .target(name: "MasterProcess", dependencies: ["CEpoll", "Runtime"], swiftSettings: acrossRooms),
     .target(
       name: "Node",
       dependencies: [
-        "ACME", "DNS", "Catalog",
+        "MasterProcess", "ACME", "DNS", "Catalog",
         "Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "Auth", "CloudFormation", "Functions", "Gateway", "Gossip", "Telemetry",
         "ControlPlane", "CRocksDB",
         "CDiskHooks", "Yams", "CZip",
@@ -132,6 +133,7 @@ let package = Package(
     .testTarget(name: "ACMETests", dependencies: ["ACME", "Runtime"]),
     .testTarget(name: "DNSTests", dependencies: ["DNS", "Runtime"]),
     .testTarget(name: "ControlPlaneTests", dependencies: ["ControlPlane", "Runtime"]),
+    .testTarget(name: "MasterProcessTests", dependencies: ["MasterProcess"]),
     .testTarget(name: "NodeTests", dependencies: ["Node"]),
     .testTarget(name: "TidyTests"),
   ] + fuzzers,

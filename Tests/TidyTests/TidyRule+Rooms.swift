@@ -24,8 +24,9 @@ enum House {
     "Gateway": ["Runtime", "Proxy", "Cache", "VTL", "JSONSchema", "APIModel", "AWSWire", "CPCRE2", "CZlib", "CBrotli", "Auth"],
     "Telemetry": ["Runtime", "Proxy", "APIModel"],
     "ControlPlane": ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CloudFormation", "Dispatch"],
+    "MasterProcess": ["CEpoll", "Foundation", "Runtime"],
     "Node": [
-      "ACME", "DNS", "Catalog",
+      "MasterProcess", "ACME", "DNS", "Catalog",
       "ControlPlane", "CIDN2",
       "Runtime", "Proxy", "Cache", "VTL", "Gateway", "Gossip", "CEpoll", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4", "Yams", "CYaml",
       "CZip", "Foundation", "Dispatch", "APIModel", "AWSWire", "Auth", "CloudFormation", "Functions", "Telemetry",

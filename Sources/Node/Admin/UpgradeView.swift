@@ -1,4 +1,5 @@
 // `/upgrade` of the admin listener: GET reports the running build and the latest upgrade, POST starts one.
+import MasterProcess
 import Proxy
 import Runtime
 

@@ -5,6 +5,7 @@ import Dispatch
 import Gateway
 import Glibc
 import Gossip
+import MasterProcess
 import Proxy
 import Runtime
 

@@ -6,6 +6,7 @@ import Dispatch
 import Gateway
 import Glibc
 import Gossip
+import MasterProcess
 import Runtime
 import Synchronization
 

@@ -1,5 +1,6 @@
 // The request of `tidegate reload`, whose variables may be newer than those of the running node.
 import Foundation
+import MasterProcess
 import Runtime
 
 enum ReloadRequest {

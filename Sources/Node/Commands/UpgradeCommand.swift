@@ -1,5 +1,6 @@
 // `tidegate upgrade`, and the check that a running node asks of its new binary.
 import Foundation
+import MasterProcess
 import Runtime
 
 public enum UpgradeCommand {

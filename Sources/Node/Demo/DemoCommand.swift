@@ -1,6 +1,7 @@
 // `tidegate demo`: runs three nodes and two backends on loopback from this binary alone, in a temporary folder.
 import CEpoll
 import Foundation
+import MasterProcess
 import Runtime
 
 public final class DemoCommand {

@@ -1,5 +1,6 @@
 // Finds out which user opened a TCP connection from this machine, from the kernel's table of sockets (proc_net(5)).
 import Glibc
+import MasterProcess
 import Runtime
 
 enum ConnectionOwner {

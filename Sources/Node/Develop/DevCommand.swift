@@ -1,5 +1,6 @@
 // `tidegate dev`: runs a node with a generated configuration and a temporary data folder.
 import Foundation
+import MasterProcess
 import Runtime
 
 public enum DevCommand {

@@ -1,6 +1,7 @@
 // `tidegate origin`: one listening socket, one worker on the calling thread, and an orderly end. What it answers is OriginApplication's.
 import CEpoll
 import Glibc
+import MasterProcess
 import Proxy
 import Runtime
 

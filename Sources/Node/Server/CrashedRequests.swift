@@ -1,4 +1,5 @@
 // Owns what a crash report says of requests: their first lines, copied out of the workers' flat memory by the signal handler.
+import MasterProcess
 import Proxy
 
 enum CrashedRequests {

@@ -3,6 +3,7 @@
 import CEpoll
 import Foundation
 import Gateway
+import MasterProcess
 import Proxy
 import Runtime
 import Telemetry

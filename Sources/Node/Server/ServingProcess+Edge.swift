@@ -1,5 +1,6 @@
 // Connects automatic certificates and DNS to the life of the serving process.
 import DNS
+import MasterProcess
 import Proxy
 import Runtime
 

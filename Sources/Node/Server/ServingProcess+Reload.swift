@@ -2,6 +2,7 @@
 // start, at a reload, and when another node has deployed something. Which revision counts is DeploymentService's to say.
 import Foundation
 import Gateway
+import MasterProcess
 import Proxy
 import Runtime
 

@@ -1,6 +1,7 @@
 // The two ways in which the serving process ends: a drain, which stops the node, and a hand-over to the next binary.
 import Foundation
 import Gateway
+import MasterProcess
 import Proxy
 import Runtime
 

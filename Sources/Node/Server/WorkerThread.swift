@@ -2,6 +2,7 @@
 import CEpoll
 import Dispatch
 import Glibc
+import MasterProcess
 import Proxy
 
 /// A worker and the thread that runs it.

@@ -1,7 +1,7 @@
 import Glibc
 import Testing
 
-@testable import Node
+@testable import MasterProcess
 
 @Suite("What the master decides")
 struct LifecycleSupervisionTests {

@@ -1,7 +1,7 @@
 import Glibc
 import Testing
 
-@testable import Node
+@testable import MasterProcess
 
 @Suite("Crash reports")
 struct LifecycleCrashTests {

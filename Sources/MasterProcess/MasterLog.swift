@@ -1,6 +1,7 @@
 // Owns: the master's log: one JSON line a state change, on standard error.
 import CEpoll
 import Glibc
+import Runtime
 
 enum MasterLog {
   enum Level: String {

@@ -3,7 +3,7 @@ import Glibc
 import Runtime
 import Testing
 
-@testable import Node
+@testable import MasterProcess
 
 @Suite("Who holds an address")
 struct LifecycleAddressOwnerTests {

@@ -2,7 +2,7 @@ import CEpoll
 import Glibc
 import Testing
 
-@testable import Node
+@testable import MasterProcess
 
 @Suite("The talk between master and serving process")
 struct LifecycleControlTests {
