@@ -74,9 +74,6 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   /// The number of APIs whose routes were compiled for this application, and not taken from the previous one.
   public var compiledAPICount: Int { routes.compiledCount }
 
-  /// See `KeyTable.apply`.
-  public func updateKeys(_ updates: [KeyUpdate]) -> Bool { keys.apply(updates) }
-
   /// - Parameter number: that of a plan of this application.
   @inline(__always)
   func record(_ number: Int32) -> UnsafePointer<RouteRecord> { records[Int(number)]! }

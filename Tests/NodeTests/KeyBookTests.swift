@@ -15,27 +15,6 @@ import Testing
       version: WriteVersion(HybridStamp(milliseconds: 1), by: MemberID(1)))
   }
 
-  @Test func updatesAlwaysAddUpToTheServedKeys() {
-    var random = SeededRandom(seed: 7)
-    var book = KeyBook()
-    book.configure(keys: [APIKey(name: "0", digest: Self.digest(0), plans: [])], plans: [])
-    var served = Dictionary(uniqueKeysWithValues: book.served.map { ($0.digest, $0) })
-    for _ in 0..<2_000 {
-      let name = "\(random.below(6))"
-      book.put(Self.entry(name, random.below(4) == 0 ? nil : Int(random.below(5))), as: name)
-      if random.below(3) == 0 { continue }
-      for update in book.takeUpdates() {
-        switch update {
-        case .set(let key): served[key.digest] = key
-        case .remove(let digest): served[digest] = nil
-        case .setPlan, .removePlan: Issue.record("no plan has changed")
-        }
-      }
-      #expect(Set(served.values) == Set(book.served))
-      #expect(served[Self.digest(0)]?.name == "0")
-    }
-  }
-
   @Test func aJournalThatIsCutAnywhereKeepsItsWholeRecords() throws {
     let entries = [Self.entry("a", 1), Self.entry("a", nil)]
     let first = KeyJournal.header + KeyJournal.record(entries.prefix(1))

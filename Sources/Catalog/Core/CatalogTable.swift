@@ -28,7 +28,10 @@ public struct CatalogTable<Value: Equatable & Sendable>: Sendable {
   public func claims(_ id: String) -> [Entry] { claimsByID[id] ?? [] }
 
   /// The claim that has precedence for each id, sorted by origin and id.
-  public var entries: [Entry] { claimsByID.values.map { $0[0] }.sorted { ($0.origin, $0.id) < ($1.origin, $1.id) } }
+  public var entries: [Entry] { unordered.sorted { ($0.origin, $0.id) < ($1.origin, $1.id) } }
+
+  /// As `entries`, in no particular order.
+  public var unordered: [Entry] { claimsByID.values.map { $0[0] } }
 
   /// All claims of some origins, hidden ones included, sorted by origin and id. The other origins' claims cost nothing.
   public func claims(from isIncluded: (ResourceOrigin) -> Bool) -> [Entry] {
@@ -61,16 +64,15 @@ public struct CatalogTable<Value: Equatable & Sendable>: Sendable {
   /// - Returns: the ids whose claims have changed.
   @discardableResult
   public mutating func replace(from isReplaced: (ResourceOrigin) -> Bool, with entries: [Entry]) -> Set<String> {
-    var stale: [ResourceOrigin: Set<String>] = idsByOrigin.filter { isReplaced($0.key) }
     var changed: Set<String> = []
-    for entry in entries {
-      stale[entry.origin]?.remove(entry.id)
-      if set(entry.value, id: entry.id, from: entry.origin) { changed.insert(entry.id) }
-    }
-    for (origin, ids) in stale {
-      for id in ids { set(nil, id: id, from: origin) }
-      changed.formUnion(ids)
-    }
+    for (id, origin, value) in changes(replacing: isReplaced, with: entries) where set(value, id: id, from: origin) { changed.insert(id) }
     return changed
+  }
+
+  /// The arguments for the calls of `set` that make `entries` the only claims of some origins.
+  func changes(replacing isReplaced: (ResourceOrigin) -> Bool, with entries: [Entry]) -> [(String, ResourceOrigin, Value?)] {
+    var stale: [ResourceOrigin: Set<String>] = idsByOrigin.filter { isReplaced($0.key) }
+    for entry in entries { stale[entry.origin]?.remove(entry.id) }
+    return entries.map { ($0.id, $0.origin, $0.value) } + stale.flatMap { origin, ids in ids.map { ($0, origin, nil) } }
   }
 }

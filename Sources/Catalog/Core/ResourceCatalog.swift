@@ -1,5 +1,8 @@
 // Everything that a node serves, by kind. Sources write it; the compiler, the admin API and AWS's Get and List calls read it.
 
 public struct ResourceCatalog: Sendable {
+  /// API keys and usage plans.
+  public var access: KeyCatalog = KeyCatalog()
+
   public init() {}
 }

@@ -28,16 +28,20 @@ public enum ResourceOrigin: Hashable, Comparable, Sendable {
     }
   }
 
+  /// For messages, after "is defined by".
+  public var source: String {
+    switch self {
+    case .file: "a configuration file"
+    case .stack(let name): "the stack \(name) of a configuration file"
+    case .awsAPI: "a deployer through the AWS API"
+    case .adminAPI: "an operator through the admin API"
+    }
+  }
+
   /// Why a resource of this origin cannot be changed through another interface.
   /// - Parameter subject: such as `The API key acme`.
   public func readOnlyMessage(_ subject: String) -> String {
-    let (source, remedy): (String, String) =
-      switch self {
-      case .file: ("a configuration file", "Edit the file and reload.")
-      case .stack(let name): ("the stack \(name) of a configuration file", "Edit the template and reload.")
-      case .awsAPI: ("a deployer through the AWS API", "Change it there.")
-      case .adminAPI: ("an operator through the admin API", "Change it there.")
-      }
+    let remedy: String = isConfigured ? "Edit the \(self == .file ? "file" : "template") and reload." : "Change it there."
     return "\(subject) is defined by \(source) and is read-only here. \(remedy)"
   }
 }

@@ -9,6 +9,7 @@ final class ControlPlaneNode: Sendable {
   let dispatcher: ControlDispatcher
   let logs: LogCollector = LogCollector()
   let managed: ManagedAPIs
+  let keys: AWSKeySource
   let gatewayHost: NodeGatewayHost
   let testInvoker: TestInvoker = TestInvoker()
   let disk: ControlPlaneDisk
@@ -32,6 +33,7 @@ final class ControlPlaneNode: Sendable {
     logs.attach(store, node: configuration.node, log: log)
     dispatcher = ControlDispatcher(store: store)
     managed = ManagedAPIs(store: store, log: log)
+    keys = AWSKeySource(store: store, catalog: server.catalog, log: log)
     gatewayHost = NodeGatewayHost(server: server, managed: managed, invoker: testInvoker)
   }
 
@@ -39,6 +41,7 @@ final class ControlPlaneNode: Sendable {
   func start(_ process: ServingProcess) {
     link.server.withLock { [server = process.state] in $0 = server }
     managed.follow(process.state)
+    keys.follow(process.state)
     registerServices(process)
     store.startSynchronizing()
   }

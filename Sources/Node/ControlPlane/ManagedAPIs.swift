@@ -1,4 +1,4 @@
-// What this node serves of API Gateway's records: stages, keys, usage plans and domains. Records are translated when they change, so that
+// What this node serves of API Gateway's records: stages and domains. Records are translated when they change, so that
 // the main thread compiles only what is new.
 import ControlPlane
 import Gateway
@@ -16,11 +16,9 @@ struct ManagedStage: Sendable {
 }
 
 struct ManagedAccount: Sendable {
-  var keys: [APIKey] = []
-  var plans: [UsagePlan] = []
   var domains: [ServedDomain] = []
-  /// By the plan's name.
-  var planAuthors: [String: Deployer] = [:]
+  /// For warnings about APIs that no plan covers. Serving takes plans from the catalog.
+  var plans: [UsagePlan] = []
   /// The records that cannot be served, and why.
   var problems: [String] = []
   /// Grows with each change.
@@ -46,9 +44,6 @@ final class ManagedAPIs: Sendable {
     var served: [String: APISource] = [:]
     /// The keys of stages whose API or deployment has not arrived.
     var incomplete: Set<String> = []
-    var keys: [String: APIKey] = [:]
-    var plans: [String: UsagePlan] = [:]
-    var planAuthors: [String: Deployer] = [:]
     var domains: [String: ServedDomain] = [:]
     /// Why a record is not served, by its key.
     var problems: [String: String] = [:]
@@ -57,10 +52,6 @@ final class ManagedAPIs: Sendable {
     var waiting: [@Sendable () -> Void] = []
   }
 
-  private static let accountPrefixes: [String] = [RecordKey.keys, RecordKey.plans, RecordKey.domains]
-  /// Plans get this prefix, as those of a stack get the stack's name.
-  private static let planPrefix: String = "aws"
-
   private let store: RecordStore
   private let log: NodeLog
   private let state: Locked<State> = Locked(State())
@@ -68,18 +59,15 @@ final class ManagedAPIs: Sendable {
   init(store: RecordStore, log: NodeLog) {
     self.store = store
     self.log = log
-    _ = load(([RecordKey.stages] + ManagedAPIs.accountPrefixes).flatMap(store.keys))
+    _ = load([RecordKey.stages, RecordKey.domains].flatMap(store.keys))
   }
-
-  static func planName(_ id: String) -> String { "\(planPrefix).\(id)" }
 
   /// Has the main thread serve every change, and makes acknowledgements wait for that.
   func follow(_ server: ServerState) {
-    store.observe(prefixes: [RecordKey.stages, RecordKey.apis, RecordKey.documents] + ManagedAPIs.accountPrefixes) { [self] keys, done in
+    store.observe(prefixes: [RecordKey.stages, RecordKey.apis, RecordKey.documents, RecordKey.domains]) { [self] keys, done in
       guard load(keys) else { return done() }
       state.withLock { $0.progress.stored += 1 }
-      // While the node starts or drains, the main thread is busy with that.
-      if server.published.withLock({ $0.isReady && !$0.isDraining }) { state.withLock { $0.waiting.append(done) } } else { done() }
+      if server.isServing { state.withLock { $0.waiting.append(done) } } else { done() }
       server.wish(.deployments)
     }
   }
@@ -154,16 +142,10 @@ final class ManagedAPIs: Sendable {
         stages.formUnion(store.keys(prefix: RecordKey.stage(String(key.dropFirst(RecordKey.apis.count)), "")))
       }
       for key in stages { loadStage(key, into: &state) }
-      let others: [String] = keys.filter { key in ManagedAPIs.accountPrefixes.contains(where: key.hasPrefix) }
-      guard !others.isEmpty else { return !stages.isEmpty }
-      for key in others { loadAccountRecord(key, into: &state) }
-      let plans: Set<String> = Set(state.plans.values.map(\.name))
-      state.account = ManagedAccount(
-        keys: state.keys.values.map {
-          APIKey(name: $0.name, digest: $0.digest, isEnabled: $0.isEnabled, plans: $0.plans.filter(plans.contains))
-        },
-        plans: state.plans.values.sorted { $0.name < $1.name }, domains: state.domains.values.sorted { $0.name < $1.name },
-        planAuthors: state.planAuthors, version: state.account.version + 1)
+      let domains: [String] = keys.filter { $0.hasPrefix(RecordKey.domains) }
+      guard !domains.isEmpty else { return !stages.isEmpty }
+      for key in domains { loadDomain(key, into: &state) }
+      state.account = ManagedAccount(domains: state.domains.values.sorted { $0.name < $1.name }, version: state.account.version + 1)
       return true
     }
   }
@@ -201,30 +183,10 @@ final class ManagedAPIs: Sendable {
   }
 
   /// A record that cannot be read counts as deleted, which grants no access.
-  private func loadAccountRecord(_ key: String, into state: inout State) {
+  private func loadDomain(_ key: String, into state: inout State) {
     let record: JSONValue? = try? store.read(key)
     state.problems[key] = record == nil && store.header(key) != nil ? "the record \(key) cannot be read, and counts as deleted" : nil
-    if key.hasPrefix(RecordKey.keys) {
-      state.keys[key] = record.map(ServedKey.init).map {
-        APIKey(name: $0.id, digest: SHA256Hasher().digest($0.value), isEnabled: $0.isEnabled, plans: $0.planIDs.map(ManagedAPIs.planName))
-      }
-    } else if key.hasPrefix(RecordKey.plans) {
-      state.planAuthors[ManagedAPIs.planName(String(key.dropFirst(RecordKey.plans.count)))] = record.flatMap { Deployer(authorOf: $0) }
-      do throws(CompileFault) { state.plans[key] = try record.map(ServedPlan.init).flatMap(ManagedAPIs.compile) } catch {
-        state.plans[key] = nil
-        state.problems[key] = "the record \(key) is not served, so its keys are rejected: \(error.description)"
-        log.error("cannot apply a usage plan; its keys are rejected", ["plan": .string(key), "reason": .string(error.description)])
-      }
-    } else {
-      state.domains[key] = record.map(ServedDomain.init)
-    }
-  }
-
-  /// Nil for a plan without stages.
-  static func compile(_ plan: ServedPlan) throws(CompileFault) -> UsagePlan? {
-    guard !plan.settings.isNull else { return nil }
-    let settings: String = OrderedJSON(literal: ["usage_plans": .object([JSONMember(plan.id, plan.settings)])]).written()
-    return try StackResources(StackPart(stack: planPrefix, functions: [], settings: settings)).plans.first
+    state.domains[key] = record.map(ServedDomain.init)
   }
 }
 

@@ -1,4 +1,5 @@
 // Applies the deployers' current grants to what they have stored, and collects what an operator has to know about it.
+import Catalog
 import ControlPlane
 import Gateway
 import Proxy
@@ -60,20 +61,23 @@ struct ManagedReview: Sendable {
 
   mutating func note(problem: String) { problems.append(problem) }
 
-  /// The keys, plans and domains without what their authors may no longer use.
-  /// - Parameter keys: those of the configuration, which a deployer's key of the same value must not disable.
-  mutating func admit(_ account: ManagedAccount, beside keys: [APIKey]) -> ManagedAccount {
-    var result: ManagedAccount = account
-    let (reserved, digests): (OperatorResources, Set<SHA256Digest>) = (reserved, Set(keys.map(\.digest)))
-    problems += account.problems
-    result.keys.removeAll { !$0.isEnabled && digests.contains($0.digest) }
-    for (index, plan) in account.plans.enumerated() {
-      result.plans[index].apis = plan.apis.filter { stage in
-        admits("the usage plan \(plan.name) for \(stage)", by: account.planAuthors[plan.name]) {
-          reserved.missingGrant(forAPI: String(stage.prefix { $0 != "/" }), of: $0)
-        }
+  /// The plan without the APIs that its author may no longer use.
+  mutating func admit(_ stored: CatalogPlan, by author: Deployer?) -> CatalogPlan {
+    var result: CatalogPlan = stored
+    let reserved: OperatorResources = reserved
+    result.plan.apis = stored.plan.apis.filter { stage in
+      admits("the usage plan \(stored.plan.name) for \(stage)", by: author) {
+        reserved.missingGrant(forAPI: String(stage.prefix { $0 != "/" }), of: $0)
       }
     }
+    return result
+  }
+
+  /// The domains without what their authors may no longer use.
+  mutating func admit(_ account: ManagedAccount) -> ManagedAccount {
+    var result: ManagedAccount = account
+    let reserved: OperatorResources = reserved
+    problems += account.problems
     result.domains = []
     for var domain in account.domains {
       let name: String = domain.name

@@ -46,7 +46,7 @@ extension ControlPlaneNode {
       NodeProblem(kind: .writeFailed, message: "changes through the management APIs cannot be stored or served on this node: \($0)")
     }
     let stalled: [String] = managed.progress.failure.map { ["changes through the management APIs are not applied: \($0)"] } ?? []
-    let unserved: [String] = stalled + gatewayHost.refusedStages + (gatewayHost.deployers.review?.problems ?? [])
+    let unserved: [String] = stalled + gatewayHost.refusedStages + (keys.review?.problems ?? [])
     failures += ControlPlaneNode.shortened(unserved).map { NodeProblem(kind: .notServed, message: $0) }
     guard count > 0 else { return failures }
     let message: String = "\(count) change\(count == 1 ? "" : "s") made during a partition lost against later ones; see GET /conflicts"

@@ -48,7 +48,8 @@ final class NodeDeployerHost: DeployerHost {
 
   var warnings: [String] {
     let uploaded: UploadedRoles? = roles.withLock { $0 }
-    return ControlPlaneNode.shortened(review?.warnings ?? []) + ControlPlaneNode.shortened(uploaded?.warnings ?? [])
+    return ControlPlaneNode.shortened(server.controlPlane.keys.review?.warnings ?? [])
+      + ControlPlaneNode.shortened(uploaded?.warnings ?? [])
   }
 
   func stageGuard(for deployer: Deployer) throws -> StageGuard { try current().stageGuard.acting(as: deployer) }
@@ -65,8 +66,8 @@ final class NodeDeployerHost: DeployerHost {
 
   func isOperatorKey(value: String) -> Bool {
     let digest: SHA256Digest = SHA256Hasher().digest(value)
-    // The book's file keys include the stored ones, for which the caller has found no record with this value.
-    return server.keys.withBook { $0.filedName(of: digest) != nil || !$0.managedNames(of: digest).isEmpty }
+    // Keys of the AWS API count too: the caller has found no record with this value.
+    return server.catalog.read { !$0.access.claims(to: digest).isEmpty }
   }
 
   func missingGrants(for stage: ServedStage, of deployer: Deployer) -> [GrantUse] {

@@ -1,5 +1,6 @@
 // Gives the API Gateway service what it needs of this node: its parsers, the APIs of its configuration, quotas and backends.
 import Auth
+import Catalog
 import ControlPlane
 import Dispatch
 import Foundation
@@ -129,7 +130,7 @@ final class NodeGatewayHost: GatewayHost {
   }
 
   func faults(in plan: ServedPlan) -> [String] {
-    do throws(CompileFault) { _ = try ManagedAPIs.compile(plan) } catch { return error.faults }
+    do throws(CompileFault) { _ = try AWSKeySource.compile(plan) } catch { return error.faults }
     return []
   }
 
@@ -150,11 +151,11 @@ final class NodeGatewayHost: GatewayHost {
   }
 
   func usage(key: String, plan: String) -> QuotaUsage? {
-    server.usage(ofKey: key)?.first { $0.quota.plan == ManagedAPIs.planName(plan) }.map { QuotaUsage(used: $0.used, remaining: $0.left) }
+    server.usage(ofKey: key)?.first { $0.quota.plan == CatalogPlan.name(awsID: plan) }.map { QuotaUsage(used: $0.used, remaining: $0.left) }
   }
 
   func extendQuota(key: String, plan: String, by units: UInt64) throws {
-    guard let usage = server.addUsage(units, key: key, plan: ManagedAPIs.planName(plan)) else {
+    guard let usage = server.addUsage(units, key: key, plan: CatalogPlan.name(awsID: plan)) else {
       throw ControlError.badRequest("The Usage Plan has no quota")
     }
     let isDurable = Locked<Bool>(false)

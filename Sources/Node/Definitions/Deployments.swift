@@ -1,6 +1,7 @@
 // Joins the compiled revisions of APIs, and the domains that lead to them, into what a node serves.
 import AWSWire
 import Auth
+import Catalog
 import ControlPlane
 import Gateway
 import Runtime
@@ -15,7 +16,9 @@ struct Deployments {
   private(set) var warnings: [String] = []
   /// Including those of plain routes, once they are compiled.
   var localFunctions: [any FunctionInvoker] = []
-  /// The keys, usage plans and domains of the configuration and of all deployed stacks.
+  /// The keys and usage plans of the configuration and of all deployed stacks.
+  private(set) var declarations: [Declarations]
+  /// Their domains, roles and secrets.
   private(set) var resources: StackResources
   /// By API.
   private(set) var apiHosts: [[String]] = []
@@ -48,6 +51,7 @@ struct Deployments {
     let configuration = node.configuration
     (isTolerant, resources, warnings) = (node.isTolerant, StackResources(configuration), node.stacks.warnings)
     (places, catalog) = (configuration.places, configuration.authorizers)
+    declarations = [Declarations(origin: .file, keys: configuration.apiKeys, plans: configuration.usagePlans)]
     managedReview = ManagedReview(configuration)
     services = functions.services(for: configuration.executeAPI)
     let pools = Set(configuration.upstreams.map(\.name))
@@ -84,15 +88,17 @@ struct Deployments {
       }
       if source.managed == nil { configuredCount = apis.count }
       if let region = source.managed?.region { clientRegions[source.apiID, default: []].insert(region) }
-      review.check(api.api, file: source.file(0), isDocument: !api.resources.isOfStack && source.managed == nil)
+      review.check(api.api, file: source.file(0), isDocument: api.resources.stack == nil && source.managed == nil)
       managedReview.reserved.functions.formUnion(api.reservedNames)
       if let stageGuard { managedReview.note(stage: source.id, uses: api.uses, by: stageGuard.deployer) }
       localFunctions += api.localFunctions
       resources.merge(api.resources)
+      if let stack = api.resources.stack {
+        declarations.append(Declarations(origin: .stack(stack), keys: api.resources.keys, plans: api.resources.plans))
+      }
     }
     managedReview.reserve(node, apis: apis.prefix(configuredCount), resources: resources)
-    let managed: ManagedAccount = managedReview.admit(node.managed, beside: resources.keys)
-    resources.merge(StackResources(managed))
+    let managed: ManagedAccount = managedReview.admit(node.managed)
     // No host but the listener's own is served in development.
     for (index, domain) in resources.domains.enumerated() where !isTolerant {
       add(domain, at: "domains[\(index)]")
@@ -113,7 +119,7 @@ struct Deployments {
     compiled.merge(served) { known, _ in known }
     if !faults.isEmpty { throw CompileFault(faults: faults) }
     (compiled, apiHosts) = (served, hosts(in: configuration))
-    warnings += PlanCoverage.warnings(configuration.including(resources), apis)
+    warnings += PlanCoverage.warnings(configuration, plans: declarations.plans.map(\.value.plan) + managed.plans, apis)
     var seen: Set<Backend.Server> = []
     for plan in apis.flatMap({ $0.stages.flatMap { [$0.plan] + ($0.canary.map { [$0] } ?? []) } }) {
       for case .server(let server) in plan.backends where seen.insert(server).inserted { servers.append(server) }

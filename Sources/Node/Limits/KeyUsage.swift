@@ -1,4 +1,5 @@
 // Owns what API keys have used of their quotas, as operators ask for it (API Gateway API reference, "GetUsage").
+import Catalog
 import Gateway
 import Runtime
 
@@ -11,12 +12,13 @@ public struct KeyQuota: Sendable, Equatable {
   /// What it is counted under.
   let counted: UInt64
 
-  static func all(of keys: [APIKey], by plans: [String: UsagePlan]) -> [KeyQuota] {
-    keys.flatMap { key in
-      key.plans.compactMap { name in
-        guard let quota = plans[name]?.quota, let period = quota.quotaPeriod else { return nil }
-        return KeyQuota(apiKey: key.name, plan: name, limit: quota.units, period: period, counted: quota.key(for: key.name))
-      }
+  static func all(of entry: KeyCatalog.Key, in catalog: KeyCatalog) -> [KeyQuota] {
+    // A key that has joined another one is counted under that key's name.
+    guard entry.origin == .adminAPI || catalog.alias(of: entry) == nil else { return [] }
+    let key: APIKey = entry.value.key
+    return key.plans.compactMap { name in
+      guard let quota = catalog.plans[name]?.value.plan.quota, let period = quota.quotaPeriod else { return nil }
+      return KeyQuota(apiKey: key.name, plan: name, limit: quota.units, period: period, counted: quota.key(for: key.name))
     }
   }
 }

@@ -1,4 +1,5 @@
 // Operators' changes to API keys: checked, written to the register, and stored. Everything here runs on the keys' queue.
+import Catalog
 import Gateway
 import Gossip
 import Proxy
@@ -11,12 +12,11 @@ extension ManagedKeys {
   /// - Returns: the key, and the entry that the other nodes need.
   func apply(_ change: KeyChange) throws(KeyRefusal) -> (key: ShownKey, entry: RegisterEntry) {
     let name = change.name
-    let (entry, current, isFiled) = withBook { ($0.entries[name], $0.managed[name], $0.isFiled(name)) }
+    let entry: RegisterEntry? = withBook { $0.entries[name] }
+    let (current, owner): (APIKey?, ResourceOrigin?) = catalog.read { ($0.access.adminKey(name), $0.access.otherOwner(of: name)) }
     let isDeleted = if case .delete = change { true } else { false }
-    // A key that the file's key hides would be valid again when that one goes, so it can be deleted.
-    if isFiled && !(isDeleted && current != nil) {
-      throw KeyRefusal(409, "The key \(Shown.text(name)) is defined in the configuration file or by a deployer; change it there.")
-    }
+    // A hidden key would be valid again when the other key goes, so it can be deleted.
+    if let owner, !(isDeleted && current != nil) { throw KeyRefusal(409, owner.readOnlyMessage("The key \(Shown.text(name))")) }
     var value: String?
     var next = current
     var chosen: [String] = []
@@ -38,7 +38,7 @@ extension ManagedKeys {
     }
     guard let next else { throw KeyRefusal(404, "There is no key \(Shown.text(name)).") }
     // Only new plans are checked: those that a key has already may have left the file.
-    if let refusal = withBook({ $0.refusal(ofPlans: chosen) }) { throw refusal }
+    if let refusal = catalog.read({ $0.access.refusal(ofPlans: chosen) }) { throw refusal }
     // The register forgets deletions after a while; none stands in the way of a new key.
     let over = loop != nil && entry?.isDeleted ?? false ? nil : entry
     let written: RegisterEntry
@@ -49,8 +49,7 @@ extension ManagedKeys {
       if case .conflict = error { throw KeyRefusal(409, "The key was changed concurrently; check it and try again.") }
       throw KeyRefusal(503, "The cluster cannot store more keys: \(error).")
     }
-    take(written, if: written.overrides)
-    changed()
+    take([written]) { $0.overrides($1) }
     flush()
     log.info("API key changed", ["key": .string(name), "change": .string(ManagedKeys.word(change))])
     return (ShownKey(name: name, isEnabled: next.isEnabled, plans: next.plans, isInFile: false, value: value), written)
@@ -60,18 +59,15 @@ extension ManagedKeys {
   func importKeys(csv: [UInt8]) throws(KeyRefusal) -> (summary: KeyImportSummary, entries: [RegisterEntry]) {
     let hasher = SHA256Hasher()
     let (rows, warnings): ([KeyCSV.Row], [String]) = try KeyCSV.read(csv, storesDescriptions: false)
-    let plan = try KeyImport(rows, into: book) { hasher.digest($0) }
+    let plan = try KeyImport(rows, into: catalog.read { $0.access }) { hasher.digest($0) }
     try checkRoom(keys: plan.summary.created, names: plan.keys.count { key in withBook { $0.entries[key.name] == nil } })
     let writes: [(name: String, value: [UInt8]?)] = plan.keys.map { ($0.name, registerValue($0)) } + plan.removals.map { ($0, nil) }
     var entries: [RegisterEntry] = []
-    defer {
-      changed()
-      flush()
-    }
+    defer { flush() }
     for start in stride(from: 0, to: writes.count, by: ManagedKeys.batchMax) {
       let batch = writes[start...].prefix(ManagedKeys.batchMax).map { (name: ManagedKey.registerName($0.name), value: $0.value) }
       let (written, refusal) = RegisterWrite.overwrite(batch, by: loop, after: withBook(\.lastStamp))
-      for entry in written { take(entry, if: entry.overrides) }
+      take(written) { $0.overrides($1) }
       entries += written
       if let refusal { throw KeyRefusal(503, "The cluster took only \(entries.count) of the keys (\(refusal)). Import the file again.") }
     }
@@ -85,7 +81,7 @@ extension ManagedKeys {
   ///   - keys: how many more keys there will be.
   ///   - names: how many more names the register will hold.
   private func checkRoom(keys: Int, names: Int) throws(KeyRefusal) {
-    let count = withBook(\.managed.count)
+    let count = catalog.read { $0.access.keys.count(from: .adminAPI) }
     guard keys == 0 || count + keys <= KeyBook.keysMax else {
       throw KeyRefusal(409, "There can be at most \(KeyBook.keysMax) API keys. There are \(count), and this request adds \(keys).")
     }

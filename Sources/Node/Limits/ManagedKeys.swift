@@ -1,12 +1,12 @@
-// The API keys that operators create through the admin listener: shared by all nodes through the register, stored on disk, and joined with
-// the keys of the configuration file.
+// The API keys that operators create through the admin listener: shared by all nodes through the register, stored on disk, and put
+// into the catalog.
+import Catalog
 import Dispatch
 import Gateway
 import Gossip
 import Runtime
 
-/// SAFETY: (@unchecked Sendable) `store`, `isRetryDue` and `isCompactionDue` are used on `queue` only, `changed` is set before the first
-/// change, and the rest is behind the lock.
+/// SAFETY: (@unchecked Sendable) `store`, `isRetryDue` and `isCompactionDue` are used on `queue` only, and the rest is behind the lock.
 final class ManagedKeys: @unchecked Sendable {
   private struct State {
     var book: KeyBook = KeyBook()
@@ -26,6 +26,7 @@ final class ManagedKeys: @unchecked Sendable {
 
   let node: String
   let log: NodeLog
+  let catalog: SharedCatalog
   /// Whether the stored keys were lost at this start.
   let wasDamaged: Bool
   /// Runs changes one after the other. They wait for the register and the disk, which the admin listener must not.
@@ -34,24 +35,16 @@ final class ManagedKeys: @unchecked Sendable {
   private var store: KeyStore
   private var isRetryDue: Bool = false
   private var isCompactionDue: Bool = false
-  /// Asks the main thread to serve the current keys.
-  var changed: @Sendable () -> Void = {}
 
   /// - Parameter data: the node's data folder.
-  init(data: String, node: String, log: NodeLog) throws(StartCheck.Fault) {
+  init(data: String, node: String, catalog: SharedCatalog, log: NodeLog) throws(StartCheck.Fault) {
     var store = KeyStore(data: data)
     let entries: [RegisterEntry]
     do throws(DataFile.Fault) { entries = try store.load(log: log) } catch { throw StartCheck.Fault(description: error.refusal) }
     (self.store, self.node, self.log, wasDamaged) = (store, node, log, store.wasDamaged)
+    self.catalog = catalog
     let now = SystemTime().wall()
-    state.withLock { state in
-      for entry in entries {
-        guard let name = ManagedKey.name(entry.name), state.book.entries[name].map({ entry.replaces($0, now: now) }) ?? true else {
-          continue
-        }
-        state.book.put(entry, as: name)
-      }
-    }
+    take(entries, areStored: true) { $0.replaces($1, now: now) }
     queue.sync { compactLater() }
   }
 
@@ -60,14 +53,9 @@ final class ManagedKeys: @unchecked Sendable {
     queue.sync {
       flush()
       store.compact(adopt: adopt, all: allEntries)
-      // The closure holds on to the server, which holds on to this.
-      changed = {}
       state.withLock { ($0.loop, $0.isClosed) = (nil, true) }
     }
   }
-
-  /// A copy for work that takes long, so that the gossip thread does not wait for the lock.
-  var book: KeyBook { state.withLock { $0.book } }
 
   /// Reads the book without copying it. `body` must be quick.
   func withBook<Value: Sendable>(_ body: (KeyBook) -> Value) -> Value { state.withLock { body($0.book) } }
@@ -91,9 +79,7 @@ final class ManagedKeys: @unchecked Sendable {
   func hear(_ entry: RegisterEntry) {
     guard entry.name.starts(with: ManagedKey.prefix) else { return }
     let now = SystemTime().wall()
-    guard take(entry, if: { entry.replaces($0, now: now) }) else { return }
-    // Serving does not wait for the disk.
-    changed()
+    guard take([entry], if: { $0.replaces($1, now: now) }) else { return }
     let wasQueued = state.withLock { state in
       defer { state.isFlushQueued = true }
       return state.isFlushQueued
@@ -105,32 +91,27 @@ final class ManagedKeys: @unchecked Sendable {
     }
   }
 
-  /// - Parameter replaces: whether the entry replaces the known one of its name.
-  /// - Returns: whether it was taken.
+  /// Puts entries into the book and the catalog. Serving does not wait for the disk.
+  /// - Parameter replaces: whether an entry replaces the known one of its name.
+  /// - Returns: whether any was taken.
   @discardableResult
-  func take(_ entry: RegisterEntry, if replaces: (RegisterEntry) -> Bool) -> Bool {
-    guard let name = ManagedKey.name(entry.name) else { return false }
-    return state.withLock { state in
-      if let known = state.book.entries[name], !replaces(known) { return false }
-      if state.book.managed[name] != nil { state.mayRevoke = true }
-      state.book.put(entry, as: name)
-      state.unstored[name] = entry
-      return true
+  func take(_ entries: [RegisterEntry], areStored: Bool = false, if replaces: (RegisterEntry, RegisterEntry) -> Bool) -> Bool {
+    state.withLock { state in
+      catalog.update { catalog in
+        var isTaken: Bool = false
+        for entry in entries {
+          guard let name = ManagedKey.name(entry.name), state.book.entries[name].map({ replaces(entry, $0) }) ?? true else { continue }
+          if !areStored {
+            state.mayRevoke = state.mayRevoke || catalog.access.adminKey(name) != nil
+            state.unstored[name] = entry
+          }
+          state.book.put(entry, as: name, into: &catalog.access)
+          isTaken = true
+        }
+        return isTaken
+      }
     }
   }
-
-  // MARK: serving
-
-  /// Takes over a configuration's keys and plans.
-  /// - Returns: all keys to serve. `takeUpdates` continues from them.
-  func join(_ configuration: Configuration) -> [APIKey] {
-    state.withLock { state in
-      state.book.configure(keys: configuration.apiKeys, plans: configuration.usagePlans)
-      return state.book
-    }.served
-  }
-
-  func takeUpdates() -> [KeyUpdate] { state.withLock { $0.book.takeUpdates() } }
 
   // MARK: the disk
 
@@ -164,14 +145,7 @@ final class ManagedKeys: @unchecked Sendable {
   /// Call it on `queue`. A read error shows in the next `flush`.
   func catchUp() { adopt((try? store.readForeignChanges()) ?? []) }
 
-  private func adopt(_ entries: [RegisterEntry]) {
-    if entries.isEmpty { return }
-    for entry in entries {
-      guard let name = ManagedKey.name(entry.name) else { continue }
-      state.withLock { if $0.book.entries[name].map(entry.overrides) ?? true { $0.book.put(entry, as: name) } }
-    }
-    changed()
-  }
+  private func adopt(_ entries: [RegisterEntry]) { take(entries, areStored: true) { $0.overrides($1) } }
 
   private func compactLater() {
     guard store.hasJournal, !isCompactionDue else { return }

@@ -28,11 +28,10 @@ final class NodeLimiters: RateLimiters, @unchecked Sendable {
 
   func join(_ loop: GossipLoop) { self.loop = .passRetained(loop) }
 
-  /// Keeps what is used of quotas over restarts, from the first configuration on that has some. Before clients are listened to, or at a
-  /// reload.
-  func keepQuotas(of configuration: Configuration, log: NodeLog) {
-    guard store.withLock({ $0 == nil }), configuration.usagePlans.contains(where: { $0.quota != nil }) else { return }
-    let opened = QuotaStore(data: configuration.node.data, quotas, log: log)
+  /// From now on, stores the quota counts in the data folder.
+  func keepQuotas(in data: String, log: NodeLog) {
+    guard store.withLock({ $0 == nil }) else { return }
+    let opened = QuotaStore(data: data, quotas, log: log)
     store.withLock { $0 = opened }
   }
 

@@ -13,7 +13,7 @@ enum PlanCoverage {
   }
 
   /// - Parameter apis: those that are deployed.
-  static func warnings(_ configuration: Configuration, _ apis: [DeployedAPI]) -> [String] {
+  static func warnings(_ configuration: Configuration, plans: [UsagePlan], _ apis: [DeployedAPI]) -> [String] {
     var served = configuration.apis.filter { $0.document == nil }.map { api in
       Served(names: [api.name], stage: nil, routes: api.routes.map { ($0.key, $0.needsKey ?? api.needsKey) })
     }
@@ -24,7 +24,6 @@ enum PlanCoverage {
           names: [identity.apiName, identity.apiID], stage: identity.stage,
           routes: stage.plan.operations.map { ($0.name, $0.admission.needsKey) }))
     }
-    let plans = configuration.usagePlans
     return plans.flatMap { unknown(in: $0, served, configuration.places) } + uncovered(served, plans)
   }
 

@@ -64,6 +64,8 @@ final class ServingProcess {
   private var exemplars: ExemplarBook!
   private var answers: NodeAnswers!
   var keys: ManagedKeys!
+  /// The table of the snapshot that is served.
+  var keyTable: KeyTable!
   /// What the workers serve by.
   private var served: Snapshot?
   private var application: GatewayApplication?
@@ -122,7 +124,7 @@ final class ServingProcess {
         report("cannot join the cluster: \(refusal)")
         return false
       }
-      limiters.keepQuotas(of: configuration, log: log)
+      keepQuotas()
       deployAtStart(loaded, joining: joining)
       export.begin()
       publishKeys()
@@ -224,8 +226,8 @@ final class ServingProcess {
     deployments.wake = { state.wish(.deployments) }
     purges = PurgeService(cache, node: configuration.node.name, log: log)
     purges.start()
-    keys = try ManagedKeys(data: configuration.node.data, node: configuration.node.name, log: log)
-    keys.changed = { state.wish(.keys) }
+    keys = try ManagedKeys(data: configuration.node.data, node: configuration.node.name, catalog: state.catalog, log: log)
+    state.catalog.observe({ $0.access.version }, notify: { state.wish(.keys) })
     state.setCache(cache, purges, deployments, limiters, traffic, keys)
     state.setExport(export)
     state.identities = compiler.functions.identities
@@ -246,7 +248,7 @@ final class ServingProcess {
     let (upstreams, workers, options) = (upstreams!, workers, compiled.upstreams)
     // The other nodes stand in front of what is configured.
     let (peers, offset) = (peers, peers == nil ? 0 : 1)
-    let keys = keys.join(compiled.configuration)
+    let keys: KeyTable = publishCatalog(compiled)
     state.controlPlane.logs.use(compiled.configuration)
     compiler.functions.activate(compiled)
     compiler.clientRequirements.replace(compiled.clientRequirements)
@@ -287,9 +289,6 @@ final class ServingProcess {
     current = compiled
     state.published(compiled, application, revision: revision, upstreams: upstreams)
   }
-
-  /// Has the workers serve by the API keys that there are now.
-  func publishKeys() { state.serveKeys { publish(current) } }
 
   /// Ties all that is shared to the cluster's loop, which takes in what is written before it runs.
   private func prepareCluster(_ configuration: Configuration) throws {

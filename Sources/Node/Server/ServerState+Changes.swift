@@ -1,5 +1,6 @@
 // The way of an operator's change to keys or quotas: applied here, stored, served, and confirmed by the other nodes. Also the receiving
 // side, and the problems that keep changes from lasting.
+import Catalog
 import Dispatch
 import Gateway
 import Glibc
@@ -16,19 +17,20 @@ extension ServerState {
   func offload(_ work: @escaping @Sendable () -> Void) { DispatchQueue.global().async(execute: work) }
 
   func apiKeys() -> [ShownKey] {
-    let book = keys.book
-    return book.listed.map { ShownKey(name: $0.name, isEnabled: $0.isEnabled, plans: $0.plans, isInFile: book.isFiled($0.name)) }
+    catalog.read { $0.access }.listed.map {
+      ShownKey(name: $0.id, isEnabled: $0.value.key.isEnabled, plans: $0.value.key.plans, isInFile: $0.origin != .adminAPI)
+    }
   }
 
   func usage() -> [KeyUsage] {
-    let book = keys.book
-    return limiters.usage(of: KeyQuota.all(of: book.listed, by: book.plans))
+    let access: KeyCatalog = catalog.read { $0.access }
+    return limiters.usage(of: access.listed.flatMap { KeyQuota.all(of: $0, in: access) })
   }
 
   func usage(ofKey name: String) -> [KeyUsage]? { quotas(ofKey: name).map(limiters.usage) }
 
   private func quotas(ofKey name: String) -> [KeyQuota]? {
-    keys.withBook { book in book.key(named: name).map { KeyQuota.all(of: [$0], by: book.plans) } }
+    catalog.read { catalog in catalog.access.listed(name).map { KeyQuota.all(of: $0, in: catalog.access) } }
   }
 
   // MARK: changing
@@ -79,23 +81,12 @@ extension ServerState {
   }
 
   /// Calls `work` once, on any thread, when requests see the keys as they are now.
-  private func whenKeysAreServed(_ work: @escaping @Sendable () -> Void) {
+  func whenKeysAreServed(_ work: @escaping @Sendable () -> Void) {
     let pending = Locked<(@Sendable () -> Void)?>(work)
     let once: @Sendable () -> Void = { pending.withLock { $0.take() }?() }
     published.withLock { $0.awaitingKeys.append(once) }
     wish(.keys)
     DispatchQueue.global().asyncAfter(deadline: .now() + ServerState.serveTimeout, execute: once)
-  }
-
-  /// Gives the workers the current keys. On the main thread.
-  /// - Parameter publish: publishes a new snapshot with all keys. It is called only when the served key table is full.
-  func serveKeys(by publish: () -> Void) {
-    let (waiting, application) = published.withLock { state in
-      defer { state.awaitingKeys = [] }
-      return (state.awaitingKeys, state.application)
-    }
-    if application?.updateKeys(keys.takeUpdates()) != true { publish() }
-    for work in waiting { offload(work) }
   }
 
   // MARK: receiving

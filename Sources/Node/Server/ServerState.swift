@@ -27,6 +27,8 @@ final class ServerState: AdminSource, @unchecked Sendable {
     var wishes: Wishes = []
     /// Who has changed an API key, and waits until it is served by.
     var awaitingKeys: [@Sendable () -> Void] = []
+    /// The `KeyCatalog.version` that the workers serve.
+    var keysVersion: Int = 0
     /// How routes with a cache make keys, and the listeners' ports.
     var keyRules: [CacheKeyRules] = []
     var application: GatewayApplication?
@@ -153,6 +155,9 @@ final class ServerState: AdminSource, @unchecked Sendable {
     admin.withLock { $0 = nil }
     published.withLock { ($0.application, $0.stages) = (nil, { .null }) }
   }
+
+  /// False while the node starts or drains, when the main thread is busy with that.
+  var isServing: Bool { published.withLock { $0.isReady && !$0.isDraining } }
 
   func setReady() { published.withLock { $0.isReady = true } }
   func setDraining() { published.withLock { $0.isDraining = true } }

@@ -119,6 +119,7 @@ extension ServingProcess {
     if doubtsOthers { plan.doubtOthers() }
     var node = node
     node.managed = state.controlPlane.managed.account
+    if occasion != .heard { node.managed.plans = state.controlPlane.keys.plans }
     plan.wishes += state.controlPlane.managed.wishes
     return Loaded(plan: plan, trial: try ManagedTrial.settle(plan.wishes, on: node, by: compiler))
   }
@@ -157,7 +158,6 @@ extension ServingProcess {
     let isSame = loaded.trial.served == deployments.served && loaded.compiled.node.managed.version == current.node.managed.version
     _ = deployments.commit(loaded.plan, loaded.trial)
     if !isSame {
-      limiters.keepQuotas(of: loaded.compiled.configuration, log: log)
       publish(loaded.compiled)
       link.status("serving, revision \(revision)")
     }
@@ -213,7 +213,6 @@ extension ServingProcess {
     // The master's copies go first: each worker then takes in what its socket has queued and closes the last copy.
     for address in known.subtracting(wanted).sorted() { try? link.unlisten(address) }
     log.set(level: after.log.level)
-    limiters.keepQuotas(of: after, log: log)
     publish(compiled)
     serves(loaded)
     for (index, descriptors) in opened { listen(descriptors, listener: index) }

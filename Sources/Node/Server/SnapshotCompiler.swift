@@ -31,8 +31,7 @@ struct CompiledConfiguration {
   let limits: Limits
   let forwarding: ForwardingOptions
 
-  /// The node's, with the keys and usage plans of deployed stacks.
-  var configuration: Configuration { node.configuration.including(deployments.resources) }
+  var configuration: Configuration { node.configuration }
   var listeners: [ListenerOptions] { node.listeners }
   var admin: ListenerOptions { node.admin }
   /// The stages of each deployed API, by its identifier.
@@ -43,7 +42,7 @@ struct CompiledConfiguration {
   /// - Parameter peers: the other nodes: their upstream comes first, their listener last.
   func snapshot(
     observer: ExchangeObserver, cache: CacheService, peers: ClusterPeers?, answering: any NodePeer, limiters: RateLimiters,
-    meters: TrafficMeters, keys: [APIKey], revision: UInt64, services: GatewayServices = GatewayServices(),
+    meters: TrafficMeters, keys: KeyTable, revision: UInt64, services: GatewayServices = GatewayServices(),
     callbacks: CallbackEndpoints? = nil, previous: GatewayApplication? = nil
   ) -> Snapshot {
     let upstreams = (peers.map { [$0.upstreamOptions] } ?? []) + self.upstreams
@@ -54,7 +53,7 @@ struct CompiledConfiguration {
       apis, sites: sites, upstreams: upstreams.map(\.name), observer: observer, cache: cache,
       peerListener: peers == nil ? -1 : listeners.count - 1,
       definitions: configuration.definitions, answering: answering, limiters: limiters, limits: configuration.limitsOfAll,
-      keys: KeyTable(keys: keys, plans: configuration.usagePlans, limiters: limiters), meters: meters, services: services,
+      keys: keys, meters: meters, services: services,
       previous: previous)
     return Snapshot(
       application: application, upstreams: upstreams, listeners: listeners, limits: limits, forwarding: forwarding, revision: revision)

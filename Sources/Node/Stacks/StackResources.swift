@@ -13,8 +13,8 @@ struct StackResources: Sendable {
   /// What views must hide: the values of `NoEcho` parameters, and those of the functions' environment variables.
   private(set) var secrets: [String] = []
   private(set) var environmentValues: [String] = []
-  /// False for an API that comes from a document of its own.
-  private(set) var isOfStack: Bool = false
+  /// Nil for an API that comes from a document of its own.
+  private(set) var stack: String?
 
   private static let table = SectionTable(
     name: "stack", doc: "", keys: ConfigurationTable.root.keys.filter { ["api_keys", "usage_plans", "domains"].contains($0.name) })
@@ -44,39 +44,21 @@ struct StackResources: Sendable {
     }
     plans = (root["usage_plans"]?.map ?? []).map { builder.usagePlan("\(part.stack).\($0.key)", $0.value.mustBeSection) }
     domains = root.sections("domains").map(builder.domain)
-    isOfStack = true
+    stack = part.stack
     (secrets, environmentValues) = (part.secrets, part.functions.flatMap(\.definition.environment.values))
     roles = part.functions.compactMap(\.definition.role)
   }
 
-  init(_ account: ManagedAccount) { (keys, plans) = (account.keys, account.plans) }
-
   mutating func add(_ domain: Configuration.Domain) { domains.append(domain) }
 
   /// The resources of the configuration itself.
-  init(_ configuration: Configuration) {
-    (keys, plans, domains) = (configuration.apiKeys, configuration.usagePlans, configuration.domains)
-  }
+  init(_ configuration: Configuration) { domains = configuration.domains }
 
-  /// Adds another API's resources. A plan or a domain that covers several APIs arrives once with each of them.
+  /// Adds another API's resources. A domain that covers several APIs arrives once with each of them.
   mutating func merge(_ other: StackResources) {
     roles += other.roles
     secrets += other.secrets
     environmentValues += other.environmentValues
-    var indices: [SHA256Digest: Int] =
-      other.keys.isEmpty ? [:] : Dictionary(keys.enumerated().map { ($1.digest, $0) }) { first, _ in first }
-    for key in other.keys {
-      if let index = indices[key.digest] {
-        keys[index].plans += key.plans.filter { !keys[index].plans.contains($0) }
-        keys[index].isEnabled = keys[index].isEnabled && key.isEnabled
-      } else {
-        indices[key.digest] = keys.count
-        keys.append(key)
-      }
-    }
-    for plan in other.plans {
-      if let index = plans.firstIndex(where: { $0.name == plan.name }) { plans[index].apis += plan.apis } else { plans.append(plan) }
-    }
     for domain in other.domains {
       if let index = domains.firstIndex(where: { $0.name == domain.name }) {
         domains[index].mappings += domain.mappings
@@ -86,15 +68,6 @@ struct StackResources: Sendable {
         domains.append(domain)
       }
     }
-  }
-}
-
-extension Configuration {
-  /// This configuration with the keys and usage plans of deployed stacks.
-  func including(_ resources: StackResources) -> Configuration {
-    var merged: Configuration = self
-    (merged.apiKeys, merged.usagePlans) = (resources.keys, resources.plans)
-    return merged
   }
 }
 

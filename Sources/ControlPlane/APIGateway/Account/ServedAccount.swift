@@ -1,15 +1,15 @@
 // Translates stored API keys, usage plans and domain names into what a node serves.
+import APIModel
+import Catalog
+import Proxy
 import Runtime
 
-public struct ServedKey: Sendable {
-  public let id: String
-  public let value: String
-  public let isEnabled: Bool
-  public let planIDs: [String]
-
+extension CatalogKey {
   public init(record: JSONValue) {
-    (id, value, isEnabled) = (record.string("id"), record.string("value"), record.isTrue("enabled"))
-    planIDs = record[at: "_plans"].strings
+    let key: APIKey = APIKey(
+      name: record.string("id"), digest: SHA256Hasher().digest(record.string("value")), isEnabled: record.isTrue("enabled"),
+      plans: record[at: "_plans"].strings.map(CatalogPlan.name(awsID:)))
+    self.init(key, displayName: record[text: "name"])
   }
 }
 

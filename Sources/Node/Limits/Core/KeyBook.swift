@@ -1,5 +1,6 @@
-// All API keys that a node knows, from its configuration file and from operators, and which of them are served. One change costs O(1).
-import Gateway
+// The register entries of the API keys that operators create through the admin API, and the rules for the plans of such a key.
+import APIModel
+import Catalog
 import Gossip
 import Runtime
 
@@ -9,78 +10,40 @@ struct KeyBook: Sendable {
 
   /// The latest write of each name, deletions included.
   private(set) var entries: [String: RegisterEntry] = [:]
-  /// Operators' keys that exist, by name.
-  private(set) var managed: [String: APIKey] = [:]
-  /// The configuration file's keys. They hide operators' keys of the same name or value.
-  private(set) var filed: [APIKey] = []
-  /// What each usage plan covers.
-  private(set) var plans: [String: UsagePlan] = [:]
   private(set) var lastStamp: HybridStamp = .zero
-  private var filedByName: [String: APIKey] = [:]
-  private var filedByDigest: [SHA256Digest: String] = [:]
-  /// Two nodes may import one value under different names at the same time. The least name is served.
-  private var namesByDigest: [SHA256Digest: [String]] = [:]
-  /// Digests whose served key may have changed since `takeUpdates`.
-  private var changed: Set<SHA256Digest> = []
+  private var deletions: Int = 0
 
-  mutating func put(_ entry: RegisterEntry, as name: String) {
-    if let old = managed.removeValue(forKey: name) {
-      let others = namesByDigest[old.digest, default: []].filter { $0 != name }
-      namesByDigest[old.digest] = others.isEmpty ? nil : others
-      changed.insert(old.digest)
-    }
-    entries[name] = entry
+  /// Stores the entry, and puts its key into the catalog.
+  mutating func put(_ entry: RegisterEntry, as name: String, into catalog: inout KeyCatalog) {
+    if entries.updateValue(entry, forKey: name)?.isDeleted == true { deletions -= 1 }
+    if entry.isDeleted { deletions += 1 }
     lastStamp = max(lastStamp, entry.version.stamp)
-    guard !entry.isDeleted, let key = ManagedKey(entry.value) else { return }
-    managed[name] = APIKey(name: name, digest: key.digest, isEnabled: key.isEnabled, plans: key.plans)
-    namesByDigest[key.digest, default: []].append(name)
-    changed.insert(key.digest)
+    let stored: ManagedKey? = entry.isDeleted ? nil : ManagedKey(entry.value)
+    let key: CatalogKey? = stored.map { CatalogKey(APIKey(name: name, digest: $0.digest, isEnabled: $0.isEnabled, plans: $0.plans)) }
+    catalog.set(key: key, id: name, from: .adminAPI)
   }
 
   /// Forgets the deletions before `milliseconds` if there are more deletions than keys can exist.
   mutating func forgetDeletions(before milliseconds: UInt64) {
-    guard entries.count - managed.count > KeyBook.keysMax else { return }
+    guard deletions > KeyBook.keysMax else { return }
     entries = entries.filter { !$0.value.isDeleted || $0.value.version.stamp.milliseconds >= milliseconds }
+    deletions = entries.values.count(where: \.isDeleted)
   }
+}
 
-  /// Takes over a configuration. Pending updates are dropped, so the caller must serve `served` next.
-  mutating func configure(keys: [APIKey], plans: [UsagePlan]) {
-    filed = keys
-    filedByName = Dictionary(keys.map { ($0.name, $0) }) { first, _ in first }
-    filedByDigest = Dictionary(keys.map { ($0.digest, $0.name) }) { first, _ in first }
-    self.plans = Dictionary(plans.map { ($0.name, $0) }) { first, _ in first }
-    changed = []
-  }
+extension KeyCatalog {
+  func adminKey(_ name: String) -> APIKey? { keys[name, from: .adminAPI]?.key }
 
-  func isFiled(_ name: String) -> Bool { filedByName[name] != nil }
-  func filedName(of digest: SHA256Digest) -> String? { filedByDigest[digest] }
-  func managedNames(of digest: SHA256Digest) -> [String] { namesByDigest[digest] ?? [] }
-  func key(named name: String) -> APIKey? { filedByName[name] ?? managed[name] }
-
-  /// The keys that requests may use, in no particular order. No two have one name or value.
-  var served: [APIKey] { filed + namesByDigest.keys.compactMap(servedManagedKey) }
-
-  /// The file's keys, then operators' keys by name.
-  var listed: [APIKey] { filed + managed.values.filter { !isFiled($0.name) }.sorted { $0.name < $1.name } }
-
-  /// How `served` has changed since the last call.
-  mutating func takeUpdates() -> [KeyUpdate] {
-    defer { changed = [] }
-    return changed.filter { filedByDigest[$0] == nil }.map { digest in servedManagedKey(digest).map { .set($0) } ?? .remove(digest) }
-  }
-
-  private func servedManagedKey(_ digest: SHA256Digest) -> APIKey? {
-    guard filedByDigest[digest] == nil else { return nil }
-    return managedNames(of: digest).lazy.filter { !isFiled($0) }.min().flatMap { managed[$0] }
-  }
+  /// The origin that has this name, unless that is the admin API.
+  func otherOwner(of name: String) -> ResourceOrigin? { keys[name].flatMap { $0.origin == .adminAPI ? nil : $0.origin } }
 
   /// Why a key cannot have these plans together; nil if it can.
   func refusal(ofPlans chosen: [String]) -> KeyRefusal? {
     var covered: [(api: String, plan: String)] = []
     for plan in chosen {
       let before = covered
-      guard let apis = plans[plan]?.apis else {
-        let near = NearMiss.nearest(to: plan, among: plans.keys.sorted()).map { "; did you mean \($0)?" } ?? "."
+      guard let apis = self.plan(named: plan)?.apis else {
+        let near = NearMiss.nearest(to: plan, among: plans.entries.map(\.id)).map { "; did you mean \($0)?" } ?? "."
         return KeyRefusal(404, "There is no usage plan \(Shown.text(plan))\(near)")
       }
       for api in apis {

@@ -1,5 +1,6 @@
 // Works out what an imported file changes, before anything is changed. As at AWS, a key is identified by its value: the last row with a
 // value replaces what was known of it. AWS allows equal names; here usage is counted by name, so a name that is taken gets a suffix.
+import Catalog
 import Gateway
 import Runtime
 
@@ -13,7 +14,7 @@ struct KeyImport: Sendable, Equatable {
   private(set) var summary: KeyImportSummary = KeyImportSummary()
 
   /// - Parameter digest: hashes a key's value.
-  init(_ rows: [KeyCSV.Row], into book: KeyBook, digest: (String) -> SHA256Digest) throws(KeyRefusal) {
+  init(_ rows: [KeyCSV.Row], into catalog: KeyCatalog, digest: (String) -> SHA256Digest) throws(KeyRefusal) {
     let digests = rows.map { digest($0.value) }
     let lastRows = Dictionary(zip(digests, rows.indices)) { _, last in last }
     var checkedPlans: Set<[String]> = []
@@ -21,13 +22,15 @@ struct KeyImport: Sendable, Equatable {
     var suffixed = 0
     for (index, row) in rows.enumerated() where lastRows[digests[index]] == index {
       let digest = digests[index]
-      if let filed = book.filedName(of: digest) {
-        throw KeyRefusal(409, "The key \(Shown.text(filed)) of the configuration file has this value.").at(line: row.line)
+      let claims: [KeyCatalog.Key] = catalog.claims(to: digest)
+      if let other = claims.first, other.origin != .adminAPI {
+        throw KeyRefusal(409, "The key \(Shown.text(other.id)), which is defined by \(other.origin.source), has this value.").at(
+          line: row.line)
       }
-      if checkedPlans.insert(row.plans).inserted, let refusal = book.refusal(ofPlans: row.plans) { throw refusal.at(line: row.line) }
-      let known = book.managedNames(of: digest)
-      let choices = [row.name, "\(row.name)~\(digest.description.prefix(8))"].filter { !$0.isEmpty && !book.isFiled($0) }
-      guard let name = choices.first(where: known.contains) ?? choices.first(where: { book.managed[$0] == nil && !taken.contains($0) })
+      if checkedPlans.insert(row.plans).inserted, let refusal = catalog.refusal(ofPlans: row.plans) { throw refusal.at(line: row.line) }
+      let known = claims.map(\.id)
+      let choices = [row.name, "\(row.name)~\(digest.description.prefix(8))"].filter { !$0.isEmpty && catalog.otherOwner(of: $0) == nil }
+      guard let name = choices.first(where: known.contains) ?? choices.first(where: { catalog.adminKey($0) == nil && !taken.contains($0) })
       else { throw KeyRefusal(409, "Other keys have this name; choose another one.").at(line: row.line) }
       taken.insert(name)
       if name != row.name {
@@ -36,14 +39,14 @@ struct KeyImport: Sendable, Equatable {
           summary.warnings.append("Line \(row.line): the name is empty or taken, so the key is called \(Shown.text(name)).")
         }
       }
-      add(APIKey(name: name, digest: digest, isEnabled: row.isEnabled, plans: row.plans), replacing: known, in: book)
+      add(APIKey(name: name, digest: digest, isEnabled: row.isEnabled, plans: row.plans), replacing: known, in: catalog)
     }
     if suffixed > KeyImport.warningsMax { summary.warnings.append("\(suffixed - KeyImport.warningsMax) more names got a suffix.") }
   }
 
-  private mutating func add(_ key: APIKey, replacing known: [String], in book: KeyBook) {
+  private mutating func add(_ key: APIKey, replacing known: [String], in catalog: KeyCatalog) {
     removals += known.filter { $0 != key.name }
-    guard book.managed[key.name] != key else { return summary.unchanged += 1 }
+    guard catalog.adminKey(key.name) != key else { return summary.unchanged += 1 }
     if known.isEmpty { summary.created += 1 } else { summary.updated += 1 }
     keys.append(key)
   }
