@@ -12,6 +12,12 @@ extension HTTPAPI {
 }
 
 extension RequestExplanation {
+  mutating func add(headerRulesOf options: RouteOptions) {
+    for (name, rules) in [("request headers", options.requestHeaders), ("response headers", options.responseHeaders)] where !rules.isEmpty {
+      add(name, .string(rules.summary), rules.summary)
+    }
+  }
+
   /// What answers the request, and the options that apply to it.
   mutating func add(entries: Range<Int>, of api: HTTPAPI, _ request: RequestText) {
     let options = api.options[entries.lowerBound]
@@ -23,8 +29,7 @@ extension RequestExplanation {
     func add(_ name: String, _ text: String?) { if let text, !text.isEmpty { self.add(name, .string(text), text) } }
     add("when", options.condition?.maskedSummary)
     add("rewrite", options.rewrite.map(expanded))
-    add("request headers", options.requestHeaders.summary)
-    add("response headers", options.responseHeaders.summary)
+    self.add(headerRulesOf: options)
     add("mirror", options.mirror.map { "upstream \($0.upstream), \(RequestExplanation.number($0.percent).text()) %" })
     switch api.integrations[entries.lowerBound] {
     case .mock(let status, _, _): self.add("answer", .object([JSONMember("status", JSONValue(status))]), "\(status), by the gateway itself")

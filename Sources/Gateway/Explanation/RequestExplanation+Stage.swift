@@ -56,6 +56,10 @@ extension RequestExplanation {
       add("cors", .string("preflight"), "a preflight: the gateway responds from the API's CORS settings, regardless of routes")
       return add(answer)
     }
+    if match.plan.configuredCORS != nil, invocation.announcedMethod != nil {
+      isRouted = true
+      return add("cors", .string("preflight"), "a preflight: the gateway responds from `cors` in the configuration, regardless of routes")
+    }
     guard let operation = invocation.operation, let integration = operation.integration else {
       add(whyNot: request, match.path, match.plan.routes)
       if case .answer(let answer) = step { add(answer) }
@@ -67,6 +71,7 @@ extension RequestExplanation {
     if add(ambiguityOf: invocation.text.method, match.path, RouteGuards(match.plan), match.plan.routes) { return }
     add(parameters: match.pathParameters)
     add(planOf: RouteBlueprint(match.plan, operation), invocation)
+    add(headerRulesOf: match.plan.routeOptions)
     if let reason = operation.summary.unavailableReason { return add("unavailable", .string(reason), "501: \(reason)") }
     if let handler = operation.handler { return add("handler", .string(handler.summary), handler.summary) }
     let seconds = RequestExplanation.number(Double(integration.timeout / 1_000_000) / 1000)

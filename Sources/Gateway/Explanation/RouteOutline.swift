@@ -74,7 +74,8 @@ extension RouteOptions {
   var stepDetails: [PipelineStep: String] {
     let rules = [
       rewrite.map { "rewrite to \($0.text)" }, requestHeaders.isEmpty ? nil : "request: \(requestHeaders.summary)",
-      responseHeaders.isEmpty ? nil : "response: \(responseHeaders.summary)", compression == nil ? nil : "compression",
+      responseHeaders.isEmpty ? nil : "response: \(responseHeaders.summary)",
+      compression == nil || compression == .off ? nil : "compression",
     ]
     return [
       .routeRules: rules.compactMap { $0 }.joined(separator: " · "),

@@ -18,12 +18,14 @@ final class StreamingProxy: @unchecked Sendable {
     guard let integration = operation.integration else { return false }
     return integration.kind == .httpProxy && integration.target != nil && !integration.isMapped && operation.validator == nil
       && !integration.parameters.needsBody && !integration.changes.needsBody && operation.caching == nil && operation.backendCaching == nil
-      && operation.execution == nil && stage.compressionBytesMin == nil && !(stage.accessLog?.readsBackendFields ?? false)
+      && operation.execution == nil && !stage.decodesRequests && !(stage.accessLog?.readsBackendFields ?? false)
       && ProxyResponseWriter.changes(of: operation, in: stage) != nil
   }
 
-  init?(_ integration: HTTPIntegration, of operation: OperationPlan, in stage: StagePlan) {
-    guard StreamingProxy.isPossible(for: operation, in: stage), let responses = ProxyResponseWriter(operation, in: stage) else {
+  /// - Parameter editor: applies the API's response rules.
+  init?(_ integration: HTTPIntegration, of operation: OperationPlan, in stage: StagePlan, editor: MessageEditor?) {
+    guard StreamingProxy.isPossible(for: operation, in: stage), let responses = ProxyResponseWriter(operation, in: stage, editor: editor)
+    else {
       return nil
     }
     self.responses = responses

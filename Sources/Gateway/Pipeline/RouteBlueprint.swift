@@ -67,7 +67,13 @@ struct RouteBlueprint {
       name: "\(stage.identity.apiName)/\(stage.identity.stage) \(operation?.name ?? "")", stage: stage, operation: operation,
       target: target, isPlain: false)
     if operation == nil { access = stage.unmatchedAccess }
-    cors = stage.cors.map { StagePreflight($0) }
+    cors = stage.configuredCORS.map { RouteCORS($0, preflights: nil) } ?? stage.cors.map { StagePreflight($0) }
+    guard stage.routeOptions != RouteOptions() else { return }
+    // The integration builds its own request, so all request rules are applied before the mappings.
+    var options: RouteOptions = stage.routeOptions
+    (details, requestHeaders) = (options.stepDetails, ComputedRequestHeaders(options.requestHeaders, isForwarded: false))
+    options.requestHeaders = HeaderChanges()
+    rules = CompiledRouteRules(options, editor: RouteEditor(options, locations: nil))
   }
 
   /// The settings of the response cache, with what the access checks require.

@@ -121,7 +121,7 @@ final class RoutePlanCompiler: @unchecked Sendable {
     case .integration:
       route.integration = blueprint.operation.flatMap { integrations.integration(of: $0, in: blueprint.stage) }
       if blueprint.streamsBodies, let http = route.integration as? HTTPIntegration, let operation = blueprint.operation {
-        route.proxy = StreamingProxy(http, of: operation, in: blueprint.stage)
+        route.proxy = StreamingProxy(http, of: operation, in: blueprint.stage, editor: blueprint.rules?.editor)
       }
       return route.proxy.map { .proxy(.passUnretained($0)) } ?? .integration
     case .handler(let handler):

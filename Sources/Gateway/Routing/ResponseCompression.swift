@@ -1,4 +1,4 @@
-// Compresses one response of a plain route on its way to the client. The cache holds the upstream's own bytes.
+// Compresses one response of a route with `compression` on its way to the client. The cache holds the upstream's own bytes.
 import Proxy
 import Runtime
 

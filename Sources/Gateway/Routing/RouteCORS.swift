@@ -18,26 +18,28 @@ final class PreflightTable: Sendable {
   }
 }
 
-/// The CORS step of a plain route.
+/// The CORS step of a plain route, or of an operation whose API has `cors`.
 ///
 /// SAFETY: (@unchecked Sendable) written by `init` and only read afterwards. `owned` keeps the policy alive.
 final class RouteCORS: RouteFilter, @unchecked Sendable {
   private let owned: CORSPolicy?
   private let policy: Unmanaged<CORSPolicy>?
-  private let preflights: PreflightTable
+  /// Nil if all routes have the same policy.
+  private let preflights: PreflightTable?
 
-  init(_ policy: CORSPolicy?, preflights: PreflightTable) {
+  init(_ policy: CORSPolicy?, preflights: PreflightTable?) {
     (owned, self.policy, self.preflights) = (policy, policy.map { .passUnretained($0) }, preflights)
   }
 
   func apply(to request: RoutedRequest) -> Step? {
     let view = request.view
     if view.knownMethod == .options, view.only("origin") != nil, let method = view.only("access-control-request-method"),
-      let policy = preflights.policy(method: method, path: view.path)
+      let policy = preflights.map({ $0.policy(method: method, path: view.path) }) ?? owned
     {
       let preflight = CORSPolicy.Preflight(method: method, headers: view.only("access-control-request-headers"))
       policy.writeHeaders(origin: view.only("origin"), preflight: preflight) { view.addAfterEditing($0) }
-      return .answer(EmptyResponse.withStatus(204))
+      if request.plan.isPlain { return .answer(EmptyResponse.withStatus(204)) }
+      return request.respond(request.invocation.named(StageAnswer(status: 204, fields: [], body: [])))
     }
     policy?._withUnsafeGuaranteedRef { policy in
       let isAllowed: Bool = policy.writeHeaders(origin: view.only("origin")) { view.addAfterEditing($0) }

@@ -129,7 +129,7 @@ struct RevisionCompiler {
       options.payloadBytesMax = shared.payloadBytesMax
       (options.catalog, options.authorizer) = (catalog, api.authorizer)
       for method in settings.methods { options.authorizers[method.operation] = method.authorizer }
-      options.webSocket = api.webSocket
+      (options.webSocket, options.routeOptions) = (api.webSocket, api.routeDefaults)
       options.limit(settings, of: api, id: id)
       options.cache(settings, of: api, space: "\(id)/\(settings.name)@\(from.digest.short)")
       let plan = compile(source, stage, identity(source), settings.canary == nil ? nil : false, options, functions)
@@ -198,6 +198,7 @@ struct RevisionCompiler {
     }
     let imported = read.imported
     warnings += imported.warnings.map(\.description)
+    warnings += imported.definition.map(api.routeDefaults.replacedSettings)?.map { "\(from.file(number)): \($0)" } ?? []
     faults += imported.errors.map(\.description)
     return imported.definition.map { Source(definition: $0, document: read.document, digest: read.digest) }
   }

@@ -1,4 +1,4 @@
-// What a plain route does besides its integration: when it applies, and how it changes requests and responses.
+// What the configuration adds to a route besides its integration: when it applies, and how it changes requests and responses.
 import Runtime
 
 public struct RouteOptions: Hashable, Sendable {
@@ -24,6 +24,20 @@ public struct RouteOptions: Hashable, Sendable {
     return parts.isEmpty ? "" : " " + String(StableHash.hash(parts.joined(separator: "\n")), radix: 36)
   }
 
+  /// A warning for each setting of a definition that these options replace.
+  public func replacedSettings(of definition: APIDefinition) -> [String] {
+    let methods: [RouteMethod] = definition.resources.flatMap { $0.methods.map(\.method) } + definition.routes.map(\.key.method)
+    let replaced: [(applies: Bool, warning: String)] = [
+      (cors != nil && definition.cors != nil, "`cors` in the configuration replaces `\(AWSExtension.cors)`"),
+      (cors != nil && methods.contains(.options), "`cors` in the configuration responds to preflights instead of the OPTIONS operations"),
+      (
+        compression != nil && definition.minimumCompressionSize != nil,
+        "`compression` in the configuration replaces `\(AWSExtension.minimumCompressionSize)` for responses"
+      ),
+    ]
+    return replaced.filter(\.applies).map(\.warning)
+  }
+
   /// The targets of a split follow each other and divide the numbers below `total` among them.
   public struct Share: Hashable, Sendable {
     public var range: Range<Int>
@@ -33,6 +47,9 @@ public struct RouteOptions: Hashable, Sendable {
   }
 
   public struct Compression: Hashable, Sendable {
+    /// Compresses nothing, although the API's document may ask for it.
+    public static let off: Compression = Compression(bytesMin: 0, types: [])
+
     public var bytesMin: Int
     /// Media types in lower case, as `ValuePattern` reads them.
     public var types: [String]

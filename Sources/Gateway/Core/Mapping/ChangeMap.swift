@@ -51,7 +51,7 @@ public struct ChangeMap: Sendable {
   /// The variables that it reads, but for those that no two requests share.
   var contextRead: [ContextVariable] {
     let variables = entries.flatMap(\.value.pieces).compactMap { if case .context(let variable) = $0 { variable } else { nil } }
-    return variables.filter { ![.requestId, .extendedRequestId, .requestTime, .requestTimeEpoch].contains($0.key) }
+    return variables.filter { !$0.isUniquePerRequest }
   }
 
   /// Whether all that it puts into the backend's URL is constant, or comes from the client's.

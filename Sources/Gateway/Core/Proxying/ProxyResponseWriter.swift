@@ -25,14 +25,16 @@ final class ProxyResponseWriter: ResponseMapper, @unchecked Sendable {
 
   private let isREST: Bool
   private let cors: CORSPolicy?
+  /// The route's editor, whose place in the exchange this mapper takes.
+  private let editor: MessageEditor?
   private let usual: Rules
   private let byStatus: [(status: Int, rules: Rules)]
 
   /// Nil if a response mapping depends on the message or changes the status.
-  init?(_ operation: OperationPlan, in stage: StagePlan) {
+  init?(_ operation: OperationPlan, in stage: StagePlan, editor: MessageEditor? = nil) {
     guard let changes = ProxyResponseWriter.changes(of: operation, in: stage) else { return nil }
     isREST = stage.kind == .rest
-    cors = stage.cors
+    (cors, self.editor) = (stage.cors, editor)
     var own: [(name: ArraySlice<UInt8>, action: Action)] = [(Array("Date".utf8)[...], .date)]
     if isREST {
       own.append((Invocation.typeField, .contentType))
@@ -47,16 +49,20 @@ final class ProxyResponseWriter: ResponseMapper, @unchecked Sendable {
 
   /// The operation's response mappings; nil unless all are fixed.
   static func changes(of operation: OperationPlan, in stage: StagePlan) -> [(status: Int, changes: FixedHeaderChanges)]? {
+    let rules: HeaderChanges = stage.routeOptions.responseHeaders
+    let linesMax: Int = MessageEditor.linesMax - 16 - rules.set.count - rules.add.count
     var all: [(status: Int, changes: FixedHeaderChanges)] = []
     for (status, mapping) in operation.integration?.responseChanges ?? [] {
       // A mapping comes after CORS, and would also change the `Vary` that CORS adds.
-      guard let changes = FixedHeaderChanges(mapping, in: stage), changes.added.count <= MessageEditor.linesMax - 16,
+      guard let changes = FixedHeaderChanges(mapping, in: stage), changes.added.count <= linesMax,
         stage.cors == nil || !changes.removed.contains(where: { MessageField(name: $0, value: []).isNamed("vary") })
       else { return nil }
       all.append((status, changes))
     }
     return all
   }
+
+  override func editResponse(_ head: inout HeadText, _ exchange: ExchangeRef) { editor?.editResponse(&head, exchange) }
 
   override func write(_ received: ReceivedHead, to head: inout HeadBuilder, _ exchange: ExchangeRef, _ worker: Worker) {
     let status = received.status

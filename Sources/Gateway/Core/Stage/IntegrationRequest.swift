@@ -89,7 +89,7 @@ extension Invocation {
   private func decodeBody() throws(GatewayError) {
     let isMapped = operation?.integration.map { stage.kind == .rest ? !$0.kind.isProxy : $0.isMapped } ?? false
     let isLookedInto = isMapped || operation?.validator != nil
-    guard stage.compressionBytesMin != nil || isLookedInto, !body.isEmpty, let codings = field("Content-Encoding") else { return }
+    guard stage.decodesRequests || isLookedInto, !body.isEmpty, let codings = field("Content-Encoding") else { return }
     do throws(Decompressor.Fault) {
       body = try Decompressor.decoded(body, codings: codings, bytesMax: stage.payloadBytesMax)
       isDecoded = true

@@ -13,7 +13,7 @@ extension Invocation {
   }
 
   /// Nil unless the request is a preflight.
-  private var announcedMethod: ArraySlice<UInt8>? {
+  var announcedMethod: ArraySlice<UInt8>? {
     text.method.elementsEqual("OPTIONS".utf8) && field(Invocation.originField) != nil ? field(Invocation.announcedMethodField) : nil
   }
 

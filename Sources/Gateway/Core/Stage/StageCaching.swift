@@ -120,6 +120,9 @@ extension Invocation {
     // No document of an HTTP API could name the fields by which its mappings make another request.
     for name in plan.mappedFields { add(lines: text.fields.filter { $0.isNamed(name[...]) }) }
     for variable in plan.mappedContext { add(context(variable) ?? []) }
+    for header in stage.routeOptions.requestHeaders.computed {
+      for case .variable(let variable) in header.value.pieces where !variable.isUniquePerRequest { add(context(variable) ?? []) }
+    }
     // A mapping takes the last of several lines and misses one that is spelled otherwise, and the backend then gives another response.
     for case (_, .header(let name, _, _)) in plan.parameters {
       let lines = fields.filter { $0.isNamed(name[...]) }
@@ -147,4 +150,9 @@ extension Invocation {
     let directives = text.fields.filter { $0.isNamed("cache-control") }.flatMap { $0.value.split(separator: UInt8(ascii: ",")) }
     return directives.contains { ASCII.trimmed($0).map(ASCII.lowercased).elementsEqual("max-age=0".utf8) }
   }
+}
+
+extension ContextVariable {
+  /// Such a variable stays out of cache keys, because no request would ever hit.
+  var isUniquePerRequest: Bool { [.requestId, .extendedRequestId, .requestTime, .requestTimeEpoch].contains(key) }
 }

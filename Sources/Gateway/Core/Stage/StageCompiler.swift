@@ -60,6 +60,7 @@ public struct StageOptions: Equatable, Sendable {
   public var blockedOperations: [String: String] = [:]
 
   public var webSocket: WebSocketSettings = WebSocketSettings()
+  public var routeOptions: RouteOptions = RouteOptions()
 
   /// Finds the endpoints and credentials of AWS services.
   public var services: ServiceDirectory = .offline
@@ -282,7 +283,7 @@ extension StagePlan {
       cors: cors, remapsHeaders: options.remapsHeaders,
       payloadBytesMax: options.payloadBytesMax, compressionBytesMin: definition.minimumCompressionSize, isCanary: isCanary,
       accessLog: options.accessLog.flatMap { try? AccessLogFormat($0, definition.kind) }, execution: options.execution,
-      unmatchedAccess: unmatchedAccess, restrictions: compiler.restrictions, webSocket: webSocket)
+      unmatchedAccess: unmatchedAccess, restrictions: compiler.restrictions, webSocket: webSocket, routeOptions: options.routeOptions)
   }
 }
 

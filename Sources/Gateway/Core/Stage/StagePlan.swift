@@ -78,7 +78,11 @@ public final class StagePlan: Sendable {
   public let backends: [Backend]
   let responses: GatewayResponses
   let binaryTypes: BinaryMediaTypes
+  /// The definition's own. Nil if `routeOptions` replaces it.
   let cors: CORSPolicy?
+  /// CORS, header rules and compression from the configuration. They run as steps of each route, as on plain routes.
+  let routeOptions: RouteOptions
+  let configuredCORS: CORSPolicy?
   /// The checks of requests that match no operation.
   let unmatchedAccess: AccessRules
   /// Set for a WebSocket API. Its operations are its routes, and no path leads to them.
@@ -88,8 +92,10 @@ public final class StagePlan: Sendable {
   let remapsHeaders: Bool
   /// The most bytes of a request's body.
   let payloadBytesMax: Int
-  /// Bytes of body from which responses are compressed; nil: nothing is, and compressed requests pass as they are.
+  /// The definition's minimum size of a compressed response. Nil if it has none, or if `routeOptions` replaces it.
   let compressionBytesMin: Int?
+  /// Whether compressed requests are decompressed even if nothing reads their bodies.
+  let decodesRequests: Bool
   /// Of a stage with a canary: whether this is the canary. Nil where the stage has none.
   let isCanary: Bool?
   /// Nil: its requests are logged as all others are.
@@ -114,7 +120,8 @@ public final class StagePlan: Sendable {
     kind: APIDefinition.Kind, identity: StageIdentity, variables: NamedValues<String>, operations: [OperationPlan], routes: RouteTable,
     backends: [Backend], responses: GatewayResponses, binaryTypes: BinaryMediaTypes, cors: CORSPolicy?, remapsHeaders: Bool,
     payloadBytesMax: Int, compressionBytesMin: Int?, isCanary: Bool?, accessLog: AccessLogFormat?,
-    execution: ExecutionLogging?, unmatchedAccess: AccessRules, restrictions: StageRestrictions, webSocket: WebSocketPlan? = nil
+    execution: ExecutionLogging?, unmatchedAccess: AccessRules, restrictions: StageRestrictions, webSocket: WebSocketPlan? = nil,
+    routeOptions: RouteOptions = RouteOptions()
   ) {
     self.webSocket = webSocket
     self.restrictions = restrictions
@@ -127,10 +134,13 @@ public final class StagePlan: Sendable {
     self.backends = backends
     self.responses = responses
     self.binaryTypes = binaryTypes
-    self.cors = cors
+    self.cors = routeOptions.cors == nil ? cors : nil
+    self.routeOptions = routeOptions
+    configuredCORS = routeOptions.cors.map { CORSPolicy($0) }
     self.remapsHeaders = remapsHeaders
     self.payloadBytesMax = payloadBytesMax
-    self.compressionBytesMin = compressionBytesMin
+    self.compressionBytesMin = routeOptions.compression == nil ? compressionBytesMin : nil
+    decodesRequests = compressionBytesMin != nil
     self.isCanary = isCanary
     self.accessLog = accessLog
     self.execution = execution

@@ -1,4 +1,4 @@
-// The route rules step: registers a plain route's response rules. It comes first, so that they also apply to every refusal.
+// The route rules step: registers a route's response rules. It comes first, so that they also apply to every refusal.
 import Proxy
 
 enum RouteRulesStep {
@@ -8,7 +8,7 @@ enum RouteRulesStep {
   }
 }
 
-/// The rewrite, header rules and compression of a plain route.
+/// The rewrite, header rules and compression that the configuration gives a route.
 ///
 /// SAFETY: (@unchecked Sendable) written by `init` and only read afterwards. `editor` keeps `responseEditor` alive.
 final class CompiledRouteRules: @unchecked Sendable {
@@ -28,7 +28,7 @@ final class CompiledRouteRules: @unchecked Sendable {
     pathBytesMax = options.rewrite?.pathBytesMax ?? .max
     (rewrite, checksRewrite) = (options.rewrite, options.rewrite?.mayMakeDotSegment ?? false)
     computedHeaders = options.responseHeaders.computed
-    compression = options.compression.map { ($0.bytesMin, $0.types.map(ValuePattern.init)) }
+    compression = options.compression.flatMap { $0 == .off ? nil : ($0.bytesMin, $0.types.map(ValuePattern.init)) }
     needsFilter = compression != nil || !computedHeaders.isEmpty
     guard needsFilter || editor.editsResponses || editor.editsRequests else { return nil }
   }
