@@ -30,7 +30,8 @@ let fuzzers: [Target] =
     .executableTarget(name: "fuzz-services", dependencies: ["Gateway", "AWSWire", "VTL", "Runtime"], path: "Tests/Fuzz/Services"),
     .executableTarget(name: "fuzz-signatures", dependencies: ["Auth", "AWSWire", "Runtime"], path: "Tests/Fuzz/Signatures"),
     .executableTarget(
-      name: "fuzz-management", dependencies: ["ControlPlane", "APIModel", "AWSWire", "Proxy", "Runtime"], path: "Tests/Fuzz/Management"),
+      name: "fuzz-management", dependencies: ["ControlPlane", "APIModel", "AWSWire", "Catalog", "Proxy", "Runtime"],
+      path: "Tests/Fuzz/Management"),
   ]
 
 /// For `tidegate version`. The Makefile passes it, because SwiftPM caches the manifest across commits unless the environment changes.
@@ -76,7 +77,7 @@ let package = Package(
     .target(name: "CloudFormation", dependencies: ["Runtime", "APIModel"], swiftSettings: acrossRooms),
     .target(name: "Catalog", dependencies: ["Runtime", "APIModel"], swiftSettings: acrossRooms),
     .target(
-      name: "Functions", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "CEpoll", "COpenSSL", "CZip", "CProcess"],
+      name: "Functions", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CEpoll", "COpenSSL", "CZip", "CProcess"],
       swiftSettings: acrossRooms
     ),
     .target(

@@ -20,7 +20,7 @@ enum House {
     "Auth": ["Runtime", "Proxy", "AWSWire", "APIModel", "COpenSSL"],
     "Catalog": ["Runtime", "APIModel"],
     "CloudFormation": ["Runtime", "APIModel"],
-    "Functions": ["Runtime", "Proxy", "APIModel", "AWSWire", "CEpoll", "COpenSSL", "CZip", "CProcess", "Foundation"],
+    "Functions": ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CEpoll", "COpenSSL", "CZip", "CProcess", "Foundation"],
     "Gateway": ["Runtime", "Proxy", "Cache", "VTL", "JSONSchema", "APIModel", "AWSWire", "CPCRE2", "CZlib", "CBrotli", "Auth"],
     "Telemetry": ["Runtime", "Proxy", "APIModel"],
     "ControlPlane": ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CloudFormation", "Dispatch"],

@@ -3,6 +3,8 @@
 public struct ResourceCatalog: Sendable {
   /// API keys and usage plans.
   public var access: KeyCatalog = KeyCatalog()
+  /// By name.
+  public var functions: CatalogTable<CatalogFunction> = CatalogTable()
 
   public init() {}
 }

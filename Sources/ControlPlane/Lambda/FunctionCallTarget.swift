@@ -1,5 +1,6 @@
 // The function that a Lambda call names, and the calls on its versions, aliases, permissions, concurrency and tags.
 import AWSWire
+import Catalog
 import Proxy
 import Runtime
 
@@ -11,10 +12,14 @@ struct FunctionCallTarget {
   let call: ControlCall
   let name: String
   let qualifier: String?
+  /// Set if the name means a function of a configuration file or of its stacks.
+  let configured: ConfiguredFunctions.Entry?
 
   /// - Parameter text: a name or an ARN, optionally with a qualifier.
-  init(_ text: String, _ call: ControlCall) throws {
-    guard let reference = FunctionReference(text), reference.name.isResourceName(length: 64, punctuation: "-_") else {
+  init(_ text: String, _ call: ControlCall, among functions: ConfiguredFunctions? = nil) throws {
+    let reference: FunctionReference? = FunctionReference(text)
+    configured = reference.flatMap { functions?[$0.name] }
+    guard let reference, configured != nil || reference.name.isResourceName(length: 64, punctuation: "-_") else {
       throw ControlError(400, "ValidationException", "\(Shown.text(text)) is no function name; use 1 to 64 letters, digits, - and _.")
     }
     (self.call, name, qualifier) = (call, reference.name, call.parameter("Qualifier") ?? reference.qualifier)
@@ -27,7 +32,9 @@ struct FunctionCallTarget {
   private var noContent: LocalResponse { LocalResponse(status: 204) }
 
   func record(_ reader: (any RecordReader)? = nil) throws -> FunctionRecord {
-    guard let record = try FunctionRecord(name, in: reader ?? call.store), record.version(qualifier) != nil else {
+    let found: FunctionRecord? =
+      try configured.map { FunctionRecord(configured: $0, call) } ?? FunctionRecord(name, in: reader ?? call.store)
+    guard let record = found, record.version(qualifier) != nil else {
       throw ControlError.resourceNotFound("Function not found: \(arn)")
     }
     return record
@@ -53,7 +60,7 @@ struct FunctionCallTarget {
 
   func description() throws -> JSONValue {
     let stored: JSONValue = try record().json
-    var result: JSONValue = ["Configuration": try view(), "Code": ["RepositoryType": "S3"]]
+    var result: JSONValue = ["Configuration": try view(), "Code": configured == nil ? ["RepositoryType": "S3"] : [:]]
     result[at: "Tags"] = stored[at: "tags"].unlessEmpty
     result[at: "Concurrency"][at: "ReservedConcurrentExecutions"] = stored[at: "reserved"]
     return result

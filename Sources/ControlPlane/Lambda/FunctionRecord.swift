@@ -1,12 +1,13 @@
 // An uploaded function as it is stored: its versions, aliases, permissions and tags.
 import APIModel
 import AWSWire
+import Catalog
 import Runtime
 
 /// A version is Lambda's `FunctionConfiguration`, with the digests of its zip files in members called `blob`.
 public struct FunctionRecord: Sendable {
   public static let prefix: String = "function/"
-  public static let latest: String = "$LATEST"
+  public static let latest: String = CatalogFunction.latest
   static let countMax: Int = 1_000
   static let versionsMax: Int = 1_000
 
@@ -34,8 +35,19 @@ public struct FunctionRecord: Sendable {
     return json[at: "versions"][json[at: "aliases"][at: name][text: "FunctionVersion"] ?? name]
   }
 
-  public func program(_ qualifier: String?) -> FunctionProgram? {
-    version(qualifier).map { FunctionProgram($0, reserved: json[at: "reserved"]) }
+  public func program(_ qualifier: String?) -> PackagedFunction? {
+    version(qualifier).map { PackagedFunction(version: $0, reserved: json[at: "reserved"]) }
+  }
+
+  /// - Parameter limit: applied to each version.
+  public func catalogFunction(limit: (PackagedFunction) -> PackagedFunction) -> CatalogFunction {
+    func program(_ version: JSONValue) -> PackagedFunction { limit(PackagedFunction(version: version, reserved: json[at: "reserved"])) }
+    var function = CatalogFunction(program(current))
+    for version in json[at: "versions"].members where version.name != FunctionRecord.latest {
+      function.versions[version.name] = program(version.value)
+    }
+    for alias in json[at: "aliases"].members { function.aliases[alias.name] = alias.value[text: "FunctionVersion"] }
+    return function
   }
 
   /// Returns the newest version if nothing has changed since, as Lambda does.
@@ -59,21 +71,16 @@ public struct FunctionRecord: Sendable {
 
   /// A version as clients see it.
   static func view(_ version: JSONValue) -> JSONValue {
-    var view: JSONValue = version.omitting(["blob"]).merging(["State": "Active", "LastUpdateStatus": "Successful"])
+    var view: JSONValue = version.omitting(["blob"]).merging(["State": version["State"] ?? "Active", "LastUpdateStatus": "Successful"])
     view[at: "Layers"] = JSONValue.array(version[at: "Layers"].elements.map { $0.omitting(["blob"]) }).unlessEmpty
     return view
   }
 }
 
-/// What a node needs to run one version of an uploaded function.
-public struct FunctionProgram: Sendable, Hashable {
-  public var definition: FunctionDefinition
-  /// Digests in the `BlobStore`.
-  public let code: String
-  public let layers: [String]
-
-  init(_ version: JSONValue, reserved: JSONValue) {
-    definition = FunctionDefinition(name: version[text: "FunctionName"] ?? "")
+extension PackagedFunction {
+  /// One version of an uploaded function. Its archives are in the `BlobStore`.
+  init(version: JSONValue, reserved: JSONValue = .null) {
+    self.init(FunctionDefinition(name: version[text: "FunctionName"] ?? ""))
     (definition.runtime, definition.handler) = (version[text: "Runtime"], version[text: "Handler"])
     for variable in version[at: "Environment"][at: "Variables"].members {
       definition.environment[variable.name] = variable.value.stringValue
@@ -84,21 +91,21 @@ public struct FunctionProgram: Sendable, Hashable {
     definition.scratchBytes = Int(version[at: "EphemeralStorage"]["Size"]?.intValue ?? 512) << 20
     definition.logFormat = version[at: "LoggingConfig"][text: "LogFormat"] == "JSON" ? .json : .text
     if let limit = reserved.intValue { definition.concurrencyMax = Int(limit) }
-    code = version[text: "blob"] ?? ""
-    layers = version[at: "Layers"].elements.compactMap { $0[text: "blob"] }
+    code = SHA256Digest(hex: version[text: "blob"] ?? "")
+    layers = version[at: "Layers"].elements.compactMap { SHA256Digest(hex: $0[text: "blob"] ?? "") }
   }
 }
 
-/// Runs uploaded functions on this node. Every method blocks.
+/// Checks and runs functions on this node. Every method blocks.
 public protocol FunctionRunner: Sendable {
-  /// Throws the reason why the program cannot run. It starts no process of the function.
-  /// - Parameter zip: the program's code, if that is not in the `BlobStore` yet.
-  func check(_ program: FunctionProgram, zip: (any ByteSource)?) throws
+  /// Throws the reason why the function cannot run. It starts no process of the function.
+  /// - Parameter zip: the function's code, if that is not in the `BlobStore` yet.
+  func check(_ function: PackagedFunction, zip: (any ByteSource)?) throws
   /// Throws the reason why no function could use this zip file as a layer.
   func check(layer zip: any ByteSource, digest: String) throws
   /// Deletes what `check` has unpacked for a change that was not made.
-  func discard(_ program: FunctionProgram)
-  func invoke(_ name: String, _ request: FunctionRequest) -> FunctionEvent
+  func discard(_ function: PackagedFunction)
+  func invoke(_ name: String, from origin: ResourceOrigin, _ request: FunctionRequest) -> FunctionEvent
   /// The zip file for a template's inline code.
   func zip(source: String, of definition: FunctionDefinition) throws -> [UInt8]
 }

@@ -5,12 +5,14 @@ import Runtime
 struct LambdaListing {
   let call: ControlCall
 
-  func functions() throws -> LocalResponse {
+  func functions(and configured: ConfiguredFunctions) throws -> LocalResponse {
     let version: String? = call.parameter("FunctionVersion")
     guard version == nil || version == "ALL" else { throw FunctionSettings.invalid("FunctionVersion must be ALL, or be left out.") }
     // MasterRegion selects the replicas of Lambda@Edge, and no function here is one.
-    let records: [JSONValue] = call.parameter("MasterRegion") == nil ? try call.store.readAll(prefix: FunctionRecord.prefix) : []
-    let versions: [JSONValue] = records.map { FunctionRecord(json: $0) }.flatMap { (record: FunctionRecord) -> [JSONValue] in
+    let records: [FunctionRecord] =
+      call.parameter("MasterRegion") != nil
+      ? [] : try call.store.readAll(prefix: FunctionRecord.prefix).map(FunctionRecord.init(json:)) + configured.records
+    let versions: [JSONValue] = records.flatMap { (record: FunctionRecord) -> [JSONValue] in
       version == nil ? [record.current] : LambdaListing.qualifiedVersions(record)
     }
     return try page(versions, as: "Functions", key: LambdaListing.key(ofVersion:), view: FunctionRecord.view)

@@ -1,25 +1,39 @@
 // Lambda: routes each call by its path, and carries out those on a function's code and settings.
+import APIModel
 import AWSWire
+import Catalog
 import Proxy
 import Runtime
 
 public struct LambdaService: ControlService {
   let runner: any FunctionRunner
+  private let catalog: SharedCatalog
 
-  public init(runner: any FunctionRunner) { self.runner = runner }
+  public init(runner: any FunctionRunner, catalog: SharedCatalog) { (self.runner, self.catalog) = (runner, catalog) }
 
   public func handle(_ call: ControlCall) throws -> LocalResponse {
     // The first segment is the date of the API's version.
     let path: [String] = Array(call.segments.dropFirst())
     switch (call.request.method, path.first, path.count) {
     case ("POST", "functions"?, 1): return .control(try create(CodeRequest(call), call), status: 201)
-    case ("GET", "functions"?, 1): return try LambdaListing(call: call).functions()
-    case (_, "functions"?, 2...): return try handle(FunctionCallTarget(path[1], call), Array(path.dropFirst(2)))
-    case (_, "tags"?, 2): return try FunctionCallTarget(path[1], call).tags()
+    case ("GET", "functions"?, 1): return try LambdaListing(call: call).functions(and: ConfiguredFunctions(call: call, catalog: catalog))
+    case (_, "functions"?, 2...):
+      return try handle(target(path[1], call, invokes: path.dropFirst(2).first == "invocations"), Array(path.dropFirst(2)))
+    case (_, "tags"?, 2): return try target(path[1], call).tags()
     case (_, "layers"?, _): return try LayerCalls(call: call).handle(Array(path.dropFirst()), runner: runner)
     case ("GET", "event-source-mappings"?, 1): return .control(["EventSourceMappings": []])
     case _: throw LambdaService.unsupported(call)
     }
+  }
+
+  /// Refuses every change to a configured function. Calling one needs the same grant as a route to it.
+  private func target(_ text: String, _ call: ControlCall, invokes: Bool = false) throws -> FunctionCallTarget {
+    let target = try FunctionCallTarget(text, call, among: ConfiguredFunctions(call: call, catalog: catalog))
+    guard let entry = target.configured, call.request.method != "GET" else { return target }
+    guard invokes else { throw FunctionSettings.invalid(entry.origin.readOnlyMessage("The function \(entry.id)")) }
+    let use: GrantUse = GrantUse(.functions, entry.id)
+    guard call.deployer.allows(use) else { throw call.deployer.refusal(to: "call the operator's function \(entry.id)", needs: [use]) }
+    return target
   }
 
   static func unsupported(_ call: ControlCall) -> ControlError {
@@ -49,7 +63,7 @@ public struct LambdaService: ControlService {
 
   /// A function that cannot run is refused, so it never replaces one that serves.
   func check(_ version: JSONValue, zip: UploadedZip? = nil) throws {
-    do { try runner.check(FunctionProgram(version, reserved: .null), zip: zip?.bytes) } catch let error as ControlError {
+    do { try runner.check(PackagedFunction(version: version), zip: zip?.bytes) } catch let error as ControlError {
       throw error
     } catch {
       throw FunctionSettings.invalid("The function \(version[text: "FunctionName"] ?? "") cannot run: \(error)")
@@ -63,7 +77,7 @@ public struct LambdaService: ControlService {
       try zip?.store(in: call.store)
       return try change()
     } catch {
-      runner.discard(FunctionProgram(version, reserved: .null))
+      runner.discard(PackagedFunction(version: version))
       throw error
     }
   }
@@ -112,7 +126,7 @@ public struct LambdaService: ControlService {
     let zip: UploadedZip? = try request?.zip(body, in: call.store)
     let changes: JSONValue = try zip?.members.merging(body.picking(["Architectures"])) ?? settings.changes(body)
     let version: JSONValue = settings.apply(changes, to: before)
-    let checked = FunctionProgram(version, reserved: .null)
+    let checked = PackagedFunction(version: version)
     try FunctionCallTarget.requireRevision(body, of: before)
     if body.isTrue("DryRun") {
       try check(version, zip: zip)
@@ -124,7 +138,7 @@ public struct LambdaService: ControlService {
         try FunctionCallTarget.requireRevision(body, of: record.current)
         record.current = settings.apply(changes, to: record.current)
         // New code and new layers that were checked apart could be too large together.
-        let program = FunctionProgram(record.current, reserved: .null)
+        let program = PackagedFunction(version: record.current)
         guard program.code == checked.code, program.layers == checked.layers else {
           throw ControlError(409, "ResourceConflictException", "Another call has changed the function's code or layers. Try again.")
         }
@@ -148,8 +162,8 @@ public struct LambdaService: ControlService {
     // The function may run for minutes, and only the payload and its copies stay in memory.
     call.transfer?.memory.resize(to: MemoryBudget.baseBytes + 3 * payload.count)
     var request = FunctionRequest(payload: payload, mode: type == "Event" ? .event : .buffered)
-    (request.qualifier, request.clientContext) = (target.qualifier, call.header("x-amz-client-context"))
-    switch runner.invoke(target.name, request) {
+    (request.qualifier, request.clientContext) = (target.configured == nil ? target.qualifier : nil, call.header("x-amz-client-context"))
+    switch runner.invoke(target.name, from: target.configured?.origin ?? .awsAPI, request) {
     case .completed(let result):
       var fields: [(name: String, value: String)] = [
         ("Content-Type", "application/json"), ("X-Amz-Executed-Version", version[text: "Version"] ?? ""),
@@ -158,7 +172,10 @@ public struct LambdaService: ControlService {
       return LocalResponse(status: result.status, fields: fields, body: result.payload)
     case .rejected(.throttled): throw ControlError(429, "TooManyRequestsException", "Rate Exceeded.")
     case .rejected(.payloadTooLarge): throw ControlError(413, "RequestTooLargeException", "The payload is larger than Lambda accepts.")
-    case .rejected(.unavailable(let reason)): throw ControlError(500, "ServiceException", "The function cannot run: \(reason)")
+    case .rejected(.unavailable(let reason)):
+      // The reason can name the operator's files.
+      let shown: String = target.configured == nil ? reason : "an operator finds the reason in the node's log"
+      throw ControlError(500, "ServiceException", "The function cannot run: \(shown)")
     case .rejected(.service(let status, let type, let message)): throw ControlError(status, type, message)
     case .streamBegan, .streamData, .streamEnded: throw ControlError(500, "ServiceException", "The function streamed its response.")
     }

@@ -1,4 +1,5 @@
 // Checks what a transaction writes against the deployer's scope and grants, and records who wrote it.
+import APIModel
 import Runtime
 
 /// Only what a change adds needs a grant. So a key can always disable, detach and delete what is in its scope, and a record of release
@@ -136,7 +137,7 @@ struct RecordWriteCheck {
     }
     let changed: [JSONMember] = new[at: "versions"].members.filter { old[at: "versions"][$0.name] != $0.value }
     for version in changed {
-      guard let role = FunctionProgram(version.value, reserved: .null).definition.role?.name else { continue }
+      guard let role = PackagedFunction(version: version.value).definition.role?.name else { continue }
       if isOperatorRole(role) || !deployer.isInScope(role) {
         try require(GrantUse(.roles, role), to: "run a function as the role \(role)")
       } else {

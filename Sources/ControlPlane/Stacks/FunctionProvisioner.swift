@@ -69,7 +69,7 @@ struct FunctionProvisioner {
       operation.current = function.resource
       if let old = try FunctionRecord(function.name, in: call.store)?.program(nil) {
         // A rollback needs the replaced code.
-        for digest in [old.code] + old.layers { try BlobStore(call.store).postponeCollection(of: digest) }
+        for digest in old.archives { try BlobStore(call.store).postponeCollection(of: digest.description) }
       }
       try operation.write(FunctionRecord.prefix + function.name) { stored in
         if stored == nil { try LambdaService.requireRoom(call.store) }

@@ -107,13 +107,13 @@ final class UploadedRoles: Sendable {
   }
 
   /// The program without its role if its author may not use that.
-  func limited(_ program: FunctionProgram, author: Deployer?) -> FunctionProgram {
+  func limited(_ program: PackagedFunction, author: Deployer?) -> PackagedFunction {
     guard let author, let name = program.definition.role?.name else { return program }
     let isAllowed: Bool = state.withLock { state in
       let deployer: Deployer = state.limits.deployers[author.keyID] ?? author
       return deployer.allows(GrantUse(.roles, name)) || deployer.isInScope(name) && !UploadedRoles.isOperatorRole(name, state)
     }
-    var result: FunctionProgram = program
+    var result: PackagedFunction = program
     if !isAllowed { result.definition.role = nil }
     return result
   }

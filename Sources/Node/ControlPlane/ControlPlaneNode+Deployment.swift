@@ -6,10 +6,10 @@ import Runtime
 extension ControlPlaneNode {
   /// On the main thread.
   func registerDeploymentServices(_ process: ServingProcess) {
-    process.compiler.functions.startUploaded(process.first, records: store, log: process.log)
-    let roles: UploadedRoles = process.compiler.functions.uploaded.roles
-    gatewayHost.deployers.roles.withLock { $0 = roles }
-    let lambda = LambdaService(runner: process.compiler.functions.uploaded)
+    let functions: FunctionService = process.compiler.functions
+    if let registry = functions.registry { functions.uploaded.start(process.first, registry: registry, records: store) }
+    gatewayHost.deployers.roles.withLock { [roles = functions.uploaded.roles] in $0 = roles }
+    let lambda = LambdaService(runner: functions.uploaded, catalog: functions.catalog)
     let environment = StackEnvironment(dispatcher: dispatcher, lambda: lambda, operations: stackOperations) { bytes, name in
       try DefinitionFile.document(bytes, file: name)
     }

@@ -46,8 +46,8 @@ struct ManagedReview: Sendable {
     }
     for host in hosts where host != "*" || configuration.access.reservesEveryHost { reserved.add(host: host) }
     reserved.hostSuffix = OperatorResources.normalized(configuration.executeAPI.suffix)
-    reserved.functions.formUnion(Array(node.functions.local.keys) + node.functions.remote.keys)
-    reserved.roles = configuration.access.roleNames.union(resources.roles.map(\.name))
+    reserved.functions.formUnion(node.functions.names.all.union(node.stacks.functions.map(\.id)))
+    reserved.roles = configuration.access.roleNames.union((resources.roles + node.stacks.roles).map(\.name))
   }
 
   mutating func note(stage id: String, uses: Set<GrantUse>, by deployer: Deployer?) {

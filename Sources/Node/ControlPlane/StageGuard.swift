@@ -25,7 +25,7 @@ struct StageGuard: Hashable, Sendable {
   /// - Parameter apis: the deployed APIs of configuration files.
   init(_ node: CompiledNode, apis: some Sequence<DeployedAPI>) {
     let configuration: Configuration = node.configuration
-    functions = Set(node.functions.local.keys).union(node.functions.remote.keys)
+    functions = node.functions.names.all
     account = configuration.executeAPI.account
     var upstreams: Set<String> = []
     for case .pool(let name) in apis.flatMap(\.plans).flatMap(\.backends) { upstreams.insert(name) }

@@ -132,7 +132,7 @@ final class TestInvoker: Sendable {
       apiID: test.apiID, apiName: test.definition.name, stage: test.stage.name, accountID: shared.account, deploymentID: "test",
       region: shared.region)
     let review: StageReview = StageReview(stageGuard)
-    let directory = FunctionDirectory(process.compiler.functions, table: node.functions, stack: [], review: review)
+    let directory = FunctionDirectory(process.compiler.functions, table: node.functions, review: review)
     do throws(StageCompileFaults) {
       let plan: StagePlan = try review.plan(of: test.definition, options) { options throws(StageCompileFaults) in
         try StagePlan.compile(

@@ -12,7 +12,7 @@ struct CompiledAPI {
     let pools: Set<String>
     let securePools: [String: StageOptions.PoolTLS]
     let shared: Configuration.ExecuteAPI
-    let functions: FunctionTable
+    let functions: FunctionNames
     let authorizers: AuthorizerCatalog
     /// For a stage of the management API.
     let stageGuard: StageGuard?

@@ -66,7 +66,7 @@ struct Deployments {
       if source.managed != nil && commonGuard == nil { commonGuard = StageGuard(node, apis: apis) }
       let stageGuard: StageGuard? = source.managed.flatMap { commonGuard?.acting(as: managedReview.current($0.author)) }
       let key = CompiledAPI.Key(
-        digest: source.digest, pools: pools, securePools: securePools, shared: configuration.executeAPI, functions: node.functions,
+        digest: source.digest, pools: pools, securePools: securePools, shared: configuration.executeAPI, functions: node.functions.names,
         authorizers: catalog, stageGuard: stageGuard)
       warnings += source.warnings
       if let known = compiled[key] {

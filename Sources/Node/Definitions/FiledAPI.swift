@@ -95,7 +95,7 @@ extension FiledAPI {
     var inputs = TemplateInputs(stackName: api.name.isEmpty ? "app" : api.name)
     (inputs.region, inputs.account) = (node.configuration.executeAPI.region, node.configuration.executeAPI.account)
     inputs.values = settings.values
-    inputs.addFunctionNames(Array(node.functions.local.keys) + node.functions.remote.keys)
+    inputs.addFunctionNames(node.functions.names.all)
     var loaded: [LoadedDocument] = []
     if let root = settings.generated {
       loaded = [LoadedDocument(document: DefinitionDocument(file: settings.path, root: root), findings: [], files: [], originalBytes: nil)]

@@ -15,7 +15,7 @@ struct RevisionCompiler {
   private let shared: Configuration.ExecuteAPI
   private let pools: Set<String>
   private let securePools: [String: StageOptions.PoolTLS]
-  private let table: FunctionTable
+  private let table: FileFunctions
   private let functionService: FunctionService
   private let services: ServiceDirectory
   /// Set for a stage of the management API.
@@ -23,7 +23,7 @@ struct RevisionCompiler {
 
   init(_ key: CompiledAPI.Key, on node: CompiledNode, functions: FunctionService) {
     (isTolerant, places) = (node.isTolerant, node.configuration.places)
-    (catalog, shared, pools, securePools, table) = (key.authorizers, key.shared, key.pools, key.securePools, key.functions)
+    (catalog, shared, pools, securePools, table) = (key.authorizers, key.shared, key.pools, key.securePools, node.functions)
     (functionService, services) = (functions, functions.services(for: key.shared))
     stageReview = key.stageGuard.map(StageReview.init)
   }
@@ -46,15 +46,15 @@ struct RevisionCompiler {
   }
 
   /// A source's revision, with the functions and resources that it has from its stack.
-  private mutating func unpack(_ from: APISource) -> (Revision, [PackagedFunction], StackResources)? {
+  private mutating func unpack(_ from: APISource) -> (Revision, StackPart?, StackResources)? {
     guard let revision = from.revision() else {
       faults.append("\(from.file(0)): the revision's documents are not here")
       return nil
     }
-    guard let text = revision.stack else { return (revision, [], StackResources()) }
+    guard let text = revision.stack else { return (revision, nil, StackResources()) }
     do throws(CompileFault) {
       guard let part = StackPart(text: text) else { throw CompileFault(description: "this build cannot read the revision's functions") }
-      return (revision, part.functions, try StackResources(part))
+      return (revision, part, try StackResources(part))
     } catch {
       faults += error.lines(from.file(0))
       return nil

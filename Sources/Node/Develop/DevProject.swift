@@ -46,7 +46,7 @@ struct DevProject {
     let stack = try ExpandedStack(settings, region: options.project.region, account: StageOptions().accountID)
     paths += stack.definition.files
     serviceResources = stack.definition.serviceResources
-    for function in stack.servableAPIs.flatMap(stack.functions(of:)).map(\.definition) {
+    for function in stack.definition.functions.map(\.definition) {
       for case .path(let path) in (function.code.map { [$0] } ?? []) + function.layers { paths.append(path) }
     }
     notices = stack.definition.findings.compactMap(DevProject.notice)
@@ -104,13 +104,19 @@ struct DevProject {
 
   private func node(_ options: DevOptions, apis: [String], adminToken: String) -> JSONValue {
     let first: HostPort = (try? HostPort.parse(options.listen, portMin: 0)) ?? HostPort(host: "127.0.0.1", port: 3000)
-    // A template without an API is refused later, with a better message than the one about an empty list of listeners.
-    let listeners: [JSONValue] = (apis.isEmpty ? ["none"] : apis).enumerated().map { index, api in
+    var listeners: [JSONValue] = apis.enumerated().map { index, api in
       ["address": .string(HostPort(host: first.host, port: first.port &+ UInt16(clamping: index)).description), "api": .string(api)]
+    }
+    var admin: JSONValue = ["listen": .string("127.0.0.1:\(options.adminPort)"), "token": .string(adminToken)]
+    if apis.isEmpty {
+      // Only the Lambda API can call the functions then. A node needs a listener all the same.
+      listeners = [["address": .string(first.description)]]
+      admin = admin.setting("access_keys", ["dev": .string(adminToken)]).setting("deployers", ["dev"])
+        .setting("permissions", ["dev": ["functions": ["*"]]])
     }
     return [
       "node": ["name": "dev", "data": .string(options.dataFolder), "workers": 1, "drain": "2s"], "listeners": .array(listeners),
-      "admin": ["listen": .string("127.0.0.1:\(options.adminPort)"), "token": .string(adminToken)], "function_host": ["isolation": "none"],
+      "admin": admin, "function_host": ["isolation": "none"],
       "execute_api": ["region": .string(options.project.region)], "log": ["level": "error"],
       "iam": ["users": ["dev": ["policies": ["AdministratorAccess"], "access_keys": [["id": "test", "secret": "test"]]]]],
     ]

@@ -1,4 +1,5 @@
 // The state of `tidegate dev` in the serving process: it supplies the configuration and prints what is served.
+import APIModel
 import CloudFormation
 import Gateway
 import Proxy
@@ -56,7 +57,8 @@ final class DevSession: DevelopmentSession {
   func reportServing(_ compiled: CompiledConfiguration) {
     let services = ServiceListing(declared: serviceResources, directory: compiled.deployments.services, region: options.project.region)
     let lines: [String] =
-      compiled.deployments.warnings.map { "warning: \($0)" } + notices + routes(compiled) + services.lines(compiled.deployments.apis)
+      compiled.deployments.warnings.map { "warning: \($0)" } + notices + routes(compiled) + functions(compiled)
+      + services.lines(compiled.deployments.apis)
     defer { (summary, lastFaults) = (lines, []) }
     if lines == summary {
       if !lastFaults.isEmpty { output.write("The errors are fixed; serving the current files.") }
@@ -91,6 +93,19 @@ final class DevSession: DevelopmentSession {
           + TestToken.authorizers(in: [stage.plan]).map { "  Test token: tidegate token --address \(listener.address) --authorizer \($0)" }
       }
     }
+  }
+
+  /// For a template without an API: its functions, and the command that calls one.
+  private func functions(_ compiled: CompiledConfiguration) -> [String] {
+    let functions: [PackagedFunction] = compiled.node.stacks.functions.map(\.value.current)
+    guard apis.isEmpty, let first = functions.first else { return [] }
+    let rows: [String] = functions.map {
+      "  \($0.definition.name)" + ($0.blockers.isEmpty ? "" : "  cannot run: \($0.blockers.joined(separator: "; "))")
+    }
+    return ["", "Functions (the template has no API)"] + rows + [
+      "  Call one: AWS_ACCESS_KEY_ID=dev AWS_SECRET_ACCESS_KEY=\(adminToken) aws lambda invoke --region \(options.project.region) "
+        + "--endpoint-url http://127.0.0.1:\(options.adminPort) --function-name \(first.definition.name) out.json"
+    ]
   }
 
   private static func table(_ routes: [RouteSummary], base: String) -> [String] {

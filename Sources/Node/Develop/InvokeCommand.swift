@@ -122,13 +122,15 @@ public struct InvokeCommand {
     var options = FunctionHostOptions(isolation: .none, stateFolder: folder.path + "/host")
     (options.region, options.account) = (catalog.region, catalog.account)
     options.log = { _, line in NodeCommands.complain(line) }
-    service.start(options, store: store) { NodeCommands.complain("warning: \($0)") }
+    service.start(options, store: store, uploads: folder.path + "/uploads") { NodeCommands.complain("warning: \($0)") }
     defer { withExtendedLifetime(folder) { service.stop() } }
     switch target {
     case .remote(let reference): return (service.invoker(atAWS: reference) as? RemoteFunction)?.invokeAndWait(request) ?? []
     case .local(let definition, let blockers):
       let function: PackagedFunction = FunctionPackager(store: store, usesWorkingCopies: true).package(definition, blockers: blockers)
-      do throws(UnavailableFunction) { return (try service.invoker(for: function) as? LocalFunction)?.invokeAndWait(request) ?? [] } catch {
+      do throws(UnavailableFunction) {
+        return (try service.invoker(for: function, from: .stack(name)) as? FunctionHandle)?.invokeAndWait(request) ?? []
+      } catch {
         throw CompileFault(faults: ["the function \(name) cannot run: \(error)"])
       }
     }

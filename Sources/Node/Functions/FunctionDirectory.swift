@@ -1,20 +1,18 @@
-// Finds the function that an integration names: in the API's stack, in the node's configuration, or at AWS.
+// Finds the function that an integration names: in the API's stack, in the node's configuration, among the uploaded ones, or at AWS.
 import APIModel
 import AWSWire
+import Catalog
 import ControlPlane
+import Functions
 import Gateway
 import Runtime
-
-/// Why an integration has no function to call.
-struct UnavailableFunction: Error, Equatable, CustomStringConvertible {
-  let description: String
-}
 
 /// Resolves the functions of one API while its stages are compiled.
 final class FunctionDirectory {
   private let service: FunctionService
-  private let table: FunctionTable
+  private let table: FileFunctions
   private let stack: [String: PackagedFunction]
+  private let stackName: String
   private var resolved: [String: Result<any FunctionInvoker, UnavailableFunction>] = [:]
   /// The functions on this node that the API calls.
   private(set) var local: [any FunctionInvoker] = []
@@ -23,12 +21,12 @@ final class FunctionDirectory {
   private let review: StageReview?
 
   /// - Parameter review: for a deployer's API.
-  init(_ service: FunctionService, table: FunctionTable, stack: [PackagedFunction], review: StageReview? = nil) {
+  init(_ service: FunctionService, table: FileFunctions, stack: StackPart? = nil, review: StageReview? = nil) {
     self.service = service
     self.review = review
-    reservedNames = Set(stack.map(\.definition.name))
     self.table = table
-    self.stack = Dictionary(stack.map { ($0.definition.name, $0) }) { first, _ in first }
+    self.stack = Dictionary((stack?.functions ?? []).map { ($0.definition.name, $0) }) { first, _ in first }
+    (stackName, reservedNames) = (stack?.stack ?? "", Set(self.stack.keys))
   }
 
   var resolver: FunctionResolver { FunctionResolver { self.resolve($0).mapError { FunctionLookupError($0.description) } } }
@@ -37,24 +35,25 @@ final class FunctionDirectory {
     if let review, let reason = review.refusal(of: review.stageGuard.use(of: reference)) {
       return .failure(UnavailableFunction(description: reason))
     }
-    if let function = stack[reference.name] ?? table.local[reference.name] { return resolve(function) }
-    if let remote = table.remote[reference.name] { return .success(service.invoker(atAWS: remote)) }
+    if let function = stack[reference.name] { return resolve(function, from: .stack(stackName)) }
+    if let function = table.local[reference.name] { return resolve(function, from: .file) }
+    if let remote = table.names.remote[reference.name] { return .success(service.invoker(atAWS: remote)) }
     let isAtAWS: Bool = reference.isAtAWS && review?.stageGuard.allows(GrantUse(.awsCredentials)) != false
     if isAtAWS { reservedNames.insert(reference.name) }
     if service.mayBeUploaded(reference) {
       let fallback: (any FunctionInvoker)? = isAtAWS && service.callsUndeclaredFunctions ? service.invoker(atAWS: reference) : nil
-      return .success(UploadedFunctionInvoker(reference, functions: service.uploaded, fallback: fallback))
+      return .success(service.invoker(uploaded: reference, fallback: fallback))
     }
     if isAtAWS && service.callsUndeclaredFunctions { return .success(service.invoker(atAWS: reference)) }
     return .failure(UnavailableFunction(description: unknown(reference.name, isAtAWS: isAtAWS)))
   }
 
-  private func resolve(_ function: PackagedFunction) -> Result<any FunctionInvoker, UnavailableFunction> {
+  private func resolve(_ function: PackagedFunction, from origin: ResourceOrigin) -> Result<any FunctionInvoker, UnavailableFunction> {
     let name: String = function.definition.name
     if let known = resolved[name] { return known }
     let result: Result<any FunctionInvoker, UnavailableFunction>
     do throws(UnavailableFunction) {
-      let invoker: any FunctionInvoker = try service.invoker(for: function)
+      let invoker: any FunctionInvoker = try service.invoker(for: function, from: origin)
       local.append(invoker)
       result = .success(invoker)
     } catch { result = .failure(UnavailableFunction(description: "the function \(name) cannot run: \(error)")) }
@@ -63,7 +62,7 @@ final class FunctionDirectory {
   }
 
   private func unknown(_ name: String, isAtAWS: Bool) -> String {
-    let known: [String] = (Array(stack.keys) + table.local.keys + table.remote.keys).sorted()
+    let known: [String] = table.names.all.union(stack.keys).sorted()
     let suggestion: String = NearMiss.nearest(to: name, among: known).map { " (did you mean \($0)?)" } ?? ""
     guard service.isDevelopment else { return "there is no function \(name)\(suggestion); add it to `functions` in the configuration" }
     return "there is no function \(name)\(suggestion); run it here with `--function \(name)=FOLDER/MODULE.HANDLER`"

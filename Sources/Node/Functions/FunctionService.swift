@@ -1,6 +1,7 @@
-// Connects the node to the processes of local functions and to the Lambda service. Both start only when a definition needs them.
+// Connects the node to the function registry: gives it the configured functions, and gives routes their handles.
 import APIModel
 import AWSWire
+import Catalog
 import ControlPlane
 import Foundation
 import Functions
@@ -19,6 +20,14 @@ final class FunctionService {
     var callsAWS: Bool = false
   }
 
+  private struct ContextSource: Equatable {
+    let credentials: UInt64
+    let account: String
+    let codeDiskBytes: Int
+    let isAdminProtected: Bool
+    let callbacks: CallbackAddresses
+  }
+
   let log = FunctionLog()
   /// Also gets the functions' output, for CloudWatch Logs. Set it before `start`.
   var collector: LogCollector?
@@ -28,11 +37,16 @@ final class FunctionService {
   /// The configuration that is being compiled. The credentials of functions depend on it.
   var compiling: Configuration?
   private let development: Development?
-  private var store: CodeStore?
-  private var options: FunctionHostOptions?
-  private let host: SharedFunctionHost = SharedFunctionHost()
+  let catalog: SharedCatalog = SharedCatalog()
   let uploaded: UploadedFunctions
-  private var client: LambdaClient?
+  private(set) var registry: FunctionRegistry?
+  private var options: FunctionHostOptions?
+  /// The functions of the file that routes have called, as they were checked last, and why they cannot run.
+  private var checked: [String: (function: PackagedFunction, failure: UnavailableFunction?)] = [:]
+  /// As `FunctionNames` has it.
+  private var availability: Int = 0
+  /// What the context of the served functions was made from.
+  private var contextSource: ContextSource?
   /// By region and endpoints. A reload that changes neither keeps its credentials and assumed roles.
   private var directories: [[String: String]: ServiceDirectory] = [:]
   private var endpoints: [String: String] = [:]
@@ -42,14 +56,14 @@ final class FunctionService {
 
   init(development: Development? = nil) {
     self.development = development
-    uploaded = UploadedFunctions(host: host, identities: identities)
+    uploaded = UploadedFunctions(catalog: catalog, identities: identities)
   }
 
   var isDevelopment: Bool { development != nil }
   var callsUndeclaredFunctions: Bool { development?.callsAWS ?? true }
 
   /// Makes the service run functions. The isolation, the region and the data folder of this configuration hold until a restart.
-  func start(_ configuration: Configuration, store: CodeStore, warn: @escaping @Sendable (String) -> Void) {
+  func start(_ configuration: Configuration, store: CodeStore, log nodeLog: NodeLog, warn: @escaping @Sendable (String) -> Void) {
     endpoints = configuration.executeAPI.endpoints
     let data: String = URL(fileURLWithPath: configuration.node.data).standardizedFileURL.path
     var options = FunctionHostOptions(
@@ -60,24 +74,34 @@ final class FunctionService {
       log.write(function: function, line)
       collector?.add(function: function, line)
     }
-    start(options, store: store, warn: warn)
+    start(options, store: store, uploads: data + "/functions/uploaded", warn: warn) { id, version, error in
+      nodeLog.error(
+        "a function cannot run on this node; its calls fail",
+        ["function": .string("\(id.name):\(version)"), "origin": .string(id.origin.label), "reason": .string(error.description)])
+    }
   }
 
-  func start(_ options: FunctionHostOptions, store: CodeStore, warn: @escaping @Sendable (String) -> Void) {
+  /// - Parameter uploads: the folder for the code of uploaded functions.
+  func start(
+    _ options: FunctionHostOptions, store: CodeStore, uploads: String, warn: @escaping @Sendable (String) -> Void,
+    onFailure: @escaping @Sendable (FunctionID, String, UnavailableFunction) -> Void = { _, _, _ in }
+  ) {
     var options: FunctionHostOptions = options
     options.environment = development?.environment ?? [:]
     if isDevelopment { options.toolsFolder = FunctionService.userCacheFolder }
     (options.warn, options.observer) = (warn, observer)
-    (self.options, self.store, self.warn, directories) = (options, store, warn, [:])
-  }
-
-  func startUploaded(_ configuration: Configuration, records: RecordStore, log: NodeLog) {
-    if let options, let store { uploaded.start(configuration, options: options, usage: store.usage, records: records, log: log) }
+    (self.options, self.warn, directories) = (options, warn, [:])
+    registry = FunctionRegistry(
+      catalog, options: options, code: store, uploadedCode: CodeStore(folder: uploads, usage: store.usage),
+      usesWorkingCopies: isDevelopment,
+      makeClient: { [endpoints, region = options.region] in
+        LambdaClient(environment: ProcessInfo.processInfo.environment, defaultRegion: region, endpoints: endpoints, warn: warn)
+      }, onFailure: onFailure)
   }
 
   /// Whether the Lambda API may provide this function, now or later.
   func mayBeUploaded(_ reference: FunctionReference) -> Bool {
-    compiling.map { !$0.admin.deployers.isEmpty && reference.account == $0.executeAPI.account } ?? false
+    !isDevelopment && compiling.map { !$0.admin.deployers.isEmpty && reference.account == $0.executeAPI.account } ?? false
   }
 
   private static var userCacheFolder: String? {
@@ -97,42 +121,69 @@ final class FunctionService {
     }
     let output: [String] = ["/proc/self/fd/1", "/proc/self/fd/2"]
     return FunctionPackager(
-      store: store, usesWorkingCopies: isDevelopment,
+      store: registry?.configured.code, usesWorkingCopies: isDevelopment,
       excluded: [configuration.file, configuration.node.data] + logs + rotated + output + configuration.privateKeyFiles)
+  }
+
+  /// Packages the functions of the file, and checks again those that routes call.
+  func fileFunctions(_ configuration: Configuration, packager: FunctionPackager) throws(CompileFault) -> FileFunctions {
+    var functions: FileFunctions = try FileFunctions(configuration, packager: packager)
+    for (name, before) in exchange(&checked, with: [:]) {
+      guard let function = functions.local[name] else { continue }
+      if check(function, in: configuration) != before.failure { availability += 1 }
+    }
+    functions.names.availability = availability
+    return functions
+  }
+
+  /// - Returns: why a function of the file cannot run.
+  private func check(_ function: PackagedFunction, in configuration: Configuration?) -> UnavailableFunction? {
+    if let known = checked[function.definition.name], known.function == function { return known.failure }
+    guard let registry else { return nil }
+    let context: FunctionContext = context(configuration)
+    let failure: UnavailableFunction? = registry.configured.queue.sync {
+      do throws(UnavailableFunction) { try registry.check(function, by: registry.configured, in: context) } catch { return error }
+      return nil
+    }
+    checked[function.definition.name] = (function, failure)
+    return failure
+  }
+
+  private func context(_ configuration: Configuration?) -> FunctionContext {
+    var context = FunctionContext()
+    context.codeDiskBytes = configuration?.functions.codeDiskBytes ?? .max
+    context.complete = { [identities, shared = options?.environment ?? [:], callbacks = callbacks.addresses] deployment in
+      deployment.definition = try identities.withCredentials(deployment.definition, shared: shared, in: configuration)
+      deployment.definition.environment = deployment.definition.environment.mapValues(callbacks.redirecting)
+      deployment.trustedCertificate = callbacks.certificate
+    }
+    return context
   }
 
   // MARK: Invokers
 
-  func invoker(for function: PackagedFunction) throws(UnavailableFunction) -> any FunctionInvoker {
-    if !function.blockers.isEmpty { throw UnavailableFunction(description: function.blockers.joined(separator: "; ")) }
-    guard let store, let options else { return CheckedFunction() }
-    let copy: PackagedFunction.WorkingCopy? = isDevelopment ? function.workingCopy : nil
-    do {
-      let host: FunctionHost = try self.host.start(options)
-      let limit: Int = compiling?.functions.codeDiskBytes ?? .max
-      let code: String? = try copy?.folder ?? function.code.map { try store.unpacked([$0], diskBytesMax: limit) }
-      let layers: String? = function.layers.isEmpty ? nil : try store.unpacked(function.layers, diskBytesMax: limit)
-      var definition = try identities.withCredentials(function.definition, shared: options.environment, in: compiling)
-      definition.environment = definition.environment.mapValues(callbacks.redirecting)
-      var deployment = FunctionDeployment(definition: definition, codeFolder: code, layersFolder: layers, version: copy?.fingerprint ?? "")
-      deployment.trustedCertificate = callbacks.certificate
-      return try host.function(deployment)
-    } catch { throw UnavailableFunction(description: "\(error)") }
+  /// - Parameter origin: the file or a stack.
+  func invoker(for function: PackagedFunction, from origin: ResourceOrigin) throws(UnavailableFunction) -> any FunctionInvoker {
+    guard let registry else {
+      if function.blockers.isEmpty { return CheckedFunction() }
+      throw UnavailableFunction(description: function.blockers.joined(separator: "; "))
+    }
+    guard origin == .file else { return try registry.handle(pinning: function, from: origin, in: context(compiling)) }
+    if let failure = check(function, in: compiling) { throw failure }
+    return registry.handle(FunctionID(function.definition.name, from: .file))
   }
+
+  /// - Parameter fallback: is called while nothing has been uploaded under the name.
+  func invoker(uploaded reference: FunctionReference, fallback: (any FunctionInvoker)?) -> any FunctionInvoker {
+    registry?.handle(FunctionID(reference.name, from: .awsAPI), qualifier: reference.qualifier, fallback: fallback) ?? CheckedFunction()
+  }
+
+  func invoker(atAWS reference: FunctionReference) -> any FunctionInvoker { registry?.function(atAWS: reference) ?? CheckedFunction() }
 
   /// Opens the endpoint at which functions reach a WebSocket API's `@connections`. Call it before those functions are resolved.
   func prepareCallbacks(for apiID: String) {
     guard options != nil else { return }
     do { try callbacks.open(for: apiID) } catch { warn("functions cannot reach @connections of \(apiID) over HTTPS: \(error)") }
-  }
-
-  func invoker(atAWS reference: FunctionReference) -> any FunctionInvoker {
-    guard let options else { return CheckedFunction() }
-    let client: LambdaClient =
-      self.client
-      ?? LambdaClient(environment: ProcessInfo.processInfo.environment, defaultRegion: options.region, endpoints: endpoints, warn: warn)
-    self.client = client
-    return client.function(reference)
   }
 
   /// The endpoints and credentials of AWS's other services.
@@ -150,32 +201,39 @@ final class FunctionService {
   /// Applies a published configuration: its functions get their minimum processes, and replaced ones stop when their calls have ended.
   func activate(_ compiled: CompiledConfiguration) {
     let place: String? = compiled.configuration.functions.log
-    if place != logPlace && (host.running != nil || isDevelopment || !compiled.configuration.admin.deployers.isEmpty) {
+    if place != logPlace && (registry?.hasHost == true || isDevelopment || !compiled.configuration.admin.deployers.isEmpty) {
       do throws(AccessLogFault) {
         log.use(try place.map { place throws(AccessLogFault) in try AccessLog.sink(place, .function) })
         logPlace = place
       } catch { warn("\(error); function logs are not written to it") }
     }
-    identities.publish(compiled.configuration, roles: compiled.deployments.resources.roles)
-    host.activate(compiled.deployments.localFunctions.compactMap { $0 as? LocalFunction }, from: .deployed)
+    let (node, roles): (CompiledNode, [ExecutionRole]) = (compiled.node, compiled.deployments.resources.roles)
+    let served: Set<String> = Set(roles.map(\.name))
+    identities.publish(compiled.configuration, roles: roles + node.stacks.roles.filter { !served.contains($0.name) })
+    let source = ContextSource(
+      credentials: node.functions.names.credentialSource, account: node.configuration.executeAPI.account,
+      codeDiskBytes: node.configuration.functions.codeDiskBytes, isAdminProtected: node.configuration.admin.requiresCredentials,
+      callbacks: callbacks.addresses)
+    var context: FunctionContext? = exchange(&contextSource, with: source) == source ? nil : context(node.configuration)
+    if !source.isAdminProtected { context?.admit = { _ in throw UnavailableFunction.openAdminListener } }
+    registry?.serve(
+      node.functions.entries + node.stacks.functions,
+      calledThrough: compiled.deployments.localFunctions.compactMap { $0 as? FunctionHandle }, context: context)
     uploaded.use(compiled)
   }
 
-  /// Deletes code that nothing needs any more.
-  ///
-  /// - Parameter archives: those of stored revisions and of the configuration. Nil if they are not known right now.
-  func prune(keeping archives: Set<SHA256Digest>?) { store?.prune(archives: archives, folders: host.running?.foldersInUse() ?? []) }
-
   /// Stops all function processes. Call it when no worker serves any more.
   func stop() {
-    host.shutdown()
     uploaded.stop()
-    client?.shutdown()
+    registry?.stop()
     for directory in directories.values { directory.shutdown() }
-    client = nil
-    store?.close()
     log.close()
   }
+}
+
+extension UnavailableFunction {
+  static let openAdminListener: UnavailableFunction = UnavailableFunction(
+    description: "admin.token is required on a node that runs functions, because they can reach the admin listener")
 }
 
 /// Stands for a function in a configuration that is only checked.

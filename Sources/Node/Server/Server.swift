@@ -87,7 +87,8 @@ final class ServingProcess {
     var random = SeededRandom.fromSystem()
     limiters = NodeLimiters(registry, random: &random)
     lifecycle = LifecycleMetrics(registry)
-    state = ServerState(masterPid: link.masterPid, log: log, certificates: compiler.automaticCertificates)
+    state = ServerState(
+      masterPid: link.masterPid, log: log, certificates: compiler.automaticCertificates, catalog: compiler.functions.catalog)
     dev = development?.makeSession(compiler.functions.log, state.authorizers) { [state] in state.wish(.reload) }
     if dev != nil { log.set(level: .error) }
   }

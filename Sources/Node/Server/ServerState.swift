@@ -65,7 +65,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
   let published = Locked(Published())
   private let masterPid: Int32
   let log: NodeLog
-  let catalog: SharedCatalog = SharedCatalog()
+  let catalog: SharedCatalog
   let mirror: RegisterMirror = RegisterMirror()
   let automaticCertificates: CertificateService
   let dns: DNSService
@@ -95,7 +95,8 @@ final class ServerState: AdminSource, @unchecked Sendable {
   /// Set when a drain's deadline cut requests off.
   let cutOff = Atomic<Bool>(false)
 
-  init(masterPid: Int32, log: NodeLog, certificates: CertificateService = CertificateService()) {
+  init(masterPid: Int32, log: NodeLog, certificates: CertificateService = CertificateService(), catalog: SharedCatalog = SharedCatalog()) {
+    self.catalog = catalog
     (automaticCertificates, dns) = (certificates, DNSService(mirror, log: log))
     let secrets = ServedSecrets()
     (self.secrets, recentErrors) = (secrets, RecentErrors { secrets.errorMask })

@@ -10,7 +10,7 @@ extension ServingProcess {
     let (log, output, isDevelopment): (NodeLog, FunctionLog, Bool) = (log, compiler.functions.log, dev != nil)
     state.authorizers.start(host: NodeAuthorizerHost(folder: configuration.node.data, log: log, console: isDevelopment ? output : nil))
     compiler.functions.collector = state.controlPlane.logs
-    compiler.functions.start(configuration, store: deployments.code) { warning in
+    compiler.functions.start(configuration, store: deployments.code, log: log) { warning in
       if isDevelopment { output.write("warning: \(warning)") } else { log.warning("functions", ["warning": .string(warning)]) }
     }
   }
@@ -20,7 +20,7 @@ extension ServingProcess {
     let configured: Set<SHA256Digest> = current.node.stacks.archives.union(current.node.functions.local.values.flatMap(\.archives))
     // On the queue of code transfers, so that none of them counts on an archive that is about to be deleted.
     deployments.queue.sync {
-      compiler.functions.prune(keeping: deployments.neededArchives(known: &revisionArchives)?.union(configured))
+      compiler.functions.registry?.pruneConfigured(keeping: deployments.neededArchives(known: &revisionArchives)?.union(configured))
     }
   }
 

@@ -11,7 +11,7 @@ struct CompiledNode {
   let upstreams: [UpstreamOptions]
   let listeners: [ListenerOptions]
   let admin: ListenerOptions
-  let functions: FunctionTable
+  let functions: FileFunctions
   let stacks: FiledStacks
   /// Under `tidegate dev`: routes that cannot be served answer 501, and one stage may be served at the root.
   let isTolerant: Bool
@@ -127,7 +127,7 @@ final class SnapshotCompiler {
       tls: try compile(configuration.admin.tls, "admin"))
     if !configuration.functions.local.isEmpty { try requireAdminCredentials(configuration) }
     let packager = functions.packager(for: configuration)
-    let table: FunctionTable = if let earlier { earlier.functions } else { try FunctionTable(configuration, packager: packager) }
+    let table: FileFunctions = if let earlier { earlier.functions } else { try functions.fileFunctions(configuration, packager: packager) }
     return CompiledNode(
       configuration: configuration, upstreams: upstreams, listeners: listeners, admin: admin, functions: table,
       stacks: earlier?.stacks ?? FiledStacks(configuration, packager: packager, isTolerant: functions.isDevelopment),
@@ -158,7 +158,7 @@ final class SnapshotCompiler {
     functions.compiling = configuration
     var deployments = try Deployments(node, sources, functions: functions, compiled: &deployed)
     var upstreams = node.upstreams
-    let directory = FunctionDirectory(functions, table: node.functions, stack: [])
+    let directory = FunctionDirectory(functions, table: node.functions)
     let aggregates = try RouteAggregates(
       configuration, functions: directory.resolver, services: functions.services(for: configuration.executeAPI))
     // Documents may name the same server, and what is measured may go to one place.

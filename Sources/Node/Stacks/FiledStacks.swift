@@ -1,5 +1,6 @@
 // Turns the stacks of a configuration into one revision for each API, so that they are deployed like OpenAPI documents.
 import APIModel
+import Catalog
 import CloudFormation
 import Functions
 import Gateway
@@ -13,8 +14,12 @@ struct FiledStacks {
   private(set) var warnings: [String] = []
   /// The ids of those that are WebSocket APIs.
   private(set) var webSocketAPIs: [String] = []
-  private(set) var archives: Set<SHA256Digest> = []
+  /// All functions of the stacks, whether or not an API calls them.
+  private(set) var functions: [CatalogEntry<CatalogFunction>] = []
   private(set) var domains: StackDomains = StackDomains()
+
+  var archives: Set<SHA256Digest> { Set(functions.flatMap(\.value.current.archives)) }
+  var roles: [ExecutionRole] { functions.compactMap(\.value.current.definition.role) }
 
   /// - Parameter isTolerant: missing values and unsupported features refuse only the routes that need them, not the stack.
   init(_ configuration: Configuration, packager: FunctionPackager, isTolerant: Bool) {
@@ -39,20 +44,15 @@ struct FiledStacks {
         let isOnly: Bool =
           configuration.apis.isEmpty && configuration.stacks.count == 1 && stack.servableAPIs.count == 1
           && !StackDomains.hasUnmappedDomain(stack.definition)
-        var packaged: [String: PackagedFunction] = [:]
+        let packaged: [String: PackagedFunction] = try FiledStacks.package(stack, by: packager, isTolerant: isTolerant)
         apis += try stack.servableAPIs.map { api throws(CompileFault) in
-          let functions: [PackagedFunction] = stack.functions(of: api).map { function in
-            let result =
-              packaged[function.logicalID]
-              ?? packager.package(
-                function.definition, blockers: isTolerant ? function.blockers.map(DevelopmentMode.naming) : function.blockers)
-            packaged[function.logicalID] = result
-            return result
-          }
+          let functions: [PackagedFunction] = stack.functions(of: api).compactMap { packaged[$0.logicalID] }
           return try FiledStacks.file(api, of: stack, functions: functions, sections: sections, takesAllHosts: isOnly, at: place)
         }
         webSocketAPIs += stack.definition.apis.filter { $0.kind == .websocket }.map(\.id)
-        archives.formUnion(packaged.values.flatMap(\.archives))
+        functions += packaged.sorted { $0.key < $1.key }.map {
+          CatalogEntry(id: $1.definition.name, origin: .stack(settings.name), value: CatalogFunction($1))
+        }
       } catch { refusals.append(FiledAPI.Refusal(path: FiledStacks.origin(settings), id: nil, fault: error.description)) }
     }
   }
@@ -64,10 +64,26 @@ struct FiledStacks {
     let findings: [TemplateFinding] = stack.definition.findings
     let fatal: [TemplateFinding] = findings.filter { $0.refusesDeployment(isTolerant: isTolerant) }
     if !fatal.isEmpty { throw CompileFault(faults: fatal.map(\.explanation)) }
-    if stack.servableAPIs.isEmpty, StackDomains.declared(in: stack.definition).isEmpty {
-      throw CompileFault(faults: ["\(stack.settings.template): the template has no API"])
+    if stack.hasNoRoutes && stack.definition.functions.isEmpty {
+      throw CompileFault(faults: ["\(stack.settings.template): the template has no API and no function"])
     }
     warnings += findings.filter { $0.kind == .warning }.map(\.description)
+  }
+
+  /// A function that cannot run refuses the routes that call it, or the stack if that has nothing but functions.
+  /// - Returns: the functions by logical id.
+  private static func package(
+    _ stack: ExpandedStack, by packager: FunctionPackager, isTolerant: Bool
+  ) throws(CompileFault) -> [String: PackagedFunction] {
+    var (packaged, faults): ([String: PackagedFunction], [String]) = ([:], [])
+    for function in stack.definition.functions {
+      let result: PackagedFunction = packager.package(
+        function.definition, blockers: isTolerant ? function.blockers.map(DevelopmentMode.naming) : function.blockers)
+      packaged[function.logicalID] = result
+      faults += result.blockers.map { "\(stack.settings.template): the function \(function.logicalID) cannot run: \($0)" }
+    }
+    if stack.hasNoRoutes && !isTolerant && !faults.isEmpty { throw CompileFault(faults: faults) }
+    return packaged
   }
 
   private static func file(
@@ -99,4 +115,8 @@ struct FiledStacks {
     }
     return FiledAPI(id: api.id, name: name, path: origin(stack.settings), source: source)
   }
+}
+
+extension ExpandedStack {
+  fileprivate var hasNoRoutes: Bool { definition.apis.isEmpty && StackDomains.declared(in: definition).isEmpty }
 }

@@ -17,7 +17,7 @@ final class CallbackEndpoints {
   private var watched: Set<String> = []
   private var context: TLSServerContext?
   /// PEM without the key. Nil until an API needs an endpoint.
-  private(set) var certificate: String?
+  private var certificate: String?
 
   /// Opens the API's port, unless it is open.
   func open(for apiID: String) throws {
@@ -44,13 +44,7 @@ final class CallbackEndpoints {
     }
   }
 
-  /// Templates often give a function the API's host at AWS in a variable. An endpoint with that host is pointed at this node instead.
-  func redirecting(_ value: String) -> String {
-    let scheme: String = value.hasPrefix("https://") ? "https://" : ""
-    let host: Substring = value.dropFirst(scheme.count).prefix { $0 != "/" }
-    guard host.contains(".execute-api."), let socket = sockets[String(host.prefix { $0 != "." })] else { return value }
-    return "\(scheme)127.0.0.1:\(socket.port)\(value[host.endIndex...])"
-  }
+  var addresses: CallbackAddresses { CallbackAddresses(ports: sockets.mapValues(\.port), certificate: certificate) }
 
   /// Accepts on the ports that were opened since the last call. The workers must have a snapshot with their listeners.
   func serve(on workers: [Worker]) {
@@ -90,5 +84,20 @@ final class CallbackEndpoints {
       throw fault
     }
     return (socket, bound.port)
+  }
+}
+
+/// What functions have to know about the endpoints.
+struct CallbackAddresses: Equatable, Sendable {
+  /// By API id.
+  let ports: [String: UInt16]
+  let certificate: String?
+
+  /// Templates often give a function the API's host at AWS in a variable. An endpoint with that host is pointed at this node instead.
+  func redirecting(_ value: String) -> String {
+    let scheme: String = value.hasPrefix("https://") ? "https://" : ""
+    let host: Substring = value.dropFirst(scheme.count).prefix { $0 != "/" }
+    guard host.contains(".execute-api."), let port = ports[String(host.prefix { $0 != "." })] else { return value }
+    return "\(scheme)127.0.0.1:\(port)\(value[host.endIndex...])"
   }
 }

@@ -1,6 +1,7 @@
 // The management services of one node over a store in memory. It serves no API and runs no function.
 import APIModel
 import AWSWire
+import Catalog
 import ControlPlane
 import Dispatch  // tidy: allow arrow: the services run on threads of their own, and StackEnvironment takes a DispatchGroup
 import Proxy
@@ -26,10 +27,10 @@ struct MemoryNode {
   }
 
   private struct Runner: FunctionRunner {
-    func check(_ program: FunctionProgram, zip: (any ByteSource)?) {}
+    func check(_ function: PackagedFunction, zip: (any ByteSource)?) {}
     func check(layer zip: any ByteSource, digest: String) {}
-    func discard(_ program: FunctionProgram) {}
-    func invoke(_ name: String, _ request: FunctionRequest) -> FunctionEvent { .rejected(.throttled) }
+    func discard(_ function: PackagedFunction) {}
+    func invoke(_ name: String, from origin: ResourceOrigin, _ request: FunctionRequest) -> FunctionEvent { .rejected(.throttled) }
     func zip(source: String, of definition: FunctionDefinition) -> [UInt8] { Array(source.utf8) }
   }
 
@@ -61,7 +62,7 @@ struct MemoryNode {
   init() {
     do { store = try RecordStore(disk: Disk(), link: Link()) { _ in } } catch { fatalError("the empty store does not open: \(error)") }
     dispatcher = ControlDispatcher(store: store)
-    let lambda = LambdaService(runner: Runner())
+    let lambda = LambdaService(runner: Runner(), catalog: SharedCatalog())
     let environment = StackEnvironment(dispatcher: dispatcher, lambda: lambda, operations: stackOperations) { bytes, name in
       try DefinitionDocument(file: name, json: bytes)
     }

@@ -1,0 +1,29 @@
+// A Lambda function in the catalog, under its name.
+import APIModel
+
+public struct CatalogFunction: Equatable, Sendable {
+  public static let latest: String = "$LATEST"
+
+  /// `$LATEST`. A function at AWS has only its name here.
+  public var current: PackagedFunction
+  /// Published versions by number. Only the Lambda API creates versions and aliases.
+  public var versions: [String: PackagedFunction] = [:]
+  /// The version that each alias stands for.
+  public var aliases: [String: String] = [:]
+  /// The ARN or name at AWS, for a function that does not run on the node.
+  public var remote: String?
+
+  public init(_ current: PackagedFunction, remote: String? = nil) { (self.current, self.remote) = (current, remote) }
+
+  /// - Parameter qualifier: `$LATEST`, a version's number or an alias.
+  public func version(_ qualifier: String) -> PackagedFunction? {
+    let version: String = aliases[qualifier] ?? qualifier
+    return version == CatalogFunction.latest ? current : versions[version]
+  }
+}
+
+extension CatalogTable where Value == CatalogFunction {
+  /// The function that a call of the Lambda API means by a name. An uploaded one comes first there, so that its deployer can still
+  /// change and delete it after the configuration has taken the name.
+  public func inLambdaAPI(_ name: String) -> Entry? { claims(name).first { $0.origin == .awsAPI } ?? self[name] }
+}

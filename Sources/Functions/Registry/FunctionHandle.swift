@@ -1,0 +1,116 @@
+// What a route holds to call a function. It stays valid when the function's code or settings change, so the route is not compiled again.
+import AWSWire
+import Catalog
+import Proxy
+import Runtime
+
+/// A function of one origin, and those of its versions that are ready to run.
+final class RegisteredFunction: Sendable {
+  struct State {
+    /// Nil while the origin has no function of this name.
+    var function: CatalogFunction?
+    /// By qualifier.
+    var prepared: [String: PreparedFunction] = [:]
+  }
+
+  /// Preparing can fail for a passing reason, such as a package index that is down.
+  private static let retryInterval: Duration = .seconds(5)
+
+  let id: FunctionID
+  /// Held only to read or swap values, never while a function is prepared.
+  let state: Locked<State> = Locked(State())
+
+  init(_ id: FunctionID) { self.id = id }
+
+  /// A configured function has one version, which every qualifier calls.
+  func version(for qualifier: String?) -> String { (id.origin.isConfigured ? nil : qualifier) ?? CatalogFunction.latest }
+
+  /// Nil if the version has to be prepared first.
+  func ready(_ version: String) -> Result<LocalFunction, UnavailableFunction>? {
+    state.withLock { state in
+      guard let known = state.prepared[version] else {
+        guard let function = state.function else { return .failure(.init(description: "no function \(id.name) has been uploaded")) }
+        return function.version(version) == nil ? .failure(.init(description: "there is no function \(id.name):\(version)")) : nil
+      }
+      if case .failure = known.result, SystemTime().monotonic() - known.time > RegisteredFunction.retryInterval { return nil }
+      return known.result
+    }
+  }
+}
+
+public struct FunctionID: Hashable, Sendable {
+  public let name: String
+  public let origin: ResourceOrigin
+
+  public init(_ name: String, from origin: ResourceOrigin) { (self.name, self.origin) = (name, origin) }
+}
+
+public final class FunctionHandle: FunctionInvoker {
+  let target: RegisteredFunction
+  /// Set if the handle calls the function as one revision of a stack has it, whatever the catalog has.
+  let pinned: CatalogFunction?
+  private let registry: FunctionRegistry
+  private let qualifier: String?
+  private let fallback: (any FunctionInvoker)?
+
+  init(
+    _ target: RegisteredFunction, in registry: FunctionRegistry, pinned: CatalogFunction? = nil, qualifier: String? = nil,
+    fallback: (any FunctionInvoker)? = nil
+  ) {
+    (self.target, self.registry, self.pinned, self.qualifier, self.fallback) = (target, registry, pinned, qualifier, fallback)
+  }
+
+  public func invoke(_ request: FunctionRequest, on worker: Worker, handler: @escaping (FunctionEvent) -> Void) -> any FunctionCall {
+    if let fallback, target.state.withLock({ $0.function == nil }) { return fallback.invoke(request, on: worker, handler: handler) }
+    let version: String = target.version(for: request.qualifier ?? qualifier)
+    let known: Result<LocalFunction, UnavailableFunction>? = target.ready(version)
+    if case .success(let function)? = known { return function.invoke(request, on: worker, handler: handler) }
+    let call = DeferredCall(request, handler)
+    if let known {
+      worker.post { call.start(known, on: $0) }
+    } else {
+      registry.preparer(of: target.id.origin).queue.async { [registry, target] in
+        let result: Result<LocalFunction, UnavailableFunction> = registry.prepareForCall(target, version)
+        worker.post { call.start(result, on: $0) }
+      }
+    }
+    return call
+  }
+
+  /// Calls the function and blocks until the call has ended. Do not call it on a worker.
+  public func invokeAndWait(_ request: FunctionRequest) -> [FunctionEvent] {
+    let version: String = target.version(for: request.qualifier ?? qualifier)
+    switch target.ready(version)
+      ?? registry.preparer(of: target.id.origin).queue.sync(execute: { registry.prepareForCall(target, version) })
+    {
+    case .success(let function): return function.invokeAndWait(request)
+    case .failure(let error): return [.rejected(.unavailable(reason: error.description))]
+    }
+  }
+}
+
+/// A call that waits until its function has been prepared.
+///
+/// SAFETY: (@unchecked Sendable) other threads only carry it; its state is used on the thread of the calling worker.
+private final class DeferredCall: FunctionCall, @unchecked Sendable {
+  private var waiting: (request: FunctionRequest, handler: (FunctionEvent) -> Void)?
+  private var running: (any FunctionCall)?
+
+  init(_ request: FunctionRequest, _ handler: @escaping (FunctionEvent) -> Void) { waiting = (request, handler) }
+
+  func start(_ function: Result<LocalFunction, UnavailableFunction>, on worker: Worker) {
+    guard let (request, handler) = waiting.take() else { return }
+    switch function {
+    case .success(let function): running = function.invoke(request, on: worker, handler: handler)
+    case .failure(let error): handler(.rejected(.unavailable(reason: error.description)))
+    }
+  }
+
+  func cancel() {
+    waiting = nil
+    running?.cancel()
+  }
+
+  func pause() { running?.pause() }
+  func resume() { running?.resume() }
+}

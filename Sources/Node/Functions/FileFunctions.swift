@@ -1,0 +1,45 @@
+// The functions that a node's own configuration declares, with their code packaged.
+import APIModel
+import AWSWire
+import Catalog
+import Functions
+import Runtime
+
+/// What compiled routes depend on. New code or settings of a function do not change it, because routes hold handles.
+struct FunctionNames: Hashable, Sendable {
+  var local: Set<String> = []
+  var remote: [String: FunctionReference] = [:]
+  /// Changes when the credentials of functions have to be issued again: with the first cluster key or the account of a role.
+  var credentialSource: UInt64 = 0
+  /// Changes when a function that routes call becomes able or unable to run, which decides whether those routes compile.
+  var availability: Int = 0
+
+  var all: Set<String> { local.union(remote.keys) }
+}
+
+struct FileFunctions: Sendable {
+  private(set) var local: [String: PackagedFunction] = [:]
+  var names: FunctionNames = FunctionNames()
+
+  var entries: [CatalogEntry<CatalogFunction>] {
+    local.map { CatalogEntry(id: $0, origin: .file, value: CatalogFunction($1)) }
+      + names.remote.map {
+        CatalogEntry(id: $0, origin: .file, value: CatalogFunction(PackagedFunction(FunctionDefinition(name: $0)), remote: $1.description))
+      }
+  }
+
+  init(_ configuration: Configuration, packager: FunctionPackager) throws(CompileFault) {
+    var faults: [String] = []
+    for definition in configuration.functions.local {
+      let function: PackagedFunction = packager.package(definition)
+      local[definition.name] = function
+      faults += function.blockers.map { configuration.places.fault(ConfigurationChecker.join("functions", definition.name), $0) }
+    }
+    let accounts: [String] = configuration.access.principals.filter { $0.kind == .role }.compactMap { role in
+      role.account.map { role.name + $0 }
+    }
+    names.credentialSource = StableHash.hash(([configuration.cluster?.keys.first ?? ""] + accounts).joined(separator: " "))
+    (names.local, names.remote) = (Set(local.keys), configuration.functions.remote)
+    if !faults.isEmpty && !packager.usesWorkingCopies { throw CompileFault(faults: faults) }
+  }
+}
