@@ -25,13 +25,17 @@ enum House {
     "Telemetry": ["Runtime", "Proxy", "APIModel"],
     "ControlPlane": ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CloudFormation", "Dispatch"],
     "MasterProcess": ["CEpoll", "Foundation", "Runtime"],
+    "Config": [
+      "Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gateway", "Gossip", "Yams", "CYaml", "CIDN2",
+      "Foundation",
+    ],
     "Node": [
-      "MasterProcess", "ACME", "DNS", "Catalog",
-      "ControlPlane", "CIDN2",
+      "MasterProcess", "ACME", "DNS", "Catalog", "Config",
+      "ControlPlane", "JSONSchema",
       "Runtime", "Proxy", "Cache", "VTL", "Gateway", "Gossip", "CEpoll", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4", "Yams", "CYaml",
       "CZip", "Foundation", "Dispatch", "APIModel", "AWSWire", "Auth", "CloudFormation", "Functions", "Telemetry",
     ],
-    "tidegate": ["Node", "CBuildInfo", "ArgumentParser", "Foundation"],
+    "tidegate": ["Node", "Config", "CBuildInfo", "ArgumentParser", "Foundation"],
   ]
 
   /// What a pure heart may import: nothing that reaches a socket, a file or a clock by design.

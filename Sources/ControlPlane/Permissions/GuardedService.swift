@@ -1,4 +1,5 @@
 // Runs a service with the permissions of the key that signed the call.
+import APIModel
 import Proxy
 
 /// It refuses the calls that a reading key may not make, and gives the service a store that checks every record (`RecordGuard`).

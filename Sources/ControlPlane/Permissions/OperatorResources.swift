@@ -1,4 +1,5 @@
 // What belongs to the operator: the APIs, hosts, functions and roles of configuration files. A deployer needs a grant to use them.
+import APIModel
 
 public struct OperatorResources: Sendable {
   /// Names by id.
@@ -15,7 +16,7 @@ public struct OperatorResources: Sendable {
   public init() {}
 
   /// In lower case and without a trailing dot, as the host table compares names.
-  public static func normalized(_ host: String) -> String { (host.hasSuffix(".") ? String(host.dropLast()) : host).lowercased() }
+  public static func normalized(_ host: String) -> String { Grant.normalized(host) }
 
   public mutating func add(host: String) {
     let name: String = OperatorResources.normalized(host)

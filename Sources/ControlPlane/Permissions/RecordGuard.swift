@@ -1,4 +1,5 @@
 // Decides which records a deployer may read. Every service reads through it, so a scope also filters listings and what stacks refer to.
+import APIModel
 import Runtime
 
 /// It lives for one call, or for one operation on a stack. `RecordWriteCheck` decides on writes.

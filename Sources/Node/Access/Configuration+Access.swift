@@ -1,42 +1,59 @@
 // The settings for IAM, trust stores and restricted APIs as values, and how they are built from a checked configuration.
+import APIModel
 import AWSWire
 import Auth
-import ControlPlane
 import Gateway
 import Runtime
 
 /// A user or a role, from the configuration or from the admin API.
-struct PrincipalSettings: Sendable, Equatable {
-  var kind: IAMPrincipal.Kind
-  var name: String
+public struct PrincipalSettings: Sendable, Equatable {
+  public var kind: IAMPrincipal.Kind
+  public var name: String
   /// Nil for the node's account.
-  var account: String?
-  var policies: [String] = []
-  var tags: [String: String] = [:]
-  var keys: [AWSCredentials] = []
+  public var account: String?
+  public var policies: [String] = []
+  public var tags: [String: String] = [:]
+  public var keys: [AWSCredentials] = []
+
+  public init(
+    kind: IAMPrincipal.Kind, name: String, account: String? = nil, policies: [String] = [], tags: [String: String] = [:],
+    keys: [AWSCredentials] = []
+  ) {
+    (self.kind, self.name, self.account, self.policies) = (kind, name, account, policies)
+    (self.tags, self.keys) = (tags, keys)
+  }
 }
 
 extension Configuration {
-  struct Access: Sendable, Equatable {
-    struct TrustStore: Sendable, Equatable {
-      var certificates: String
-      var revocationLists: [String]
+  public struct Access: Sendable, Equatable {
+    public struct TrustStore: Sendable, Equatable {
+      public var certificates: String
+      public var revocationLists: [String]
     }
 
     /// JSON text by name.
-    var policies: [String: String] = [:]
-    var principals: [PrincipalSettings] = []
-    var organization: String?
-    var trustStores: [String: TrustStore] = [:]
+    public var policies: [String: String] = [:]
+    public var principals: [PrincipalSettings] = []
+    public var organization: String?
+    public var trustStores: [String: TrustStore] = [:]
     /// By access key id.
-    var deployers: [String: Deployer] = [:]
+    public var deployers: [String: Deployer] = [:]
     /// Whether an API lists the host `*`. The default of an only API does not keep deployers from creating domains.
-    var reservesEveryHost: Bool = false
+    public var reservesEveryHost: Bool = false
+
+    public init(
+      policies: [String: String] = [:], principals: [PrincipalSettings] = [], organization: String? = nil,
+      trustStores: [String: TrustStore] = [:], deployers: [String: Deployer] = [:], reservesEveryHost: Bool = false
+    ) {
+      (self.policies, self.principals, self.organization, self.trustStores) = (policies, principals, organization, trustStores)
+      (self.deployers, self.reservesEveryHost) = (deployers, reservesEveryHost)
+    }
+
   }
 }
 
 extension Configuration.Access {
-  init(_ root: ConfigurationSection) {
+  public init(_ root: ConfigurationSection) {
     let iam: ConfigurationSection = root.child("iam")
     self.init(policies: iam.textMap("policies"), organization: iam.text("organization"))
     readDeployers(root)

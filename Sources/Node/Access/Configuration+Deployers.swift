@@ -1,5 +1,5 @@
 // The configuration keys for the scopes and grants of deployers, their rules, and how they are built.
-import ControlPlane
+import APIModel
 import Runtime
 
 extension ConfigurationTable {
@@ -10,7 +10,7 @@ extension ConfigurationTable {
 
   private static let names: Shape = .list(.text(.nonEmpty), atLeast: 0)
 
-  static let permissions = SectionTable(
+  public static let permissions = SectionTable(
     name: "permissions",
     doc: "The scope and the grants of one deployer (docs/guides/deployer-permissions.md). A granted name may begin or end with `*`.",
     keys: [
@@ -30,7 +30,7 @@ extension ConfigurationTable {
 }
 
 extension ConfigurationRules {
-  func permissions(_ checker: inout ConfigurationChecker) {
+  public func permissions(_ checker: inout ConfigurationChecker) {
     guard let admin = root.section("admin") else { return }
     let deployers: [String] = admin.texts("deployers")
     for member in admin["permissions"]?.map ?? [] {
@@ -49,7 +49,7 @@ extension ConfigurationRules {
 }
 
 extension Configuration.Access {
-  var roleNames: Set<String> { Set(principals.filter { $0.kind == .role }.map(\.name)) }
+  public var roleNames: Set<String> { Set(principals.filter { $0.kind == .role }.map(\.name)) }
 
   mutating func readDeployers(_ root: ConfigurationSection) {
     let admin: ConfigurationSection = root.child("admin")
@@ -61,7 +61,7 @@ extension Configuration.Access {
       for grant in Grant.allCases {
         deployer.grants[grant] = grant.takesNames ? section.texts(grant.rawValue) : section.needFlag(grant.rawValue) ? ["*"] : []
       }
-      deployer.grants[.hosts] = deployer.grants[.hosts]?.map(OperatorResources.normalized)
+      deployer.grants[.hosts] = deployer.grants[.hosts]?.map(Grant.normalized)
       deployers[member.key] = deployer
     }
     let ofStacks: [ConfigurationSection] = root.sections("stacks").flatMap { $0["apis"]?.map ?? [] }.compactMap(\.value.section)

@@ -4,7 +4,7 @@ import Runtime
 
 extension ConfigurationChecker {
   /// The policy as JSON text.
-  mutating func policy(_ node: YAMLNode, _ kind: PolicyDocument.Kind, _ path: String) -> CheckedValue.Content {
+  public mutating func policy(_ node: YAMLNode, _ kind: PolicyDocument.Kind, _ path: String) -> CheckedValue.Content {
     var (tree, source): (YAMLNode, String?) = (node, nil)
     var json: JSONValue
     do throws(Quantities.Refusal) {

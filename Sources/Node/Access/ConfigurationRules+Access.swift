@@ -4,7 +4,7 @@ import Auth
 import Runtime
 
 extension ConfigurationRules {
-  func access(_ checker: inout ConfigurationChecker) {
+  public func access(_ checker: inout ConfigurationChecker) {
     principals(&checker)
     permissions(&checker)
     let listeners: [ConfigurationSection] = root.sections("listeners")

@@ -1,7 +1,7 @@
 // The configuration keys for IAM, resource policies, address lists and trust stores.
 
 extension ConfigurationTable {
-  static let iam = SectionTable(
+  public static let iam = SectionTable(
     name: "iam", doc: "The users and roles that may sign requests (docs/guides/iam.md).",
     keys: [
       .init("policies", .map(keys: .name, .policy(.identity)), "{}", "Identity policies, by name."),
@@ -39,7 +39,7 @@ extension ConfigurationTable {
       .optional("deny", .list(.text(.network), atLeast: 0), "These are refused, even if `allow` covers them."),
     ])
 
-  static let trustStore = SectionTable(
+  public static let trustStore = SectionTable(
     name: "trust_stores", doc: "The authorities for mutual TLS. Changed files take effect within seconds, also on open connections.",
     keys: [
       .required("certificates", .text(.certificate), "PEM file: the CAs that may issue client certificates."),

@@ -30,7 +30,7 @@ extension AdminPath {
   static func patience(in query: String, usual: UInt64) throws(Quantities.Refusal) -> UInt64 {
     guard let text = value(of: "wait", in: query) else { return usual }
     do throws(Quantities.Refusal) {
-      let wait = try Quantities.duration(text).wholeNanoseconds
+      let wait = UInt64(try Quantities.duration(text).wholeNanoseconds)
       guard wait <= patienceMax else { throw Quantities.Refusal("5s is the most") }
       return wait
     } catch { throw Quantities.Refusal("`wait`: \(error.reason).") }

@@ -82,7 +82,7 @@ final class MetricExport: @unchecked Sendable {
   ) {
     (self.recorder, self.cache, self.workers, self.node, self.log, self.time) = (recorder, cache, workers, node, log, time)
     (namespace, logGroup) = (settings.namespace, settings.logGroup)
-    sink = settings.embedded.flatMap { MetricSink.Place($0) }.map { MetricSink($0) }
+    sink = settings.embedded.flatMap { MetricDestination($0) }.map { MetricSink($0) }
     written = max(UInt32(time.wall().nanoseconds / 60_000_000_000), 1) - 1
   }
 

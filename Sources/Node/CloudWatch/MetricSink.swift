@@ -7,24 +7,6 @@ import Runtime
 
 /// Used on one queue only.
 final class MetricSink {
-  enum Place: Equatable, Sendable {
-    case stdout
-    case file(String)
-    case agent(HostPort)
-
-    /// - Parameter text: as `TextForm.metricSink` has it; nil for `off`.
-    init?(_ text: String) {
-      switch text {
-      case "off": return nil
-      case "stdout": self = .stdout
-      case _ where text.hasPrefix("tcp://"):
-        guard let address = try? HostPort.parse(String(text.dropFirst(6))) else { return nil }
-        self = .agent(address)
-      case _: self = .file(text)
-      }
-    }
-  }
-
   /// Bytes that may wait: hours of a small gateway, ten minutes of one with thousands of routes.
   private static let bytesMax = 16 << 20
   /// A reader who is a little behind is waited for, so often in a turn.
@@ -33,7 +15,7 @@ final class MetricSink {
   /// As many as a pipe takes in one piece.
   private static let pieceBytes = 4096
 
-  private let place: Place
+  private let place: MetricDestination
   private var descriptor: Int32 = -1
   /// A file that has what was written to it, whoever opened it.
   private var isKept = false
@@ -45,7 +27,7 @@ final class MetricSink {
   private var lastFault: String?
   var isConnecting: Bool { attempt != nil }
 
-  init(_ place: Place) { self.place = place }
+  init(_ place: MetricDestination) { self.place = place }
 
   deinit {
     reset()

@@ -1,4 +1,5 @@
 // Owns the settings of one API and its routes.
+import APIModel
 import Auth
 import Cache
 import Gateway
@@ -72,6 +73,16 @@ extension Configuration {
     public var isDetailed: Bool?
     /// By operation, `GET /pets/{id}`.
     public var methods: [Method]
+
+    public init(
+      name: String, variables: [Field], canary: Canary? = nil, remapsHeaders: Bool, accessLog: String? = nil,
+      execution: ExecutionLogging? = nil, throttles: [Throttle]? = nil, caching: StageCaching? = nil, isDetailed: Bool? = nil,
+      methods: [Method]
+    ) {
+      (self.name, self.variables, self.canary, self.remapsHeaders) = (name, variables, canary, remapsHeaders)
+      (self.accessLog, self.execution, self.throttles, self.caching) = (accessLog, execution, throttles, caching)
+      (self.isDetailed, self.methods) = (isDetailed, methods)
+    }
   }
 
   /// Settings of one operation of a stage.
@@ -112,6 +123,10 @@ extension Configuration {
     public var rules: [RoutingRule] = []
     /// The name of the trust store for mutual TLS.
     public var trustStore: String?
+
+    public init(name: String, mappings: [Field], rules: [RoutingRule] = [], trustStore: String? = nil) {
+      (self.name, self.mappings, self.rules, self.trustStore) = (name, mappings, rules, trustStore)
+    }
   }
 
   public struct RoutingRule: Sendable, Equatable {
@@ -188,6 +203,10 @@ extension Configuration {
   public struct Field: Sendable, Equatable {
     public var name: String
     public var value: String
+
+    public init(name: String, value: String) {
+      (self.name, self.value) = (name, value)
+    }
   }
 
   /// Caching of a route or an API.

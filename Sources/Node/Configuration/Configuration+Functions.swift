@@ -29,6 +29,11 @@ extension Configuration {
       public var code: String?
       public var command: [String]?
       public var concurrency: Concurrency?
+
+      public init(code: String? = nil, command: [String]? = nil, concurrency: Concurrency? = nil) {
+        (self.code, self.command, self.concurrency) = (code, command, concurrency)
+      }
+
     }
 
     public struct API: Sendable, Equatable {
@@ -45,6 +50,14 @@ extension Configuration {
     /// By logical id.
     public var functions: [String: Function] = [:]
     public var apis: [String: API] = [:]
+
+    public init(
+      name: String, template: String, parameters: [String: String] = [:], values: [String: String] = [:],
+      functions: [String: Function] = [:], apis: [String: API] = [:]
+    ) {
+      (self.name, self.template, self.parameters, self.values) = (name, template, parameters, values)
+      (self.functions, self.apis) = (functions, apis)
+    }
   }
 }
 
@@ -52,26 +65,26 @@ extension Configuration.Stack {
   /// The name of a stack that is given none: the template's file name, or its folder if the file has a conventional name.
   ///
   /// - Parameter path: relative to the configuration file, so that all nodes derive the same name.
-  static func defaultName(forTemplate path: String) -> String {
+  public static func defaultName(forTemplate path: String) -> String {
     let generic: Set<Substring> = ["", "template", "cdk", "build", "cloudformation-template-update-stack"]
     let stems: [Substring] = path.split(separator: "/").map { $0.prefix { $0 != "." } }
     return stems.last { !generic.contains($0) }.map { plainName(String($0)) } ?? "app"
   }
 
   /// `text` as a valid name: at most 64 letters, digits, `-`, `_` and `.`.
-  static func plainName(_ text: String) -> String {
+  public static func plainName(_ text: String) -> String {
     let characters: [Character] = text.prefix(64).map { $0.isASCII && ($0.isLetter || $0.isNumber || "_.".contains($0)) ? $0 : "-" }
     return characters.isEmpty ? "-" : String(characters)
   }
 }
 
 extension FunctionDefinition {
-  mutating func apply(_ concurrency: Configuration.Stack.Concurrency) {
+  public mutating func apply(_ concurrency: Configuration.Stack.Concurrency) {
     (concurrencyMin, concurrencyMax, queueMax) = (concurrency.min, concurrency.max, concurrency.queue)
   }
 }
 
 extension Configuration.Admin {
   /// Whether a process on this machine needs a secret to use the admin listener.
-  var requiresCredentials: Bool { token != nil || tls?.clientMode == .required }
+  public var requiresCredentials: Bool { token != nil || tls?.clientMode == .required }
 }

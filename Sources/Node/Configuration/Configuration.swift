@@ -1,5 +1,6 @@
 // Owns the settings of one node as values, ready for use: every default filled in, every text parsed.
 // `load` makes them (Configuration+Load.swift); what the keys mean is written in ConfigurationTable.
+import APIModel
 import Auth
 import Gateway
 import Runtime
@@ -19,26 +20,26 @@ public struct Configuration: Sendable, Equatable {
   public let stacks: [Stack]
   public let domains: [Domain]
   public let executeAPI: ExecuteAPI
-  let acme: ACMESettings
-  let dns: DNSSettings?
+  public let acme: ACMESettings
+  public let dns: DNSSettings?
   public let cache: CacheSizes
   /// Of all APIs together.
   public let throttles: [Throttle]
-  public internal(set) var apiKeys: [APIKey]
-  public internal(set) var usagePlans: [UsagePlan]
+  public var apiKeys: [APIKey]
+  public var usagePlans: [UsagePlan]
   public let metrics: Metrics
   public let openTelemetry: OpenTelemetry?
   public let log: Log
   public let limits: Limits
   public let forwarding: Forwarding
-  let access: Access
-  let authorizers: AuthorizerCatalog
+  public let access: Access
+  public let authorizers: AuthorizerCatalog
   /// For faults that show only when documents are read.
-  let places: ConfigurationPlaces
+  public let places: ConfigurationPlaces
   /// What `redactedJSON` gives.
-  let redacted: String
+  public let redacted: String
   /// The values that `redacted` hides and that can become part of an API.
-  let secrets: [String]
+  public let secrets: [String]
   /// Of what all nodes of a cluster are to serve alike: APIs, upstreams, limits and what is forwarded; not of secrets.
   public let definitions: UInt64
 
@@ -62,7 +63,7 @@ public struct Configuration: Sendable, Equatable {
     public var drain: Duration
     /// Before the listeners close.
     public var drainDelay: Duration
-    var storage: StorageKeys = StorageKeys()
+    public var storage: StorageKeys = StorageKeys()
   }
 
   public struct Cluster: Sendable, Equatable {

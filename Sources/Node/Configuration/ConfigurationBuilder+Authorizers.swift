@@ -3,7 +3,7 @@ import APIModel
 import Auth
 
 extension ConfigurationBuilder {
-  func authorizers(_ root: ConfigurationSection) -> AuthorizerCatalog {
+  public func authorizers(_ root: ConfigurationSection) -> AuthorizerCatalog {
     var catalog = AuthorizerCatalog()
     for member in root["authorizers"]?.map ?? [] { catalog.authorizers[member.key] = authorizer(member.key, member.value.mustBeSection) }
     catalog.issuers = (root["issuers"]?.map ?? []).map { member in

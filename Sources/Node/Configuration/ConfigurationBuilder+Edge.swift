@@ -4,7 +4,7 @@ import DNS
 import Runtime
 
 extension ConfigurationBuilder {
-  func acme(_ section: ConfigurationSection) -> Configuration.ACMESettings {
+  public func acme(_ section: ConfigurationSection) -> Configuration.ACMESettings {
     Configuration.ACMESettings(
       directory: section.needText("directory"), email: section.text("email"), trust: section.text("trust"),
       challenges: section.texts("challenges").compactMap(Challenge.Kind.init), profile: section.text("profile"),
@@ -13,7 +13,7 @@ extension ConfigurationBuilder {
       }, retrySeconds: section.needDuration("retry").components.seconds)
   }
 
-  func dns(_ section: ConfigurationSection) -> Configuration.DNSSettings {
+  public func dns(_ section: ConfigurationSection) -> Configuration.DNSSettings {
     let name = DomainName(section.needText("name"))
     let nameservers: [DomainName] = section.texts("nameservers").map(DomainName.init)
     return Configuration.DNSSettings(
@@ -36,5 +36,5 @@ extension ConfigurationBuilder {
 
 extension ConfigurationSection {
   /// The names in `acme` of a listener's `tls`, in lower case and without a final dot.
-  var acmeNames: [String] { texts("acme").map { ($0.hasSuffix(".") ? String($0.dropLast()) : $0).lowercased() } }
+  public var acmeNames: [String] { texts("acme").map { ($0.hasSuffix(".") ? String($0.dropLast()) : $0).lowercased() } }
 }

@@ -1,9 +1,10 @@
 // Builds the settings of functions and stacks from a checked configuration.
 import APIModel
 import AWSWire
+import Runtime
 
 extension ConfigurationBuilder {
-  func functions(_ root: ConfigurationSection) -> Configuration.FunctionSettings {
+  public func functions(_ root: ConfigurationSection) -> Configuration.FunctionSettings {
     let log: String = root.child("log").needText("functions")
     var settings = Configuration.FunctionSettings(
       local: [], remote: [:], isolation: root.child("function_host").word("isolation"),
@@ -19,7 +20,7 @@ extension ConfigurationBuilder {
     return settings
   }
 
-  func stack(_ section: ConfigurationSection) -> Configuration.Stack {
+  public func stack(_ section: ConfigurationSection) -> Configuration.Stack {
     var stack = Configuration.Stack(name: section.stackName(besides: file), template: section.needText("template"))
     (stack.parameters, stack.values) = (section.textMap("parameters"), section.textMap("values"))
     for member in section["functions"]?.map ?? [] {
@@ -64,7 +65,7 @@ extension ConfigurationSection {
   }
 
   /// The name of the stack that this section describes in the configuration `file`.
-  func stackName(besides file: String) -> String {
+  public func stackName(besides file: String) -> String {
     let (template, folder): (String, String) = (text("template") ?? "", NamedFile.resolve("", besides: file))
     let relative: String = template.hasPrefix(folder) ? String(template.dropFirst(folder.count)) : template
     return text("name") ?? Configuration.Stack.defaultName(forTemplate: relative)

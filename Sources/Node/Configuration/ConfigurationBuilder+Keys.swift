@@ -1,10 +1,11 @@
 // Owns the last step of a load for API keys and usage plans.
+import APIModel
 import Gateway
 import Proxy
 import Runtime
 
 extension ConfigurationBuilder {
-  func apiKeys(_ root: ConfigurationSection) -> [APIKey] {
+  public func apiKeys(_ root: ConfigurationSection) -> [APIKey] {
     let hasher = SHA256Hasher()
     return (root["api_keys"]?.map ?? []).map { member in
       let key = member.value.mustBeSection
@@ -13,7 +14,7 @@ extension ConfigurationBuilder {
     }
   }
 
-  func usagePlan(_ name: String, _ section: ConfigurationSection) -> UsagePlan {
+  public func usagePlan(_ name: String, _ section: ConfigurationSection) -> UsagePlan {
     /// Each key's requests are counted for themselves.
     func limits(_ section: ConfigurationSection, _ scope: String, _ name: String) -> [RateLimit] {
       RateLimit.all(section.sections("throttle").map { $0.throttle() }, scope: scope, name: name).map { limit in

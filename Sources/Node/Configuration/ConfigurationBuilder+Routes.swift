@@ -1,4 +1,5 @@
 // Builds plain routes, and the upstreams that they name by address, from a checked configuration.
+import APIModel
 import Gateway
 
 extension ConfigurationSection {
@@ -17,16 +18,16 @@ extension ConfigurationSection {
   }
 
   /// The members of a mapping of texts.
-  func pairs(_ key: String) -> [(name: String, value: String)] {
+  public func pairs(_ key: String) -> [(name: String, value: String)] {
     (self[key]?.map ?? []).compactMap { member in member.value.text.map { (member.key, $0) } }
   }
 
   /// Of a route entry. Nil without `when`.
-  var condition: RouteCondition? { section("when").map { RouteCondition(headers: $0.pairs("headers"), query: $0.pairs("query")) } }
+  public var condition: RouteCondition? { section("when").map { RouteCondition(headers: $0.pairs("headers"), query: $0.pairs("query")) } }
 }
 
 extension ConfigurationBuilder {
-  func routes(of api: ConfigurationSection) -> [Configuration.Route] {
+  public func routes(of api: ConfigurationSection) -> [Configuration.Route] {
     let shared = sharedOptions(api, inheriting: RouteOptions())
     return api.routeEntries.map { key, section in
       var entry: Configuration.Route = route(key, section, shared)
@@ -107,7 +108,7 @@ extension ConfigurationBuilder {
   }
 
   /// Those under `upstreams`, then those that routes write as an address.
-  func upstreams(_ root: ConfigurationSection) -> [Configuration.Upstream] {
+  public func upstreams(_ root: ConfigurationSection) -> [Configuration.Upstream] {
     var upstreams = (root["upstreams"]?.map ?? []).map { member in
       UpstreamBuilder(name: member.key, section: member.value.text.map(upstreamSection) ?? member.value.mustBeSection).upstream()
     }
@@ -131,7 +132,7 @@ extension ConfigurationBuilder {
   }
 
   /// - Parameter listeners: all of the configuration.
-  func httpsRedirect(_ listener: ConfigurationSection, among listeners: [ConfigurationSection]) -> HTTPSRedirect? {
+  public func httpsRedirect(_ listener: ConfigurationSection, among listeners: [ConfigurationSection]) -> HTTPSRedirect? {
     guard let value = listener["redirect_to_https"], value.flag != false else { return nil }
     let secure = listeners.first { $0["tls"] != nil }?.address("address").port
     let port = value.section?["port"]?.integer ?? secure.flatMap { $0 == 0 ? nil : Int($0) } ?? 443

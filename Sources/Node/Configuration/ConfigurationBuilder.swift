@@ -1,15 +1,20 @@
 // Owns the last step of a load: from a checked document without faults to Configuration values. It judges nothing any more;
 // a value that is missing here is a slip between ConfigurationTable and this file, and traps.
+import APIModel
 import Cache
 import Gateway
 import Runtime
 
-struct ConfigurationBuilder {
-  let file: String
+public struct ConfigurationBuilder {
+  public let file: String
   let processors: Int
-  var environment: [String: String] = [:]
+  public var environment: [String: String] = [:]
 
-  func configuration(_ root: ConfigurationSection) -> Configuration {
+  public init(file: String, processors: Int, environment: [String: String] = [:]) {
+    (self.file, self.processors, self.environment) = (file, processors, environment)
+  }
+
+  public func configuration(_ root: ConfigurationSection) -> Configuration {
     Configuration(
       file: file,
       node: node(root.child("node")),
@@ -188,7 +193,7 @@ struct ConfigurationBuilder {
     (value?.map ?? []).map { .init(name: $0.key, value: $0.value.text ?? "") }
   }
 
-  func domain(_ section: ConfigurationSection) -> Configuration.Domain {
+  public func domain(_ section: ConfigurationSection) -> Configuration.Domain {
     // The service's name for the empty base path (API Gateway API reference, "CreateBasePathMapping").
     let mappings = fields(section["mappings"]).map { Configuration.Field(name: $0.name == "(none)" ? "" : $0.name, value: $0.value) }
     return .init(
@@ -222,7 +227,7 @@ struct ConfigurationBuilder {
       replicas: section.needInteger("replicas"), hotCopies: section.needFlag("hot_copies"), fills: section.needInteger("fills"))
   }
 
-  func throttles(_ section: ConfigurationSection) -> [Configuration.Throttle]? {
+  public func throttles(_ section: ConfigurationSection) -> [Configuration.Throttle]? {
     section["throttle"].map { _ in section.sections("throttle").map { $0.throttle() } }
   }
 
@@ -262,7 +267,7 @@ extension Configuration.API {
   /// An API as another node gives it (`Configuration.Document.portable`).
   ///
   /// - Throws: what this build does not know in it.
-  init(portable text: String) throws(CompileFault) {
+  public init(portable text: String) throws(CompileFault) {
     var checker = ConfigurationChecker(file: "", environment: [:], checkFiles: false)
     guard let tree = try? YAMLTree.compose(Array(text.utf8), limits: YAMLLimits()) else {
       throw CompileFault(description: "its settings cannot be read")
@@ -310,13 +315,13 @@ extension ConfigurationSection {
   func needFlag(_ key: String) -> Bool { must(key, self[key]?.flag) }
   func needDuration(_ key: String) -> Duration { must(key, self[key]?.duration) }
   func needSize(_ key: String) -> Int { must(key, self[key]?.size) }
-  func address(_ key: String) -> HostPort { must(key, self[key]?.text.flatMap { try? HostPort.parse($0, portMin: 0) }) }
-  func service(_ key: String) -> ServiceURL { must(key, self[key]?.text.flatMap { try? ServiceURL.parse($0, takesPath: true) }) }
-  func word<Word: RawRepresentable<String>>(_ key: String) -> Word { must(key, self[key]?.text.flatMap(Word.init(rawValue:))) }
+  public func address(_ key: String) -> HostPort { must(key, self[key]?.text.flatMap { try? HostPort.parse($0, portMin: 0) }) }
+  public func service(_ key: String) -> ServiceURL { must(key, self[key]?.text.flatMap { try? ServiceURL.parse($0, takesPath: true) }) }
+  public func word<Word: RawRepresentable<String>>(_ key: String) -> Word { must(key, self[key]?.text.flatMap(Word.init(rawValue:))) }
 }
 
 extension CheckedValue {
-  var mustBeSection: ConfigurationSection {
+  public var mustBeSection: ConfigurationSection {
     guard let section else { preconditionFailure("`\(path)` passed the check without being a mapping") }
     return section
   }

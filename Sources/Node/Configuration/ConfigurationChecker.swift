@@ -1,25 +1,26 @@
 // Owns the judgement of one document against ConfigurationTable: it collects every fault and yields typed values.
 // Leaves rules between keys to ConfigurationRules and knows no key by name.
+import APIModel
 import Gateway
 import Runtime
 
-struct ConfigurationChecker {
-  let file: String
-  let environment: [String: String]
+public struct ConfigurationChecker {
+  public let file: String
+  public let environment: [String: String]
   /// Whether files that the document names are looked at.
   let checkFiles: Bool
-  private(set) var faults: [ConfigurationFault] = []
-  private(set) var warnings: [ConfigurationFault] = []
+  public private(set) var faults: [ConfigurationFault] = []
+  public private(set) var warnings: [ConfigurationFault] = []
   /// Reported once more than there is room for; nothing is checked any further.
   private var isFull = false
 
-  init(file: String, environment: [String: String], checkFiles: Bool) {
+  public init(file: String, environment: [String: String], checkFiles: Bool) {
     self.file = file
     self.environment = environment
     self.checkFiles = checkFiles
   }
 
-  mutating func fault(_ mark: YAMLMark, _ path: String, _ reason: String, suggestion: String? = nil) {
+  public mutating func fault(_ mark: YAMLMark, _ path: String, _ reason: String, suggestion: String? = nil) {
     guard !isFull else { return }
     guard faults.count < ConfigurationResult.faultsMax else {
       isFull = true
@@ -29,7 +30,7 @@ struct ConfigurationChecker {
     faults.append(made(mark, path, reason, suggestion))
   }
 
-  mutating func warn(_ mark: YAMLMark, _ path: String, _ reason: String) {
+  public mutating func warn(_ mark: YAMLMark, _ path: String, _ reason: String) {
     guard warnings.count < ConfigurationResult.faultsMax else { return }
     warnings.append(made(mark, path, reason, nil))
   }
@@ -41,7 +42,7 @@ struct ConfigurationChecker {
   /// Judges `node` by `shape`.
   ///
   /// - Parameter given: false while a default of the table is read; such a value stands at the mapping that lacks it.
-  mutating func check(_ node: YAMLNode, _ shape: Shape, at path: String, given: Bool = true) -> CheckedValue {
+  public mutating func check(_ node: YAMLNode, _ shape: Shape, at path: String, given: Bool = true) -> CheckedValue {
     let content: CheckedValue.Content
     switch shape {
     case .section(let table): content = section(node, table, path, given)
@@ -231,9 +232,9 @@ struct ConfigurationChecker {
 
   // MARK: Words
 
-  static func join(_ path: String, _ key: String) -> String { path.isEmpty ? Shown.step(key) : "\(path).\(Shown.step(key))" }
+  public static func join(_ path: String, _ key: String) -> String { path.isEmpty ? Shown.step(key) : "\(path).\(Shown.step(key))" }
 
-  static func listed(_ words: [String]) -> String {
+  public static func listed(_ words: [String]) -> String {
     let quoted = words.map { "`\($0)`" }
     guard let last = quoted.last, quoted.count > 1 else { return quoted.first ?? "" }
     return quoted.dropLast().joined(separator: ", ") + " or " + last

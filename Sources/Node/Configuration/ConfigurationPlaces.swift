@@ -7,7 +7,7 @@ public struct ConfigurationPlaces: Sendable, Equatable {
   private let file: String
   private var marks: [String: YAMLMark] = [:]
 
-  init(file: String, root: ConfigurationSection) {
+  public init(file: String, root: ConfigurationSection) {
     self.file = file
     for api in root["apis"]?.list ?? [] where api.section?.isDeployedAPI == true { add(api, api.mark) }
     for key in ["domains", "usage_plans", "functions", "stacks"] { if let value = root[key] { add(value, value.mark) } }
@@ -24,7 +24,7 @@ public struct ConfigurationPlaces: Sendable, Equatable {
   }
 
   /// What concerns a document as a whole is told where the configuration names it, at `path`.
-  func fault(_ fault: DefinitionFileFault, _ path: String) -> String {
+  public func fault(_ fault: DefinitionFileFault, _ path: String) -> String {
     fault.position == nil ? self.fault(path, "`\(Shown.text(fault.file))` \(fault.reason)") : fault.description
   }
 
@@ -33,7 +33,7 @@ public struct ConfigurationPlaces: Sendable, Equatable {
   /// - Parameters:
   ///   - path: as a load writes it, `apis[0].stages.prod`.
   ///   - key: what is missing there.
-  func fault(_ path: String, lacking key: String? = nil, _ reason: String, suggestion: String? = nil) -> String {
+  public func fault(_ path: String, lacking key: String? = nil, _ reason: String, suggestion: String? = nil) -> String {
     let mark = marks[path] ?? .none
     return ConfigurationFault(
       file: file, line: mark.line, column: mark.column, path: key.map { ConfigurationChecker.join(path, $0) } ?? path, reason: reason,

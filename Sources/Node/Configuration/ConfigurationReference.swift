@@ -104,7 +104,7 @@ public enum ConfigurationReference {
 
 extension TextForm {
   /// What the form is called in the reference.
-  var title: String {
+  public var title: String {
     switch self {
     case .any, .nonEmpty: "text"
     case .name: "name"

@@ -1,4 +1,5 @@
 // Reads a route's `aggregate`, and checks it by compiling it.
+import APIModel
 import AWSWire
 import Gateway
 import Runtime
@@ -11,7 +12,7 @@ extension ConfigurationSection {
 
   /// Of a route entry. Nil without `aggregate`.
   /// - Parameter upstreamName: the name of the upstream that a reference stands for.
-  func aggregate(upstreamName: (String) -> String) -> AggregateDefinition? {
+  public func aggregate(upstreamName: (String) -> String) -> AggregateDefinition? {
     guard let aggregate = section("aggregate") else { return nil }
     var definition: AggregateDefinition = AggregateDefinition()
     (definition.template, definition.cacheNanoseconds) = (aggregate.text("template"), aggregate.nanoseconds("cache") ?? 0)
@@ -39,7 +40,7 @@ extension ConfigurationRules {
     ("path", ["upstream"]), ("role", ["service"]), ("method", ["upstream", "service"]), ("headers", ["upstream", "service"]),
   ]
 
-  func aggregate(of entry: ConfigurationSection, key: String, _ checker: inout ConfigurationChecker) {
+  public func aggregate(of entry: ConfigurationSection, key: String, _ checker: inout ConfigurationChecker) {
     guard let value = entry["aggregate"], let definition = entry.aggregate(upstreamName: { $0 }), let route = try? RouteKey(key) else {
       return
     }

@@ -16,7 +16,7 @@ extension ConfigurationRules {
     "http": (callKeys + ["url", "trust", "context_headers", "pass_cookies", "cache_by"], ["url"]),
   ]
 
-  func authorizers(_ checker: inout ConfigurationChecker) {
+  public func authorizers(_ checker: inout ConfigurationChecker) {
     var catalog = AuthorizerCatalog()
     for member in root["issuers"]?.map ?? [] {
       guard let section = member.value.section else { continue }

@@ -23,7 +23,7 @@ extension Configuration.CloudWatch {
 }
 
 extension ConfigurationRules {
-  func cloudWatch(_ checker: inout ConfigurationChecker) {
+  public func cloudWatch(_ checker: inout ConfigurationChecker) {
     for name in ["metrics", "log"] { cloudWatch(in: name, &checker) }
   }
 

@@ -3,7 +3,7 @@ import AWSWire
 import Runtime
 
 extension ConfigurationRules {
-  func functions(_ checker: inout ConfigurationChecker) {
+  public func functions(_ checker: inout ConfigurationChecker) {
     for member in root["functions"]?.map ?? [] {
       guard let function = member.value.section else { continue }
       if function["remote"] != nil { remoteFunction(function, &checker) } else { localFunction(function, &checker) }

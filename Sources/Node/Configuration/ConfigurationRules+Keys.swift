@@ -1,10 +1,11 @@
 // Owns what must hold between API keys and usage plans.
+import APIModel
 import Gateway
 import Proxy
 import Runtime
 
 extension ConfigurationRules {
-  func keys(_ checker: inout ConfigurationChecker) {
+  public func keys(_ checker: inout ConfigurationChecker) {
     var plans: [String: [String]] = [:]
     for member in root["usage_plans"]?.map ?? [] {
       guard let plan = member.value.section else { continue }
@@ -113,7 +114,7 @@ extension ConfigurationRules {
 
 extension ConfigurationSection {
   /// The digest of a section `api_keys`; nil where it says none, or none that is sound.
-  func digest(_ hasher: SHA256Hasher) -> SHA256Digest? {
+  public func digest(_ hasher: SHA256Hasher) -> SHA256Digest? {
     text("sha256").flatMap { SHA256Digest(hex: $0) } ?? text("value").map { hasher.digest($0) }
   }
 }

@@ -1,4 +1,5 @@
 // What must hold between the keys of plain routes, of redirecting listeners and of routing rules.
+import APIModel
 import Gateway
 import Runtime
 
@@ -16,7 +17,7 @@ extension ConfigurationRules {
     ("response_headers", "`responseParameters`"), ("compression", "`x-amazon-apigateway-minimum-compression-size`"),
   ]
 
-  func routes(_ checker: inout ConfigurationChecker) {
+  public func routes(_ checker: inout ConfigurationChecker) {
     let upstreams = Set((root["upstreams"]?.map ?? []).map(\.key))
     for api in root.sections("apis") {
       for (key, alternative) in Self.routeDefaults where api.isDeployedAPI {

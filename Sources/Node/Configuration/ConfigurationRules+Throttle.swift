@@ -3,13 +3,13 @@ import Gossip
 import Runtime
 
 extension ConfigurationRules {
-  func throttles(_ checker: inout ConfigurationChecker) {
+  public func throttles(_ checker: inout ConfigurationChecker) {
     let account = check(root, &checker) ?? []
     for api in root.sections("apis") { throttles(of: api, account, &checker) }
   }
 
   /// - Parameter account: limits that count whatever stands here.
-  func throttles(of api: ConfigurationSection, _ account: [ConfigurationSection] = [], _ checker: inout ConfigurationChecker) {
+  public func throttles(of api: ConfigurationSection, _ account: [ConfigurationSection] = [], _ checker: inout ConfigurationChecker) {
     let wide = check(api, &checker) ?? []
     for (_, route) in api.routeEntries { check(route, instead: wide, account, &checker) }
     for member in api["stages"]?.map ?? [] {
@@ -37,7 +37,7 @@ extension ConfigurationRules {
     }
   }
 
-  func checkLimits(_ section: ConfigurationSection, _ checker: inout ConfigurationChecker) { _ = check(section, &checker) }
+  public func checkLimits(_ section: ConfigurationSection, _ checker: inout ConfigurationChecker) { _ = check(section, &checker) }
 
   /// The limits of a section; nil where it says nothing of them.
   private func check(_ section: ConfigurationSection, _ checker: inout ConfigurationChecker) -> [ConfigurationSection]? {
@@ -79,7 +79,7 @@ extension ConfigurationRules {
   }
 
   /// What a limit lets through at once; nil where it is not sound, or where a request counts for one whatever it costs.
-  static func burst(_ limit: ConfigurationSection) -> Int? {
+  public static func burst(_ limit: ConfigurationSection) -> Int? {
     guard let rate = limit.text("rate").flatMap({ try? RequestRate($0) }) else { return nil }
     return limit.text("algorithm") == "sliding_window" ? Int(rate.units) : limit["burst"]?.integer ?? Int(rate.whole)
   }

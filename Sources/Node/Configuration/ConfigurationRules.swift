@@ -8,11 +8,15 @@ import Runtime
 /// - Returns: the index of each refused key, and why.
 public typealias RouteKeyCheck = (_ keys: [String]) -> [(index: Int, reason: String)]
 
-struct ConfigurationRules {
-  let root: ConfigurationSection
-  let checkRouteKeys: RouteKeyCheck
+public struct ConfigurationRules {
+  public let root: ConfigurationSection
+  public let checkRouteKeys: RouteKeyCheck
 
-  func apply(to checker: inout ConfigurationChecker) {
+  public init(root: ConfigurationSection, checkRouteKeys: @escaping RouteKeyCheck) {
+    (self.root, self.checkRouteKeys) = (root, checkRouteKeys)
+  }
+
+  public func apply(to checker: inout ConfigurationChecker) {
     listeners(&checker)
     admin(&checker)
     edge(&checker)
@@ -325,7 +329,7 @@ struct ConfigurationRules {
   }
 
   /// The least that holds for any route key: `$default`, or a method and a path (AWS HTTP API developer guide, "Create routes").
-  static func basicRouteKeyCheck(_ keys: [String]) -> [(index: Int, reason: String)] {
+  public static func basicRouteKeyCheck(_ keys: [String]) -> [(index: Int, reason: String)] {
     keys.enumerated().compactMap { index, key in
       if key == "$default" { return nil }
       let parts = key.split(separator: " ", omittingEmptySubsequences: false)

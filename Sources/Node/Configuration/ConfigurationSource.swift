@@ -2,14 +2,14 @@
 import Foundation
 
 /// The master stores the last valid source in memory, so that a restart after a crash survives a bad edit of either file.
-struct ConfigurationSource: Equatable {
+public struct ConfigurationSource: Equatable {
   /// The secrets are encoded as a final YAML comment, because after a downgrade an earlier release may read the master's copy.
   private static let marker: [UInt8] = Array("\n#secrets.env ".utf8)
 
-  let text: [UInt8]
-  let secrets: SecretsFile?
+  public let text: [UInt8]
+  public let secrets: SecretsFile?
 
-  init(text: [UInt8], secrets: SecretsFile) { (self.text, self.secrets) = (text, secrets) }
+  public init(text: [UInt8], secrets: SecretsFile) { (self.text, self.secrets) = (text, secrets) }
 
   /// Also accepts a plain text, which has no secrets.
   init(encoded: [UInt8]) {
@@ -23,12 +23,12 @@ struct ConfigurationSource: Equatable {
     }
   }
 
-  var encoded: [UInt8] {
+  public var encoded: [UInt8] {
     guard let secrets, let json = try? JSONEncoder().encode(secrets) else { return text }
     return text + ConfigurationSource.marker + Array(json.base64EncodedData())
   }
 
-  var warnings: [ConfigurationFault] {
+  public var warnings: [ConfigurationFault] {
     guard let secrets else { return [] }
     return secrets.warnings.map {
       ConfigurationFault(file: secrets.path, line: $0.line, column: min($0.line, 1), path: "", reason: $0.reason, suggestion: nil)

@@ -2,7 +2,7 @@
 import Gateway
 
 extension ConfigurationTable {
-  static let aggregate: SectionTable = SectionTable(
+  public static let aggregate: SectionTable = SectionTable(
     name: "aggregate", doc: "Calls several backends and merges their JSON. The route's `timeout`, 30s by default, is the deadline for all.",
     keys: [
       .required("parts", .map(keys: .nonEmpty, .section(aggregatePart)), "The calls, by name; at most \(AggregatePlan.partsMax)."),

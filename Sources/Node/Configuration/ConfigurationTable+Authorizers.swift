@@ -2,7 +2,7 @@
 import Auth
 
 extension ConfigurationTable {
-  static let authorizer: SectionTable = SectionTable(
+  public static let authorizer: SectionTable = SectionTable(
     name: "authorizers", doc: "Decides who may call a route (docs/guides/authorization.md). Each key names the types that it applies to.",
     keys: [
       .required(
@@ -51,7 +51,7 @@ extension ConfigurationTable {
       .optional("timeout", .duration(zero: nil), "`lambda`, `introspection`, `http`: how long a call may take. Defaults to 10s."),
     ])
 
-  static let issuer: SectionTable = SectionTable(
+  public static let issuer: SectionTable = SectionTable(
     name: "issuers", doc: "How this node gets the keys of a token issuer, for all JWT and Cognito authorizers, also those in documents.",
     keys: [
       .optional("address", .text(.nonEmpty), "A URL that is used in place of the entry's name, such as that of a local identity provider."),

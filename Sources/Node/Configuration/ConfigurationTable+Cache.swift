@@ -1,7 +1,7 @@
 // Owns the keys of the response cache: the node's tiers, and what a route or an API says.
 
 extension ConfigurationTable {
-  static let cache = SectionTable(
+  public static let cache = SectionTable(
     name: "cache", doc: "This node's response cache. The `cache` settings of APIs and routes decide which responses are stored.",
     keys: [
       .init(

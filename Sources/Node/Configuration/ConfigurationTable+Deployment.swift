@@ -1,7 +1,7 @@
 // Owns the part of the table about OpenAPI documents: their stages, canaries and domains.
 
 extension ConfigurationTable {
-  static let stage = SectionTable(
+  public static let stage = SectionTable(
     name: "stages", doc: "A stage of an OpenAPI document.",
     keys: [
       .init(
@@ -25,7 +25,7 @@ extension ConfigurationTable {
       .init("data_trace", .flag, "false", "Include request and response contents in execution logs. Secrets in headers are masked."),
     ])
 
-  static let method = SectionTable(
+  public static let method = SectionTable(
     name: "methods", doc: "An operation of a stage.",
     keys: [
       .optional("throttle", .some(throttle, atMost: throttlesMax), "Rate limits for this operation. Overrides the stage's setting."),
@@ -62,7 +62,7 @@ extension ConfigurationTable {
         "Headers that responses do not depend on. Callers who differ only in them share entries, unless an authorizer reads them."),
     ])
 
-  static let canary = SectionTable(
+  public static let canary = SectionTable(
     name: "canary", doc: "A canary release that receives a share of a stage's requests.",
     keys: [
       .required("percent", .number(0...100), "Percentage of the stage's requests that go to the canary."),
@@ -73,7 +73,7 @@ extension ConfigurationTable {
         "A header whose value pins a client to the canary or the stage, on every node. By default each request is assigned at random."),
     ])
 
-  static let domain = SectionTable(
+  public static let domain = SectionTable(
     name: "domains[]", doc: "A custom domain for stages of OpenAPI documents.",
     keys: [
       .required("name", .text(.hostPattern), "A host name, or a wildcard such as `*.example.com`."),
@@ -84,7 +84,7 @@ extension ConfigurationTable {
       ),
     ] + [mutualTLSKey])
 
-  static let executeAPI = SectionTable(
+  public static let executeAPI = SectionTable(
     name: "execute_api", doc: "Settings shared by all APIs that are defined by OpenAPI documents.",
     keys: [
       .init(

@@ -1,7 +1,7 @@
 // The keys of `acme` and `dns`.
 
 extension ConfigurationTable {
-  static let acme: SectionTable = SectionTable(
+  public static let acme: SectionTable = SectionTable(
     name: "acme", doc: "How certificates are obtained for the names in a listener's `tls.acme`.",
     keys: [
       .init("directory", .text(.nonEmpty), "https://acme-v02.api.letsencrypt.org/directory", "URL of the authority's ACME directory."),
@@ -18,14 +18,14 @@ extension ConfigurationTable {
         "Delay after a failed attempt, at least 1 s. It grows fourfold with each further failure, up to 6 hours."),
     ])
 
-  static let externalAccount: SectionTable = SectionTable(
+  public static let externalAccount: SectionTable = SectionTable(
     name: "acme.external_account", doc: "External account binding (RFC 8555 §7.3.4).",
     keys: [
       .required("key_id", .text(.nonEmpty), "The key id that the authority has given you."),
       KeyEntry("key", .text(.nonEmpty), required: true, secret: true, "Its HMAC key in base64url. Pass it as `${NAME}`."),
     ])
 
-  static let dns: SectionTable = SectionTable(
+  public static let dns: SectionTable = SectionTable(
     name: "dns", doc: "A DNS name that resolves to the ready nodes. Set `listen`, `update` or both.",
     keys: [
       .required(

@@ -1,7 +1,7 @@
 // The configuration keys for functions and stacks.
 
 extension ConfigurationTable {
-  static let function = SectionTable(
+  public static let function = SectionTable(
     name: "functions", doc: "A Lambda function. It runs on this node, or at AWS if `remote` is set.",
     keys: [
       .optional("runtime", .text(.nonEmpty), "`nodejs20.x`, `python3.11`, `provided.al2023` and the like. Other runtimes need `command`."),
@@ -21,7 +21,7 @@ extension ConfigurationTable {
       .optional("remote", .text(.nonEmpty), "The ARN of a function at AWS. It is called with the node's AWS credentials."),
     ])
 
-  static let concurrency = SectionTable(
+  public static let concurrency = SectionTable(
     name: "concurrency", doc: "The processes of a function on one node. A process handles one call at a time.",
     keys: [
       .init("min", .integer(0...1000), "0", "Processes that are started in advance and never expire."),
@@ -40,7 +40,7 @@ extension ConfigurationTable {
         "The disk space for the unpacked code and layers of all functions. A function that does not fit is refused."),
     ])
 
-  static let stack = SectionTable(
+  public static let stack = SectionTable(
     name: "stacks[]", doc: "A SAM or CloudFormation template. A reload deploys its APIs and functions on all nodes of the cluster.",
     keys: [
       .required("template", .text(.path), "The template, in YAML or JSON, or a `cdk.out` folder with one stack."),

@@ -1,7 +1,7 @@
 // Owns the keys about API keys and usage plans.
 
 extension ConfigurationTable {
-  static let apiKey = SectionTable(
+  public static let apiKey = SectionTable(
     name: "api_keys",
     doc: "An API key, which clients send in `x-api-key`. Set exactly one of `value` and `sha256` (docs/guides/api-keys.md).",
     keys: [
@@ -12,7 +12,7 @@ extension ConfigurationTable {
         "plans", .list(.text(.name), atLeast: 0), "[]", "The key's usage plans. It grants access only to APIs that one of them covers."),
     ])
 
-  static let usagePlan = SectionTable(
+  public static let usagePlan = SectionTable(
     name: "usage_plans", doc: "A usage plan. Its limits and quota apply to each API key separately.",
     keys: [
       .required(
@@ -33,7 +33,7 @@ extension ConfigurationTable {
         "Rate limits per key for this route, checked before those of the plan.")
     ])
 
-  static let quota = SectionTable(
+  public static let quota = SectionTable(
     name: "quota", doc: "A quota per API key. Usage is counted across all nodes and survives restarts.",
     keys: [
       .required("limit", .integer(1...4_000_000_000), "Requests allowed per period, each weighted by its `cost`."),

@@ -1,7 +1,7 @@
 // Owns the keys of `limits`: what one client may cost, with the defaults written down.
 
 extension ConfigurationTable {
-  static let limits = SectionTable(
+  public static let limits = SectionTable(
     name: "limits", doc: "Size limits and timeouts for client requests and connections.",
     keys: [
       .init("target", .size(zero: nil), "10KiB", "Maximum length of the request target; longer ones get 414."),

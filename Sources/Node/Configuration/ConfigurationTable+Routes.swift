@@ -1,10 +1,11 @@
 // The keys of plain routes.
+import APIModel
 import Gateway
 
 extension ConfigurationTable {
   static let routeEntriesMax: Int = 64
 
-  static let route: SectionTable = SectionTable(
+  public static let route: SectionTable = SectionTable(
     name: "routes",
     doc:
       "A route. Set exactly one of `upstream`, `split`, `redirect`, `function`, `aggregate` and `mock`. In a list, the first match wins.",
@@ -38,7 +39,7 @@ extension ConfigurationTable {
         "Priority of these requests when an upstream with `adaptive` limits is at capacity."),
     ] + [addressFilterKey] + authorizerKeys("A name from `authorizers`, `aws_iam`, or `none`. Overrides the API's setting."))
 
-  static let mock: SectionTable = SectionTable(
+  public static let mock: SectionTable = SectionTable(
     name: "mock", doc: "A fixed response from the gateway itself.",
     keys: [
       .init("status", .integer(200...599), "200", "Status code."),
@@ -58,14 +59,14 @@ extension ConfigurationTable {
 
   static let redirectStatuses: [String] = ["301", "302", "303", "307", "308"]
 
-  static let redirect: SectionTable = SectionTable(
+  public static let redirect: SectionTable = SectionTable(
     name: "redirect", doc: "A redirect from the gateway itself.",
     keys: [
       .required("to", .text(.nonEmpty), "A path or URL, with the route's parameters: `/new/{id}`. The request's query is appended."),
       .init("status", .choice(redirectStatuses), "302", "Status code. 307 and 308 keep the method and the body."),
     ])
 
-  static let httpsRedirect: SectionTable = SectionTable(
+  public static let httpsRedirect: SectionTable = SectionTable(
     name: "redirect_to_https", doc: "Redirects every request of a listener to the same URL with `https`.",
     keys: [
       .optional("port", .integer(1...65_535), "The port in the new URL. By default, that of the first listener with `tls`, or 443."),
@@ -109,7 +110,7 @@ extension ConfigurationTable {
         "Media types to compress. They may start or end with `*`."),
     ])
 
-  static let mirror: SectionTable = SectionTable(
+  public static let mirror: SectionTable = SectionTable(
     name: "mirror", doc: "Copies of requests for another upstream. Clients never wait for them.",
     keys: [
       .required("upstream", .text(.nonEmpty), "The upstream's name or URL."),

@@ -1,7 +1,7 @@
 // Owns the keys of one upstream.
 
 extension ConfigurationTable {
-  static let upstream = SectionTable(
+  public static let upstream = SectionTable(
     name: "upstreams", doc: "A pool of interchangeable backend servers. Each worker has its own connections to it.",
     keys: [
       .required(
@@ -40,7 +40,7 @@ extension ConfigurationTable {
 
   static let balancePolicies = ["round_robin", "least_requests", "peak_ewma", "hash"]
 
-  static let endpoint = SectionTable(
+  public static let endpoint = SectionTable(
     name: "endpoints[]", doc: "One server, or the servers behind one name.",
     keys: [
       .required("address", .text(.endpoint), "`host:port`, a URL, `unix:PATH`, or `srv:_service._tcp.name` for SRV records."),
@@ -62,7 +62,7 @@ extension ConfigurationTable {
       .optional("key", .text(.privateKey), "PEM file: the private key of the client certificate."),
     ])
 
-  static let balance = SectionTable(
+  public static let balance = SectionTable(
     name: "balance", doc: "Load balancing across the endpoints.",
     keys: [
       .required(
@@ -79,7 +79,7 @@ extension ConfigurationTable {
           + "rank."),
     ])
 
-  static let health = SectionTable(
+  public static let health = SectionTable(
     name: "health", doc: "Active health checks.",
     keys: [
       .init(
@@ -98,14 +98,14 @@ extension ConfigurationTable {
       .optional("expect", .section(expectation), "For `http`: the response that counts as healthy."),
     ])
 
-  static let expectation = SectionTable(
+  public static let expectation = SectionTable(
     name: "expect", doc: "The response that counts as healthy.",
     keys: [
       .init("status", .list(.text(.status), atLeast: 1), "[2xx]", "Accepted statuses: a code such as `200`, or a class such as `2xx`."),
       .optional("body", .text(.nonEmpty), "Text that must appear in the first 64 KiB of the body."),
     ])
 
-  static let ejection = SectionTable(
+  public static let ejection = SectionTable(
     name: "ejection",
     doc: "Passive health checks. A connect failure, a reset, a timeout and the statuses 502, 503 and 504 count as failures.",
     keys: [
@@ -131,7 +131,7 @@ extension ConfigurationTable {
         "Estimate the upstream's capacity from its latency, and reject excess requests early with 503."),
     ])
 
-  static let retries = SectionTable(
+  public static let retries = SectionTable(
     name: "retries",
     doc: "Retries. A request is not retried once more than 64 KiB of its body, or the response headers, have been forwarded.",
     keys: [
@@ -153,7 +153,7 @@ extension ConfigurationTable {
       .init("min_per_second", .integer(0...100_000), "10", "Retries per second that are always allowed."),
     ])
 
-  static let timeouts = SectionTable(
+  public static let timeouts = SectionTable(
     name: "timeouts", doc: "Timeouts for requests to the upstream. When one expires, the client gets 504.",
     keys: [
       .init("connect", .duration(zero: nil), "2s", "Time for the TCP connection and the TLS handshake."),
@@ -162,7 +162,7 @@ extension ConfigurationTable {
       .init("request", .duration(zero: "no limit"), "0", "Total time for the request, including all attempts."),
     ])
 
-  static let keepalive = SectionTable(
+  public static let keepalive = SectionTable(
     name: "keepalive", doc: "The pool of idle connections, per worker.",
     keys: [
       .init("connections", .integer(0...100_000), "64", "Maximum idle connections per endpoint. 0 disables reuse."),

@@ -16,7 +16,7 @@ extension ConfigurationTable {
   static let webSocketConnections: SectionTable = SectionTable(
     name: "websocket of a stack", doc: "The connections of a WebSocket API from a template. The defaults are AWS's.", keys: connectionKeys)
 
-  static let webSocket: SectionTable = SectionTable(
+  public static let webSocket: SectionTable = SectionTable(
     name: "websocket", doc: "The routes and connections of an API with `protocol: websocket`. The defaults are AWS's.",
     keys: [
       .init("route_selection", .text(.nonEmpty), "$request.body.action", "The expression that gives the route key of a message."),

@@ -1,8 +1,8 @@
 // Owns the one table of every configuration key: type, default and prose. Validation, docs/reference/configuration.md and
 // the JSON Schema are made from it. Leaves rules between keys to ConfigurationRules.
 
-enum ConfigurationTable {
-  static let root = SectionTable(
+public enum ConfigurationTable {
+  public static let root = SectionTable(
     name: "(top level)",
     doc: "One YAML file configures one node.",
     keys: [
@@ -39,7 +39,7 @@ enum ConfigurationTable {
       .init("forwarding", .section(forwarding), "{}", "Forwarding headers and trusted proxies."),
     ] + accessSections)
 
-  static let node = SectionTable(
+  public static let node = SectionTable(
     name: "node", doc: "The node's identity, storage, workers and shutdown.",
     keys: [
       .init(
@@ -68,7 +68,7 @@ enum ConfigurationTable {
         "How long a draining node still accepts connections while `/readyz` returns 503, so that load balancers can react."),
     ])
 
-  static let cluster = SectionTable(
+  public static let cluster = SectionTable(
     name: "cluster", doc: "Cluster membership.",
     keys: [
       .init("name", .text(.name), "tidegate", "Name of the cluster. Nodes with a different cluster name cannot join."),
@@ -90,7 +90,7 @@ enum ConfigurationTable {
           + "add the new key after the old one, then move it first, then remove the old one. Apply each step to all nodes and reload."),
     ])
 
-  static let listener = SectionTable(
+  public static let listener = SectionTable(
     name: "listeners[]", doc: "One address that clients connect to.",
     keys: [
       .required("address", .text(.listenAddress), "IP address and port, `0.0.0.0:8080` or `[::]:8080`; port 0 lets the kernel choose."),
@@ -125,7 +125,7 @@ enum ConfigurationTable {
       ),
     ])
 
-  static let certificate = SectionTable(
+  public static let certificate = SectionTable(
     name: "certificates[]", doc: "A certificate and its key.",
     keys: [
       .required("certificate", .text(.certificate), "PEM file: the certificate, then its chain."),
@@ -142,7 +142,7 @@ enum ConfigurationTable {
         "trust", .text(.certificate), "PEM file: the CAs that may issue client certificates. Required unless `mode` is `off`."),
     ])
 
-  static let admin = SectionTable(
+  public static let admin = SectionTable(
     name: "admin", doc: "The admin listener, which serves health checks, metrics and statistics.",
     keys: [
       .init(
@@ -167,7 +167,7 @@ enum ConfigurationTable {
       permissionsKey,
     ])
 
-  static let api = SectionTable(
+  public static let api = SectionTable(
     name: "apis[]", doc: "One API: hosts and routes, or an OpenAPI document.",
     keys: [
       .optional(
@@ -213,7 +213,7 @@ enum ConfigurationTable {
       + authorizerKeys(
         "A name from `authorizers`, or `aws_iam`. With `openapi`, it applies to operations without authorization in the document."))
 
-  static let metrics = SectionTable(
+  public static let metrics = SectionTable(
     name: "metrics", doc: "Per-minute request metrics, for CloudWatch clients and `/apis`.",
     keys: [
       .init("by_route", .flag, "true", "Also record metrics per route or method. With `false`, only per API and stage."),
@@ -230,7 +230,7 @@ enum ConfigurationTable {
       .optional("cloudwatch", .section(cloudWatch), "Send the whole cluster's per-minute metrics to CloudWatch. One node sends them."),
     ])
 
-  static let cloudWatch = SectionTable(
+  public static let cloudWatch = SectionTable(
     name: "cloudwatch", doc: "Export of metrics with PutMetricData.",
     keys: [
       .optional(
@@ -242,7 +242,7 @@ enum ConfigurationTable {
       .optional("session_token", .text(.nonEmpty), secret: true, "The session token of temporary credentials."),
     ])
 
-  static let openTelemetry = SectionTable(
+  public static let openTelemetry = SectionTable(
     name: "opentelemetry", doc: "An OpenTelemetry collector that accepts OTLP over HTTP as JSON.",
     keys: [
       .required(
@@ -258,7 +258,7 @@ enum ConfigurationTable {
       .init("metrics", .duration(zero: "none are sent"), "60s", "How often each node sends its metrics."),
     ])
 
-  static let log = SectionTable(
+  public static let log = SectionTable(
     name: "log", doc: "Log destinations and the log level.",
     keys: [
       .init(
@@ -272,7 +272,7 @@ enum ConfigurationTable {
       .init("level", .choice(["debug", "info", "warning", "error"]), "info", "Minimum severity of the node's own log on standard error."),
     ])
 
-  static let forwarding = SectionTable(
+  public static let forwarding = SectionTable(
     name: "forwarding", doc: "The client information that is sent to upstreams, and the proxies that are trusted to supply it.",
     keys: [
       .init(

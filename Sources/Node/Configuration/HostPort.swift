@@ -28,7 +28,7 @@ public struct HostPort: Sendable, Hashable, CustomStringConvertible {
   }
 
   /// - Throws: the reason why `text` is no host and port.
-  static func parse(_ text: String, portMin: UInt16 = 1) throws(Quantities.Refusal) -> HostPort {
+  public static func parse(_ text: String, portMin: UInt16 = 1) throws(Quantities.Refusal) -> HostPort {
     guard let colon = text.utf8.lastIndex(of: UInt8(ascii: ":")) else {
       throw .init("the port is missing; write `host:port`")
     }
@@ -109,7 +109,7 @@ public enum EndpointAddress: Sendable, Hashable, CustomStringConvertible {
     return "unix:" + NamedFile.resolve(String(text.dropFirst(text.hasPrefix("unix:///") ? 7 : 5)), besides: file)
   }
 
-  static func parse(_ text: String) throws(Quantities.Refusal) -> EndpointAddress {
+  public static func parse(_ text: String) throws(Quantities.Refusal) -> EndpointAddress {
     if text.hasPrefix("unix:") && UInt16(text.dropFirst(5)) == nil {
       let path = String(text.dropFirst(5))
       guard (1...SocketAddress.unixPathBytesMax).contains(path.utf8.count), !path.utf8.contains(0) else {

@@ -64,20 +64,20 @@ enum Interpolation {
 }
 
 /// ASCII classes.
-enum Characters {
+public enum Characters {
   static func isDigit(_ byte: UInt8) -> Bool { byte >= UInt8(ascii: "0") && byte <= UInt8(ascii: "9") }
 
-  static func isLetter(_ byte: UInt8) -> Bool { (byte | 0x20) >= UInt8(ascii: "a") && (byte | 0x20) <= UInt8(ascii: "z") }
+  public static func isLetter(_ byte: UInt8) -> Bool { (byte | 0x20) >= UInt8(ascii: "a") && (byte | 0x20) <= UInt8(ascii: "z") }
 
   /// RFC 9110 §5.6.2: tchar.
-  static func isToken(_ byte: UInt8) -> Bool {
+  public static func isToken(_ byte: UInt8) -> Bool {
     isDigit(byte) || isLetter(byte) || "!#$%&'*+-.^_`|~".utf8.contains(byte)
   }
 }
 
 extension Shown {
   /// A step of a path: quoted unless it is a plain word.
-  static func step(_ key: String) -> String {
+  public static func step(_ key: String) -> String {
     let plain = !key.isEmpty && key.utf8.allSatisfy { Characters.isLetter($0) || Characters.isDigit($0) || $0 == 0x5F || $0 == 0x2D }
     return plain && key.utf8.count <= 80 ? key : "\"\(text(key))\""
   }

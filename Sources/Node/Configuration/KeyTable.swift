@@ -5,18 +5,22 @@ import Gateway
 import Runtime
 
 /// A mapping with known keys.
-struct SectionTable: Sendable {
+public struct SectionTable: Sendable {
   /// The heading in the reference, unique among all sections.
-  let name: String
+  public let name: String
   let doc: String
-  let keys: [KeyEntry]
+  public let keys: [KeyEntry]
 
-  func key(_ name: String) -> KeyEntry? { keys.first { $0.name == name } }
+  public init(name: String, doc: String, keys: [KeyEntry]) {
+    (self.name, self.doc, self.keys) = (name, doc, keys)
+  }
+
+  public func key(_ name: String) -> KeyEntry? { keys.first { $0.name == name } }
 }
 
 /// One key of a section.
-struct KeyEntry: Sendable {
-  enum Status: Sendable {
+public struct KeyEntry: Sendable {
+  public enum Status: Sendable {
     case inEffect
     /// Checked and accepted with a warning; a later release acts on it.
     case notYet
@@ -24,13 +28,13 @@ struct KeyEntry: Sendable {
     case refused
   }
 
-  let name: String
+  public let name: String
   let shape: Shape
   /// YAML text, checked by `shape` like a document's own value; nil when the key may be absent.
-  let fallback: String?
-  let required: Bool
-  let secret: Bool
-  let status: Status
+  public let fallback: String?
+  public let required: Bool
+  public let secret: Bool
+  public let status: Status
   let doc: String
 
   init(
@@ -47,17 +51,17 @@ struct KeyEntry: Sendable {
   }
 
   /// An optional key without a default.
-  static func optional(
+  public static func optional(
     _ name: String, _ shape: Shape, secret: Bool = false, status: Status = .inEffect, _ doc: String
   ) -> KeyEntry {
     KeyEntry(name, shape, nil, secret: secret, status: status, doc)
   }
 
-  static func required(_ name: String, _ shape: Shape, _ doc: String) -> KeyEntry { KeyEntry(name, shape, nil, required: true, doc) }
+  public static func required(_ name: String, _ shape: Shape, _ doc: String) -> KeyEntry { KeyEntry(name, shape, nil, required: true, doc) }
 }
 
 /// What a value looks like.
-indirect enum Shape: Sendable {
+public indirect enum Shape: Sendable {
   case text(TextForm)
   /// One of some words; words of `refused` are known and not in this build.
   case choice([String], refused: [String] = [])
@@ -81,14 +85,14 @@ indirect enum Shape: Sendable {
 }
 
 /// What a text looks like.
-enum TextForm: String, Sendable, CaseIterable {
+public enum TextForm: String, Sendable, CaseIterable {
   case any, nonEmpty, name, path, certificate, privateKey, ticketKey, accessLog
   case listenAddress, peerAddress, seed, endpoint, network, hostPattern, hostName, authority
   case urlPath, fieldName, fieldValue, retryCondition, status, routeKey, base64Key, requestRate, limitSubject, apiKey, sha256, serviceURL,
     collectorURL, metricSink, logFormat
 
   /// Why `text` does not have this form, or nil. Files are looked at elsewhere.
-  func refusal(of text: String) -> Quantities.Refusal? {
+  public func refusal(of text: String) -> Quantities.Refusal? {
     do throws(Quantities.Refusal) {
       switch self {
       case .any: break
@@ -144,9 +148,9 @@ enum TextForm: String, Sendable, CaseIterable {
   }
 
   /// Whether a text of this form names a file.
-  func isFile(_ text: String) -> Bool {
-    if self == .metricSink { return MetricSink.Place(text) == .file(text) }
-    return self != .accessLog || !["off", OutputSink.place].contains(text) && !text.hasPrefix(SyslogAddress.scheme)
+  public func isFile(_ text: String) -> Bool {
+    if self == .metricSink { return MetricDestination(text) == .file(text) }
+    return self != .accessLog || !["off", "stdout"].contains(text) && !text.hasPrefix(SyslogAddress.scheme)
   }
 
   static let retryConditions = ["connect_failure", "reset", "timeout", "refused_stream", "gateway_error"]

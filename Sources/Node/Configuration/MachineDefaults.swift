@@ -1,13 +1,13 @@
 // The defaults that depend on the machine: the node's name and the size of the cache in memory.
 import Foundation
 
-enum MachineDefaults {
+public enum MachineDefaults {
   /// Exists in a data folder whose node is named after its host. A folder in use without it belongs to a node that has always been
   /// called `tidegate`, under which name its metrics are stored.
   static let markerName: String = "node-name"
 
   /// Replaces the table's defaults in a checked document.
-  static func apply(to root: inout ConfigurationSection, limits: MachineLimits = .current) {
+  public static func apply(to root: inout ConfigurationSection, limits: MachineLimits = .current) {
     if let data = root.section("node")?.text("data"), let name = defaultName(data) {
       replaceDefault("node", "name", in: &root, with: .text(name))
     }
@@ -17,7 +17,7 @@ enum MachineDefaults {
   }
 
   /// Records in the data folder that its node is named after the host, and the name. Call it before any store is created.
-  static func mark(_ node: Configuration.LocalNode) {
+  public static func mark(_ node: Configuration.LocalNode) {
     guard node.name == defaultName(node.data) else { return }
     try? FileManager.default.createDirectory(atPath: node.data, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
     let path = node.data + "/" + markerName

@@ -1,14 +1,14 @@
 // The processors and the memory that this process may use, which in a container are less than the machine has.
 import Foundation
 
-struct MachineLimits: Equatable {
+public struct MachineLimits: Equatable, Sendable {
   /// The least of the online processors, the affinity mask, and the CPU quotas rounded up.
   var processors: Int
   /// The least memory limit of the process's control group and its ancestors; nil if there is none.
-  var memoryBytes: Int?
+  public var memoryBytes: Int?
 
   /// Read once, so that a reload does not see a change that only a restart could apply.
-  static let current: MachineLimits = MachineLimits(online: ProcessInfo.processInfo.activeProcessorCount) { path in
+  public static let current: MachineLimits = MachineLimits(online: ProcessInfo.processInfo.activeProcessorCount) { path in
     (try? NamedFile.read(path, bytesMax: 1 << 20).get()).map { String(decoding: $0, as: UTF8.self) }
   }
 

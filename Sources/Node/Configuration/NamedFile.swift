@@ -2,15 +2,15 @@
 import Glibc
 import Runtime
 
-enum NamedFile {
+public enum NamedFile {
   /// What is expected of a file.
-  enum Kind {
+  public enum Kind {
     /// It may be made later.
     case path
     case certificate, privateKey, ticketKey
 
     /// Nil for a text that names no file.
-    init?(_ form: TextForm) {
+    public init?(_ form: TextForm) {
       switch form {
       case .path, .accessLog, .metricSink: self = .path
       case .certificate: self = .certificate
@@ -25,16 +25,16 @@ enum NamedFile {
   }
 
   /// Longest file that is read.
-  static let bytesMax = 1 << 20
+  public static let bytesMax = 1 << 20
 
   /// `name` relative to the folder of the configuration `file`.
-  static func resolve(_ name: String, besides file: String) -> String {
+  public static func resolve(_ name: String, besides file: String) -> String {
     guard !name.hasPrefix("/"), let slash = file.lastIndex(of: "/") else { return name }
     return file[...slash] + name
   }
 
   /// Why the file is not what is expected, or nil.
-  static func refusal(of path: String, _ kind: Kind) -> String? {
+  public static func refusal(of path: String, _ kind: Kind) -> String? {
     let marker: String
     switch kind {
     case .path: return nil
@@ -52,7 +52,7 @@ enum NamedFile {
   }
 
   /// The bytes of a regular file; never blocks on a pipe or a device.
-  static func read(_ path: String, bytesMax: Int) -> Result<[UInt8], Quantities.Refusal> {
+  public static func read(_ path: String, bytesMax: Int) -> Result<[UInt8], Quantities.Refusal> {
     let descriptor = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC)
     guard descriptor >= 0 else { return .failure(.init("cannot be read: \(String(cString: strerror(errno)))")) }
     defer { close(descriptor) }
@@ -73,7 +73,7 @@ enum NamedFile {
   }
 
   /// Writes a file so that it is the old one or the new one, whatever happens meanwhile.
-  static func replace(_ path: String, _ bytes: [UInt8]) -> Bool {
+  public static func replace(_ path: String, _ bytes: [UInt8]) -> Bool {
     let fresh = path + ".new"
     let file = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
     guard file >= 0 else { return false }

@@ -1,7 +1,7 @@
 // Owns the writing of JSON whose members keep their order. It only writes; reading JSON is Runtime's.
 
 /// A JSON value to be written.
-indirect enum OrderedJSON: Sendable {
+public indirect enum OrderedJSON: Sendable {
   case text(String)
   /// A number as it shall stand in the text.
   case number(String)
@@ -10,7 +10,7 @@ indirect enum OrderedJSON: Sendable {
   case object([(name: String, value: OrderedJSON)])
 
   /// Two spaces a level; empty collections and lists of scalars on one line.
-  func written(indent: String = "") -> String {
+  public func written(indent: String = "") -> String {
     let inner = indent + "  "
     switch self {
     case .text(let text): return Self.quoted(text)

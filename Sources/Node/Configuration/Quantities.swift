@@ -1,11 +1,11 @@
 // Owns how durations, sizes and numbers are written in a configuration, both ways.
 import Runtime
 
-enum Quantities {
+public enum Quantities {
   /// Why a text is not the quantity that was asked for.
-  struct Refusal: Error, Equatable {
-    let reason: String
-    init(_ reason: String) { self.reason = reason }
+  public struct Refusal: Error, Equatable {
+    public let reason: String
+    public init(_ reason: String) { self.reason = reason }
   }
 
   private struct Unit {
@@ -32,7 +32,7 @@ enum Quantities {
   private static let yearNanoseconds = 365 * 86_400_000_000_000
 
   /// `500ms`, `2s`, `1m`, `1h`, or a plain 0; at most 365 days.
-  static func duration(_ text: String) throws(Refusal) -> Duration {
+  public static func duration(_ text: String) throws(Refusal) -> Duration {
     let (digits, unitName) = split(text)
     if unitName.isEmpty, Int(digits) == 0 { return .zero }
     guard !digits.isEmpty else { throw Refusal("a duration such as `500ms`, `2s`, `1m` or `1h` is expected") }
@@ -46,7 +46,7 @@ enum Quantities {
   }
 
   /// Bytes: a plain number, or one with a unit of 1000 (`KB`, `MB`, `GB`, `TB`) or of 1024 (`KiB`, `MiB`, `GiB`, `TiB`).
-  static func size(_ text: String) throws(Refusal) -> Int {
+  public static func size(_ text: String) throws(Refusal) -> Int {
     let (digits, unitName) = split(text)
     guard !digits.isEmpty else { throw Refusal("a size such as `64KiB`, `256MiB` or `4GiB` is expected") }
     guard let unit = unitName.isEmpty ? sizeUnits.last : sizeUnits.first(where: { $0.name == unitName }) else {
@@ -65,7 +65,7 @@ enum Quantities {
   }
 
   /// A decimal number without an exponent.
-  static func number(_ text: String, in range: ClosedRange<Double>) throws(Refusal) -> Double {
+  public static func number(_ text: String, in range: ClosedRange<Double>) throws(Refusal) -> Double {
     guard text.utf8.contains(where: Characters.isDigit), text.utf8.count <= 32,
       text.utf8.allSatisfy({ Characters.isDigit($0) || $0 == UInt8(ascii: ".") }), let value = Double(text)
     else { throw Refusal("a number such as `0.5` is expected") }
@@ -75,40 +75,31 @@ enum Quantities {
     return value
   }
 
-  static func bounds(_ range: ClosedRange<Int>) -> String {
+  public static func bounds(_ range: ClosedRange<Int>) -> String {
     range.upperBound == .max
       ? "a whole number of at least \(range.lowerBound) is expected"
       : "a whole number from \(range.lowerBound) to \(range.upperBound) is expected"
   }
 
   /// The shortest text that `duration` reads back as the same value.
-  static func written(_ duration: Duration) -> String {
+  public static func written(_ duration: Duration) -> String {
     let nanoseconds = Int(duration.wholeNanoseconds)
     guard nanoseconds > 0, let unit = durationUnits.first(where: { nanoseconds % $0.factor == 0 }) else { return "0" }
     return "\(nanoseconds / unit.factor)\(unit.name)"
   }
 
   /// A text that `size` reads back as the same value.
-  static func written(_ bytes: Int) -> String {
+  public static func written(_ bytes: Int) -> String {
     guard bytes > 0, let unit = sizeUnits.first(where: { bytes % $0.factor == 0 }), unit.factor > 1 else { return "\(bytes)" }
     return "\(bytes / unit.factor)\(unit.name)"
   }
 
-  static func written(_ number: Double) -> String {
+  public static func written(_ number: Double) -> String {
     number == number.rounded() && abs(number) < 1e15 ? "\(Int(number))" : "\(number)"
   }
 
   private static func split(_ text: String) -> (digits: String, unit: String) {
     let digits = text.utf8.prefix(while: Characters.isDigit)
     return (String(Substring(digits)), String(text[digits.endIndex...]))
-  }
-}
-
-extension Duration {
-  /// Whole nanoseconds, as the engine counts them; 0 for a negative duration.
-  public var wholeNanoseconds: UInt64 {
-    let (seconds, attoseconds) = components
-    guard seconds >= 0, attoseconds >= 0 else { return 0 }
-    return UInt64(seconds) &* 1_000_000_000 &+ UInt64(attoseconds / 1_000_000_000)
   }
 }

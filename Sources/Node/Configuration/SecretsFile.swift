@@ -1,11 +1,11 @@
 // The optional file `secrets.env` beside a configuration file. It is read whenever the configuration is, unlike a process's environment.
 import Foundation
 
-struct SecretsFile: Codable, Equatable {
-  struct Warning: Codable, Equatable {
+public struct SecretsFile: Codable, Equatable {
+  public struct Warning: Codable, Equatable {
     /// 0 for the whole file.
-    var line: Int = 0
-    var reason: String
+    public var line: Int = 0
+    public var reason: String
   }
 
   /// Lists the variables of a process that came from the file, so that they disappear when they are deleted there.
@@ -17,12 +17,12 @@ struct SecretsFile: Codable, Equatable {
   private static let startupNames: Set<String> = ["PATH", "HOME", "TZ", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"]
   private static let warningsMax: Int = 10
 
-  let path: String
+  public let path: String
   /// Empty if there is no file. Nil if it cannot be read; systemd may still have read it, as root.
-  let variables: [String: String]?
-  private(set) var warnings: [Warning] = []
+  public let variables: [String: String]?
+  public private(set) var warnings: [Warning] = []
 
-  init(besides configuration: String) {
+  public init(besides configuration: String) {
     let path: String = NamedFile.resolve("secrets.env", besides: configuration)
     self.path = path
     guard access(path, F_OK) == 0 else {
@@ -43,14 +43,14 @@ struct SecretsFile: Codable, Equatable {
   }
 
   /// The environment with this file's variables in place of those of an earlier version of it.
-  func applied(to environment: [String: String]) -> [String: String] {
+  public func applied(to environment: [String: String]) -> [String: String] {
     guard let variables else { return environment }
     let earlier: Set<String> = SecretsFile.names(in: environment)
     return environment.filter { !earlier.contains($0.key) }.merging(variables) { $1 }
   }
 
   /// Warns of the changes that a reload cannot apply to a process with this environment.
-  mutating func noteRestarts(of environment: [String: String]) {
+  public mutating func noteRestarts(of environment: [String: String]) {
     let wanted: [String: String] = applied(to: environment)
     for name in Set(wanted.keys).union(environment.keys).sorted() where wanted[name] != environment[name] {
       guard SecretsFile.startupNames.contains(name.uppercased()) || SecretsFile.startupPrefixes.contains(where: { name.hasPrefix($0) })
@@ -60,13 +60,13 @@ struct SecretsFile: Codable, Equatable {
   }
 
   /// Records that this process's variables of the file's names came from the file. Call it before threads start.
-  func markInProcess() {
+  public func markInProcess() {
     let names: Set<String> = SecretsFile.names(in: ProcessInfo.processInfo.environment).union((variables ?? [:]).keys)
     if !names.isEmpty { setenv(SecretsFile.namesVariable, names.sorted().joined(separator: ","), 1) }
   }
 
   /// Makes the file's variables those of this process. Call it before threads start.
-  func applyToProcess() {
+  public func applyToProcess() {
     setenv(SecretsFile.pathVariable, URL(fileURLWithPath: path).path, 1)
     guard let variables else { return }
     for name in SecretsFile.names(in: ProcessInfo.processInfo.environment) { unsetenv(name) }

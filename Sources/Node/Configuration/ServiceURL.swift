@@ -11,7 +11,7 @@ public struct ServiceURL: Sendable, Equatable {
   public var path = ""
 
   /// - Parameter takesPath: whether the service may lie below a path.
-  static func parse(_ text: String, takesPath: Bool = false) throws(Quantities.Refusal) -> ServiceURL {
+  public static func parse(_ text: String, takesPath: Bool = false) throws(Quantities.Refusal) -> ServiceURL {
     let isSecure = text.hasPrefix("https://")
     guard isSecure || text.hasPrefix("http://") else { throw .init("the URL must be `https://host` or `http://host:port`") }
     var authority = text.dropFirst(isSecure ? 8 : 7)
@@ -29,10 +29,10 @@ public struct ServiceURL: Sendable, Equatable {
     return ServiceURL(isSecure: isSecure, host: address.host, port: address.port, path: path)
   }
 
-  var server: Backend.Server { Backend.Server(isSecure: isSecure, host: host.lowercased(), port: port) }
+  public var server: Backend.Server { Backend.Server(isSecure: isSecure, host: host.lowercased(), port: port) }
 
   /// As `Host` has it (RFC 9110 §7.2).
-  var authority: String {
+  public var authority: String {
     let host = host.contains(":") ? "[\(host)]" : host
     return port == (isSecure ? 443 : 80) ? host : "\(host):\(port)"
   }

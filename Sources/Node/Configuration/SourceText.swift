@@ -1,11 +1,11 @@
 // Decodes the bytes of a YAML or JSON file, and names the common causes of syntax errors.
 
-enum SourceText {
+public enum SourceText {
   static let noBreakSpace: Unicode.Scalar = "\u{A0}"
   static let noBreakSpaceAdvice: String = "a no-break space (U+00A0), which often comes with text copied from a web page; use a plain space"
 
   /// The text as UTF-8 without a byte order mark. UTF-16 is recognized by its byte order mark (YAML 1.2 section 5.2).
-  static func utf8(_ bytes: [UInt8]) throws(YAMLFault) -> [UInt8] {
+  public static func utf8(_ bytes: [UInt8]) throws(YAMLFault) -> [UInt8] {
     if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { return Array(bytes.dropFirst(3)) }
     if bytes.starts(with: [0xFF, 0xFE, 0, 0]) || bytes.starts(with: [0, 0, 0xFE, 0xFF]) {
       throw YAMLFault(mark: .none, reason: "is encoded as UTF-32; save it as UTF-8")
@@ -63,7 +63,7 @@ enum SourceText {
     return nil
   }
 
-  static func scalar(in bytes: some Collection<UInt8>, at mark: YAMLMark) -> Unicode.Scalar? {
+  public static func scalar(in bytes: some Collection<UInt8>, at mark: YAMLMark) -> Unicode.Scalar? {
     let lines = bytes.split(separator: 0x0A, maxSplits: mark.line, omittingEmptySubsequences: false)
     guard lines.indices.contains(mark.line - 1), mark.column > 0 else { return nil }
     return String(decoding: lines[mark.line - 1], as: UTF8.self).unicodeScalars.dropFirst(mark.column - 1).first

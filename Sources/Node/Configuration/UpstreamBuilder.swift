@@ -1,10 +1,14 @@
 // Owns the building of one upstream's settings from its checked section.
 
-struct UpstreamBuilder {
-  let name: String
-  let section: ConfigurationSection
+public struct UpstreamBuilder {
+  public let name: String
+  public let section: ConfigurationSection
 
-  func upstream() -> Configuration.Upstream {
+  public init(name: String, section: ConfigurationSection) {
+    (self.name, self.section) = (name, section)
+  }
+
+  public func upstream() -> Configuration.Upstream {
     let limits = section.child("limits")
     let timeouts = section.child("timeouts")
     let keepalive = section.child("keepalive")

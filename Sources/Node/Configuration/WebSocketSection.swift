@@ -1,4 +1,5 @@
 // Checks the `websocket` section of an API, and turns it into connection settings and the document that is deployed.
+import APIModel
 import Gateway
 import Runtime
 
@@ -37,8 +38,8 @@ struct WebSocketSection {
     }
     settings.frameBytesMax =
       section["max_frame"]?.size ?? (section.gives("max_message") ? settings.messageBytesMax : settings.frameBytesMax)
-    settings.idleNanoseconds = section.needDuration("idle_timeout").wholeNanoseconds
-    settings.lifetimeNanoseconds = section.needDuration("max_duration").wholeNanoseconds
+    settings.idleNanoseconds = UInt64(section.needDuration("idle_timeout").wholeNanoseconds)
+    settings.lifetimeNanoseconds = UInt64(section.needDuration("max_duration").wholeNanoseconds)
     return settings
   }
 

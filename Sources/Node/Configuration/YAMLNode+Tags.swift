@@ -1,4 +1,5 @@
 // Applies tags and merge keys to YAML nodes, so that the readers of a tree see neither.
+import APIModel
 import Gateway
 import Runtime
 
@@ -62,7 +63,7 @@ extension YAMLNode {
   ///
   /// A mapping's own keys win over merged ones, and earlier merged mappings win over later ones. A `<<` whose value is neither a
   /// mapping nor a list of mappings stays an ordinary key.
-  static func merged(_ pairs: [Pair]) -> [Pair] {
+  public static func merged(_ pairs: [Pair]) -> [Pair] {
     guard pairs.contains(where: { $0.mergedPairs != nil }) else { return pairs }
     var seen = Set(pairs.compactMap(\.name))
     return pairs.flatMap { pair in

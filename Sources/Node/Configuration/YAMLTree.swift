@@ -7,50 +7,54 @@ internal import CYaml
 import Runtime
 
 /// A place in a document; lines and columns count from 1, columns count characters.
-struct YAMLMark: Sendable, Equatable {
-  var line: Int
-  var column: Int
+public struct YAMLMark: Sendable, Equatable {
+  public var line: Int
+  public var column: Int
 
-  static let none = YAMLMark(line: 0, column: 0)
+  public static let none = YAMLMark(line: 0, column: 0)
 }
 
 /// A node of a document. Aliases are already replaced by what they name.
-struct YAMLNode: Sendable {
-  indirect enum Content: Sendable {
+public struct YAMLNode: Sendable {
+  public indirect enum Content: Sendable {
     /// `plain` is true for a scalar without quotes, which alone can mean "no value".
     case scalar(String, plain: Bool)
     case sequence([YAMLNode])
     case mapping([Pair])
   }
 
-  struct Pair: Sendable {
-    let key: YAMLNode
-    let value: YAMLNode
+  public struct Pair: Sendable {
+    public let key: YAMLNode
+    public let value: YAMLNode
   }
 
-  let content: Content
-  let mark: YAMLMark
+  public let content: Content
+  public let mark: YAMLMark
   /// Nodes in this subtree with aliases expanded, itself included; every 64 bytes of a text count as one more.
   let expandedCount: Int
 }
 
 /// Why a text is no document that we read.
-struct YAMLFault: Error, Equatable {
-  let mark: YAMLMark
-  let reason: String
+public struct YAMLFault: Error, Equatable {
+  public let mark: YAMLMark
+  public let reason: String
   var isLimit: Bool = false
 }
 
 /// What one document may cost.
-struct YAMLLimits: Sendable {
-  var bytesMax = 4 << 20
-  var depthMax = 64
+public struct YAMLLimits: Sendable {
+  public var bytesMax = 4 << 20
+  public var depthMax = 64
   /// Counted after aliases are expanded.
   var nodesMax = 200_000
+
+  public init(bytesMax: Int = 4 << 20, depthMax: Int = 64, nodesMax: Int = 200_000) {
+    (self.bytesMax, self.depthMax, self.nodesMax) = (bytesMax, depthMax, nodesMax)
+  }
 }
 
 /// Reads one document.
-struct YAMLTree {
+public struct YAMLTree {
   private let parser: UnsafeMutablePointer<yaml_parser_t>
   private let limits: YAMLLimits
   private let shortTags: Bool
@@ -70,7 +74,7 @@ struct YAMLTree {
   ///
   /// - Parameter shortTags: whether CloudFormation's short tags, such as `!Ref`, are converted to their long form.
   /// - Throws: `YAMLFault` at the first syntax error or exceeded limit.
-  static func compose(
+  public static func compose(
     _ bytes: some Collection<UInt8>, limits: YAMLLimits = YAMLLimits(), shortTags: Bool = false
   ) throws(YAMLFault) -> YAMLNode? {
     guard bytes.count <= limits.bytesMax else {

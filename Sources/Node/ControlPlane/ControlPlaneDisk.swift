@@ -13,7 +13,7 @@ final class ControlPlaneDisk: RecordDisk {
   }
 
   static let folderName: String = "control-plane"
-  static let formatKey: [UInt8] = Array("format".utf8)
+  static let formatKey: [UInt8] = StoredFormat.formatKey
   private static let headerTag: UInt8 = UInt8(ascii: "h")
   private static let valueTag: UInt8 = UInt8(ascii: "v")
 

@@ -1,6 +1,6 @@
 // Owns the way from the bytes of a definition file, YAML or JSON, to the document that Gateway imports. What the document means is
 // Gateway's; which files there are is the configuration's.
-import ControlPlane
+import APIModel
 import Gateway
 import Runtime
 
@@ -12,19 +12,23 @@ public struct DefinitionFileFault: DocumentError, Equatable, Sendable, CustomStr
   public let reason: String
   public var exceededLimit: String?
 
+  public init(file: String, position: DocumentPosition?, reason: String, exceededLimit: String? = nil) {
+    (self.file, self.position, self.reason, self.exceededLimit) = (file, position, reason, exceededLimit)
+  }
+
   public var description: String { file + (position.map { ":\($0.line):\($0.column)" } ?? "") + ": " + reason }
 }
 
 /// A document that was read and imported.
-struct DefinitionSource: Sendable {
-  let document: DefinitionDocument
-  let imported: DefinitionImport
+public struct DefinitionSource: Sendable {
+  public let document: DefinitionDocument
+  public let imported: DefinitionImport
   /// Of the file's bytes.
-  let digest: UInt64
+  public let digest: UInt64
 }
 
 public enum DefinitionFile {
-  static func bytes(of path: String) throws(DefinitionFileFault) -> [UInt8] {
+  public static func bytes(of path: String) throws(DefinitionFileFault) -> [UInt8] {
     switch NamedFile.read(path, bytesMax: DefinitionDocument.bytesMax) {
     case .success(let bytes): return bytes
     case .failure(let refusal): throw DefinitionFileFault(file: path, position: nil, reason: refusal.reason)
@@ -35,7 +39,7 @@ public enum DefinitionFile {
   /// and a protection that is ignored is only a warning.
   ///
   /// - Parameter file: what messages call it. It is not opened, and neither is any file that the document refers to.
-  static func read(
+  public static func read(
     _ bytes: [UInt8], file: String, _ flavour: Configuration.API.Flavour?, _ basePath: DefinitionImportOptions.BasePath
   ) throws(DefinitionFileFault) -> DefinitionSource {
     imported(try document(bytes, file: file), bytes: bytes, flavour, basePath, isStored: true)
@@ -44,7 +48,7 @@ public enum DefinitionFile {
   /// Imports a parsed document.
   ///
   /// - Parameter bytes: the document as it is stored.
-  static func imported(
+  public static func imported(
     _ document: DefinitionDocument, bytes: [UInt8], _ flavour: Configuration.API.Flavour?, _ basePath: DefinitionImportOptions.BasePath,
     isStored: Bool = false
   ) -> DefinitionSource {
@@ -54,7 +58,7 @@ public enum DefinitionFile {
   }
 
   /// - Parameter existing: the API that the document is merged into.
-  static func imported(
+  public static func imported(
     _ document: DefinitionDocument, _ flavour: Configuration.API.Flavour?, _ basePath: DefinitionImportOptions.BasePath,
     into existing: APIDefinition? = nil, failsOnWarnings: Bool = false, isStored: Bool = false
   ) -> DefinitionImport {
@@ -69,7 +73,7 @@ public enum DefinitionFile {
   }
 
   /// YAML's own bounds: aliases count as what they stand for, so that a short file cannot ask for a large tree.
-  static let limits = YAMLLimits(bytesMax: DefinitionDocument.bytesMax, depthMax: 128, nodesMax: 1 << 19)
+  public static let limits = YAMLLimits(bytesMax: DefinitionDocument.bytesMax, depthMax: 128, nodesMax: 1 << 19)
 
   /// Reads a document. A text that begins with a brace is JSON, unless its name says YAML or nothing and only YAML can read it; all else
   /// is YAML.

@@ -1,13 +1,14 @@
 // Owns the meaning of YAML scalars and keys as JSON values (YAML 1.2 section 10.3, the core schema), and the way back from a JSON pointer
 // to a mark.
+import APIModel
 import Gateway
 import Runtime
 
-enum YAMLValue {
+public enum YAMLValue {
   /// A tree as a JSON value. A number keeps its text; one that JSON cannot write, such as `0x1F` or an account of leading zeros, is text.
   ///
   /// - Throws: a fault at a key that is no scalar. Keys that stand twice are kept: who reads the document says what that means.
-  static func json(_ root: YAMLNode) throws(YAMLFault) -> JSONValue {
+  public static func json(_ root: YAMLNode) throws(YAMLFault) -> JSONValue {
     // CloudFormation reads `0x10` and `.5` as numbers everywhere. The OpenAPI importer does so where it expects a number.
     var isTemplate = false
     if case .mapping(let pairs) = root.content { isTemplate = keys(pairs)["Resources"] != nil }
@@ -36,7 +37,7 @@ enum YAMLValue {
   }
 
   /// Text as a YAML scalar, in quotes unless it is a simple word.
-  static func written(_ text: String) -> String {
+  public static func written(_ text: String) -> String {
     let isPlain = text.first?.isLetter == true && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-/".contains($0)) }
     return isPlain && scalar(text) == .string(text) ? text : OrderedJSON.text(text).written()
   }
@@ -76,7 +77,7 @@ enum YAMLValue {
   }
 
   /// Where the values at pointers begin; a member is told by its key, since a value may be on lines of its own.
-  static func positions(of pointers: [DocumentPointer], in root: YAMLNode) -> [DocumentPosition?] {
+  public static func positions(of pointers: [DocumentPointer], in root: YAMLNode) -> [DocumentPosition?] {
     var indices: [DocumentPointer: [String: Int]] = [:]
     return pointers.map { position(of: $0, in: root, &indices) }
   }

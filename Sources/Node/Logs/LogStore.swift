@@ -21,7 +21,7 @@ final class LogStore: Sendable {
   }
 
   static let folderName: String = "logs"
-  static let formatKey: [UInt8] = Array("format".utf8)
+  static let formatKey: [UInt8] = StoredFormat.formatKey
   /// A block takes further events until it has this size.
   private static let blockBytes: Int = 32 << 10
   /// What a block counts beyond its events. It bounds the number of headers in memory.

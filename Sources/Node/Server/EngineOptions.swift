@@ -4,7 +4,7 @@ import Runtime
 
 extension Duration {
   /// Whole nanoseconds, as the engine counts.
-  fileprivate var nanoseconds: UInt64 { wholeNanoseconds }
+  fileprivate var nanoseconds: UInt64 { UInt64(wholeNanoseconds) }
 }
 
 extension Limits {

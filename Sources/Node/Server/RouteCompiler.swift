@@ -1,5 +1,7 @@
 // Turns the plain routes of a configuration into the gateway's definitions.
+import APIModel
 import Gateway
+import Runtime
 
 struct RouteCompiler {
   private let configuration: Configuration
@@ -47,7 +49,7 @@ struct RouteCompiler {
 
   /// One for each upstream of a split, and otherwise one.
   private func targets(_ route: Configuration.Route, of api: Configuration.API) -> [(Integration, RouteOptions.Share?)] {
-    let timeout = route.timeout?.wholeNanoseconds
+    let timeout = route.timeout.map { UInt64($0.wholeNanoseconds) }
     func upstream(_ name: String) -> Integration {
       let caching = RouteCaching(route.cache ?? api.cache, api: api.name, needsKey: route.needsKey ?? api.needsKey)
       return .upstream(name: name, timeoutNanoseconds: timeout, host: route.host, caching: caching)

@@ -29,7 +29,7 @@ extension ServingProcess {
 
   /// Stops accepting, and finishes the requests in flight within `node.drain`.
   func drain() -> Int32 {
-    let deadline = current.configuration.node.drain.wholeNanoseconds
+    let deadline = UInt64(current.configuration.node.drain.wholeNanoseconds)
     state.setDraining()
     log.info("draining", ["seconds": JSONValue(Double(deadline) / 1e9)])
     stay(for: max(current.configuration.node.drainDelay, withdrawFromEdge()))
@@ -49,7 +49,7 @@ extension ServingProcess {
 
   /// Makes way for the next binary. The master keeps the listening sockets, and the node stays ready.
   func handOver() -> Int32 {
-    let deadline: UInt64 = current.configuration.node.drain.wholeNanoseconds
+    let deadline: UInt64 = UInt64(current.configuration.node.drain.wholeNanoseconds)
     log.info("handing over to the new binary")
     finishStackOperations(within: .seconds(5))
     deployments.beginToEnd()

@@ -1,5 +1,6 @@
 // Owns the way from a configuration to what the engine serves by: certificates loaded, routes compiled, options in the engine's words.
 // Publishing it is Server's.
+import APIModel
 import Gateway
 import Proxy
 import Runtime
@@ -58,23 +59,6 @@ struct CompiledConfiguration {
     return Snapshot(
       application: application, upstreams: upstreams, listeners: listeners, limits: limits, forwarding: forwarding, revision: revision)
   }
-}
-
-/// What only shows when files are opened and routes compiled.
-struct CompileFault: Error, CustomStringConvertible {
-  let faults: [String]
-  /// Whether each fault says its file itself.
-  private let isPlaced: Bool
-
-  init(description: String) { self.init(unplaced: [description]) }
-  init(unplaced faults: [String]) { (self.faults, isPlaced) = (faults, false) }
-  /// - Parameter faults: a line each, with its place.
-  init(faults: [String]) { (self.faults, isPlaced) = (faults, true) }
-
-  var description: String { faults.joined(separator: "\n") }
-
-  /// A line for each fault of the configuration `file`.
-  func lines(_ file: String) -> [String] { isPlaced ? faults : faults.map { "\(file): \($0)" } }
 }
 
 /// Compiles configurations one after the other; ticket keys that nobody configured live on from one to the next, so that a reload keeps

@@ -96,13 +96,6 @@ extension StackPart {
   }
 }
 
-extension JSONValue {
-  /// This object with one member replaced, added or, for `Optional.none`, removed.
-  func setting(_ name: String, _ value: JSONValue?) -> JSONValue {
-    .object((objectValue ?? []).filter { $0.name != name } + (value.map { [JSONMember(name, $0)] } ?? []))
-  }
-}
-
 extension OrderedJSON {
   /// The value as configuration text in which no dollar sign starts an environment variable.
   init(literal value: JSONValue) {

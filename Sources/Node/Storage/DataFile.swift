@@ -2,26 +2,26 @@
 // only the caller can tell damage, and an error here never means that the contents are lost.
 import Glibc
 
-enum DataFile {
-  struct Fault: Error, Equatable, CustomStringConvertible {
-    let description: String
+public enum DataFile {
+  public struct Fault: Error, Equatable, CustomStringConvertible {
+    public let description: String
 
-    init(_ description: String) { self.description = description }
+    public init(_ description: String) { self.description = description }
 
     /// - Parameter action: for example `read`.
-    init(cannot action: String, _ path: String, code: Int32 = errno) {
+    public init(cannot action: String, _ path: String, code: Int32 = errno) {
       description = "cannot \(action) \(path): \(String(cString: strerror(code)))"
     }
 
     /// The message for an error that stops the start.
-    var refusal: String {
+    public var refusal: String {
       "\(description). The node was not started, because it would run without what is stored there; the file was not changed. "
         + "Check its owner and mode, the device, and the limit on open files."
     }
   }
 
   /// - Returns: nil if there is no such file.
-  static func read(_ path: String, bytesMax: Int) throws(Fault) -> [UInt8]? {
+  public static func read(_ path: String, bytesMax: Int) throws(Fault) -> [UInt8]? {
     guard try status(path) != nil else { return nil }
     switch NamedFile.read(path, bytesMax: bytesMax) {
     case .success(let bytes): return bytes
@@ -31,7 +31,7 @@ enum DataFile {
 
   /// Does not follow a symbolic link, so a link to a volume that is not mounted does not count as missing.
   /// - Returns: nil if there is no such file.
-  static func status(_ path: String) throws(Fault) -> stat? {
+  public static func status(_ path: String) throws(Fault) -> stat? {
     var status = stat()
     if lstat(path, &status) == 0 { return status }
     if errno == ENOENT || errno == ENOTDIR { return nil }
@@ -39,7 +39,7 @@ enum DataFile {
   }
 
   /// The lines of a text file that consist of a name and a value.
-  static func values(in bytes: [UInt8]) -> [Substring: Substring] {
+  public static func values(in bytes: [UInt8]) -> [Substring: Substring] {
     var values: [Substring: Substring] = [:]
     for line in String(decoding: bytes, as: UTF8.self).split(separator: "\n") {
       let words = line.split(separator: " ")
@@ -49,7 +49,7 @@ enum DataFile {
   }
 
   /// Replaces a file atomically. The new contents survive a power loss once this returns.
-  static func replace(_ path: String, _ bytes: [UInt8]) throws(Fault) {
+  public static func replace(_ path: String, _ bytes: [UInt8]) throws(Fault) {
     guard NamedFile.replace(path, bytes) else {
       let fault = Fault(cannot: "write", path)
       // A partial file would hold on to space on a disk that is full already.
@@ -60,7 +60,7 @@ enum DataFile {
   }
 
   /// Makes `bytes` the contents of a file from `offset` on, which also removes what an earlier failed attempt left there.
-  static func write(_ path: String, _ bytes: [UInt8], at offset: Int) throws(Fault) {
+  public static func write(_ path: String, _ bytes: [UInt8], at offset: Int) throws(Fault) {
     let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
     guard file >= 0 else { throw Fault(cannot: "write", path) }
     defer { close(file) }

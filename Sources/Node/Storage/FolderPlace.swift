@@ -2,13 +2,13 @@
 import Glibc
 import Runtime
 
-struct FolderPlace: Equatable {
+public struct FolderPlace: Equatable {
   /// The inode, host name and machine id. It survives a reboot.
-  let host: UInt64
+  public let host: UInt64
   /// The inode, device and running kernel. It survives the replacement of a container. Nil if the kernel has no boot id.
   let boot: UInt64?
 
-  init(of status: stat) {
+  public init(of status: stat) {
     func text(_ path: String) -> String { String(decoding: (try? NamedFile.read(path, bytesMax: 4_096).get()) ?? [], as: UTF8.self) }
     host = StableHash.hash("\(status.st_ino) \(MachineDefaults.hostName ?? "") \(text("/etc/machine-id"))")
     let kernel = text("/proc/sys/kernel/random/boot_id")
@@ -16,12 +16,12 @@ struct FolderPlace: Equatable {
   }
 
   /// Reads what `lines` wrote.
-  init?(_ values: [Substring: Substring]) {
+  public init?(_ values: [Substring: Substring]) {
     guard let host = values["place"].flatMap({ UInt64($0) }) else { return nil }
     (self.host, boot) = (host, values["boot"].flatMap { UInt64($0) })
   }
 
-  var lines: String { "place \(host)\n" + (boot.map { "boot \($0)\n" } ?? "") }
+  public var lines: String { "place \(host)\n" + (boot.map { "boot \($0)\n" } ?? "") }
 
-  func matches(_ other: FolderPlace?) -> Bool { host == other?.host || boot != nil && boot == other?.boot }
+  public func matches(_ other: FolderPlace?) -> Bool { host == other?.host || boot != nil && boot == other?.boot }
 }

@@ -52,7 +52,7 @@ final class MetricReports: @unchecked Sendable {
   }
 
   private func schedule(_ plan: Int) {
-    guard let interval = settings?.interval.wholeNanoseconds, interval > 0 else { return }
+    guard let interval = settings.map({ UInt64($0.interval.wholeNanoseconds) }), interval > 0 else { return }
     let delay: Int = postponedUntil.map { Int($0.nanoseconds(since: time.monotonic())) + 1_000_000 } ?? Int(interval)
     queue.asyncAfter(deadline: .now() + .nanoseconds(delay)) { [weak self] in
       guard let self, plan == self.plan else { return }

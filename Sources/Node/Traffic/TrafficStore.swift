@@ -1,5 +1,6 @@
 // Owns the minutes on disk, below the node's data folder: those that the node has counted and those that it keeps for others. Minutes are
 // written without being brought to the device: what a machine that loses its power forgets, other nodes still have.
+import APIModel
 import Cache
 import Foundation
 import Gateway
@@ -15,7 +16,7 @@ final class TrafficStore {
   }
 
   /// The record that holds the store's format version, as one byte. Release 0.1.0 did not write it.
-  static let formatKey: [UInt8] = [0]
+  static let formatKey: [UInt8] = StoredFormat.metricsFormatKey
   private static let seriesMark: UInt8 = 1
   private static let sentKey: [UInt8] = [3]
   private static let rolledUpKey: [UInt8] = [5]

@@ -2,12 +2,6 @@
 import APIModel
 import Runtime
 
-/// Why `GatewayHost.parseDocument` has failed.
-public protocol DocumentError: Error {
-  /// A sentence that names the limit which the text exceeds; nil for any other error.
-  var exceededLimit: String? { get }
-}
-
 /// An OpenAPI document from a call. It is imported from memory, so no `$ref` or include can name a file of the node.
 struct UploadedDocument {
   let root: JSONValue

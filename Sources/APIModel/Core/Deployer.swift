@@ -8,6 +8,9 @@ public enum Grant: String, Sendable, CaseIterable {
   case adminAPI = "admin_api"
   case privateListeners = "private_listeners"
 
+  /// A host name as grants compare it: in lower case, without a final dot.
+  public static func normalized(_ host: String) -> String { (host.hasSuffix(".") ? String(host.dropLast()) : host).lowercased() }
+
   /// False for a grant that is a flag.
   public var takesNames: Bool {
     switch self {
@@ -34,7 +37,7 @@ public struct GrantUse: Hashable, Sendable, CustomStringConvertible {
 
 public struct Deployer: Hashable, Sendable {
   /// The member in which a record names the deployer whose permissions apply to it. Records of release 0.2.0 have none.
-  static let authorMember: String = "_deployer"
+  public static let authorMember: String = "_deployer"
 
   public let keyID: String
   /// Empty if the key is not limited by names.
@@ -48,12 +51,12 @@ public struct Deployer: Hashable, Sendable {
   /// The author of a record, with its scope at that time and no grants. That is all it has once its key has left the configuration.
   public init?(authorOf record: JSONValue) { self.init(stamp: record[at: Deployer.authorMember]) }
 
-  init?(stamp: JSONValue) {
+  public init?(stamp: JSONValue) {
     guard let keyID = stamp[text: "key"] else { return nil }
     (self.keyID, prefixes) = (keyID, stamp[at: "prefixes"].strings)
   }
 
-  var stamp: JSONValue { ["key": .string(keyID), "prefixes": JSONValue(strings: prefixes)] }
+  public var stamp: JSONValue { ["key": .string(keyID), "prefixes": JSONValue(strings: prefixes)] }
 
   public var isScoped: Bool { !prefixes.isEmpty }
 
@@ -68,19 +71,4 @@ public struct Deployer: Hashable, Sendable {
 
   /// The grant `apis` takes an API's id or its name.
   public func allows(api id: String, named name: String) -> Bool { allows(GrantUse(.apis, id)) || allows(GrantUse(.apis, name)) }
-
-  /// - Parameter action: what the key tried, such as `map the API orders`.
-  public func refusal(to action: String, needs uses: [GrantUse]) -> ControlError {
-    refusal("may not \(action). An operator can allow it with \(GrantUse.list(uses)) under `admin.permissions.\(keyID)`.")
-  }
-
-  func refusal(outOfScope what: String) -> ControlError {
-    refusal("may not use \(Shown.text(what)), because it is limited to names that begin with \(prefixes.joined(separator: " or ")).")
-  }
-
-  func refusal(_ text: String) -> ControlError { ControlError(403, "AccessDeniedException", "The access key \(keyID) \(text)") }
-}
-
-extension FunctionRecord {
-  public var author: Deployer? { Deployer(authorOf: json) }
 }
