@@ -1,4 +1,5 @@
 // The APIs of a node as the engine sees them: it routes each request and starts it on its route's plan.
+import APIModel
 import Cache
 import Glibc
 import Proxy

@@ -1,4 +1,5 @@
 // Which origins an entry of CORS settings allows.
+import APIModel
 import Gateway
 import Testing
 

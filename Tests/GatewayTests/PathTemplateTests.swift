@@ -1,3 +1,4 @@
+import APIModel
 import Proxy
 import Runtime
 import Testing

@@ -1,5 +1,6 @@
 // The grammar of route keys, as tables: what is accepted means what it says, what is refused says why and where.
 
+import APIModel
 import Testing
 
 @testable import Gateway

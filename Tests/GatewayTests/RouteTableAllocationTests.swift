@@ -1,6 +1,7 @@
 // Matching allocates nothing: in a process whose heap is used up, so that any allocation fails, a hundred thousand matches still
 // give their results. AddressSanitizer and ThreadSanitizer bring their own allocator, so this runs only without them.
 
+import APIModel
 import Glibc
 import Testing
 

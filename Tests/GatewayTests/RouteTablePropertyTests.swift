@@ -1,5 +1,6 @@
 // The compiled table against the naive matcher over seeded random sets; large sets; and the bound on the work of one match.
 
+import APIModel
 import Testing
 
 @testable import Gateway

@@ -1,4 +1,5 @@
 // What the route table's tests share: matching by String, a naive matcher that is the specification, and seeded randomness.
+import APIModel
 
 @testable import Gateway
 

@@ -1,5 +1,6 @@
 // Route selection as tables of routes, request and expected route.
 
+import APIModel
 import Testing
 
 @testable import Gateway

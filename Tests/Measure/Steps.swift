@@ -1,5 +1,7 @@
 // Owns the steps that are measured.
+import APIModel
 import Gateway
+import JSONSchema
 import Runtime
 import VTL
 

@@ -1,4 +1,5 @@
 // The parts of key handling and of the machine's limits that need no running node.
+import APIModel
 import Gateway
 import Gossip
 import Runtime

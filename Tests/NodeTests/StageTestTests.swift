@@ -1,4 +1,5 @@
 // The files of `tidegate test`: what is wrong with them is told at its place, and a case that fails says how.
+import APIModel
 import Foundation
 import Gateway
 import Testing

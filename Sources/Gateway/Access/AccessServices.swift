@@ -1,4 +1,5 @@
 // What access checks need from the node: identities, trust stores, and which listeners are private.
+import APIModel
 import AWSWire
 import Auth
 import Proxy

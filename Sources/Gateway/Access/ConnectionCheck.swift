@@ -1,4 +1,5 @@
 // Checks where a request comes from: its listener, its client certificate and its address.
+import APIModel
 import Proxy
 import Runtime
 

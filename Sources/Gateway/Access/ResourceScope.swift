@@ -1,4 +1,5 @@
 // Describes a request to the policy engine: its method ARN and its condition keys.
+import APIModel
 import Auth
 import Proxy
 import Runtime

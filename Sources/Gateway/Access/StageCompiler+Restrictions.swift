@@ -1,4 +1,5 @@
 // Compiles a stage's resource policy and its other restrictions.
+import APIModel
 import Auth
 import Runtime
 

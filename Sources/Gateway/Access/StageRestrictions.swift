@@ -1,4 +1,5 @@
 // The restrictions on a whole stage or plain API, compiled, and the checks that they add to each route.
+import APIModel
 import Auth
 import Runtime
 

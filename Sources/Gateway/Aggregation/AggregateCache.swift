@@ -1,4 +1,5 @@
 // Stores the results of an aggregate and of its parts in this node's response cache, where they share its memory and its purges.
+import APIModel
 import Cache
 import Proxy
 import Runtime

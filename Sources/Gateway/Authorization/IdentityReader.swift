@@ -1,4 +1,5 @@
 // Reads the values of an authorizer's identity sources from a request.
+import APIModel
 import Auth
 import Proxy
 import Runtime

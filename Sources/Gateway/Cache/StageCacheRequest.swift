@@ -1,4 +1,5 @@
 // Applies a stage's cache policy to one request. The policy (`StageCachingPlan`) gives the key and the lifetime; the cache does the rest.
+import APIModel
 import Cache
 import Proxy
 import Runtime

@@ -1,6 +1,7 @@
 // Owns the choice among the APIs behind one custom domain by the first parts of the path (API Gateway developer guide, "API mappings for
 // REST APIs": the longest mapping whose parts all match, else the mapping without a key). The walk is RouteTable's: a mapping is a
 // literal path and the same path with a greedy rest.
+import APIModel
 
 /// A mapping's key that cannot be compiled.
 public struct BasePathFault: Error, Equatable, Sendable, CustomStringConvertible {

@@ -1,5 +1,6 @@
 // Owns the definition of APIs of protocol "http" and their compilation to route and host tables, with every fault at once. Where a
 // definition came from (file, line) is Node's; what the engine does with an integration is the RoutePlan's.
+import APIModel
 
 /// What answers a route.
 public enum Integration: Equatable, Sendable {

@@ -1,4 +1,5 @@
 // Owns the checks that turn definitions into compiled APIs. It goes on after a fault, so that one run reports all of them.
+import APIModel
 
 struct HTTPAPICompiler {
   private(set) var apis: [HTTPAPI] = []

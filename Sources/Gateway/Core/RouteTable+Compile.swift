@@ -1,4 +1,5 @@
 // Owns the compilation of route keys into RouteTable's flat arrays, and the refusal of sets that are ambiguous or too dear.
+import APIModel
 
 /// A fault of a set of routes, each of which is well-formed.
 public struct RouteSetFault: Error, Equatable, Sendable, CustomStringConvertible {

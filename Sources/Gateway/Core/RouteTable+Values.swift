@@ -1,4 +1,5 @@
 // Owns the match of a request as values, for those who are not in a hurry, and what can be said of a request that matches nothing.
+import APIModel
 import Runtime
 
 extension RouteTable {

@@ -19,6 +19,7 @@
 // Cost: the nodes form a tree, a request takes at most one literal and one parameter edge out of each, and no node is reached by
 // two ways; so a match visits a node at most once. `visitsMax`, the worst case over all requests, is computed at compile time
 // and held under `RouteLimits.visitsMax`: no request can be made dearer than that, whatever its length.
+import APIModel
 
 /// By which of the service's two sets of rules a route is chosen.
 public enum RouteRules: Sendable, Hashable {

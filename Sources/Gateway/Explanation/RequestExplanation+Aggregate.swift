@@ -1,4 +1,5 @@
 // Explains an aggregate as its call graph: the parts in the order in which they can start, each with what it waits for.
+import APIModel
 import Runtime
 
 extension RequestExplanation {

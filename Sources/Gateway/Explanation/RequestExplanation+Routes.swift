@@ -1,4 +1,5 @@
 // Explains what the options of a plain route do to a request.
+import APIModel
 import Proxy
 import Runtime
 

@@ -1,5 +1,6 @@
 // Owns the explanation of a request: what the server would do with it, told by the code that does it. The stations of a deployed API are
 // RequestExplanation+Stage.swift's.
+import APIModel
 import Cache
 import Runtime
 

@@ -1,4 +1,5 @@
 // The routes that a node serves, each with its pipeline steps, for the web page.
+import APIModel
 
 /// One route plan in words.
 public struct RouteOutline: Sendable {

@@ -1,4 +1,5 @@
 // Hides secrets in what operators are shown: values whose names `SecretName` matches, and known values wherever they were substituted.
+import APIModel
 import Runtime
 
 public struct SecretMask: Sendable {

@@ -1,4 +1,5 @@
 // Builds the integrations of one API.
+import APIModel
 import AWSWire
 import Proxy
 import Runtime

@@ -1,5 +1,6 @@
 // The backend's side of a request to a stage: its response passes under another head, goes through a compressor, or is collected for
 // templates. Which of these it is, Invocation says.
+import APIModel
 import Cache
 import Proxy
 import Runtime

@@ -1,6 +1,7 @@
 // Owns what stands between a request and its route, in AWS's order (API Gateway developer guide, "Throttle requests to your REST APIs"): an
 // API key, the limits of the usage plan that it comes with, those of the route, of its stage and of all APIs, and last the plan's quota, so
 // that nothing is taken off a quota for a request that is refused.
+import APIModel
 import Proxy
 import Runtime
 

@@ -1,5 +1,6 @@
 // Owns what the gateway needs of whoever counts requests: Node stands behind it, with the cluster's counters or its own. Classes are
 // subclassed, not protocols conformed to, for the reason that Application is.
+import APIModel
 import Proxy
 import Runtime
 

@@ -1,5 +1,6 @@
 // Owns the limits of a route as requests meet them: compiled when a snapshot is published, so that a request makes a key, asks for a
 // verdict and goes on, without allocating. What is done about a refusal is the caller's.
+import APIModel
 import Glibc
 import Proxy
 import Runtime

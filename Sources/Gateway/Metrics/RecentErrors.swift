@@ -1,4 +1,5 @@
 // The latest error responses of each route on this node, for operators. It is a sample, so a flood of errors costs little.
+import APIModel
 import Proxy
 import Runtime
 import Synchronization

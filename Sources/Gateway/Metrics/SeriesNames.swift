@@ -1,4 +1,5 @@
 // Keeps the metrics of REST APIs apart when their titles differ only in characters that CloudWatch's `ApiName` cannot contain.
+import APIModel
 
 /// The series of a set of deployed APIs. `ApiName` is a title's ASCII characters, as at AWS. If that makes different titles equal,
 /// each title that lost characters gets its API's id appended.

@@ -1,5 +1,6 @@
 // Owns what is counted of the requests of one series, each worker in its own cells. Who reads it, and what minutes it makes of it, is
 // Node's.
+import APIModel
 import Proxy
 import Runtime
 

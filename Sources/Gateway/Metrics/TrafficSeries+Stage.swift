@@ -1,4 +1,5 @@
 // Names the metric series of a deployed stage.
+import APIModel
 
 extension TrafficSeries {
   /// An API of a document: a REST API is known by the ASCII of its name, and by its id where nothing is left of that.

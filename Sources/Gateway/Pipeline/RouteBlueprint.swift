@@ -1,4 +1,5 @@
 // The description from which a route plan is built. Plain routes and operations of stages both compile to it.
+import APIModel
 import Proxy
 
 /// What a route consists of. It decides the route's steps, for the server and for `tidegate explain` alike.

@@ -1,4 +1,5 @@
 // One route of any kind of API, compiled for requests: its steps, and what each step needs.
+import APIModel
 import Proxy
 
 typealias RoutePlanRef = UnsafePointer<RoutePlan>

@@ -1,4 +1,5 @@
 // The compiled routes of one API, which snapshots share for as long as the API and what it uses stay the same.
+import APIModel
 import Proxy
 import Runtime
 

@@ -1,4 +1,5 @@
 // Puts headers with `$context` values into the request itself, so that the cache, other nodes, mirrors and functions all see them.
+import APIModel
 import Proxy
 import Runtime
 

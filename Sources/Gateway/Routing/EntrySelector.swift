@@ -1,4 +1,5 @@
 // Chooses among the entries of one route key, by `when` and by the weights of a `split`.
+import APIModel
 import Proxy
 
 /// SAFETY: (@unchecked Sendable) written by `init` and only read afterwards. The plans live as long as the snapshot.

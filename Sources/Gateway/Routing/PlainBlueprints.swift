@@ -1,4 +1,5 @@
 // Describes each entry of an API's `routes:` as a blueprint, for the server and for `tidegate explain`.
+import APIModel
 import Proxy
 import Runtime
 

@@ -1,4 +1,5 @@
 // Compiles the `routes:` of an API to route plans.
+import APIModel
 import Proxy
 import Runtime
 

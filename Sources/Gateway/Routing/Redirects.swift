@@ -1,4 +1,5 @@
 // Redirects from the gateway itself: of a route, and of a listener to HTTPS.
+import APIModel
 import Proxy
 
 /// Responses without a body or headers of their own.

@@ -1,4 +1,5 @@
 // Sends copies of a route's requests to a second upstream, and discards the responses. Clients never wait for a copy.
+import APIModel
 import Proxy
 import Synchronization
 

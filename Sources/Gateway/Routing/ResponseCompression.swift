@@ -1,4 +1,5 @@
 // Compresses one response of a route with `compression` on its way to the client. The cache holds the upstream's own bytes.
+import APIModel
 import Proxy
 import Runtime
 

@@ -1,4 +1,5 @@
 // Applies a route's rewrite and its constant header rules to heads in the engine's buffers, without allocating.
+import APIModel
 import Proxy
 
 /// SAFETY: (@unchecked Sendable) written by `init` and only read afterwards. `texts` owns what the views refer to.

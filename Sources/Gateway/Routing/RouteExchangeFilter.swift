@@ -1,4 +1,5 @@
 // The per-request part of a route's rules: compression, response headers that differ by request, and the copy for a mirror.
+import APIModel
 import Proxy
 
 final class RouteExchangeFilter: ExchangeFilter {

@@ -1,4 +1,5 @@
 // The opening of a WebSocket connection: its checks, the `$connect` integration, and the upgrade.
+import APIModel
 import Proxy
 import Runtime
 

@@ -1,4 +1,5 @@
 // Runs a message or a `$disconnect` event through the request pipeline, and turns the response into a frame for the client.
+import APIModel
 import Proxy
 import Runtime
 import VTL

@@ -1,4 +1,5 @@
 // The WebSocket connections and groups of one worker, and the commands on them.
+import APIModel
 import Proxy
 import Runtime
 

@@ -1,4 +1,5 @@
 // Compiles a stage of a WebSocket API to route plans: one for handshakes, one for `@connections`, and one for each route of messages.
+import APIModel
 import Proxy
 import Runtime
 import VTL

@@ -1,4 +1,5 @@
 // Loads the trust stores of a configuration, and hands them to the listeners and the gateway.
+import APIModel
 import Auth
 import Gateway
 import Proxy

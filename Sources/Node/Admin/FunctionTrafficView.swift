@@ -1,4 +1,5 @@
 // The `functions` member of `/apis`: recent invocations of local functions on all nodes.
+import APIModel
 import Gateway
 import Runtime
 import Telemetry

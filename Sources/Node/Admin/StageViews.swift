@@ -1,4 +1,5 @@
 // Owns: how the admin listener shows the stages that are served, of documents and of APIs of routes alike. Pure.
+import APIModel
 import Gateway
 import Glibc
 import Runtime

@@ -1,4 +1,5 @@
 // Owns how the admin listener shows what was asked of APIs lately: by API, stage and route, over all nodes. Pure.
+import APIModel
 import Gateway
 import Proxy
 import Runtime

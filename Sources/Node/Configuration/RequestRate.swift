@@ -1,4 +1,5 @@
 // Owns how rates and the subjects of limits are written in a configuration.
+import APIModel
 import Gateway
 import Runtime
 

@@ -1,4 +1,5 @@
 // Applies the deployers' current grants to what they have stored, and collects what an operator has to know about it.
+import APIModel
 import Catalog
 import ControlPlane
 import Gateway

@@ -1,4 +1,5 @@
 // Gives the permission checks of the management APIs what this node serves now, and keeps deployers' routes out of the admin listener.
+import APIModel
 import ControlPlane
 import Gateway
 import Proxy

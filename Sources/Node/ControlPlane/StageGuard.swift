@@ -1,4 +1,5 @@
 // Finds the grants that the routes of a deployer's stage need: for functions, upstreams, AWS credentials and this node's own listeners.
+import APIModel
 import AWSWire
 import ControlPlane
 import Foundation

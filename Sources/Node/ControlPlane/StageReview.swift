@@ -1,4 +1,5 @@
 // Compiles a deployer's stage so that a route without its grant responds with 500 and calls nothing.
+import APIModel
 import AWSWire
 import ControlPlane
 import Gateway

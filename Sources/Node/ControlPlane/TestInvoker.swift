@@ -1,5 +1,6 @@
 // Carries out `TestInvokeMethod` and `TestInvokeAuthorizer`: compiles one method on the main thread, then maps the request, calls the
 // backend and maps the response.
+import APIModel
 import AWSWire
 import Auth
 import ControlPlane

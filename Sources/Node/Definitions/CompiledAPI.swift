@@ -1,4 +1,5 @@
 // A compiled revision of an API, and what it depends on.
+import APIModel
 import AWSWire
 import Auth
 import ControlPlane

@@ -1,5 +1,6 @@
 // Owns the reading of what a node's own configuration says of an API: its settings and its documents, as the revision that they make.
 // Whether that revision is served is DeploymentRule's to say.
+import APIModel
 import COpenSSL
 import CloudFormation
 import Gateway

@@ -1,4 +1,5 @@
 // Compiles one revision of an API: imports its documents and compiles each of its stages. It reports all errors at once, with their places.
+import APIModel
 import AWSWire
 import Auth
 import ControlPlane

@@ -1,4 +1,5 @@
 // Lists the routes of one API and finds out why any of them cannot be served, without a configuration.
+import APIModel
 import Auth
 import CloudFormation
 import Gateway

@@ -1,4 +1,5 @@
 // `tidegate import`: reports what a document or a template needs, and writes a configuration to start from.
+import APIModel
 import CloudFormation
 import Foundation
 import Gateway

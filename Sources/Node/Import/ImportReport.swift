@@ -1,4 +1,5 @@
 // The result of `tidegate import`, and its two output formats.
+import APIModel
 import CloudFormation
 import Gateway
 import Runtime

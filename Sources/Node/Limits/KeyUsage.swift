@@ -1,4 +1,5 @@
 // Owns what API keys have used of their quotas, as operators ask for it (API Gateway API reference, "GetUsage").
+import APIModel
 import Catalog
 import Gateway
 import Runtime

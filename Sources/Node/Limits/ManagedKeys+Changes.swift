@@ -1,4 +1,5 @@
 // Operators' changes to API keys: checked, written to the register, and stored. Everything here runs on the keys' queue.
+import APIModel
 import Catalog
 import Gateway
 import Gossip

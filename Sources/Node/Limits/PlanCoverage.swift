@@ -1,4 +1,5 @@
 // Owns what an operator should know of usage plans although they can be served: what they name and nobody has, and what nobody can call.
+import APIModel
 import Gateway
 import Runtime
 

@@ -1,4 +1,5 @@
 // Owns the quota of a usage plan as requests meet it: the days that count now are found once a period, not for each request.
+import APIModel
 import Gateway
 import Gossip
 import Runtime

@@ -1,4 +1,5 @@
 // The compiled aggregates of a configuration's routes.
+import APIModel
 import AWSWire
 import Gateway
 

@@ -1,4 +1,5 @@
 // Owns a test of an OpenAPI document as its file states it: requests, what the backend answers, and what is expected of both.
+import APIModel
 import AWSWire
 import Gateway
 import Runtime

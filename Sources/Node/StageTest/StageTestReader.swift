@@ -1,4 +1,5 @@
 // Owns the reading of a test's file, with every fault at its place.
+import APIModel
 import AWSWire
 import Gateway
 import Runtime

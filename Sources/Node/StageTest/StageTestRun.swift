@@ -1,5 +1,6 @@
 // Owns the run of a test: each request goes the way that the server would send it, without a socket, a clock or chance, and what comes out
 // is held against what is expected.
+import APIModel
 import AWSWire
 import Gateway
 import Runtime

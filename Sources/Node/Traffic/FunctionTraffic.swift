@@ -1,4 +1,5 @@
 // Counts the invocations of local functions for `/metrics` and for the minutes that `TrafficRecorder` stores.
+import APIModel
 import AWSWire
 import Gateway
 import Runtime

@@ -1,4 +1,5 @@
 // One pass over the stored metrics that sends other nodes the hours of which too few of them have a copy.
+import APIModel
 import Dispatch
 import Gateway
 import Runtime

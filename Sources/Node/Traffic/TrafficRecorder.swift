@@ -1,5 +1,6 @@
 // Owns the way of requests' counts from the workers' cells into minutes: reads the cells every two seconds, hands what has changed to the
 // disk, keeps what two other nodes have counted, and answers for the whole cluster. What a minute is, is TrafficBook's.
+import APIModel
 import Dispatch
 import Gateway
 import Proxy

@@ -1,4 +1,5 @@
 // Fuzzes the import of definitions: any JSON gives a definition or errors, the same every time; what was imported survives its export.
+import APIModel
 import Gateway
 import Glibc
 import Runtime

@@ -2,6 +2,7 @@
 // an answer, the same one every time, and one that agrees with what is said about it.
 import Gateway
 import Glibc
+import JSONSchema
 import Runtime
 
 @_silgen_name("LLVMFuzzerRunDriver")

@@ -1,4 +1,5 @@
 // What happens to bodies, headers and responses of REST integrations, as tables from the developer guide.
+import APIModel
 import Runtime
 
 import Testing

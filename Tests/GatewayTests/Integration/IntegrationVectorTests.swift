@@ -1,5 +1,6 @@
 // The shared vectors of bodies, MOCK statuses, URIs and passthrough behaviours (vectors/aws, files 09, 16 and 19).
 
+import APIModel
 import Runtime
 import Testing
 

@@ -1,4 +1,5 @@
 // Stages with one function route, for tests that need no running function.
+import APIModel
 import AWSWire
 import Runtime
 import Testing

@@ -1,4 +1,5 @@
 // Routes that cannot be served: they fail a strict compilation, and respond with 501 in a tolerant stage.
+import APIModel
 import Testing
 
 @testable import Gateway

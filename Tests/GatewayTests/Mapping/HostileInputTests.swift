@@ -1,5 +1,6 @@
 // Whatever bytes come, the hearts of mapping and integration answer with a value of bounded size: seeded random texts of each grammar's
 // own characters, and long runs of one of them.
+import APIModel
 import Runtime
 
 import Testing

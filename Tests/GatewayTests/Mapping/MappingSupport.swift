@@ -1,5 +1,6 @@
 // What the tests of mappings share: a message made of tables, and JSON paths of names and indices only.
 
+import APIModel
 import Runtime
 
 @testable import Gateway

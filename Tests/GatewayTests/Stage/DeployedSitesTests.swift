@@ -1,4 +1,5 @@
 // Which stage, canary and operation a request meets, by its path and its host's mappings.
+import APIModel
 import Testing
 
 @testable import Gateway

@@ -1,4 +1,5 @@
 // What a client gets of a backend's response, by table.
+import APIModel
 import Testing
 
 @testable import Gateway

@@ -1,4 +1,5 @@
 // What a backend gets for a request, by table: the head as it goes out, and the body.
+import APIModel
 import Testing
 
 @testable import Gateway

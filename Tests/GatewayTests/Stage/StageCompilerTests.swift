@@ -1,4 +1,5 @@
 // Definitions that cannot be deployed: every fault at once, each where its document says it.
+import APIModel
 import Testing
 
 @testable import Gateway

@@ -1,4 +1,5 @@
 // Owns what the tests of stages share: a stage out of a document's text, and requests to it without a socket.
+import APIModel
 import Runtime
 import Testing
 

@@ -1,4 +1,5 @@
 // The pure parts of WebSocket APIs: ids, selection expressions, peer messages, the backup ledger and compression.
+import APIModel
 import Runtime
 import Testing
 

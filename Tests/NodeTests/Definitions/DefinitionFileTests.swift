@@ -1,3 +1,4 @@
+import APIModel
 import Gateway
 import Runtime
 import Testing

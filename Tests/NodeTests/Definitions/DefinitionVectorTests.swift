@@ -1,5 +1,6 @@
 // Imports and exports as AWS was recorded to make them. The recordings are not part of this repository: they are in the folder `aws` of
 // ../shared/vectors, or of the folder that TIDEGATE_VECTORS names.
+import APIModel
 import Foundation
 import Gateway
 import Runtime

@@ -1,4 +1,5 @@
 // The forms of YAML that people write: merge keys, tags, other encodings, and invisible mistakes.
+import APIModel
 import Gateway
 import Runtime
 import Testing

@@ -1,4 +1,5 @@
 // What CloudWatch's API makes of counts: statistics, expressions, searches and labels.
+import APIModel
 import Gateway
 import Runtime
 import Testing

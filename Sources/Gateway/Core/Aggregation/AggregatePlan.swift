@@ -1,4 +1,5 @@
 // An aggregate, compiled: its parts, and the order in which they can run.
+import APIModel
 import AWSWire
 import Runtime
 import VTL

@@ -1,4 +1,5 @@
 // One part of an aggregate, compiled: its backend, and the texts from which its request is made.
+import APIModel
 import AWSWire
 import Runtime
 import VTL

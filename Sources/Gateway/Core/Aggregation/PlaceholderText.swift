@@ -1,4 +1,5 @@
 // A text with `{placeholders}` for values of the request and of earlier parts. Each value is escaped for the place where it stands.
+import APIModel
 import Runtime
 import VTL
 

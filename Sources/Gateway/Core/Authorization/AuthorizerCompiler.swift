@@ -1,4 +1,5 @@
 // Turns the settings of an authorizer into the checks of one route. Documents, templates and plain routes all come through here.
+import APIModel
 import AWSWire
 import Auth
 import Runtime

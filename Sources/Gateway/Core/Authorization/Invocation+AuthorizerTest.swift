@@ -1,4 +1,5 @@
 // The event with which `TestInvokeAuthorizer` calls a REST API's Lambda authorizer.
+import APIModel
 import AWSWire
 import Auth
 import Runtime

@@ -1,4 +1,5 @@
 // Compiles the authorizer of an operation: the one that its document names, or else the one that the configuration gives its API.
+import APIModel
 import Auth
 import Runtime
 

@@ -1,4 +1,5 @@
 // Everything that decides whether a JWT is accepted and how its claims are shown, apart from a route's scopes.
+import APIModel
 import Auth
 import Runtime
 

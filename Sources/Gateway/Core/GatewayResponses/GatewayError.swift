@@ -1,4 +1,5 @@
 // Owns an error of the gateway as a value, from its cause to the response table.
+import APIModel
 import Runtime
 
 /// What went wrong with a request to a REST API.

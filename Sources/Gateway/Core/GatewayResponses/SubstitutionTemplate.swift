@@ -1,5 +1,6 @@
 // Owns the language of gateway responses' templates: text in which variables are replaced, and nothing else; it is not VTL (API Gateway
 // developer guide, "Gateway responses for REST APIs in API Gateway": "supporting only simple variable substitutions").
+import APIModel
 
 /// A template compiled to its pieces.
 public struct SubstitutionTemplate: Sendable {

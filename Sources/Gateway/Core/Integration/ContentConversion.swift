@@ -1,5 +1,6 @@
 // Owns what becomes of a body on its way between text and bytes (API Gateway developer guide, "Content type conversions in API Gateway",
 // and the matrix recorded from the service).
+import APIModel
 import Runtime
 
 /// What is done to a body. HTTP_PROXY passes bodies untouched, and MOCK has none.

@@ -1,4 +1,5 @@
 // Fills an integration's URI with the path parameters and stage variables of one request.
+import APIModel
 import Runtime
 
 extension IntegrationURI {

@@ -1,4 +1,5 @@
 // Checks that need no compilation: which features of an operation this build lacks, and which values it still needs.
+import APIModel
 import Runtime
 
 extension APIDefinition {

@@ -1,4 +1,5 @@
 // The parts of a client's request that go into a proxy event, after AWS's header rules and the API's parameter mappings.
+import APIModel
 import Runtime
 
 /// A request as a function behind a proxy integration sees it.

@@ -1,4 +1,5 @@
 // Compiles the function of a Lambda integration.
+import APIModel
 import AWSWire
 import Runtime
 

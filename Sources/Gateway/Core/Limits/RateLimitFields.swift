@@ -1,5 +1,6 @@
 // Owns how clients are told of limits: `RateLimit` and `RateLimit-Policy` as draft-ietf-httpapi-ratelimit-headers-10 has them, and
 // `Retry-After` (RFC 9110 §10.2.3). Written into memory of the caller's, since it is done for every request of a limited route.
+import APIModel
 import Runtime
 
 /// Writes field lines into a buffer of a known size. What does not fit is left out as a whole.

@@ -1,5 +1,6 @@
 // The one formatter of access logs: fixed text with values in between. The default JSON line is such a format, and so is an API's own text
 // with `$context` variables (API Gateway developer guide, "Set up CloudWatch logging for REST APIs", "Customize HTTP API access logs").
+import APIModel
 import Runtime
 
 /// A log line, compiled to its pieces.

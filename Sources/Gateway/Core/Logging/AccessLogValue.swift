@@ -1,5 +1,6 @@
 // Owns what the `$context` variables of an access log say once a request has ended (API Gateway developer guide, "Variables for access
 // logging for API Gateway"). Each is resolved when the format is compiled, and written straight into the line. Pure.
+import APIModel
 import Runtime
 import VTL
 

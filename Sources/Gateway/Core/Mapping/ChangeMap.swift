@@ -1,5 +1,6 @@
 // Owns the parameter mappings of HTTP APIs, compiled: of a request, and of a response with a certain status (API Gateway developer guide,
 // "Transform API requests and responses for HTTP APIs"). All values are taken from the message as it came, whatever other entries change.
+import APIModel
 import Runtime
 
 /// An HTTP API's mapping.

@@ -1,5 +1,6 @@
 // Owns the right side of an HTTP API's parameter mapping: text with variables in it, its grammar and its value for a message (API Gateway
 // developer guide, "Transform API requests and responses for HTTP APIs").
+import APIModel
 import Runtime
 
 struct ChangeValue: Sendable {

@@ -1,5 +1,6 @@
 // Owns what a parameter mapping asks of whoever runs it: the message that values come from, and the two things that the heart does not
 // know how to find, values of the context and of JSON paths.
+import APIModel
 import VTL
 
 /// The message and its surroundings. Slices share one copy of the message; nothing is copied to ask.

@@ -1,5 +1,6 @@
 // Owns the right side of a REST API's parameter mapping: its grammar and its value for a message (API Gateway developer guide, "Parameter
 // mapping source reference for REST APIs").
+import APIModel
 import Runtime
 
 /// Which mapping an entry belongs to, and so what it may name.

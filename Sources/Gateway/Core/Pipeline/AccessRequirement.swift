@@ -1,4 +1,5 @@
 // One thing that a route demands of its callers, in a form by which routes can be compared.
+import APIModel
 
 public enum AccessRequirement: Hashable, Sendable {
   /// An authorizer, a set of scopes or the like, by its description.

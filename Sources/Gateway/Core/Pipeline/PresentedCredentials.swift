@@ -1,5 +1,6 @@
 // The credentials that a client has presented, as material for a cache key. An authorizer's result is not enough for that, because it may
 // be the same for all callers.
+import APIModel
 import Runtime
 
 struct PresentedCredentials {

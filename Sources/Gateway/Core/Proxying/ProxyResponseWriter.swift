@@ -1,4 +1,5 @@
 // Writes the head of a proxy integration's response straight from the backend's, without a request context.
+import APIModel
 import Proxy
 import Runtime
 

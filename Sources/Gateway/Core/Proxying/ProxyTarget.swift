@@ -1,4 +1,5 @@
 // Writes the target of a proxy integration's request straight from the client's path and query.
+import APIModel
 import Proxy
 import Runtime
 

@@ -1,4 +1,5 @@
 // Maps the `Location` of an upstream's response back through the rewrites that lead to that upstream.
+import APIModel
 import Proxy
 import Runtime
 

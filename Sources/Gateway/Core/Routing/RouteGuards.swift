@@ -1,4 +1,5 @@
 // Keeps a request from passing a protected route by, on a less protected one whose backend would serve the same resource.
+import APIModel
 import Proxy
 import Runtime
 

@@ -1,4 +1,5 @@
 // A routing rule of a custom domain (API Gateway developer guide, "Routing rules to connect API stages to a custom domain name").
+import APIModel
 import Proxy
 
 public struct RoutingRule: Sendable {

@@ -1,4 +1,5 @@
 // The action, path and query of a service integration's URI, and what a request's parameters make of them.
+import APIModel
 import AWSWire
 import Runtime
 

@@ -1,4 +1,5 @@
 // Finds the tables, queues, buckets and other resources that a service integration names, for `tidegate dev` to list.
+import APIModel
 import AWSWire
 
 enum ServiceResources {

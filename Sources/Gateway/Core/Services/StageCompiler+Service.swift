@@ -1,4 +1,5 @@
 // Compiles the service of an integration: its endpoint, its signer and its operation.
+import APIModel
 import AWSWire
 import Runtime
 

@@ -1,4 +1,5 @@
 // The `requestParameters` of an HTTP API's integration subtype, compiled.
+import APIModel
 import AWSWire
 import Runtime
 

@@ -1,5 +1,6 @@
 // Owns what a request to a deployed API meets: stage or canary, operation and path parameters. The server, `tidegate explain` and
 // `tidegate test` all ask here; what becomes of the request then is Invocation's.
+import APIModel
 import Proxy
 import Runtime
 

@@ -1,6 +1,7 @@
 // Owns what a stage writes down of how it carried out a request, in the words of the service's execution logs (API Gateway developer guide,
 // "Set up CloudWatch logging for REST APIs in API Gateway"). What happened is noted while the request runs, and becomes text when it has
 // ended. Pure.
+import APIModel
 import Runtime
 
 /// What happened to one request so far. Of bodies it holds what will be shown.

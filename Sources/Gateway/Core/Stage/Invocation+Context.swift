@@ -1,5 +1,6 @@
 // Owns the values of `$context` for a request to a stage (API Gateway developer guide, "Variables for data transformations for REST APIs",
 // "Logging variables for HTTP APIs"), and the identifiers by which a gateway names a request.
+import APIModel
 import Proxy
 import Runtime
 import VTL

@@ -1,5 +1,6 @@
 // Owns a request to a stage as validators, mappings and templates see it: its parts as slices of one copy, and what the gateway knows of it
 // besides. The values of `$context` are Invocation+Context.swift's.
+import APIModel
 import Glibc
 import Proxy
 import Runtime

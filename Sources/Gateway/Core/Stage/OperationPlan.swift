@@ -1,4 +1,5 @@
 // Owns one operation of a stage, compiled: what is asked of a request, what is sent to the backend, and what is made of its answer.
+import APIModel
 import VTL
 
 /// A method of a REST API's resource, a route of an HTTP API, or an entry of a plain route.

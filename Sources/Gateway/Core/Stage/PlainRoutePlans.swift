@@ -1,4 +1,5 @@
 // Builds the plans of an API of plain routes. They give its requests a `$context`, for logs, authorizers and header rules.
+import APIModel
 import AWSWire
 import Runtime
 

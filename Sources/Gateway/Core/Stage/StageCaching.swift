@@ -1,5 +1,6 @@
 // Owns what a stage keeps of its backends' responses, and which requests share one (API Gateway developer guide, "Cache settings for REST
 // APIs"): the method, the parameters that an integration names as its key, and the credentials. The node's one cache stores them.
+import APIModel
 import Cache
 import Runtime
 

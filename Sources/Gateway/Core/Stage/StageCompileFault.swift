@@ -1,4 +1,5 @@
 // Owns what keeps a definition from being deployed, and the way from there to the text of its document.
+import APIModel
 import Runtime
 
 /// A fault of a definition.

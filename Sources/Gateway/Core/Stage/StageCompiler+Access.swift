@@ -1,4 +1,5 @@
 // Compiles who may call the operations of a stage.
+import APIModel
 import Runtime
 
 extension StageCompiler {

@@ -1,4 +1,5 @@
 // Decides which routes cannot be served. They fail the compilation, or respond with 501 if the stage is tolerant.
+import APIModel
 import Runtime
 
 extension StageCompiler {

@@ -1,4 +1,5 @@
 // Chooses the operations that a handler serves instead of a mapped integration.
+import APIModel
 import Runtime
 
 extension StageCompiler {

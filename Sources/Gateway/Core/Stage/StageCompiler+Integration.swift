@@ -1,4 +1,5 @@
 // Owns the compilation of integrations: addresses, mappings, templates, responses; and of gateway responses.
+import APIModel
 import Runtime
 import VTL
 

@@ -1,7 +1,9 @@
 // Owns the compilation of a definition and a stage to a StagePlan, with every fault at its place. It goes on after a fault, so that one run
 // reports all of them. Integrations are StageCompiler+Integration.swift's, the way to places StageCompileFault.swift's.
+import APIModel
 import AWSWire
 import Auth
+import JSONSchema
 import Runtime
 import VTL
 

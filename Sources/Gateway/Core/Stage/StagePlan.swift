@@ -1,5 +1,6 @@
 // Owns a stage of an API as requests meet it: everything that its definition says, compiled. StageCompiler makes it; what a request makes
 // of it are Invocation's parts.
+import APIModel
 import AWSWire
 import Runtime
 

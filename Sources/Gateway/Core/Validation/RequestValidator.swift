@@ -1,6 +1,7 @@
 // Owns: a REST method's request validator: whether required parameters are there, which model a body is held against, and what is said
 // when it fails (API Gateway developer guide, "Request validation for REST APIs"). Where parameters come from, and what the answer looks
 // like, is the caller's.
+import JSONSchema
 import Runtime
 import VTL
 

@@ -1,4 +1,5 @@
 // The WebSocket side of a request's context: `$context` values, the choice of templates and models, and AWS's function events.
+import APIModel
 import AWSWire
 import Runtime
 import VTL

@@ -1,4 +1,5 @@
 // The selection expressions of a WebSocket API, compiled, and their evaluation.
+import APIModel
 import Runtime
 import VTL
 

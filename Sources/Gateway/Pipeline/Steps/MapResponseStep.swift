@@ -1,4 +1,5 @@
 // The map response step: receives the integration's response, maps it, and sends it to the client.
+import APIModel
 import Proxy
 import Runtime
 

@@ -1,4 +1,5 @@
 // The route rules step: registers a route's response rules. It comes first, so that they also apply to every refusal.
+import APIModel
 import Proxy
 
 enum RouteRulesStep {

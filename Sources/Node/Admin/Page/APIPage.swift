@@ -1,4 +1,5 @@
 // The web page's views of APIs: the list of all, and one API, stage or route with its charts, pipeline steps and recent errors.
+import APIModel
 import Gateway
 import Runtime
 import Telemetry

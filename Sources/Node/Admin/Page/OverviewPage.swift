@@ -1,4 +1,5 @@
 // The web page's first view: the whole cluster at a glance, as one node sees it.
+import APIModel
 import Gateway
 import Gossip
 import Runtime

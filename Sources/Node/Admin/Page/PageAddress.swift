@@ -1,4 +1,5 @@
 // Which part of the web page a URL names, and over what time. The query of `/ui` holds all of it, so every view can be bookmarked.
+import APIModel
 import Gateway
 import Runtime
 

@@ -1,4 +1,5 @@
 // The traffic of a page's selection over its time range: bars for the charts, and totals for the tables.
+import APIModel
 import Gateway
 import Runtime
 import Telemetry
