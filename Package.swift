@@ -93,9 +93,15 @@ let package = Package(
     .target(name: "Gossip", dependencies: ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"], swiftSettings: acrossRooms),
     .target(name: "MasterProcess", dependencies: ["CEpoll", "Runtime"], swiftSettings: acrossRooms),
     .target(
+      name: "Config",
+      dependencies: [
+        "Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gateway", "Gossip", "Yams", "CIDN2",
+      ],
+      swiftSettings: acrossRooms),
+    .target(
       name: "Node",
       dependencies: [
-        "MasterProcess", "ACME", "DNS", "Catalog",
+        "MasterProcess", "ACME", "DNS", "Catalog", "Config",
         "Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "Auth", "CloudFormation", "Functions", "Gateway", "Gossip", "Telemetry",
         "ControlPlane", "CRocksDB",
         "CDiskHooks", "Yams", "CZip",

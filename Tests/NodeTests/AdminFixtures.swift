@@ -1,5 +1,6 @@
 import Cache
 import Gateway
+@testable import Config
 @testable import Gossip
 import Runtime
 

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import Config
 @testable import Node
 @testable import Proxy
 

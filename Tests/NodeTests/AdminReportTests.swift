@@ -5,6 +5,7 @@ import Runtime
 import Synchronization
 import Testing
 
+@testable import Config
 @testable import Node
 @testable import Proxy
 

@@ -1,6 +1,7 @@
 import Foundation
 import Testing
 
+@testable import Config
 @testable import Node
 
 /// A folder that lasts as long as one test.

@@ -1,5 +1,6 @@
 import Testing
 
+@testable import Config
 @testable import Node
 
 /// SplitMix64: mutations are the same in every run.

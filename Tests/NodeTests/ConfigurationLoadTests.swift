@@ -2,6 +2,7 @@ import Runtime
 import Gateway
 import Testing
 
+@testable import Config
 @testable import Node
 
 @Suite struct ConfigurationLoadTests {

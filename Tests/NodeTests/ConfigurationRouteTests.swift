@@ -1,6 +1,7 @@
 import Gateway
 import Testing
 
+@testable import Config
 @testable import Node
 
 @Suite struct ConfigurationRouteTests {

@@ -1,4 +1,5 @@
 // Reads Tests/Vectors/config for the tests of the configuration.
+import Config
 import Foundation
 import Glibc
 import Node

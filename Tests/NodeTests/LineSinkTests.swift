@@ -4,6 +4,7 @@ import Glibc
 import Runtime
 import Testing
 
+@testable import Config
 @testable import Node
 @testable import Proxy
 @testable import Telemetry

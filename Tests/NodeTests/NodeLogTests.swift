@@ -3,6 +3,7 @@ import Glibc
 import Runtime
 import Testing
 
+@testable import Config
 @testable import Node
 
 @Suite("The node's own log")

@@ -4,6 +4,7 @@ import Foundation
 import Gateway
 import Testing
 
+@testable import Config
 @testable import Node
 
 @Suite struct StageTestTests {

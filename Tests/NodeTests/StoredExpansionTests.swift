@@ -3,6 +3,7 @@ import Gateway
 import Runtime
 import Testing
 
+@testable import Config
 @testable import Node
 
 @Suite struct StoredExpansionTests {

@@ -1,4 +1,5 @@
 // Checks deployed APIs and domains against this node's listeners and trust stores.
+import Config
 import Gateway
 import Runtime
 

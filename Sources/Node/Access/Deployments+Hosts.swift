@@ -1,4 +1,5 @@
 // Adjusts the hosts of deployed APIs for private listeners and mutual TLS.
+import Config
 import Gateway
 
 extension Deployments {

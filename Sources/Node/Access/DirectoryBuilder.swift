@@ -1,6 +1,7 @@
 // Joins the users, roles and policies of the configuration, the admin API and deployed stacks into one directory.
 import APIModel
 import Auth
+import Config
 import Runtime
 
 /// The configuration's entries hide stored ones of the same name. Compiled policies are reused from one directory to the next.

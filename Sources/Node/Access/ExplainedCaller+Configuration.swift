@@ -1,5 +1,6 @@
 // Finds the user or role that `tidegate explain --caller` names.
 import Auth
+import Config
 import Gateway
 import Runtime
 

@@ -1,6 +1,7 @@
 // Gives a local function the credentials of its role.
 import APIModel
 import AWSWire
+import Config
 
 extension IdentityService {
   /// Variables with which the operator has chosen other credentials for a function.

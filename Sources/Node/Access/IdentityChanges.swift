@@ -1,6 +1,7 @@
 // Carries out the admin API's changes to users, roles, policies and access keys.
 import AWSWire
 import Auth
+import Config
 import ControlPlane
 import Gossip
 import Proxy

@@ -1,6 +1,7 @@
 // The stored form of the users, roles and policies that operators create through the admin API. Secrets are sealed.
 import AWSWire
 import Auth
+import Config
 import Gossip
 import Runtime
 

@@ -2,6 +2,7 @@
 import APIModel
 import AWSWire
 import Auth
+import Config
 import ControlPlane
 import Dispatch
 import Gossip

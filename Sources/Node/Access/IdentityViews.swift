@@ -1,6 +1,7 @@
 // The admin API's view of users, roles and policies.
 import APIModel
 import Auth
+import Config
 import Runtime
 
 enum IdentityViews {

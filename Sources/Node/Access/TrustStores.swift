@@ -1,6 +1,7 @@
 // Loads the trust stores of a configuration, and hands them to the listeners and the gateway.
 import APIModel
 import Auth
+import Config
 import Gateway
 import Proxy
 import Runtime

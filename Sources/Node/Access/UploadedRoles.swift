@@ -1,6 +1,7 @@
 // Limits the roles that deployers create, and the roles that their functions run as, to what each deployer has been granted.
 import APIModel
 import Auth
+import Config
 import ControlPlane
 import Gateway
 import Runtime

@@ -1,6 +1,7 @@
 // Owns: the admin listener's answers: the way from a request to what is said or done. Who gets in is AdminGate's, how things look is
 // AdminViews', where they come from is AdminSource's and NodeStatistics'.
 import Cache
+import Config
 import ControlPlane
 import Gateway
 import Proxy

@@ -1,4 +1,5 @@
 // The copy of the admin listener's certificates in the data folder, which the command-line clients trust.
+import Config
 import Foundation
 import Proxy
 

@@ -1,4 +1,5 @@
 // Owns: the OpenAPI document of the admin listener (https://spec.openapis.org/oas/v3.1.0), made from the list of its paths. Pure.
+import Config
 import Runtime
 
 /// A parameter in a path's query.

@@ -1,6 +1,7 @@
 // Owns: what the admin listener asks of the node. Workers' state may be read on their own threads only, so what comes from there comes
 // later, by a call.
 import Cache
+import Config
 import ControlPlane
 import Gateway
 import Proxy

@@ -1,5 +1,6 @@
 // Owns: what `/cache?url=` and `/cache?key=` ask for, and how what was found is shown. Pure.
 import Cache
+import Config
 import Gateway
 import Proxy
 import Runtime

@@ -1,5 +1,6 @@
 // Owns: reading what `POST /purge` asks for. Pure. What comes of it is CacheViews' to show.
 import Cache
+import Config
 import Proxy
 import Runtime
 

@@ -1,4 +1,5 @@
 // Owns: reading how a reload is asked for. Pure. What comes of it is AdminViews' to show.
+import Config
 import Runtime
 
 /// A reload that an operator asks for.

@@ -1,5 +1,6 @@
 // Owns: how the admin listener shows the stages that are served, of documents and of APIs of routes alike. Pure.
 import APIModel
+import Config
 import Gateway
 import Glibc
 import Runtime

@@ -1,4 +1,5 @@
 // Stores the last good key set of each issuer, so that tokens can be verified after a restart while the issuer is down.
+import Config
 import Foundation
 import Runtime
 

@@ -1,4 +1,5 @@
 // Gives authorizers the node's disk, timers and log.
+import Config
 import Dispatch
 import Gateway
 import Runtime

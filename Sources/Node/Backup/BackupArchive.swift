@@ -1,5 +1,6 @@
 // Writes and reads a backup: a zip file with a manifest, and each listed entry under `data/`.
 import CZip
+import Config
 import Foundation
 import Functions
 

@@ -1,4 +1,5 @@
 // `tidegate backup`: writes an archive of a node's shared state, while the node runs or after it has stopped.
+import Config
 import Foundation
 import Functions
 

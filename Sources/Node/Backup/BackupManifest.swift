@@ -1,4 +1,5 @@
 // The list of a backup's contents, stored in the archive as `manifest.json`.
+import Config
 import Foundation
 
 /// Why a backup or a restore failed, as a whole message.

@@ -3,6 +3,7 @@
 // A node changes a store only by appending to a file, or by creating, renaming and deleting files. A prefix of an appended file is a
 // valid earlier state. So a copy is consistent if no file was created, replaced or deleted while it was taken; otherwise it is repeated.
 import Cache
+import Config
 import Foundation
 import Functions
 

@@ -1,4 +1,5 @@
 // `tidegate restore`: verifies a backup and puts its stores into the data folder of a stopped node.
+import Config
 import Foundation
 import Functions
 

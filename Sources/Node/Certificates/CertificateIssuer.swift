@@ -1,6 +1,7 @@
 // Orders and renews this node's share of the automatic certificates, one after the other, on a thread of its own.
 import ACME
 import AWSWire
+import Config
 import DNS
 import Dispatch
 import Runtime

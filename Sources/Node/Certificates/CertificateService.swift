@@ -1,5 +1,6 @@
 // The automatic certificates of a node: which one each name is served with, and their state for operators.
 import ACME
+import Config
 import Proxy
 import Runtime
 

@@ -1,5 +1,6 @@
 // Stores certificates, pending orders and account keys, encrypted, in a file and in the cluster's register.
 import ACME
+import Config
 import Glibc
 import Gossip
 import Runtime

@@ -1,5 +1,6 @@
 // Connects one order to the cluster: it shares the order's state and publishes its challenge.
 import ACME
+import Config
 import DNS
 import Runtime
 

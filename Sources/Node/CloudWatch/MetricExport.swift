@@ -1,6 +1,7 @@
 // Owns the way of finished minutes out of the house: each node writes its own as embedded metrics, and one node of the cluster sends those
 // of all to CloudWatch. Minutes are kept on disk anyway, so that nothing waits in memory while the service is away.
 import AWSWire
+import Config
 import Dispatch
 import Foundation
 import Gateway

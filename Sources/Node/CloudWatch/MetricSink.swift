@@ -1,6 +1,7 @@
 // Owns where lines of embedded metrics go: a file, standard output, or the CloudWatch agent's TCP port. What cannot be written waits, and
 // nobody waits for whoever reads.
 import CEpoll
+import Config
 import Dispatch
 import Glibc
 import Runtime

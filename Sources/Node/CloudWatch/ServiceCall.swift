@@ -1,5 +1,6 @@
 // Owns a call of this node to a service: a POST over the same engine that requests go by, signed where AWS wants it.
 import AWSWire
+import Config
 import Gateway
 import Proxy
 import Runtime

@@ -1,6 +1,7 @@
 // Owns: this node's part in the cluster: the gossip loop on its thread, fed from the configuration, and what the rest of the node asks of
 // it. Who is believed to be there is Gossip's.
 import CEpoll
+import Config
 import Dispatch
 import Gateway
 import Glibc

@@ -1,4 +1,5 @@
 // The files in which a node stores its shared facts and its peers over a restart. A write that fails is retried.
+import Config
 import Dispatch
 import Gossip
 import Runtime

@@ -1,5 +1,6 @@
 // What a starting node finds out before it announces itself: the addresses of its seeds, its own address, and whether the cluster has a
 // running member with its identity.
+import Config
 import Dispatch
 import Gossip
 import Runtime

@@ -1,5 +1,6 @@
 // Owns: who this node is, for life: an identity and a generation that grows with every start, in a file of the data folder.
 import CEpoll
+import Config
 import Foundation
 import Glibc
 import Gossip

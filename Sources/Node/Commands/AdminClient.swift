@@ -1,5 +1,6 @@
 // The commands' client for the admin API of a running node. The address and the token come from the node's configuration file.
 import AWSWire
+import Config
 import Proxy
 import Runtime
 

@@ -1,6 +1,7 @@
 // Owns the commands that read a definition without serving it: what it says in the words of AWS's control plane, and what AWS would export.
 import APIModel
 import CloudFormation
+import Config
 import Foundation
 import Gateway
 import Runtime

@@ -1,5 +1,6 @@
 // Owns what the commands do besides running a node: checking a configuration, and asking a running node. Each returns an exit code and
 // prints what a person needs; parsing the command line is the executable's business.
+import Config
 import Foundation
 import MasterProcess
 import Runtime

@@ -1,4 +1,5 @@
 // The request of `tidegate reload`, whose variables may be newer than those of the running node.
+import Config
 import Foundation
 import MasterProcess
 import Runtime

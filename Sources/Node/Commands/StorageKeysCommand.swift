@@ -1,4 +1,5 @@
 // `tidegate keys storage`: shows how the data folder is encrypted, and which storage keys it still needs.
+import Config
 
 public enum StorageKeysCommand {
   /// - Returns: 0 if the data folder is as the configuration specifies.

@@ -1,4 +1,5 @@
 // `tidegate upgrade`, and the check that a running node asks of its new binary.
+import Config
 import Foundation
 import MasterProcess
 import Runtime

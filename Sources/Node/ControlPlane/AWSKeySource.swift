@@ -1,6 +1,7 @@
 // Puts the API keys and usage plans of API Gateway's records into the catalog. A change translates one record and compiles no API.
 import APIModel
 import Catalog
+import Config
 import ControlPlane
 import Proxy
 import Runtime

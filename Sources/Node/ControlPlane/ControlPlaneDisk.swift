@@ -1,5 +1,6 @@
 // The records of the management APIs in the data folder: a RocksDB with a header and a value for each record.
 import Cache
+import Config
 import ControlPlane
 import Foundation
 import Runtime

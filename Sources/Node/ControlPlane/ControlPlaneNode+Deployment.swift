@@ -1,5 +1,6 @@
 // Registers Lambda, CloudFormation and the services that deployment tools need beside them.
 import APIModel
+import Config
 import ControlPlane
 import Runtime
 

@@ -1,4 +1,5 @@
 // The management APIs on this node: their record store, and the services that are registered with the dispatcher.
+import Config
 import ControlPlane
 import Dispatch
 import Proxy

@@ -1,6 +1,7 @@
 // What this node serves of API Gateway's records: stages and domains. Records are translated when they change, so that
 // the main thread compiles only what is new.
 import APIModel
+import Config
 import ControlPlane
 import Gateway
 import Proxy

@@ -1,6 +1,7 @@
 // Applies the deployers' current grants to what they have stored, and collects what an operator has to know about it.
 import APIModel
 import Catalog
+import Config
 import ControlPlane
 import Gateway
 import Proxy

@@ -1,4 +1,5 @@
 // Keeps a record of the management APIs that cannot be compiled from blocking other changes, a reload or a start.
+import Config
 
 enum ManagedTrial {
   typealias Outcome = DeploymentTrial.Result<APISource, CompiledConfiguration>

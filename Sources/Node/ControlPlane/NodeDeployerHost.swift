@@ -1,5 +1,6 @@
 // Gives the permission checks of the management APIs what this node serves now, and keeps deployers' routes out of the admin listener.
 import APIModel
+import Config
 import ControlPlane
 import Gateway
 import Proxy

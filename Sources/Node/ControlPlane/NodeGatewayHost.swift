@@ -2,6 +2,7 @@
 import APIModel
 import Auth
 import Catalog
+import Config
 import ControlPlane
 import Dispatch
 import Foundation

@@ -1,6 +1,7 @@
 // Finds the grants that the routes of a deployer's stage need: for functions, upstreams, AWS credentials and this node's own listeners.
 import APIModel
 import AWSWire
+import Config
 import ControlPlane
 import Foundation
 import Gateway

@@ -1,6 +1,7 @@
 // Compiles a deployer's stage so that a route without its grant responds with 500 and calls nothing.
 import APIModel
 import AWSWire
+import Config
 import ControlPlane
 import Gateway
 import Proxy

@@ -3,6 +3,7 @@
 import APIModel
 import AWSWire
 import Auth
+import Config
 import ControlPlane
 import Dispatch
 import Gateway

@@ -1,5 +1,6 @@
 // Puts the ready members into DNS: it publishes this node's state, and passes the result to the name server and to the update sender.
 import ACME
+import Config
 import DNS
 import Gossip
 import Runtime

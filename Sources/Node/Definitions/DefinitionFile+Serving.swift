@@ -1,6 +1,7 @@
 // Loads a document for a node, with the one exception to the rule that every placeholder needs a value.
 import APIModel
 import CloudFormation
+import Config
 import Runtime
 
 extension DefinitionFile {

@@ -1,4 +1,5 @@
 // Links domains and bound listeners to the APIs and stages that they name.
+import Config
 import Gateway
 import Runtime
 

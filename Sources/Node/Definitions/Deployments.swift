@@ -3,6 +3,7 @@ import APIModel
 import AWSWire
 import Auth
 import Catalog
+import Config
 import ControlPlane
 import Gateway
 import Runtime

@@ -3,6 +3,7 @@
 import APIModel
 import COpenSSL
 import CloudFormation
+import Config
 import Gateway
 import Runtime
 

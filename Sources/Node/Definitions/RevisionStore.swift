@@ -1,6 +1,7 @@
 // Owns what a node keeps of deployments below its data folder: the ledger, and the revisions that it names. A disk that fails stops nobody:
 // what could not be written stays in memory, is said, and is retried every second.
 import Cache
+import Config
 import Foundation
 import Runtime
 

@@ -1,4 +1,5 @@
 // Makes an upstream for a server that a document names by its address.
+import Config
 import Gateway
 import Runtime
 

@@ -1,4 +1,5 @@
 // The command-line options of `tidegate dev` and `tidegate invoke`.
+import Config
 import Foundation
 import Runtime
 

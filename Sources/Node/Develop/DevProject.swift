@@ -1,6 +1,7 @@
 // Reads the file that `tidegate dev` serves, and generates the node's configuration for it.
 import APIModel
 import CloudFormation
+import Config
 import Foundation
 import Gateway
 import Runtime

@@ -1,6 +1,7 @@
 // The state of `tidegate dev` in the serving process: it supplies the configuration and prints what is served.
 import APIModel
 import CloudFormation
+import Config
 import Gateway
 import Proxy
 import Runtime

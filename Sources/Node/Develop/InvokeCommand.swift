@@ -1,6 +1,7 @@
 // `tidegate invoke`: calls one function with one event, without a running node.
 import AWSWire
 import APIModel
+import Config
 import Foundation
 import Functions
 import Gateway

@@ -2,6 +2,7 @@
 import APIModel
 import AWSWire
 import Catalog
+import Config
 import Functions
 import Runtime
 

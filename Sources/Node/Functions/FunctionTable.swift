@@ -1,6 +1,7 @@
 // The functions that a node's own configuration declares, with their code packaged.
 import APIModel
 import AWSWire
+import Config
 import Functions
 import Runtime
 

@@ -2,6 +2,7 @@
 import APIModel
 import AWSWire
 import Catalog
+import Config
 import ControlPlane
 import Functions
 import Runtime

@@ -1,6 +1,7 @@
 // Loads an OpenAPI document from the user's files and makes it self-contained.
 import APIModel
 import CloudFormation
+import Config
 import Runtime
 
 /// An OpenAPI document that needs no other file and has no intrinsic functions. Its text may contain `MissingValue` markers.

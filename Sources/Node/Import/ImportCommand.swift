@@ -1,6 +1,7 @@
 // `tidegate import`: reports what a document or a template needs, and writes a configuration to start from.
 import APIModel
 import CloudFormation
+import Config
 import Foundation
 import Gateway
 import Runtime

@@ -1,6 +1,7 @@
 // Replaces each `$ref` to another local file with the value that it names.
 import APIModel
 import CloudFormation
+import Config
 import Foundation
 import Runtime
 

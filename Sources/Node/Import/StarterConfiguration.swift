@@ -1,5 +1,6 @@
 // Writes a tidegate.yaml that serves imported files. What only the user knows is left as commented lines.
 import CloudFormation
+import Config
 import Foundation
 import Gateway
 import Runtime

@@ -1,4 +1,5 @@
 // Finds the templates that a path names: a file, or the stacks of a `cdk.out` folder.
+import Config
 import Foundation
 import Runtime
 

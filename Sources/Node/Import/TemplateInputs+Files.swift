@@ -1,5 +1,6 @@
 // Gives the template engine access to the local file system.
 import CloudFormation
+import Config
 import Glibc
 
 extension TemplateInputs {

@@ -1,6 +1,7 @@
 // Stores API keys in the data folder: a snapshot, and a journal of the changes since. The snapshot is rewritten when the journal has
 // outgrown it, so the bytes written grow in proportion to the number of changes. Several processes may use one folder: they take turns,
 // and each takes in what the others have stored before it writes.
+import Config
 import Foundation
 import Gossip
 import Runtime

@@ -1,6 +1,7 @@
 // The API keys that operators create through the admin listener: shared by all nodes through the register, stored on disk, and put
 // into the catalog.
 import Catalog
+import Config
 import Dispatch
 import Gateway
 import Gossip

@@ -1,5 +1,6 @@
 // Owns how a node counts requests: with the other nodes by gossip's counters, or alone. What is limited is Gateway's to say.
 import APIModel
+import Config
 import Gateway
 import Gossip
 import Runtime

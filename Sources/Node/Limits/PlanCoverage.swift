@@ -1,5 +1,6 @@
 // Owns what an operator should know of usage plans although they can be served: what they name and nobody has, and what nobody can call.
 import APIModel
+import Config
 import Gateway
 import Runtime
 

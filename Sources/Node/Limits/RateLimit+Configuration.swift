@@ -1,5 +1,6 @@
 // Owns the limits of a configuration in the words of the gateway: what each counts for, and what clients know it by.
 import APIModel
+import Config
 import Gateway
 
 extension Configuration {

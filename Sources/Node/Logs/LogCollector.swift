@@ -1,4 +1,5 @@
 // Takes the access, execution and function logs of a node, and hands them to its log store and its export.
+import Config
 import ControlPlane
 import Dispatch
 import Gateway

@@ -1,5 +1,6 @@
 // Sends a node's log events to CloudWatch Logs with PutLogEvents, and creates the groups and streams that are missing there.
 import AWSWire
+import Config
 import Dispatch
 import Foundation
 import Runtime

@@ -1,5 +1,6 @@
 // The log events of this node on disk, within a size limit. The oldest go first.
 import Cache
+import Config
 import Foundation
 import Runtime
 

@@ -1,6 +1,7 @@
 // Owns: the access log as the node holds it: the lanes of the workers, the thread that empties them, and the calls to it. Workers hand
 // lines over through their lane and never wait.
 import CEpoll
+import Config
 import Glibc
 import Runtime
 import Synchronization

@@ -1,5 +1,6 @@
 // Owns: the serving process's own log: one JSON line a state change, on standard error. Never on a request's path, never a secret.
 import CEpoll
+import Config
 import Dispatch
 import Glibc
 import Runtime

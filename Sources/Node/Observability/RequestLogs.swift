@@ -1,4 +1,5 @@
 // Owns: what a node writes down of requests, as one: opened, opened anew and closed together.
+import Config
 import Runtime
 
 /// Nil for what is not written.

@@ -1,6 +1,7 @@
 // Owns the lines of a log of requests on their way to syslog: one datagram a line, over the network as RFC 5424 has them, on this machine
 // as syslog(3) writes them.
 import CEpoll
+import Config
 import Glibc
 import Runtime
 

@@ -1,4 +1,5 @@
 // Decides when the certificate, key and trust files of a configuration have been renewed and should be loaded again.
+import Config
 import Proxy
 
 /// The state of a configuration's TLS files. The main thread polls it.

@@ -1,4 +1,5 @@
 // The ways in which `tidegate dev` changes the serving process. The command itself is in the module DevTools.
+import Config
 import Foundation
 import Gateway
 import Proxy

@@ -1,5 +1,6 @@
 // Owns: where the cache's disk tier lies, and what the log says of it.
 import Cache
+import Config
 import Foundation
 import Gateway
 import Runtime

@@ -1,4 +1,5 @@
 // Owns the translation of checked settings into the engine's options, value by value.
+import Config
 import Proxy
 import Runtime
 

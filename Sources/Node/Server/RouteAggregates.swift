@@ -1,6 +1,7 @@
 // The compiled aggregates of a configuration's routes.
 import APIModel
 import AWSWire
+import Config
 import Gateway
 
 struct RouteAggregates {

@@ -1,5 +1,6 @@
 // A route's caching, and the cache's settings, in the words of the gateway.
 import Cache
+import Config
 import Gateway
 
 extension RouteCaching {

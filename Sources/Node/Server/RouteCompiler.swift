@@ -1,5 +1,6 @@
 // Turns the plain routes of a configuration into the gateway's definitions.
 import APIModel
+import Config
 import Gateway
 import Runtime
 

@@ -3,6 +3,7 @@
 import CEpoll
 import Cache
 import Catalog
+import Config
 import ControlPlane
 import Dispatch
 import Gateway

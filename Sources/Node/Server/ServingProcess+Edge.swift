@@ -1,4 +1,5 @@
 // Connects automatic certificates and DNS to the life of the serving process.
+import Config
 import DNS
 import MasterProcess
 import Proxy

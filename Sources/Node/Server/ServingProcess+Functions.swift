@@ -1,4 +1,5 @@
 // The serving process's part in running functions and in `tidegate dev`.
+import Config
 import Foundation
 import Functions
 import Proxy

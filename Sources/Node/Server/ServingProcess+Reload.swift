@@ -1,5 +1,6 @@
 // Owns how the serving process comes to what it serves: the configuration file, read and compiled together with what was deployed, at a
 // start, at a reload, and when another node has deployed something. Which revision counts is DeploymentService's to say.
+import Config
 import Foundation
 import Gateway
 import MasterProcess

@@ -1,6 +1,7 @@
 // Owns the way from a configuration to what the engine serves by: certificates loaded, routes compiled, options in the engine's words.
 // Publishing it is Server's.
 import APIModel
+import Config
 import Gateway
 import Proxy
 import Runtime

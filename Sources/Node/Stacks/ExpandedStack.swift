@@ -2,6 +2,7 @@
 import APIModel
 import Auth
 import CloudFormation
+import Config
 import ControlPlane
 import Foundation
 import Runtime

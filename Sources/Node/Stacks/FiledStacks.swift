@@ -2,6 +2,7 @@
 import APIModel
 import Catalog
 import CloudFormation
+import Config
 import Functions
 import Gateway
 import Runtime

@@ -1,5 +1,6 @@
 // Gives a domain the mutual TLS that one stack declares, also where another stack or the configuration maps an API onto it.
 import CloudFormation
+import Config
 import Runtime
 
 /// The domains with mutual TLS that the stacks of a configuration declare.

@@ -1,5 +1,6 @@
 // The API keys, usage plans and domains that deployed stacks add to a node's configuration.
 import APIModel
+import Config
 import Gateway
 import Proxy
 import Runtime

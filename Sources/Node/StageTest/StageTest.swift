@@ -1,6 +1,7 @@
 // Owns a test of an OpenAPI document as its file states it: requests, what the backend answers, and what is expected of both.
 import APIModel
 import AWSWire
+import Config
 import Gateway
 import Runtime
 

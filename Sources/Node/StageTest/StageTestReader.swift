@@ -1,6 +1,7 @@
 // Owns the reading of a test's file, with every fault at its place.
 import APIModel
 import AWSWire
+import Config
 import Gateway
 import Runtime
 

@@ -1,6 +1,7 @@
 // Loads the API that a file of `tidegate test` names: an OpenAPI document, or one API of a template.
 import APIModel
 import CloudFormation
+import Config
 import Foundation
 import Functions
 import Gateway

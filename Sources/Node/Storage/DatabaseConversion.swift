@@ -3,6 +3,7 @@
 // The marker lists the new form before the first value has it, and drops the old forms only when no file holds a value in them. So a
 // conversion that is killed at any point continues at the next start, also towards another form.
 import Cache
+import Config
 import Foundation
 import Gossip
 

@@ -1,5 +1,6 @@
 // A database whose values are encrypted under the node's storage key, if it has one. The keys of records stay readable.
 import Cache
+import Config
 import Gossip
 import Runtime
 

@@ -1,4 +1,5 @@
 // Chooses the keys under which a node stores secrets: the cluster's, or a key in the data folder of a standalone node.
+import Config
 import Foundation
 import Gossip
 import Runtime

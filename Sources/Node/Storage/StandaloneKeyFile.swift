@@ -1,4 +1,5 @@
 // The file `secret-key`, whose key takes the place of `cluster.keys` on a standalone node. The storage key encrypts it.
+import Config
 import Gossip
 import Runtime
 

@@ -1,5 +1,6 @@
 // Which storage keys the stores of a data folder need, and the conversion of those stores to the configured key.
 import Cache
+import Config
 import Foundation
 import Runtime
 

@@ -1,5 +1,6 @@
 // The check that stops a build from opening a store that a newer build wrote.
 import Cache
+import Config
 import Glibc
 
 extension StoredFormat {

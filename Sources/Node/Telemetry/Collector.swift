@@ -1,6 +1,7 @@
 // Owns the way to an OpenTelemetry collector: OTLP over HTTP, as JSON, over the same engine that requests go by. What is sent, and when
 // it is tried again, is up to who sends it.
 import Cache
+import Config
 import Gateway
 import Proxy
 import Runtime

@@ -1,5 +1,6 @@
 // Owns the node's metrics on their way to an OpenTelemetry collector, ever so often. They count from the node's start, so that a report
 // that gets lost loses nothing.
+import Config
 import Dispatch
 import Runtime
 import Telemetry

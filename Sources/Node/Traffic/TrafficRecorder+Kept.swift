@@ -1,4 +1,5 @@
 // Owns for how long counts of requests are kept. Holding the disk to that is TrafficRecorder's.
+import Config
 import Runtime
 
 extension TrafficRecorder {

@@ -2,6 +2,7 @@
 // written without being brought to the device: what a machine that loses its power forgets, other nodes still have.
 import APIModel
 import Cache
+import Config
 import Foundation
 import Gateway
 import Runtime

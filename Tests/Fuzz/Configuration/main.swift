@@ -1,4 +1,5 @@
 // Fuzzes the loading of a configuration file: any bytes give a configuration or faults, the same ones every time, at places that exist.
+import Config
 import Glibc
 import Node
 import Runtime

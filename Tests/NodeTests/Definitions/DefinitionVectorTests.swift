@@ -6,6 +6,7 @@ import Gateway
 import Runtime
 import Testing
 
+@testable import Config
 @testable import Node
 
 enum AWSVectors {

@@ -1,6 +1,7 @@
 // Owns: the cases of finding what can be served when not all that was deployed can be.
 import Testing
 
+@testable import Config
 @testable import Node
 
 @Suite struct DeploymentTrialTests {

@@ -2,6 +2,7 @@
 import Foundation
 import Testing
 
+@testable import Config
 @testable import Node
 
 @Suite struct RevisionTests {

@@ -4,6 +4,7 @@ import Gateway
 import Runtime
 import Testing
 
+@testable import Config
 @testable import Node
 
 @Suite struct YAMLDialectTests {

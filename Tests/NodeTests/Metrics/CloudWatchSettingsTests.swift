@@ -1,5 +1,6 @@
 import Testing
 
+@testable import Config
 @testable import Node
 
 /// These tests only load configurations. Nothing here can open a connection.

@@ -1,4 +1,5 @@
 // Owns the search for what can be served when not all that was deployed elsewhere can be served here. Compiling is the caller's.
+import Config
 
 /// An API, what is to be served of it, and what is served where that cannot be.
 struct DeploymentWish<Source> {
