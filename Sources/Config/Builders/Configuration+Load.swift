@@ -1,4 +1,4 @@
-// Owns the way from a file to a Configuration: read, parse, check, apply the rules, build.
+// Loads a configuration file in five steps: read, parse, check each key, check the rules between keys, build the values.
 import Foundation
 
 extension Configuration {

@@ -1,4 +1,4 @@
-// Owns the last step of a load for API keys and usage plans.
+// Builds API keys and usage plans from a checked configuration.
 import APIModel
 import Gateway
 import Proxy

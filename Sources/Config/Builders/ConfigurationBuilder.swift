@@ -1,5 +1,5 @@
-// Owns the last step of a load: from a checked document without faults to Configuration values. It judges nothing any more;
-// a value that is missing here is a slip between ConfigurationTable and this file, and traps.
+// Builds Configuration values from a document that has passed all checks. It validates nothing. A missing value means that this file and
+// ConfigurationTable disagree, and traps.
 import APIModel
 import Cache
 import Gateway

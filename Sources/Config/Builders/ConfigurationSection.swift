@@ -1,5 +1,5 @@
-// Owns a document after the check against ConfigurationTable: typed values with their places, defaults filled in.
-// ConfigurationRules, ConfigurationBuilder and the redacted JSON read it.
+// A section of a document that was checked against ConfigurationTable: typed values with their positions, and defaults filled in.
+// ConfigurationRules, ConfigurationBuilder and EffectiveConfiguration read it.
 
 /// A value of a checked document.
 public struct CheckedValue: Sendable {

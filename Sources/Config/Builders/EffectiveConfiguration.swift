@@ -1,5 +1,5 @@
-// Owns how a configuration is shown to operators: every effective value, secrets hidden by the table's own mark, or by the name
-// that an operator has given them.
+// Shows every effective value of a configuration to operators. A value is masked if ConfigurationTable marks it as a secret, or if the name
+// that the operator gave it suggests one.
 import Gateway
 import Runtime
 

@@ -1,4 +1,4 @@
-// Owns the building of one upstream's settings from its checked section.
+// Builds one upstream's settings from its checked section.
 
 public struct UpstreamBuilder {
   public let name: String

@@ -1,5 +1,4 @@
-// Owns the way from the bytes of a definition file, YAML or JSON, to the document that Gateway imports. What the document means is
-// Gateway's; which files there are is the configuration's.
+// Parses a definition file, YAML or JSON, into a document, and imports the document as an API definition.
 import APIModel
 import Gateway
 import Runtime

@@ -1,4 +1,4 @@
-// Tells a file that is still where it was from a copy of it, be it copied file by file or as part of a machine's image.
+// Distinguishes a data folder in its original location from a copy, whether made file by file or as part of a machine image.
 import Glibc
 import Runtime
 

@@ -1,4 +1,4 @@
-// Owns how files are found and looked at before anything relies on them, and how they are replaced.
+// Resolves, inspects, reads and atomically replaces the files that a configuration names.
 import Glibc
 import Runtime
 

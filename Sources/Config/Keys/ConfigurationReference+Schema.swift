@@ -1,5 +1,5 @@
-// Owns docs/reference/configuration.schema.json: the same table for editors. A schema cannot say everything that the
-// check says (references, files, addresses used twice); what it refuses, the check refuses too.
+// Generates docs/reference/configuration.schema.json from ConfigurationTable, for editors. The schema is more permissive than the real
+// check, because it cannot express references, files or duplicate addresses.
 
 extension ConfigurationReference {
   /// The text of docs/reference/configuration.schema.json (JSON Schema, draft 7, which editors of YAML know best).

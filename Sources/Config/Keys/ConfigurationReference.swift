@@ -1,4 +1,4 @@
-// Owns docs/reference/configuration.md, made from ConfigurationTable so that it cannot drift.
+// Generates docs/reference/configuration.md from ConfigurationTable.
 
 /// The written reference of the configuration.
 public enum ConfigurationReference {

@@ -1,4 +1,4 @@
-// Owns the keys of the response cache: the node's tiers, and what a route or an API says.
+// The configuration keys of the response cache: the node's tiers, and the settings of routes and APIs.
 
 extension ConfigurationTable {
   public static let cache = SectionTable(

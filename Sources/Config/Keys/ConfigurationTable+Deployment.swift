@@ -1,4 +1,4 @@
-// Owns the part of the table about OpenAPI documents: their stages, canaries and domains.
+// The configuration keys for OpenAPI documents and their stages, canaries and domains.
 
 extension ConfigurationTable {
   public static let stage = SectionTable(

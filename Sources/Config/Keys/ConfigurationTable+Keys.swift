@@ -1,4 +1,4 @@
-// Owns the keys about API keys and usage plans.
+// The configuration keys for API keys and usage plans.
 
 extension ConfigurationTable {
   public static let apiKey = SectionTable(

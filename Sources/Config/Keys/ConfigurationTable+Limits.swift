@@ -1,4 +1,4 @@
-// Owns the keys of `limits`: what one client may cost, with the defaults written down.
+// The configuration keys of `limits`, which cap the resources that one client may use.
 
 extension ConfigurationTable {
   public static let limits = SectionTable(

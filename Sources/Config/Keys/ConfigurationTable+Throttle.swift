@@ -1,4 +1,4 @@
-// Owns the keys of limits on requests.
+// The configuration keys for rate limits.
 
 extension ConfigurationTable {
   /// The most limits that stand at one place.

@@ -1,4 +1,4 @@
-// Owns the keys of one upstream.
+// The configuration keys of one upstream.
 
 extension ConfigurationTable {
   public static let upstream = SectionTable(

@@ -1,5 +1,5 @@
-// Owns the one table of every configuration key: type, default and prose. Validation, docs/reference/configuration.md and
-// the JSON Schema are made from it. Leaves rules between keys to ConfigurationRules.
+// The table of all configuration keys, with their types, defaults and descriptions. Validation, docs/reference/configuration.md and the
+// JSON Schema derive from it. Rules between keys are in ConfigurationRules.
 
 public enum ConfigurationTable {
   public static let root = SectionTable(

@@ -1,5 +1,5 @@
-// Owns the vocabulary in which ConfigurationTable is written: keys, shapes, defaults and their prose.
-// ConfigurationChecker reads it to judge a document, ConfigurationReference to describe one; neither knows a key by name.
+// The types in which ConfigurationTable is written: keys, value shapes, defaults and descriptions. ConfigurationChecker validates a
+// document with them, and ConfigurationReference documents them; neither refers to a key by name.
 import Auth
 import Gateway
 import Runtime

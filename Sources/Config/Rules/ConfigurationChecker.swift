@@ -1,5 +1,5 @@
-// Owns the judgement of one document against ConfigurationTable: it collects every fault and yields typed values.
-// Leaves rules between keys to ConfigurationRules and knows no key by name.
+// Validates a document against ConfigurationTable, collects all errors and returns typed values. Rules between keys are in
+// ConfigurationRules.
 import APIModel
 import Gateway
 import Runtime

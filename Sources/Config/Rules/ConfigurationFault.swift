@@ -1,4 +1,4 @@
-// Owns what a load reports: faults and warnings with their place, and the result that carries them.
+// The errors and warnings of loading a configuration, with their positions, and the result that carries them.
 
 /// Something in a configuration that is wrong, or (as a warning) has no effect, and where it stands.
 public struct ConfigurationFault: Error, Sendable, Equatable, CustomStringConvertible {

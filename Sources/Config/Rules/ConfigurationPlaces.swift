@@ -1,5 +1,4 @@
-// Owns where the parts of a configuration stand that can be judged only together with the documents that they name: a configuration that
-// is read without faults may still show some when its documents are.
+// The positions of settings that can be checked only together with the documents they name, for errors that are found after loading.
 import Runtime
 
 /// Places by the paths of a configuration, for `apis` that name a document, `domains` and `usage_plans`.

@@ -1,4 +1,4 @@
-// What must hold within and between `tls.acme`, `acme` and `dns`.
+// The rules within and between `tls.acme`, `acme` and `dns`.
 import DNS
 import Runtime
 

@@ -1,4 +1,4 @@
-// Owns what must hold between API keys and usage plans.
+// The rules between API keys and usage plans.
 import APIModel
 import Gateway
 import Proxy

@@ -1,4 +1,4 @@
-// What must hold between the keys of plain routes, of redirecting listeners and of routing rules.
+// The rules between the keys of plain routes, of redirecting listeners and of routing rules.
 import APIModel
 import Gateway
 import Runtime

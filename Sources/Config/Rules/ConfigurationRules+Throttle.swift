@@ -1,4 +1,4 @@
-// Owns what must hold within limits, and between limits and the cost of what they limit.
+// The rules for rate limits, including that a request's cost fits into each limit that applies to it.
 import Gossip
 import Runtime
 

@@ -1,5 +1,5 @@
-// Owns what must hold between keys: references, addresses used twice, options that exclude each other.
-// It works on whatever part of the document was sound, so that one load reports these faults beside all others.
+// The rules between keys: references, duplicate addresses and mutually exclusive options. The rules run on the valid parts of a document,
+// so that one load reports all errors.
 import Gossip
 import Runtime
 

@@ -1,5 +1,5 @@
-// Owns the settings of one node as values, ready for use: every default filled in, every text parsed.
-// `load` makes them (Configuration+Load.swift); what the keys mean is written in ConfigurationTable.
+// The settings of one node as parsed values, with all defaults filled in. Configuration+Load.swift creates them, and ConfigurationTable
+// describes the keys.
 import APIModel
 import Auth
 import Gateway

@@ -1,4 +1,4 @@
-// Owns addresses as a configuration writes them: host and port, endpoint, and sets of statuses. Leaves name resolution to Proxy.
+// Parses the addresses of a configuration (host and port, endpoint) and sets of status codes. Names are resolved in Proxy.
 import Glibc
 import Runtime
 

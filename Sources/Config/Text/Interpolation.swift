@@ -1,4 +1,4 @@
-// Owns `${NAME}` in scalars. It works on parsed values, so a variable can never add keys or structure to a document.
+// Replaces `${NAME}` in scalars. It works on parsed values, so a variable can never add keys or structure to a document.
 import Runtime
 
 enum Interpolation {

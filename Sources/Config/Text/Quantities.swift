@@ -1,4 +1,4 @@
-// Owns how durations, sizes and numbers are written in a configuration, both ways.
+// Parses and formats the durations, sizes and numbers of a configuration.
 import Runtime
 
 public enum Quantities {

@@ -1,4 +1,4 @@
-// Owns how rates and the subjects of limits are written in a configuration.
+// Parses request rates, and the subjects by which a rate limit counts.
 import APIModel
 import Gateway
 import Runtime

@@ -1,4 +1,4 @@
-// Owns how a configuration names a service that the node itself calls: scheme, host and port, and a path where it may have one.
+// Parses the URL of a service that the node itself calls: scheme, host, port and, where allowed, a path.
 import Gateway
 
 /// `https://monitoring.eu-central-1.amazonaws.com`, `http://127.0.0.1:5000`

@@ -1,5 +1,4 @@
-// Owns the way from YAML bytes to a bounded tree with line and column on every node, out of libyaml's event stream.
-// Leaves the meaning of keys and values to ConfigurationChecker.
+// Builds a size-limited tree from libyaml's event stream, with the line and column of every node.
 //
 // It reads the events of the libyaml that Yams carries (module CYaml) instead of calling Yams.compose: compose stops at the
 // first duplicate key, hashes whole key subtrees (exponential for aliases inside keys) and knows no bound on what aliases expand to.

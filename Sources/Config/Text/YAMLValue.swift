@@ -1,5 +1,4 @@
-// Owns the meaning of YAML scalars and keys as JSON values (YAML 1.2 section 10.3, the core schema), and the way back from a JSON pointer
-// to a mark.
+// Converts YAML scalars and keys to JSON values (YAML 1.2 section 10.3, the core schema), and finds the position of a JSON pointer.
 import APIModel
 import Gateway
 import Runtime
