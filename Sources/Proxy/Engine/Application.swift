@@ -1,22 +1,22 @@
-// What the engine asks of the storey above, and how it is told. The storey is published as an immutable Snapshot; a request keeps the
-// one that it began with.
+// The interface between the HTTP engine and the application that routes requests. The application is published as part of an immutable
+// Snapshot, and a request uses the snapshot that it started with until it ends.
 import Glibc
 import Runtime
 
-/// Where and how a request is sent on: compiled with the routes, read per request.
+/// Where and how a request is forwarded. It is compiled with the routes and read for each request.
 public struct ForwardPlan {
   /// Index of the upstream in the snapshot.
   public var upstream: Int32
-  /// Bound on the whole request in nanoseconds; 0: the upstream's own.
+  /// The timeout of the whole request in nanoseconds, or 0 for the upstream's timeout.
   public var requestTimeout: UInt64
-  /// What the upstream sees as `Host`; nil: what the upstream's options say. Lives as long as the snapshot.
+  /// The `Host` header for the upstream, or nil for the one in the upstream's options. It must live as long as the snapshot.
   public var host: UnsafePointer<UInt8>?
   public var hostCount: Int
-  /// The head goes to the upstream as it is: whoever made it has said all that is to be said of client and gateway.
+  /// Sends the request head unchanged. The engine adds no forwarding headers, because the application has written them.
   public var isVerbatim = false
-  /// The head may take all of `requestTimeout`, whatever the upstream allows for a first byte.
+  /// Ignores the upstream's first-byte timeout, so that the response head may take all of `requestTimeout`.
   public var isPatient = false
-  /// Who goes first where an upstream has too much to do.
+  /// Decides which requests go first when the upstream is overloaded.
   public var priority = RequestPriority.normal
   /// Edits the request head before each attempt. It must live as long as the snapshot.
   public var editor: Unmanaged<MessageEditor>?
@@ -32,18 +32,18 @@ public struct ForwardPlan {
 /// What to do with a request.
 public enum Step {
   case forward(UnsafePointer<ForwardPlan>)
-  /// Answer with a response made ready when the snapshot was compiled.
+  /// Send a response that was serialized when the snapshot was compiled.
   case answer(UnsafePointer<ReadyResponse>)
-  /// Answer with a response that somebody keeps; the bytes have to stay until this turn of the loop ends.
+  /// Send a stored response. Its bytes must stay valid until this iteration of the event loop ends.
   case stored(StoredAnswer)
-  /// The application has taken the request by `RequestView.hold` and answers it in its own time.
+  /// The application has taken over the request with `RequestView.hold` and will respond later.
   case held
   /// Hand the whole request to the snapshot's local handler (admin, origin).
   case local
   case fault(Fault)
 }
 
-/// A response whose bytes were made when the snapshot was compiled: an HTTP/1 head without framing, and a body.
+/// A response that was serialized when the snapshot was compiled: an HTTP/1 head without framing, and a body.
 public struct ReadyResponse {
   public let head: UnsafePointer<UInt8>
   public let headCount: Int
@@ -58,14 +58,14 @@ public struct ReadyResponse {
   }
 }
 
-/// A request head as the application sees it when it decides.
+/// The request head that `Application.decide` receives.
 public struct RequestView {
   /// What the offsets of `head` refer to: the exchange's copy of the head, which `replaceFields` may change.
   @inline(__always) var base: Bytes { exchange.pointee.head.start - head.pointee.start }
   let head: UnsafeMutablePointer<MessageHead>
   public let exchange: ExchangeRef
   let owner: Unmanaged<Worker>
-  /// The bytes that were received behind the head. Only the first view of an HTTP/1 request has some.
+  /// The bytes that were received after the head. It is empty except in the first view of an HTTP/1 request.
   var following: ByteView = ByteView(StaticString("").utf8Start, 0)
 
   /// The path without its query ("/" for an empty one).
@@ -78,37 +78,36 @@ public struct RequestView {
   @inline(__always) public var listener: Int { exchange.listener }
   @inline(__always) public var worker: Worker { owner.takeUnretainedValue() }
   @inline(__always) public var knownMethod: Method { head.pointee.method }
-  /// The query with its question mark, or nothing.
+  /// The query with its question mark, or an empty view.
   @inline(__always) public var query: ByteView {
     ByteView(base + head.pointee.path + head.pointee.pathCount, head.pointee.queryCount)
   }
-  /// The port of the listener that it came to.
+  /// The port of the listener that accepted the request.
   @inline(__always) public var listenerPort: UInt16 { exchange.pointee.downstream!.pointee.listenerPort }
   @inline(__always) public var isSecure: Bool {
     exchange.pointee.downstream!.pointee.tls != nil || exchange.pointee.downstream!.pointee.isSecure
   }
-  /// Whether it has fields by which a cache may have to answer otherwise (`FieldID.caching`).
+  /// Whether the request has header fields that affect caching (`FieldID.caching`).
   @inline(__always) public var hasCachingFields: Bool { head.pointee.has(FieldID.caching) }
-  /// Whether `Connection` names fields of it: they do not reach the origin, so that nothing may be told by them.
+  /// Whether `Connection` names other header fields. The origin never sees those, so a response must not be selected by them.
   @inline(__always) public var namesFields: Bool { head.pointee.has(FieldID.named) }
-  /// Whether it has a body, or wants another protocol.
+  /// True if no body remains to be read and the request asks for no protocol upgrade.
   @inline(__always) public var isPlain: Bool { exchange.pointee.requestIsComplete && !exchange.pointee.wantsUpgrade }
-  /// Asks for `Application.responding`.
+  /// Makes the engine call `Application.responding` for this request.
   @inline(__always) public func watchResponse() { exchange.pointee.watchesResponse = true }
-  /// What `Content-Length` says; negative where nothing does.
+  /// The value of `Content-Length`, or a negative number without that header.
   @inline(__always) public var contentLength: Int { head.pointee.contentLength }
   @inline(__always) public func setRoute(_ route: Int32) { exchange.pointee.route = route }
-  /// - Parameter number: not 0; the application finds it in `finished`, whatever has answered the request.
+  /// - Parameter number: the nonzero handle of the request's concurrency-limit slots. `Application.finished` releases them.
   @inline(__always) public func setPlaces(_ number: UInt64) { exchange.pointee.places = number }
-  /// - Parameter number: by which the application finds in `finished` what counts the request.
+  /// - Parameter number: identifies the meter that `Application.finished` updates for this request.
   @inline(__always) public func setMeter(_ number: Int32) { exchange.pointee.meter = number }
   @inline(__always) public func setCaller(_ caller: Int32) { exchange.pointee.caller = caller }
   /// Lets the application find `holder` when it accounts for the exchange (`ExchangeRef.holder`).
   public func setHolder(_ holder: AnyObject) { exchange.replaceHolder(with: holder) }
 }
 
-/// The storey above the engine: decides what becomes of each request. Subclassed, not conformed to, so that a call costs no
-/// reference counting.
+/// Decides how each request is handled. It is a base class and not a protocol, so that a call needs no reference counting.
 ///
 /// SAFETY: (@unchecked Sendable) a subclass holds only what it compiled before it was published, and never changes it.
 open class Application: @unchecked Sendable {
@@ -117,16 +116,16 @@ open class Application: @unchecked Sendable {
   /// Called once for each request head, on the worker's thread; must not block or allocate.
   open func decide(_ request: RequestView) -> Step { .fault(.routeNotFound) }
 
-  /// The words for a route index that `decide` set, for logs and metrics.
+  /// The name of a route index that `decide` set, for logs and metrics.
   open func routeName(_ route: Int32) -> String { "" }
 
-  /// The same as bytes that live as long as the application, without an allocation or a count of references.
+  /// The route's name as bytes that live as long as the application. It needs no allocation or reference counting.
   open func routeText(_ route: Int32) -> ByteView { ByteView(StaticString("").utf8Start, 0) }
 
-  /// The words for a caller that `decide` set, for logs.
+  /// The name of a caller that `decide` set, for logs.
   open func callerName(_ caller: Int32) -> String { "" }
 
-  /// What a log of executions is to have of an exchange that has ended: whole lines, or nil.
+  /// The execution log's complete lines for an exchange that has ended, or nil if there are none.
   open func executionLines(_ exchange: ExchangeRef) -> [UInt8]? { nil }
 
   /// Called with the head of a response that `RequestView.watchResponse` asked for, before the client gets it.
@@ -140,20 +139,20 @@ open class Application: @unchecked Sendable {
   /// Called when an exchange has ended, on the worker's thread.
   open func finished(_ exchange: ExchangeRef, _ worker: Worker) {}
 
-  /// Takes a request that `decide` answered with `.local`.
+  /// Handles a request for which `decide` returned `.local`.
   open func handle(_ request: LocalRequest, _ reply: LocalReply) { reply.send(LocalResponse(status: 404)) }
 }
 
-/// Told of every exchange that has ended, for metrics and logs. Subclassed, not conformed to, for the reason that Application is.
+/// Is notified of every exchange that has ended, for metrics and logs. Like Application, it is a base class to avoid reference counting.
 ///
-/// SAFETY: (@unchecked Sendable) called on every worker's thread at once; a subclass keeps what it changes per worker or behind a lock.
+/// SAFETY: (@unchecked Sendable) all workers call it concurrently, so a subclass keeps mutable state per worker or behind a lock.
 open class ExchangeObserver: @unchecked Sendable {
   public init() {}
 
-  /// Called on the worker's thread when the last byte of the response was handed on, or the exchange was given up; must not block.
+  /// Called on the worker's thread when the last byte of the response was sent, or the exchange was aborted. It must not block.
   open func exchangeEnded(_ exchange: ExchangeRef, _ worker: Worker, _ application: Application) {}
 
-  /// The same of what was done for another node, whose client it was.
+  /// Like `exchangeEnded`, for a request that another node forwarded on behalf of its client.
   open func peerExchangeEnded(_ exchange: ExchangeRef, _ worker: Worker, _ application: Application) {}
 }
 
@@ -164,7 +163,7 @@ public final class Snapshot: Sendable {
   public let listeners: [ListenerOptions]
   public let limits: Limits
   public let forwarding: ForwardingOptions
-  /// Counts up with each publication.
+  /// Increases with each published snapshot.
   public let revision: UInt64
 
   public init(
@@ -180,7 +179,7 @@ public final class Snapshot: Sendable {
   }
 }
 
-/// One worker's hold on a snapshot: released when it is no longer current and its last request has ended.
+/// One worker's reference to a snapshot. It is released when a newer snapshot is current and the last request that uses it has ended.
 struct LiveSnapshot {
   let snapshot: Unmanaged<Snapshot>
   let application: Unmanaged<Application>
