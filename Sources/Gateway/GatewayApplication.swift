@@ -72,6 +72,21 @@ public final class GatewayApplication: Application, @unchecked Sendable {
     super.init()
   }
 
+  /// The same application with other routes for some deployed APIs. Each API has the index, the hosts and the stages that it had.
+  public func replacing(apis: [DeployedAPI]) -> GatewayApplication { GatewayApplication(self, apis: apis) }
+
+  private init(_ previous: GatewayApplication, apis: [DeployedAPI]) {
+    (keys, limiters, services, cache) = (previous.keys, previous.limiters, previous.services, previous.cache)
+    (answering, definitions, peerListener) = (previous.answering, previous.definitions, previous.peerListener)
+    (redirectsToHTTPS, observer) = (previous.redirectsToHTTPS, previous.observer.retain())
+    let old: Router = previous.router.takeUnretainedValue()
+    let plain: [APIRoutes.Source] = previous.routes.apis.prefix(old.plainCount).map(\.source)
+    routes = ServedRoutes(plain + apis.map { .deployed($0) }, in: previous.routes.environment, after: previous.routes)
+    records = routes.records
+    router = .passRetained(Router(old, deployed: apis, apis: routes.apis))
+    super.init()
+  }
+
   /// The number of APIs whose routes were compiled for this application, and not taken from the previous one.
   public var compiledAPICount: Int { routes.compiledCount }
 

@@ -44,7 +44,7 @@ struct RouteEnvironment {
 final class APIRoutes: @unchecked Sendable {
   /// An API as its definition was compiled.
   enum Source {
-    case plain(HTTPAPI)
+    indirect case plain(HTTPAPI)
     case deployed(DeployedAPI)
 
     /// Another compilation of the same definition has another identity.
@@ -73,7 +73,7 @@ final class APIRoutes: @unchecked Sendable {
   /// Whether the names of its series depend on the titles of other APIs.
   let hasReducedTitle: Bool
   /// The route plans point into it.
-  private let source: Source
+  let source: Source
   private let series: [TrafficSeries]
 
   init(_ source: Source, in environment: RouteEnvironment, names: SeriesNames) {

@@ -21,20 +21,29 @@ final class Router: @unchecked Sendable {
   private let hosts: Unmanaged<HostTable>
   /// The APIs of plain routes. In the host table the deployed APIs follow them.
   private let plainAPIs: UnsafePointer<RouteSet>
-  private let plainCount: Int
+  let plainCount: Int
   /// By API, then by stage.
   private let stages: UnsafePointer<UnsafePointer<StageRoutes>>
   private let bindsListeners: Bool
   private let access: SiteAccess?
 
   /// - Parameter apis: the routes of the plain APIs, then those of the deployed ones.
-  init(_ set: HTTPAPISet, _ sites: DeployedSites, apis: [APIRoutes], access services: AccessServices) {
-    self.set = set
-    self.sites = sites
+  convenience init(_ set: HTTPAPISet, _ sites: DeployedSites, apis: [APIRoutes], access services: AccessServices) {
+    self.init(set, sites, apis: apis, access: SiteAccess(sites, services))
+  }
+
+  /// Keeps the hosts, the domains and the access checks of the previous router.
+  convenience init(_ previous: Router, deployed: [DeployedAPI], apis: [APIRoutes]) {
+    let old: DeployedSites = previous.sites
+    let sites: DeployedSites = DeployedSites(apis: deployed, domains: old.domains, listeners: old.listeners, redirects: old.redirects)
+    self.init(previous.set, sites, apis: apis, access: previous.access)
+  }
+
+  private init(_ set: HTTPAPISet, _ sites: DeployedSites, apis: [APIRoutes], access: SiteAccess?) {
+    (self.set, self.sites, self.access) = (set, sites, access)
     hosts = .passUnretained(set.hosts)
     plainCount = set.apis.count
     bindsListeners = sites.listeners.contains { $0 != nil }
-    access = SiteAccess(sites, services)
     stages = tables.store(apis.compactMap(\.stages)).baseAddress!
     plainAPIs = tables.store(apis.compactMap(\.plain)).baseAddress!
   }

@@ -41,8 +41,8 @@ final class ManagedAPIs: Sendable {
   private struct State {
     /// By `API/STAGE`.
     var stages: [String: APISource] = [:]
-    /// The keys of `stages`, sorted, so that the stages of an API follow each other.
-    var order: [String] = []
+    /// The ids of the stages that are not served as they are stored.
+    var pending: Set<String> = []
     var served: [String: APISource] = [:]
     /// The keys of stages whose API or deployment has not arrived.
     var incomplete: Set<String> = []
@@ -95,26 +95,30 @@ final class ManagedAPIs: Sendable {
   }
 
   /// A stage that cannot be compiled keeps what it served before, and stops nothing else.
-  var wishes: [DeploymentWish<APISource>] {
+  func wishes(changedOnly: Bool) -> [DeploymentWish<APISource>] {
     state.withLock { state in
-      state.order.map { id in
+      // Sorted, so that the stages of an API follow each other.
+      (changedOnly ? state.pending : state.pending.union(state.stages.keys)).sorted().map { id in
         let (source, served): (APISource?, APISource?) = (state.stages[id], state.served[id])
-        return DeploymentWish(id: id, first: source, fallback: served, isSure: served?.digest == source?.digest)
+        return DeploymentWish(id: id, first: source, fallback: served, isSure: source == nil || served?.digest == source?.digest)
       }
     }
   }
 
-  func serves(_ chosen: [APISource?], in compiled: CompiledConfiguration) {
-    let sources: [APISource] = chosen.compactMap { $0?.managed == nil ? nil : $0 }
-    let changed: Set<String> = state.withLock { state in
-      (state.progress.served, state.progress.failure) = (compiled.node.managed.changeCount, nil)
-      defer { state.served = Dictionary(sources.map { ($0.id, $0) }) { first, _ in first } }
-      return Set(sources.filter { state.served[$0.id]?.digest != $0.digest }.map(\.id))
+  /// - Parameter ids: of the revisions that were considered for the compilation, served or not.
+  func serves(_ ids: [String], in compiled: CompiledConfiguration) {
+    var changed: [(id: String, plan: StagePlan)] = []
+    for id in ids where id.utf8.contains(UInt8(ascii: "/")) {
+      let part: ServedAPI.Part? = compiled.deployments[ServedAPI.group(of: id)]?.parts.first { $0.source.id == id }
+      let isNew: Bool = state.withLock { [source = part?.source] state in
+        if state.stages[id]?.digest == source?.digest { state.pending.remove(id) } else { state.pending.insert(id) }
+        return exchange(&state.served[id], with: source)?.digest != source?.digest
+      }
+      if isNew, let part { changed.append((id, part.compiled.api.stages[0].plan)) }
     }
-    guard !changed.isEmpty else { return }
-    for plan in compiled.deployments.apis.flatMap(\.stages).map(\.plan) {
-      let id: String = "\(plan.identity.apiID)/\(plan.identity.stage)"
-      guard changed.contains(id), let route = plan.operations.first(where: { $0.summary.unavailableReason != nil }) else { continue }
+    state.withLock { [count = compiled.node.managed.changeCount] in ($0.progress.served, $0.progress.failure) = (count, nil) }
+    for (id, plan) in changed {
+      guard let route = plan.operations.first(where: { $0.summary.unavailableReason != nil }) else { continue }
       log.warning(
         "a deployed route cannot be served and responds with 500",
         [
@@ -154,11 +158,7 @@ final class ManagedAPIs: Sendable {
 
   private func loadStage(_ key: String, into state: inout State) {
     let id: String = String(key.dropFirst(RecordKey.stages.count))
-    let wasListed: Bool = state.stages[id] != nil
-    defer {
-      if wasListed && state.stages[id] == nil { state.order.removeAll { $0 == id } }
-      if !wasListed && state.stages[id] != nil { state.order.insert(id, at: state.order.firstIndex { $0 > id } ?? state.order.count) }
-    }
+    state.pending.insert(id)
     let wasIncomplete: Bool = state.incomplete.remove(key) != nil
     state.problems[key] = nil
     do {

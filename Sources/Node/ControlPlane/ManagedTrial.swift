@@ -5,13 +5,15 @@ enum ManagedTrial {
   typealias Outcome = DeploymentTrial.Result<APISource, CompiledConfiguration>
 
   /// As `DeploymentTrial.settle`. Where that fails, it leaves out the domains, and then the stages, that are the cause.
+  /// - Parameter isPartial: the wishes concern only some APIs, and the others stay as they are served.
   /// - Throws: the first error, if the compilation also fails without them.
   static func settle(
-    _ wishes: [DeploymentWish<APISource>], on node: CompiledNode, by compiler: SnapshotCompiler
+    _ wishes: [DeploymentWish<APISource>], isPartial: Bool, on node: CompiledNode, by compiler: SnapshotCompiler
   ) throws(CompileFault) -> Outcome {
     var node: CompiledNode = node
+    let ids: Set<String>? = isPartial ? Set(wishes.map(\.id)) : nil
     func attempt(_ wishes: [DeploymentWish<APISource>]) throws(CompileFault) -> Outcome {
-      try DeploymentTrial.settle(wishes) { sources throws(CompileFault) in try compiler.compile(node, sources) }
+      try DeploymentTrial.settle(wishes) { sources throws(CompileFault) in try compiler.compile(node, sources, replacing: ids) }
     }
     let fault: CompileFault
     do throws(CompileFault) { return try attempt(wishes) } catch { fault = error }
@@ -29,7 +31,7 @@ enum ManagedTrial {
       var next: CompiledNode = node
       next.managed.domains += all[range]
       do throws(CompileFault) {
-        outcome.compiled = try compiler.compile(next, sources)
+        outcome.compiled = try compiler.compile(next, sources, replacing: ids)
         node = next
       } catch {
         let middle: Int = range.lowerBound + range.count / 2
@@ -37,7 +39,7 @@ enum ManagedTrial {
         if range.count == 1 { node.managed.problems.append("the domain \(all[middle].name) is not served: \(error.description)") }
       }
     }
-    outcome.compiled = try compiler.compile(node, sources)
+    outcome.compiled = try compiler.compile(node, sources, replacing: ids)
     return outcome
   }
 }

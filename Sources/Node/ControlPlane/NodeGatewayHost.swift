@@ -13,9 +13,7 @@ import Yams
 final class NodeGatewayHost: GatewayHost {
   private struct Served {
     var configuration: Configuration?
-    /// The revisions of the APIs that configuration files define with documents, by id.
-    var revisions: [String: RevisionDigest] = [:]
-    /// Those with plain routes, by the id that their name gives.
+    /// The APIs with plain routes, by the id that their name gives.
     var plain: [String: Configuration.API] = [:]
     var ids: [String] = []
     /// Those of APIs and of configured domains.
@@ -38,15 +36,14 @@ final class NodeGatewayHost: GatewayHost {
     deployers = NodeDeployerHost(server: server)
   }
 
-  func serves(_ chosen: [APISource?], _ compiled: CompiledConfiguration) {
+  func serves(_ compiled: CompiledConfiguration) {
     let configuration: Configuration = compiled.node.configuration
     deployers.serves(compiled)
     var next = Served(configuration: configuration)
     next.hosts =
       compiled.deployments.apiHosts.flatMap { $0 } + compiled.deployments.apis.flatMap(\.closedHosts) + configuration.configuredHosts
-    for case let source? in chosen where source.managed == nil { next.revisions[source.id] = source.digest }
     for api in configuration.apis where api.document == nil { next.plain[FiledAPI.id(of: api.name)] = api }
-    next.ids = Set(next.revisions.keys).union(next.plain.keys).sorted()
+    next.ids = Set(compiled.deployments.entries.filter { !$0.isManaged }.map(\.parts[0].source.id)).union(next.plain.keys).sorted()
     served.withLock { [next] in $0 = next }
   }
 
@@ -73,9 +70,8 @@ final class NodeGatewayHost: GatewayHost {
   var configuredAPIIDs: [String] { served.withLock { $0.ids } }
 
   func configuredAPI(_ id: String) -> ConfiguredAPI? {
-    let (digest, plain): (RevisionDigest?, Configuration.API?) = served.withLock { ($0.revisions[id], $0.plain[id]) }
-    guard let digest else { return plain.map(configured) }
     let deployments: DeploymentService = server.deploymentService
+    guard let digest = deployments.state.withLock({ $0.published[id] }) else { return served.withLock { $0.plain[id] }.map(configured) }
     guard let revision = deployments.store.revision(digest), let api = try? Configuration.API(portable: revision.settings),
       let settings = api.document, let bytes = revision.documents.first,
       let source = try? DefinitionFile.read(bytes, file: id, api.flavour, settings.importBasePath)

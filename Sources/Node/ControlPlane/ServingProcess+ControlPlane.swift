@@ -6,8 +6,8 @@ extension ServingProcess {
   /// Call it when a compiled configuration has been published, or was found to be the one that is served.
   func serves(_ loaded: Loaded) {
     deployments.serves(loaded.plan, loaded.trial)
-    state.controlPlane.gatewayHost.serves(loaded.trial.chosen, loaded.compiled)
-    state.controlPlane.managed.serves(loaded.trial.chosen, in: loaded.compiled)
+    if !loaded.compiled.changesRoutesOnly { state.controlPlane.gatewayHost.serves(loaded.compiled) }
+    state.controlPlane.managed.serves(loaded.plan.wishes.map(\.id), in: loaded.compiled)
   }
 
   /// Fetches what the other nodes have stored meanwhile, so that a starting node does not serve deleted stages or revoked keys.

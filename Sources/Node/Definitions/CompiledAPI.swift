@@ -10,14 +10,14 @@ import Gateway
 struct CompiledAPI {
   /// What it depends on besides the revision.
   struct Key: Hashable {
-    let digest: RevisionDigest
+    var digest: RevisionDigest
     let pools: Set<String>
     let securePools: [String: StageOptions.PoolTLS]
     let shared: Configuration.ExecuteAPI
     let functions: FunctionNames
     let authorizers: AuthorizerCatalog
     /// For a stage of the management API.
-    let stageGuard: StageGuard?
+    var stageGuard: StageGuard?
 
     /// The other members are large, and the same for all APIs of a compilation.
     func hash(into hasher: inout Hasher) { hasher.combine(digest) }

@@ -66,12 +66,16 @@ extension DeploymentService {
   /// Gets the revision that rules, where it is not here, and has the main thread look.
   func follow(_ id: String) {
     let missing = state.withLock { state -> (RevisionDigest, MemberID)? in
+      state.pending.insert(id)
       guard let ruling = state.ledger[id].ruling, let digest = ruling.digest else { return nil }
       if state.ledger[id].keeps(digest) { return nil }
       return state.fetching.insert(digest).inserted ? (digest, ruling.entry.version.writer) : nil
     }
     if let (digest, writer) = missing { return fetch(digest, of: id, from: writer, attempt: 0) }
-    state.withLock { if let digest = $0.ledger[id].ruling?.digest, $0.ledger[id].keeps(digest) { $0.ledger.keepRuling(id) } }
+    state.withLock { state in
+      if let digest = state.ledger[id].ruling?.digest, state.ledger[id].keeps(digest) { state.ledger.keepRuling(id) }
+      state.pending.insert(id)
+    }
     news()
   }
 
@@ -121,6 +125,7 @@ extension DeploymentService {
           store.keep([(digest, answer.body)])
           state.withLock { state in
             state.counts.fetched += 1
+            state.pending.insert(id)
             state.fetching.remove(digest)
             if state.ledger[id].ruling?.digest == digest { state.ledger.keepRuling(id) }
           }

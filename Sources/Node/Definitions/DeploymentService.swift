@@ -8,7 +8,7 @@ import Gateway
 import Gossip
 import Runtime
 
-/// SAFETY: (@unchecked Sendable) what changes is behind `state`'s lock; `kept` and `served` are the main thread's, which sets `cache` and
+/// SAFETY: (@unchecked Sendable) what changes is behind `state`'s lock; `served` and `fileIndexes` are the main thread's, which sets `cache` and
 /// `wake` before there is another one.
 final class DeploymentService: @unchecked Sendable {
   struct Refusal: Sendable, Equatable {
@@ -33,6 +33,8 @@ final class DeploymentService: @unchecked Sendable {
     var stages: [String: [String]] = [:]
     /// The revisions that the workers serve, by API or, for managed stages, by `API/STAGE`. The ledger changes before the workers do.
     var published: [String: RevisionDigest] = [:]
+    /// The APIs whose entries in the ledger have changed since the main thread last took them.
+    var pending: Set<String> = []
     var counts = Counts()
     var loop: GossipLoop?
     var me = MemberID(0)
@@ -75,27 +77,41 @@ final class DeploymentService: @unchecked Sendable {
   var cache: CacheService!
   /// Has the main thread look at what was deployed elsewhere.
   var wake: @Sendable () -> Void = {}
-  /// As it lies on the disk.
-  private var kept: DeploymentLedger
-  /// Revisions by API.
-  private(set) var served: [String: RevisionDigest] = [:]
+  /// As `State.published`.
+  private var served: [String: RevisionDigest] = [:]
+  /// By id: where the served configuration names an API.
+  private var fileIndexes: [String: Int] = [:]
 
   init(_ configuration: Configuration, log: NodeLog) {
     self.log = log
     node = configuration.node.name
     store = RevisionStore(data: configuration.node.data, keys: configuration.node.storage, log: log)
     code = CodeStore(folder: configuration.node.data + "/functions")
-    kept = store.read()
     var random = SeededRandom.fromSystem()
-    state = Locked(State(ledger: kept, serial: random.next() >> 1))
+    state = Locked(State(ledger: store.read(), serial: random.next() >> 1))
   }
 
-  /// What an API was called whose file holds a known revision.
-  func known(_ digest: RevisionDigest) -> (id: String, name: String)? {
-    state.withLock { state in
-      let ledger = state.ledger
-      return ledger.ids.first { ledger[$0].ruling?.digest == digest }.map { ($0, ledger[$0].ruling?.deployment.api ?? "") }
+  /// The APIs that other nodes have deployed since the last call, and those that could not be served so far.
+  func takePending() -> Set<String> {
+    state.withLock { exchange(&$0.pending, with: []).union($0.refused.keys.filter { !$0.contains("/") }) }
+  }
+
+  /// Call it if a change could not be applied, so that the next one includes it.
+  func restorePending(_ ids: Set<String>) { state.withLock { $0.pending.formUnion(ids) } }
+
+  /// Reads the files of some APIs of the served configuration or, with nil, those of all APIs of any configuration.
+  func files(in node: CompiledNode, of ids: Set<String>? = nil) -> FiledAPI.Files {
+    if ids?.isEmpty == true { return ([], []) }
+    let known: [RevisionDigest: (id: String, name: String)] = state.withLock { state in
+      var known: [RevisionDigest: (id: String, name: String)] = [:]
+      for id in ids?.sorted() ?? state.ledger.ids {
+        if let active = state.ledger[id].ruling?.deployment, let digest = active.digest, known[digest] == nil {
+          known[digest] = (id, active.api)
+        }
+      }
+      return known
     }
+    return FiledAPI.all(in: node, at: ids?.compactMap { fileIndexes[$0] }, known: known)
   }
 
   /// Lets the cluster and the disk go. On the main thread, after the gossip loop has ended.
@@ -123,12 +139,15 @@ final class DeploymentService: @unchecked Sendable {
       let isFounding: Bool
     }
 
+    /// Whether it concerns only the APIs of `wishes`. Otherwise an API without a wish is no longer served.
+    let isPartial: Bool
+    let files: FiledAPI.Files
     var wishes: [DeploymentWish<APISource>] = []
     var changes: [Change] = []
     /// What files held that others have deployed already.
     var known: [APISource] = []
     /// APIs that this node's files do not name.
-    var others: [String] = []
+    var others: Set<String> = []
     var weighed: [(id: String, last: RevisionDigest?, path: String?)] = []
     var report: [DeploymentReport.API] = []
     /// Files that cannot be read, whose APIs are served as they were deployed.
@@ -137,12 +156,13 @@ final class DeploymentService: @unchecked Sendable {
 
   /// Weighs the files of a configuration against what was deployed.
   ///
+  /// - Parameter ids: the APIs to look at; nil for all.
   /// - Throws: what is wrong with files, where nothing that was deployed can stand in for them.
   func plan(
-    _ files: (apis: [FiledAPI], refusals: [FiledAPI.Refusal]), _ occasion: DeploymentOccasion
+    _ files: FiledAPI.Files, _ occasion: DeploymentOccasion, only ids: Set<String>? = nil
   ) throws(CompileFault) -> Plan {
     let (ledger, me, isAlone) = state.withLock { ($0.ledger, $0.me, $0.loop == nil) }
-    var plan = Plan()
+    var plan = Plan(isPartial: ids != nil, files: files)
     var faults: [String] = []
     for refusal in files.refusals where occasion != .heard {
       let ids = (refusal.id.map { [$0] } ?? ledger.ids(ofPath: refusal.path)).filter { id in
@@ -156,10 +176,14 @@ final class DeploymentService: @unchecked Sendable {
       }
     }
     if !faults.isEmpty { throw CompileFault(faults: faults) }
-    let named = files.apis.map(\.id) + plan.unreadable.map(\.id)
-    for id in named + ledger.ids.filter({ !named.contains($0) }) {
-      let file = files.apis.first { $0.id == id }
-      let isUnreadable = file == nil && (named.contains(id) || occasion == .heard)
+    let filed: [String: FiledAPI] = Dictionary(files.apis.lazy.filter { ids?.contains($0.id) ?? true }.map { ($0.id, $0) }) { first, _ in
+      first
+    }
+    let named: [String] = ids == nil ? files.apis.map(\.id) + plan.unreadable.map(\.id) : []
+    let isNamed: Set<String> = Set(named)
+    for id in named + (ids?.sorted() ?? ledger.ids).filter({ !isNamed.contains($0) }) {
+      let file: FiledAPI? = filed[id]
+      let isUnreadable = file == nil && (isNamed.contains(id) || occasion == .heard)
       let ruling = ledger[id].ruling
       let isMine = isAlone || ruling?.entry.version.writer == me
       let (step, last) = DeploymentRule.step(
@@ -199,30 +223,32 @@ final class DeploymentService: @unchecked Sendable {
     store.keep(sources.compactMap { source in source.revision().map { (source.digest, $0.bytes) } })
     var report = plan.report
     var overtaken: [String] = []
+    var stamp: HybridStamp = changes.isEmpty ? .zero : state.withLock { $0.ledger.lastStamp }
     for change in changes {
       let value = Deployment(change.source?.digest, api: change.name, node: node, over: change.ruling?.deployment)
       do throws(WriteRefusal) {
         let name = Deployment.name(of: change.id)
-        let entry = change.isFounding ? found(name, value.value) : try write(name, value.value, over: change.ruling?.entry)
+        let entry = change.isFounding ? found(name, value.value) : try write(name, value.value, over: change.ruling?.entry, after: stamp)
+        stamp = max(stamp, entry.version.stamp)
         state.withLock { _ = $0.ledger.hear(entry) }
       } catch {
         lose(change, error, &report)
         overtaken.append(change.id)
       }
     }
-    let ledger = state.withLock { state in
-      for (id, last, path) in plan.weighed where !plan.changes.contains(where: { $0.id == id && refused.contains($0.wish) }) {
+    let refusedChanges: Set<String> = Set(plan.changes.filter { refused.contains($0.wish) }.map(\.id))
+    let entries: [String: DeploymentLedger.API] = state.withLock { state in
+      for (id, last, path) in plan.weighed where !refusedChanges.contains(id) {
         state.ledger.weigh(id, last: last, path: path)
       }
-      for (wish, chosen) in zip(plan.wishes, trial.chosen) where wish.first?.managed == nil {
+      for (wish, chosen) in zip(plan.wishes, trial.chosen).prefix(plan.weighed.count) {
         state.ledger.serve(wish.id, chosen?.digest)
         let digest = state.ledger[wish.id].ruling?.digest
         if digest == nil || digest == chosen?.digest { state.ledger.keepRuling(wish.id) }
       }
-      return state.ledger
+      return Dictionary(plan.weighed.map { ($0.id, state.ledger[$0.id]) }) { first, _ in first }
     }
-    store.keep(ledger, over: kept)
-    kept = ledger
+    store.keep(entries)
     for id in overtaken { follow(id) }
     for (id, fault) in plan.unreadable {
       log.error("cannot read an API definition; serving its last deployed revision", ["api": .string(id), "fault": .string(fault)])
@@ -257,16 +283,27 @@ final class DeploymentService: @unchecked Sendable {
     return entry
   }
 
-  private func write(_ name: [UInt8], _ value: [UInt8], over current: RegisterEntry?) throws(WriteRefusal) -> RegisterEntry {
-    let (loop, ledger) = state.withLock { ($0.loop, $0.ledger) }
-    return try RegisterWrite.write(name, value, over: current, by: loop, after: ledger.lastStamp)
+  private func write(
+    _ name: [UInt8], _ value: [UInt8], over current: RegisterEntry?, after stamp: HybridStamp
+  ) throws(WriteRefusal) -> RegisterEntry {
+    try RegisterWrite.write(name, value, over: current, by: state.withLock { $0.loop }, after: stamp)
+  }
+
+  /// The ids whose revisions differ from those that are served, each with its new revision.
+  func changes(_ plan: Plan, _ chosen: [APISource?]) -> [(id: String, source: APISource?)] {
+    let dropped: Set<String> = plan.isPartial ? [] : Set(served.keys).subtracting(plan.wishes.lazy.map(\.id))
+    let changed: [(id: String, source: APISource?)] = zip(plan.wishes, chosen).filter { served[$0.id] != $1?.digest }.map { ($0.id, $1) }
+    return (changed + dropped.map { ($0, nil) }).sorted { $0.id < $1.id }
   }
 
   /// What is served from now on. On the main thread, when it has been published.
   func serves(_ plan: Plan, _ trial: DeploymentTrial.Result<APISource, CompiledConfiguration>) {
-    let (stages, before, now) = (trial.compiled.stages, served, trial.served)
-    served = now
-    let changed = Set(before.keys).union(now.keys).filter { before[$0] != now[$0] }.sorted()
+    let changed: [(id: String, source: APISource?)] = changes(plan, trial.chosen)
+    for (id, source) in changed { served[id] = source?.digest }
+    if !plan.isPartial {
+      fileIndexes = Dictionary(plan.files.apis.compactMap { api in api.index.map { (api.id, $0) } }) { first, _ in first }
+    }
+    let stages: [[String]?] = changed.map { trial.compiled.deployments[$0.id]?.api.stages.map(\.plan.identity.stage) }
     var refused: [String: Refusal] = [:]
     for (wish, reason) in trial.refused {
       refused[plan.wishes[wish].id] = Refusal(digest: plan.wishes[wish].first?.digest, reason: reason.joined(separator: "; "))
@@ -276,17 +313,17 @@ final class DeploymentService: @unchecked Sendable {
       let fresh = all.filter { state.refused[$0] != isRefused[$0] }
       state.counts.applied += UInt64(changed.count)
       state.counts.refused += UInt64(fresh.count)
-      (state.refused, state.stages) = (isRefused, stages)
-      state.published = now
+      state.refused = isRefused
+      for (change, names) in zip(changed, stages) { (state.published[change.id], state.stages[change.id]) = (change.source?.digest, names) }
       state.serial += 1
       defer { state.waiting = [:] }
       return (Array(state.waiting.values), fresh, state.ledger)
     }
-    for id in changed {
-      let node = ledger[id].ruling?.deployment.node ?? trial.chosen.first { $0?.id == id }??.managed?.stamp.nodeName ?? node
+    for (id, source) in changed {
+      let node = ledger[id].ruling?.deployment.node ?? source?.managed?.stamp.nodeName ?? node
       log.info(
-        now[id] == nil ? "API withdrawn" : "deployment applied",
-        ["api": .string(id), "revision": now[id].map { .string($0.short) } ?? .null, "deployed_by": .string(node)])
+        source == nil ? "API withdrawn" : "deployment applied",
+        ["api": .string(id), "revision": source.map { .string($0.digest.short) } ?? .null, "deployed_by": .string(node)])
     }
     for id in fresh {
       log.error(
@@ -297,13 +334,6 @@ final class DeploymentService: @unchecked Sendable {
         ])
     }
     for tell in waiting { tell() }
-  }
-}
-
-extension DeploymentTrial.Result where Source == APISource {
-  /// Revisions by API.
-  var served: [String: RevisionDigest] {
-    Dictionary(chosen.compactMap { $0 }.map { ($0.id, $0.digest) }) { first, _ in first }
   }
 }
 
@@ -339,7 +369,7 @@ extension DeploymentService.Plan {
           first = source(id, digest)
         }
       }
-      if step == .follow(.absent) { others.append(id) }
+      if step == .follow(.absent) { others.insert(id) }
       let isFiled = first != nil && first?.digest == file?.source.digest
       let isSure = first?.digest == served?.digest || served == nil && isFiled && occasion != .heard
       wishes.append(.init(id: id, first: first, fallback: isSure ? first : served, isSure: isSure))

@@ -10,12 +10,19 @@ import Runtime
 
 /// The deployed APIs, and the domains that lead to them.
 struct Deployments {
+  /// Revisions that were compiled since the last publication. A search for what can be served compiles each only once.
+  typealias Attempts = [CompiledAPI.Key: CompiledAPI]
+
+  private(set) var entries: [ServedAPI] = []
+  /// By entry.
   private(set) var apis: [DeployedAPI] = []
+  /// Into `entries`, by `ServedAPI.group(of:)`.
+  private var indexes: [String: Int] = [:]
   var domains: [DeployedDomain] = []
   /// Backends that documents name by their address.
   private(set) var servers: [Backend.Server] = []
-  /// What was found in documents and does not keep them from being served.
-  private(set) var warnings: [String] = []
+  private var findings: [String] = []
+  private var managedPlans: [UsagePlan] = []
   /// Including those of plain routes, once they are compiled.
   var localFunctions: [any FunctionInvoker] = []
   /// The keys and usage plans of the configuration and of all deployed stacks.
@@ -30,13 +37,11 @@ struct Deployments {
   /// How many of `apis` come from configuration files. The managed ones follow.
   private(set) var configuredCount: Int = 0
   var faults: [String] = []
-  /// Whether a route that cannot be served answers 501, instead of refusing its API.
-  private let isTolerant: Bool
-  let places: ConfigurationPlaces
-  private let catalog: AuthorizerCatalog
+  private let configuration: Configuration
   let services: ServiceDirectory
-  /// As `StageOptions` has them.
-  private var securePools: [String: StageOptions.PoolTLS] = [:]
+  /// What all revisions are compiled against.
+  private var commonKey: CompiledAPI.Key
+  private var commonGuard: StageGuard?
   /// As `DeployedSites` has them.
   private var listeners: [Int?] = []
   private var redirects: [Int: HTTPSRedirect] = [:]
@@ -46,63 +51,68 @@ struct Deployments {
   /// What has hosts, in the order in which the host table knows it.
   var sites: [(name: String, hosts: [String])] { zip(apis, apiHosts).map { ($0.name, $1) } + domains.map { ($0.name, [$0.name]) } }
 
-  /// - Parameter compiled: revisions that were compiled before; those that are served now when it returns.
+  var places: ConfigurationPlaces { configuration.places }
+
+  /// What was found in documents and does not keep them from being served.
+  var warnings: [String] {
+    findings + PlanCoverage.warnings(configuration, plans: declarations.plans.map(\.value.plan) + managedPlans, apis)
+  }
+
+  subscript(group: String) -> ServedAPI? { indexes[group].map { entries[$0] } }
+
+  /// Links APIs, domains and hosts.
+  ///
+  /// - Parameters:
+  ///   - groups: the revisions of each API. Those of the management API come last.
+  ///   - previous: what is served now. Its revisions are not compiled again unless something that they depend on has changed.
   init(
-    _ node: CompiledNode, _ sources: [APISource], functions: FunctionService, compiled: inout [CompiledAPI.Key: CompiledAPI]
+    _ node: CompiledNode, _ groups: [[APISource]], after previous: Deployments?, functions: FunctionService, attempts: inout Attempts
   ) throws(CompileFault) {
     let configuration = node.configuration
-    (isTolerant, resources, warnings) = (node.isTolerant, StackResources(configuration), node.stacks.warnings)
-    (places, catalog) = (configuration.places, configuration.authorizers)
+    (self.configuration, resources, findings) = (configuration, StackResources(configuration), node.stacks.warnings)
     declarations = [Declarations(origin: .file, keys: configuration.apiKeys, plans: configuration.usagePlans)]
     managedReview = ManagedReview(configuration)
     services = functions.services(for: configuration.executeAPI)
-    let pools = Set(configuration.upstreams.map(\.name))
+    var securePools: [String: StageOptions.PoolTLS] = [:]
     for upstream in configuration.upstreams {
       securePools[upstream.name] = upstream.tls.map { $0.verify ? .verified(name: $0.serverName?.lowercased()) : .unverified }
     }
-    var served: [CompiledAPI.Key: CompiledAPI] = [:]
+    commonKey = CompiledAPI.Key(
+      digest: RevisionDigest(of: []), pools: Set(configuration.upstreams.map(\.name)), securePools: securePools,
+      shared: configuration.executeAPI, functions: node.functions.names, authorizers: configuration.authorizers, stageGuard: nil)
+    // Collections that share their storage are compared in constant time.
+    if let known = previous?.commonKey, known == commonKey { commonKey = known }
     for id in node.stacks.webSocketAPIs { functions.prepareCallbacks(for: id) }
     var review: AccessReview = AccessReview(node)
-    var commonGuard: StageGuard?
-    for source in sources {
-      if source.managed != nil && commonGuard == nil { commonGuard = StageGuard(node, apis: apis) }
-      let stageGuard: StageGuard? = source.managed.flatMap { commonGuard?.acting(as: managedReview.current($0.author)) }
-      let key = CompiledAPI.Key(
-        digest: source.digest, pools: pools, securePools: securePools, shared: configuration.executeAPI, functions: node.functions.names,
-        authorizers: catalog, stageGuard: stageGuard)
-      warnings += source.warnings
-      if let known = compiled[key] {
-        served[key] = known
-        warnings += known.warnings
-      } else {
-        var compiler: RevisionCompiler = RevisionCompiler(key, on: node, functions: functions)
-        served[key] = compiler.compile(source)
-        // The stages of a managed API may share a document.
-        faults += compiler.faults.filter { !faults.contains($0) }
-        warnings += compiler.warnings
+    for sources in groups {
+      if sources[0].managed != nil && commonGuard == nil {
+        let stageGuard: StageGuard = StageGuard(node, apis: apis)
+        commonGuard = stageGuard == previous?.commonGuard ? previous?.commonGuard : stageGuard
       }
-      guard let api = served[key] else { continue }
-      // The stages of a managed API follow each other.
-      if source.managed != nil, let last = apis.last, last.stages[0].plan.identity.apiID == source.apiID {
-        apis[apis.count - 1] = last.joining(api.api)
-      } else {
-        apis.append(api.api)
-      }
-      if source.managed == nil { configuredCount = apis.count }
-      if let region = source.managed?.region { clientRegions[source.apiID, default: []].insert(region) }
-      review.check(api.api, file: source.file(0), isDocument: api.resources.stack == nil && source.managed == nil)
-      managedReview.reserved.functions.formUnion(api.reservedNames)
-      if let stageGuard { managedReview.note(stage: source.id, uses: api.uses, by: stageGuard.deployer) }
-      localFunctions += api.localFunctions
-      resources.merge(api.resources)
-      if let stack = api.resources.stack {
-        declarations.append(Declarations(origin: .stack(stack), keys: api.resources.keys, plans: api.resources.plans))
+      let group: String = ServedAPI.group(of: sources[0].id)
+      guard let entry = compile(sources, after: previous?[group], on: node, functions, &attempts) else { continue }
+      indexes[group] = entries.count
+      entries.append(entry)
+      apis.append(entry.api)
+      if !entry.isManaged { configuredCount = apis.count }
+      for part in entry.parts {
+        let (source, api): (APISource, CompiledAPI) = (part.source, part.compiled)
+        findings += source.warnings + api.warnings
+        if let region = source.managed?.region { clientRegions[source.apiID, default: []].insert(region) }
+        review.check(api.api, file: source.file(0), isDocument: api.resources.stack == nil && source.managed == nil)
+        managedReview.reserved.functions.formUnion(api.reservedNames)
+        if let stageGuard = part.key.stageGuard { managedReview.note(stage: source.id, uses: api.uses, by: stageGuard.deployer) }
+        localFunctions += api.localFunctions
+        resources.merge(api.resources)
+        if let stack = api.resources.stack {
+          declarations.append(Declarations(origin: .stack(stack), keys: api.resources.keys, plans: api.resources.plans))
+        }
       }
     }
     managedReview.reserve(node, apis: apis.prefix(configuredCount), resources: resources)
     let managed: ManagedAccount = managedReview.admit(node.managed)
     // No host but the listener's own is served in development.
-    for (index, domain) in resources.domains.enumerated() where !isTolerant {
+    for (index, domain) in resources.domains.enumerated() where !node.isTolerant {
       add(domain, at: "domains[\(index)]")
       review.check(domain, apis: domains.last?.targets.map { apis[$0] } ?? [])
     }
@@ -117,14 +127,70 @@ struct Deployments {
       listeners.append(api.map { site(of: $0, rootStage: node.rootStage) })
     }
     for (index, api) in apis.enumerated() { domains += api.closedHosts.map { DeployedDomain(closing: $0, of: index) } }
-    (faults, warnings) = (faults + review.faults, warnings + review.warnings)
-    compiled.merge(served) { known, _ in known }
+    (faults, findings) = (faults + review.faults, findings + review.warnings)
     if !faults.isEmpty { throw CompileFault(faults: faults) }
-    (compiled, apiHosts) = (served, hosts(in: configuration))
-    warnings += PlanCoverage.warnings(configuration, plans: declarations.plans.map(\.value.plan) + managed.plans, apis)
+    (apiHosts, managedPlans) = (hosts(in: configuration), managed.plans)
     var seen: Set<Backend.Server> = []
-    for plan in apis.flatMap({ $0.stages.flatMap { [$0.plan] + ($0.canary.map { [$0] } ?? []) } }) {
-      for case .server(let server) in plan.backends where seen.insert(server).inserted { servers.append(server) }
+    servers = entries.flatMap(\.servers).filter { seen.insert($0).inserted }
+  }
+
+  /// Compiles the revisions of one API, unless they are compiled already. Nil if that adds to `faults`.
+  private mutating func compile(
+    _ sources: [APISource], after previous: ServedAPI?, on node: CompiledNode, _ functions: FunctionService, _ attempts: inout Attempts
+  ) -> ServedAPI? {
+    var parts: [ServedAPI.Part] = []
+    for var source in sources {
+      var key: CompiledAPI.Key = commonKey
+      key.digest = source.digest
+      key.stageGuard = source.managed.flatMap { commonGuard?.acting(as: managedReview.current($0.author)) }
+      var compiled: CompiledAPI? = previous?.parts.first { $0.key == key }?.compiled ?? attempts[key]
+      if compiled == nil {
+        var compiler: RevisionCompiler = RevisionCompiler(key, on: node, functions: functions)
+        compiled = compiler.compile(source)
+        attempts[key] = compiled
+        // The stages of a managed API may share a document.
+        faults += compiler.faults.filter { !faults.contains($0) }
+      }
+      (source.documents, source.first) = ([], nil)
+      if let compiled { parts.append(ServedAPI.Part(source: source, key: key, compiled: compiled)) }
     }
+    return parts.count == sources.count ? ServedAPI(parts, after: previous) : nil
+  }
+
+  // MARK: changes
+
+  /// The revisions of each API that a change concerns, by group. An API that is no longer served has none.
+  ///
+  /// - Parameter ids: the ids of the revisions that `sources` replace.
+  func groups(replacing ids: Set<String>, with sources: [APISource]) -> [String: [APISource]] {
+    var groups: [String: [APISource]] = [:]
+    for group in Set(ids.map(ServedAPI.group)) { groups[group] = self[group]?.sources.filter { !ids.contains($0.id) } ?? [] }
+    for source in sources { groups[ServedAPI.group(of: source.id), default: []].append(source) }
+    return groups.mapValues { $0.sorted { $0.id < $1.id } }
+  }
+
+  /// The revisions of all APIs after a change, in the order that `init` needs.
+  func groups(with changed: [String: [APISource]]) -> [[APISource]] {
+    var all: [[APISource]] = entries.map(\.sources)
+    for (group, sources) in changed.sorted(by: { $0.key < $1.key }) {
+      if let index = indexes[group] { all[index] = sources } else { all.append(sources) }
+    }
+    all.removeAll(where: \.isEmpty)
+    return all.filter { $0[0].managed == nil } + all.filter { $0[0].managed != nil }.sorted { $0[0].id < $1[0].id }
+  }
+
+  /// Replaces some APIs and keeps all links. Nil if an API is added or removed, or its outline changes.
+  func replacing(
+    _ changed: [String: [APISource]], on node: CompiledNode, functions: FunctionService, attempts: inout Attempts
+  ) throws(CompileFault) -> Deployments? {
+    var next: Deployments = self
+    for (group, sources) in changed where !sources.isEmpty || indexes[group] != nil {
+      guard let index = indexes[group], !sources.isEmpty else { return nil }
+      guard let entry = next.compile(sources, after: entries[index], on: node, functions, &attempts) else { continue }
+      guard entry.outline == entries[index].outline else { return nil }
+      (next.entries[index], next.apis[index]) = (entry, entry.api)
+    }
+    if !next.faults.isEmpty { throw CompileFault(faults: next.faults) }
+    return next
   }
 }

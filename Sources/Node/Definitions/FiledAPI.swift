@@ -21,6 +21,8 @@ struct FiledAPI: Sendable {
   let name: String
   let path: String
   let source: APISource
+  /// Its index in the configuration's `apis`. Nil for an API of a stack.
+  var index: Int?
 }
 
 /// An API's revision as it is compiled.
@@ -50,22 +52,35 @@ struct APISource: Sendable {
 }
 
 extension FiledAPI {
-  /// Reads all that a configuration names, and says what is wrong with the rest.
-  static func all(
-    in node: CompiledNode, known: (RevisionDigest) -> (id: String, name: String)? = { _ in nil }
-  ) -> (apis: [FiledAPI], refusals: [Refusal]) {
-    let configuration = node.configuration
-    var (apis, refusals) = (node.stacks.apis, node.stacks.refusals)
-    for (index, api) in configuration.apis.enumerated() {
-      guard let settings = api.document else { continue }
-      let place = "apis[\(index)]"
+  typealias Files = (apis: [FiledAPI], refusals: [Refusal])
+
+  /// Reads the documents that a configuration names, on all processors, and reports those that cannot be read.
+  ///
+  /// - Parameters:
+  ///   - indexes: the entries of `apis` to read; nil for all.
+  ///   - known: the id and the name of each active revision.
+  static func all(in node: CompiledNode, at indexes: [Int]? = nil, known: [RevisionDigest: (id: String, name: String)] = [:]) -> Files {
+    let configuration: Configuration = node.configuration
+    let functions: Set<String> = node.functions.names.all
+    let read: [Result<FiledAPI, Refusal>?] = (indexes ?? Array(configuration.apis.indices)).concurrentMap {
+      [isTolerant = node.isTolerant] index in
+      configuration.apis[index].document.map { settings in
+        Result { () throws(Refusal) in
+          try FiledAPI(settings, at: index, in: configuration, functions: functions, isTolerant: isTolerant, known: known)
+        }
+      }
+    }
+    var (apis, refusals): Files = (node.stacks.apis, node.stacks.refusals)
+    var owners: [String: String] = indexes == nil ? Dictionary(apis.map { ($0.id, $0.path) }) { first, _ in first } : [:]
+    for case let result? in read {
       do throws(Refusal) {
-        let filed = try FiledAPI(api, settings, at: place, in: node, known: known)
-        if let other = apis.first(where: { $0.id == filed.id }) {
-          let fault =
-            "the id \"\(filed.id)\" is already used by `\(other.source.place ?? other.path)`; give this API another `id` or `name`"
+        let filed: FiledAPI = try result.get()
+        let place: String = filed.source.place ?? filed.path
+        if let other = owners[filed.id] {
+          let fault: String = "the id \"\(filed.id)\" is already used by `\(other)`; give this API another `id` or `name`"
           throw Refusal(path: filed.path, id: nil, fault: configuration.places.fault(place, fault), isUnreadable: false)
         }
+        owners[filed.id] = place
         apis.append(filed)
       } catch { refusals.append(error) }
     }
@@ -85,19 +100,21 @@ extension FiledAPI {
   /// Reads the documents of an API.
   ///
   /// - Parameters:
-  ///   - place: where the configuration gives it, `apis[0]`.
-  ///   - known: the API that a revision was found to be before, which spares reading the document for its title.
-  init(
-    _ api: Configuration.API, _ settings: Configuration.Document, at place: String, in node: CompiledNode,
-    known: (RevisionDigest) -> (id: String, name: String)?
+  ///   - functions: the names of the configuration's functions.
+  ///   - known: spares importing a known revision's document for its title.
+  private init(
+    _ settings: Configuration.Document, at index: Int, in configuration: Configuration, functions: Set<String>, isTolerant: Bool,
+    known: [RevisionDigest: (id: String, name: String)]
   ) throws(Refusal) {
+    let (api, place): (Configuration.API, String) = (configuration.apis[index], "apis[\(index)]")
+    self.index = index
     let told = settings.id ?? (api.name.isEmpty ? nil : FiledAPI.id(of: api.name))
     func refusal(_ fault: String) -> Refusal { Refusal(path: settings.path, id: told, fault: fault) }
-    let places = node.configuration.places
+    let places = configuration.places
     var inputs = TemplateInputs(stackName: api.name.isEmpty ? "app" : api.name)
-    (inputs.region, inputs.account) = (node.configuration.executeAPI.region, node.configuration.executeAPI.account)
+    (inputs.region, inputs.account) = (configuration.executeAPI.region, configuration.executeAPI.account)
     inputs.values = settings.values
-    inputs.addFunctionNames(node.functions.names.all)
+    inputs.addFunctionNames(functions)
     var loaded: [LoadedDocument] = []
     if let root = settings.generated {
       loaded = [LoadedDocument(document: DefinitionDocument(file: settings.path, root: root), findings: [], files: [], originalBytes: nil)]
@@ -108,7 +125,7 @@ extension FiledAPI {
       }
     }
     let findings = loaded.flatMap(\.findings)
-    let fatal = findings.filter { $0.refusesDeployment(isTolerant: node.isTolerant) }
+    let fatal = findings.filter { $0.refusesDeployment(isTolerant: isTolerant) }
     if !fatal.isEmpty { throw refusal(fatal.map(\.explanation).joined(separator: "\n")) }
     let documents = loaded.map { $0.originalBytes ?? $0.document.root.serialized() }
     if let large = documents.firstIndex(where: { $0.count > DefinitionDocument.bytesMax }) {
@@ -124,7 +141,7 @@ extension FiledAPI {
     var first: DefinitionSource?
     if let told, !api.name.isEmpty {
       (id, name) = (told, api.name)
-    } else if let known = known(digest) {
+    } else if let known = known[digest] {
       (id, name) = (told ?? known.id, known.name)
     } else {
       let read = DefinitionFile.imported(loaded[0].document, bytes: documents[0], api.flavour, settings.importBasePath)
@@ -138,7 +155,7 @@ extension FiledAPI {
     source = APISource(
       id: id, digest: digest, files: settings.generated == nil ? settings.files : [settings.path], place: place,
       documents: loaded.map(\.document),
-      warnings: findings.filter { $0.kind == .warning }.map(\.description), first: first, isStored: known(digest) != nil
+      warnings: findings.filter { $0.kind == .warning }.map(\.description), first: first, isStored: known[digest] != nil
     ) {
       revision
     }

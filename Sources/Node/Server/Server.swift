@@ -44,7 +44,7 @@ final class ServingProcess {
   var control: WorkerThread!
   var workers: [WorkerThread] = []
   var upstreams: ControlBox<UpstreamRegistry>!
-  var current: CompiledConfiguration!
+  var current: CompiledConfiguration! { compiler.served }
   /// What the process began with: some of it holds until a restart.
   var first: Configuration!
   var revision: UInt64 = 0
@@ -243,13 +243,30 @@ final class ServingProcess {
   /// Makes `compiled` what every worker serves by.
   func publish(_ compiled: CompiledConfiguration) {
     revision += 1
-    let revision = revision
+    let gateway: Snapshot
+    if compiled.changesRoutesOnly, let served, let application {
+      gateway = Snapshot(
+        application: application.replacing(apis: compiled.deployments.apis), upstreams: served.upstreams, listeners: served.listeners,
+        limits: served.limits, forwarding: served.forwarding, revision: revision)
+    } else {
+      gateway = configure(compiled)
+    }
+    application = gateway.application as? GatewayApplication
+    mainCells.add(lifecycle.compiledAPIs, UInt64(application?.compiledAPICount ?? 0))
+    let snapshot: Snapshot = dev?.wrapping(gateway, of: compiled) ?? gateway
+    giveToWorkers(snapshot, upstreams: compiled.changesRoutesOnly ? nil : compiled.upstreams)
+    compiler.functions.callbacks.serve(on: workers.map(\.worker))
+    if let served { control.worker.post { RetiredSnapshot(served).wait(on: $0) } }
+    served = snapshot
+    compiler.serve(compiled)
+    state.published(compiled, application, revision: revision, upstreams: upstreams)
+  }
+
+  /// Applies a compiled configuration to the node's services, and makes its snapshot.
+  private func configure(_ compiled: CompiledConfiguration) -> Snapshot {
     if let settings = compiled.configuration.cluster, let ring = try? ClusterService.ring(settings) {
       limiters.use(ring, cluster: first.cluster?.name ?? settings.name)
     }
-    let (upstreams, workers, options) = (upstreams!, workers, compiled.upstreams)
-    // The other nodes stand in front of what is configured.
-    let (peers, offset) = (peers, peers == nil ? 0 : 1)
     let keys: KeyTable = publishCatalog(compiled)
     state.controlPlane.logs.use(compiled.configuration)
     compiler.functions.activate(compiled)
@@ -259,18 +276,24 @@ final class ServingProcess {
     services.recentErrors = state.recentErrors
     services.access = compiled.accessServices(identities: compiler.functions.identities.store)
     services.webSockets = WebSocketServices(hub: webSockets)
-    let gateway = compiled.snapshot(
+    let snapshot = compiled.snapshot(
       observer: observer, cache: cache, peers: peers?.value.links, answering: answers, limiters: limiters, meters: meters,
       keys: keys, revision: revision, services: services, callbacks: compiler.functions.callbacks, previous: application)
-    application = gateway.application as? GatewayApplication
-    mainCells.add(lifecycle.compiledAPIs, UInt64(application?.compiledAPICount ?? 0))
-    let snapshot = dev?.wrapping(gateway, of: compiled) ?? gateway
     export.use(compiled.configuration.metrics.cloudWatch, upstreams: snapshot.upstreams.map(\.name))
     collector.use(compiled.configuration.openTelemetry, upstreams: snapshot.upstreams.map(\.name))
     reports.use(compiled.configuration.openTelemetry)
+    return snapshot
+  }
+
+  /// Returns when every worker serves by the snapshot.
+  /// - Parameter options: nil if the upstreams are those of the previous snapshot.
+  private func giveToWorkers(_ snapshot: Snapshot, upstreams options: [UpstreamOptions]?) {
+    let (upstreams, workers, revision) = (upstreams!, workers, revision)
+    // The other nodes stand in front of what is configured.
+    let (peers, offset) = (peers, peers == nil ? 0 : 1)
     // Posted by the control worker, as changes to the listings are: one that came before its snapshot would be lost.
     control.sync { _ in
-      let listings = (peers.map { [$0.value.links.listing] } ?? []) + upstreams.value.update(to: options)
+      let listings = options.map { (peers.map { [$0.value.links.listing] } ?? []) + upstreams.value.update(to: $0) }
       upstreams.value.onChange = { index, listing in
         for worker in workers { worker.worker.post { $0.update(upstream: index + offset, revision: revision, to: listing) } }
       }
@@ -285,11 +308,6 @@ final class ServingProcess {
       for worker in workers { worker.worker.post { $0.adopt(snapshot, listings: listings) } }
     }
     for worker in workers { worker.sync { _ in } }
-    compiler.functions.callbacks.serve(on: workers.map(\.worker))
-    if let served { control.worker.post { RetiredSnapshot(served).wait(on: $0) } }
-    served = snapshot
-    current = compiled
-    state.published(compiled, application, revision: revision, upstreams: upstreams)
   }
 
   /// Ties all that is shared to the cluster's loop, which takes in what is written before it runs.
@@ -354,7 +372,7 @@ final class ServingProcess {
         let wishes = state.takeWishes()
         if wishes.contains(.reload) { reload() }
         // Also behind a reload, which may have been refused.
-        if wishes.contains(.deployments) { deploy(.heard) }
+        if wishes.contains(.deployments) { deploy() }
         if wishes.contains(.keys) { publishKeys() }
         if wishes.contains(.certificates) { renewCertificates() }
       }

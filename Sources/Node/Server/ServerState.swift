@@ -31,7 +31,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
     /// The `KeyCatalog.version` that the workers serve.
     var keysVersion: Int = 0
     /// How routes with a cache make keys, and the listeners' ports.
-    var keyRules: [CacheKeyRules] = []
+    var keyRules: @Sendable () -> [CacheKeyRules] = { [] }
     var application: GatewayApplication?
     var ports: [UInt16] = []
     /// What operators have changed, the latest first.
@@ -142,8 +142,10 @@ final class ServerState: AdminSource, @unchecked Sendable {
       $0.application = application
       $0.json = configuration.redactedJSON()
       $0.revision = revision
-      $0.keyRules = configuration.apis.flatMap { api in
-        api.routes.compactMap { RouteCaching($0.cache ?? api.cache, api: api.name, needsKey: $0.needsKey ?? api.needsKey)?.key }
+      $0.keyRules = {
+        configuration.apis.flatMap { api in
+          api.routes.compactMap { RouteCaching($0.cache ?? api.cache, api: api.name, needsKey: $0.needsKey ?? api.needsKey)?.key }
+        }
       }
       $0.ports = configuration.listeners.map(\.address.port)
     }
@@ -321,7 +323,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
 
   func cacheQuestion(url: String, request: HeadFields) -> CacheQuestion? {
     let (rules, ports, application) = published.withLock { ($0.keyRules, $0.ports, $0.application) }
-    return CacheQuestion(url: url, request: request, rules: rules, ports: ports, deployed: application)
+    return CacheQuestion(url: url, request: request, rules: rules(), ports: ports, deployed: application)
   }
 
   func placement(of key: [UInt8]) -> [String] {

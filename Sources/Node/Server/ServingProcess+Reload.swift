@@ -108,21 +108,22 @@ extension ServingProcess {
       return Attempt(faults: [refusal])
     }
     do throws(CompileFault) {
-      return Attempt(loaded: try settle(try compiler.node(configuration), occasion, doubtsOthers: doubtsOthers))
+      let node: CompiledNode = try compiler.node(configuration)
+      var plan: DeploymentService.Plan = try deployments.plan(deployments.files(in: node), occasion)
+      if doubtsOthers { plan.doubtOthers() }
+      return Attempt(loaded: try settle(plan, on: node))
     } catch {
       return Attempt(faults: error.lines(path))
     }
   }
 
   /// Finds what can be served of what the files say and of what was deployed.
-  private func settle(_ node: CompiledNode, _ occasion: DeploymentOccasion, doubtsOthers: Bool = false) throws(CompileFault) -> Loaded {
-    var plan = try deployments.plan(FiledAPI.all(in: node, known: deployments.known), occasion)
-    if doubtsOthers { plan.doubtOthers() }
-    var node = node
+  private func settle(_ plan: DeploymentService.Plan, on node: CompiledNode) throws(CompileFault) -> Loaded {
+    var (plan, node): (DeploymentService.Plan, CompiledNode) = (plan, node)
     node.managed = state.controlPlane.managed.account
-    if occasion != .heard { node.managed.plans = state.controlPlane.keys.plans }
-    plan.wishes += state.controlPlane.managed.wishes
-    return Loaded(plan: plan, trial: try ManagedTrial.settle(plan.wishes, on: node, by: compiler))
+    if !plan.isPartial { node.managed.plans = state.controlPlane.keys.plans }
+    plan.wishes += state.controlPlane.managed.wishes(changedOnly: plan.isPartial)
+    return Loaded(plan: plan, trial: try ManagedTrial.settle(plan.wishes, isPartial: plan.isPartial, on: node, by: compiler))
   }
 
   // MARK: deployments
@@ -136,34 +137,43 @@ extension ServingProcess {
     let left = ServingProcess.clusterPatience - (SystemTime().monotonic() - joining)
     deployments.waitUntilCompared(within: max(0, left / .seconds(1)))
     catchUpWithRecords()
-    deploy(.start)
+    deploy(atStartWith: loaded.plan.files)
   }
 
   /// For how long a start waits for the cluster: to be let in, and to hear what the other nodes have deployed. A node is ready within 3 s.
   private static let clusterPatience = Duration.milliseconds(2_600)
 
-  /// Serves what was deployed; the configuration stays.
-  func deploy(_ occasion: DeploymentOccasion) {
+  /// Serves what was deployed; the configuration stays. Only the APIs that have changed are looked at, except at a start.
+  /// - Parameter files: what the start has read.
+  func deploy(atStartWith files: FiledAPI.Files? = nil) {
     let waiting = state.controlPlane.managed.takeWaiting()
     defer {
       for done in waiting { done() }
       state.controlPlane.testInvoker.compileWaiting(self)
     }
     let loaded: Loaded
-    do throws(CompileFault) { loaded = try settle(current.node, occasion) } catch {
+    let ids: Set<String> = deployments.takePending()
+    do throws(CompileFault) {
+      if let files {
+        loaded = try settle(deployments.plan(files, .start), on: current.node)
+      } else {
+        loaded = try settle(deployments.plan(deployments.files(in: current.node, of: ids), .heard, only: ids), on: current.node)
+      }
+    } catch {
+      deployments.restorePending(ids)
       log.error(
         "cannot apply deployment; still serving the previous revision; run `tidegate deployments` for details",
         ["faults": .array(error.faults.map { .string($0) })])
       return state.controlPlane.managed.fail(error.faults.joined(separator: "; "))
     }
-    let isSame = loaded.trial.served == deployments.served && loaded.compiled.node.managed.version == current.node.managed.version
+    let isSame = deployments.changes(loaded.plan, loaded.trial.chosen).isEmpty && loaded.compiled.node.hasSameAccount(as: current.node)
     _ = deployments.commit(loaded.plan, loaded.trial)
     if !isSame {
       publish(loaded.compiled)
       link.status("serving, revision \(revision)")
     }
     serves(loaded)
-    pruneFunctionCode()
+    if !loaded.compiled.changesRoutesOnly { pruneFunctionCode() }
   }
 
   // MARK: reloading

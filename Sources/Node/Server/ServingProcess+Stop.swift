@@ -17,7 +17,7 @@ extension ServingProcess {
     while SystemTime().monotonic() < end && !isDone() {
       Thread.sleep(forTimeInterval: 0.05)
       let wishes = state.takeWishes()
-      if wishes.contains(.deployments) { deploy(.heard) }
+      if wishes.contains(.deployments) { deploy() }
       if wishes.contains(.keys) { publishKeys() }
     }
   }

@@ -21,25 +21,27 @@ struct CompiledNode {
   var managed: ManagedAccount = ManagedAccount()
   var certificates: CertificateWatcher = CertificateWatcher()
   var trustStores: [String: TLSTrustStore] = [:]
+
+  func hasSameAccount(as other: CompiledNode) -> Bool {
+    managed.version == other.managed.version && managed.problems == other.managed.problems
+  }
 }
 
 /// A compiled configuration that is not published yet.
 struct CompiledConfiguration {
   var node: CompiledNode
   let apis: HTTPAPISet
-  let deployments: Deployments
+  var deployments: Deployments
   /// Those of the configuration, then those that documents name by their address.
   var upstreams: [UpstreamOptions]
   let limits: Limits
   let forwarding: ForwardingOptions
+  /// Whether it differs from what is served only in the routes of some deployed APIs.
+  var changesRoutesOnly: Bool = false
 
   var configuration: Configuration { node.configuration }
   var listeners: [ListenerOptions] { node.listeners }
   var admin: ListenerOptions { node.admin }
-  /// The stages of each deployed API, by its identifier.
-  var stages: [String: [String]] {
-    Dictionary(deployments.apis.map { ($0.stages[0].plan.identity.apiID, $0.stages.map(\.plan.identity.stage)) }) { first, _ in first }
-  }
 
   /// - Parameter peers: the other nodes: their upstream comes first, their listener last.
   func snapshot(
@@ -74,7 +76,11 @@ final class SnapshotCompiler {
   private var acmeDirectory: String = ""
   /// Contexts by settings and contents of the files that they name: an upstream that did not change keeps its connections.
   private var clients: [String: TLSClientContext] = [:]
-  private var deployed: [CompiledAPI.Key: CompiledAPI] = [:]
+  /// What the workers serve. A compilation reuses as much of it as it can.
+  private(set) var served: CompiledConfiguration?
+  private var attempts: Deployments.Attempts = [:]
+  /// The upstreams of the servers that documents name, in the order of the last compilation.
+  private var serverUpstreams: [(server: Backend.Server, upstream: Configuration.Upstream)] = []
   let functions: FunctionService
   private let rootStage: String?
   /// The admin settings that the running listener uses. A new `admin.listen` and everything with it waits for a restart.
@@ -137,24 +143,49 @@ final class SnapshotCompiler {
     return try compile(node, files.apis.map(\.source))
   }
 
-  /// - Parameter sources: the revisions that are to be served.
-  func compile(_ node: CompiledNode, _ sources: [APISource]) throws(CompileFault) -> CompiledConfiguration {
+  /// Call it when the workers have taken a compiled configuration over.
+  func serve(_ compiled: CompiledConfiguration) {
+    (served, attempts) = (compiled, [:])
+    served?.changesRoutesOnly = false
+  }
+
+  /// - Parameters:
+  ///   - sources: the revisions that are to be served.
+  ///   - ids: the ids of the served revisions that `sources` replace, under the configuration that is served. Nil replaces all.
+  func compile(
+    _ node: CompiledNode, _ sources: [APISource], replacing ids: Set<String>? = nil
+  ) throws(CompileFault) -> CompiledConfiguration {
+    functions.compiling = node.configuration
+    guard let ids, var next = served else {
+      var groups: [[APISource]] = []
+      for source in sources {
+        // The stages of a managed API follow each other.
+        let continues: Bool = source.managed != nil && groups.last?[0].managed?.apiID == source.apiID
+        if continues { groups[groups.count - 1].append(source) } else { groups.append([source]) }
+      }
+      return try link(node, groups)
+    }
+    let changed: [String: [APISource]] = next.deployments.groups(replacing: ids, with: sources)
+    guard node.hasSameAccount(as: next.node),
+      let deployments = try next.deployments.replacing(changed, on: node, functions: functions, attempts: &attempts)
+    else { return try link(node, next.deployments.groups(with: changed)) }
+    (next.node, next.deployments, next.changesRoutesOnly) = (node, deployments, true)
+    return next
+  }
+
+  private func link(_ node: CompiledNode, _ groups: [[APISource]]) throws(CompileFault) -> CompiledConfiguration {
     let configuration = node.configuration
-    functions.compiling = configuration
-    var deployments = try Deployments(node, sources, functions: functions, compiled: &deployed)
+    var deployments = try Deployments(node, groups, after: served?.deployments, functions: functions, attempts: &attempts)
     var upstreams = node.upstreams
     let directory = FunctionDirectory(functions, table: node.functions)
     let aggregates = try RouteAggregates(
       configuration, functions: directory.resolver, services: functions.services(for: configuration.executeAPI))
     // Documents may name the same server, and what is measured may go to one place.
-    var servers = deployments.servers
-    for server in aggregates.servers where !servers.contains(server) { servers.append(server) }
-    for service in [configuration.metrics.cloudWatch?.endpoint, configuration.openTelemetry?.endpoint] {
-      if let server = service?.server, !servers.contains(server) { servers.append(server) }
-    }
-    for (index, server) in servers.enumerated() {
-      var upstream = try Configuration.Upstream(server)
-      upstream.limits.isAdaptive = configuration.executeAPI.isAdaptive && index < deployments.servers.count
+    let exports: [Backend.Server?] = [configuration.metrics.cloudWatch?.endpoint.server, configuration.openTelemetry?.endpoint.server]
+    try arrangeUpstreams(of: deployments.servers + aggregates.servers + exports.compactMap(\.self))
+    let adaptive: Set<Backend.Server> = configuration.executeAPI.isAdaptive ? Set(deployments.servers) : []
+    for (server, var upstream) in serverUpstreams {
+      upstream.limits.isAdaptive = adaptive.contains(server)
       upstreams.append(try options(upstream, configuration))
     }
     let apis = try compile(configuration, upstreams.map(\.name), deployments, directory.resolver, aggregates)
@@ -165,6 +196,17 @@ final class SnapshotCompiler {
       node: node, apis: apis, deployments: deployments, upstreams: upstreams,
       limits: Limits(configuration.limits),
       forwarding: ForwardingOptions(configuration.forwarding, traces: configuration.openTelemetry?.traces))
+  }
+
+  /// Route plans hold the indexes of their upstreams, so a server keeps its index. The last one takes the index of one that is removed.
+  private func arrangeUpstreams(of servers: [Backend.Server]) throws(CompileFault) {
+    var known: Set<Backend.Server> = Set(serverUpstreams.map(\.server))
+    for server in servers where known.insert(server).inserted { serverUpstreams.append((server, try Configuration.Upstream(server))) }
+    let wanted: Set<Backend.Server> = Set(servers)
+    for index in serverUpstreams.indices.reversed() where !wanted.contains(serverUpstreams[index].server) {
+      serverUpstreams.swapAt(index, serverUpstreams.count - 1)
+      serverUpstreams.removeLast()
+    }
   }
 
   private func options(_ upstream: Configuration.Upstream, _ configuration: Configuration) throws(CompileFault) -> UpstreamOptions {

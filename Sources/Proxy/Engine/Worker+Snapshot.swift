@@ -8,12 +8,14 @@ import Runtime
 extension Worker {
   /// Makes `snapshot` the one for requests that begin from now on.
   ///
-  /// - Parameter listings: the endpoints of each of its upstreams, in order.
-  public func adopt(_ snapshot: Snapshot, listings: [UpstreamListing]) {
+  /// - Parameter listings: the endpoints of each of its upstreams, in order. Nil if it has the upstreams of the current snapshot.
+  public func adopt(_ snapshot: Snapshot, listings: [UpstreamListing]?) {
     let fresh = UnsafeMutablePointer<LiveSnapshot>.allocate(capacity: 1)
     let pools = UnsafeMutablePointer<UpstreamPoolRef>.allocate(capacity: max(snapshot.upstreams.count, 1))
-    for (i, options) in snapshot.upstreams.enumerated() {
-      let pool = reusablePool(options, listings[i]) ?? makePool(options, listings[i])
+    for i in snapshot.upstreams.indices {
+      let pool =
+        listings.map { reusablePool(snapshot.upstreams[i], $0[i], near: i) ?? makePool(snapshot.upstreams[i], $0[i]) }
+        ?? live!.pointee.pools[i]
       pool.pointee.holders &+= 1
       pools[i] = pool
     }
@@ -105,9 +107,12 @@ extension Worker {
   }
 
   /// The pool of the same settings, with the endpoints of the listing: what was told of them meanwhile may have been for neither snapshot.
-  private func reusablePool(_ options: UpstreamOptions, _ listing: UpstreamListing) -> UpstreamPoolRef? {
+  /// - Parameter index: where the search starts, because most upstreams keep their index.
+  private func reusablePool(_ options: UpstreamOptions, _ listing: UpstreamListing, near index: Int) -> UpstreamPoolRef? {
     guard let live else { return nil }
-    for i in 0..<live.pointee.poolCount where live.pointee.pools[i].pointee.options.isSame(as: options) {
+    for step in 0..<live.pointee.poolCount {
+      let i = (index + step) % live.pointee.poolCount
+      guard live.pointee.pools[i].pointee.options.isSame(as: options) else { continue }
       take(listing, into: live.pointee.pools[i])
       return live.pointee.pools[i]
     }

@@ -29,15 +29,16 @@ struct RevisionDigest: Hashable, Comparable, Sendable, CustomStringConvertible {
   static func < (left: RevisionDigest, right: RevisionDigest) -> Bool { left.bytes.lexicographicallyPrecedes(right.bytes) }
 
   /// 64 hexadecimal digits.
-  var description: String {
-    bytes.map { byte in
-      let digits = String(byte, radix: 16)
-      return byte < 16 ? "0" + digits : digits
-    }.joined()
-  }
+  var description: String { RevisionDigest.hex(bytes[...]) }
 
   /// The first twelve digits, for people.
-  var short: String { String(description.prefix(12)) }
+  var short: String { RevisionDigest.hex(bytes.prefix(6)) }
+
+  private static func hex(_ bytes: ArraySlice<UInt8>) -> String {
+    var digits: [UInt8] = []
+    for byte in bytes { digits += [byte >> 4, byte & 15].map { $0 + ($0 < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") - 10) } }
+    return String(decoding: digits, as: UTF8.self)
+  }
 
   /// The first eight bytes: enough to tell the revisions of one API apart.
   var mark: UInt64 { bytes.prefix(8).reduce(0) { $0 << 8 | UInt64($1) } }

@@ -1,0 +1,83 @@
+// One API as a node serves it: its compiled revisions, and the facts about it that other APIs, domains and permissions depend on.
+import APIModel
+import ControlPlane
+import Gateway
+
+/// An API of a file has one revision. An API of the management API has one for each stage.
+final class ServedAPI: Sendable {
+  struct Part {
+    /// Without its parsed documents.
+    let source: APISource
+    let key: CompiledAPI.Key
+    let compiled: CompiledAPI
+  }
+
+  /// Everything that `Deployments` reads of an API when it links APIs, domains and hosts. An API can be replaced by one with the same
+  /// outline without linking again.
+  struct Outline: Equatable {
+    struct Stage: Equatable {
+      let name: String
+      let exposure: StageRestrictions.Exposure
+      let hasPolicy: Bool
+      let trustStore: String?
+      let isWebSocket: Bool
+    }
+
+    struct Origin: Equatable {
+      /// Set for an API of a stack, whose revision also holds keys, plans, domains and functions.
+      let stack: RevisionDigest?
+      let region: String?
+      let stageGuard: StageGuard?
+      let uses: Set<GrantUse>
+      let reservedNames: Set<String>
+      let localFunctions: Set<ObjectIdentifier>
+    }
+
+    let name: String
+    let hosts: [String]
+    let closedHosts: [String]
+    let stages: [Stage]
+    let origins: [Origin]
+    let backends: Set<Backend>
+  }
+
+  let parts: [Part]
+  let api: DeployedAPI
+  let outline: Outline
+  /// The backends that its documents name by their address.
+  let servers: [Backend.Server]
+
+  var sources: [APISource] { parts.map(\.source) }
+  var isManaged: Bool { parts[0].source.managed != nil }
+
+  /// The name under which an API's revisions are grouped: its id, followed by a slash if the management API defines it.
+  /// - Parameter id: of a revision, `API` or `API/STAGE`.
+  static func group(of id: String) -> String { id.utf8.firstIndex(of: UInt8(ascii: "/")).map { String(id[...$0]) } ?? id }
+
+  /// - Parameter previous: its `api` is kept if no part has changed, so that the API's route plans are kept too.
+  init(_ parts: [Part], after previous: ServedAPI?) {
+    self.parts = parts
+    if let previous, parts.elementsEqual(previous.parts, by: { $0.compiled.api === $1.compiled.api }) {
+      (api, outline, servers) = (previous.api, previous.outline, previous.servers)
+      return
+    }
+    api = parts.dropFirst().reduce(parts[0].compiled.api) { $0.joining($1.compiled.api) }
+    let plans: [StagePlan] = api.plans
+    let backends: [Backend] = plans.flatMap(\.backends)
+    servers = backends.compactMap { if case .server(let server) = $0 { server } else { nil } }
+    let stages: [Outline.Stage] = plans.map {
+      Outline.Stage(
+        name: $0.identity.stage, exposure: $0.restrictions.exposure, hasPolicy: $0.restrictions.hasPolicy,
+        trustStore: $0.restrictions.trustStore, isWebSocket: $0.webSocket != nil)
+    }
+    let origins: [Outline.Origin] = parts.map {
+      Outline.Origin(
+        stack: $0.compiled.resources.stack == nil ? nil : $0.source.digest, region: $0.source.managed?.region,
+        stageGuard: $0.key.stageGuard,
+        uses: $0.compiled.uses, reservedNames: $0.compiled.reservedNames,
+        localFunctions: Set($0.compiled.localFunctions.map { ObjectIdentifier($0) }))
+    }
+    outline = Outline(
+      name: api.name, hosts: api.hosts, closedHosts: api.closedHosts, stages: stages, origins: origins, backends: Set(backends))
+  }
+}
