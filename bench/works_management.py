@@ -30,9 +30,9 @@ class Deployer:
         self.host: str = f'127.0.0.1:{node.admin}'
         self.connection: http.client.HTTPConnection = http.client.HTTPConnection(self.host, timeout=30)
 
-    def call(self, method: str, path: str, query: str, body: str) -> Any:
+    def call(self, method: str, path: str, query: str, body: str, service: str = 'apigateway') -> Any:
         now = time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())
-        scope = f'{now[:8]}/us-east-1/apigateway/aws4_request'
+        scope = f'{now[:8]}/us-east-1/{service}/aws4_request'
         canonical = f'{method}\n{path}\n{query}\nhost:{self.host}\nx-amz-date:{now}\n\nhost;x-amz-date\n{sha256(body)}'
         code = f'AWS4{SECRET}'.encode()
         for part in (*scope.split('/'), f'AWS4-HMAC-SHA256\n{now}\n{scope}\n{sha256(canonical)}'):
@@ -43,7 +43,7 @@ class Deployer:
         text = response.read().decode()
         if response.status >= 300:
             raise Failure(f'{method} {path}: {response.status} {text}')
-        return json.loads(text)
+        return json.loads(text or '{}')
 
     def create(self, text: str) -> str:
         api: str = self.call('POST', '/restapis', 'mode=import', text)['id']
