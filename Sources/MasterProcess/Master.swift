@@ -1,7 +1,6 @@
 // Owns: the master process: it holds the listening sockets, keeps one serving process alive and passes on what the operator signals.
 // It knows nothing of configuration, reads no request and decides nothing itself: Supervision decides, this file carries out.
 import CEpoll
-import Config
 import Glibc
 
 /// `tidegate run`.
