@@ -1,3 +1,4 @@
+import APIModel
 import Runtime
 import Gateway
 import Testing
@@ -61,7 +62,7 @@ import Testing
     let part = "  - openapi: petstore.yaml\n    stages: { prod: {} }\n"
     let document = ConfigurationVectors.good("contract").replacing("cache:    {", with: part + "cache:    {")
     let configuration = try #require(ConfigurationVectors.load(document).configuration)
-    #expect(configuration.apis[1].hosts.isEmpty && configuration.apis[1].document?.stages.map(\.name) == ["prod"])
+    #expect(configuration.apis[1].hosts.isEmpty && configuration.apis[1].stages.map(\.name) == ["prod"])
     let alone = "listeners: [{ address: 127.0.0.1:80 }]\napis:\n" + part
     #expect(ConfigurationVectors.load(alone).configuration?.apis[0].hosts == ["*"])
   }
@@ -70,17 +71,15 @@ import Testing
     let configuration = try #require(ConfigurationVectors.load(ConfigurationVectors.good("every-key")).configuration)
     let api = try #require(configuration.apis.last)
     #expect(api.flavour == .rest && api.document?.id == "a1b2c3" && api.document?.basePath == .prepend)
-    let stage = try #require(api.document?.stages.first)
-    #expect(stage.variables == [.init(name: "backend", value: "pets.internal")] && !stage.remapsHeaders)
-    #expect(stage.canary?.percent == 10 && stage.canary?.stickyHeader == "X-User")
-    #expect(stage.canary?.variables == [.init(name: "backend", value: "next.internal")])
-    #expect(configuration.domains.first?.mappings.map(\.name) == ["", "v1/pets"])
+    let stage = try #require(api.stages.first)
+    #expect(stage.variables == ["backend": "pets.internal"] && !stage.remapsHeaders)
+    #expect(stage.canary?.percentTraffic == 10 && stage.canary?.stickyHeader == "X-User")
+    #expect(stage.canary?.variableOverrides == ["backend": "next.internal"])
+    #expect(configuration.domains.first?.mappings.map(\.path) == ["", "v1/pets"])
     let execute = configuration.executeAPI
-    #expect(
-      execute
-        == .init(
-          suffix: "execute-api.internal", account: "123456789012", payloadBytesMax: 4 << 20, isAdaptive: true, region: "eu-west-1",
-          endpoints: ["dynamodb": "http://127.0.0.1:8000", "": "http://127.0.0.1:5000"]))
+    #expect((execute.suffix, execute.account, execute.region) == ("execute-api.internal", "123456789012", "eu-west-1"))
+    #expect(execute.payloadBytesMax == 4 << 20 && execute.isAdaptive)
+    #expect(execute.endpoints == ["dynamodb": "http://127.0.0.1:8000", "": "http://127.0.0.1:5000"])
   }
 
   @Test func everyKeyOfAFunctionAndAStackReachesItsSetting() throws {
@@ -159,10 +158,10 @@ import Testing
     #expect(limits[1].subjects == [.client(ipv4Bits: 24, ipv6Bits: 56), .header("x-tenant"), .query("user")])
     #expect(limits[1].exempt == [try #require(AddressRange("10.0.0.0/8"))])
     #expect(!limits[1].isShared && limits[1].isDryRun && !limits[1].tellsClients && limits[0].isShared)
-    #expect(routes[1].integration == .upstream("greeter"))
-    let fields: [Configuration.Field] = [.init(name: "Content-Type", value: "text/plain"), .init(name: "X-Empty", value: "")]
-    #expect(routes[2].integration == .mock(.init(status: 203, headers: fields, body: "costs $5\n")))
-    #expect(routes[3].integration == .mock(.init(status: 410, headers: [], body: "")))
+    #expect(routes[1].target == .upstream("greeter"))
+    let fields: NamedValues<String> = ["Content-Type": "text/plain", "X-Empty": ""]
+    #expect(routes[2].target == .mock(.init(status: 203, headers: fields, body: "costs $5\n")))
+    #expect(routes[3].target == .mock(.init(status: 410)))
     #expect(configuration.limits.bodyBytes == 10_000_000 && configuration.limits.tunnelTimeout == .seconds(480))
     #expect(configuration.limits.http2 == .init(maxStreams: 50, controlFrames: 100, streamBufferBytes: 65_536))
     #expect(configuration.forwarding.trusted.map(\.description) == ["10.0.0.0/8", "fd00::/8", "192.0.2.7/32"])

@@ -27,20 +27,21 @@ extension ConfigurationSection {
 }
 
 extension ConfigurationBuilder {
-  public func routes(of api: ConfigurationSection) -> [Configuration.Route] {
+  public func routes(of api: ConfigurationSection) -> [PlainRoute] {
     let shared = sharedOptions(api, inheriting: RouteOptions())
     return api.routeEntries.map { key, section in
-      var entry: Configuration.Route = route(key, section, shared)
+      var entry: PlainRoute = route(key, section, shared)
       entry.authorizer = section.authorizerChoice(in: api)
       return entry
     }
   }
 
-  private func route(_ key: String, _ section: ConfigurationSection, _ shared: RouteOptions) -> Configuration.Route {
-    var route = Configuration.Route(
-      key: key, integration: integration(section), timeout: section["timeout"]?.duration, host: section.text("host"),
-      cache: section.section("cache").map(routeCache), throttles: throttles(section),
-      cost: UInt32(section.needInteger("cost")), needsKey: section["api_key_required"]?.flag, priority: section.word("priority"))
+  private func route(_ key: String, _ section: ConfigurationSection, _ shared: RouteOptions) -> PlainRoute {
+    var route: PlainRoute = PlainRoute(key: key, target: target(section))
+    (route.timeout, route.host) = (section["timeout"]?.duration, section.text("host"))
+    (route.cache, route.throttles) = (section.section("cache").map(routeCache), throttles(section))
+    (route.cost, route.priority) = (UInt32(section.needInteger("cost")), section.word("priority"))
+    route.needsKey = section["api_key_required"]?.flag
     route.options = sharedOptions(section, inheriting: shared)
     route.options.condition = section.condition
     route.options.mirror = mirror(section)
@@ -49,7 +50,7 @@ extension ConfigurationBuilder {
     return route
   }
 
-  private func integration(_ section: ConfigurationSection) -> Configuration.Integration {
+  private func target(_ section: ConfigurationSection) -> PlainRoute.Target {
     if let upstream = section.text("upstream") { return .upstream(upstreamName(upstream)) }
     if let split = section["split"]?.map {
       return .split(split.map { .init(upstream: upstreamName($0.key), weight: $0.value.integer ?? 0) })
@@ -58,9 +59,9 @@ extension ConfigurationBuilder {
     if let aggregate = section.aggregate(upstreamName: upstreamName) { return .aggregate(aggregate) }
     if let target = section.text("redirect") { return .redirect(to: target, status: 302) }
     if let redirect = section.section("redirect") { return .redirect(to: redirect.needText("to"), status: redirect.statusCode) }
-    if let status = section["mock"]?.integer { return .mock(.init(status: status, headers: [], body: "")) }
+    if let status = section["mock"]?.integer { return .mock(.init(status: status)) }
     let mock = section.child("mock")
-    let headers = mock.pairs("headers").map { Configuration.Field(name: $0.name, value: $0.value) }
+    let headers = NamedValues(mock.pairs("headers").map { ($0.name, $0.value) })
     return .mock(.init(status: mock.needInteger("status"), headers: headers, body: mock.needText("body")))
   }
 
@@ -139,12 +140,12 @@ extension ConfigurationBuilder {
     return HTTPSRedirect(port: port, status: value.section?.statusCode ?? 308)
   }
 
-  func routingRules(_ domain: ConfigurationSection) -> [Configuration.RoutingRule] {
+  func routingRules(_ domain: ConfigurationSection) -> [DomainDefinition.Rule] {
     domain.sections("rules").enumerated().map { index, rule in
       .init(
         priority: rule["priority"]?.integer ?? index + 1, condition: RouteCondition(headers: rule.pairs("headers")),
         basePath: rule.text("base_path").map { $0.split(separator: "/").joined(separator: "/") } ?? "",
-        stripsBasePath: rule.needFlag("strip_base_path"), target: rule.needText("to"))
+        stripsBasePath: rule.needFlag("strip_base_path"), target: StageReference(rule.needText("to")))
     }
   }
 }

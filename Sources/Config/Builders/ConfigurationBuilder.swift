@@ -112,55 +112,61 @@ public struct ConfigurationBuilder {
       acme: section.acmeNames)
   }
 
-  fileprivate func api(_ section: ConfigurationSection, isOnly: Bool) -> Configuration.API {
+  fileprivate func api(_ section: ConfigurationSection, isOnly: Bool) -> APISettings {
     // A document has a host of its own; beside other APIs it takes no other unasked.
     let takesHosts = !section.isDeployedAPI || section["hosts"]?.given ?? false || isOnly
     let hosts = takesHosts ? section.texts("hosts").map { $0.lowercased() } : []
-    return .init(
-      name: section.text("name") ?? "",
-      flavour: section.text("protocol").flatMap { Configuration.API.Flavour(rawValue: $0) },
-      hosts: hosts, document: document(of: section, hosts),
-      routes: routes(of: section), routeDefaults: sharedOptions(section, inheriting: RouteOptions()),
-      throttles: throttles(section) ?? [], needsKey: section.needFlag("api_key_required"), cache: section.section("cache").map(routeCache),
-      accessLog: section.text("access_log"), access: section.accessSettings, authorizer: section.authorizerChoice(),
-      webSocket: WebSocketSection(api: section).settings)
+    var api: APISettings = APISettings(name: section.text("name") ?? "")
+    api.flavour = section.text("protocol").flatMap(APISettings.Flavour.init)
+    (api.hosts, api.document, api.routes) = (hosts, document(of: section, hosts), routes(of: section))
+    api.stages = (section["stages"]?.map ?? []).map { stage($0.key, $0.value.mustBeSection, of: section) }
+    (api.routeDefaults, api.throttles) = (sharedOptions(section, inheriting: RouteOptions()), throttles(section) ?? [])
+    (api.needsKey, api.cache) = (section.needFlag("api_key_required"), section.section("cache").map(routeCache))
+    (api.accessLog, api.access, api.authorizer) = (section.text("access_log"), section.accessSettings, section.authorizerChoice())
+    api.webSocket = WebSocketSection(api: section).settings
+    return api
   }
 
-  private func document(of api: ConfigurationSection, _ hosts: [String]) -> Configuration.Document? {
+  private func document(of api: ConfigurationSection, _ hosts: [String]) -> APISettings.Document? {
     if let path = api.text("openapi") { return document(path, api, hosts) }
     guard api.isDeployedAPI else { return nil }
-    var result: Configuration.Document = document("\(file)#\(api.text("name") ?? "")", api, hosts)
+    var result: APISettings.Document = document("\(file)#\(api.text("name") ?? "")", api, hosts)
     result.generated = WebSocketSection(api: api).document
     return result
   }
 
-  private func executeAPI(_ section: ConfigurationSection, endpoints: [String: String]) -> Configuration.ExecuteAPI {
-    .init(
-      suffix: section.needText("suffix").lowercased(), account: section.needText("account"), payloadBytesMax: section.needSize("payload"),
-      isAdaptive: section.needFlag("adaptive"), region: section.needText("region"), endpoints: endpoints)
+  private func executeAPI(_ section: ConfigurationSection, endpoints: [String: String]) -> ExecuteAPISettings {
+    var settings: ExecuteAPISettings = ExecuteAPISettings(suffix: section.needText("suffix").lowercased())
+    (settings.account, settings.region, settings.endpoints) = (section.needText("account"), section.needText("region"), endpoints)
+    (settings.payloadBytesMax, settings.isAdaptive) = (section.needSize("payload"), section.needFlag("adaptive"))
+    return settings
   }
 
-  private func document(_ path: String, _ section: ConfigurationSection, _ hosts: [String]) -> Configuration.Document {
-    let (portable, files) = EffectiveConfiguration.portable(section, hosts: hosts)
-    return .init(
-      path: path, id: section.text("id"), basePath: section.word("basepath"),
-      stages: (section["stages"]?.map ?? []).map { member in
-        let stage = member.value.mustBeSection
-        return .init(
-          name: member.key, variables: fields(stage["variables"]), canary: stage.section("canary").map(canary),
-          remapsHeaders: stage.needFlag("remap_headers"), accessLog: stage.text("access_log"),
-          execution: execution(stage), throttles: throttles(stage),
-          caching: stage.section("cache").flatMap(stageCaching), isDetailed: stage["detailed_metrics"]?.flag,
-          methods: (stage["methods"]?.map ?? []).map { member in
-            let method = member.value.mustBeSection
-            return .init(
-              operation: member.key, throttles: throttles(method), cost: UInt32(method.needInteger("cost")),
-              needsKey: method["api_key_required"]?.flag, priority: method.word("priority"),
-              isDetailed: method["detailed_metrics"]?.flag, caching: method.section("cache").map(stageCaching),
-              httpCache: method.section("http_cache").map(routeCache), execution: execution(stage, method),
-              authorizer: method.gives("authorizer") || method.gives("scopes") ? method.authorizerChoice(in: section) : nil)
-          })
-      }, portable: portable, files: files, values: section.textMap("values"))
+  private func document(_ path: String, _ section: ConfigurationSection, _ hosts: [String]) -> APISettings.Document {
+    var document: APISettings.Document = APISettings.Document(path: path)
+    (document.id, document.basePath, document.values) = (section.text("id"), section.word("basepath"), section.textMap("values"))
+    (document.portable, document.files) = EffectiveConfiguration.portable(section, hosts: hosts)
+    return document
+  }
+
+  private func stage(_ name: String, _ section: ConfigurationSection, of api: ConfigurationSection) -> StageDefinition {
+    var stage: StageDefinition = StageDefinition(name: name)
+    (stage.variables, stage.canary) = (variables(section), section.section("canary").map(canary))
+    (stage.remapsHeaders, stage.accessLog) = (section.needFlag("remap_headers"), section.text("access_log"))
+    (stage.execution, stage.throttles) = (execution(section), throttles(section))
+    (stage.caching, stage.isDetailed) = (section.section("cache").flatMap(stageCaching), section["detailed_metrics"]?.flag)
+    for member in section["methods"]?.map ?? [] {
+      let given: ConfigurationSection = member.value.mustBeSection
+      var method: StageDefinition.MethodSettings = StageDefinition.MethodSettings()
+      (method.throttles, method.cost, method.priority) = (throttles(given), UInt32(given.needInteger("cost")), given.word("priority"))
+      (method.needsKey, method.isDetailed) = (given["api_key_required"]?.flag, given["detailed_metrics"]?.flag)
+      method.caching = given.section("cache").map(stageCaching)
+      method.httpCache = given.section("http_cache").map(routeCache)
+      method.execution = .some(execution(section, given))
+      if given.gives("authorizer") || given.gives("scopes") { method.authorizer = given.authorizerChoice(in: api) }
+      stage.methodSettings[member.key] = method
+    }
+    return stage
   }
 
   private func execution(_ stage: ConfigurationSection, _ method: ConfigurationSection? = nil) -> ExecutionLogging? {
@@ -183,35 +189,41 @@ public struct ConfigurationBuilder {
     return caching
   }
 
-  private func canary(_ section: ConfigurationSection) -> Configuration.Canary {
-    .init(
-      percent: section.needNumber("percent"), path: section.text("openapi"), variables: fields(section["variables"]),
-      stickyHeader: section.text("sticky"))
+  private func canary(_ section: ConfigurationSection) -> StageDefinition.Canary {
+    var canary: StageDefinition.Canary = StageDefinition.Canary(percentTraffic: section.needNumber("percent"))
+    (canary.document, canary.variableOverrides, canary.stickyHeader) = (section.text("openapi"), variables(section), section.text("sticky"))
+    return canary
+  }
+
+  private func variables(_ section: ConfigurationSection) -> NamedValues<String> {
+    NamedValues(fields(section["variables"]).map { ($0.name, $0.value) })
   }
 
   private func fields(_ value: CheckedValue?) -> [Configuration.Field] {
     (value?.map ?? []).map { .init(name: $0.key, value: $0.value.text ?? "") }
   }
 
-  public func domain(_ section: ConfigurationSection) -> Configuration.Domain {
+  public func domain(_ section: ConfigurationSection) -> DomainDefinition {
     // The service's name for the empty base path (API Gateway API reference, "CreateBasePathMapping").
-    let mappings = fields(section["mappings"]).map { Configuration.Field(name: $0.name == "(none)" ? "" : $0.name, value: $0.value) }
+    let mappings = fields(section["mappings"]).map {
+      DomainDefinition.Mapping(path: $0.name == "(none)" ? "" : $0.name, target: StageReference($0.value))
+    }
     return .init(
       name: section.needText("name").lowercased(), mappings: mappings, rules: routingRules(section), trustStore: section.text("mutual_tls"))
   }
 
-  func routeCache(_ section: ConfigurationSection) -> Configuration.RouteCache {
+  func routeCache(_ section: ConfigurationSection) -> HTTPCacheSettings {
     let key = section.child("key")
-    return .init(
-      isEnabled: section.needFlag("enabled"), defaultTTL: section["default_ttl"]?.duration, maximumTTL: section["maximum_ttl"]?.duration,
-      negativeTTL: section["negative_ttl"]?.duration, statusTTLs: statusTTLs(section["status_ttl"]),
-      heuristics: section.needFlag("heuristics"),
-      staleWhileRevalidate: section["stale_while_revalidate"]?.duration ?? .zero,
-      staleIfError: section["stale_if_error"]?.duration ?? .zero, bodyBytesMax: section["body_max"]?.size ?? 0,
-      keyMethod: key.needFlag("method"), keyHost: key.needFlag("host"), keyQuery: key["query"].map { _ in key.texts("query") },
-      keyHeaders: key.texts("headers"),
-      bypass: section.texts("bypass"), allowsPurgeMethod: section.needFlag("purge_method"),
-      ignoredCredentials: section.texts("ignore_credentials"))
+    var cache: HTTPCacheSettings = HTTPCacheSettings(bodyBytesMax: section["body_max"]?.size ?? 0)
+    (cache.isEnabled, cache.heuristics) = (section.needFlag("enabled"), section.needFlag("heuristics"))
+    (cache.defaultTTL, cache.maximumTTL) = (section["default_ttl"]?.duration, section["maximum_ttl"]?.duration)
+    (cache.negativeTTL, cache.statusTTLs) = (section["negative_ttl"]?.duration, statusTTLs(section["status_ttl"]))
+    cache.staleWhileRevalidate = section["stale_while_revalidate"]?.duration ?? .zero
+    cache.staleIfError = section["stale_if_error"]?.duration ?? .zero
+    (cache.keyMethod, cache.keyHost, cache.keyHeaders) = (key.needFlag("method"), key.needFlag("host"), key.texts("headers"))
+    (cache.keyQuery, cache.bypass) = (key["query"].map { _ in key.texts("query") }, section.texts("bypass"))
+    (cache.allowsPurgeMethod, cache.ignoredCredentials) = (section.needFlag("purge_method"), section.texts("ignore_credentials"))
+    return cache
   }
 
   private func statusTTLs(_ value: CheckedValue?) -> [StatusTTL] {
@@ -227,7 +239,7 @@ public struct ConfigurationBuilder {
       replicas: section.needInteger("replicas"), hotCopies: section.needFlag("hot_copies"), fills: section.needInteger("fills"))
   }
 
-  public func throttles(_ section: ConfigurationSection) -> [Configuration.Throttle]? {
+  public func throttles(_ section: ConfigurationSection) -> [Throttle]? {
     section["throttle"].map { _ in section.sections("throttle").map { $0.throttle() } }
   }
 
@@ -263,8 +275,8 @@ extension ConfigurationSection {
   }
 }
 
-extension Configuration.API {
-  /// An API as another node gives it (`Configuration.Document.portable`).
+extension APISettings {
+  /// An API as another node gives it (`APISettings.Document.portable`).
   ///
   /// - Throws: what this build does not know in it.
   public init(portable text: String) throws(CompileFault) {
@@ -286,18 +298,19 @@ extension Configuration.API {
 
 extension ConfigurationSection {
   /// A section `throttle` that passed the check.
-  func throttle() -> Configuration.Throttle {
+  func throttle() -> Throttle {
     let (ipv4Bits, ipv6Bits) = (needInteger("ipv4_prefix"), needInteger("ipv6_prefix"))
     let atOnce = self["concurrent"]?.integer.map { UInt32($0) }
     guard let rate = atOnce.map({ RequestRate(atOnce: $0) }) ?? text("rate").flatMap({ try? RequestRate($0) }) else {
       preconditionFailure("`\(path)` passed the check without being a limit")
     }
-    return .init(
-      units: rate.units, period: rate.period, burst: self["burst"]?.integer.map { UInt32($0) } ?? rate.whole,
-      algorithm: atOnce != nil ? .concurrent : text("algorithm") == "sliding_window" ? .slidingWindow : .tokenBucket,
-      subjects: texts("by").compactMap { try? LimitSubject($0, ipv4Bits: ipv4Bits, ipv6Bits: ipv6Bits).subject },
-      exempt: texts("except").compactMap { AddressRange($0) }, isShared: needText("scope") == "cluster", isDryRun: needFlag("dry_run"),
-      tellsClients: needFlag("fields"))
+    var throttle: Throttle = Throttle(
+      units: rate.units, period: rate.period, burst: self["burst"]?.integer.map { UInt32($0) } ?? rate.whole)
+    throttle.algorithm = atOnce != nil ? .concurrent : text("algorithm") == "sliding_window" ? .slidingWindow : .tokenBucket
+    throttle.subjects = texts("by").compactMap { try? LimitSubject($0, ipv4Bits: ipv4Bits, ipv6Bits: ipv6Bits).subject }
+    (throttle.exempt, throttle.isShared) = (texts("except").compactMap { AddressRange($0) }, needText("scope") == "cluster")
+    (throttle.isDryRun, throttle.tellsClients) = (needFlag("dry_run"), needFlag("fields"))
+    return throttle
   }
 }
 

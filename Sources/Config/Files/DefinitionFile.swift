@@ -39,7 +39,7 @@ public enum DefinitionFile {
   ///
   /// - Parameter file: what messages call it. It is not opened, and neither is any file that the document refers to.
   public static func read(
-    _ bytes: [UInt8], file: String, _ flavour: Configuration.API.Flavour?, _ basePath: DefinitionImportOptions.BasePath
+    _ bytes: [UInt8], file: String, _ flavour: APISettings.Flavour?, _ basePath: DefinitionImportOptions.BasePath
   ) throws(DefinitionFileFault) -> DefinitionSource {
     imported(try document(bytes, file: file), bytes: bytes, flavour, basePath, isStored: true)
   }
@@ -48,7 +48,7 @@ public enum DefinitionFile {
   ///
   /// - Parameter bytes: the document as it is stored.
   public static func imported(
-    _ document: DefinitionDocument, bytes: [UInt8], _ flavour: Configuration.API.Flavour?, _ basePath: DefinitionImportOptions.BasePath,
+    _ document: DefinitionDocument, bytes: [UInt8], _ flavour: APISettings.Flavour?, _ basePath: DefinitionImportOptions.BasePath,
     isStored: Bool = false
   ) -> DefinitionSource {
     // SAFETY: the array outlives the call, which reads within its bounds.
@@ -58,7 +58,7 @@ public enum DefinitionFile {
 
   /// - Parameter existing: the API that the document is merged into.
   public static func imported(
-    _ document: DefinitionDocument, _ flavour: Configuration.API.Flavour?, _ basePath: DefinitionImportOptions.BasePath,
+    _ document: DefinitionDocument, _ flavour: APISettings.Flavour?, _ basePath: DefinitionImportOptions.BasePath,
     into existing: APIDefinition? = nil, failsOnWarnings: Bool = false, isStored: Bool = false
   ) -> DefinitionImport {
     let isHTTP = flavour.map { $0 == .http } ?? (APIDefinition.Kind(inferredFrom: document.root) == .http)

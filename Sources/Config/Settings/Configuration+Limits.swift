@@ -30,18 +30,3 @@ extension Configuration {
     public var streamBufferBytes: Int
   }
 }
-
-extension RateLimit {
-  /// - Parameters:
-  ///   - scope: what is limited; limits of one scope count together, on all nodes.
-  ///   - name: `account`, `api`, `route`, `stage` or `method`; the second at one place is `api-2`.
-  public static func all(_ throttles: [Configuration.Throttle], scope: String, name: String) -> [RateLimit] {
-    throttles.enumerated().map { index, throttle in
-      RateLimit(
-        scope: scope, name: index == 0 ? name : "\(name)-\(index + 1)", units: throttle.units, period: throttle.period,
-        burst: throttle.algorithm == .slidingWindow ? throttle.units : throttle.burst, algorithm: throttle.algorithm,
-        subjects: throttle.subjects, exempt: throttle.exempt, isShared: throttle.isShared, isDryRun: throttle.isDryRun,
-        tellsClients: throttle.tellsClients)
-    }
-  }
-}

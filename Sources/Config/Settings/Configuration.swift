@@ -15,11 +15,11 @@ public struct Configuration: Sendable, Equatable {
   public let admin: Admin
   /// In the order of the document; names are unique.
   public let upstreams: [Upstream]
-  public let apis: [API]
+  public let apis: [APISettings]
   public let functions: FunctionSettings
   public let stacks: [Stack]
-  public let domains: [Domain]
-  public let executeAPI: ExecuteAPI
+  public let domains: [DomainDefinition]
+  public let executeAPI: ExecuteAPISettings
   public let acme: ACMESettings
   public let dns: DNSSettings?
   public let cache: CacheSizes
@@ -214,17 +214,9 @@ public struct Configuration: Sendable, Equatable {
     public var fills: Int
   }
 
-  /// A limit on requests.
-  public struct Throttle: Sendable, Equatable {
-    /// Requests that flow in per `period`, nanoseconds.
-    public var units: UInt32
-    public var period: UInt64
-    public var burst: UInt32
-    public var algorithm: RateLimit.Algorithm
-    public var subjects: [RateLimit.Subject]
-    public var exempt: [AddressRange]
-    public var isShared: Bool
-    public var isDryRun: Bool
-    public var tellsClients: Bool
+  /// A name with its value.
+  public struct Field: Sendable, Equatable {
+    public var name: String
+    public var value: String
   }
 }

@@ -1,4 +1,5 @@
 // Checks deployed APIs and domains against this node's listeners and trust stores.
+import APIModel
 import Config
 import Gateway
 import Runtime
@@ -34,7 +35,7 @@ struct AccessReview {
   }
 
   /// - Parameter apis: those that the domain leads to. They lose the host `*`.
-  mutating func check(_ domain: Configuration.Domain, apis: [DeployedAPI]) {
+  mutating func check(_ domain: DomainDefinition, apis: [DeployedAPI]) {
     guard let name = domain.trustStore else { return }
     let subject: String = "\(configuration.file): the domain \(domain.name)"
     requireStore(name, of: subject)

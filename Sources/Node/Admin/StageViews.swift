@@ -23,16 +23,16 @@ enum StageViews {
   }
 
   /// Hosts with what leads to the stage in their paths.
-  private static func urls(of api: DeployedAPI, _ stage: DeployedStage, _ domains: [Configuration.Domain]) -> [String] {
+  private static func urls(of api: DeployedAPI, _ stage: DeployedStage, _ domains: [DomainDefinition]) -> [String] {
     let (name, identity) = (stage.plan.identity.stage, stage.plan.identity)
     let part = name == "$default" ? "" : "/\(name)"
     var urls = api.hosts.map { $0 + part }
     for domain in domains {
       let unconditional = domain.rules.filter { $0.condition.headers.isEmpty }
-      for mapping in unconditional.map({ .init(name: $0.stripsBasePath ? $0.basePath : "", value: $0.target) }) + domain.mappings {
-        let words = mapping.value.split(separator: "/", maxSplits: 1).map(String.init)
-        guard words.first == api.name || words.first == identity.apiID, words.count == 1 || words[1] == name else { continue }
-        urls.append(domain.name + (mapping.name.isEmpty ? "" : "/\(mapping.name)") + (words.count == 1 ? part : ""))
+      for mapping in unconditional.map({ .init(path: $0.stripsBasePath ? $0.basePath : "", target: $0.target) }) + domain.mappings {
+        let target: StageReference = mapping.target
+        guard target.api == api.name || target.api == identity.apiID, target.stage == nil || target.stage == name else { continue }
+        urls.append(domain.name + (mapping.path.isEmpty ? "" : "/\(mapping.path)") + (target.stage == nil ? part : ""))
       }
     }
     return urls
@@ -68,7 +68,7 @@ enum StageViews {
   }
 
   /// The only stage of an API of routes.
-  private static func defaultStage(_ api: Configuration.API) -> JSONValue {
+  private static func defaultStage(_ api: APISettings) -> JSONValue {
     let limits = api.routes.flatMap { AdmissionRules($0, of: api).limits }
     return .object([
       JSONMember("api", .string(api.name)), JSONMember("api_id", .string(api.name)), JSONMember("stage", "$default"),

@@ -105,7 +105,7 @@ public enum DefinitionCommands {
 
   private static func read(_ reading: Reading) -> DefinitionImport? {
     let (flavour, basePath) = (reading.flavour, reading.basePath)
-    let kind = flavour.map { Configuration.API.Flavour(rawValue: $0) }
+    let kind = flavour.map { APISettings.Flavour(rawValue: $0) }
     if case .some(.none) = kind {
       _ = refuse("\(flavour ?? "") is not a protocol; write rest or http")
       return nil

@@ -205,7 +205,7 @@ extension ManagedAccount {
   /// a domain whose trust store this node lacks is not served.
   func domains(
     for apis: [DeployedAPI], beside others: [DeployedDomain], _ configuration: Configuration, _ review: inout ManagedReview
-  ) -> [(DeployedDomain, Configuration.Domain)] {
+  ) -> [(DeployedDomain, DomainDefinition)] {
     guard !domains.isEmpty else { return [] }
     let used: [String] = apis.flatMap { $0.hosts + $0.closedHosts + $0.privateAliases(in: configuration) } + others.map(\.name)
     let taken: Set<String> = configuration.configuredHosts.union(used.map(OperatorResources.normalized))
@@ -226,8 +226,8 @@ extension ManagedAccount {
         review.note(problem: "the domain \(domain.name) is not served, because its base paths are not valid together")
         return nil
       }
-      let targets: [Configuration.Field] = domain.mappings.map { .init(name: $0.path, value: $0.apiID + ($0.stage.map { "/\($0)" } ?? "")) }
-      return (deployed, Configuration.Domain(name: domain.name, mappings: targets, trustStore: domain.trustStore))
+      let targets: [DomainDefinition.Mapping] = domain.mappings.map { .init(path: $0.path, target: .init(api: $0.apiID, stage: $0.stage)) }
+      return (deployed, DomainDefinition(name: domain.name, mappings: targets, trustStore: domain.trustStore))
     }
   }
 }

@@ -14,7 +14,7 @@ final class NodeGatewayHost: GatewayHost {
   private struct Served {
     var configuration: Configuration?
     /// The APIs with plain routes, by the id that their name gives.
-    var plain: [String: Configuration.API] = [:]
+    var plain: [String: APISettings] = [:]
     var ids: [String] = []
     /// Those of APIs and of configured domains.
     var hosts: [String] = []
@@ -72,13 +72,13 @@ final class NodeGatewayHost: GatewayHost {
   func configuredAPI(_ id: String) -> ConfiguredAPI? {
     let deployments: DeploymentService = server.deploymentService
     guard let digest = deployments.state.withLock({ $0.published[id] }) else { return served.withLock { $0.plain[id] }.map(configured) }
-    guard let revision = deployments.store.revision(digest), let api = try? Configuration.API(portable: revision.settings),
+    guard let revision = deployments.store.revision(digest), let api = try? APISettings(portable: revision.settings),
       let settings = api.document, let bytes = revision.documents.first,
-      let source = try? DefinitionFile.read(bytes, file: id, api.flavour, settings.importBasePath)
+      let source = try? DefinitionFile.read(bytes, file: id, api.flavour, settings.basePath)
     else { return nil }
     var definition: APIDefinition = source.imported.partialDefinition
     if !api.name.isEmpty { definition.name = api.name }
-    let stages: [StageDefinition] = settings.stages.map { given in
+    let stages: [StageDefinition] = api.stages.map { given in
       var stage = StageDefinition(name: given.name)
       for variable in given.variables { stage.variables[variable.name] = variable.value }
       return stage
@@ -91,7 +91,7 @@ final class NodeGatewayHost: GatewayHost {
   }
 
   /// Only the route keys: upstreams have no form in AWS's API.
-  private func configured(_ api: Configuration.API) -> ConfiguredAPI {
+  private func configured(_ api: APISettings) -> ConfiguredAPI {
     var definition = APIDefinition(kind: .http, name: api.name)
     definition.routes = Set(api.routes.map(\.key)).sorted().compactMap { try? RouteKey($0) }.map { .init(key: $0, operation: .init()) }
     return ConfiguredAPI(definition: definition, deploymentID: "config", deployedAt: started, stages: [StageDefinition(name: "$default")])
@@ -121,7 +121,7 @@ final class NodeGatewayHost: GatewayHost {
   }
 
   func faults(in stage: ServedStage) -> [String] {
-    do throws(CompileFault) { _ = try Configuration.API(portable: OrderedJSON(literal: stage.settings).written()) } catch {
+    do throws(CompileFault) { _ = try APISettings(portable: OrderedJSON(literal: stage.settings).written()) } catch {
       return error.faults
     }
     return []

@@ -32,8 +32,8 @@ struct StageGuard: Hashable, Sendable {
     var upstreams: Set<String> = []
     for case .pool(let name) in apis.flatMap(\.plans).flatMap(\.backends) { upstreams.insert(name) }
     for route in configuration.apis.flatMap(\.routes) {
-      if case .upstream(let name) = route.integration { upstreams.insert(name) }
-      if case .split(let targets) = route.integration { upstreams.formUnion(targets.map(\.upstream)) }
+      if case .upstream(let name) = route.target { upstreams.insert(name) }
+      if case .split(let targets) = route.target { upstreams.formUnion(targets.map(\.upstream)) }
     }
     self.upstreams = upstreams
     let admin: Configuration.Admin = configuration.admin

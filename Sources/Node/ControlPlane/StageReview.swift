@@ -50,8 +50,8 @@ final class StageReview: Sendable {
 
   /// Reviews a stage before it is stored. It starts no function and may run on any thread. Errors in the stage are reported elsewhere.
   func inspect(_ stage: ServedStage, _ configuration: Configuration) {
-    guard let api = try? Configuration.API(portable: OrderedJSON(literal: stage.settings).written()),
-      let settings = api.document?.stages.first
+    guard let api = try? APISettings(portable: OrderedJSON(literal: stage.settings).written()),
+      let settings = api.stages.first
     else { return }
     var options: StageOptions = StageOptions()
     (options.isTolerant, options.catalog, options.webSocket) = (true, configuration.authorizers, api.webSocket)
@@ -60,14 +60,14 @@ final class StageReview: Sendable {
       _ = refusal(of: stageGuard.use(of: reference))
       return .success(UncalledFunction())
     }
-    var versions: [(document: [UInt8]?, variables: [Configuration.Field])] = [(stage.documents.first, settings.variables)]
-    if let canary = settings.canary { versions.append((stage.documents.last, settings.variables + canary.variables)) }
+    var versions: [(document: [UInt8]?, variables: NamedValues<String>)] = [(stage.documents.first, settings.variables)]
+    if settings.canary != nil { versions.append((stage.documents.last, settings.variables(inCanary: true))) }
     for (document, variables) in versions {
       guard let document, let definition = (try? DefinitionFile.read(document, file: "", api.flavour, .ignore))?.imported.definition else {
         continue
       }
       var values: StageDefinition = StageDefinition(name: stage.name)
-      for variable in variables { values.variables[variable.name] = variable.value }
+      values.variables = variables
       _ = try? plan(of: definition, options) { options throws(StageCompileFaults) in
         try StagePlan.compile(definition, values, identity, pools: nil, options: options, functions: functions)
       }

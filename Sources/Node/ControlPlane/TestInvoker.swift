@@ -126,7 +126,7 @@ final class TestInvoker: Sendable {
     _ test: TestInvocation, _ stageGuard: StageGuard, in process: ServingProcess
   ) -> Result<StagePlan, ControlError> {
     let node: CompiledNode = process.current.node
-    let shared: Configuration.ExecuteAPI = node.configuration.executeAPI
+    let shared: ExecuteAPISettings = node.configuration.executeAPI
     var options = StageOptions()
     (options.isTolerant, options.hidesUnavailableReasons) = (true, true)
     options.services = process.compiler.functions.services(for: shared)

@@ -13,7 +13,7 @@ struct CompiledAPI {
     var digest: RevisionDigest
     let pools: Set<String>
     let securePools: [String: StageOptions.PoolTLS]
-    let shared: Configuration.ExecuteAPI
+    let shared: ExecuteAPISettings
     let functions: FunctionNames
     let authorizers: AuthorizerCatalog
     /// For a stage of the management API.

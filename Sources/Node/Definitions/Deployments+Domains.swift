@@ -1,4 +1,5 @@
 // Links domains and bound listeners to the APIs and stages that they name.
+import APIModel
 import Config
 import Gateway
 import Runtime
@@ -26,21 +27,20 @@ extension Deployments {
     return apis.count + domains.count - 1
   }
 
-  /// The API and the stage that `API/stage` or `API` names.
-  private mutating func target(_ text: String, at place: String) -> (api: Int, stage: Int?)? {
-    let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
-    guard let api = find(parts[0], at: place) else { return nil }
+  /// The indexes of an API and of its stage.
+  private mutating func target(_ target: StageReference, at place: String) -> (api: Int, stage: Int?)? {
+    guard let api = find(target.api, at: place) else { return nil }
     let stages = apis[api].stages.map(\.plan.identity.stage)
-    if parts.count > 1 && !stages.contains(parts[1]) {
-      let reason = "\(parts[0]) has no stage \"\(Shown.text(parts[1]))\""
-      faults.append(places.fault(place, reason, suggestion: NearMiss.nearest(to: parts[1], among: stages)))
+    if let stage = target.stage, !stages.contains(stage) {
+      let reason = "\(target.api) has no stage \"\(Shown.text(stage))\""
+      faults.append(places.fault(place, reason, suggestion: NearMiss.nearest(to: stage, among: stages)))
     }
-    return (api, parts.count > 1 ? stages.firstIndex(of: parts[1]) : nil)
+    return (api, target.stage.flatMap(stages.firstIndex))
   }
 
-  mutating func add(_ domain: Configuration.Domain, at place: String) {
+  mutating func add(_ domain: DomainDefinition, at place: String) {
     func path(_ key: String) -> String { ConfigurationChecker.join("\(place).mappings", key) }
-    let mappings = domain.mappings.compactMap { mapping in target(mapping.value, at: path(mapping.name)).map { (mapping.name, $0, $1) } }
+    let mappings = domain.mappings.compactMap { mapping in target(mapping.target, at: path(mapping.path)).map { (mapping.path, $0, $1) } }
     var rules: [RoutingRule] = []
     for (index, rule) in domain.rules.enumerated().sorted(by: { $0.element.priority < $1.element.priority }) {
       guard let (api, stage) = target(rule.target, at: "\(place).rules[\(index)].to") else { continue }

@@ -103,10 +103,10 @@ extension FiledAPI {
   ///   - functions: the names of the configuration's functions.
   ///   - known: spares importing a known revision's document for its title.
   private init(
-    _ settings: Configuration.Document, at index: Int, in configuration: Configuration, functions: Set<String>, isTolerant: Bool,
+    _ settings: APISettings.Document, at index: Int, in configuration: Configuration, functions: Set<String>, isTolerant: Bool,
     known: [RevisionDigest: (id: String, name: String)]
   ) throws(Refusal) {
-    let (api, place): (Configuration.API, String) = (configuration.apis[index], "apis[\(index)]")
+    let (api, place): (APISettings, String) = (configuration.apis[index], "apis[\(index)]")
     self.index = index
     let told = settings.id ?? (api.name.isEmpty ? nil : FiledAPI.id(of: api.name))
     func refusal(_ fault: String) -> Refusal { Refusal(path: settings.path, id: told, fault: fault) }
@@ -121,7 +121,7 @@ extension FiledAPI {
     }
     for file in settings.files {
       do throws(DefinitionFileFault) { loaded.append(try DefinitionFile.loadForServing(file, inputs: inputs)) } catch {
-        throw refusal(places.fault(error, settings.place(of: file, in: place)))
+        throw refusal(places.fault(error, api.place(of: file, in: place)))
       }
     }
     let findings = loaded.flatMap(\.findings)
@@ -144,7 +144,7 @@ extension FiledAPI {
     } else if let known = known[digest] {
       (id, name) = (told ?? known.id, known.name)
     } else {
-      let read = DefinitionFile.imported(loaded[0].document, bytes: documents[0], api.flavour, settings.importBasePath)
+      let read = DefinitionFile.imported(loaded[0].document, bytes: documents[0], api.flavour, settings.basePath)
       guard let definition = read.imported.definition else {
         throw refusal(read.imported.errors.map(\.description).joined(separator: "\n"))
       }
@@ -170,18 +170,10 @@ extension FiledAPI {
   }
 }
 
-extension Configuration.Document {
+extension APISettings {
   /// The path of the configuration at which one of its files is named.
   func place(of file: String, in api: String) -> String {
-    let stage = path == file ? nil : stages.first { $0.canary?.path == file }
+    let stage = document?.path == file ? nil : stages.first { $0.canary?.document == file }
     return stage.map { ConfigurationChecker.join("\(api).stages", $0.name) + ".canary.openapi" } ?? "\(api).openapi"
-  }
-
-  var importBasePath: DefinitionImportOptions.BasePath {
-    switch basePath {
-    case .ignore: .ignore
-    case .prepend: .prepend
-    case .split: .split
-    }
   }
 }

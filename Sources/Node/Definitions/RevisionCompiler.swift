@@ -14,7 +14,7 @@ struct RevisionCompiler {
   private let isTolerant: Bool
   private let places: ConfigurationPlaces
   private let catalog: AuthorizerCatalog
-  private let shared: Configuration.ExecuteAPI
+  private let shared: ExecuteAPISettings
   private let pools: Set<String>
   private let securePools: [String: StageOptions.PoolTLS]
   private let table: FileFunctions
@@ -64,8 +64,8 @@ struct RevisionCompiler {
   }
 
   private mutating func deploy(_ revision: Revision, _ from: APISource, _ functions: FunctionResolver) -> DeployedAPI? {
-    let api: Configuration.API
-    do throws(CompileFault) { api = try Configuration.API(portable: revision.settings) } catch {
+    let api: APISettings
+    do throws(CompileFault) { api = try APISettings(portable: revision.settings) } catch {
       faults += error.faults.map { "\(from.file(0)): \($0)" }
       return nil
     }
@@ -77,16 +77,14 @@ struct RevisionCompiler {
     }
     let name = api.name.isEmpty ? source.definition.name : api.name
     let id = from.apiID
-    var stages = settings.stages
+    var stages = api.stages
     if stages.isEmpty {
       guard source.definition.kind == .http || source.definition.webSocket != nil else {
         let reason = "a REST API is served in stages; write `stages: { prod: {} }` beside `openapi`"
         faults.append(from.place.map { places.fault($0, lacking: "stages", reason) } ?? "\(from.file(0)): \(reason)")
         return nil
       }
-      stages = [
-        .init(name: "$default", variables: [], canary: nil, remapsHeaders: true, throttles: nil, caching: nil, isDetailed: nil, methods: [])
-      ]
+      stages = [StageDefinition(name: "$default")]
     }
     var deployed: [DeployedStage] = []
     for settings in stages {
@@ -95,20 +93,15 @@ struct RevisionCompiler {
           apiID: id, apiName: name, stage: settings.name, accountID: shared.account,
           deploymentID: from.managed?.deploymentID ?? FiledAPI.digits(source.digest, count: 6), region: shared.region)
       }
-      var stage = StageDefinition(name: settings.name)
-      for variable in settings.variables { stage.variables[variable.name] = variable.value }
-      if let canary = settings.canary {
-        stage.canary = StageDefinition.Canary(percentTraffic: canary.percent)
-        for variable in canary.variables { stage.canary?.variableOverrides[variable.name] = variable.value }
-      }
-      for method in settings.methods { stage.methodSettings[method.operation] = StageDefinition.MethodSettings() }
-      for method in settings.methods {
+      let stage = settings
+      for entry in settings.methodSettings {
+        let method = entry.value
         if case .some(.some) = method.caching, method.httpCache?.isEnabled == true {
-          let fault = StageFault(path: "methods/\(method.operation)", reason: "has `cache` and `http_cache`; set only one of them")
+          let fault = StageFault(path: "methods/\(entry.name)", reason: "has `cache` and `http_cache`; set only one of them")
           faults.append(told(fault, settings.name, from))
         }
-        guard case .some(.some) = method.caching, !["GET", "ANY"].contains(method.operation.prefix { $0 != " " }) else { continue }
-        let fault = StageFault(path: "methods/\(method.operation)", reason: "only responses to GET are cached")
+        guard case .some(.some) = method.caching, !["GET", "ANY"].contains(entry.name.prefix { $0 != " " }) else { continue }
+        let fault = StageFault(path: "methods/\(entry.name)", reason: "only responses to GET are cached")
         faults.append(told(fault, settings.name, from))
       }
       var checked = stage
@@ -130,7 +123,7 @@ struct RevisionCompiler {
       (options.execution, options.access) = (settings.execution, api.access)
       options.payloadBytesMax = shared.payloadBytesMax
       (options.catalog, options.authorizer) = (catalog, api.authorizer)
-      for method in settings.methods { options.authorizers[method.operation] = method.authorizer }
+      for entry in settings.methodSettings { options.authorizers[entry.name] = entry.value.authorizer }
       (options.webSocket, options.routeOptions) = (api.webSocket, api.routeDefaults)
       options.limit(settings, of: api, id: id)
       options.cache(settings, of: api, space: "\(id)/\(settings.name)@\(from.digest.short)")
@@ -139,12 +132,13 @@ struct RevisionCompiler {
         if let plan { deployed.append(DeployedStage(plan)) }
         continue
       }
-      guard let next = canary.path.map({ read($0, of: revision, from, api) }) ?? source else { continue }
-      if canary.path != nil, from.managed == nil {
+      guard let next = canary.document.map({ read($0, of: revision, from, api) }) ?? source else { continue }
+      if canary.document != nil, from.managed == nil {
         // An operation that it calls otherwise would go without them.
         var guarded = StageDefinition(name: settings.name)
-        for method in settings.methods where method.needsKey == true || method.authorizer != nil || method.throttles?.isEmpty == false {
-          guarded.methodSettings[method.operation] = StageDefinition.MethodSettings()
+        for entry in settings.methodSettings
+        where entry.value.needsKey == true || entry.value.authorizer != nil || entry.value.throttles?.isEmpty == false {
+          guarded.methodSettings[entry.name] = entry.value
         }
         for fault in guarded.faults(for: next.definition) {
           let reason = "requires a key or has a limit, but in the canary's document: \(fault.reason)"
@@ -152,7 +146,7 @@ struct RevisionCompiler {
         }
       }
       guard let other = compile(next, stage, identity(next), true, options, functions), let plan else { continue }
-      deployed.append(DeployedStage(plan, canary: other, canaryPercent: canary.percent, stickyHeader: canary.stickyHeader))
+      deployed.append(DeployedStage(plan, canary: other, canaryPercent: canary.percentTraffic, stickyHeader: canary.stickyHeader))
     }
     guard deployed.count == stages.count else { return nil }
     // Whoever closes it has another host for the API, and may ask for more there: a client's certificate, say.
@@ -176,7 +170,7 @@ struct RevisionCompiler {
   }
 
   /// - Parameter path: the document's number.
-  private mutating func read(_ path: String, of revision: Revision, _ from: APISource, _ api: Configuration.API) -> Source? {
+  private mutating func read(_ path: String, of revision: Revision, _ from: APISource, _ api: APISettings) -> Source? {
     guard let number = Int(path), revision.documents.indices.contains(number) else {
       faults.append("\(from.file(0)): its settings name a document that it does not have")
       return nil
@@ -186,14 +180,14 @@ struct RevisionCompiler {
       read = first
     } else if from.documents.indices.contains(number) {
       read = DefinitionFile.imported(
-        from.documents[number], bytes: revision.documents[number], api.flavour, api.document?.importBasePath ?? .ignore,
+        from.documents[number], bytes: revision.documents[number], api.flavour, api.document?.basePath ?? .ignore,
         isStored: from.isStored)
     } else {
       do throws(DefinitionFileFault) {
-        let basePath = api.document?.importBasePath ?? .ignore
+        let basePath = api.document?.basePath ?? .ignore
         read = try DefinitionFile.read(revision.documents[number], file: from.file(number), api.flavour, basePath)
       } catch {
-        let place = from.place.flatMap { place in api.document.map { $0.place(of: path, in: place) } }
+        let place = from.place.map { api.place(of: path, in: $0) }
         faults.append(place.map { places.fault(error, $0) } ?? error.description)
         return nil
       }

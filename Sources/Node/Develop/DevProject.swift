@@ -73,7 +73,7 @@ struct DevProject {
     let loaded: LoadedDocument = try DefinitionFile.loadForServing(file, inputs: inputs)
     paths += loaded.files
     notices = loaded.findings.compactMap(DevProject.notice)
-    let flavour: Configuration.API.Flavour? = options.flavour.flatMap(Configuration.API.Flavour.init)
+    let flavour: APISettings.Flavour? = options.flavour.flatMap(APISettings.Flavour.init)
     let isHTTP: Bool = DefinitionFile.imported(loaded.document, bytes: [], flavour, .ignore).imported.definition?.kind == .http
     let stage = JSONMember(options.stage ?? (isHTTP ? "$default" : "dev"), ["variables": JSONValue(texts: options.variables)])
     let entry: JSONValue = [

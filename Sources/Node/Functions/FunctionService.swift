@@ -188,7 +188,7 @@ final class FunctionService {
   }
 
   /// The endpoints and credentials of AWS's other services.
-  func services(for settings: Configuration.ExecuteAPI) -> ServiceDirectory {
+  func services(for settings: ExecuteAPISettings) -> ServiceDirectory {
     let key: [String: String] = settings.endpoints.merging([":region": settings.region]) { first, _ in first }
     if let known = directories[key] { return known }
     let directory: ServiceDirectory = ServiceDirectory(

@@ -12,7 +12,7 @@ struct APIInspection {
   let routes: [ImportReport.Route]
 
   /// - Parameter flavour: nil to infer it from the document.
-  init(_ document: DefinitionDocument, _ flavour: Configuration.API.Flavour?) {
+  init(_ document: DefinitionDocument, _ flavour: APISettings.Flavour?) {
     self.document = document
     imported = DefinitionFile.imported(document, flavour, .ignore)
     let definition = imported.partialDefinition

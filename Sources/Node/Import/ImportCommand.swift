@@ -47,7 +47,7 @@ public struct ImportCommand {
       throw DefinitionFileFault(file: file, position: nil, reason: Self.whyUnknown(source.root))
     }
     let loaded = try DefinitionFile.load(file, inputs: inputs)
-    let api = APIInspection(loaded.document, flavour.flatMap { Configuration.API.Flavour(rawValue: $0) })
+    let api = APIInspection(loaded.document, flavour.flatMap { APISettings.Flavour(rawValue: $0) })
     let findings = loaded.findings + api.findings(values: values)
     report.apis.append(ImportReport.API(name: api.definition.name, logicalID: nil, kind: api.definition.kind.rawValue, routes: api.routes))
     report.add(findings)

@@ -9,7 +9,7 @@ extension Configuration {
 }
 
 extension AdmissionRules {
-  init(_ route: Configuration.Route, of api: Configuration.API) {
+  init(_ route: PlainRoute, of api: APISettings) {
     let limits =
       route.throttles.map { RateLimit.all($0, scope: "\(api.name) \(route.key)", name: "route") }
       ?? RateLimit.all(api.throttles, scope: api.name, name: "api")
@@ -19,21 +19,22 @@ extension AdmissionRules {
 
 extension StageOptions {
   /// - Parameter id: the API's identifier.
-  mutating func limit(_ stage: Configuration.Stage, of api: Configuration.API, id: String) {
+  mutating func limit(_ stage: StageDefinition, of api: APISettings, id: String) {
     let limits =
       stage.throttles.map { RateLimit.all($0, scope: "\(id)/\(stage.name)", name: "stage") }
       ?? RateLimit.all(api.throttles, scope: "\(id)/*", name: "api")
     admission = AdmissionRules(limits, needsKey: api.needsKey)
     caching = stage.caching
     isDetailed = stage.isDetailed
-    for method in stage.methods {
-      if let own = method.caching { cachings[method.operation] = own }
-      executions[method.operation] = .some(method.execution)
-      if let own = method.isDetailed { details[method.operation] = own }
-      let own = method.throttles.map { RateLimit.all($0, scope: "\(id)/\(stage.name) \(method.operation)", name: "method") }
-      admissions[method.operation] = AdmissionRules(
+    for entry in stage.methodSettings {
+      let method = entry.value
+      if let own = method.caching { cachings[entry.name] = own }
+      executions[entry.name] = method.execution
+      if let own = method.isDetailed { details[entry.name] = own }
+      let own = method.throttles.map { RateLimit.all($0, scope: "\(id)/\(stage.name) \(entry.name)", name: "method") }
+      admissions[entry.name] = AdmissionRules(
         own ?? limits, cost: method.cost,
-        needsKey: method.needsKey ?? (api.needsKey && !StageOptions.isPreflight(method.operation)), priority: method.priority)
+        needsKey: method.needsKey ?? (api.needsKey && !StageOptions.isPreflight(entry.name)), priority: method.priority)
     }
   }
 }

@@ -12,7 +12,7 @@ struct RouteAggregates {
 
   init(_ configuration: Configuration, functions: FunctionResolver, services: ServiceDirectory) throws(CompileFault) {
     for route in configuration.apis.flatMap(\.routes) {
-      guard case .aggregate(let definition) = route.integration, let key = try? RouteKey(route.key) else { continue }
+      guard case .aggregate(let definition) = route.target, let key = try? RouteKey(route.key) else { continue }
       do throws(AggregateError) {
         let plan: AggregatePlan = try AggregatePlan(definition, route: key, functions: functions, services: services)
         plans[route.key, default: []].append((definition, plan))

@@ -1,4 +1,5 @@
 // A route's caching, and the cache's settings, in the words of the gateway.
+import APIModel
 import Cache
 import Config
 import Gateway
@@ -6,7 +7,7 @@ import Gateway
 extension RouteCaching {
   /// nil: the route has no cache.
   /// - Parameter needsKey: whether its requests need an API key.
-  init?(_ cache: Configuration.RouteCache?, api: String, needsKey: Bool) {
+  init?(_ cache: HTTPCacheSettings?, api: String, needsKey: Bool) {
     guard let cache, cache.isEnabled else { return nil }
     self.init(
       rules: CacheRules(
@@ -26,15 +27,16 @@ extension RouteCaching {
 extension StageOptions {
   /// Puts the response cache before the backends of a stage.
   /// - Parameter space: names stage and revision: another revision may ask another backend for the same URL.
-  mutating func cache(_ stage: Configuration.Stage, of api: Configuration.API, space: String) {
+  mutating func cache(_ stage: StageDefinition, of api: APISettings, space: String) {
     backendCaching = RouteCaching(api.cache, api: space, needsKey: api.needsKey)
-    for method in stage.methods {
+    for entry in stage.methodSettings {
+      let method = entry.value
       if let own = method.httpCache {
-        backendCachings[method.operation] = .some(RouteCaching(own, api: space, needsKey: api.needsKey))
-        if method.caching == nil { cachings[method.operation] = .some(nil) }
+        backendCachings[entry.name] = .some(RouteCaching(own, api: space, needsKey: api.needsKey))
+        if method.caching == nil { cachings[entry.name] = .some(nil) }
       } else if method.caching != nil {
         // Who turns an operation's `cache` off does not mean the API's to take over.
-        backendCachings[method.operation] = .some(nil)
+        backendCachings[entry.name] = .some(nil)
       }
     }
   }

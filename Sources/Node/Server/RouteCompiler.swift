@@ -22,7 +22,7 @@ struct RouteCompiler {
     return try configuration.apis.filter { $0.document == nil }.map { api throws(CompileFault) in try definition(api, authorizers) }
   }
 
-  private func definition(_ api: Configuration.API, _ authorizers: AuthorizerCompiler) throws(CompileFault) -> HTTPAPIDefinition {
+  private func definition(_ api: APISettings, _ authorizers: AuthorizerCompiler) throws(CompileFault) -> HTTPAPIDefinition {
     var definition = HTTPAPIDefinition(name: api.name, hosts: api.hosts, routes: [])
     (definition.account, definition.region) = (configuration.executeAPI.account, configuration.executeAPI.region)
     definition.restrictions = api.access
@@ -49,13 +49,13 @@ struct RouteCompiler {
   }
 
   /// One for each upstream of a split, and otherwise one.
-  private func targets(_ route: Configuration.Route, of api: Configuration.API) -> [(Integration, RouteOptions.Share?)] {
+  private func targets(_ route: PlainRoute, of api: APISettings) -> [(Integration, RouteOptions.Share?)] {
     let timeout = route.timeout.map { UInt64($0.wholeNanoseconds) }
     func upstream(_ name: String) -> Integration {
       let caching = RouteCaching(route.cache ?? api.cache, api: api.name, needsKey: route.needsKey ?? api.needsKey)
       return .upstream(name: name, timeoutNanoseconds: timeout, host: route.host, caching: caching)
     }
-    switch route.integration {
+    switch route.target {
     case .upstream(let name): return [(upstream(name), nil)]
     case .split(let split):
       let total = split.reduce(0) { $0 + $1.weight }
@@ -72,7 +72,7 @@ struct RouteCompiler {
     }
   }
 
-  private func options(_ route: Configuration.Route, _ integration: Integration, _ share: RouteOptions.Share?) -> RouteOptions {
+  private func options(_ route: PlainRoute, _ integration: Integration, _ share: RouteOptions.Share?) -> RouteOptions {
     var options = route.options
     options.share = share
     options.rewrite = route.rewrite.map { template($0, route, allowsURL: false) }
@@ -83,7 +83,7 @@ struct RouteCompiler {
     return options
   }
 
-  private func template(_ text: String, _ route: Configuration.Route, allowsURL: Bool) -> PathTemplate {
+  private func template(_ text: String, _ route: PlainRoute, allowsURL: Bool) -> PathTemplate {
     guard let template = try? PathTemplate(text, for: RouteKey(route.key), allowsURL: allowsURL) else {
       preconditionFailure("the target `\(text)` of `\(route.key)` passed the check without being valid")
     }

@@ -1,4 +1,5 @@
 // Gives a domain the mutual TLS that one stack declares, also where another stack or the configuration maps an API onto it.
+import APIModel
 import CloudFormation
 import Config
 import Runtime
@@ -51,7 +52,7 @@ struct StackDomains {
 extension StackResources {
   /// Adds mutual TLS to the domains for which it is declared elsewhere: by a stack of the configuration, or through the management API.
   /// The latter has no say about an entry of `domains`.
-  mutating func inheritTrustStores(from stacks: [String: String], _ managed: ManagedAccount, configured: [Configuration.Domain]) {
+  mutating func inheritTrustStores(from stacks: [String: String], _ managed: ManagedAccount, configured: [DomainDefinition]) {
     var stores: [String: String] = stacks
     let reserved: Set<String> = Set(configured.map(\.name))
     for domain in managed.domains where stores[domain.name] == nil && !reserved.contains(domain.name) {
@@ -59,7 +60,7 @@ extension StackResources {
     }
     var inherited: StackResources = StackResources()
     for domain in domains where domain.trustStore == nil {
-      if let store = stores[domain.name] { inherited.add(Configuration.Domain(name: domain.name, mappings: [], trustStore: store)) }
+      if let store = stores[domain.name] { inherited.add(DomainDefinition(name: domain.name, mappings: [], trustStore: store)) }
     }
     merge(inherited)
   }

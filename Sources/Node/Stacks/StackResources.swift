@@ -8,7 +8,7 @@ import Runtime
 struct StackResources: Sendable {
   private(set) var keys: [APIKey] = []
   private(set) var plans: [UsagePlan] = []
-  private(set) var domains: [Configuration.Domain] = []
+  private(set) var domains: [DomainDefinition] = []
   /// Those of the stacks' functions.
   private(set) var roles: [ExecutionRole] = []
   /// What views must hide: the values of `NoEcho` parameters, and those of the functions' environment variables.
@@ -50,7 +50,7 @@ struct StackResources: Sendable {
     roles = part.functions.compactMap(\.definition.role)
   }
 
-  mutating func add(_ domain: Configuration.Domain) { domains.append(domain) }
+  mutating func add(_ domain: DomainDefinition) { domains.append(domain) }
 
   /// The resources of the configuration itself.
   init(_ configuration: Configuration) { domains = configuration.domains }

@@ -9,7 +9,7 @@ import Runtime
 struct StageTest {
   /// The document's file.
   let api: String
-  let flavour: Configuration.API.Flavour?
+  let flavour: APISettings.Flavour?
   let basePath: DefinitionImportOptions.BasePath
   let stage: StageDefinition
   let cases: [Case]

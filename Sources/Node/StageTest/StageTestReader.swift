@@ -53,7 +53,7 @@ struct StageTestReader {
       (stage.variables[name], variables[name]) = (value ?? "", value ?? "")
     }
     let word = text(members["protocol"], root.appending("protocol"))
-    let flavour = word.flatMap { Configuration.API.Flavour(rawValue: $0) }
+    let flavour = word.flatMap { APISettings.Flavour(rawValue: $0) }
     if word != nil && flavour == nil { fail(root.appending("protocol"), "a protocol is rest or http") }
     let basePath = DefinitionImportOptions.BasePath(rawValue: text(members["basepath"], root.appending("basepath")) ?? "ignore")
     if basePath == nil { fail(root.appending("basepath"), "write ignore, prepend or split") }

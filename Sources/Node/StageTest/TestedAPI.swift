@@ -16,7 +16,7 @@ struct TestedAPI {
     var (flavour, basePath, stage) = (test.flavour, test.basePath, test.stage)
     if let api = try TestedAPI.templateAPI(test) {
       document = api.document
-      flavour = Configuration.API.Flavour(rawValue: api.kind.rawValue)
+      flavour = APISettings.Flavour(rawValue: api.kind.rawValue)
       basePath = api.settings["basepath"]?.stringValue.flatMap(DefinitionImportOptions.BasePath.init) ?? basePath
       let stages: [JSONMember] = api.settings["stages"]?.objectValue ?? []
       if let declared = test.namesStage ? stages.first(where: { $0.name == stage.name }) : stages.first {

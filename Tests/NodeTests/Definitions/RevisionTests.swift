@@ -1,4 +1,5 @@
 // Owns: the cases of what a deployment consists of, on its way from a file to another node, and of its place on the disk.
+import APIModel
 import Foundation
 import Testing
 
@@ -31,13 +32,14 @@ import Testing
     let api = try configuration(apis, ["SECRET": "$1"]).apis[0]
     let document = try #require(api.document)
     #expect(document.files == ["/etc/shop.yaml", "/etc/next.yaml"])
-    let read = try Configuration.API(portable: document.portable)
+    let read = try APISettings(portable: document.portable)
     let other = try #require(read.document)
     #expect((read.name, read.flavour, read.hosts, other.id, other.basePath) == ("Shop", .rest, ["shop.test"], "shop", .prepend))
-    #expect(other.path == "0" && other.stages[0].canary?.path == "1" && other.stages[1].canary?.path == "0")
-    #expect(other.stages[0].variables == document.stages[0].variables && other.stages[0].variables[0].value == "5 $ $1")
-    #expect(other.stages[0].variables[2].value == "${x}")
-    #expect(other.stages[0].canary?.percent == 2.5 && other.stages[0].canary?.stickyHeader == "X-User" && !other.stages[1].remapsHeaders)
+    #expect(other.path == "0" && read.stages[0].canary?.document == "1" && read.stages[1].canary?.document == "0")
+    #expect(read.stages[0].variables == api.stages[0].variables && read.stages[0].variables[0].value == "5 $ $1")
+    #expect(read.stages[0].variables[2].value == "${x}")
+    #expect(
+      read.stages[0].canary?.percentTraffic == 2.5 && read.stages[0].canary?.stickyHeader == "X-User" && !read.stages[1].remapsHeaders)
   }
 
   @Test func nodesWithTheSameFilesElsewhereAgree() throws {
@@ -50,12 +52,12 @@ import Testing
   }
 
   @Test func whatALaterBuildHasAddedIsRefused() {
-    #expect { try Configuration.API(portable: "{\"openapi\": \"0\", \"stages\": {\"prod\": {\"quota\": 5}}}") } throws: { error in
+    #expect { try APISettings(portable: "{\"openapi\": \"0\", \"stages\": {\"prod\": {\"quota\": 5}}}") } throws: { error in
       (error as? CompileFault)?.description.contains("stages.prod.quota") == true
     }
-    #expect(throws: CompileFault.self) { try Configuration.API(portable: "{\"routes\": {}}") }
-    #expect(throws: CompileFault.self) { try Configuration.API(portable: "[") }
-    #expect(throws: CompileFault.self) { try Configuration.API(portable: "{\"openapi\": \"0\", \"throttle\": {\"burst\": 5}}") }
+    #expect(throws: CompileFault.self) { try APISettings(portable: "{\"routes\": {}}") }
+    #expect(throws: CompileFault.self) { try APISettings(portable: "[") }
+    #expect(throws: CompileFault.self) { try APISettings(portable: "{\"openapi\": \"0\", \"throttle\": {\"burst\": 5}}") }
   }
 
   @Test func aRevisionIsNamedByAllThatIsInIt() throws {

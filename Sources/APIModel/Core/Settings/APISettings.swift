@@ -65,5 +65,5 @@ public struct ExecuteAPISettings: Hashable, Sendable {
   /// The URLs of AWS services by name. The empty name applies to all services.
   public var endpoints: [String: String] = [:]
 
-  public init(suffix: String) { self.suffix = suffix }
+  public init(suffix: String = "execute-api.localhost") { self.suffix = suffix }
 }
