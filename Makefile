@@ -63,7 +63,7 @@ SANITIZED := test_http1 test_http2 test_malformed test_tls test_forwarding test_
 .PHONY: help setup setup-run resolve build build-tools build-tests run run-petstore run-serverless test test-full check lint format docs clean
 .PHONY: install package test-packages test-upgrade
 .PHONY: test-unit test-python test-integration test-parity test-vectors test-budgets test-simulation test-kills test-asan test-tsan
-.PHONY: corpus fuzz simulate simulate-many chaos bench bench-gossip bench-steps bench-cache bench-throttle
+.PHONY: corpus fuzz simulate simulate-many chaos bench bench-changes bench-gossip bench-steps bench-cache bench-throttle
 .PHONY: run-dynamodb run-product-page
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
@@ -231,6 +231,9 @@ bench: build ## measure beside nginx, HAProxy, Envoy and Caddy (about twenty min
 
 test-budgets: build-tools ## the steps of a request take no more allocations and instructions than they may
 	@.build/release/measure --budgets
+
+bench-changes: build ## the CPU of one change with 1,000 APIs against 10, and the time of a restart (a minute; see bench/README.md)
+	bench/changes.py $(BENCH)
 
 bench-steps: setup-run ## what the steps of a request to an OpenAPI definition cost, without sockets
 	@$(SWIFT) build -c release --product measure
