@@ -32,13 +32,29 @@ private final class Network: Sendable {
     func send(
       _ request: RecordRequest, _ body: [UInt8], to node: RecordNode, timeout: Duration, completion: @escaping @Sendable ([UInt8]?) -> Void
     ) {
-      network[Int(node.id)].respond(to: request, body, completion: completion)
+      network[Int(node.id)].respond(to: request, body) { response in
+        network.largestMessage.withLock { $0 = max($0, body.count, response?.count ?? 0) }
+        completion(response)
+      }
+    }
+
+    func transfer(
+      _ request: PieceRequest, with node: RecordNode, timeout: Duration, completion: @escaping @Sendable (PieceResponse) -> Void
+    ) {
+      if network.oldNode.withLock({ $0 }) == Int(node.id) { return completion(.unsupported) }
+      switch request {
+      case .announce(let body): send(.announce, body, to: node, timeout: timeout) { completion($0.map(PieceResponse.done) ?? .failed) }
+      case .fetch(let piece): completion((try? BlobStore(network[Int(node.id)]).read(piece)).map(PieceResponse.done) ?? .unsupported)
+      }
     }
   }
 
   /// Nodes with the same number reach each other.
   let sides: Locked<[Int]>
   let disks: [Disk]
+  /// It responds to requests for pieces as release 0.2.0 does.
+  let oldNode: Locked<Int?> = Locked(nil)
+  let largestMessage: Locked<Int> = Locked(0)
   private let stores: Locked<[RecordStore]> = Locked([])
 
   init(_ count: Int) throws {
@@ -107,6 +123,30 @@ private final class Network: Sendable {
     network.heal()
     let expected: [Set<String>] = [["apikey/k", "stage/a/old", "identity/user/u"], ["blob/code", "stage/a/new"]]
     #expect(arrivals.withLock { $0 } == expected)
+  }
+
+  @Test(arguments: [true, false])
+  func anUploadReachesLiveAndReturningNodesOutsideTheRecordMessages(returningNodeCompares: Bool) throws {
+    let network = try Network(4)
+    let content: [UInt8] = [UInt8](repeating: 1, count: CodePiece.bytesMax) + [2, 3]
+    network.sides.withLock { $0 = [0, 0, 0, 1] }
+    let digest: String = try BlobStore(network[1]).put(MemoryBytes(content))
+    #expect(try BlobStore(network[2]).read(digest).elementsEqual(content))
+    network.sides.withLock { $0 = [0, 0, 0, 0] }
+    #expect(returningNodeCompares ? network[3].synchronize(with: Network.node(0)) : network[0].synchronize(with: Network.node(3)))
+    #expect(try BlobStore(network[3]).read(digest).elementsEqual(content))
+    #expect(network.largestMessage.withLock { $0 } < 10_000)
+    #expect(Set((0..<4).map { network[$0].replica.withIndex { $0.digest } }).count == 1)
+  }
+
+  @Test func aNodeOfRelease020GetsAndGivesPiecesInsideRecords() throws {
+    let network = try Network(3)
+    network.oldNode.withLock { $0 = 1 }
+    network.sides.withLock { $0 = [0, 0, 1] }
+    let digest: String = try BlobStore(network[0]).put(MemoryBytes([1, 2, 3]))
+    #expect(try BlobStore(network[1]).read(digest) == [1, 2, 3])
+    #expect(network[2].synchronize(with: Network.node(1)))
+    #expect(try BlobStore(network[2]).read(digest) == [1, 2, 3])
   }
 
   @Test func aNodeThatIsBehindRunsItsChangeAgainOnTheOwnersState() throws {

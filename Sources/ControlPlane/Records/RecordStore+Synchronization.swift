@@ -7,7 +7,7 @@ extension RecordStore {
   /// Shorter than `replicationTimeout`, so that a node that was paused while a change was acknowledged compares before it responds.
   private static let freshness: Duration = .seconds(2)
   private static let compareTimeout: Duration = .seconds(2)
-  private static let transferTimeout: Duration = .seconds(30)
+  static let transferTimeout: Duration = .seconds(30)
   private static let transferBytes: Int = 8 << 20
   private static let roundsPerCleanup: Int = 3_600
   /// Records that decide who may call. `identity/` has the users, roles and policies of the admin API.
@@ -64,16 +64,31 @@ extension RecordStore {
       )
     }
     for batch in RecordStore.batches(of: wanted) {
-      let keys: [UInt8] = RecordWire.bytes(of: batch) { $1.writeLengthPrefixed($0.key) }
-      guard let records = request(.get, keys, to: peer, timeout: RecordStore.transferTimeout).flatMap(RecordWire.records),
-        (try? merge(records)) != nil
+      guard batch.allSatisfy({ $0.piece == nil || fetch($0, from: peer) }), fetch(records: batch.filter { $0.piece == nil }, from: peer)
       else { return false }
     }
-    for batch in RecordStore.batches(of: offered) {
-      let records: [StoredRecord] = batch.compactMap { try? replica.record($0.key) }
-      if request(.put, RecordWire.bytes(of: records), to: peer, timeout: RecordStore.transferTimeout) == nil { break }
-    }
+    for batch in RecordStore.batches(of: offered) where !offer(batch, to: peer) { break }
     return true
+  }
+
+  func fetch(records headers: [RecordHeader], from peer: RecordNode) -> Bool {
+    if headers.isEmpty { return true }
+    let keys: [UInt8] = RecordWire.bytes(of: headers) { $1.writeLengthPrefixed($0.key) }
+    guard let records = request(.get, keys, to: peer, timeout: RecordStore.transferTimeout).flatMap(RecordWire.records) else {
+      return false
+    }
+    return (try? merge(records)) != nil
+  }
+
+  private func offer(_ headers: [RecordHeader], to peer: RecordNode) -> Bool {
+    let timeout: Duration = RecordStore.transferTimeout
+    for header in headers where header.piece != nil {
+      guard RecordStore.wait(atMost: timeout, { announce(header, to: peer, timeout: timeout, completion: $0) }) == true else {
+        return false
+      }
+    }
+    let records: [StoredRecord] = headers.filter { $0.piece == nil }.compactMap { try? replica.record($0.key) }
+    return records.isEmpty || request(.put, RecordWire.bytes(of: records), to: peer, timeout: timeout) != nil
   }
 
   /// What can revoke access comes first. A returning node serves while it fetches, and uploads can take it minutes.
@@ -115,6 +130,7 @@ extension RecordStore {
       guard let records = RecordWire.records(body) else { return nil }
       try merge(records)
       return []
+    case .announce: return fetch(announced: body) ? [] : nil
     case .compare:
       let digests: [UInt64] = replica.withIndex { $0.digests }
       return RecordWire.decode(body) { try $0.readUInt64() } == digests.reduce(0, ^) ? [] : RecordWire.bytes(of: digests) { $1.write($0) }

@@ -92,10 +92,7 @@ public final class RecordStore: RecordReader, Sendable {
     groupLocks.lock(group)
     defer { groupLocks.unlock(group) }
     for attempt in 0..<RecordStore.attemptsMax {
-      let membership: RecordMembership = link.membership
-      if let reason = membership.refusal {
-        throw ControlError.unavailable("This node takes no changes: \(reason). Nothing was changed. Send the call to another node.")
-      }
+      let membership: RecordMembership = try membershipForChange()
       let transaction = RecordTransaction(replica)
       let result: Result = try body(transaction)
       guard let commit = try transaction.commit(group: group) else { return result }
@@ -114,6 +111,12 @@ public final class RecordStore: RecordReader, Sendable {
     throw ControlError.concurrentModification
   }
 
+  func membershipForChange() throws -> RecordMembership {
+    let membership: RecordMembership = link.membership
+    guard let reason = membership.refusal else { return membership }
+    throw ControlError.unavailable("This node takes no changes: \(reason). Nothing was changed. Send the call to another node.")
+  }
+
   private func forward(_ commit: RecordCommit, to owner: RecordNode) throws -> CommitResult {
     guard let result = request(.commit, commit.bytes, to: owner, timeout: RecordStore.commitTimeout).flatMap(CommitResult.init) else {
       throw ControlError.unavailable(
@@ -126,6 +129,11 @@ public final class RecordStore: RecordReader, Sendable {
   func commitAsOwner(_ commit: RecordCommit) -> CommitResult {
     let membership: RecordMembership = link.membership
     guard membership.refusal == nil, membership.owner(of: commit.group).id == membership.own.id else { return .notOwner }
+    return apply(commit, in: membership)
+  }
+
+  /// Stores a change here, and waits for the live nodes to store it.
+  func apply(_ commit: RecordCommit, in membership: RecordMembership) -> CommitResult {
     let records: [StoredRecord]
     do {
       let writer: String = "\(membership.own.name)/\(String(membership.own.id, radix: 36))"
@@ -136,10 +144,11 @@ public final class RecordStore: RecordReader, Sendable {
     }
     let pending = DispatchGroup()
     let confirmed = Locked<Int>(0)
-    let message: [UInt8] = membership.peers.isEmpty ? [] : RecordWire.bytes(of: records)
+    let piece: RecordHeader? = records.count == 1 && records[0].header.piece != nil ? records[0].header : nil
+    let message: [UInt8] = membership.peers.isEmpty || piece != nil ? [] : RecordWire.bytes(of: records)
     for peer in membership.peers {
       pending.enter()
-      replicate(message, to: peer, attemptsLeft: 3) { isStored in
+      replicate(message, or: piece, to: peer, attemptsLeft: 3) { isStored in
         if isStored { confirmed.withLock { $0 += 1 } }
         pending.leave()
       }
@@ -155,15 +164,19 @@ public final class RecordStore: RecordReader, Sendable {
     return .done
   }
 
-  private func replicate(_ message: [UInt8], to peer: RecordNode, attemptsLeft: Int, completion: @escaping @Sendable (Bool) -> Void) {
+  private func replicate(
+    _ message: [UInt8], or piece: RecordHeader?, to peer: RecordNode, attemptsLeft: Int, completion: @escaping @Sendable (Bool) -> Void
+  ) {
     let start: MonotonicTime = SystemTime().monotonic()
-    link.send(.put, message, to: peer, timeout: RecordStore.replicationTimeout) { [self] response in
+    let finish: @Sendable (Bool) -> Void = { [self] isStored in
       // The link to a node that has just joined takes a moment to exist.
-      guard response == nil, attemptsLeft > 1, SystemTime().monotonic() - start < .seconds(1) else { return completion(response != nil) }
+      guard !isStored, attemptsLeft > 1, SystemTime().monotonic() - start < .seconds(1) else { return completion(isStored) }
       DispatchQueue.global().asyncAfter(deadline: .now() + .milliseconds(40)) { [self] in
-        replicate(message, to: peer, attemptsLeft: attemptsLeft - 1, completion: completion)
+        replicate(message, or: piece, to: peer, attemptsLeft: attemptsLeft - 1, completion: completion)
       }
     }
+    if let piece { return announce(piece, to: peer, timeout: RecordStore.replicationTimeout, completion: finish) }
+    link.send(.put, message, to: peer, timeout: RecordStore.replicationTimeout) { finish($0 != nil) }
   }
 
   /// Stores the versions that are newer than this node's, and waits for the observers.
@@ -186,10 +199,15 @@ public final class RecordStore: RecordReader, Sendable {
   }
 
   func request(_ kind: RecordRequest, _ body: [UInt8], to node: RecordNode, timeout: Duration) -> [UInt8]? {
-    let response = Locked<[UInt8]?>(nil)
+    RecordStore.wait(atMost: timeout) { link.send(kind, body, to: node, timeout: timeout, completion: $0) } ?? nil
+  }
+
+  /// Blocks until `start` has called its completion. Nil if it does not.
+  static func wait<Value: Sendable>(atMost timeout: Duration, _ start: (@escaping @Sendable (Value) -> Void) -> Void) -> Value? {
+    let response = Locked<Value?>(nil)
     let arrival = DispatchSemaphore(value: 0)
-    link.send(kind, body, to: node, timeout: timeout) { bytes in
-      response.withLock { $0 = bytes }
+    start { value in
+      response.withLock { $0 = .some(value) }
       arrival.signal()
     }
     // The link does not call back once the node's workers have stopped.

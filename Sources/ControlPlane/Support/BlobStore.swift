@@ -6,7 +6,7 @@ public struct BlobStore: Sendable {
   /// Lambda's limit for unpacked code, which no useful zip file exceeds.
   static let blobBytesMax: Int = 256 << 20
   static let totalBytesMax: Int = 8 << 30
-  static let pieceBytes: Int = 4 << 20
+  static let pieceBytes: Int = CodePiece.bytesMax
   fileprivate static let prefix: String = "blob/"
   /// The records that can refer to a blob, each with a member called `blob`.
   private static let ownerPrefixes: [String] = [FunctionRecord.prefix, LayerCalls.prefix, S3Service.objectPrefix, S3Service.uploadPrefix]
@@ -35,12 +35,10 @@ public struct BlobStore: Sendable {
       throw ControlError.limitExceeded(
         "An upload has at most 256 MiB, and all uploads together at most 8 GiB. Delete old function versions or objects.")
     }
+    try store.change(key) { $0.write(key, BlobStore.manifest(size: bytes.count, isComplete: false)) }
     var index: Int = 0
     try bytes.forEachPiece { piece in
-      try store.change(key) { transaction in
-        if index == 0 { transaction.write(key, BlobStore.manifest(size: bytes.count, isComplete: false)) }
-        transaction.write("\(key)/\(index)", bytes: piece)
-      }
+      try store.write(piece: piece, key: "\(key)/\(index)")
       index += 1
     }
     try store.change(key) { $0.write(key, BlobStore.manifest(size: bytes.count, isComplete: true)) }
@@ -63,6 +61,18 @@ public struct BlobStore: Sendable {
       stride(from: 0, to: size, by: BlobStore.pieceBytes).allSatisfy({ store.header("\(key)/\($0 / BlobStore.pieceBytes)") != nil })
     else { throw StoredBlob.missing(digest) }
     return StoredBlob(store: store, name: digest, count: size)
+  }
+
+  /// For another node. Nil if the piece is not stored here.
+  public func read(_ piece: CodePiece) throws -> [UInt8]? {
+    let (index, rest): (Int, Int) = piece.offset.quotientAndRemainder(dividingBy: BlobStore.pieceBytes)
+    return rest == 0 ? try store.bytes("\(BlobStore.prefix)\(piece.digest)/\(index)") : nil
+  }
+
+  /// The piece that a record with this key holds.
+  static func piece(key: String) -> CodePiece? {
+    guard key.hasPrefix(prefix), let numbered = CodePiece(String(key.dropFirst(prefix.count))) else { return nil }
+    return CodePiece(numbered.digest, offset: numbered.offset * pieceBytes)
   }
 
   /// The whole content. Check its size first.

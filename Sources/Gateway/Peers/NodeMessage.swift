@@ -8,7 +8,7 @@ import Runtime
 public enum NodeMessage: String, Sendable {
   /// The bytes of a revision, by its digest.
   case revision = "TIDEGATE-REVISION"
-  /// A piece of an archive of function code, by its digest and an offset.
+  /// A piece of a stack's code or of an upload, by its digest and an offset.
   case code = "TIDEGATE-CODE"
   /// What the other node serves; about the number of an earlier answer, as soon as that is no longer true.
   case standing = "TIDEGATE-STANDING"

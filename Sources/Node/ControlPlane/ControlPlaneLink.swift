@@ -45,4 +45,20 @@ final class ControlPlaneLink: RecordLink {
       within: UInt64(timeout.wholeNanoseconds)
     ) { completion($0?.status == 200 ? $0?.body : nil) }
   }
+
+  func transfer(_ request: PieceRequest, with node: RecordNode, timeout: Duration, completion: @escaping @Sendable (PieceResponse) -> Void)
+  {
+    guard let cache = server.withLock({ $0 })?.cacheService, let peer = cache.peerNodes.first(where: { $0.node == node.id }) else {
+      return completion(.failed)
+    }
+    switch request {
+    case .fetch(let piece): CodeTransfer.request(piece, from: peer, over: cache, timeout: timeout, completion: completion)
+    case .announce(let body):
+      cache.ask(
+        peer, .records, about: RecordRequest.announce.rawValue, body: body, bytesMax: 1_024, within: UInt64(timeout.wholeNanoseconds)
+      ) {
+        completion($0?.status == 200 ? .done([]) : $0?.status == 400 ? .unsupported : .failed)
+      }
+    }
+  }
 }

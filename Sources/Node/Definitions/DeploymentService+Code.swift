@@ -1,5 +1,6 @@
-// Transfers the function code of revisions between nodes, over the peer link, in pieces.
+// Downloads the function code of revisions from other nodes, and knows which archives the stored revisions need.
 import Cache
+import ControlPlane
 import Dispatch
 import Functions
 import Gateway
@@ -7,27 +8,11 @@ import Proxy
 import Runtime
 
 extension DeploymentService {
-  fileprivate static let pieceBytes: Int = 4 << 20
-
-  /// Responds with one piece of an archive. A piece shorter than `pieceBytes` is the last.
-  ///
-  /// - Parameter request: `DIGEST/OFFSET`.
-  func giveCode(_ request: String, _ completion: @escaping @Sendable (LocalResponse) -> Void) {
-    let parts: [Substring] = request.split(separator: "/")
-    guard parts.count == 2, let digest = SHA256Digest(hex: String(parts[0])), let offset = UInt32(parts[1]) else {
-      return completion(LocalResponse(status: 400))
-    }
-    queue.async { [code] in
-      let piece: [UInt8]? = code.read(digest, offset: Int(offset), count: DeploymentService.pieceBytes)
-      completion(piece.map { LocalResponse(status: 200, body: $0) } ?? LocalResponse(status: 404))
-    }
-  }
-
   /// Fetches the archives of a revision that this node does not have yet. Call it on `queue`, where `completion` runs too.
   ///
   /// - Parameter completion: receives whether all archives are now stored.
   func fetchCode(of revision: [UInt8], from node: CacheMember, completion: @escaping @Sendable (Bool) -> Void) {
-    CodeTransfer(self, archives: (try? Revision(revision))?.archives ?? [], from: node, completion: completion).advance()
+    ArchiveDownload(self, archives: (try? Revision(revision))?.archives ?? [], from: node, completion: completion).advance()
   }
 
   /// The archives that stored revisions need. Nil while a revision is being fetched, or if one cannot be read.
@@ -47,9 +32,7 @@ extension DeploymentService {
 /// The download of some archives from one node.
 ///
 /// SAFETY: (@unchecked Sendable) it is used only on the deployment service's queue.
-private final class CodeTransfer: @unchecked Sendable {
-  private static let pieceTimeout: UInt64 = 30_000_000_000
-
+private final class ArchiveDownload: @unchecked Sendable {
   private let service: DeploymentService
   private let node: CacheMember
   private let completion: @Sendable (Bool) -> Void
@@ -67,11 +50,11 @@ private final class CodeTransfer: @unchecked Sendable {
   func advance() {
     while download == nil, let last = archives.last, service.code.contains(last) { archives.removeLast() }
     guard let digest = archives.last else { return completion(true) }
-    let about: String = "\(digest)/\(download?.offset ?? 0)"
-    service.cache.ask(node, .code, about: about, bytesMax: DeploymentService.pieceBytes, within: CodeTransfer.pieceTimeout) { response in
+    CodeTransfer.request(CodePiece(digest, offset: download?.offset ?? 0), from: node, over: service.cache, timeout: .seconds(30)) {
+      response in
       self.service.queue.async { [self] in
-        guard let response, response.status == 200 else { return completion(false) }
-        receive(response.body, of: digest)
+        guard case .done(let piece) = response else { return completion(false) }
+        receive(piece, of: digest)
       }
     }
   }
@@ -80,7 +63,7 @@ private final class CodeTransfer: @unchecked Sendable {
     do throws(CodeError) {
       if download == nil { download = try CodeStore.Download(digest, into: service.code) }
       try download?.append(piece)
-      if piece.count < DeploymentService.pieceBytes {
+      if piece.count < CodePiece.bytesMax {
         try download?.finish()
         download = nil
       }

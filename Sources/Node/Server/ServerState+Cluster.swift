@@ -1,6 +1,7 @@
 // Owns what one node tells the operators of another one: counts of requests by minutes, and the answers of its admin listener.
 import Config
 import Dispatch
+import ControlPlane
 import Gateway
 import Proxy
 import Runtime
@@ -91,7 +92,7 @@ final class NodeAnswers: NodePeer {
   func answer(_ message: NodeMessage, about: String, body: [UInt8], _ completion: @escaping @Sendable (LocalResponse) -> Void) {
     switch message {
     case .revision: deployments.giveRevision(about, completion)
-    case .code: deployments.giveCode(about, completion)
+    case .code: CodeTransfer.respond(to: about, from: deployments.code, BlobStore(state.controlPlane.store), completion)
     case .standing: deployments.tellStanding(since: about, completion)
     case .traffic: traffic.answer(about, completion)
     case .lastTraffic: traffic.keep(body, completion)

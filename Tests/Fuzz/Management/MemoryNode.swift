@@ -24,6 +24,10 @@ struct MemoryNode {
     func send(
       _ request: RecordRequest, _ body: [UInt8], to node: RecordNode, timeout: Duration, completion: @escaping @Sendable ([UInt8]?) -> Void
     ) { completion(nil) }
+
+    func transfer(
+      _ request: PieceRequest, with node: RecordNode, timeout: Duration, completion: @escaping @Sendable (PieceResponse) -> Void
+    ) { completion(.failed) }
   }
 
   private struct Runner: FunctionRunner {

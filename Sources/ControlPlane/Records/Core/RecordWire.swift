@@ -7,6 +7,8 @@ public enum RecordRequest: String, Sendable {
   case commit
   /// Carries records. The response is sent when they are stored and served.
   case put
+  /// Carries the sender's id and the header of a piece of an upload. The response is sent when the piece is fetched and stored.
+  case announce
   /// Carries the digest of the sender's index. The response is empty if it matches, and otherwise has the digest of each bucket.
   case compare
   /// Carries bucket numbers. The response has the headers in them.
