@@ -44,6 +44,8 @@ final class FunctionService {
   private var options: FunctionHostOptions?
   /// The functions of the file that routes have called, as they were checked last, and why they cannot run.
   private var checked: [String: (function: PackagedFunction, failure: UnavailableFunction?)] = [:]
+  /// One for each of those, so that an API that is compiled again calls the same objects and need not be linked again.
+  private var handles: [String: FunctionHandle] = [:]
   /// As `FunctionNames` has it.
   private var availability: Int = 0
   /// What the context of the served functions was made from.
@@ -133,6 +135,7 @@ final class FunctionService {
       guard let function = functions.local[name] else { continue }
       if check(function, in: configuration) != before.failure { availability += 1 }
     }
+    handles = handles.filter { functions.local[$0.key] != nil }
     functions.names.availability = availability
     return functions
   }
@@ -171,7 +174,10 @@ final class FunctionService {
     }
     guard origin == .file else { return try registry.handle(pinning: function, from: origin, in: context(compiling)) }
     if let failure = check(function, in: compiling) { throw failure }
-    return registry.handle(FunctionID(function.definition.name, from: .file))
+    let name: String = function.definition.name
+    let handle: FunctionHandle = handles[name] ?? registry.handle(FunctionID(name, from: .file))
+    handles[name] = handle
+    return handle
   }
 
   /// - Parameter fallback: is called while nothing has been uploaded under the name.
