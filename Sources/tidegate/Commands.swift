@@ -16,7 +16,8 @@ struct Tidegate: ParsableCommand {
       InitCommand.self, Demo.self,
       Run.self, Dev.self, Import.self, Invoke.self, Token.self, Serve.self, Validate.self, Explain.self, Test.self, Reload.self,
       Healthcheck.self,
-      Status.self, Top.self, Stats.self, Members.self, Leave.self, Keys.self, Upgrade.self, CheckUpgrade.self, Backup.self, Restore.self,
+      Status.self, Top.self, Stats.self, ListFunctions.self, Members.self, Leave.self, Keys.self, Upgrade.self, CheckUpgrade.self,
+      Backup.self, Restore.self,
       Purge.self, CacheCommand.self, DeploymentsCommand.self, DefinitionCommand.self, TemplateCommand.self,
       OriginCommand.self, VersionCommand.self, Completions.self,
     ])

@@ -37,3 +37,13 @@ struct Stats: ParsableCommand {
 
   func run() throws { throw ExitCode(NodeCommands.stats(configuration: options.file, cluster: cluster, json: json)) }
 }
+
+struct ListFunctions: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "functions", abstract: "List the functions of a running node, each with its origin.",
+    discussion: "Connects to the admin address in the configuration file.")
+  @OptionGroup var options: ConfigurationOption
+  @Flag(help: "Print JSON.") var json = false
+
+  func run() throws { throw ExitCode(NodeCommands.functions(configuration: options.file, json: json)) }
+}

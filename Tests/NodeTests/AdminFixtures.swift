@@ -1,4 +1,5 @@
 import Cache
+import Catalog
 import Gateway
 @testable import Config
 @testable import Gossip
@@ -47,6 +48,7 @@ final class ScriptedSource: AdminSource, @unchecked Sendable {
   let recentErrors: RecentErrors = RecentErrors()
   func routeOutlines() -> [RouteOutline] { [] }
   func stages() -> JSONValue { ["stages": []] }
+  func functions() -> CatalogTable<CatalogFunction> { CatalogTable() }
 
   var deploymentView = DeploymentView()
   var counts = DeploymentCounts()

@@ -266,6 +266,8 @@ final class AdminApplication: Application, @unchecked Sendable {
       return LimitViews.extend(request, source)
     case .apiKeys:
       return .later { [source] tell in source.offload { tell(AdminViews.response(KeyViews.keys(source.apiKeys()), format)) } }
+    case .functions:
+      return .later { [source] send in source.offload { send(AdminViews.response(FunctionViews.listing(source.functions()), format)) } }
     case .authorizers: return .now(AdminViews.response(AuthorizerViews.state(authorizers), format))
     case .flushAuthorizers: return .later { [source] tell in source.flushAuthorizers { tell(AuthorizerViews.flushed($0)) } }
     case .identities: return .later { [source] send in source.offload { send(AdminViews.response(source.identityListing(), format)) } }

@@ -25,6 +25,7 @@ extension AdminPath {
     case .deployments: [("deployments", "array"), ("kept_on_disk", "boolean"), ("reason", "string?")]
     case .apis: [("from", "string"), ("minutes", "integer"), ("silent", "array"), ("all", "object"), ("apis", "array")]
     case .errors: [("errors", "array")]
+    case .functions: [("functions", "array")]
     case .stages: [("stages", "array")]
     case .overview:
       [("stats", "object"), ("cache", "object"), ("limits", "object"), ("certificates", "array"), ("changes", "array")]

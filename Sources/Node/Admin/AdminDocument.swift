@@ -52,6 +52,7 @@ extension AdminPath {
       result.append(wait)
       result.append(AdminParameter("force", "Deploy documents that have not changed as well.", ["type": "boolean", "default": false]))
     case .index, .health, .readiness, .metrics, .statistics, .upstreams, .members, .keys, .limits, .configuration, .deployments, .stages,
+      .functions,
       .certificates, .overview, .page, .document, .logLevel, .drain, .upgrade, .leave, .extendQuota, .apiKeys, .createKey, .changeKey,
       .rotateKey,
       .deleteKey, .importKeys, .authorizers, .flushAuthorizers, .identities, .putIdentity, .deleteIdentity, .createAccessKey,
@@ -89,7 +90,8 @@ extension AdminPath {
     case .putIdentity, .deleteIdentity, .createAccessKey, .createSession: return IdentityRequests.schema(of: self)
     case .rotateKey, .deleteKey: return object(["name": text], needed: ["name"])
     case .index, .health, .readiness, .metrics, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits, .usage,
-      .configuration, .deployments, .apis, .stages, .certificates, .errors, .overview, .page, .document, .reload, .drain, .upgrade, .leave,
+      .configuration, .deployments, .apis, .stages, .functions, .certificates, .errors, .overview, .page, .document, .reload, .drain,
+      .upgrade, .leave,
       .apiKeys,
       .importKeys, .authorizers, .flushAuthorizers, .identities:
       return nil

@@ -27,6 +27,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
   case deployments = "/deployments"
   case apis = "/apis"
   case stages = "/stages"
+  case functions = "/functions"
   case certificates = "/certs"
   case errors = "/errors"
   case overview = "/overview"
@@ -59,7 +60,8 @@ public enum AdminPath: String, CaseIterable, Sendable {
       .putIdentity, .deleteIdentity, .createAccessKey, .createSession, .flushAuthorizers:
       true
     case .index, .document, .health, .readiness, .metrics, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits,
-      .usage, .configuration, .deployments, .apis, .stages, .certificates, .errors, .overview, .page, .authorizers, .identities, .apiKeys:
+      .usage, .configuration, .deployments, .apis, .stages, .functions, .certificates, .errors, .overview, .page, .authorizers, .identities,
+      .apiKeys:
       false
     }
   }
@@ -72,7 +74,8 @@ public enum AdminPath: String, CaseIterable, Sendable {
     switch self {
     case .health, .readiness: true
     case .index, .document, .metrics, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits, .usage,
-      .configuration, .deployments, .apis, .stages, .certificates, .errors, .overview, .page, .logLevel, .reload, .drain, .upgrade, .leave,
+      .configuration, .deployments, .apis, .stages, .functions, .certificates, .errors, .overview, .page, .logLevel, .reload, .drain,
+      .upgrade, .leave,
       .purge,
       .extendQuota, .apiKeys, .createKey, .changeKey, .rotateKey, .deleteKey, .importKeys, .authorizers, .identities, .putIdentity,
       .deleteIdentity,
@@ -117,6 +120,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
     case .configuration: "The configuration in effect, secrets redacted."
     case .apis: "Requests by API, stage and route, over all nodes, in the last minutes: /apis?minutes=5."
     case .stages: "Every stage that is served: its addresses, deployment, canary, variables, limits, cache and logs."
+    case .functions: "Every function of the configuration, its stacks and the Lambda API, with its origin and without secrets."
     case .certificates: "The listeners' certificates and their expiry."
     case .errors: "Samples of the latest responses with status 400 or more: /errors?api=NAME&stage=NAME&route=KEY."
     case .overview: "The output of /stats, /cache, /limits and /certs in one response."
@@ -144,6 +148,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
     switch self {
     case .index, .health: [.text, .json]
     case .readiness, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits, .usage, .deployments, .apis, .stages,
+      .functions,
       .certificates, .errors, .overview, .authorizers, .identities, .apiKeys, .configuration, .logLevel:
       [.json, .text]
     case .page: [.text]
@@ -166,7 +171,7 @@ extension AdminPath {
   var hasScope: Bool {
     switch self {
     case .health, .readiness, .metrics, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits, .configuration,
-      .stages, .certificates, .errors, .overview, .logLevel:
+      .stages, .functions, .certificates, .errors, .overview, .logLevel:
       true
     case .index, .document, .usage, .deployments, .apis, .page, .reload, .drain, .upgrade, .leave, .purge, .extendQuota, .apiKeys,
       .createKey,

@@ -1,6 +1,7 @@
 // Owns: what the admin listener asks of the node. Workers' state may be read on their own threads only, so what comes from there comes
 // later, by a call.
 import Cache
+import Catalog
 import Config
 import ControlPlane
 import Gateway
@@ -61,6 +62,8 @@ protocol AdminSource: AnyObject, Sendable {
 
   /// The stages that are served, as `/stages` shows them.
   func stages() -> JSONValue
+
+  func functions() -> CatalogTable<CatalogFunction>
 
   /// The routes that are served, with their pipeline steps.
   func routeOutlines() -> [RouteOutline]

@@ -109,6 +109,9 @@ public enum NodeCommands {
   /// Prints the cluster as a running node sees it.
   public static func members(configuration path: String, json: Bool) -> Int32 { show("/members", path, json) }
 
+  /// Prints the functions of a running node.
+  public static func functions(configuration path: String, json: Bool) -> Int32 { show("/functions", path, json) }
+
   /// Prints the ids of a running node's cluster keys.
   public static func keys(configuration path: String, json: Bool) -> Int32 { show("/keys", path, json) }
 

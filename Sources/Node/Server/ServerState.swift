@@ -361,6 +361,8 @@ final class ServerState: AdminSource, @unchecked Sendable {
 
   func stages() -> JSONValue { published.withLock { $0.stages }() }
 
+  func functions() -> CatalogTable<CatalogFunction> { catalog.read(\.functions) }
+
   func routeOutlines() -> [RouteOutline] {
     let mask: SecretMask = secrets.mask
     return (published.withLock { $0.application }?.routeOutlines ?? []).map { $0.masked(by: mask) }

@@ -46,7 +46,7 @@ extension AdminApplication {
         findTraffic(address, among: known) { [self] traffic in
           let page = OverviewPage(
             address: address, header: header, apis: TrafficViews.apis(recent, found, from: from, through: now), traffic: traffic,
-            deployments: activeDeployments, stages: source.stages())
+            deployments: activeDeployments, stages: source.stages(), functions: FunctionViews.listing(source.functions()))
           finish("", page.markup, 200)
         }
       }

@@ -1,10 +1,16 @@
-// The page's table of local functions.
+// The page's table of functions.
 import Runtime
 
 extension OverviewPage {
-  /// Empty if no function was invoked in the last five minutes.
+  /// Empty if there is no function. Calls are counted by name, so origins that share a name share a row.
   var functionTable: Markup {
-    let rows = (apis["functions"]?.arrayValue ?? []).map { function -> [Markup] in
+    func byName(_ view: JSONValue) -> [String: [JSONValue]] {
+      Dictionary(grouping: view["functions"]?.arrayValue ?? []) { $0["name"]?.stringValue ?? "" }
+    }
+    let (known, called): ([String: [JSONValue]], [String: [JSONValue]]) = (byName(functions), byName(apis))
+    let rows = (called.keys.sorted() + known.keys.filter { called[$0] == nil }.sorted()).map { title -> [Markup] in
+      let function: JSONValue = called[title]?.first ?? .null
+      let origins: String = (known[title] ?? []).compactMap { $0["origin"]?.stringValue }.joined(separator: ", ")
       func count(_ name: String, whenPositive style: String? = nil) -> Markup {
         let value: Double = function[name]?.doubleValue ?? 0
         guard let style, value > 0 else { return "\(Figures.count(value))" }
@@ -12,12 +18,13 @@ extension OverviewPage {
       }
       func duration(_ name: String) -> String { Figures.milliseconds(function["duration_ms"]?[name]?.doubleValue) }
       return [
-        "\(function["name"]?.stringValue ?? "")", count("invocations"), count("errors", whenPositive: "bad"),
+        "\(title)", count("invocations"), count("errors", whenPositive: "bad"),
         count("throttles", whenPositive: "warn"), "\(duration("p50"))", "\(duration("p99"))", count("concurrency_max"),
+        "\(origins)",
       ]
     }
     if rows.isEmpty { return "" }
-    let heads: [String] = ["~Function", "*Invocations", "*Errors", "*Throttles", "*p50", "*p99", "*Peak concurrency"]
+    let heads: [String] = ["~Function", "*Invocations", "*Errors", "*Throttles", "*p50", "*p99", "*Peak concurrency", "Origin"]
     return "<h2>Functions <span class=\"dim\">in the last five minutes</span></h2>\(Table.markup("Functions", heads, rows))"
   }
 }

@@ -14,6 +14,8 @@ struct OverviewPage {
   let deployments: [(api: String, revision: String, time: String, node: String)]
   /// The response to `/stages`.
   let stages: JSONValue
+  /// The response to `/functions`.
+  let functions: JSONValue
 
   var nodes: [(name: String, view: JSONValue?)] { header.nodes }
 
