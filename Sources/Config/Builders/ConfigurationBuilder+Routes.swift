@@ -79,8 +79,10 @@ extension ConfigurationBuilder {
     }
     if let compression = section["compression"] {
       let types = compression.section?.texts("types").map { $0.lowercased() } ?? ConfigurationTable.compressedTypes
+      // A document may turn compression on by itself.
+      let off: RouteOptions.Compression? = section.isDeployedAPI ? .off : nil
       options.compression =
-        compression.flag == false ? nil : .init(bytesMin: compression.section?.needSize("min_size") ?? 1024, types: types)
+        compression.flag == false ? off : .init(bytesMin: compression.section?.needSize("min_size") ?? 1024, types: types)
     }
     return options
   }

@@ -281,10 +281,14 @@ extension APISettings {
   /// - Throws: what this build does not know in it.
   public init(portable text: String) throws(CompileFault) {
     var checker = ConfigurationChecker(file: "", environment: [:], checkFiles: false)
-    guard let tree = try? YAMLTree.compose(Array(text.utf8), limits: YAMLLimits()) else {
+    guard let tree = try? YAMLTree.compose(Array(text.utf8), limits: YAMLLimits()), case .mapping(let members) = tree.content else {
       throw CompileFault(description: "its settings cannot be read")
     }
-    let section = checker.check(tree, .section(ConfigurationTable.api), at: "").section
+    let settings: [YAMLNode.Pair] = members.filter {
+      if case .scalar(ConfigurationRules.routeDefaultsMarker, _) = $0.key.content { false } else { true }
+    }
+    let root: YAMLNode = YAMLNode(content: .mapping(settings), mark: tree.mark, expandedCount: tree.expandedCount)
+    let section = checker.check(root, .section(ConfigurationTable.api), at: "").section
     if let section {
       ConfigurationRules(root: section, checkRouteKeys: ConfigurationRules.basicRouteKeyCheck).throttles(of: section, [], &checker)
     }

@@ -183,10 +183,10 @@ public enum ConfigurationTable {
       .init(
         "routes", .map(keys: .routeKey, .some(route, atMost: routeEntriesMax)), "{}",
         "Routes by key, as in AWS HTTP APIs: `GET /pets/{id}`, `ANY /files/{proxy+}`, `$default`."),
-      .optional("cors", .section(cors), "CORS for this API's `routes`."),
-      .optional("request_headers", .section(headerRules), "Changes to the request headers of this API's `routes`."),
-      .optional("response_headers", .section(headerRules), "Changes to the headers of all responses of an API with `routes`."),
-      .optional("compression", .either(.flag, compression), "Compress the responses of this API's `routes`."),
+      .optional("cors", .section(cors), "CORS for all routes. Replaces the CORS settings of an `openapi` document."),
+      .optional("request_headers", .section(headerRules), "Changes to the request headers of all routes, before a document's mappings."),
+      .optional("response_headers", .section(headerRules), "Changes to the headers of all responses, after a document's mappings."),
+      .optional("compression", .either(.flag, compression), "Compress responses. Replaces the setting of an `openapi` document."),
       .optional("throttle", .some(throttle, atMost: throttlesMax), "Rate limits for this API, except routes that have their own."),
       .init("api_key_required", .flag, "false", "Require an API key with a usage plan for this API."),
       .optional(

@@ -8,6 +8,7 @@ extension ConfigurationRules {
     func warn(_ mark: YAMLMark, _ path: String, _ reason: String) {
       if reported.insert(path).inserted { checker.warn(mark, path, reason) }
     }
+    if let document = api.text("openapi") { corsWarnings(api.text("name") ?? document, api, api, warn) }
     for member in api["routes"]?.map ?? [] {
       let entries = (member.value.list ?? []).compactMap(\.section)
       for (index, entry) in entries.enumerated() {

@@ -11,18 +11,16 @@ extension ConfigurationRules {
     ("timeout", ["upstream", "split", "function", "aggregate"]), ("host", ["upstream", "split"]), ("rewrite", ["upstream", "split"]),
     ("request_headers", ["upstream", "split", "function"]), ("mirror", ["upstream", "split", "function"]),
   ]
-  /// Keys of an API that apply to its `routes`, and what an OpenAPI document uses instead.
-  private static let routeDefaults: [(key: String, alternative: String)] = [
-    ("cors", "`x-amazon-apigateway-cors`, or OPTIONS methods"), ("request_headers", "`requestParameters`"),
-    ("response_headers", "`responseParameters`"), ("compression", "`x-amazon-apigateway-minimum-compression-size`"),
-  ]
+  /// Keys of an API that apply to all its routes or operations.
+  static let routeDefaultKeys: [String] = ["cors", "request_headers", "response_headers", "compression"]
+  /// A member of every revision that has one of those keys. Release 0.2.0 would ignore the keys, but refuses an unknown member.
+  static let routeDefaultsMarker: String = "route_defaults"
 
   public func routes(_ checker: inout ConfigurationChecker) {
     let upstreams = Set((root["upstreams"]?.map ?? []).map(\.key))
     for api in root.sections("apis") {
-      for (key, alternative) in Self.routeDefaults where api.isDeployedAPI {
-        guard let value = api[key] else { continue }
-        checker.fault(value.mark, value.path, "applies to `routes`; in an OpenAPI document, use \(alternative)")
+      for value in Self.routeDefaultKeys.compactMap({ api[$0] }) where api.text("protocol") == "websocket" {
+        checker.fault(value.mark, value.path, "has no effect on a WebSocket API; remove it")
       }
       headersAndCORS(api, &checker)
       for (key, entry) in api.routeEntries {
