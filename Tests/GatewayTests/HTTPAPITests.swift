@@ -1,73 +1,77 @@
-// Definitions of HTTP APIs: what compiles, and that every fault of every definition is reported at once.
-
+// APIs of plain routes: what compiles, and that all errors are reported at once.
+import APIModel
 import Testing
 
 @testable import Gateway
 
-@Suite struct HTTPAPITests {
-  static let catalog = Integration.upstream(name: "catalog", timeoutNanoseconds: nil)
+extension APISettings {
+  init(_ name: String, hosts: [String], _ routes: KeyValuePairs<String, PlainRoute.Target>) {
+    self.init(name: name)
+    (self.hosts, self.routes) = (hosts, routes.map { PlainRoute(key: $0.key, target: $0.value) })
+  }
+}
 
-  @Test func definitionsCompileToTables() throws {
-    let hello = Integration.mock(status: 200, fields: [("content-type", "text/plain")], body: Array("hello".utf8))
-    let set = try HTTPAPISet.compile(
-      [
-        HTTPAPIDefinition(name: "shop", hosts: ["shop.example.com"], routes: [("$default", Self.catalog), ("GET /hello", hello)]),
-        HTTPAPIDefinition(name: "rest", hosts: ["*"], routes: [("GET /{id}", Self.catalog)]),
-      ], upstreams: ["catalog"])
-    #expect(set.apis.map(\.name) == ["shop", "rest"])
+@Suite struct HTTPAPITests {
+  private let catalog: PlainRoute.Target = .upstream("catalog")
+
+  private func compile(_ api: APISettings, limits: RouteLimits = RouteLimits()) throws(APIFaults) -> HTTPAPI {
+    try APICompiler(pools: ["catalog", "next"]).compile(routesOf: api, limits: limits)
+  }
+
+  private func faults(_ api: APISettings, limits: RouteLimits = RouteLimits()) -> [APIFault] {
+    do { _ = try compile(api, limits: limits) } catch { return error.faults }
+    return []
+  }
+
+  @Test func apisCompileToTables() throws {
+    let split: PlainRoute.Target = .split([.init(upstream: "catalog", weight: 3), .init(upstream: "next", weight: 1)])
+    let shop = try compile(APISettings("shop", hosts: ["shop.example.com"], ["$default": split, "GET /hello": .mock(.init(status: 200))]))
+    let set = try HTTPAPISet([shop, try compile(APISettings("rest", hosts: ["*"], ["GET /{id}": catalog]))])
     let host = Array("SHOP.example.com:80".utf8)
     #expect(set.hosts.match(host, host.count) == 0)
     #expect(set.hosts.match(host, 4) == 1)
-    let shop = set.apis[0]
-    #expect(shop.integrations[Int(shop.routes.select("GET", "/hello").payload)] == hello)
-    #expect(shop.integrations[Int(shop.routes.select("PUT", "/hello").payload)] == Self.catalog)
+    #expect(shop.entries[Int(shop.routes.select("GET", "/hello").payload)] == 2..<3)
+    #expect(shop.entries[Int(shop.routes.select("PUT", "/hello").payload)] == 0..<2)
+    #expect(shop.options.map(\.share?.range) == [0..<3, 3..<4, nil])
     #expect(set.apis[1].routes.select("PUT", "/hello") == .none)
   }
 
-  @Test func everyFaultIsReportedAtOnce() throws {
-    let fields = [
-      ("Content-Length", "1"), ("a b", "x"), ("ok", "fine"), ("x", "line\r\nbreak"), ("y", " padded"), ("", "z"), ("z", ""),
-    ]
-    let definitions = [
-      HTTPAPIDefinition(
-        name: "one", hosts: ["a.com", "b.com:80", "A.com"],
-        routes: [
-          ("GET /a/{x}", Self.catalog),
-          ("get /b", .upstream(name: "nowhere", timeoutNanoseconds: 0)),
-          ("GET /a/{y}", .mock(status: 204, fields: fields, body: [1])),
-          ("GET /c/", .mock(status: 100, fields: [], body: [])),
-        ]),
-      HTTPAPIDefinition(name: "one", hosts: [], routes: []),
-      HTTPAPIDefinition(name: "", hosts: ["a.com"], routes: [("$default", Self.catalog)]),
-    ]
-    let error = #expect(throws: HTTPAPIFaults.self) { try HTTPAPISet.compile(definitions, upstreams: ["catalog"]) }
-    let places: [(Int, HTTPAPIFault.Place)] = [
-      (0, .host(1)), (0, .routeKey(1)), (0, .routeKey(3)), (0, .routeKey(2)), (0, .upstream(route: 1)), (0, .timeout(route: 1)),
-      (0, .mockBody(route: 2)), (0, .mockField(route: 2, field: 0)), (0, .mockField(route: 2, field: 1)),
-      (0, .mockField(route: 2, field: 3)), (0, .mockField(route: 2, field: 4)), (0, .mockField(route: 2, field: 5)),
-      (0, .mockStatus(route: 3)), (1, .name), (1, .hosts), (1, .routes), (2, .name), (0, .host(2)), (2, .host(0)),
-    ]
-    #expect(error?.faults.map(\.api) == places.map(\.0))
-    #expect(error?.faults.map(\.place) == places.map(\.1))
-    let clash = try #require(error?.faults.first { $0.place == .routeKey(2) })
-    #expect(clash.message.contains("GET /a/{x}") && clash.message.contains("GET /a/{y}"))
-    #expect(error?.faults.last?.message.contains("\"one\"") == true)
+  @Test func everyBadKeyIsReportedAtOnce() throws {
+    let found = faults(APISettings("", hosts: [], ["GET /a/{x}": catalog, "get /b": catalog, "GET /a/{y}": catalog, "GET /c/": catalog]))
+    try #require(found.map(\.place) == [.api, .api, .route(1), .route(3), .route(2)])
+    #expect(found[4].message.contains("GET /a/{x}") && found[4].message.contains("GET /a/{y}"))
+    #expect(faults(APISettings("empty", hosts: ["*"], [:])).map(\.place) == [.api])
   }
 
-  @Test func theLimitsHold() {
-    var limits = HTTPAPILimits()
-    limits.apisMax = 1
-    limits.hostsMax = 1
-    limits.mockBodyBytesMax = 2
-    limits.routes.routesMax = 1
-    let mock = Integration.mock(status: 200, fields: [], body: [1, 2, 3])
-    let definitions = [
-      HTTPAPIDefinition(name: "one", hosts: ["a.com", "b.com"], routes: [("$default", Self.catalog), ("GET /a", mock)]),
-      HTTPAPIDefinition(name: "two", hosts: ["c.com"], routes: [("$default", Self.catalog)]),
+  @Test func everyBadTargetIsReportedAtOnce() {
+    let headers: NamedValues<String> = [
+      "Content-Length": "1", "a b": "x", "ok": "fine", "x": "line\r\nbreak", "y": " padded", "": "z", "z": "",
     ]
-    let error = #expect(throws: HTTPAPIFaults.self) {
-      try HTTPAPISet.compile(definitions, upstreams: ["catalog"], limits: limits)
-    }
-    #expect(error?.faults.map(\.place) == [.hosts, .routes, .mockBody(route: 1), .name])
+    let large = String(repeating: "x", count: PlainRoute.Mock.bodyBytesMax + 1)
+    var api = APISettings(
+      "one", hosts: ["a.com"],
+      [
+        "GET /a": .upstream("nowhere"), "GET /b": catalog, "GET /c": .mock(.init(status: 204, headers: headers, body: "1")),
+        "GET /d": .mock(.init(status: 100, body: large)), "GET /e": .redirect(to: "/{id}", status: 302), "GET /f": .function("f"),
+      ])
+    api.routes[1].timeout = .zero
+    #expect(faults(api).map(\.place) == [0, 1, 2, 2, 2, 2, 2, 2, 3, 3, 4, 5].map(APIFault.Place.route))
+  }
+
+  @Test func namesAndHostsAreUnique() throws {
+    let apis = try [["a.com", "b.com:80", "A.com"], ["c.com"]].map { try compile(APISettings("one", hosts: $0, ["$default": catalog])) }
+    let error = #expect(throws: APIFaults.self) { try HTTPAPISet(apis, sites: [("two", ["a.com"])]) }
+    #expect(error?.faults.map(\.place) == [.host(1), .api, .host(2), .host(0)])
+    #expect(error?.faults.last?.description == #"API "two": host "a.com" already belongs to API "one""#)
+  }
+
+  @Test func theLimitsHold() throws {
+    var limits = RouteLimits()
+    limits.routesMax = 1
+    #expect(faults(APISettings("one", hosts: ["*"], ["$default": catalog, "GET /a": catalog]), limits: limits).map(\.place) == [.api])
+    let apis = try (0...HTTPAPISet.apisMax).map { try compile(APISettings("api\($0)", hosts: ["a\($0).test"], ["$default": catalog])) }
+    let hosts = (0...HTTPAPISet.hostsMax).map { "b\($0).test" }
+    let error = #expect(throws: APIFaults.self) { try HTTPAPISet(apis, sites: [("site", hosts)]) }
+    #expect(error?.faults.map(\.message) == ["there are more than 1024 APIs", "there are more than 1024 hosts"])
   }
 }

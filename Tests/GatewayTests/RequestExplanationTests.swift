@@ -1,4 +1,5 @@
 // What is told of a request: the stations in their order, and why nothing takes it.
+import APIModel
 import Cache
 import Testing
 
@@ -13,16 +14,13 @@ import Testing
     sites = DeployedSites(
       apis: [DeployedAPI(name: "Pets", hosts: ["pets.test"], stages: [DeployedStage(plan)])],
       domains: [try DeployedDomain(name: "v.test", mappings: [("v1", 0, 0)])])
-    let caching = RouteCaching(
-      rules: CacheRules(), key: CacheKeyRules(query: .named(["page"]), headers: ["accept"]), bypassHeaders: ["X-Fresh"])
-    let shop = HTTPAPIDefinition(
-      name: "shop", hosts: ["shop.test"],
-      routes: [
-        ("GET /products/{id}", .upstream(name: "catalog", timeoutNanoseconds: nil, caching: caching)),
-        ("POST /products", .upstream(name: "catalog", timeoutNanoseconds: nil)),
-        ("GET /old/{rest+}", .mock(status: 410, fields: [], body: [])),
-      ])
-    apis = try HTTPAPISet.compile([shop], upstreams: ["catalog"], sites: [("Pets", ["pets.test"]), ("v.test", ["v.test"])])
+    var cache = HTTPCacheSettings(bodyBytesMax: 1 << 20)
+    (cache.keyQuery, cache.keyHeaders, cache.bypass) = (["page"], ["accept"], ["X-Fresh"])
+    var shop = APISettings(
+      "shop", hosts: ["shop.test"],
+      ["GET /products/{id}": .upstream("catalog"), "POST /products": .upstream("catalog"), "GET /old/{rest+}": .mock(.init(status: 410))])
+    shop.routes[0].cache = cache
+    apis = try HTTPAPISet([try APICompiler().compile(routesOf: shop)], sites: [("Pets", ["pets.test"]), ("v.test", ["v.test"])])
   }
 
   private func stations(_ line: String, host: String, _ fields: [String] = []) throws -> (texts: [String: String], isRouted: Bool) {

@@ -1,4 +1,5 @@
 // Owns how long publishing keeps a worker from its requests: 10,000 routes replaced by 10,000 others, again and again.
+import APIModel
 import Gateway
 import Proxy
 import Runtime
@@ -12,9 +13,11 @@ enum Publishing {
     defer { cells.deallocate() }
     let worker = try Worker(WorkerOptions(index: 0, count: 1, seed: 1, cells: cells, metrics: EngineMetrics(MetricRegistry())))
     let observer = ExchangeObserver()
-    let mock = Integration.mock(status: 200, fields: [("content-type", "text/plain")], body: Array("hello".utf8))
-    let routes = (0..<10_000).map { ("GET /tenants/{tenant}/service\($0 % 100)/items\($0 / 100)/{id}", mock) }
-    let set = try HTTPAPISet.compile([HTTPAPIDefinition(name: "shop", hosts: ["*"], routes: routes)], upstreams: [])
+    let mock: PlainRoute.Target = .mock(.init(status: 200, headers: ["content-type": "text/plain"], body: "hello"))
+    var api = APISettings(name: "shop")
+    api.hosts = ["*"]
+    api.routes = (0..<10_000).map { PlainRoute(key: "GET /tenants/{tenant}/service\($0 % 100)/items\($0 / 100)/{id}", target: mock) }
+    let set = try HTTPAPISet([try APICompiler().compile(routesOf: api)])
     var (adopting, freeing): ([UInt64], [UInt64]) = ([], [])
     var last: Snapshot?
     for revision in 1...50 {

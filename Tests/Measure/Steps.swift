@@ -13,7 +13,7 @@ enum Steps {
     var stage = StageDefinition(name: "prod")
     stage.variables["backend"] = "orders"
     let identity = StageIdentity(apiID: "a1b2c3d4e5", apiName: "orders", stage: "prod", accountID: "000000000000", deploymentID: "abc123")
-    let plan = try StagePlan.compile(definition, stage, identity, pools: [])
+    let plan = try APICompiler(pools: []).compile(stage, of: definition, identity)
     guard let order = plan.operations.first(where: { $0.name == "POST /orders/{id}" }) else { fatalError("the operation is missing") }
     let answer = backendFields()
     let template = try Template(Samples.template)

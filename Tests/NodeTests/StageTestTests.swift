@@ -57,7 +57,7 @@ import Testing
     let document = try DefinitionFile.document(Array(StageTestTests.document.utf8), file: "a.json")
     let definition = try #require(DefinitionImport(document, DefinitionImportOptions(kind: .rest)).definition)
     let identity = StageIdentity(apiID: "a", apiName: "Pets", stage: test.stage.name, accountID: "000000000000", deploymentID: "b")
-    return StageTestRun(try StagePlan.compile(definition, test.stage, identity, pools: nil)).differences(test.cases[0])
+    return StageTestRun(try APICompiler().compile(test.stage, of: definition, identity)).differences(test.cases[0])
   }
 
   @Test(arguments: [

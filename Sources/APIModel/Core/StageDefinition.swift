@@ -106,6 +106,34 @@ extension StageDefinition {
     return faults
   }
 
+  /// Protected operations that the canary's own definition lacks. Under another name they would be served without the protection.
+  public func faults(forCanary definition: APIDefinition) -> [StageFault] {
+    var guarded: StageDefinition = StageDefinition(name: name)
+    for entry in methodSettings
+    where entry.value.needsKey == true || entry.value.authorizer != nil || entry.value.throttles?.isEmpty == false {
+      guarded.methodSettings[entry.name] = entry.value
+    }
+    return guarded.faults(for: definition).map {
+      StageFault(path: $0.path, reason: "requires a key or has a limit, but in the canary's document: \($0.reason)")
+    }
+  }
+
+  /// Operations with a stage cache that cannot have one.
+  public var cacheFaults: [StageFault] {
+    var faults: [StageFault] = []
+    for entry in methodSettings {
+      guard case .some(.some) = entry.value.caching else { continue }
+      let path: String = "methods/\(entry.name)"
+      if entry.value.httpCache?.isEnabled == true {
+        faults.append(StageFault(path: path, reason: "has `cache` and `http_cache`; set only one of them"))
+      }
+      if !["GET", "ANY"].contains(entry.name.prefix { $0 != " " }) {
+        faults.append(StageFault(path: path, reason: "only responses to GET are cached"))
+      }
+    }
+    return faults
+  }
+
   private static func faults(of variables: NamedValues<String>, at path: String) -> [StageFault] {
     var faults: [StageFault] = []
     if variables.count > 100 { faults.append(StageFault(path: path, reason: "a stage has at most 100 variables")) }

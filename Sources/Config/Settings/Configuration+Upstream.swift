@@ -27,6 +27,20 @@ extension Configuration {
     public var zoneAware: Bool
     public var host: Host
     public var dnsFamily: AddressFamily = .auto
+
+    /// The hosts by which its endpoints may refer to themselves.
+    public var authorities: Set<String> {
+      Set(
+        endpoints.flatMap { endpoint -> [String] in
+          switch endpoint.address {
+          case .host(let host):
+            let hasDefaultPort: Bool = host.port == 80 || host.port == 443
+            return [host.description] + (hasDefaultPort ? [String(host.description.dropLast(":\(host.port)".count))] : [])
+          case .socket: return ["localhost"]
+          case .service: return []
+          }
+        })
+    }
   }
 
   public struct Endpoint: Sendable, Equatable {

@@ -46,6 +46,9 @@ public struct Configuration: Sendable, Equatable {
   /// Every setting with its effective value as JSON, in the table's order, secrets as `"***"`.
   public func redactedJSON() -> String { redacted }
 
+  /// The limits of all APIs together.
+  public var limitsOfAll: [RateLimit] { RateLimit.all(throttles, scope: "", name: "account") }
+
   /// The upstream of a name, or nil.
   public func upstream(named name: String) -> Upstream? { upstreams.first { $0.name == name } }
 

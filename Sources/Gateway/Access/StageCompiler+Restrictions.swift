@@ -5,18 +5,18 @@ import Runtime
 
 extension StageCompiler {
   /// Call it before the operations are compiled. After an error no route is served.
-  mutating func compileRestrictions(_ identity: StageIdentity) {
+  mutating func compileRestrictions() {
     let pointer: DocumentPointer = DocumentPointer(["x-amazon-apigateway-policy"])
-    let document: JSONValue? = options.access.policy == nil ? definition.policy : .none
+    let document: JSONValue? = api.access.policy == nil ? definition.policy : .none
     let missing: [String] = MissingValue.names(inAny: [document?.text() ?? ""])
     for name in missing { fail(pointer, "the value \"\(Shown.text(name))\" is missing for the resource policy; supply it under `values`") }
     do {
-      restrictions = try StageRestrictions(options.access, document: missing.isEmpty ? document : .none, identity: identity)
+      restrictions = try StageRestrictions(api.access, document: missing.isEmpty ? document : .none, identity: identity)
     } catch {
       fail(DocumentPointer(pointer.tokens + error.path), "in the resource policy, \(error.message)")
     }
     if definition.isPrivate, restrictions.exposure == .everywhere {
-      restrictions.exposure = definition.policy == nil && options.access.policy == nil ? .privateListenersIfAny : .privateListeners
+      restrictions.exposure = definition.policy == nil && api.access.policy == nil ? .privateListenersIfAny : .privateListeners
     }
   }
 }

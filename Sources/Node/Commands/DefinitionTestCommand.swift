@@ -1,4 +1,5 @@
 // Owns the command that runs tests of OpenAPI documents, and what it prints of them.
+import APIModel
 import Foundation
 import Gateway
 import Runtime
@@ -42,10 +43,10 @@ extension DefinitionCommands {
     guard let definition = source.imported.definition else { throw StageTestFaults(lines: source.imported.errors.map(\.description)) }
     let faults = api.stage.faults(for: definition)
     if !faults.isEmpty { throw StageTestFaults(lines: faults.map { "stage \(api.stage.name): \($0)" }) }
-    let identity = StageIdentity(
-      apiID: "test", apiName: definition.name, stage: api.stage.name, accountID: StageOptions().accountID, deploymentID: "test")
+    let compiler = APICompiler(functions: .offline)
+    let identity = compiler.identity(apiID: "test", apiName: definition.name, stage: api.stage.name, deploymentID: "test")
     do throws(StageCompileFaults) {
-      return try StagePlan.compile(definition, api.stage, identity, pools: nil, functions: .offline)
+      return try compiler.compile(api.stage, of: definition, identity)
     } catch { throw StageTestFaults(lines: error.placed(in: source.document).map(\.description)) }
   }
 }

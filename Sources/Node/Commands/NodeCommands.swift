@@ -1,7 +1,9 @@
 // Owns what the commands do besides running a node: checking a configuration, and asking a running node. Each returns an exit code and
 // prints what a person needs; parsing the command line is the executable's business.
+import APIModel
 import Config
 import Foundation
+import Gateway
 import MasterProcess
 import Runtime
 
@@ -219,7 +221,7 @@ public enum NodeCommands {
   }
 
   static func load(_ path: String) -> (Configuration, [ConfigurationFault])? {
-    let result = Configuration.load(path: path, checkRouteKeys: SnapshotCompiler.checkRouteKeys)
+    let result = Configuration.load(path: path, checkRouteKeys: APICompiler.check(routeKeys:))
     for fault in result.faults { complain(fault.description) }
     return result.configuration.map { ($0, result.warnings) }
   }

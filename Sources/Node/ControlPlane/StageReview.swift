@@ -26,11 +26,8 @@ final class StageReview: Sendable {
     return "the access key \(deployer.keyID) lacks the grant \(use) under `admin.permissions`"
   }
 
-  /// - Parameter compile: its function resolver must ask `refusal(of:)`.
-  func plan(
-    of definition: APIDefinition, _ options: StageOptions, compile: (StageOptions) throws(StageCompileFaults) -> StagePlan
-  ) throws(StageCompileFaults) -> StagePlan {
-    let plan: StagePlan = try compile(options)
+  /// For `APICompiler.review`. The compiler's function resolver must call `refusal(of:)`.
+  func blockedOperations(_ plan: StagePlan, _ definition: APIDefinition) -> [String: String] {
     var blocked: [String: String] = [:]
     for operation in plan.operations {
       let backend: Backend? = operation.integration?.backend.map { plan.backends[$0] }
@@ -42,10 +39,7 @@ final class StageReview: Sendable {
         if let reason = refusal(of: StageGuard.address(ofURL: url).flatMap { stageGuard.use(of: $0) }) { blocked[""] = reason }
       }
     }
-    if blocked.isEmpty { return plan }
-    var restricted: StageOptions = options
-    restricted.blockedOperations.merge(blocked) { first, _ in first }
-    return try compile(restricted)
+    return blocked
   }
 
   /// Reviews a stage before it is stored. It starts no function and may run on any thread. Errors in the stage are reported elsewhere.
@@ -53,24 +47,19 @@ final class StageReview: Sendable {
     guard let api = try? APISettings(portable: OrderedJSON(literal: stage.settings).written()),
       let settings = api.stages.first
     else { return }
-    var options: StageOptions = StageOptions()
-    (options.isTolerant, options.catalog, options.webSocket) = (true, configuration.authorizers, api.webSocket)
     let identity = StageIdentity(apiID: stage.apiID, apiName: "", stage: stage.name, accountID: "", deploymentID: stage.deploymentID)
     let functions = FunctionResolver { [self] reference in
       _ = refusal(of: stageGuard.use(of: reference))
       return .success(UncalledFunction())
     }
-    var versions: [(document: [UInt8]?, variables: NamedValues<String>)] = [(stage.documents.first, settings.variables)]
-    if settings.canary != nil { versions.append((stage.documents.last, settings.variables(inCanary: true))) }
-    for (document, variables) in versions {
+    var compiler: APICompiler = APICompiler(functions: functions)
+    (compiler.isManaged, compiler.authorizers, compiler.review) = (true, configuration.authorizers, blockedOperations)
+    for isCanary in settings.canary == nil ? [false] : [false, true] {
+      let document: [UInt8]? = isCanary ? stage.documents.last : stage.documents.first
       guard let document, let definition = (try? DefinitionFile.read(document, file: "", api.flavour, .ignore))?.imported.definition else {
         continue
       }
-      var values: StageDefinition = StageDefinition(name: stage.name)
-      values.variables = variables
-      _ = try? plan(of: definition, options) { options throws(StageCompileFaults) in
-        try StagePlan.compile(definition, values, identity, pools: nil, options: options, functions: functions)
-      }
+      _ = try? compiler.compile(settings, of: definition, identity, api: api, isCanary: isCanary)
     }
   }
 }

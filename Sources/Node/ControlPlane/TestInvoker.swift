@@ -127,20 +127,14 @@ final class TestInvoker: Sendable {
   ) -> Result<StagePlan, ControlError> {
     let node: CompiledNode = process.current.node
     let shared: ExecuteAPISettings = node.configuration.executeAPI
-    var options = StageOptions()
-    (options.isTolerant, options.hidesUnavailableReasons) = (true, true)
-    options.services = process.compiler.functions.services(for: shared)
-    let identity = StageIdentity(
-      apiID: test.apiID, apiName: test.definition.name, stage: test.stage.name, accountID: shared.account, deploymentID: "test",
-      region: shared.region)
     let review: StageReview = StageReview(stageGuard)
     let directory = FunctionDirectory(process.compiler.functions, table: node.functions, review: review)
+    var compiler = APICompiler(shared: shared, pools: Set(node.configuration.upstreams.map(\.name)), functions: directory.resolver)
+    (compiler.isManaged, compiler.review) = (true, review.blockedOperations)
+    compiler.services = process.compiler.functions.services(for: shared)
+    let identity = compiler.identity(apiID: test.apiID, apiName: test.definition.name, stage: test.stage.name, deploymentID: "test")
     do throws(StageCompileFaults) {
-      let plan: StagePlan = try review.plan(of: test.definition, options) { options throws(StageCompileFaults) in
-        try StagePlan.compile(
-          test.definition, test.stage, identity, pools: Set(node.configuration.upstreams.map(\.name)), options: options,
-          functions: directory.resolver)
-      }
+      let plan: StagePlan = try compiler.compile(test.stage, of: test.definition, identity)
       guard let deployer = stageGuard.deployer, !review.missing.isEmpty else { return .success(plan) }
       return .failure(deployer.refusal(to: "call this backend", needs: review.missing))
     } catch { return .failure(.badRequest(error.faults.map(\.message).joined(separator: "; "))) }

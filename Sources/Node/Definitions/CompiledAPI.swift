@@ -12,7 +12,7 @@ struct CompiledAPI {
   struct Key: Hashable {
     var digest: RevisionDigest
     let pools: Set<String>
-    let securePools: [String: StageOptions.PoolTLS]
+    let securePools: [String: APICompiler.PoolTLS]
     let shared: ExecuteAPISettings
     let functions: FunctionNames
     let authorizers: AuthorizerCatalog

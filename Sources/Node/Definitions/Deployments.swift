@@ -73,7 +73,7 @@ struct Deployments {
     declarations = [Declarations(origin: .file, keys: configuration.apiKeys, plans: configuration.usagePlans)]
     managedReview = ManagedReview(configuration)
     services = functions.services(for: configuration.executeAPI)
-    var securePools: [String: StageOptions.PoolTLS] = [:]
+    var securePools: [String: APICompiler.PoolTLS] = [:]
     for upstream in configuration.upstreams {
       securePools[upstream.name] = upstream.tls.map { $0.verify ? .verified(name: $0.serverName?.lowercased()) : .unverified }
     }

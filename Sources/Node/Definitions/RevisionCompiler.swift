@@ -1,4 +1,4 @@
-// Compiles one revision of an API: imports its documents and compiles each of its stages. It reports all errors at once, with their places.
+// Unpacks one revision of an API, imports its documents, passes them to `APICompiler`, and gives its errors their files and lines.
 import APIModel
 import AWSWire
 import Auth
@@ -10,24 +10,20 @@ import Runtime
 struct RevisionCompiler {
   private(set) var faults: [String] = []
   private(set) var warnings: [String] = []
-  /// Whether a route that cannot be served responds with 501, instead of refusing its API.
-  private let isTolerant: Bool
   private let places: ConfigurationPlaces
-  private let catalog: AuthorizerCatalog
-  private let shared: ExecuteAPISettings
-  private let pools: Set<String>
-  private let securePools: [String: StageOptions.PoolTLS]
+  private var compiler: APICompiler
   private let table: FileFunctions
   private let functionService: FunctionService
-  private let services: ServiceDirectory
   /// Set for a stage of the management API.
   private let stageReview: StageReview?
 
   init(_ key: CompiledAPI.Key, on node: CompiledNode, functions: FunctionService) {
-    (isTolerant, places) = (node.isTolerant, node.configuration.places)
-    (catalog, shared, pools, securePools, table) = (key.authorizers, key.shared, key.pools, key.securePools, node.functions)
-    (functionService, services) = (functions, functions.services(for: key.shared))
+    (places, table, functionService) = (node.configuration.places, node.functions, functions)
     stageReview = key.stageGuard.map(StageReview.init)
+    compiler = APICompiler(shared: key.shared, pools: key.pools)
+    (compiler.securePools, compiler.authorizers) = (key.securePools, key.authorizers)
+    (compiler.services, compiler.isTolerant) = (functions.services(for: key.shared), node.isTolerant)
+    compiler.review = stageReview?.blockedOperations
   }
 
   /// - Returns: nil if there are `faults`.
@@ -75,84 +71,38 @@ struct RevisionCompiler {
       faults.append("\(from.file(0)): is not the document of a WebSocket API; remove `openapi` and write `websocket.routes`")
       return nil
     }
-    let name = api.name.isEmpty ? source.definition.name : api.name
-    let id = from.apiID
-    var stages = api.stages
-    if stages.isEmpty {
-      guard source.definition.kind == .http || source.definition.webSocket != nil else {
-        let reason = "a REST API is served in stages; write `stages: { prod: {} }` beside `openapi`"
-        faults.append(from.place.map { places.fault($0, lacking: "stages", reason) } ?? "\(from.file(0)): \(reason)")
-        return nil
-      }
-      stages = [StageDefinition(name: "$default")]
+    var sources: [String: Source] = [settings.path: source]
+    for path in api.documentPaths.dropFirst() { sources[path] = read(path, of: revision, from, api) }
+    guard sources.count == api.documentPaths.count else { return nil }
+    let documents: [String: APICompiler.Document] = sources.mapValues {
+      APICompiler.Document($0.definition, deploymentID: from.managed?.deploymentID ?? FiledAPI.digits($0.digest, count: 6))
     }
-    var deployed: [DeployedStage] = []
-    for settings in stages {
-      func identity(_ source: Source) -> StageIdentity {
-        StageIdentity(
-          apiID: id, apiName: name, stage: settings.name, accountID: shared.account,
-          deploymentID: from.managed?.deploymentID ?? FiledAPI.digits(source.digest, count: 6), region: shared.region)
-      }
-      let stage = settings
-      for entry in settings.methodSettings {
-        let method = entry.value
-        if case .some(.some) = method.caching, method.httpCache?.isEnabled == true {
-          let fault = StageFault(path: "methods/\(entry.name)", reason: "has `cache` and `http_cache`; set only one of them")
-          faults.append(told(fault, settings.name, from))
-        }
-        guard case .some(.some) = method.caching, !["GET", "ANY"].contains(entry.name.prefix { $0 != " " }) else { continue }
-        let fault = StageFault(path: "methods/\(entry.name)", reason: "only responses to GET are cached")
-        faults.append(told(fault, settings.name, from))
-      }
-      var checked = stage
-      // A stage of the management API has settings for the methods of both its deployment and its canary.
-      if from.managed != nil { checked.methodSettings = [:] }
-      // A variable without a value is not checked; the routes that use it answer 501.
-      for variable in settings.variables where isTolerant && MissingValue.occurs(in: variable.value) {
-        checked.variables[variable.name] = "x"
-      }
-      for fault in checked.faults(for: source.definition) { faults.append(told(fault, settings.name, from)) }
-      var options = StageOptions()
-      options.services = services
-      // AWS deploys routes whose backend does not exist yet.
-      (options.isTolerant, options.hidesUnavailableReasons) = (isTolerant || from.managed != nil, from.managed != nil)
-      options.revision = from.digest.short
-      options.securePools = securePools
-      options.remapsHeaders = settings.remapsHeaders
-      options.accessLog = settings.accessLog ?? api.accessLog
-      (options.execution, options.access) = (settings.execution, api.access)
-      options.payloadBytesMax = shared.payloadBytesMax
-      (options.catalog, options.authorizer) = (catalog, api.authorizer)
-      for entry in settings.methodSettings { options.authorizers[entry.name] = entry.value.authorizer }
-      (options.webSocket, options.routeOptions) = (api.webSocket, api.routeDefaults)
-      options.limit(settings, of: api, id: id)
-      options.cache(settings, of: api, space: "\(id)/\(settings.name)@\(from.digest.short)")
-      let plan = compile(source, stage, identity(source), settings.canary == nil ? nil : false, options, functions)
-      guard let canary = settings.canary else {
-        if let plan { deployed.append(DeployedStage(plan)) }
-        continue
-      }
-      guard let next = canary.document.map({ read($0, of: revision, from, api) }) ?? source else { continue }
-      if canary.document != nil, from.managed == nil {
-        // An operation that it calls otherwise would go without them.
-        var guarded = StageDefinition(name: settings.name)
-        for entry in settings.methodSettings
-        where entry.value.needsKey == true || entry.value.authorizer != nil || entry.value.throttles?.isEmpty == false {
-          guarded.methodSettings[entry.name] = entry.value
-        }
-        for fault in guarded.faults(for: next.definition) {
-          let reason = "requires a key or has a limit, but in the canary's document: \(fault.reason)"
-          faults.append(told(StageFault(path: fault.path, reason: reason), settings.name, from))
-        }
-      }
-      guard let other = compile(next, stage, identity(next), true, options, functions), let plan else { continue }
-      deployed.append(DeployedStage(plan, canary: other, canaryPercent: canary.percentTraffic, stickyHeader: canary.stickyHeader))
+    (compiler.functions, compiler.isManaged) = (functions, from.managed != nil)
+    do throws(APIFaults) { return try compiler.compile(api, id: from.apiID, documents: documents, revision: from.digest.short) } catch {
+      note(error.faults, from, documents: api.documentPaths.compactMap { path in sources[path].map { (path, $0.document) } })
+      return nil
     }
-    guard deployed.count == stages.count else { return nil }
-    // Whoever closes it has another host for the API, and may ask for more there: a client's certificate, say.
-    let own = ["\(id).\(shared.suffix)".lowercased()]
-    let isClosed = source.definition.endpoint.disablesOwnHost
-    return DeployedAPI(name: name, hosts: (isClosed ? [] : own) + api.hosts, closedHosts: isClosed ? own : [], stages: deployed)
+  }
+
+  /// Gives the compiler's errors their places in the configuration and in the documents.
+  private mutating func note(_ found: [APIFault], _ from: APISource, documents: [(path: String, document: DefinitionDocument)]) {
+    var inDocuments: [String: [StageCompileFault]] = [:]
+    for fault in found {
+      switch fault.place {
+      case .document(let path, let inner):
+        // An error in one stage recurs in the others.
+        if inDocuments[path]?.contains(inner) != true { inDocuments[path, default: []].append(inner) }
+      case .stage(let name, let path): faults.append(told(StageFault(path: path, reason: fault.message), name, from))
+      case .stages:
+        faults.append(from.place.map { places.fault($0, lacking: "stages", fault.message) } ?? "\(from.file(0)): \(fault.message)")
+      case .api, .host, .route, .authorizer: faults.append("\(from.file(0)): \(fault.message)")
+      }
+    }
+    for (path, document) in documents {
+      for finding in StageCompileFaults(faults: inDocuments[path] ?? []).placed(in: document) where !faults.contains(finding.description) {
+        faults.append(finding.description)
+      }
+    }
   }
 
   /// What is wrong with a stage, where this node's configuration says it.
@@ -197,24 +147,5 @@ struct RevisionCompiler {
     warnings += imported.definition.map(api.routeDefaults.replacedSettings)?.map { "\(from.file(number)): \($0)" } ?? []
     faults += imported.errors.map(\.description)
     return imported.definition.map { Source(definition: $0, document: read.document, digest: read.digest) }
-  }
-
-  private mutating func compile(
-    _ source: Source, _ stage: StageDefinition, _ identity: StageIdentity, _ isCanary: Bool?, _ options: StageOptions,
-    _ functions: FunctionResolver
-  ) -> StagePlan? {
-    func plan(_ options: StageOptions) throws(StageCompileFaults) -> StagePlan {
-      try StagePlan.compile(source.definition, stage, identity, pools: pools, isCanary: isCanary, options: options, functions: functions)
-    }
-    do throws(StageCompileFaults) {
-      guard let stageReview else { return try plan(options) }
-      return try stageReview.plan(of: source.definition, options, compile: plan)
-    } catch {
-      for finding in error.placed(in: source.document) {
-        // What is wrong in one stage is wrong in the others.
-        if !faults.contains(finding.description) { faults.append(finding.description) }
-      }
-      return nil
-    }
   }
 }

@@ -44,7 +44,7 @@ struct DevProject {
 
   private mutating func stack(_ file: String, _ options: DevOptions) throws(DefinitionFileFault) -> Served {
     let settings: Configuration.Stack = options.project.stack(template: file)
-    let stack = try ExpandedStack(settings, region: options.project.region, account: StageOptions().accountID)
+    let stack = try ExpandedStack(settings, region: options.project.region, account: ExecuteAPISettings().account)
     paths += stack.definition.files
     serviceResources = stack.definition.serviceResources
     for function in stack.definition.functions.map(\.definition) {

@@ -66,11 +66,11 @@ public struct InvokeCommand {
       guard let path = template ?? ProjectOptions.conventionalFile else {
         throw CompileFault(faults: ["found no tidegate.yaml and no template in this folder; pass --config or --template"])
       }
-      var catalog = Catalog(region: project.region, account: StageOptions().accountID)
+      var catalog = Catalog(region: project.region, account: ExecuteAPISettings().account)
       try catalog.add(project.stack(template: path))
       return catalog
     }
-    let result: ConfigurationResult = Configuration.load(path: file, checkRouteKeys: SnapshotCompiler.checkRouteKeys)
+    let result: ConfigurationResult = Configuration.load(path: file, checkRouteKeys: APICompiler.check(routeKeys:))
     guard let loaded = result.configuration else { throw CompileFault(faults: result.faults.map(\.description)) }
     var catalog = Catalog(region: loaded.executeAPI.region, account: loaded.executeAPI.account)
     for function in loaded.functions.local { catalog.targets.append(([function.name], .local(function, blockers: []))) }

@@ -95,10 +95,10 @@ struct APIInspection {
     guard !rest.routes.isEmpty || rest.resources.contains(where: { !$0.methods.isEmpty }) else { return [] }
     var stage = StageDefinition(name: "import")
     for name in stageVariables { stage.variables[name] = "1" }
-    let identity = StageIdentity(
-      apiID: "import", apiName: rest.name, stage: stage.name, accountID: StageOptions().accountID, deploymentID: "import")
+    let compiler = APICompiler(functions: .offline)
+    let identity = compiler.identity(apiID: "import", apiName: rest.name, stage: stage.name, deploymentID: "import")
     do throws(StageCompileFaults) {
-      _ = try StagePlan.compile(rest, stage, identity, pools: nil, functions: .offline)
+      _ = try compiler.compile(stage, of: rest, identity)
       return []
     } catch { return error.placed(in: document).map { finding(.unsupported, $0) } }
   }

@@ -1,5 +1,6 @@
 // Owns how the serving process comes to what it serves: the configuration file, read and compiled together with what was deployed, at a
 // start, at a reload, and when another node has deployed something. Which revision counts is DeploymentService's to say.
+import APIModel
 import Config
 import Foundation
 import Gateway
@@ -43,7 +44,7 @@ extension ServingProcess {
     guard let bytes = (try? link.kept()) ?? nil else { return nil }
     var kept = compile(
       Configuration.load(
-        bytes: bytes, file: path, environment: ProcessInfo.processInfo.environment, checkRouteKeys: SnapshotCompiler.checkRouteKeys),
+        bytes: bytes, file: path, environment: ProcessInfo.processInfo.environment, checkRouteKeys: APICompiler.check(routeKeys:)),
       .start)
     kept.bytes = bytes
     guard let good = kept.loaded else { return nil }
@@ -81,7 +82,7 @@ extension ServingProcess {
     let bytes: [UInt8]
     do throws(CompileFault) { bytes = try configurationText() } catch { return Attempt(faults: error.faults) }
     let result = Configuration.load(
-      bytes: bytes, file: path, environment: ProcessInfo.processInfo.environment, checkRouteKeys: SnapshotCompiler.checkRouteKeys)
+      bytes: bytes, file: path, environment: ProcessInfo.processInfo.environment, checkRouteKeys: APICompiler.check(routeKeys:))
     var attempt = compile(result, occasion, doubtsOthers: doubtsOthers)
     attempt.bytes = bytes
     attempt.warnings = result.warnings.map(\.description) + (attempt.loaded?.compiled.deployments.warnings ?? [])

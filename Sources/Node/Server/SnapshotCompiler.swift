@@ -91,20 +91,6 @@ final class SnapshotCompiler {
     rootStage = development?.rootStage
   }
 
-  /// Judges the route keys of one API as the configuration loader asks.
-  static func checkRouteKeys(_ keys: [String]) -> [(index: Int, reason: String)] {
-    var faults: [(index: Int, reason: String)] = []
-    let routes = keys.map { (key: $0, integration: Integration.mock(status: 200, fields: [], body: [])) }
-    do throws(HTTPAPIFaults) {
-      _ = try HTTPAPISet.compile([HTTPAPIDefinition(name: "api", hosts: ["*"], routes: routes)], upstreams: [])
-    } catch {
-      for fault in error.faults {
-        if case .routeKey(let index) = fault.place { faults.append((index, fault.message)) }
-      }
-    }
-    return faults
-  }
-
   /// - Parameter earlier: its templates and function code are used, instead of reading those files again.
   func node(_ configuration: Configuration, codeOf earlier: CompiledNode? = nil) throws(CompileFault) -> CompiledNode {
     let certificates = CertificateWatcher(configuration)
@@ -178,17 +164,19 @@ final class SnapshotCompiler {
     var deployments = try Deployments(node, groups, after: served?.deployments, functions: functions, attempts: &attempts)
     var upstreams = node.upstreams
     let directory = FunctionDirectory(functions, table: node.functions)
-    let aggregates = try RouteAggregates(
-      configuration, functions: directory.resolver, services: functions.services(for: configuration.executeAPI))
+    let plain: [HTTPAPI] = try compileRoutes(configuration, directory.resolver)
     // Documents may name the same server, and what is measured may go to one place.
     let exports: [Backend.Server?] = [configuration.metrics.cloudWatch?.endpoint.server, configuration.openTelemetry?.endpoint.server]
-    try arrangeUpstreams(of: deployments.servers + aggregates.servers + exports.compactMap(\.self))
+    try arrangeUpstreams(of: deployments.servers + plain.flatMap(\.servers) + exports.compactMap(\.self))
     let adaptive: Set<Backend.Server> = configuration.executeAPI.isAdaptive ? Set(deployments.servers) : []
     for (server, var upstream) in serverUpstreams {
       upstream.limits.isAdaptive = adaptive.contains(server)
       upstreams.append(try options(upstream, configuration))
     }
-    let apis = try compile(configuration, upstreams.map(\.name), deployments, directory.resolver, aggregates)
+    let apis: HTTPAPISet
+    do throws(APIFaults) { apis = try HTTPAPISet(plain, sites: deployments.sites) } catch {
+      throw CompileFault(unplaced: error.faults.map(\.description))
+    }
     deployments.localFunctions += directory.local
     deployments.managedReview.reserved.functions.formUnion(directory.reservedNames)
     if !deployments.localFunctions.isEmpty { try requireAdminCredentials(configuration) }
@@ -272,15 +260,20 @@ final class SnapshotCompiler {
     }
   }
 
-  private func compile(
-    _ configuration: Configuration, _ upstreams: [String], _ deployments: Deployments, _ functions: FunctionResolver,
-    _ aggregates: RouteAggregates
-  ) throws(CompileFault) -> HTTPAPISet {
-    let definitions = try RouteCompiler(configuration: configuration, aggregates: aggregates).definitions(functions: functions)
-    do throws(HTTPAPIFaults) {
-      return try HTTPAPISet.compile(definitions, upstreams: Set(upstreams), sites: deployments.sites, functions: functions)
-    } catch {
-      throw CompileFault(unplaced: error.faults.map(\.description))
+  /// Compiles the APIs of plain routes.
+  private func compileRoutes(_ configuration: Configuration, _ resolver: FunctionResolver) throws(CompileFault) -> [HTTPAPI] {
+    var compiler = APICompiler(shared: configuration.executeAPI, pools: Set(configuration.upstreams.map(\.name)), functions: resolver)
+    (compiler.authorizers, compiler.services) = (configuration.authorizers, functions.services(for: configuration.executeAPI))
+    for upstream in configuration.upstreams { compiler.authorities[upstream.name] = upstream.authorities }
+    var (apis, faults): ([HTTPAPI], [APIFault]) = ([], [])
+    for api in configuration.apis where api.document == nil {
+      do throws(APIFaults) { apis.append(try compiler.compile(routesOf: api)) } catch { faults += error.faults }
     }
+    for fault in faults {
+      guard case .authorizer(let name) = fault.place else { continue }
+      throw CompileFault(faults: [configuration.places.fault("authorizers.\(name)", fault.message)])
+    }
+    if !faults.isEmpty { throw CompileFault(unplaced: faults.map(\.description)) }
+    return apis
   }
 }

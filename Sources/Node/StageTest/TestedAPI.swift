@@ -42,7 +42,7 @@ struct TestedAPI {
     let stack: ExpandedStack? = try reading { () throws(DefinitionFileFault) in
       let path: String = FunctionPackager.isFolder(test.api) ? try TemplateFile.locate(test.api) : test.api
       guard StackDefinition.isTemplate(try DefinitionFile.document(try DefinitionFile.bytes(of: path), file: path).root) else { return nil }
-      return try ExpandedStack(test.stack, region: ProjectOptions().region, account: StageOptions().accountID)
+      return try ExpandedStack(test.stack, region: ProjectOptions().region, account: ExecuteAPISettings().account)
     }
     guard let stack else { return nil }
     try check(stack.definition.findings)

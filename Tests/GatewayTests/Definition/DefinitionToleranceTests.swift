@@ -16,7 +16,7 @@ import Testing
   private func compile(_ definition: APIDefinition) -> [String] {
     let identity = StageIdentity(apiID: "a", apiName: "a", stage: "s", accountID: "0", deploymentID: "d")
     do {
-      _ = try StagePlan.compile(definition, StageDefinition(name: "s"), identity, pools: nil)
+      _ = try APICompiler().compile(StageDefinition(name: "s"), of: definition, identity)
       return []
     } catch { return error.faults.map(\.message) }
   }

@@ -19,7 +19,7 @@ struct FunctionSample {
   ///   - root: further members of the document.
   init(
     _ version: String? = nil, type: String = "aws_proxy", uri: String = FunctionSample.uri, _ members: String = "", root: String = "",
-    stage: String? = nil, variables: NamedValues<String> = [:], options: StageOptions = StageOptions()
+    stage: String? = nil, variables: NamedValues<String> = [:]
   ) throws {
     let all = [
       #""type":"\#(type)","httpMethod":"POST","uri":"\#(uri)""#, version.map { #""payloadFormatVersion":"\#($0)""# } ?? "", members,
@@ -29,9 +29,8 @@ struct FunctionSample {
     let text = Sample.openAPI(#""/{rest+}":{"x-amazon-apigateway-any-method":\#(operation)}"#, root)
     var definition = StageDefinition(name: stage ?? (version == nil ? "dev" : "$default"))
     definition.variables = variables
-    let plan = try StagePlan.compile(
-      try Sample.definition(text, version == nil ? .rest : .http), definition, StageSample.identity(definition.name), pools: [],
-      options: options, functions: .offline)
+    let plan = try APICompiler(pools: [], functions: .offline).compile(
+      definition, of: try Sample.definition(text, version == nil ? .rest : .http), StageSample.identity(definition.name))
     sites = DeployedSites(apis: [DeployedAPI(name: "Pets", hosts: [], stages: [DeployedStage(plan)])])
     prefix = definition.name == "$default" ? "" : "/\(definition.name)"
   }

@@ -16,10 +16,10 @@ import Testing
   }
 
   private func compile(_ definition: APIDefinition, isTolerant: Bool) throws(StageCompileFaults) -> StagePlan {
-    var (stage, options) = (StageDefinition(name: "dev"), StageOptions())
+    var (stage, compiler) = (StageDefinition(name: "dev"), APICompiler(pools: []))
     stage.variables["table"] = RouteAvailabilityTests.marker
-    options.isTolerant = isTolerant
-    return try StagePlan.compile(definition, stage, StageSample.identity("dev"), pools: [], options: options)
+    compiler.isTolerant = isTolerant
+    return try compiler.compile(stage, of: definition, StageSample.identity("dev"))
   }
 
   private func expectUnavailable(_ definition: APIDefinition, _ words: String) throws {

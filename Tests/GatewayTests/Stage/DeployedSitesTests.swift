@@ -10,7 +10,7 @@ import Testing
     let definition = try Sample.definition(Sample.openAPI(#""/pets":\#(any),"/pets/{id}":\#(any)"#), kind)
     var settings = StageDefinition(name: stage)
     settings.variables = variables
-    return try StagePlan.compile(definition, settings, StageSample.identity(stage), pools: [])
+    return try APICompiler(pools: []).compile(settings, of: definition, StageSample.identity(stage))
   }
 
   /// `stage path operation`, or why there is none.

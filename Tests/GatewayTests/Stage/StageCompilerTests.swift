@@ -9,7 +9,7 @@ import Testing
     let definition = try Sample.definition(document, kind)
     let stage = StageDefinition(name: "dev")
     do throws(StageCompileFaults) {
-      _ = try StagePlan.compile(definition, stage, StageSample.identity("dev"), pools: ["stock"])
+      _ = try APICompiler(pools: ["stock"]).compile(stage, of: definition, StageSample.identity("dev"))
       return []
     } catch { return error.placed(in: try Sample.document(document)) }
   }

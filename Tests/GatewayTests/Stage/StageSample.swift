@@ -18,11 +18,8 @@ struct StageSample {
     let definition = try Sample.definition(document, kind)
     var stage = StageDefinition(name: kind == .rest ? "dev" : "$default")
     stage.variables = variables
-    var options = StageOptions()
-    options.remapsHeaders = remapsHeaders
-    options.accessLog = accessLog
-    options.execution = execution
-    plan = try StagePlan.compile(definition, stage, StageSample.identity(stage.name), pools: ["stock"], options: options)
+    (stage.remapsHeaders, stage.accessLog, stage.execution) = (remapsHeaders, accessLog, execution)
+    plan = try APICompiler(pools: ["stock"]).compile(stage, of: definition, StageSample.identity(stage.name))
     sites = DeployedSites(apis: [DeployedAPI(name: "Pets", hosts: [], stages: [DeployedStage(plan)])])
   }
 

@@ -50,6 +50,12 @@ public struct APISettings: Hashable, Sendable {
   public var webSocket: WebSocketSettings = WebSocketSettings()
 
   public init(name: String) { self.name = name }
+
+  /// The path of its document, then those of its canaries, each once.
+  public var documentPaths: [String] {
+    var seen: Set<String> = []
+    return ([document?.path] + stages.map(\.canary?.document)).compactMap { $0 }.filter { seen.insert($0).inserted }
+  }
 }
 
 /// The settings that all APIs of a node share.

@@ -5,17 +5,18 @@ import Runtime
 
 extension StageCompiler {
   mutating func callerChecks(of operation: APIDefinition.Operation, name: String, at pointer: DocumentPointer) -> CallerChecks {
-    var compiler = AuthorizerCompiler(style: definition.kind == .rest ? .rest : .http, catalog: options.catalog, functions: functions)
-    (compiler.variables, compiler.takesUsageKey, compiler.revision) = (variables, definition.apiKeySource == .authorizer, options.revision)
+    var compiler = AuthorizerCompiler(
+      style: definition.kind == .rest ? .rest : .http, catalog: environment.authorizers, functions: functions)
+    (compiler.variables, compiler.takesUsageKey, compiler.revision) = (variables, definition.apiKeySource == .authorizer, revision)
     let authorization: APIDefinition.Authorization = operation.authorization
     let scheme: String = authorization.authorizer ?? ""
     do throws(AuthorizerError) {
-      if authorization.kind != .none, options.authorizers[name] != nil {
+      if authorization.kind != .none, stage.methodSettings[name]?.authorizer != nil {
         throw AuthorizerError(
           member: "", message: "the operation has authorization here; remove `authorizer` and `scopes` from its `methods` entry")
       }
       switch authorization.kind {
-      case .none: return try compiler.checks(for: options.authorizer(of: name))
+      case .none: return try compiler.checks(for: settings(of: name).authorizer)
       case .iam: return CallerChecks(authentication: .iam)
       case .custom, .cognitoUserPools, .jwt:
         guard let authorizer = definition.authorizers[scheme] else {
@@ -33,14 +34,6 @@ extension StageCompiler {
       // The error keeps the route from being served.
       return CallerChecks(authentication: .unmatched)
     }
-  }
-}
-
-extension StageOptions {
-  /// The configured authorizer for an operation that has none in its document.
-  public func authorizer(of operation: String) -> AuthorizerChoice? {
-    // Browsers send no credentials with a preflight.
-    authorizers[operation] ?? (StageOptions.isPreflight(operation) ? nil : authorizer)
   }
 }
 

@@ -6,7 +6,7 @@ import Runtime
 extension StageCompiler {
   /// - Returns: nil after an error, or if stage variables make the URI invalid. As at AWS, such a route deploys and responds with 500.
   mutating func service(_ integration: APIDefinition.Integration, at pointer: DocumentPointer) -> ServicePlan? {
-    let directory: ServiceDirectory = options.services
+    let directory: ServiceDirectory = environment.services
     var (key, written): (String, String?) = ("credentials", integration.credentials)
     do throws(AWSFailure) {
       let role: String? = try role(of: integration)

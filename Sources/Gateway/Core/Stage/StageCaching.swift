@@ -47,7 +47,7 @@ struct StageCachingPlan: Sendable {
   /// And what their mappings read of header fields and of the client.
   let mappedFields: [[UInt8]]
   let mappedContext: [ContextVariable]
-  /// As `StageOptions` has it.
+  /// As `StageCompiler` has it.
   let revision: String
 
   /// Whether a response with this head may be stored.

@@ -15,6 +15,8 @@ public struct StageCompileFault: Error, Hashable, Sendable {
 public struct StageCompileFaults: Error, Hashable, Sendable {
   public let faults: [StageCompileFault]
 
+  public init(faults: [StageCompileFault]) { self.faults = faults }
+
   /// The faults with their places in the document that the definition was imported from, in the order of its text.
   public func placed(in document: DefinitionDocument) -> [DefinitionFinding] {
     var findings = DefinitionFindings()

@@ -4,14 +4,14 @@ import Runtime
 
 extension StageCompiler {
   /// Compiles the settings that all routes share. Call it before the operations are compiled.
-  mutating func sharedSettings(_ identity: StageIdentity) -> (responses: GatewayResponses?, cors: CORSPolicy?) {
+  mutating func sharedSettings() -> (responses: GatewayResponses?, cors: CORSPolicy?) {
     let before = faults.count
-    compileRestrictions(identity)
+    compileRestrictions()
     let missing = definition.missingSharedValues
     report(missing: missing, in: "the API's CORS settings, gateway responses or binary media types", at: DocumentPointer())
     let responses = missing.isEmpty ? gatewayResponses() : nil
     let cors = definition.kind == .http && missing.isEmpty ? definition.cors.map { CORSPolicy($0, style: .aws) } : nil
-    guard options.isTolerant else { return (responses, cors) }
+    guard environment.toleratesErrors else { return (responses, cors) }
     sharedReasons = takeReasons(since: before)
     return (responses ?? (try? GatewayResponses([])), cors)
   }
@@ -23,26 +23,28 @@ extension StageCompiler {
     let before = faults.count
     var operation = operation
     // A role that a template creates does not exist on a developer's machine, where the developer's own credentials are used.
-    if options.isTolerant, MissingValue.occurs(in: operation.integration?.credentials ?? "") { operation.integration?.credentials = nil }
-    for key in ["", name] { if let reason = options.blockedOperations[key] { fail(pointer, reason) } }
+    if environment.toleratesErrors, MissingValue.occurs(in: operation.integration?.credentials ?? "") {
+      operation.integration?.credentials = nil
+    }
+    for key in ["", name] { if let reason = blockedOperations[key] { fail(pointer, reason) } }
     for defect in operation.defects { fail(pointer, defect) }
     let used = variables.filter { MissingValue.occurs(in: $0.value) && operation.integration?.uses(stageVariable: $0.name) ?? false }
     let missing = definition.missingValues(of: operation) + MissingValue.names(inAny: [name] + used.map(\.value))
     report(missing: missing, in: "this route", at: pointer)
     // Compiling a marker would only add misleading errors.
     let plan = faults.count == before ? servedOperation(operation, name, path: path, id: id, at: pointer) : nil
-    guard options.isTolerant else { return plan }
+    guard environment.toleratesErrors else { return plan }
     let reasons = takeReasons(since: before) + sharedReasons
     if reasons.isEmpty { return plan }
     var summary = RouteSummary(
       name: name, integration: operation.integration?.summary ?? "none", unavailableReason: reasons.joined(separator: "; "))
-    summary.hidesReason = options.hidesUnavailableReasons
+    summary.hidesReason = environment.isManaged
     // The placeholder is never called: `Invocation.mapRequest` responds first.
     return integration(APIDefinition.Integration(kind: .mock), at: pointer).map { placeholder in
       OperationPlan(
         name: name, summary: summary, resourcePath: path, resourceID: id, validator: nil, integration: placeholder,
-        admission: AdmissionRules(), isDetailed: options.details[name] ?? options.isDetailed,
-        execution: options.executions[name] ?? options.execution, caching: nil, backendCaching: nil)
+        admission: AdmissionRules(), isDetailed: settings(of: name).isDetailed,
+        execution: settings(of: name).execution, caching: nil, backendCaching: nil)
     }
   }
 

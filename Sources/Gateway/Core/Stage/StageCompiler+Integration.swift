@@ -113,7 +113,7 @@ extension StageCompiler {
   private mutating func checkTLS(
     _ integration: APIDefinition.Integration, _ uri: IntegrationURI?, pool: String, at pointer: DocumentPointer
   ) {
-    guard let secure = options.securePools else { return }
+    guard let secure = environment.securePools else { return }
     let address = uri.flatMap { BackendAddress($0.render(path: []) { variables[$0].map { Array($0.utf8)[...] } }[...]) }
     if let name = integration.tls?.serverNameToVerify, secure[pool] != .verified(name: name.lowercased()) {
       let setting = "`tls: { server_name: \(Shown.text(name)), verify: true }`"

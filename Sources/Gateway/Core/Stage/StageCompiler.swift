@@ -7,109 +7,37 @@ import JSONSchema
 import Runtime
 import VTL
 
-/// What an operator chose for an API beside its definition.
-public struct StageOptions: Equatable, Sendable {
-  public var accountID = "000000000000"
-  /// Names the documents together with their settings: another revision may ask another backend for the same.
-  public var revision = ""
-  /// The upstreams that speak TLS; nil: not known.
-  public var securePools: [String: PoolTLS]?
-  /// False leaves headers their names that AWS gives others (`x-amzn-Remapped-…`).
-  public var remapsHeaders = true
-  /// The service's bound is 10 MiB (API Gateway developer guide, "Amazon API Gateway quotas").
-  public var payloadBytesMax = 10 << 20
-
-  /// What stands before operations without any of their own, counted together, as AWS does with a stage's settings.
-  public var admission = AdmissionRules()
-  /// By operation, `GET /pets/{id}`: in the place of the stage's.
-  public var admissions: [String: AdmissionRules] = [:]
-
-  /// What is kept of the responses to GET; nil: nothing.
-  public var caching: StageCaching?
-  /// By operation, in the place of the stage's.
-  public var cachings: [String: StageCaching?] = [:]
-
-  /// The response cache before the backends of operations that the stage's own does not serve; nil: none.
-  public var backendCaching: RouteCaching?
-  /// By operation, in its place.
-  public var backendCachings: [String: RouteCaching?] = [:]
-
-  /// As `AccessLogFormat` reads it; nil: as all others.
-  public var accessLog: String?
-  public var access: AccessSettings = AccessSettings()
-  /// Nil: off.
-  public var execution: ExecutionLogging?
-  /// By operation, in the place of the stage's.
-  public var executions: [String: ExecutionLogging?] = [:]
-
-  /// Whether requests are also counted by operation; nil: as the node counts others.
-  public var isDetailed: Bool?
-  /// By operation, in the place of the stage's.
-  public var details: [String: Bool] = [:]
-
-  /// The configuration's authorizers and issuers.
-  public var catalog: AuthorizerCatalog = AuthorizerCatalog()
-  /// Protects the operations that have no authorization in their document.
-  public var authorizer: AuthorizerChoice?
-  /// By operation, instead of `authorizer`.
-  public var authorizers: [String: AuthorizerChoice] = [:]
-
-  /// A route that cannot be served or protected responds with 501 and the reason, instead of failing the compilation.
-  public var isTolerant: Bool = false
-  /// Such a route responds with AWS's 500 instead, because clients are not to see the reason.
-  public var hidesUnavailableReasons: Bool = false
-  /// Further reasons why routes cannot be served, by operation. The empty key applies to all operations.
-  public var blockedOperations: [String: String] = [:]
-
-  public var webSocket: WebSocketSettings = WebSocketSettings()
-  public var routeOptions: RouteOptions = RouteOptions()
-
-  /// Finds the endpoints and credentials of AWS services.
-  public var services: ServiceDirectory = .offline
-
-  public init() {}
-
-  /// Whether browsers ask by an operation what they may send.
-  public static func isPreflight(_ operation: String) -> Bool { operation.hasPrefix("OPTIONS ") }
-
-  /// - Parameter needsKey: whether the definition asks for an API key.
-  func admission(of operation: String, needsKey: Bool) -> AdmissionRules {
-    var rules = admissions[operation] ?? admission
-    // What holds for all of an API does not for what browsers ask before they may send a key.
-    if admissions[operation] == nil && StageOptions.isPreflight(operation) { rules.needsKey = false }
-    rules.needsKey = rules.needsKey || needsKey
-    return rules
-  }
-}
-
 struct StageCompiler {
   let definition: APIDefinition
   let stage: StageDefinition
+  let api: APISettings
+  let identity: StageIdentity
+  /// Names the documents together with their settings: another revision may send the same request to another backend.
+  let revision: String
   let variables: NamedValues<String>
-  let pools: Set<String>?
-  let options: StageOptions
-  let functions: FunctionResolver
+  let environment: APICompiler
+  /// Further reasons why routes cannot be served, by operation. The empty key applies to all operations.
+  var blockedOperations: [String: String] = [:]
   /// In a tolerant stage, the errors in settings that all routes share.
   var sharedReasons: [String] = []
   var restrictions: StageRestrictions = StageRestrictions()
-  private let inCanary: Bool
+  private let isCanary: Bool?
   var backends: [Backend] = []
   private var places: [Backend: Int] = [:]
   var faults: [StageCompileFault] = []
   private var models: [String: CompiledSchema] = [:]
   private var registry = SchemaRegistry()
 
+  var pools: Set<String>? { environment.pools }
+  var functions: FunctionResolver { environment.functions }
+
   init(
-    _ definition: APIDefinition, _ stage: StageDefinition, inCanary: Bool, pools: Set<String>?, _ options: StageOptions,
-    _ functions: FunctionResolver
+    _ definition: APIDefinition, _ stage: StageDefinition, of api: APISettings, _ identity: StageIdentity, revision: String,
+    isCanary: Bool?, _ environment: APICompiler
   ) {
-    self.options = options
-    self.functions = functions
-    self.inCanary = inCanary
-    self.definition = definition
-    self.stage = stage
-    self.pools = pools
-    variables = stage.variables(inCanary: inCanary)
+    (self.definition, self.stage, self.api, self.identity) = (definition, stage, api, identity)
+    (self.revision, self.isCanary, self.environment) = (revision, isCanary, environment)
+    variables = stage.variables(inCanary: isCanary == true)
     for model in definition.models { registry.add(model.value.schema, named: model.name) }
   }
 
@@ -129,8 +57,10 @@ struct StageCompiler {
 
   // MARK: operations
 
+  func settings(of operation: String) -> OperationSettings { OperationSettings(operation, in: stage, of: api, id: identity.apiID) }
+
   /// The operations with their route keys.
-  mutating func operations(_ identity: StageIdentity) -> [(key: RouteKey, plan: OperationPlan)] {
+  mutating func operations() -> [(key: RouteKey, plan: OperationPlan)] {
     let view = ControlPlaneView(definition, apiID: identity.apiID)
     var result: [(key: RouteKey, plan: OperationPlan)] = []
     for resource in definition.resources {
@@ -174,25 +104,28 @@ struct StageCompiler {
     let summary = RouteSummary(name: name, integration: integration.summary, unavailableReason: nil)
     guard let plan = self.integration(integration, operationName: operation.name, at: pointer.appending("x-amazon-apigateway-integration"))
     else { return nil }
-    let admission = options.admission(of: name, needsKey: operation.apiKeyRequired)
-    let caching = caching(integration, plan, of: name, id: id, at: pointer.appending("x-amazon-apigateway-integration"))
-    let shared =
-      caching == nil && plan.backend != nil && plan.service == nil ? options.backendCachings[name] ?? options.backendCaching : nil
+    let settings = settings(of: name)
+    var admission = settings.admission
+    admission.needsKey = admission.needsKey || operation.apiKeyRequired
+    let caching = caching(settings.caching, integration, plan, of: name, id: id, at: pointer.appending("x-amazon-apigateway-integration"))
+    let httpCache = caching == nil && plan.backend != nil && plan.service == nil ? settings.httpCache : nil
+    let shared = RouteCaching(httpCache, space: "\(identity.apiID)/\(stage.name)@\(revision)", needsKey: api.needsKey)
     let access = access(of: operation, name: name, at: pointer)
     return OperationPlan(
       name: name, summary: summary, resourcePath: path, resourceID: id, validator: validator, integration: plan, admission: admission,
-      isDetailed: options.details[name] ?? options.isDetailed, execution: options.executions[name] ?? options.execution, caching: caching,
+      isDetailed: settings.isDetailed, execution: settings.execution, caching: caching,
       backendCaching: shared.map {
-        BackendCaching($0, of: inCanary ? "canary \(name)" : name, plan, needsKey: admission.needsKey, access: access)
+        BackendCaching($0, of: isCanary == true ? "canary \(name)" : name, plan, needsKey: admission.needsKey, access: access)
       },
       access: access, handler: handler(of: operation, plan, name: name, at: pointer))
   }
 
   /// What is kept of an operation: of those that GET reaches, and that have a backend.
   private mutating func caching(
-    _ integration: APIDefinition.Integration, _ plan: IntegrationPlan, of name: String, id: String, at pointer: DocumentPointer
+    _ settings: StageCaching?, _ integration: APIDefinition.Integration, _ plan: IntegrationPlan, of name: String, id: String,
+    at pointer: DocumentPointer
   ) -> StageCachingPlan? {
-    guard let settings = options.cachings[name] ?? options.caching, settings.seconds > 0, integration.kind != .mock,
+    guard let settings, settings.seconds > 0, integration.kind != .mock,
       integration.transferMode != .stream,
       // Its templates may read anything, and no document of an HTTP API can say what.
       !plan.isMapped,
@@ -210,7 +143,7 @@ struct StageCompiler {
     }
     return StageCachingPlan(
       settings: settings, namespace: integration.cacheNamespace ?? id, parameters: parameters, isByTarget: definition.kind == .http,
-      mappedFields: plan.changes.fieldsRead, mappedContext: plan.changes.contextRead, revision: options.revision)
+      mappedFields: plan.changes.fieldsRead, mappedContext: plan.changes.contextRead, revision: revision)
   }
 
   private mutating func validator(_ operation: APIDefinition.Operation, at pointer: DocumentPointer) -> RequestValidator? {
@@ -232,7 +165,7 @@ struct StageCompiler {
       for entry in operation.requestModels { schemas[entry.name] = model(entry.value, usedBy: pointer) }
     }
     // Every body that the stage accepts can be validated. A value takes at least two bytes.
-    let limits = JSONLimits(bytesMax: options.payloadBytesMax, valuesMax: options.payloadBytesMax / 2 + 1)
+    let limits = JSONLimits(bytesMax: environment.shared.payloadBytesMax, valuesMax: environment.shared.payloadBytesMax / 2 + 1)
     return required.isEmpty && schemas.isEmpty ? nil : RequestValidator(required: required, models: schemas, limits: limits)
   }
 
@@ -250,25 +183,13 @@ struct StageCompiler {
       return nil
     }
   }
-}
 
-extension StagePlan {
-  /// Compiles a stage of a definition.
-  ///
-  /// - Parameters:
-  ///   - pools: the upstreams that private integrations may name; nil: whatever they name is one.
-  ///   - isCanary: whether it is the canary of its stage; nil where the stage has none.
-  ///   - functions: finds the functions that integrations name.
-  /// - Throws: every fault at once.
-  public static func compile(
-    _ definition: APIDefinition, _ stage: StageDefinition, _ identity: StageIdentity, pools: Set<String>?, isCanary: Bool? = nil,
-    options: StageOptions = StageOptions(), functions: FunctionResolver = .empty
-  ) throws(StageCompileFaults) -> StagePlan {
-    var compiler = StageCompiler(definition, stage, inCanary: isCanary ?? false, pools: pools, options, functions)
-    let (responses, cors) = compiler.sharedSettings(identity)
-    let operations = compiler.operations(identity)
-    let unmatchedAccess = compiler.access(of: nil, name: "", at: DocumentPointer())
-    let webSocket = compiler.webSocketPlan()
+  /// - Throws: every error at once.
+  mutating func plan() throws(StageCompileFaults) -> StagePlan {
+    let (responses, cors) = sharedSettings()
+    let operations = operations()
+    let unmatchedAccess = access(of: nil, name: "", at: DocumentPointer())
+    let webSocket = webSocketPlan()
     var table: RouteTable?
     do throws(RouteSetFaults) {
       table = try RouteTable.compile(
@@ -276,24 +197,15 @@ extension StagePlan {
         rules: definition.kind == .rest ? .rest : .http,
         limits: RouteLimits())
     } catch {
-      for fault in error.faults { compiler.fail(DocumentPointer(["paths"]), fault.description) }
+      for fault in error.faults { fail(DocumentPointer(["paths"]), fault.description) }
     }
-    guard compiler.faults.isEmpty, let table, let responses else { throw StageCompileFaults(faults: compiler.faults) }
+    guard faults.isEmpty, let table, let responses else { throw StageCompileFaults(faults: faults) }
     return StagePlan(
-      kind: definition.kind, identity: identity, variables: compiler.variables, operations: operations.map(\.plan), routes: table,
-      backends: compiler.backends, responses: responses, binaryTypes: BinaryMediaTypes(definition.binaryMediaTypes),
-      cors: cors, remapsHeaders: options.remapsHeaders,
-      payloadBytesMax: options.payloadBytesMax, compressionBytesMin: definition.minimumCompressionSize, isCanary: isCanary,
-      accessLog: options.accessLog.flatMap { try? AccessLogFormat($0, definition.kind) }, execution: options.execution,
-      unmatchedAccess: unmatchedAccess, restrictions: compiler.restrictions, webSocket: webSocket, routeOptions: options.routeOptions)
-  }
-}
-
-extension StageOptions {
-  /// What an upstream asks of its endpoints' certificates.
-  public enum PoolTLS: Hashable, Sendable {
-    case unverified
-    /// - Parameter name: in lower case; nil for each endpoint's own.
-    case verified(name: String?)
+      kind: definition.kind, identity: identity, variables: variables, operations: operations.map(\.plan), routes: table,
+      backends: backends, responses: responses, binaryTypes: BinaryMediaTypes(definition.binaryMediaTypes),
+      cors: cors, remapsHeaders: stage.remapsHeaders,
+      payloadBytesMax: environment.shared.payloadBytesMax, compressionBytesMin: definition.minimumCompressionSize, isCanary: isCanary,
+      accessLog: (stage.accessLog ?? api.accessLog).flatMap { try? AccessLogFormat($0, definition.kind) }, execution: stage.execution,
+      unmatchedAccess: unmatchedAccess, restrictions: restrictions, webSocket: webSocket, routeOptions: api.routeDefaults)
   }
 }

@@ -126,7 +126,7 @@ extension StageCompiler {
         responseTemplates: responses)
     }
     return selection(webSocket.routeSelection, at: DocumentPointer([WebSocketDefinition.documentKey])).map {
-      WebSocketPlan(settings: options.webSocket, routeSelection: $0, routes: routes)
+      WebSocketPlan(settings: api.webSocket, routeSelection: $0, routes: routes)
     }
   }
 
