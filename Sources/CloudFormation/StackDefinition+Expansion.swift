@@ -15,25 +15,29 @@ extension StackDefinition {
     let expansion: Expansion = Expansion(source: template, inputs: inputs)
     let stack: Stack = Stack(expansion)
     let catalog: APICatalog = APICatalog(stack)
-    let keys: KeySettings = KeySettings(catalog)
-    let domains: DomainSettings = DomainSettings(catalog)
-    let sections: Node = ["api_keys": keys.apiKeys(), "usage_plans": keys.usagePlans, "domains": domains.section]
-    borrowedHosts = domains.borrowedHosts
+    let keySettings: KeySettings = KeySettings(catalog)
+    let domainSettings: DomainSettings = DomainSettings(catalog)
+    (keys, plans) = (keySettings.apiKeys(), keySettings.usagePlans)
+    (domains, borrowedHosts) = (domainSettings.domains, domainSettings.borrowedHosts)
     let roles: StackRoles = StackRoles(stack)
     var mentions: [Node] = []
     for (_, draft) in catalog.drafts.entries where !expansion.isRefused {
-      let entry: Node = ["stages": StageSettings(draft).stages(), "basepath": StackDefinition.basePath(of: draft)]
+      let stages: [StageProperties] = StageSettings(draft).stages()
       let root: Node =
         expansion.finish(roles.resolvingPolicy(in: draft.document.tree), isStandAlone: draft.isStandAlone)
-      mentions += [root, entry]
+      mentions.append(root)
       let source: DefinitionDocument = root.origin?.document ?? template
       apis.append(
         API(
           logicalID: draft.logicalID, name: draft.resource["Name"].knownText ?? draft.logicalID, id: draft.id, kind: draft.kind,
-          document: Origin.document(from: root, source: source), settings: entry.json, webSocketRoutes: draft.webSocketRoutes))
+          document: Origin.document(from: root, source: source), stages: stages, basePath: StackDefinition.basePath(of: draft),
+          webSocketRoutes: draft.webSocketRoutes))
     }
-    functions = StackFunctions.read(stack, mentions: mentions, roles: roles)
-    settings = sections.json
+    var variables: [String] = []
+    for stage in apis.flatMap(\.stages) {
+      variables += (stage.variables?.map(\.value) ?? []) + (stage.canary?.variables.map(\.value) ?? [])
+    }
+    functions = StackFunctions.read(stack, mentions: mentions, variables: variables, roles: roles)
     serviceResources = stack.allResources.compactMap(ServiceResource.init)
     if inputs.isUploaded { outline = StackOutline(catalog) }
     StackDefinition.reportUnused(stack)
@@ -43,9 +47,9 @@ extension StackDefinition {
   }
 
   /// How the base path of the API's own document is imported.
-  private static func basePath(of draft: APIDraft) -> Node {
+  private static func basePath(of draft: APIDraft) -> DefinitionImportOptions.BasePath {
     let mode: String? = draft.resource["Parameters"]["basepath"].or(draft.resource["BasePath"]).text
-    return mode == "prepend" || mode == "split" ? Node(mode ?? "") : .null
+    return mode.flatMap(DefinitionImportOptions.BasePath.init) ?? .ignore
   }
 
   /// Lists skipped resources, one warning for each type, and checks the names in the user's inputs.

@@ -26,8 +26,10 @@ public struct StackDefinition: Sendable {
     public var kind: Kind
     /// The API as an OpenAPI document without intrinsic functions. Its positions point into the user's file.
     public var document: DefinitionDocument
-    /// The API's entry for `apis:` in tidegate.yaml (`stages`, `basepath`), without `name`, `id`, `protocol` and `openapi`.
-    public var settings: JSONValue
+    /// At least one: an API without a stage in the template has a default stage.
+    public var stages: [StageProperties]
+    /// How the base path of the document is imported.
+    public var basePath: DefinitionImportOptions.BasePath
     /// The routes of a WebSocket API as the template states them, for reports.
     public var webSocketRoutes: [WebSocketRoute] = []
   }
@@ -40,11 +42,21 @@ public struct StackDefinition: Sendable {
     public var blockers: [String]
   }
 
+  public struct Key: Hashable, Sendable {
+    public var name: String
+    public var value: String
+    public var isEnabled: Bool
+    /// Names from `StackDefinition.plans`.
+    public var plans: [String]
+  }
+
   public var apis: [API] = []
   public var functions: [Function] = []
   public var serviceResources: [ServiceResource] = []
-  /// The stack's API keys, usage plans and domains, as top-level sections of tidegate.yaml.
-  public var settings: JSONValue = .object([])
+  public var keys: [Key] = []
+  /// Plans and domains name APIs by their ids.
+  public var plans: [PlanProperties] = []
+  public var domains: [DomainDefinition] = []
   /// The host names that the stack maps and does not declare. Their mutual TLS is for another stack to decide.
   public var borrowedHosts: [String] = []
   /// Empty unless `TemplateInputs.isUploaded`.

@@ -61,18 +61,19 @@ struct ResourceTests {
         resource("Link", "ApiGateway::UsagePlanKey", "'KeyId': {'Ref': 'Key'}, 'UsagePlanId': {'Ref': 'Plan'}"),
         resource("Map", "ApiGateway::BasePathMapping", Self.owner + "'DomainName': 'a.test', 'Stage': 'v2'")))
     let id = stack.apis[0].id
-    let stages = """
-      {'v1': {'variables': {'n': '1'}, 'access_log': '$context.requestId', 'throttle': {'rate': '0.5', 'burst': 7},
-        'execution_log': 'error', 'methods': {'GET /pets/{id}': {'cache': {'ttl': '60s'}}}}, 'v2': {}}
-      """
-    let settings = """
-      {'api_keys': {'Key': {'value': '01234567890123456789', 'enabled': true, 'plans': ['Plan']}},
-       'usage_plans': {'Plan': {'apis': ['\(id)/v1'], 'methods': {'GET /pets/{id}': {'throttle': {'rate': '2'}}}}},
-       'domains': [{'name': 'a.test', 'mappings': {'(none)': '\(id)/v2'}}]}
-      """
+    var first = StageDefinition(name: "v1")
+    (first.variables, first.accessLog, first.execution) = (["n": "1"], "$context.requestId", ExecutionLogging(level: .error))
+    first.throttles = [Throttle(units: 1, period: 2_000_000_000, burst: 7)]
+    var method = StageDefinition.MethodSettings()
+    (method.caching, method.execution) = (StageCaching(seconds: 60), first.execution)
+    first.methodSettings = ["GET /pets/{id}": method]
+    var limited = PlanProperties(name: "Plan")
+    (limited.stages, limited.methods) = ([StageReference(api: id, stage: "v1")], ["GET /pets/{id}": RateProperties(rate: 2)])
     #expect(stack.findings == [])
-    #expect(stack.apis[0].settings["stages"] == value(stages))
-    #expect(stack.settings == value(settings))
+    #expect(stack.apis[0].stages.map(\.definition) == [first, StageDefinition(name: "v2")])
+    #expect(stack.plans == [limited])
+    #expect(stack.keys.map { "\($0.name) \($0.value) \($0.isEnabled) \($0.plans)" } == ["Key 01234567890123456789 true [\"Plan\"]"])
+    #expect(stack.domains == [DomainDefinition(name: "a.test", mappings: [.init(path: "", target: StageReference(api: id, stage: "v2"))])])
   }
 
   func version2(_ type: String, key: String) -> String {

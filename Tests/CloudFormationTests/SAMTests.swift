@@ -10,7 +10,7 @@ struct SAMTests {
     let stack = try expand(function("F", "'AutoPublishAlias': 'live',", events: events.joined(separator: ",")))
     #expect(stack.findings == [])
     #expect(stack.apis.map(\.logicalID) == ["ServerlessRestApi", "ServerlessHttpApi"])
-    #expect(stack.apis.map(\.settings) == [value("{'stages': {'Prod': {}}}"), value("{'stages': {'$default': {}}}")])
+    #expect(stack.apis.map { $0.stages.map(\.definition) } == [[StageDefinition(name: "Prod")], [StageDefinition(name: "$default")]])
     #expect(stack.apis[0].document.integration("get", "/a")?["uri"]?.stringValue == invocation("F:live"))
     #expect(stack.apis[1].document.integration("any", "/$default")?["payloadFormatVersion"] == "2.0")
     #expect(stack.apis[1].document.integration("post", "/b")?["payloadFormatVersion"] == "1.0")
@@ -77,7 +77,7 @@ struct SAMTests {
       resource("Api", "Serverless::HttpApi", api) + "," + function("F", events: event("get", "/a", type: "HttpApi", own)))
     #expect(try stack.only.operation("get", "/a")?["security"] == value("[{'J': ['s']}]"))
     #expect(try stack.only.root["x-amazon-apigateway-cors"] == value("{'allowOrigins': ['https://a.test'], 'maxAge': 60}"))
-    #expect(stack.apis[0].settings.at("stages", "$default", "methods", "GET /a") == value("{'throttle': {'rate': '5'}}"))
+    #expect(stack.apis[0].stages[0].definition.methodSettings["GET /a"]?.throttles == [Throttle(units: 5, period: 1_000_000_000, burst: 5)])
   }
 
   @Test func modelsParametersAndGatewayResponsesReachTheDocument() throws {
@@ -150,9 +150,11 @@ struct SAMTests {
     #expect(try expand(resource("Api", "Serverless::Api", api)).findings.missing == ["ApiApiKey.Value"])
     let stack = try expand(resource("Api", "Serverless::Api", api), inputs(values: ["ApiApiKey.Value": "01234567890123456789"]))
     let id = stack.apis[0].id
-    #expect(stack.settings.at("api_keys", "ApiApiKey", "plans") == ["ApiUsagePlan"])
-    #expect(stack.settings.at("usage_plans", "ApiUsagePlan") == value("{'apis': ['\(id)/v1'], 'quota': {'limit': 5, 'period': 'day'}}"))
-    #expect(stack.settings["domains"] == value("[{'name': 'api.example.com', 'mappings': {'shop': '\(id)/v1'}}]"))
+    let stage: StageReference = StageReference(api: id, stage: "v1")
+    #expect(stack.keys.map(\.name) == ["ApiApiKey"] && stack.keys[0].plans == ["ApiUsagePlan"])
+    #expect(stack.plans.map(\.name) == ["ApiUsagePlan"] && stack.plans[0].stages == [stage])
+    #expect(stack.plans[0].quota == PlanProperties.Quota(limit: 5, period: QuotaPeriod(.day)))
+    #expect(stack.domains == [DomainDefinition(name: "api.example.com", mappings: [.init(path: "shop", target: stage)])])
   }
 
   @Test func otherRuntimesNeedACommandAndRemoteCodeAPath() throws {

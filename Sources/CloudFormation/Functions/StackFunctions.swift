@@ -6,8 +6,9 @@ import Runtime
 enum StackFunctions {
   /// A function is needed if its name occurs in an API, in a stage variable or in the environment of a needed function. Any other
   /// function is kept if it can run, so that it can be invoked directly, and is skipped if it cannot.
-  /// - Parameter mentions: the documents and settings of the APIs. If there are none, every function is needed.
-  static func read(_ stack: Stack, mentions: [Node], roles: StackRoles) -> [StackDefinition.Function] {
+  /// - Parameter mentions: the documents of the APIs. If there are none, every function is needed.
+  /// - Parameter variables: the values of all stage variables.
+  static func read(_ stack: Stack, mentions: [Node], variables: [String], roles: StackRoles) -> [StackDefinition.Function] {
     let expansion: Expansion = stack.expansion
     let layers: [String: Resource] = Dictionary(
       stack.take("AWS::Serverless::LayerVersion", "AWS::Lambda::LayerVersion").map { ($0.layerARN, $0) }, uniquingKeysWith: { $1 })
@@ -15,7 +16,7 @@ enum StackFunctions {
     let readers: [FunctionReader] = stack.take("AWS::Serverless::Function", "AWS::Lambda::Function").map {
       FunctionReader($0, layers: layers)
     }
-    let needed: Set<String> = mentions.isEmpty ? Set(readers.map(\.definition.name)) : neededNames(readers, mentions)
+    let needed: Set<String> = mentions.isEmpty ? Set(readers.map(\.definition.name)) : neededNames(readers, mentions, variables)
     var owners: [String: String] = [:]
     var functions: [StackDefinition.Function] = []
     for reader in readers {
@@ -46,20 +47,22 @@ enum StackFunctions {
     resource.expansion.reportUnsupported(name, at: resource.origin, "\(Shown.text(resource.id)): function URLs are not served")
   }
 
-  private static func neededNames(_ readers: [FunctionReader], _ mentions: [Node]) -> Set<String> {
-    var pending: [String] = []
-    var patterns: Set<String> = []
+  private static func neededNames(_ readers: [FunctionReader], _ mentions: [Node], _ variables: [String]) -> Set<String> {
+    var texts: [String] = variables
     for tree in mentions {
       tree.visit { node in
         for (name, value) in node.members {
-          let texts: [Node] = name == "variables" ? value.members.map(\.value) : name == "uri" || name == "authorizerUri" ? [value] : []
-          for text in texts.compactMap(\.string) {
-            pending += text.words(allowing: "_-")
-            let function: String = text.parts(separatedBy: ":function:").dropFirst().first?.parts(separatedBy: ":")[0] ?? ""
-            if function.includes("${") { patterns.insert(function.replacingAll("/invocations", with: "")) }
-          }
+          let found: [Node] = name == "variables" ? value.members.map(\.value) : name == "uri" || name == "authorizerUri" ? [value] : []
+          texts += found.compactMap(\.string)
         }
       }
+    }
+    var pending: [String] = []
+    var patterns: Set<String> = []
+    for text in texts {
+      pending += text.words(allowing: "_-")
+      let function: String = text.parts(separatedBy: ":function:").dropFirst().first?.parts(separatedBy: ":")[0] ?? ""
+      if function.includes("${") { patterns.insert(function.replacingAll("/invocations", with: "")) }
     }
     // A name such as `orders-${stageVariables.env}` may be any function that starts and ends alike.
     for pattern in patterns where readers.first?.resource.expansion.charge(readers.count * 8, at: nil) == true {

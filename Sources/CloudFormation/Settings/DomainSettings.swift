@@ -1,10 +1,11 @@
-// Converts custom domain names and their mappings into the `domains` section of tidegate.yaml.
+// Reads the custom domain names of a template and their mappings.
+import APIModel
 import Runtime
 
 /// Collects the domains of a stack, both from their own resources and from SAM's `Domain`.
 struct DomainSettings {
   private let catalog: APICatalog
-  private var mappings: OrderedMap<Node> = OrderedMap()
+  private var mappings: OrderedMap<NamedValues<StageReference>> = OrderedMap()
   /// By host name. It includes domains without a mapping, because another stack may map them.
   private var trustStores: OrderedMap<String> = OrderedMap()
   /// The host names that the stack maps and does not declare.
@@ -40,12 +41,11 @@ struct DomainSettings {
     }
   }
 
-  var section: Node {
-    let hosts: [String] = (mappings.entries.map(\.name) + trustStores.entries.map(\.name)).distinct
-    let entries: [Node] = hosts.map { host in
-      ["name": Node(host), "mappings": mappings[host] ?? .null, "mutual_tls": trustStores[host].map { Node($0) } ?? .null]
+  var domains: [DomainDefinition] {
+    (mappings.entries.map(\.name) + trustStores.entries.map(\.name)).distinct.map { host in
+      let targets: [DomainDefinition.Mapping] = (mappings[host] ?? [:]).map { DomainDefinition.Mapping(path: $0.name, target: $0.value) }
+      return DomainDefinition(name: host, mappings: targets, trustStore: trustStores[host])
     }
-    return entries.isEmpty ? .null : Node(entries)
   }
 
   private mutating func addSAMDomain(of draft: APIDraft) {
@@ -103,9 +103,9 @@ struct DomainSettings {
         at: name, "its domain is not served, because \(Shown.text(draft.logicalID)) has no stage \(Shown.text(stage ?? ""))")
     }
     let key: String = written.parts(separatedBy: "/").filter { !$0.isEmpty }.joined(separator: "/")
-    var entries: Node = mappings[host] ?? [:]
-    expansion.charge(entries.members.count * 8, at: name.origin)
-    entries[key.isEmpty ? "(none)" : key] = Node(draft.id + (stage.map { "/" + $0 } ?? ""))
+    var entries: NamedValues<StageReference> = mappings[host] ?? [:]
+    expansion.charge(entries.count * 8, at: name.origin)
+    entries[key == "(none)" ? "" : key] = StageReference(api: draft.id, stage: stage)
     mappings.set(host, entries)
   }
 }

@@ -1,4 +1,5 @@
-// Converts API keys and usage plans into the `api_keys` and `usage_plans` sections of tidegate.yaml.
+// Reads the API keys and usage plans of a template.
+import APIModel
 import Runtime
 
 /// Collects the keys and plans of a stack, both from their own resources and from SAM's `Auth.UsagePlan`.
@@ -12,7 +13,7 @@ struct KeySettings {
 
   private let catalog: APICatalog
   /// Plans and keys by what `Ref` returns for them.
-  private var plans: OrderedMap<(name: String, section: Node)> = OrderedMap()
+  private var plans: OrderedMap<PlanProperties> = OrderedMap()
   private var keys: OrderedMap<Key> = OrderedMap()
   private var memberships: [String: [String]] = [:]
 
@@ -60,7 +61,7 @@ struct KeySettings {
   }
 
   private mutating func addPlan(_ reference: String, id: String, _ given: Node, owner: Resource) {
-    var section: Node = plans[reference]?.section ?? [:]
+    var plan: PlanProperties = plans[reference] ?? PlanProperties(name: name(id))
     for entry in given["ApiStages"].items {
       guard let draft = entry["ApiId"].text.flatMap({ catalog.drafts[$0] }) else { continue }
       draft.block(owner.flaws + owner.properties.doubts + [entry, given["Throttle"], given["Quota"]].flatMap(ThrottleSettings.doubts))
@@ -69,42 +70,45 @@ struct KeySettings {
         owner.warn(at: entry, "the usage plan names a stage that \(Shown.text(draft.logicalID)) does not have")
         continue
       }
-      section["apis"] = Node(section["apis"].items + [Node("\(draft.id)/\(stage)")])
+      plan.stages.append(StageReference(api: draft.id, stage: stage))
       for (method, limits) in entry["Throttle"].members {
         let parts: [String] = method.parts(separatedBy: "/")
-        let throttle: Node = ThrottleSettings.section(rate: limits["RateLimit"], burst: limits["BurstLimit"], of: owner)
-        let path: String = StageSettings.path(parts.dropLast().joined(separator: "/"))
+        let throttle: RateProperties? = throttle(limits, of: owner)
+        let path: String = StageProperties.path(parts.dropLast().joined(separator: "/"))
         let all: [String] = path == "/*" ? draft.document.routeKeys.sorted() : ["\(parts[parts.count - 1].uppercased()) \(path)"]
         guard expansion.charge(all.count * all.count, at: limits.origin) else { return }
-        for key in all where !throttle.isNull { section["methods"][key] = ["throttle": throttle] }
+        for key in all where throttle != nil { plan.methods[key] = throttle }
       }
     }
-    guard !section["apis"].isNull else { return owner.warn("the usage plan covers no API of this stack and is skipped") }
-    let throttle: Node = ThrottleSettings.section(rate: given["Throttle"]["RateLimit"], burst: given["Throttle"]["BurstLimit"], of: owner)
-    section["throttle"] = throttle.or(section["throttle"])
-    section["quota"] = quota(given["Quota"], of: owner).or(section["quota"])
-    plans.set(reference, (name(id), section))
+    guard !plan.stages.isEmpty else { return owner.warn("the usage plan covers no API of this stack and is skipped") }
+    plan.limits = throttle(given["Throttle"], of: owner) ?? plan.limits
+    plan.quota = quota(given["Quota"], of: owner) ?? plan.quota
+    plans.set(reference, plan)
   }
 
-  private func quota(_ given: Node, of owner: Resource) -> Node {
+  private func throttle(_ given: Node, of owner: Resource) -> RateProperties? {
+    let limits: RateProperties = ThrottleSettings.limits(rate: given["RateLimit"], burst: given["BurstLimit"], of: owner)
+    return limits.effective == nil ? nil : limits
+  }
+
+  private func quota(_ given: Node, of owner: Resource) -> PlanProperties.Quota? {
     expansion.demand(given.unresolved)
-    guard !given.isNull, given.unresolved.isEmpty else { return .null }
-    guard let limit = given["Limit"].integer, limit > 0, let period = given["Period"].text?.lowercased(),
-      ["day", "week", "month"].contains(period)
+    guard !given.isNull, given.unresolved.isEmpty else { return nil }
+    guard let limit = given["Limit"].integer, limit > 0, let unit = QuotaPeriod.Unit(rawValue: given["Period"].text?.lowercased() ?? "")
     else {
       owner.fail(at: given, "a Quota needs a Limit of at least 1 and a Period of DAY, WEEK or MONTH")
-      return .null
+      return nil
     }
     let offset: Int = given["Offset"].integer ?? 0
-    let fits: Bool = offset > 0 && offset <= (period == "day" ? 0 : period == "week" ? 6 : 27)
-    return ["limit": Node(integer: min(limit, 4_000_000_000)), "period": Node(period), "offset": fits ? Node(integer: offset) : .null]
+    let period: QuotaPeriod = QuotaPeriod(unit, offset: QuotaPeriod.offsets(of: unit).contains(offset) ? offset : 0)
+    return PlanProperties.Quota(limit: UInt32(min(limit, 4_000_000_000)), period: period)
   }
 
-  var usagePlans: Node { plans.entries.isEmpty ? .null : Node(members: plans.entries.map { ($0.value.name, $0.value.section) }) }
+  var usagePlans: [PlanProperties] { plans.entries.map(\.value) }
 
   /// The keys that belong to a plan and have a value. AWS would generate the value of the others, so it is reported as missing.
-  func apiKeys() -> Node {
-    var sections: [Node.Member] = []
+  func apiKeys() -> [StackDefinition.Key] {
+    var result: [StackDefinition.Key] = []
     for (reference, key) in keys.entries {
       let names: [String] = (memberships[reference] ?? []).distinct.compactMap { plans[$0]?.name }
       guard !names.isEmpty else {
@@ -121,9 +125,8 @@ struct KeySettings {
         continue
       }
       if key.enabled.isNull { key.owner.warn("the API key is disabled, as at AWS, because it does not set Enabled") }
-      let section: Node = ["value": Node(text), "enabled": Node(flag: key.enabled.flag ?? false), "plans": Node(names.map { Node($0) })]
-      sections.append((name(key.id), section))
+      result.append(StackDefinition.Key(name: name(key.id), value: text, isEnabled: key.enabled.flag ?? false, plans: names))
     }
-    return sections.isEmpty ? .null : Node(members: sections)
+    return result
   }
 }

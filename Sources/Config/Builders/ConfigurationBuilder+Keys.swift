@@ -15,23 +15,13 @@ extension ConfigurationBuilder {
   }
 
   public func usagePlan(_ name: String, _ section: ConfigurationSection) -> UsagePlan {
-    /// Each key's requests are counted for themselves.
-    func limits(_ section: ConfigurationSection, _ scope: String, _ name: String) -> [RateLimit] {
-      RateLimit.all(section.sections("throttle").map { $0.throttle() }, scope: scope, name: name).map { limit in
-        var limit = limit
-        if !limit.subjects.contains(.apiKey) { limit.subjects.insert(.apiKey, at: 0) }
-        return limit
-      }
-    }
-    var plan = UsagePlan(name: name, apis: section.texts("apis"))
-    if section["throttle"] != nil { plan.limits = limits(section, "plan \(name)", "plan") }
-    for member in section["methods"]?.map ?? [] {
-      plan.methodLimits[member.key] = limits(member.value.mustBeSection, "plan \(name) \(member.key)", "plan-method")
-    }
-    plan.quota = section.section("quota").map { quota in
-      let period = QuotaPeriod(quota.word("period"), offset: quota.needInteger("offset"))
-      return RateLimit(quota: UInt32(quota.needInteger("limit")), in: period, scope: "plan \(name)")
-    }
-    return plan
+    func throttles(_ section: ConfigurationSection) -> [Throttle] { section.sections("throttle").map { $0.throttle() } }
+    return UsagePlan(
+      name: name, apis: section.texts("apis"), throttles: throttles(section),
+      methods: (section["methods"]?.map ?? []).map { ($0.key, throttles($0.value.mustBeSection)) },
+      quota: section.section("quota").map {
+        PlanProperties.Quota(
+          limit: UInt32($0.needInteger("limit")), period: QuotaPeriod($0.word("period"), offset: $0.needInteger("offset")))
+      })
   }
 }

@@ -5,19 +5,10 @@ import Runtime
 
 enum EffectiveConfiguration {
   /// - Parameter names: the sections to show; nil for all.
-  static func json(_ root: ConfigurationSection, only names: [String]? = nil) -> String { object(root, only: names).written() }
+  static func json(_ root: ConfigurationSection, only names: [String]? = nil) -> String { object(root, only: names).configurationText }
 
   /// What `/config` shows: `json`, without the credentials in URLs. `json` stays as it is, because nodes compare its hash.
-  static func shown(_ root: ConfigurationSection) -> String { maskingURLs(object(root)).written() }
-
-  private static func maskingURLs(_ value: OrderedJSON) -> OrderedJSON {
-    switch value {
-    case .text(let text): .text(SecretMask().text(text))
-    case .list(let items): .list(items.map(maskingURLs))
-    case .object(let members): .object(members.map { ($0.name, maskingURLs($0.value)) })
-    case .number, .flag: value
-    }
-  }
+  static func shown(_ root: ConfigurationSection) -> String { object(root).mappingStrings { SecretMask().text($0) }.configurationText }
 
   /// The hidden values of the sections that define APIs.
   static func secrets(_ root: ConfigurationSection) -> [String] {
@@ -37,35 +28,35 @@ enum EffectiveConfiguration {
 
   private static func hasSecretName(_ member: CheckedValue.Member) -> Bool { member.value.text != nil && SecretName.matches(member.key) }
 
-  private static func object(_ section: ConfigurationSection, only names: [String]? = nil) -> OrderedJSON {
+  private static func object(_ section: ConfigurationSection, only names: [String]? = nil) -> JSONValue {
     .object(
       section.table.keys.compactMap { entry in
         guard let value = section.values[entry.name], names?.contains(entry.name) ?? true else { return nil }
-        return (entry.name, entry.secret ? hidden(value) : json(value))
+        return JSONMember(entry.name, entry.secret ? hidden(value) : json(value))
       })
   }
 
-  private static func hidden(_ value: CheckedValue) -> OrderedJSON {
-    if let items = value.list { return .list(items.map(hidden)) }
-    return .text("***")
+  private static func hidden(_ value: CheckedValue) -> JSONValue {
+    if let items = value.list { return .array(items.map(hidden)) }
+    return .string("***")
   }
 
-  private static func json(_ member: CheckedValue.Member) -> OrderedJSON {
+  private static func json(_ member: CheckedValue.Member) -> JSONValue {
     // A route that is written as one mapping is shown as one, not as a list.
     if let only = member.value.list?.first, only.path == member.value.path { return json(only) }
     return hasSecretName(member) ? hidden(member.value) : json(member.value)
   }
 
-  private static func json(_ value: CheckedValue) -> OrderedJSON {
+  private static func json(_ value: CheckedValue) -> JSONValue {
     switch value.content {
-    case .text(let text): .text(text)
+    case .text(let text): .string(text)
     case .integer(let number): .number("\(number)")
     case .number(let number): .number(Quantities.written(number))
-    case .flag(let flag): .flag(flag)
-    case .duration(let duration): .text(Quantities.written(duration))
-    case .size(let bytes): .text(Quantities.written(bytes))
-    case .list(let items): .list(items.map(json))
-    case .map(let members): .object(members.map { ($0.key, json($0)) })
+    case .flag(let flag): .bool(flag)
+    case .duration(let duration): .string(Quantities.written(duration))
+    case .size(let bytes): .string(Quantities.written(bytes))
+    case .list(let items): .array(items.map(json))
+    case .map(let members): .object(members.map { JSONMember($0.key, json($0)) })
     case .section(let section): object(section)
     case .faulty: preconditionFailure("`\(value.path)` is faulty in a configuration without faults")
     }
@@ -82,32 +73,32 @@ enum EffectiveConfiguration {
     var files: [String] = []
     var members = given(api, &files).filter { $0.name != "hosts" && $0.name != "values" }
     // The document of such an API is generated.
-    if api["openapi"] == nil { members.append(("openapi", .text("0"))) }
-    if !hosts.isEmpty { members.append(("hosts", .list(hosts.map { .text($0) }))) }
-    return (OrderedJSON.object(members).written(), files)
+    if api["openapi"] == nil { members.append(JSONMember("openapi", .string("0"))) }
+    if !hosts.isEmpty { members.append(JSONMember("hosts", .array(hosts.map { .string($0) }))) }
+    return (JSONValue.object(members).configurationText, files)
   }
 
-  private static func given(_ section: ConfigurationSection, _ files: inout [String]) -> [(name: String, value: OrderedJSON)] {
-    var members: [(name: String, value: OrderedJSON)] = []
+  private static func given(_ section: ConfigurationSection, _ files: inout [String]) -> [JSONMember] {
+    var members: [JSONMember] = []
     for entry in section.table.keys {
       guard let value = section.values[entry.name], value.given else { continue }
       if case .text(.path) = entry.shape, let path = value.text {
         let number = files.firstIndex(of: path) ?? files.count
         if number == files.count { files.append(path) }
-        members.append((entry.name, .text("\(number)")))
+        members.append(JSONMember(entry.name, .string("\(number)")))
       } else {
-        members.append((entry.name, given(value, &files)))
+        members.append(JSONMember(entry.name, given(value, &files)))
       }
     }
     return members
   }
 
-  private static func given(_ value: CheckedValue, _ files: inout [String]) -> OrderedJSON {
+  private static func given(_ value: CheckedValue, _ files: inout [String]) -> JSONValue {
     switch value.content {
     // A dollar sign would begin a variable of the node that reads it.
-    case .text(let text): return .text(text.split(separator: "$", omittingEmptySubsequences: false).joined(separator: "$$"))
-    case .list(let items): return .list(items.map { given($0, &files) })
-    case .map(let members): return .object(members.map { ($0.key, given($0.value, &files)) })
+    case .text(let text): return .string(text.split(separator: "$", omittingEmptySubsequences: false).joined(separator: "$$"))
+    case .list(let items): return .array(items.map { given($0, &files) })
+    case .map(let members): return .object(members.map { JSONMember($0.key, given($0.value, &files)) })
     case .section(let section): return .object(given(section, &files))
     case .integer, .number, .flag, .duration, .size, .faulty: return json(value)
     }

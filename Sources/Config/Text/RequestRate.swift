@@ -29,18 +29,9 @@ struct RequestRate: Equatable {
       throw .init("a rate such as `1000`, `0.5` or `30/m` is expected: \(error.reason)")
     }
     guard value > 0 else { throw .init("a rate must be above 0; to reject all requests, remove the route") }
-    whole = UInt32(value.rounded(.up))
-    // 0.5 a second is 1 in two seconds: the least whole number of requests.
-    if let factor = (1...1000).first(where: { RequestRate.isWhole(value * Double($0)) }) {
-      (units, period) = (UInt32(value * Double(factor)), time * UInt64(factor))
-    } else {
-      // One in its time, or as many as make that long enough to be exact.
-      let count = value.rounded(.up)
-      (units, period) = (UInt32(count), UInt64(min(Double(time) * (count / value), 0x1p62)))
-    }
+    let throttle = Throttle(rate: value, per: time)
+    (whole, units, period) = (throttle.burst, throttle.units, throttle.period)
   }
-
-  private static func isWhole(_ count: Double) -> Bool { count.rounded() == count && count <= 1_000_000_000 }
 }
 
 /// Whose requests a limit counts together.

@@ -38,7 +38,7 @@ public enum YAMLValue {
   /// Text as a YAML scalar, in quotes unless it is a simple word.
   public static func written(_ text: String) -> String {
     let isPlain = text.first?.isLetter == true && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-/".contains($0)) }
-    return isPlain && scalar(text) == .string(text) ? text : OrderedJSON.text(text).written()
+    return isPlain && scalar(text) == .string(text) ? text : JSONValue.string(text).configurationText
   }
 
   /// The name in an unquoted `{{name}}`, which YAML reads as a mapping whose key is a mapping.

@@ -34,7 +34,7 @@ public struct APIGatewayService: ControlService {
       operation.traits.contains(.createsAPI) ? ControlCall.randomID(10) : names["api"] ?? names["arn"].flatMap(TagOperations.apiID) ?? ""
     func respond(_ transaction: RecordTransaction?) throws -> (response: LocalResponse, stages: [String]) {
       let request = try GatewayRequest(call, host: host, transaction: transaction, names: names, body: body, apiID: apiID)
-      let result: JSONValue = try operation.handler(request)
+      let result: JSONValue = try call.handler?(request) ?? operation.handler(request)
       try request.finish()
       let response: LocalResponse =
         request.rawResponse ?? (result.isNull ? LocalResponse(status: operation.status) : .control(result, status: operation.status))

@@ -18,7 +18,7 @@ public protocol GatewayHost: Sendable {
   func fault(inPolicy text: String) -> String?
   /// Why the settings of a stage are invalid. Empty if they are valid.
   func faults(in stage: ServedStage) -> [String]
-  func faults(in plan: ServedPlan) -> [String]
+  func faults(in plan: UsagePlan) -> [String]
   /// Why this node does not serve the stored state of a stage; nil if it does.
   func refusal(ofStage key: String) -> String?
   /// Parses AWS's CSV format for API keys.

@@ -59,6 +59,10 @@ public final class ControlCall {
   var transfer: CallTransfer?
   /// Set it to send these bytes instead of the response's body.
   var download: Download?
+  /// For a stack's call of API Gateway: runs instead of the operation's handler, with the same transaction and permissions.
+  var handler: ((GatewayRequest) throws -> JSONValue)?
+  /// For a stack's import: the parsed document, instead of a body.
+  var document: JSONValue?
 
   public init(_ request: SignedRequest, keyID: String, scope: AccountScope, store: RecordStore) {
     self.request = request

@@ -90,7 +90,7 @@ struct StackCalls {
   /// The changes to resources, or nil if nothing at all would change. Throws if the template cannot be deployed.
   func changes(_ request: StackRequest, to stack: StackRecord) throws -> [JSONValue]? {
     try StackCalls.requireUpdatable(stack)
-    let plan = try StackPlan(request, for: stack, environment, call)
+    let plan = try StackPlan(request, template: request.document(environment), for: stack, environment, call)
     try plan.requireDeployable()
     let stored: JSONValue = stack.json[at: "resources"]
     func change(_ action: String, _ id: String, _ type: JSONValue) -> JSONValue {

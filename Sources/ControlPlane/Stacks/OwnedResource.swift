@@ -39,7 +39,7 @@ struct OwnedResource: Hashable {
       case .logGroup: try client.logs("DeleteLogGroup", ["logGroupName": .string(name)])
       case .gateway:
         if name.hasPrefix("/v2/domainnames/"), !name.contains("/apimappings/"), try ownerCount(client) > 1 { return }
-        if name.hasPrefix("/usageplans/"), !name.contains("/keys/") { try client.setStages(ofPlan: name, to: []) }
+        if name.hasPrefix("/usageplans/"), !name.contains("/keys/") { try client.removeStages(ofPlan: name) }
         try client.gateway("DELETE", name)
       }
     } catch let error as ControlError where error.code.contains("NotFound") { return }
@@ -62,6 +62,23 @@ struct StackClient {
     try send(.apigateway, call.nested(method, target, body: body.isNull ? [] : body.serialized()))
   }
 
+  /// Imports a document without writing it as text.
+  func put(_ target: String, document: JSONValue) throws -> JSONValue {
+    let nested: ControlCall = call.nested("PUT", target)
+    nested.document = document
+    return try send(.apigateway, nested)
+  }
+
+  /// Makes a call whose changes `edit` makes, all in one transaction.
+  func gateway(_ method: String, _ target: String, edit: @escaping (GatewayRequest) throws -> Void) throws {
+    let nested: ControlCall = call.nested(method, target)
+    nested.handler = { request in
+      try edit(request)
+      return .null
+    }
+    _ = try send(.apigateway, nested)
+  }
+
   /// Nil if there is no such resource.
   func find(_ path: String) throws -> JSONValue? {
     do { return try gateway("GET", path) } catch let error as ControlError where error.status == 404 { return Optional<JSONValue>.none }
@@ -71,14 +88,10 @@ struct StackClient {
     if !operations.isEmpty { try gateway("PATCH", path, ["patchOperations": .array(operations)]) }
   }
 
-  /// - Parameter stages: as `API:STAGE`.
-  func setStages(ofPlan path: String, to stages: [String], then more: [JSONValue] = []) throws {
-    let present: [String] = try gateway("GET", path)[at: "apiStages"].elements.map {
-      "\($0[text: "apiId"] ?? ""):\($0[text: "stage"] ?? "")"
-    }
-    try patch(
-      path, present.map { StackClient.patch("remove", "/apiStages", $0) } + stages.map { StackClient.patch("add", "/apiStages", $0) } + more
-    )
+  /// A plan with stages cannot be deleted.
+  func removeStages(ofPlan path: String) throws {
+    let names: [String] = UsagePlanOperations.stageNames(try gateway("GET", path))
+    try patch(path, names.map { StackClient.patch("remove", "/apiStages", $0) })
   }
 
   func logs(_ operation: String, _ body: JSONValue) throws {

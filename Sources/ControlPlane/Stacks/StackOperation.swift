@@ -1,4 +1,5 @@
 // Creates, updates or deletes one stack in the background. If a step fails, the earlier ones are undone.
+import APIModel
 import CloudFormation
 import Dispatch
 import Runtime
@@ -73,11 +74,13 @@ final class StackOperation {
       || before.json[at: "resources"][at: resource.logicalID][text: "fingerprint"] != plan.fingerprint(resource)
   }
 
-  private func plan(_ request: StackRequest) throws -> StackPlan {
+  /// - Parameter earlier: it is returned if no id or value has been added since its expansion.
+  private func plan(_ request: StackRequest, _ template: DefinitionDocument, after earlier: StackPlan? = nil) throws -> StackPlan {
     current = nil
-    let plan = try StackPlan(request, for: stack, client.environment, client.call)
+    if let earlier, earlier.values == stack.values, earlier.physicalIDs == stack.physicalIDs { return earlier }
+    let plan = try StackPlan(request, template: template, for: stack, client.environment, client.call)
     stack.values = plan.values
-    let secrets: [String] = StackSecrets.values(of: try request.document(client.environment).root, given: request.parameters)
+    let secrets: [String] = StackSecrets.values(of: template.root, given: request.parameters)
     if secrets != stack.json[at: StackSecrets.member].strings {
       stack.json[at: StackSecrets.member] = JSONValue(strings: secrets)
       try save()
@@ -100,27 +103,29 @@ final class StackOperation {
     // The steps refer to this operation.
     defer { (undoSteps, cleanupSteps) = ([], []) }
     var plan: StackPlan
+    let template: DefinitionDocument
     do {
-      plan = try self.plan(request)
+      template = try request.document(client.environment)
+      plan = try self.plan(request, template)
       try apis.createAPIs(plan)
       try functions.createSupport(plan)
-      plan = try self.plan(request)
+      plan = try self.plan(request, template, after: plan)
       let versions: [FunctionProvisioner.Checked] = try functions.check(plan)
       try apis.importDocuments(plan)
       try functions.install(versions, plan)
       let imported: StackPlan = plan
-      plan = try self.plan(request)
+      plan = try self.plan(request, template, after: plan)
       try apis.importDocuments(plan, replacing: imported)
       try functions.createAliases(plan)
       try apis.deployStages(plan)
       try AccountProvisioner(operation: self).apply(plan)
-      plan = try self.plan(request)
+      plan = try self.plan(request, template, after: plan)
     } catch { return try rollBack(verb, after: error) }
     for cleanup in cleanupSteps { try? cleanup() }
-    try complete(verb, plan, request)
+    try complete(verb, plan, request, template)
   }
 
-  private func complete(_ verb: String, _ plan: StackPlan, _ request: StackRequest) throws {
+  private func complete(_ verb: String, _ plan: StackPlan, _ request: StackRequest, _ template: DefinitionDocument) throws {
     var resources: [JSONMember] = []
     for resource in plan.resources {
       var entry: JSONValue = before.json[at: "resources"][at: resource.logicalID]
@@ -142,7 +147,7 @@ final class StackOperation {
     }
     reportWarnings(of: plan, status: verb + "_IN_PROGRESS")
     let leftovers: String? = deleteOwned { !needed.contains($0) }
-    stack.json = stack.json.omitting(["Description"]).merging(try request.view(client.environment)).merging([
+    stack.json = stack.json.omitting(["Description"]).merging(request.view(of: template)).merging([
       "Outputs": plan.outputs(client.call.scope)
     ])
     stack.setStatus(verb + "_COMPLETE", reason: leftovers.map { "Some removed resources could not be deleted: \($0)" })

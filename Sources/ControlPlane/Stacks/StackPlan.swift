@@ -50,12 +50,16 @@ struct StackPlan {
   let definition: StackDefinition
   /// The values that the expansion used. Generated ones must be stored, so that they stay the same.
   let values: [String: String]
+  /// The ids that the expansion used.
+  let physicalIDs: [String: String]
   private(set) var resources: [Resource] = []
   private(set) var problems: [String] = []
 
+  /// - Parameter template: the parsed template of `request`.
   /// - Parameter stack: gives the name, and the ids and values of what exists already.
-  init(_ request: StackRequest, for stack: StackRecord, _ environment: StackEnvironment, _ call: ControlCall) throws {
-    let template: DefinitionDocument = try request.document(environment)
+  init(
+    _ request: StackRequest, template: DefinitionDocument, for stack: StackRecord, _ environment: StackEnvironment, _ call: ControlCall
+  ) throws {
     var inputs: TemplateInputs = StackPlan.inputs(stack, environment, call)
     inputs.parameters = request.parameters
     var bindings: [String: String] = [:]
@@ -66,11 +70,12 @@ struct StackPlan {
       $1
     }
     inputs.values = stack.values.merging(given) { $1 }
-    // The first expansion shows which names have to be generated.
-    values = stack.values.merging(StackPlan.generatedValues(StackDefinition(template: template, inputs: inputs), stack: stack, call.scope))
-    { $1 }
+    // The first expansion shows which names have to be generated. On most updates, the stack has them all.
+    let first: StackDefinition = StackDefinition(template: template, inputs: inputs)
+    values = stack.values.merging(StackPlan.generatedValues(first, stack: stack, call.scope)) { $1 }
     inputs.values = values.merging(given) { $1 }
-    definition = StackDefinition(template: template, inputs: inputs)
+    definition = values == stack.values ? first : StackDefinition(template: template, inputs: inputs)
+    physicalIDs = stack.physicalIDs
     let extraTypes: Set<String> = Set(
       (stack.name == StackPlan.artifactStack ? ["AWS::S3::Bucket", "AWS::S3::BucketPolicy"] : [])
         + (environment.dispatcher.service(.logs) == nil ? [] : ["AWS::Logs::LogGroup"]))

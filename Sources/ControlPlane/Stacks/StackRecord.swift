@@ -153,8 +153,10 @@ struct StackRequest: Sendable {
   }
 
   /// `Description`, `Parameters` and `Tags` as a stack or a change set shows them.
-  func view(_ environment: StackEnvironment) throws -> JSONValue {
-    let root: JSONValue = try document(environment).root
+  func view(_ environment: StackEnvironment) throws -> JSONValue { view(of: try document(environment)) }
+
+  func view(of template: DefinitionDocument) -> JSONValue {
+    let root: JSONValue = template.root
     let shown: [JSONValue] = root[at: "Parameters"].members.map { parameter in
       let value: String = parameters[parameter.name] ?? parameter.value[at: "Default"].scalarText ?? ""
       let isSecret: Bool = parameter.value[at: "NoEcho"].scalarText?.lowercased() == "true"

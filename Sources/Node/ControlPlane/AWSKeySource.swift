@@ -83,7 +83,7 @@ final class AWSKeySource: Sendable {
     let (name, key): (String, String) = (CatalogPlan.name(awsID: id), RecordKey.plans + id)
     state.plans[name] = nil
     do throws(CompileFault) {
-      if let record, let plan = try AWSKeySource.compile(ServedPlan(record: record)) {
+      if let record, let plan = try AWSKeySource.compile(PlanProperties(name: name, record: record)) {
         state.plans[name] = (CatalogPlan(plan, displayName: record[text: "name"]), Deployer(authorOf: record))
       }
     } catch {
@@ -94,9 +94,9 @@ final class AWSKeySource: Sendable {
   }
 
   /// Nil for a plan without stages.
-  static func compile(_ plan: ServedPlan) throws(CompileFault) -> UsagePlan? {
-    guard !plan.settings.isNull else { return nil }
-    let settings: String = OrderedJSON(literal: ["usage_plans": .object([JSONMember(plan.id, plan.settings)])]).written()
-    return try StackResources(StackPart(stack: "aws", functions: [], settings: settings)).plans.first
+  private static func compile(_ properties: PlanProperties) throws(CompileFault) -> UsagePlan? {
+    let plan: UsagePlan = properties.usagePlan
+    guard plan.faults.isEmpty else { throw CompileFault(faults: plan.faults) }
+    return plan.apis.isEmpty ? nil : plan
   }
 }

@@ -10,6 +10,8 @@ import Runtime
 /// A stage that was created through the management API. Each is compiled as a revision of its own, with the id `API/STAGE`.
 struct ManagedStage: Sendable {
   let apiID: String
+  /// The API with only this stage.
+  let api: APISettings
   let deploymentID: String
   let region: String?
   let stamp: RecordStamp
@@ -167,13 +169,14 @@ final class ManagedAPIs: Sendable {
         state.incomplete.insert(key)
         return state.stages[id] = nil
       }
-      let revision = Revision(settings: OrderedJSON(literal: stage.settings).written(), documents: stage.documents)
+      if let fault = stage.faults.first { throw ControlError.badRequest(fault) }
+      let revision = Revision(settings: stage.digestedSettings, documents: stage.documents)
       let author: Deployer? = try store.read(key).flatMap { Deployer(authorOf: $0) }
       let identity: String = "\n\(id)\n\(stage.deploymentID)\n\(stage.cacheGeneration)" + (author.map { "\n" + $0.keyID } ?? "")
       let digest = RevisionDigest(of: revision.bytes + identity.utf8)
       var source = APISource(id: id, digest: digest) { revision }
       source.managed = ManagedStage(
-        apiID: stage.apiID, deploymentID: stage.deploymentID, region: stage.region, stamp: header.stamp, author: author)
+        apiID: stage.apiID, api: stage.api, deploymentID: stage.deploymentID, region: stage.region, stamp: header.stamp, author: author)
       state.stages[id] = source
     } catch {
       state.incomplete.insert(key)

@@ -120,17 +120,9 @@ final class NodeGatewayHost: GatewayHost {
     return nil
   }
 
-  func faults(in stage: ServedStage) -> [String] {
-    do throws(CompileFault) { _ = try APISettings(portable: OrderedJSON(literal: stage.settings).written()) } catch {
-      return error.faults
-    }
-    return []
-  }
+  func faults(in stage: ServedStage) -> [String] { stage.faults }
 
-  func faults(in plan: ServedPlan) -> [String] {
-    do throws(CompileFault) { _ = try AWSKeySource.compile(plan) } catch { return error.faults }
-    return []
-  }
+  func faults(in plan: UsagePlan) -> [String] { plan.faults }
 
   func refusal(ofStage key: String) -> String? {
     let id: String = String(key.dropFirst(RecordKey.stages.count))

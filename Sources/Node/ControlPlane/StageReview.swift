@@ -44,9 +44,8 @@ final class StageReview: Sendable {
 
   /// Reviews a stage before it is stored. It starts no function and may run on any thread. Errors in the stage are reported elsewhere.
   func inspect(_ stage: ServedStage, _ configuration: Configuration) {
-    guard let api = try? APISettings(portable: OrderedJSON(literal: stage.settings).written()),
-      let settings = api.stages.first
-    else { return }
+    let api: APISettings = stage.api
+    let settings: StageDefinition = api.stages[0]
     let identity = StageIdentity(apiID: stage.apiID, apiName: "", stage: stage.name, accountID: "", deploymentID: stage.deploymentID)
     let functions = FunctionResolver { [self] reference in
       _ = refusal(of: stageGuard.use(of: reference))

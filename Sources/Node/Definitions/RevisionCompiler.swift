@@ -61,7 +61,9 @@ struct RevisionCompiler {
 
   private mutating func deploy(_ revision: Revision, _ from: APISource, _ functions: FunctionResolver) -> DeployedAPI? {
     let api: APISettings
-    do throws(CompileFault) { api = try APISettings(portable: revision.settings) } catch {
+    do throws(CompileFault) {
+      if let managed = from.managed { api = managed.api } else { api = try APISettings(portable: revision.settings) }
+    } catch {
       faults += error.faults.map { "\(from.file(0)): \($0)" }
       return nil
     }

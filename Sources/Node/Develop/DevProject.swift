@@ -35,7 +35,7 @@ struct DevProject {
       let served: Served = StackDefinition.isTemplate(root) ? try stack(file, options) : try document(file, options)
       apis = earlier.filter(served.apis.contains) + served.apis.filter { !earlier.contains($0) }
       let node: JSONValue = node(options, apis: apis, adminToken: adminToken).setting("functions", functions(options))
-      configuration = Array(OrderedJSON(literal: node.setting(served.key, [served.entry])).written().utf8)
+      configuration = Array(node.setting(served.key, [served.entry]).literalConfigurationText.utf8)
     } catch { faults.append(error.description) }
   }
 
@@ -51,7 +51,7 @@ struct DevProject {
       for case .path(let path) in (function.code.map { [$0] } ?? []) + function.layers { paths.append(path) }
     }
     notices = stack.definition.findings.compactMap(DevProject.notice)
-    let stages: [String] = stack.servableAPIs.flatMap { ($0.settings["stages"]?.objectValue ?? []).map(\.name) }
+    let stages: [String] = stack.servableAPIs.flatMap { $0.stages.map(\.name) }
     if let stage = options.stage, !stages.contains(stage), !stages.isEmpty {
       faults.append("--stage \(Shown.text(stage)): no API of \(file) has this stage; the stages are \(stages.joined(separator: ", "))")
     }

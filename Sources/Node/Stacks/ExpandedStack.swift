@@ -49,15 +49,13 @@ struct ExpandedStack {
 
   /// An access log format that this build cannot write is no reason to refuse the stack.
   private static func dropInvalidLogFormats(of api: inout StackDefinition.API) -> [TemplateFinding] {
-    guard var stages = api.settings["stages"]?.objectValue else { return [] }
     var warnings: [TemplateFinding] = []
-    for (index, stage) in stages.enumerated() {
-      guard let refusal = stage.value["access_log"]?.stringValue.flatMap(TextForm.logFormat.refusal) else { continue }
-      stages[index].value = stage.value.setting("access_log", nil)
+    for (index, stage) in api.stages.enumerated() {
+      guard let refusal = stage.accessLogFormat.flatMap(TextForm.logFormat.refusal) else { continue }
+      api.stages[index].accessLogFormat = nil
       let message: String = "\(api.logicalID), stage \(stage.name): using the default access log format, because: \(refusal.reason)"
       warnings.append(TemplateFinding(.warning, file: api.document.file, position: nil, message: message))
     }
-    api.settings = api.settings.setting("stages", .object(stages))
     return warnings
   }
 
@@ -84,7 +82,7 @@ struct ExpandedStack {
       }
     }
     collect(api.document.root)
-    collect(api.settings)
+    collect(api.encodedSettings)
     // A name can also be assembled from a stage variable and other text, such as `orders-${stageVariables.env}`.
     let isDynamic: Bool = words.contains { $0.hasPrefix("stageVariables.") }
     return definition.functions.filter { isDynamic || words.contains($0.definition.name[...]) }

@@ -41,14 +41,14 @@ struct FiledStacks {
         case .failure(let error): throw CompileFault(faults: [configuration.places.fault(error, "\(place).template")])
         }
         try check(stack, isTolerant: isTolerant)
-        let sections: JSONValue = try domains.settings(of: stack.definition, file: settings.template)
+        let hosts: [DomainDefinition] = try domains.domains(of: stack.definition, file: settings.template)
         let isOnly: Bool =
           configuration.apis.isEmpty && configuration.stacks.count == 1 && stack.servableAPIs.count == 1
           && !StackDomains.hasUnmappedDomain(stack.definition)
         let packaged: [String: PackagedFunction] = try FiledStacks.package(stack, by: packager, isTolerant: isTolerant)
         apis += try stack.servableAPIs.map { api throws(CompileFault) in
           let functions: [PackagedFunction] = stack.functions(of: api).compactMap { packaged[$0.logicalID] }
-          return try FiledStacks.file(api, of: stack, functions: functions, sections: sections, takesAllHosts: isOnly, at: place)
+          return try FiledStacks.file(api, of: stack, functions: functions, domains: hosts, takesAllHosts: isOnly, at: place)
         }
         webSocketAPIs += stack.definition.apis.filter { $0.kind == .websocket }.map(\.id)
         functions += packaged.sorted { $0.key < $1.key }.map {
@@ -89,23 +89,23 @@ struct FiledStacks {
   }
 
   private static func file(
-    _ api: StackDefinition.API, of stack: ExpandedStack, functions: [PackagedFunction], sections: JSONValue, takesAllHosts: Bool,
+    _ api: StackDefinition.API, of stack: ExpandedStack, functions: [PackagedFunction], domains: [DomainDefinition], takesAllHosts: Bool,
     at place: String
   ) throws(CompileFault) -> FiledAPI {
     let name: String = stack.name(of: api)
     let hosts: [String]? = stack.settings.apis[api.logicalID]?.hosts ?? (takesAllHosts ? ["*"] : nil)
-    let settings: JSONValue = api.settings.setting("name", .string(name)).setting("id", .string(api.id))
+    let settings: JSONValue = api.encodedSettings.setting("name", .string(name)).setting("id", .string(api.id))
       .setting("websocket", api.kind == .websocket ? stack.settings.apis[api.logicalID]?.webSocket : .none)
       .setting("protocol", .string(api.kind.rawValue)).setting("openapi", "0").setting(
         "hosts", hosts.map { .array($0.map { .string($0) }) })
     var part = StackPart(
-      stack: stack.settings.name, functions: functions, settings: StackPart.settings(of: api.id, in: sections))
+      stack: stack.settings.name, functions: functions, settings: StackPart.settings(of: api.id, in: stack.definition, domains: domains))
     let bytes: [UInt8] = api.document.root.serialized()
     if !stack.secrets.isEmpty {
-      let texts: [JSONValue] = [api.document.root, api.settings]
+      let texts: [JSONValue] = [api.document.root, api.encodedSettings]
       part.secrets = stack.secrets.filter { secret in texts.contains { SecretMask([secret]).json($0) != SecretMask().json($0) } }
     }
-    let revision = Revision(settings: OrderedJSON(literal: settings).written(), documents: [bytes], stack: part.text)
+    let revision = Revision(settings: settings.literalConfigurationText, documents: [bytes], stack: part.text)
     let stored: [UInt8] = revision.bytes
     guard bytes.count <= DefinitionDocument.bytesMax, stored.count <= Revision.bytesMax else {
       throw CompileFault(faults: [

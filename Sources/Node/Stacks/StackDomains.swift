@@ -23,30 +23,26 @@ struct StackDomains {
   }
 
   static func declared(in definition: StackDefinition) -> [(host: String, store: String)] {
-    domains(of: definition).compactMap { domain in domain["mutual_tls"]?.stringValue.map { (host: name(of: domain), store: $0) } }
+    definition.domains.compactMap { domain in domain.trustStore.map { (host: domain.name, store: $0) } }
   }
 
   /// Whether a domain with mutual TLS leads to none of the stack's APIs. An API at the host `*` would answer there without a certificate.
-  static func hasUnmappedDomain(_ definition: StackDefinition) -> Bool { domains(of: definition).contains { $0["mappings"] == nil } }
+  static func hasUnmappedDomain(_ definition: StackDefinition) -> Bool { definition.domains.contains { $0.mappings.isEmpty } }
 
-  /// The stack's settings with the trust stores of other stacks filled in, so that its revisions carry them to every node.
-  func settings(of definition: StackDefinition, file: String) throws(CompileFault) -> JSONValue {
-    var domains: [JSONValue] = StackDomains.domains(of: definition)
-    for (index, domain) in domains.enumerated() {
-      let host: String = StackDomains.name(of: domain)
+  /// The stack's domains with the trust stores of other stacks filled in, so that its revisions carry them to every node.
+  func domains(of definition: StackDefinition, file: String) throws(CompileFault) -> [DomainDefinition] {
+    var domains: [DomainDefinition] = definition.domains
+    for (index, host) in domains.map(\.name).enumerated() {
       if conflicts.contains(host) { throw CompileFault(faults: ["\(file): two stacks give the domain \(host) different trust stores"]) }
       if let store = trustStores[host] {
-        if domain["mutual_tls"] == nil { domains[index] = domain.setting("mutual_tls", .string(store)) }
+        domains[index].trustStore = store
       } else if let unreadable, definition.borrowedHosts.contains(host) {
         throw CompileFault(faults: ["\(file): the domain \(host) may get mutual TLS from the stack \(unreadable); correct that stack first"]
         )
       }
     }
-    return domains.isEmpty ? definition.settings : definition.settings.setting("domains", .array(domains))
+    return domains
   }
-
-  private static func domains(of definition: StackDefinition) -> [JSONValue] { definition.settings["domains"]?.arrayValue ?? [] }
-  private static func name(of domain: JSONValue) -> String { domain["name"]?.stringValue ?? "" }
 }
 
 extension StackResources {

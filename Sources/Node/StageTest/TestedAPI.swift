@@ -17,11 +17,10 @@ struct TestedAPI {
     if let api = try TestedAPI.templateAPI(test) {
       document = api.document
       flavour = APISettings.Flavour(rawValue: api.kind.rawValue)
-      basePath = api.settings["basepath"]?.stringValue.flatMap(DefinitionImportOptions.BasePath.init) ?? basePath
-      let stages: [JSONMember] = api.settings["stages"]?.objectValue ?? []
-      if let declared = test.namesStage ? stages.first(where: { $0.name == stage.name }) : stages.first {
+      if api.basePath != .ignore { basePath = api.basePath }
+      if let declared = test.namesStage ? api.stages.first(where: { $0.name == stage.name }) : api.stages.first {
         stage = StageDefinition(name: declared.name)
-        for variable in declared.value["variables"]?.objectValue ?? [] { stage.variables[variable.name] = variable.value.stringValue }
+        stage.variables = declared.variables ?? [:]
         for (name, value) in test.variables { stage.variables[name] = value }
       }
     } else {

@@ -48,7 +48,7 @@ struct MemoryNode {
     func hasTrustStore(_ name: String) -> Bool { true }
     func fault(inPolicy text: String) -> String? { nil }
     func faults(in stage: ServedStage) -> [String] { [] }
-    func faults(in plan: ServedPlan) -> [String] { [] }
+    func faults(in plan: UsagePlan) -> [String] { [] }
     func refusal(ofStage key: String) -> String? { nil }
     func parseKeys(_ csv: [UInt8], warnings: inout [String]) -> [ImportedKey] {
       [ImportedKey(name: "imported", value: String(decoding: csv, as: UTF8.self), isEnabled: true, plans: [])]

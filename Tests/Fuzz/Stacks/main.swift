@@ -39,11 +39,12 @@ func testOneInput(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
     return 0
   }
   let (first, second) = (StackDefinition(template: document, inputs: inputs), StackDefinition(template: document, inputs: inputs))
-  require(first.findings == second.findings && first.settings == second.settings, "a second expansion has other findings or settings")
+  require(first.findings == second.findings, "a second expansion has other findings")
+  require((first.keys, first.plans, first.domains) == (second.keys, second.plans, second.domains), "a second expansion has other settings")
   require(first.apis.map(\.document.root) == second.apis.map(\.document.root), "a second expansion has other documents")
   for api in first.apis where api.kind != .websocket {
     check(api.document, first.findings)
-    require(api.settings["stages"]?.objectValue?.isEmpty == false, "\(api.logicalID) has no stage")
+    require(!api.stages.map(\.definition).isEmpty, "\(api.logicalID) has no stage")
   }
   for function in first.functions where function.blockers.isEmpty {
     require(!function.definition.environment.values.contains(where: MissingValue.occurs), "\(function.logicalID) would run with a marker")

@@ -16,6 +16,18 @@ public struct Throttle: Hashable, Sendable {
   public var tellsClients: Bool = true
 
   public init(units: UInt32, period: UInt64, burst: UInt32) { (self.units, self.period, self.burst) = (units, period, burst) }
+
+  /// A rate above 0 and up to a billion in `time` nanoseconds. The burst is the rate, rounded up.
+  public init(rate: Double, per time: UInt64) {
+    func isWhole(_ count: Double) -> Bool { count.rounded() == count && count <= 1_000_000_000 }
+    let count: Double = rate.rounded(.up)
+    // 0.5 a second is 1 in two seconds: the least whole number of requests.
+    if let factor = (1...1000).first(where: { isWhole(rate * Double($0)) }) {
+      self.init(units: UInt32(rate * Double(factor)), period: time * UInt64(factor), burst: UInt32(count))
+    } else {
+      self.init(units: UInt32(count), period: UInt64(min(Double(time) * (count / rate), 0x1p62)), burst: UInt32(count))
+    }
+  }
 }
 
 extension RateLimit {

@@ -1,4 +1,5 @@
 // Usage plans, and what their keys have used of the quota.
+import APIModel
 import Runtime
 
 enum UsagePlanOperations {
@@ -67,7 +68,7 @@ enum UsagePlanOperations {
     return try store(plan, request).shown
   }
 
-  private static func store(_ input: JSONValue, _ request: GatewayRequest) throws -> JSONValue {
+  static func store(_ input: JSONValue, _ request: GatewayRequest) throws -> JSONValue {
     var plan: JSONValue = input
     if plan.string("name").isEmpty { throw ControlError.badRequest("Usage Plan name must be non-empty") }
     if let given = plan["throttle"] { plan[at: "throttle"] = try throttle(given) }
@@ -93,7 +94,9 @@ enum UsagePlanOperations {
         let methods: [JSONMember] = try stage[at: "throttle"].members.map { JSONMember($0.name, try throttle($0.value)) }
         return stage.omitting(["throttle"]).merging(["throttle": JSONValue.object(methods).unlessEmpty])
       })
-    if let fault = request.host.faults(in: ServedPlan(record: plan)).first { throw ControlError.badRequest("Invalid Usage Plan: \(fault)") }
+    if let fault = request.host.faults(in: PlanProperties(name: "", record: plan).usagePlan).first {
+      throw ControlError.badRequest("Invalid Usage Plan: \(fault)")
+    }
     request.write(RecordKey.plans + plan.string("id"), plan)
     return plan
   }

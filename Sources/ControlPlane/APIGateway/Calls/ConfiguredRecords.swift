@@ -64,7 +64,7 @@ final class ConfiguredRecords: RecordReader {
 }
 
 extension JSONValue {
-  init(texts: NamedValues<String>) { self = .object(texts.map { JSONMember($0.name, .string($0.value)) }) }
+  public init(texts: NamedValues<String>) { self = .object(texts.map { JSONMember($0.name, .string($0.value)) }) }
 
   /// The members of an object as strings. Null counts as the empty string.
   var texts: NamedValues<String> {

@@ -57,7 +57,7 @@ enum DeploymentOperations {
 
     if stage.isNull {
       try request.checkNewStage(name)
-      stage = JSONValue.object([JSONMember("stageName", .string(name))]).merging(StageOperations.defaults)
+      stage = StageOperations.newStage(name)
     }
     if let canary = input["canarySettings"] {
       stage[at: "canarySettings"] = try StageOperations.canary(canary).merging(["deploymentId": .string(id)])

@@ -47,6 +47,8 @@ enum StageOperations {
     "/canarySettings/useStageCache": .flag,
   ])
 
+  static func newStage(_ name: String) -> JSONValue { JSONValue.object([JSONMember("stageName", .string(name))]).merging(defaults) }
+
   static func canary(_ input: JSONValue) throws -> JSONValue {
     try input.input(texts: ["deploymentId"], flags: ["useStageCache"], numbers: ["percentTraffic"], maps: ["stageVariableOverrides"])
       .filled(with: canaryDefaults)
@@ -60,7 +62,7 @@ enum StageOperations {
     try request.requireAPI()
     _ = try request.deployment(try request.required("deploymentId"))
     try request.checkNewStage(name)
-    var stage: JSONValue = JSONValue.object([JSONMember("stageName", .string(name))]).merging(defaults).merging(input)
+    var stage: JSONValue = newStage(name).merging(input)
     if let given = input["canarySettings"] { stage[at: "canarySettings"] = try canary(given) }
     stage[at: "tags"] = try request.tags()
     return try store(stage, request)
@@ -151,10 +153,14 @@ enum StageOperations {
     case "throttlingRateLimit": settings[at: member] = try patch.number(isInteger: false)
     default: settings[at: member] = patch.flag
     }
+    try checkCacheTTL(settings)
+    all[at: method] = settings
+  }
+
+  static func checkCacheTTL(_ settings: JSONValue) throws {
     guard (0...3_600).contains(settings.integer("cacheTtlInSeconds") ?? 0) else {
       throw ControlError.badRequest("Cache TTL must be between 0 and 3600 seconds")
     }
-    all[at: method] = settings
   }
 
   private static func invalidPath(_ path: String) -> ControlError {

@@ -15,12 +15,14 @@ struct UploadedDocument {
       + ["example", "examples", "default", "const", "enum", "title", "tokenUrl", "authorizationUrl", "vpcEndpointIds"]
       + ["integration", "integrations", "documentation", "gateway-responses", "binary-media-types"].map { "x-amazon-apigateway-" + $0 })
 
-  init(_ bytes: [UInt8], kind: APIDefinition.Kind, _ request: GatewayRequest) throws {
-    guard bytes.count <= DefinitionDocument.bytesMax else {
+  /// - Parameter bytes: the text in the call. A stack passes a parsed document instead.
+  init(_ bytes: @autoclosure () throws -> [UInt8], kind: APIDefinition.Kind, _ request: GatewayRequest) throws {
+    let text: [UInt8] = request.call.document == nil ? try bytes() : []
+    guard request.call.document?.textBytesMin ?? text.count <= DefinitionDocument.bytesMax else {
       throw ControlError.limitExceeded("An API definition has at most \(DefinitionDocument.bytesMax) bytes.")
     }
     let document: DefinitionDocument
-    do { document = try request.host.parseDocument(bytes) } catch {
+    do { document = try request.call.document.map { DefinitionDocument(file: "", root: $0) } ?? request.host.parseDocument(text) } catch {
       // AWS gives no reason for a syntax error.
       throw ControlError.badRequest("Invalid OpenAPI input." + ((error as? any DocumentError)?.exceededLimit.map { " " + $0 } ?? ""))
     }

@@ -1,0 +1,131 @@
+// Encodes AWS's stage properties, keys, plans and domains as the configuration text that revisions hold.
+// Digests depend on every byte, so the order of members and the spelling of values must not change.
+import APIModel
+import CloudFormation
+import Config
+import ControlPlane
+import Proxy
+import Runtime
+
+extension StackDefinition.API {
+  /// `stages` and `basepath`, which `APISettings(portable:)` reads back.
+  var encodedSettings: JSONValue {
+    var settings: JSONValue = ["stages": .object(stages.map { JSONMember($0.name, $0.encoded) })]
+    settings[text: "basepath"] = basePath == .ignore ? nil : basePath.rawValue
+    return settings
+  }
+}
+
+extension StageProperties {
+  fileprivate var encoded: JSONValue {
+    func settings(of operation: String?) -> JSONValue {
+      var result: JSONValue = [:]
+      result[at: "throttle"] = limits(of: operation)?.encoded ?? JSONValue.null
+      if let own = caching(of: operation) { result[at: "cache"] = own.map { ["ttl": "\($0.seconds)s"] } ?? ["enabled": false] }
+      result[text: "execution_log"] = self[operation].logLevel
+      if let traces = self[operation].tracesData { result[at: "data_trace"] = .bool(traces) }
+      if let isDetailed = self[operation].isDetailed { result[at: "detailed_metrics"] = .bool(isDetailed) }
+      return result
+    }
+    var stage: JSONValue = [:]
+    stage[at: "variables"] = JSONValue(texts: variables ?? [:]).unlessEmpty
+    if let canary {
+      stage[at: "canary"] = ["percent": canary.percent]
+      stage[at: "canary"][at: "variables"] = JSONValue(texts: canary.variables).unlessEmpty
+    }
+    stage[text: "access_log"] = accessLogFormat
+    stage = stage.merging(settings(of: nil))
+    stage[at: "methods"] = JSONValue.object(methods.map { JSONMember($0.name, settings(of: $0.name)) }).unlessEmpty
+    return stage
+  }
+}
+
+extension RateProperties {
+  fileprivate var encoded: JSONValue {
+    guard let (rate, burst) = effective else { return .null }
+    guard rate > 0 else { return ["rate": "1/d", "burst": 1] }
+    let text: String = rate == rate.rounded() ? "\(Int(rate))" : "\(rate)"
+    var throttle: JSONValue = ["rate": .string(text)]
+    if let burst { throttle[at: "burst"] = JSONValue(burst) }
+    return throttle
+  }
+}
+
+extension StackPart {
+  /// The keys, usage plans and domains of a stack that concern one API. `StackResources` reads them back.
+  static func settings(of api: String, in stack: StackDefinition, domains: [DomainDefinition]) -> String {
+    let plans: [JSONMember] = stack.plans.compactMap { plan in
+      let own: [String] = plan.stages.filter { $0.api == api }.map(\.description)
+      var entry: JSONValue = [:]
+      entry[at: "methods"] = JSONValue.object(plan.methods.map { JSONMember($0.name, ["throttle": $0.value.encoded]) }).unlessEmpty
+      entry[at: "throttle"] = plan.limits?.encoded ?? JSONValue.null
+      if let quota = plan.quota {
+        entry[at: "quota"] = ["limit": JSONValue(quota.limit), "period": .string(quota.period.unit.rawValue)]
+        if quota.period.offset > 0 { entry[at: "quota"][at: "offset"] = JSONValue(quota.period.offset) }
+      }
+      return own.isEmpty ? nil : JSONMember(plan.name, entry.merging(["apis": JSONValue(strings: own)]))
+    }
+    let hasher: SHA256Hasher = SHA256Hasher()
+    let keys: [JSONMember] = stack.keys.compactMap { key in
+      let own: [String] = key.plans.filter { name in plans.contains { $0.name == name } }
+      let digest: JSONValue = .string(hasher.digest(key.value).description)
+      return own.isEmpty
+        ? nil : JSONMember(key.name, ["enabled": .bool(key.isEnabled), "sha256": digest, "plans": JSONValue(strings: own)])
+    }
+    var hosts: [JSONValue] = []
+    for domain in domains {
+      let own: [JSONMember] = domain.mappings.filter { $0.target.api == api }.map {
+        JSONMember($0.path.isEmpty ? "(none)" : $0.path, .string($0.target.description))
+      }
+      var entry: JSONValue = ["name": .string(domain.name)]
+      (entry[text: "mutual_tls"], entry[at: "mappings"]) = (domain.trustStore, .object(own))
+      if !own.isEmpty, !MissingValue.occurs(in: entry.text()) { hosts.append(entry) }
+    }
+    let sections: JSONValue = ["api_keys": .object(keys), "usage_plans": .object(plans), "domains": .array(hosts)]
+    return sections.literalConfigurationText
+  }
+}
+
+extension ServedStage {
+  /// The settings of the stage's revision. Nothing reads this text: only its digest is used, to name the revision and its cache entries
+  /// on nodes of every release.
+  var digestedSettings: String {
+    func settings(of operation: String?) -> JSONValue {
+      let own: StageProperties.Method = properties[operation]
+      var result: JSONValue = [:]
+      result[at: "throttle"] = properties.limits(of: operation)?.digested ?? JSONValue.null
+      result[text: "execution_log"] = own.logLevel
+      if let traces = own.tracesData { result[at: "data_trace"] = .bool(traces) }
+      if own.isDetailed == true { result[at: "detailed_metrics"] = true }
+      guard properties.caching(of: operation) != nil else { return result }
+      let seconds: Int = Int(own.cacheSeconds ?? 300)
+      result[at: "cache"] = [
+        "enabled": .bool(own.isCached == true), "ttl": seconds == 0 ? "0" : "\(seconds)s",
+        "invalidation": .string(own.invalidation.rawValue),
+      ]
+      return result
+    }
+    var stage: JSONValue = settings(of: nil)
+    stage[at: "methods"] = JSONValue.object(properties.methods.map { JSONMember($0.name, settings(of: $0.name)) }).unlessEmpty
+    if let variables = properties.variables { stage[at: "variables"] = JSONValue(texts: variables) }
+    stage[text: "access_log"] = properties.accessLogFormat
+    if let canary = properties.canary {
+      stage[at: "canary"] = ["percent": canary.percent, "variables": JSONValue(texts: canary.variables)]
+      stage[at: "canary"][text: "openapi"] = canary.document
+    }
+    let api: JSONValue = ["protocol": .string(flavour.rawValue), "openapi": "0", "stages": .object([JSONMember(name, stage)])]
+    return api.literalConfigurationText
+  }
+}
+
+extension RateProperties {
+  fileprivate var digested: JSONValue {
+    guard let rate = effective.map({ self.rate ?? $0.rate }) else { return .null }
+    let size: Double = burst.flatMap { $0 < 0 ? nil : $0 } ?? rate.rounded(.up)
+    let perSecond: Double = size == 0 ? 0 : min(rate, 1e9)
+    let units: [(suffix: String, count: Double)] = [("", 1), ("/m", 60), ("/h", 3_600), ("/d", 86_400)].map { ($0, perSecond * $1) }
+    let unit: (suffix: String, count: Double) =
+      units.first { $0.count >= 1_000 || $0.count > 0 && $0.count.rounded() == $0.count } ?? units[3]
+    return ["rate": "\(max(1, Int(unit.count.rounded())))\(unit.suffix)", "burst": JSONValue(Int(max(1, min(size, 1e9))))]
+  }
+}
