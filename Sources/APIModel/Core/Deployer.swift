@@ -49,14 +49,14 @@ public struct Deployer: Hashable, Sendable {
   public init(keyID: String) { self.keyID = keyID }
 
   /// The author of a record, with its scope at that time and no grants. That is all it has once its key has left the configuration.
-  public init?(authorOf record: JSONValue) { self.init(stamp: record[at: Deployer.authorMember]) }
+  public init?(authorOf record: JSONValue) { self.init(stamp: record[Deployer.authorMember] ?? .null) }
 
   public init?(stamp: JSONValue) {
-    guard let keyID = stamp[text: "key"] else { return nil }
-    (self.keyID, prefixes) = (keyID, stamp[at: "prefixes"].strings)
+    guard let keyID = stamp["key"]?.stringValue else { return nil }
+    (self.keyID, prefixes) = (keyID, (stamp["prefixes"]?.arrayValue ?? []).compactMap(\.stringValue))
   }
 
-  public var stamp: JSONValue { ["key": .string(keyID), "prefixes": JSONValue(strings: prefixes)] }
+  public var stamp: JSONValue { ["key": .string(keyID), "prefixes": .array(prefixes.map { .string($0) })] }
 
   public var isScoped: Bool { !prefixes.isEmpty }
 
