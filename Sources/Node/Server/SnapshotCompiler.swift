@@ -30,6 +30,7 @@ struct CompiledNode {
 /// A compiled configuration that is not published yet.
 struct CompiledConfiguration {
   var node: CompiledNode
+  let plain: PlainAPIs
   let apis: HTTPAPISet
   var deployments: Deployments
   /// Those of the configuration, then those that documents name by their address.
@@ -163,25 +164,24 @@ final class SnapshotCompiler {
     let configuration = node.configuration
     var deployments = try Deployments(node, groups, after: served?.deployments, functions: functions, attempts: &attempts)
     var upstreams = node.upstreams
-    let directory = FunctionDirectory(functions, table: node.functions)
-    let plain: [HTTPAPI] = try compileRoutes(configuration, directory.resolver)
+    let plain: PlainAPIs = try PlainAPIs(node, after: served?.plain, functions: functions)
     // Documents may name the same server, and what is measured may go to one place.
     let exports: [Backend.Server?] = [configuration.metrics.cloudWatch?.endpoint.server, configuration.openTelemetry?.endpoint.server]
-    try arrangeUpstreams(of: deployments.servers + plain.flatMap(\.servers) + exports.compactMap(\.self))
+    try arrangeUpstreams(of: deployments.servers + plain.apis.flatMap(\.servers) + exports.compactMap(\.self))
     let adaptive: Set<Backend.Server> = configuration.executeAPI.isAdaptive ? Set(deployments.servers) : []
     for (server, var upstream) in serverUpstreams {
       upstream.limits.isAdaptive = adaptive.contains(server)
       upstreams.append(try options(upstream, configuration))
     }
     let apis: HTTPAPISet
-    do throws(APIFaults) { apis = try HTTPAPISet(plain, sites: deployments.sites) } catch {
+    do throws(APIFaults) { apis = try HTTPAPISet(plain.apis, sites: deployments.sites) } catch {
       throw CompileFault(unplaced: error.faults.map(\.description))
     }
-    deployments.localFunctions += directory.local
-    deployments.managedReview.reserved.functions.formUnion(directory.reservedNames)
+    deployments.localFunctions += plain.localFunctions
+    deployments.managedReview.reserved.functions.formUnion(plain.reservedNames)
     if !deployments.localFunctions.isEmpty { try requireAdminCredentials(configuration) }
     return CompiledConfiguration(
-      node: node, apis: apis, deployments: deployments, upstreams: upstreams,
+      node: node, plain: plain, apis: apis, deployments: deployments, upstreams: upstreams,
       limits: Limits(configuration.limits),
       forwarding: ForwardingOptions(configuration.forwarding, traces: configuration.openTelemetry?.traces))
   }
@@ -258,22 +258,5 @@ final class SnapshotCompiler {
     } catch {
       throw CompileFault(description: "upstreams.\(upstream.name).tls: \(error)")
     }
-  }
-
-  /// Compiles the APIs of plain routes.
-  private func compileRoutes(_ configuration: Configuration, _ resolver: FunctionResolver) throws(CompileFault) -> [HTTPAPI] {
-    var compiler = APICompiler(shared: configuration.executeAPI, pools: Set(configuration.upstreams.map(\.name)), functions: resolver)
-    (compiler.authorizers, compiler.services) = (configuration.authorizers, functions.services(for: configuration.executeAPI))
-    for upstream in configuration.upstreams { compiler.authorities[upstream.name] = upstream.authorities }
-    var (apis, faults): ([HTTPAPI], [APIFault]) = ([], [])
-    for api in configuration.apis where api.document == nil {
-      do throws(APIFaults) { apis.append(try compiler.compile(routesOf: api)) } catch { faults += error.faults }
-    }
-    for fault in faults {
-      guard case .authorizer(let name) = fault.place else { continue }
-      throw CompileFault(faults: [configuration.places.fault("authorizers.\(name)", fault.message)])
-    }
-    if !faults.isEmpty { throw CompileFault(unplaced: faults.map(\.description)) }
-    return apis
   }
 }

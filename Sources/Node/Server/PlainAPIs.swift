@@ -1,0 +1,70 @@
+// The compiled APIs of plain routes. An API is compiled again only if its settings, or something that routes refer to, have changed.
+import APIModel
+import AWSWire
+import Auth
+import Config
+import Gateway
+
+struct PlainAPIs: Sendable {
+  /// What routes refer to by name.
+  private struct Environment: Equatable {
+    let shared: ExecuteAPISettings
+    /// By upstream.
+    let authorities: [String: Set<String>]
+    let authorizers: AuthorizerCatalog
+    let functions: FunctionNames
+  }
+
+  private struct Entry {
+    let settings: APISettings
+    let api: HTTPAPI
+    let localFunctions: [any FunctionInvoker]
+    let reservedNames: Set<String>
+  }
+
+  /// In the order of the configuration.
+  private(set) var apis: [HTTPAPI] = []
+  /// The functions on this node that they call.
+  private(set) var localFunctions: [any FunctionInvoker] = []
+  /// As `FunctionDirectory` has them.
+  private(set) var reservedNames: Set<String> = []
+  private let environment: Environment
+  /// By name.
+  private var entries: [String: Entry] = [:]
+
+  init(_ node: CompiledNode, after previous: PlainAPIs?, functions: FunctionService) throws(CompileFault) {
+    let configuration: Configuration = node.configuration
+    environment = Environment(
+      shared: configuration.executeAPI, authorities: Dictionary(configuration.upstreams.map { ($0.name, $0.authorities) }) { $1 },
+      authorizers: configuration.authorizers, functions: node.functions.names)
+    let known: [String: Entry] = previous?.environment == environment ? previous?.entries ?? [:] : [:]
+    var compiler: APICompiler = APICompiler(shared: environment.shared, pools: Set(environment.authorities.keys))
+    (compiler.authorities, compiler.authorizers) = (environment.authorities, environment.authorizers)
+    compiler.services = functions.services(for: environment.shared)
+    var faults: [APIFault] = []
+    for settings in configuration.apis where settings.document == nil {
+      if let entry = known[settings.name], entry.settings == settings {
+        add(entry)
+        continue
+      }
+      let directory: FunctionDirectory = FunctionDirectory(functions, table: node.functions)
+      compiler.functions = directory.resolver
+      do throws(APIFaults) {
+        let api: HTTPAPI = try compiler.compile(routesOf: settings)
+        add(Entry(settings: settings, api: api, localFunctions: directory.local, reservedNames: directory.reservedNames))
+      } catch { faults += error.faults }
+    }
+    for fault in faults {
+      guard case .authorizer(let name) = fault.place else { continue }
+      throw CompileFault(faults: [configuration.places.fault("authorizers.\(name)", fault.message)])
+    }
+    if !faults.isEmpty { throw CompileFault(unplaced: faults.map(\.description)) }
+  }
+
+  private mutating func add(_ entry: Entry) {
+    entries[entry.settings.name] = entry
+    apis.append(entry.api)
+    localFunctions += entry.localFunctions
+    reservedNames.formUnion(entry.reservedNames)
+  }
+}
