@@ -3,6 +3,7 @@ import functools
 import json
 import re
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from deployers import ClientError, call, client, replace, settings
 from harness import wait_until
@@ -234,6 +235,36 @@ class Ways(unittest.TestCase):
             probe(gateway, ids | {"Http": client(gateway, "apigatewayv2").get_apis()["Items"][0]["ApiId"]})
         with self.subTest(way="CreateStack"):
             probe(self.gateway, self.create_stack(template))
+
+    def staged(self, **properties):
+        body = openapi({path: {"get": self.operation()} for path in ("/a", "/b")})
+        stage = {"RestApiId": {"Ref": "Api"}, "StageName": "prod", **properties}
+        return {"Resources": {"Api": {"Type": "AWS::ApiGateway::RestApi", "Properties": {"Body": body}},
+                              "Stage": {"Type": "AWS::ApiGateway::Stage", "Properties": stage}}}
+
+    def test_a_method_of_a_stack_has_its_own_throttle_only_if_the_template_gives_it_limits(self):
+        whole, method = {"ResourcePath": "/*", "HttpMethod": "*", **ONE}, {"ResourcePath": "/~1b", "HttpMethod": "GET"}
+        # These are the values that the management API fills in.
+        account = {"ThrottlingRateLimit": 10000, "ThrottlingBurstLimit": 5000}
+        for own, expected in (({"MetricsEnabled": True}, [200, 429, 429]), (ONE, [200, 200, 429]), (account, [200, 200, 200])):
+            with self.subTest(own=own):
+                api = self.create_stack(self.staged(MethodSettings=[whole, method | own]))["Api"]
+                self.assertEqual([self.sender(api)(path) for path in ("/a", "/b", "/b")], expected)
+                shown = self.v1.get_stage(restApiId=api, stageName="prod")["methodSettings"]["~1b/GET"]
+                self.assertEqual(shown["throttlingBurstLimit"], own.get("ThrottlingBurstLimit", 1))
+
+    def test_a_new_stage_of_a_stack_never_serves_without_its_throttle(self):
+        known = {api["id"] for api in self.v1.get_rest_apis(limit=500)["items"]}
+        template = self.staged(MethodSettings=[{"ResourcePath": "/*", "HttpMethod": "*", **ONE}])
+        with ThreadPoolExecutor(1) as pool:
+            created = pool.submit(self.create_stack, template)
+            new, statuses = set(), []
+            while not new and not created.done():
+                new = {api["id"] for api in self.v1.get_rest_apis(limit=500)["items"]} - known
+            while not created.done():
+                statuses.append(self.sender(min(new))("/a"))
+            statuses += [self.sender(created.result()["Api"])("/a") for _ in range(2)]
+        self.assertEqual(statuses.count(200), 1)
 
     def test_a_route_with_only_a_burst_limit_has_the_rate_of_its_stage(self):
         api = self.import_http(openapi({"/a": {"get": self.operation()}}))

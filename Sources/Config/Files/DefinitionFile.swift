@@ -41,7 +41,11 @@ public enum DefinitionFile {
   public static func read(
     _ bytes: [UInt8], file: String, _ flavour: APISettings.Flavour?, _ basePath: DefinitionImportOptions.BasePath
   ) throws(DefinitionFileFault) -> DefinitionSource {
-    imported(try document(bytes, file: file), bytes: bytes, flavour, basePath, isStored: true)
+    guard let flavour, basePath == .ignore, let known = RecentDeployments.find(bytes, kind: flavour == .http ? .http : .rest) else {
+      return imported(try document(bytes, file: file), bytes: bytes, flavour, basePath, isStored: true)
+    }
+    let document = DefinitionDocument(file: file, root: known.document.root, positions: known.document.positions)
+    return DefinitionSource(document: document, imported: known.imported, digest: digest(of: bytes))
   }
 
   /// Imports a parsed document.
@@ -51,9 +55,12 @@ public enum DefinitionFile {
     _ document: DefinitionDocument, bytes: [UInt8], _ flavour: APISettings.Flavour?, _ basePath: DefinitionImportOptions.BasePath,
     isStored: Bool = false
   ) -> DefinitionSource {
+    DefinitionSource(document: document, imported: imported(document, flavour, basePath, isStored: isStored), digest: digest(of: bytes))
+  }
+
+  private static func digest(of bytes: [UInt8]) -> UInt64 {
     // SAFETY: the array outlives the call, which reads within its bounds.
-    let digest = bytes.withUnsafeBytes { StableHash.hash($0) }
-    return DefinitionSource(document: document, imported: imported(document, flavour, basePath, isStored: isStored), digest: digest)
+    bytes.withUnsafeBytes { StableHash.hash($0) }
   }
 
   /// - Parameter existing: the API that the document is merged into.

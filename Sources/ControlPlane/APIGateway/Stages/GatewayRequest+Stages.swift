@@ -76,7 +76,7 @@ extension GatewayRequest {
     try GatewayRequest.checkSize(of: root, limit: DefinitionDocument.bytesMax, "A deployed API")
     let bytes: [UInt8] = root.serialized()
     if bytes.count > DefinitionDocument.bytesMax { throw GatewayRequest.tooLarge("A deployed API", DefinitionDocument.bytesMax) }
-    let imported = DefinitionImport(DefinitionDocument(file: "", root: root), DefinitionImportOptions(kind: kind))
+    let imported: DefinitionImport = RecentDeployments.imported(root, kind: kind)
     guard let definition = imported.definition else { throw UploadedDocument.error("The API cannot be deployed", imported.errors) }
     write(RecordKey.document(apiID, id), bytes: bytes)
     write(

@@ -55,7 +55,7 @@ struct UploadedDocument {
   /// Refuses the upload unless the API would be deployed with everything that this document asks for.
   /// - Parameter deployed: the document that a deployment of the API's new record would have.
   func requireKept(in deployed: JSONValue) throws {
-    let kept = DefinitionImport(DefinitionDocument(file: "", root: deployed), DefinitionImportOptions(kind: definition.kind))
+    let kept: DefinitionImport = RecentDeployments.imported(deployed, kind: definition.kind)
     guard let part = DefinitionComparison(wanted: definition, kept: kept.partialDefinition).lostPart else { return }
     let cause: String = kept.errors.first.map { " (\($0.message))" } ?? ""
     throw ControlError.badRequest(
