@@ -1,3 +1,4 @@
+import APIModel
 import Cache
 import Catalog
 import Gateway

@@ -27,7 +27,7 @@ import Testing
   }
 
   @Test func aServerThatADocumentNamesHasTheTimeThatItsIntegrationsSay() throws {
-    let upstream = try Configuration.Upstream(Backend.Server(isSecure: false, host: "backend.test", port: 80))
+    let upstream = try UpstreamDefinition(Backend.Server(isSecure: false, host: "backend.test", port: 80))
     let timeouts = upstream.timeouts
     #expect(timeouts.firstByte == .zero && timeouts.idle == .seconds(300) && timeouts.connect > .zero)
   }
@@ -173,11 +173,11 @@ import Testing
   }
 
   @Test(arguments: [
-    ("hash", Configuration.Balance.hash(on: .client, loadBound: 1.25)), ("round_robin", .roundRobin),
+    ("hash", UpstreamDefinition.Balance.hash(on: .client, loadBound: 1.25)), ("round_robin", .roundRobin),
     ("{ policy: hash, on: cookie, name: sid }", .hash(on: .cookie("sid"), loadBound: 1.25)),
     ("{ policy: hash, on: path }", .hash(on: .path, loadBound: 1.25)), ("{ policy: peak_ewma }", .peakEWMA),
   ])
-  func aPolicyHasAShortAndALongForm(_ text: String, _ expected: Configuration.Balance) {
+  func aPolicyHasAShortAndALongForm(_ text: String, _ expected: UpstreamDefinition.Balance) {
     let document = "listeners: [{ address: 127.0.0.1:80 }]\nupstreams: { a: { endpoints: [127.0.0.1:1], balance: \(text) } }\n"
     #expect(ConfigurationVectors.load(document).configuration?.upstreams.first?.balance == expected)
   }

@@ -1,5 +1,6 @@
 // Builds the settings of `acme` and `dns` from a checked document.
 import ACME
+import APIModel
 import DNS
 import Runtime
 

@@ -111,7 +111,7 @@ extension ConfigurationBuilder {
   }
 
   /// Those under `upstreams`, then those that routes write as an address.
-  public func upstreams(_ root: ConfigurationSection) -> [Configuration.Upstream] {
+  public func upstreams(_ root: ConfigurationSection) -> [UpstreamDefinition] {
     var upstreams = (root["upstreams"]?.map ?? []).map { member in
       UpstreamBuilder(name: member.key, section: member.value.text.map(upstreamSection) ?? member.value.mustBeSection).upstream()
     }

@@ -1,4 +1,5 @@
 // Builds one upstream's settings from its checked section.
+import APIModel
 
 public struct UpstreamBuilder {
   public let name: String
@@ -8,12 +9,12 @@ public struct UpstreamBuilder {
     (self.name, self.section) = (name, section)
   }
 
-  public func upstream() -> Configuration.Upstream {
+  public func upstream() -> UpstreamDefinition {
     let limits = section.child("limits")
     let timeouts = section.child("timeouts")
     let keepalive = section.child("keepalive")
     let addresses = (section["endpoints"]?.list ?? []).compactMap { $0.text ?? $0.section?.text("address") }
-    let impliedTLS: Configuration.UpstreamTLS? = addresses.contains { $0.hasPrefix("https://") } ? .init(verify: true) : nil
+    let impliedTLS: UpstreamDefinition.TLS? = addresses.contains { $0.hasPrefix("https://") } ? .init(verify: true) : nil
     return .init(
       name: name,
       endpoints: (section["endpoints"]?.list ?? []).compactMap(endpoint),
@@ -37,7 +38,7 @@ public struct UpstreamBuilder {
       dnsFamily: section.word("dns_family"))
   }
 
-  private func endpoint(_ value: CheckedValue) -> Configuration.Endpoint? {
+  private func endpoint(_ value: CheckedValue) -> UpstreamDefinition.Endpoint? {
     if let text = value.text, let address = try? EndpointAddress.parse(text) {
       return .init(address: address, weight: 1, zone: nil, priority: 0)
     }
@@ -48,8 +49,8 @@ public struct UpstreamBuilder {
       priority: section.needInteger("priority"))
   }
 
-  private func tls(_ section: ConfigurationSection) -> Configuration.UpstreamTLS {
-    let pair: Configuration.Certificate? =
+  private func tls(_ section: ConfigurationSection) -> UpstreamDefinition.TLS {
+    let pair: CertificateFiles? =
       if let certificate = section.text("certificate"), let key = section.text("key") {
         .init(certificate: certificate, key: key)
       } else {
@@ -60,7 +61,7 @@ public struct UpstreamBuilder {
       clientCertificate: pair)
   }
 
-  private func balance() -> Configuration.Balance {
+  private func balance() -> UpstreamDefinition.Balance {
     let long = section.section("balance")
     switch long?.text("policy") ?? section.text("balance") {
     case "round_robin": return .roundRobin
@@ -68,7 +69,7 @@ public struct UpstreamBuilder {
     case "peak_ewma": return .peakEWMA
     case "hash":
       let name = long?.text("name") ?? ""
-      let key: Configuration.HashKey =
+      let key: UpstreamDefinition.HashKey =
         switch long?.text("on") {
         case "header": .header(name)
         case "cookie": .cookie(name)
@@ -80,9 +81,9 @@ public struct UpstreamBuilder {
     }
   }
 
-  private func health(_ section: ConfigurationSection) -> Configuration.Health {
+  private func health(_ section: ConfigurationSection) -> UpstreamDefinition.Health {
     let expect = section.section("expect")
-    let check: Configuration.Health.Check =
+    let check: UpstreamDefinition.Health.Check =
       switch section.needText("type") {
       case "tcp": .tcp
       case "grpc": .grpc(service: section.text("service") ?? "")
@@ -98,7 +99,7 @@ public struct UpstreamBuilder {
       healthy: section.needInteger("healthy"), unhealthy: section.needInteger("unhealthy"))
   }
 
-  private func ejection(_ section: ConfigurationSection) -> Configuration.Ejection {
+  private func ejection(_ section: ConfigurationSection) -> UpstreamDefinition.Ejection {
     .init(
       consecutive: section.needInteger("consecutive"), failureRatio: section.needNumber("failure_ratio"),
       minRequests: section.needInteger("min_requests"), interval: section.needDuration("interval"),
@@ -106,7 +107,7 @@ public struct UpstreamBuilder {
       maxShare: section.needNumber("max_share"))
   }
 
-  private func retries(_ section: ConfigurationSection) -> Configuration.Retries {
+  private func retries(_ section: ConfigurationSection) -> UpstreamDefinition.Retries {
     let on = section.texts("on")
     let budget = section.child("budget")
     return .init(

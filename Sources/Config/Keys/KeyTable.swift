@@ -1,5 +1,6 @@
 // The types in which ConfigurationTable is written: keys, value shapes, defaults and descriptions. ConfigurationChecker validates a
 // document with them, and ConfigurationReference documents them; neither refers to a key by name.
+import APIModel
 import Auth
 import Gateway
 import Runtime

@@ -1,4 +1,5 @@
 // The rules within and between `tls.acme`, `acme` and `dns`.
+import APIModel
 import DNS
 import Runtime
 

@@ -1,5 +1,6 @@
 // The rules between keys: references, duplicate addresses and mutually exclusive options. The rules run on the valid parts of a document,
 // so that one load reports all errors.
+import APIModel
 import Gossip
 import Runtime
 

@@ -1,5 +1,6 @@
 // The settings for automatic certificates and DNS.
 import ACME
+import APIModel
 import DNS
 import Runtime
 

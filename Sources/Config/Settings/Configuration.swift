@@ -14,7 +14,7 @@ public struct Configuration: Sendable, Equatable {
   public let listeners: [Listener]
   public let admin: Admin
   /// In the order of the document; names are unique.
-  public let upstreams: [Upstream]
+  public let upstreams: [UpstreamDefinition]
   public let apis: [APISettings]
   public let functions: FunctionSettings
   public let stacks: [Stack]
@@ -50,7 +50,7 @@ public struct Configuration: Sendable, Equatable {
   public var limitsOfAll: [RateLimit] { RateLimit.all(throttles, scope: "", name: "account") }
 
   /// The upstream of a name, or nil.
-  public func upstream(named name: String) -> Upstream? { upstreams.first { $0.name == name } }
+  public func upstream(named name: String) -> UpstreamDefinition? { upstreams.first { $0.name == name } }
 
   public struct LocalNode: Sendable, Equatable {
     public var name: String
@@ -94,12 +94,6 @@ public struct Configuration: Sendable, Equatable {
     public var endpoint: PrivateEndpoint?
   }
 
-  public struct Certificate: Sendable, Equatable {
-    /// PEM file paths.
-    public var certificate: String
-    public var key: String
-  }
-
   public enum TLSVersion: String, Sendable {
     case tls12 = "1.2"
     case tls13 = "1.3"
@@ -109,7 +103,7 @@ public struct Configuration: Sendable, Equatable {
     public enum ClientMode: String, Sendable { case off, optional, required }
 
     /// The first one serves unknown names. Empty only if `acme` is not.
-    public var certificates: [Certificate]
+    public var certificates: [CertificateFiles]
     public var clientMode: ClientMode
     /// PEM file path; never nil unless `clientMode` is `off`.
     public var clientTrust: String?
@@ -132,7 +126,7 @@ public struct Configuration: Sendable, Equatable {
     public var operators = ["*"]
     public var tls: ServerTLS?
     /// What commands on this machine show.
-    public var client: Certificate?
+    public var client: CertificateFiles?
     /// Ids and secrets.
     public var accessKeys: [Field]
     /// The ids of the access keys that may call the management APIs.

@@ -1,21 +1,9 @@
-// Parses the addresses of a configuration (host and port, endpoint) and sets of status codes. Names are resolved in Proxy.
+// Parses host and port, endpoint addresses and sets of statuses as a configuration writes them.
+import APIModel
 import Glibc
 import Runtime
 
-/// A host (an IP address or a name, without brackets) and a port.
-public struct HostPort: Sendable, Hashable, CustomStringConvertible {
-  public let host: String
-  /// 0 lets the kernel choose.
-  public let port: UInt16
-
-  public init(host: String, port: UInt16) {
-    self.host = host
-    self.port = port
-  }
-
-  /// `127.0.0.1:80`, `[::1]:80`, `name:80`.
-  public var description: String { host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]:\(port)" : "\(host):\(port)" }
-
+extension HostPort {
   /// Whether the host is an IP address and not a name.
   public var isAddress: Bool { HostPort.addressBytes(host) != nil }
 
@@ -86,23 +74,7 @@ public struct HostPort: Sendable, Hashable, CustomStringConvertible {
   }
 }
 
-/// Where an upstream's endpoint is found.
-public enum EndpointAddress: Sendable, Hashable, CustomStringConvertible {
-  /// An IP address, or a name looked up for A and AAAA records.
-  case host(HostPort)
-  /// A name looked up for SRV records (RFC 2782), which bring host, port, priority and weight.
-  case service(String)
-  /// The path of a Unix domain socket.
-  case socket(String)
-
-  public var description: String {
-    switch self {
-    case .host(let address): address.description
-    case .service(let name): "srv:\(name)"
-    case .socket(let path): "unix:\(path)"
-    }
-  }
-
+extension EndpointAddress {
   /// The same address, with a socket's path made relative to the folder of the configuration `file`.
   static func resolved(_ text: String, besides file: String) -> String {
     guard text.hasPrefix("unix:"), text.utf8.count > 5, UInt16(text.dropFirst(5)) == nil else { return text }
@@ -132,25 +104,7 @@ public enum EndpointAddress: Sendable, Hashable, CustomStringConvertible {
   }
 }
 
-/// A set of HTTP status codes, written as codes (`200`) and classes (`2xx`).
-public struct StatusSet: Sendable, Hashable {
-  /// Sorted, without overlaps or neighbours.
-  public let ranges: [ClosedRange<Int>]
-
-  public init(_ parts: [ClosedRange<Int>]) {
-    var merged: [ClosedRange<Int>] = []
-    for part in parts.sorted(by: { ($0.lowerBound, $0.upperBound) < ($1.lowerBound, $1.upperBound) }) {
-      if let last = merged.last, part.lowerBound <= last.upperBound + 1 {
-        merged[merged.count - 1] = last.lowerBound...max(last.upperBound, part.upperBound)
-      } else {
-        merged.append(part)
-      }
-    }
-    ranges = merged
-  }
-
-  public func contains(_ status: Int) -> Bool { ranges.contains { $0.contains(status) } }
-
+extension StatusSet {
   /// The codes of `503` or `5xx`.
   static func codes(_ text: String) throws(Quantities.Refusal) -> ClosedRange<Int> {
     let bytes = Array(text.utf8)

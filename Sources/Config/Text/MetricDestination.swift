@@ -1,4 +1,5 @@
 // Where metrics in the CloudWatch embedded format are written.
+import APIModel
 
 public enum MetricDestination: Equatable, Sendable {
   case stdout

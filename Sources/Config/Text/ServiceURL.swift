@@ -1,4 +1,5 @@
 // Parses the URL of a service that the node itself calls: scheme, host, port and, where allowed, a path.
+import APIModel
 import Gateway
 
 /// `https://monitoring.eu-central-1.amazonaws.com`, `http://127.0.0.1:5000`

@@ -1,4 +1,5 @@
 // The address of a syslog server, as the configuration writes it.
+import APIModel
 import Runtime
 
 /// `syslog://10.0.0.5:514`, `syslog:///dev/log`, either with `?facility=local3`.

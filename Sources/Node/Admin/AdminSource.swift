@@ -1,5 +1,6 @@
 // Owns: what the admin listener asks of the node. Workers' state may be read on their own threads only, so what comes from there comes
 // later, by a call.
+import APIModel
 import Cache
 import Catalog
 import Config

@@ -1,5 +1,6 @@
 // Owns where lines of embedded metrics go: a file, standard output, or the CloudWatch agent's TCP port. What cannot be written waits, and
 // nobody waits for whoever reads.
+import APIModel
 import CEpoll
 import Config
 import Dispatch

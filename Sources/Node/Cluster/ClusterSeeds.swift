@@ -1,4 +1,5 @@
 // Owns: where to look for other nodes: the seeds of the configuration, their names asked for again and again while nobody is there.
+import APIModel
 import Config
 import Gossip
 import Proxy

@@ -1,4 +1,5 @@
 // The commands' client for the admin API of a running node. The address and the token come from the node's configuration file.
+import APIModel
 import AWSWire
 import Config
 import Proxy

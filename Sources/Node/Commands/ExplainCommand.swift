@@ -1,4 +1,5 @@
 // Owns the command that tells what a node would do with a request, and what it prints.
+import APIModel
 import Config
 import Foundation
 import Gateway

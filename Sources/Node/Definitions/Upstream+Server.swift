@@ -1,10 +1,11 @@
 // Makes an upstream for a server that a document names by its address.
+import APIModel
 import Config
 import ControlPlane
 import Gateway
 import Runtime
 
-extension Configuration.Upstream {
+extension UpstreamDefinition {
   /// A server that a document names: all as an upstream has it by default, but for how long it may take, which each integration says.
   init(_ server: Backend.Server) throws(CompileFault) {
     let host = server.host.contains(":") ? "[\(server.host)]" : server.host

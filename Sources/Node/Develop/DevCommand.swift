@@ -1,4 +1,5 @@
 // `tidegate dev`: runs a node with a generated configuration and a temporary data folder.
+import APIModel
 import Config
 import Foundation
 import MasterProcess

@@ -1,4 +1,5 @@
 // Owns the translation of checked settings into the engine's options, value by value.
+import APIModel
 import Config
 import Proxy
 import Runtime
@@ -44,7 +45,7 @@ extension ForwardingOptions {
 
 extension UpstreamOptions {
   /// - Parameter tls: a context for `upstream.tls`, where it has one.
-  init(_ upstream: Configuration.Upstream, zone: String?, tls: TLSClientContext?) {
+  init(_ upstream: UpstreamDefinition, zone: String?, tls: TLSClientContext?) {
     let endpoints = upstream.endpoints.map { endpoint in
       // Without zones on either side everything is near.
       let near = zone == nil || endpoint.zone == nil || endpoint.zone == zone
@@ -84,7 +85,7 @@ extension UpstreamOptions {
     takeBounds(upstream)
   }
 
-  private mutating func takeBalance(_ upstream: Configuration.Upstream) {
+  private mutating func takeBalance(_ upstream: UpstreamDefinition) {
     switch upstream.balance {
     case .roundRobin: balance.policy = .roundRobin
     case .leastRequests: balance.policy = .leastRequests
@@ -104,7 +105,7 @@ extension UpstreamOptions {
     balance.prefersSameZone = upstream.zoneAware
   }
 
-  private mutating func takeHealth(_ upstream: Configuration.Upstream) {
+  private mutating func takeHealth(_ upstream: UpstreamDefinition) {
     if let settings = upstream.health {
       var options = HealthCheckOptions()
       switch settings.check {
@@ -135,7 +136,7 @@ extension UpstreamOptions {
     maxEjectedPercent = Int(upstream.ejection.maxShare * 100)
   }
 
-  private mutating func takeBounds(_ upstream: Configuration.Upstream) {
+  private mutating func takeBounds(_ upstream: UpstreamDefinition) {
     limits = CircuitLimits(
       connectionsMax: UInt32(clamping: upstream.limits.connections), pendingMax: UInt32(clamping: upstream.limits.pending),
       requestsMax: UInt32(clamping: upstream.limits.requests))

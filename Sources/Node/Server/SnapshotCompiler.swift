@@ -81,7 +81,7 @@ final class SnapshotCompiler {
   private(set) var served: CompiledConfiguration?
   private var attempts: Deployments.Attempts = [:]
   /// The upstreams of the servers that documents name, in the order of the last compilation.
-  private var serverUpstreams: [(server: Backend.Server, upstream: Configuration.Upstream)] = []
+  private var serverUpstreams: [(server: Backend.Server, upstream: UpstreamDefinition)] = []
   let functions: FunctionService
   private let rootStage: String?
   /// The admin settings that the running listener uses. A new `admin.listen` and everything with it waits for a restart.
@@ -189,7 +189,7 @@ final class SnapshotCompiler {
   /// Route plans hold the indexes of their upstreams, so a server keeps its index. The last one takes the index of one that is removed.
   private func arrangeUpstreams(of servers: [Backend.Server]) throws(CompileFault) {
     var known: Set<Backend.Server> = Set(serverUpstreams.map(\.server))
-    for server in servers where known.insert(server).inserted { serverUpstreams.append((server, try Configuration.Upstream(server))) }
+    for server in servers where known.insert(server).inserted { serverUpstreams.append((server, try UpstreamDefinition(server))) }
     let wanted: Set<Backend.Server> = Set(servers)
     for index in serverUpstreams.indices.reversed() where !wanted.contains(serverUpstreams[index].server) {
       serverUpstreams.swapAt(index, serverUpstreams.count - 1)
@@ -197,7 +197,7 @@ final class SnapshotCompiler {
     }
   }
 
-  private func options(_ upstream: Configuration.Upstream, _ configuration: Configuration) throws(CompileFault) -> UpstreamOptions {
+  private func options(_ upstream: UpstreamDefinition, _ configuration: Configuration) throws(CompileFault) -> UpstreamOptions {
     UpstreamOptions(upstream, zone: configuration.node.zone, tls: try clientContext(upstream))
   }
 
@@ -239,7 +239,7 @@ final class SnapshotCompiler {
     }
   }
 
-  private func clientContext(_ upstream: Configuration.Upstream) throws(CompileFault) -> TLSClientContext? {
+  private func clientContext(_ upstream: UpstreamDefinition) throws(CompileFault) -> TLSClientContext? {
     guard let settings = upstream.tls else { return nil }
     let paths = [settings.trust, settings.clientCertificate?.certificate, settings.clientCertificate?.key].compactMap { $0 }
     let contents = paths.map { path in
