@@ -1,4 +1,5 @@
 // What the mask for admin views and `explain` hides, and what it leaves.
+import APIModel
 import Runtime
 import Testing
 

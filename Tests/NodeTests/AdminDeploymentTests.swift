@@ -1,4 +1,5 @@
 // Owns: the cases of how deployments are shown, and of how a reload is asked for and answered.
+import APIModel
 import Gateway
 import Gossip
 import Runtime

@@ -1,4 +1,5 @@
 // Owns: how the admin listener shows things: the JSON shapes, and the plain text made from them. Pure: values in, response out.
+import APIModel
 import Config
 import Gateway
 import Proxy

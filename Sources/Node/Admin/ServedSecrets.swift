@@ -1,4 +1,5 @@
 // Collects the secrets that may have been substituted into the served APIs, for the masks of the admin views and of `explain`.
+import APIModel
 import Config
 import ControlPlane
 import Gateway

@@ -1,4 +1,5 @@
 // What the admin API and the metrics show of authorizers. No token, identity or secret is among it.
+import APIModel
 import Gateway
 import Proxy
 import Runtime

@@ -1,4 +1,5 @@
 // Builds the admin API's view of deployments from this node's ledger and from what the nodes report that they serve.
+import APIModel
 import Gateway
 import Runtime
 

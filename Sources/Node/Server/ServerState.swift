@@ -1,5 +1,6 @@
 // Owns what the admin endpoint may know and ask of the serving process: the state that the main thread publishes, and the wishes that
 // it wakes up for.
+import APIModel
 import CEpoll
 import Cache
 import Catalog

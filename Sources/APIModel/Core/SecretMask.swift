@@ -1,5 +1,4 @@
 // Hides secrets in what operators are shown: values whose names `SecretName` matches, and known values wherever they were substituted.
-import APIModel
 import Runtime
 
 public struct SecretMask: Sendable {
@@ -43,7 +42,7 @@ public struct SecretMask: Sendable {
   }
 
   /// Like `json`, and also hides the members of a function's event that have secret names.
-  func event(_ value: JSONValue, named name: String = "") -> JSONValue {
+  public func event(_ value: JSONValue, named name: String = "") -> JSONValue {
     switch value {
     case .string(let query) where name == "rawQueryString": .string(String(text("?" + query).dropFirst()))
     case .string(let string): .string(name == "routeKey" ? string : self.value(string, named: name))
@@ -138,7 +137,7 @@ public struct SecretMask: Sendable {
 
 extension RouteCondition {
   /// `summary` without the values that have secret names.
-  var maskedSummary: String {
+  public var maskedSummary: String {
     func shown(_ test: Test) -> String { SecretMask().value(test.pattern.text, named: test.name) }
     return (headers.map { "\($0.name): \(shown($0))" } + query.map { "?\($0.name)=\(shown($0))" }).joined(separator: " and ")
   }
