@@ -95,7 +95,7 @@ let package = Package(
     .target(
       name: "Config",
       dependencies: [
-        "Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gateway", "Gossip", "Yams", "CIDN2",
+        "Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "Yams", "CIDN2",
       ],
       swiftSettings: acrossRooms),
     .target(

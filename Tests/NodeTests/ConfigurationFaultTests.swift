@@ -69,11 +69,9 @@ import Testing
     #expect(result.warnings.first?.description.contains(expected) == true)
   }
 
-  @Test func theCheckOfRouteKeysIsTheCallers() {
-    let document = "listeners: [{ address: 127.0.0.1:80 }]\napis: [{ name: a, routes: { GET /a: { mock: 200 }, GET /b: { mock: 200 } } }]\n"
-    let result = Configuration.load(text: document, file: "t.yaml", checkFiles: false) { keys in
-      keys == ["GET /a", "GET /b"] ? [(index: 1, reason: "is not liked"), (index: 7, reason: "is out of range")] : []
-    }
-    #expect(result.faults.map(\.description) == ["t.yaml:2:52: apis[0].routes.\"GET /b\": is not liked"])
+  @Test func theCompilerFindsRouteKeysThatConflict() {
+    let result = ConfigurationVectors.load(
+      "listeners: [{ address: 127.0.0.1:80 }]\napis: [{ name: a, routes: { 'GET /{a}': { mock: 200 }, 'GET /{b}': { mock: 200 } } }]\n")
+    #expect(result.faults.map(\.path) == [#"apis[0].routes."GET /{b}""#])
   }
 }

@@ -41,7 +41,7 @@ private final class TemporaryFolder {
     _ = folder.write("key.pem", key.utf8)
     _ = folder.write("tickets", [UInt8](repeating: 7, count: 80))
     let file = folder.write("tidegate.yaml", document("cert.pem", "key.pem", tickets: "[tickets]").utf8)
-    let result = Configuration.load(path: file, environment: [:])
+    let result = Configuration.load(path: file, environment: [:], checks: .gateway)
     #expect(result.faults == [])
     let configuration = try #require(result.configuration)
     #expect(configuration.listeners[0].tls?.certificates == [.init(certificate: folder.path + "/cert.pem", key: folder.path + "/key.pem")])
@@ -54,7 +54,7 @@ private final class TemporaryFolder {
     _ = folder.write("key.pem", key.utf8)
     _ = folder.write("short", [1, 2, 3])
     let file = folder.write("tidegate.yaml", document("missing.pem", "short", tickets: "[short, .]").utf8)
-    let faults = Configuration.load(path: file, environment: [:]).faults
+    let faults = Configuration.load(path: file, environment: [:], checks: .gateway).faults
     #expect(
       faults.map(\.path) == [
         "listeners[0].tls.certificates[0].certificate", "listeners[0].tls.certificates[0].key", "listeners[0].tls.ticket_keys[0]",
@@ -69,14 +69,15 @@ private final class TemporaryFolder {
   @Test func aCertificateInPlaceOfAKeyIsAFault() {
     _ = folder.write("cert.pem", certificate.utf8)
     let file = folder.write("tidegate.yaml", document("cert.pem", "cert.pem").utf8)
-    #expect(Configuration.load(path: file, environment: [:]).faults.map(\.path) == ["listeners[0].tls.certificates[0].key"])
+    #expect(
+      Configuration.load(path: file, environment: [:], checks: .gateway).faults.map(\.path) == ["listeners[0].tls.certificates[0].key"])
   }
 
   @Test func aMissingFileAFolderAndAPipeAreRefusedAtOnce() throws {
     let pipe = folder.path + "/pipe"
     try #require(mkfifo(pipe, 0o600) == 0)
     for path in [folder.path + "/missing.yaml", folder.path, pipe] {
-      let result = Configuration.load(path: path, environment: [:])
+      let result = Configuration.load(path: path, environment: [:], checks: .gateway)
       #expect(result.configuration == nil && result.faults.count == 1)
       #expect(result.faults.first?.line == 0)
       #expect(result.faults.first?.description.hasPrefix(path + ": ") == true)
@@ -85,11 +86,11 @@ private final class TemporaryFolder {
 
   @Test func aHugeFileIsRefusedWithoutBeingParsed() throws {
     let file = folder.write("huge.yaml", [UInt8](repeating: UInt8(ascii: "["), count: Configuration.fileBytesMax + 1))
-    #expect(Configuration.load(path: file, environment: [:]).faults.map(\.reason) == ["is longer than 4MiB"])
+    #expect(Configuration.load(path: file, environment: [:], checks: .gateway).faults.map(\.reason) == ["is longer than 4MiB"])
   }
 
   @Test func theEnvironmentOfTheProcessIsTheDefault() {
     let file = folder.write("tidegate.yaml", "listeners: [{ address: \"127.0.0.1:${TIDEGATE_NEVER_SET_1f3a:-8080}\" }]".utf8)
-    #expect(Configuration.load(path: file).configuration?.listeners[0].address.port == 8080)
+    #expect(Configuration.load(path: file, checks: .gateway).configuration?.listeners[0].address.port == 8080)
   }
 }

@@ -18,7 +18,7 @@ private struct SeededGenerator: RandomNumberGenerator {
 
 @Suite struct ConfigurationHostileTests {
   private func load(_ bytes: [UInt8]) -> ConfigurationResult {
-    Configuration.load(bytes: bytes, file: "hostile.yaml", environment: [:], checkFiles: false)
+    Configuration.load(bytes: bytes, file: "hostile.yaml", environment: [:], checkFiles: false, checks: .gateway)
   }
 
   @Test(arguments: ["every-key", "contract"], 0..<8)

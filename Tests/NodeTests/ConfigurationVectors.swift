@@ -47,7 +47,7 @@ enum ConfigurationVectors {
 
   /// Loads a document without looking at the files that it names.
   static func load(_ document: String, environment: [String: String] = environment) -> ConfigurationResult {
-    Configuration.load(text: document, file: "tidegate.yaml", environment: environment, checkFiles: false)
+    Configuration.load(text: document, file: "tidegate.yaml", environment: environment, checkFiles: false, checks: .gateway)
   }
 
   /// A file of the repository; traps when it is missing, since no test can do without.

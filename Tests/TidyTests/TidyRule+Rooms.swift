@@ -26,7 +26,7 @@ enum House {
     "ControlPlane": ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CloudFormation", "Dispatch"],
     "MasterProcess": ["CEpoll", "Foundation", "Runtime"],
     "Config": [
-      "Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gateway", "Gossip", "Yams", "CYaml", "CIDN2",
+      "Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "Yams", "CYaml", "CIDN2",
       "Foundation",
     ],
     "Node": [

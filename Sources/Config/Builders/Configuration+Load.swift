@@ -10,16 +10,15 @@ extension Configuration {
   /// - Parameters:
   ///   - path: the file; paths inside it are relative to its folder.
   ///   - environment: what `${NAME}` refers to, unless `secrets.env` beside the file sets it.
-  ///   - checkRouteKeys: judges the route keys of an API; the composition root passes the route compiler's own check.
   /// - Returns: the configuration, or every fault.
   public static func load(
     path: String, environment: [String: String] = ProcessInfo.processInfo.environment,
-    checkRouteKeys: @escaping RouteKeyCheck = Configuration.basicRouteKeyCheck
+    checks: CompilerChecks
   ) -> ConfigurationResult {
     switch NamedFile.read(path, bytesMax: fileBytesMax) {
     case .success(let bytes):
       let source: ConfigurationSource = ConfigurationSource(text: bytes, secrets: SecretsFile(besides: path))
-      return load(bytes: source.encoded, file: path, environment: environment, checkFiles: true, checkRouteKeys: checkRouteKeys)
+      return load(bytes: source.encoded, file: path, environment: environment, checkFiles: true, checks: checks)
     case .failure(let refusal):
       return failed([.init(file: path, line: 0, column: 0, path: "", reason: refusal.reason, suggestion: nil)], [])
     }
@@ -32,15 +31,15 @@ extension Configuration {
   ///   - checkFiles: whether certificates and keys are looked at.
   public static func load(
     text: String, file: String, environment: [String: String] = [:], checkFiles: Bool = true,
-    checkRouteKeys: @escaping RouteKeyCheck = Configuration.basicRouteKeyCheck
+    checks: CompilerChecks
   ) -> ConfigurationResult {
-    load(bytes: Array(text.utf8), file: file, environment: environment, checkFiles: checkFiles, checkRouteKeys: checkRouteKeys)
+    load(bytes: Array(text.utf8), file: file, environment: environment, checkFiles: checkFiles, checks: checks)
   }
 
   /// Loads a configuration from an encoded `ConfigurationSource`, or from bytes that may be anything; never traps.
   public static func load(
     bytes: [UInt8], file: String, environment: [String: String] = [:], checkFiles: Bool = true,
-    checkRouteKeys: @escaping RouteKeyCheck = Configuration.basicRouteKeyCheck
+    checks: CompilerChecks
   ) -> ConfigurationResult {
     func failure(_ mark: YAMLMark, _ reason: String) -> ConfigurationResult {
       failed([.init(file: file, line: mark.line, column: mark.column, path: "", reason: reason, suggestion: nil)], [])
@@ -56,8 +55,9 @@ extension Configuration {
     guard let tree else { return failure(.none, "is empty; it needs at least `listeners`") }
 
     var checker = ConfigurationChecker(file: file, environment: environment, checkFiles: checkFiles)
+    checker.compiler = checks
     let checked = checker.check(tree, .section(ConfigurationTable.root), at: "")
-    if let root = checked.section { ConfigurationRules(root: root, checkRouteKeys: checkRouteKeys).apply(to: &checker) }
+    if let root = checked.section { ConfigurationRules(root: root).apply(to: &checker) }
     guard checker.faults.isEmpty, var root = checked.section else {
       // An ignored line or an unreadable file may be why a variable is missing.
       return ConfigurationResult(
@@ -67,11 +67,6 @@ extension Configuration {
     let builder = ConfigurationBuilder(file: file, processors: MachineLimits.current.processors, environment: environment)
     return ConfigurationResult(
       configuration: builder.configuration(root), faults: [], warnings: inOrder(checker.warnings) + source.warnings)
-  }
-
-  /// The least that holds for any route key: `$default`, or a method and a path.
-  public static func basicRouteKeyCheck(_ keys: [String]) -> [(index: Int, reason: String)] {
-    ConfigurationRules.basicRouteKeyCheck(keys)
   }
 
   private static func failed(_ faults: [ConfigurationFault], _ warnings: [ConfigurationFault]) -> ConfigurationResult {

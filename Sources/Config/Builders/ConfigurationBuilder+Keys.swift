@@ -1,6 +1,5 @@
 // Builds API keys and usage plans from a checked configuration.
 import APIModel
-import Gateway
 import Proxy
 import Runtime
 

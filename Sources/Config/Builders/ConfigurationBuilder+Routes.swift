@@ -1,6 +1,5 @@
 // Builds plain routes, and the upstreams that they name by address, from a checked configuration.
 import APIModel
-import Gateway
 
 extension ConfigurationSection {
   /// Of an API: each entry of each route, in the order of the file.

@@ -1,8 +1,6 @@
 // Builds Configuration values from a document that has passed all checks. It validates nothing. A missing value means that this file and
 // ConfigurationTable disagree, and traps.
 import APIModel
-import Cache
-import Gateway
 import Runtime
 
 public struct ConfigurationBuilder {
@@ -279,8 +277,9 @@ extension APISettings {
   /// An API as another node gives it (`APISettings.Document.portable`).
   ///
   /// - Throws: what this build does not know in it.
-  public init(portable text: String) throws(CompileFault) {
+  public init(portable text: String, checks: CompilerChecks) throws(CompileFault) {
     var checker = ConfigurationChecker(file: "", environment: [:], checkFiles: false)
+    checker.compiler = checks
     guard let tree = try? YAMLTree.compose(Array(text.utf8), limits: YAMLLimits()), case .mapping(let members) = tree.content else {
       throw CompileFault(description: "its settings cannot be read")
     }
@@ -289,9 +288,7 @@ extension APISettings {
     }
     let root: YAMLNode = YAMLNode(content: .mapping(settings), mark: tree.mark, expandedCount: tree.expandedCount)
     let section = checker.check(root, .section(ConfigurationTable.api), at: "").section
-    if let section {
-      ConfigurationRules(root: section, checkRouteKeys: ConfigurationRules.basicRouteKeyCheck).throttles(of: section, [], &checker)
-    }
+    if let section { ConfigurationRules(root: section).throttles(of: section, [], &checker) }
     guard let section, checker.faults.isEmpty else {
       throw CompileFault(faults: checker.faults.map { "its settings: \($0.path): \($0.reason)" })
     }

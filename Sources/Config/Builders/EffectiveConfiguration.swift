@@ -1,7 +1,6 @@
 // Shows every effective value of a configuration to operators. A value is masked if ConfigurationTable marks it as a secret, or if the name
 // that the operator gave it suggests one.
 import APIModel
-import Gateway
 import Runtime
 
 enum EffectiveConfiguration {

@@ -1,6 +1,5 @@
 // Checks the `websocket` section of an API, and turns it into connection settings and the document that is deployed.
 import APIModel
-import Gateway
 import Runtime
 
 struct WebSocketSection {

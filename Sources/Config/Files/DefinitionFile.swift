@@ -1,6 +1,5 @@
 // Parses a definition file, YAML or JSON, into a document, and imports the document as an API definition.
 import APIModel
-import Gateway
 import Runtime
 
 /// Why a file holds no document, and where.

@@ -1,11 +1,11 @@
 // The keys of routes that aggregate several backends.
-import Gateway
+import APIModel
 
 extension ConfigurationTable {
   public static let aggregate: SectionTable = SectionTable(
     name: "aggregate", doc: "Calls several backends and merges their JSON. The route's `timeout`, 30s by default, is the deadline for all.",
     keys: [
-      .required("parts", .map(keys: .nonEmpty, .section(aggregatePart)), "The calls, by name; at most \(AggregatePlan.partsMax)."),
+      .required("parts", .map(keys: .nonEmpty, .section(aggregatePart)), "The calls, by name; at most \(AggregateDefinition.partsMax)."),
       .optional("template", .text(.nonEmpty), "A mapping template that makes the response from the merged JSON, which is its `$input`."),
       .init("cache", .duration(zero: "not cached"), "0", "How long a complete result of a GET is cached."),
     ])

@@ -1,6 +1,5 @@
 // The keys of plain routes.
 import APIModel
-import Gateway
 
 extension ConfigurationTable {
   static let routeEntriesMax: Int = 64

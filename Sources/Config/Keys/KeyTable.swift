@@ -2,7 +2,6 @@
 // document with them, and ConfigurationReference documents them; neither refers to a key by name.
 import APIModel
 import Auth
-import Gateway
 import Runtime
 
 /// A mapping with known keys.
@@ -140,7 +139,7 @@ public enum TextForm: String, Sendable, CaseIterable {
       case .metricSink:
         if text.isEmpty { throw .init("is empty") }
         if text.hasPrefix("tcp://") { _ = try HostPort.parse(String(text.dropFirst(6))) }
-      case .logFormat: try Self.checkFormat(text)
+      case .logFormat: break  // `CompilerChecks` checks it.
       case .sha256:
         if SHA256Digest(hex: text) == nil { throw .init("a SHA-256 has 64 hexadecimal digits; `printf %s KEY | sha256sum` makes one") }
       }
@@ -155,10 +154,6 @@ public enum TextForm: String, Sendable, CaseIterable {
   }
 
   static let retryConditions = ["connect_failure", "reset", "timeout", "refused_stream", "gateway_error"]
-
-  private static func checkFormat(_ text: String) throws(Quantities.Refusal) {
-    do throws(AccessLogFormat.Fault) { _ = try AccessLogFormat(text) } catch { throw .init(error.message) }
-  }
 
   private static func checkName(_ text: String) throws(Quantities.Refusal) {
     let fits =

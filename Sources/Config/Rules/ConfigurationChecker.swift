@@ -1,7 +1,6 @@
 // Validates a document against ConfigurationTable, collects all errors and returns typed values. Rules between keys are in
 // ConfigurationRules.
 import APIModel
-import Gateway
 import Runtime
 
 public struct ConfigurationChecker {
@@ -9,6 +8,8 @@ public struct ConfigurationChecker {
   public let environment: [String: String]
   /// Whether files that the document names are looked at.
   let checkFiles: Bool
+  /// Nil for a text that cannot contain an API.
+  var compiler: CompilerChecks?
   public private(set) var faults: [ConfigurationFault] = []
   public private(set) var warnings: [ConfigurationFault] = []
   /// Reported once more than there is room for; nothing is checked any further.
@@ -219,7 +220,8 @@ public struct ConfigurationChecker {
   ) throws(Quantities.Refusal) -> CheckedValue.Content {
     var text = form == .endpoint ? EndpointAddress.resolved(text, besides: file) : text
     if form == .hostPattern || form == .hostName { text = try UnicodeHost.ascii(text) }
-    if let refusal = form.refusal(of: text) {
+    let formatRefusal: Quantities.Refusal? = form == .logFormat ? compiler?.logFormat(text).map { .init($0) } : nil
+    if let refusal = form.refusal(of: text) ?? formatRefusal {
       let near = form == .retryCondition ? NearMiss.nearest(to: text, among: TextForm.retryConditions) : nil
       fault(mark, path, refusal.reason + Self.invisibleCause(text), suggestion: near)
       return .faulty

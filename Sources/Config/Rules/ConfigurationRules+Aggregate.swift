@@ -1,7 +1,5 @@
 // Reads a route's `aggregate`, and checks it by compiling it.
 import APIModel
-import AWSWire
-import Gateway
 import Runtime
 
 extension ConfigurationSection {
@@ -50,12 +48,11 @@ extension ConfigurationRules {
       if cache.duration?.components.attoseconds ?? 0 != 0 { checker.fault(cache.mark, cache.path, "must be whole seconds") }
     }
     guard checker.faults.count == before else { return }
-    do throws(AggregateError) { _ = try AggregatePlan(definition, route: route, functions: .offline, services: .offline) } catch {
-      let place: CheckedValue = error.place.reduce(value) { found, key in
-        found.section?[key] ?? found.map?.first { $0.key == key }?.value ?? found
-      }
-      checker.fault(place.mark, place.path, error.message)
+    guard let error = checker.compiler?.aggregate(definition, route) else { return }
+    let place: CheckedValue = error.place.reduce(value) { found, key in
+      found.section?[key] ?? found.map?.first { $0.key == key }?.value ?? found
     }
+    checker.fault(place.mark, place.path, error.reason)
   }
 
   private func check(part: ConfigurationSection, _ checker: inout ConfigurationChecker) {

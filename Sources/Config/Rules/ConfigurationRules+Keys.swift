@@ -1,6 +1,5 @@
 // The rules between API keys and usage plans.
 import APIModel
-import Gateway
 import Proxy
 import Runtime
 

@@ -1,5 +1,4 @@
 // Warnings about settings of plain routes that cancel each other.
-import Gateway
 
 extension ConfigurationRules {
   func routeWarnings(_ api: ConfigurationSection, _ checker: inout ConfigurationChecker) {

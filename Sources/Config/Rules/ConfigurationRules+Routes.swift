@@ -1,6 +1,5 @@
 // The rules between the keys of plain routes, of redirecting listeners and of routing rules.
 import APIModel
-import Gateway
 import Runtime
 
 extension ConfigurationRules {

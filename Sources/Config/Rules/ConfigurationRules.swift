@@ -4,18 +4,10 @@ import APIModel
 import Gossip
 import Runtime
 
-/// Judges the route keys of one API together.
-///
-/// - Returns: the index of each refused key, and why.
-public typealias RouteKeyCheck = (_ keys: [String]) -> [(index: Int, reason: String)]
-
 public struct ConfigurationRules {
   public let root: ConfigurationSection
-  public let checkRouteKeys: RouteKeyCheck
 
-  public init(root: ConfigurationSection, checkRouteKeys: @escaping RouteKeyCheck) {
-    (self.root, self.checkRouteKeys) = (root, checkRouteKeys)
-  }
+  public init(root: ConfigurationSection) { self.root = root }
 
   public func apply(to checker: inout ConfigurationChecker) {
     listeners(&checker)
@@ -266,7 +258,7 @@ public struct ConfigurationRules {
         hosts[text] = hosts[text] ?? api.path
       }
       let routes = api["routes"]?.map ?? []
-      for (index, reason) in checkRouteKeys(routes.map(\.key)) where routes.indices.contains(index) {
+      for (index, reason) in checker.compiler?.routeKeys(routes.map(\.key)) ?? [] {
         checker.fault(routes[index].mark, routes[index].value.path, reason)
       }
     }
@@ -326,21 +318,6 @@ public struct ConfigurationRules {
     }
     for member in root["upstreams"]?.map ?? [] where !used.contains(member.key) {
       checker.warn(member.mark, member.value.path, "no route uses this upstream")
-    }
-  }
-
-  /// The least that holds for any route key: `$default`, or a method and a path (AWS HTTP API developer guide, "Create routes").
-  public static func basicRouteKeyCheck(_ keys: [String]) -> [(index: Int, reason: String)] {
-    keys.enumerated().compactMap { index, key in
-      if key == "$default" { return nil }
-      let parts = key.split(separator: " ", omittingEmptySubsequences: false)
-      guard parts.count == 2, parts[1].utf8.first == UInt8(ascii: "/") else {
-        return (index, "is not a route key; write `METHOD /path`, `ANY /path` or `$default`")
-      }
-      guard !parts[0].isEmpty, parts[0].utf8.allSatisfy({ $0 >= UInt8(ascii: "A") && $0 <= UInt8(ascii: "Z") || $0 == 0x2D }) else {
-        return (index, "`\(Shown.text(String(parts[0])))` is not a method; write it in capitals, or `ANY`")
-      }
-      return nil
     }
   }
 }

@@ -2,7 +2,6 @@
 import APIModel
 import AWSWire
 import Auth
-import Gateway
 import Runtime
 
 /// A user or a role, from the configuration or from the admin API.

@@ -2,7 +2,6 @@
 // describes the keys.
 import APIModel
 import Auth
-import Gateway
 import Runtime
 
 /// The settings of one node.

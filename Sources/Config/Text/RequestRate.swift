@@ -1,6 +1,5 @@
 // Parses request rates, and the subjects by which a rate limit counts.
 import APIModel
-import Gateway
 import Runtime
 
 /// Requests in a time: `1000` a second, `30/m` a minute, `0.5/s`.

@@ -1,6 +1,5 @@
 // Parses the URL of a service that the node itself calls: scheme, host, port and, where allowed, a path.
 import APIModel
-import Gateway
 
 /// `https://monitoring.eu-central-1.amazonaws.com`, `http://127.0.0.1:5000`
 public struct ServiceURL: Sendable, Equatable {
@@ -29,8 +28,6 @@ public struct ServiceURL: Sendable, Equatable {
     let address = try HostPort.parse(String(authority))
     return ServiceURL(isSecure: isSecure, host: address.host, port: address.port, path: path)
   }
-
-  public var server: Backend.Server { Backend.Server(isSecure: isSecure, host: host.lowercased(), port: port) }
 
   /// As `Host` has it (RFC 9110 §7.2).
   public var authority: String {

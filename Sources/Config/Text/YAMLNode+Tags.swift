@@ -1,6 +1,5 @@
 // Applies tags and merge keys to YAML nodes, so that the readers of a tree see neither.
 import APIModel
-import Gateway
 import Runtime
 
 extension YAMLNode {

@@ -1,6 +1,5 @@
 // Converts YAML scalars and keys to JSON values (YAML 1.2 section 10.3, the core schema), and finds the position of a JSON pointer.
 import APIModel
-import Gateway
 import Runtime
 
 public enum YAMLValue {

@@ -221,7 +221,7 @@ public enum NodeCommands {
   }
 
   static func load(_ path: String) -> (Configuration, [ConfigurationFault])? {
-    let result = Configuration.load(path: path, checkRouteKeys: APICompiler.check(routeKeys:))
+    let result = Configuration.load(path: path, checks: .gateway)
     for fault in result.faults { complain(fault.description) }
     return result.configuration.map { ($0, result.warnings) }
   }

@@ -70,7 +70,7 @@ public struct InvokeCommand {
       try catalog.add(project.stack(template: path))
       return catalog
     }
-    let result: ConfigurationResult = Configuration.load(path: file, checkRouteKeys: APICompiler.check(routeKeys:))
+    let result: ConfigurationResult = Configuration.load(path: file, checks: .gateway)
     guard let loaded = result.configuration else { throw CompileFault(faults: result.faults.map(\.description)) }
     var catalog = Catalog(region: loaded.executeAPI.region, account: loaded.executeAPI.account)
     for function in loaded.functions.local { catalog.targets.append(([function.name], .local(function, blockers: []))) }

@@ -1,6 +1,7 @@
 // Owns the translation of checked settings into the engine's options, value by value.
 import APIModel
 import Config
+import Gateway
 import Proxy
 import Runtime
 
@@ -161,4 +162,8 @@ extension UpstreamOptions {
     idleConnections = upstream.keepalive.connections
     idleTimeout = upstream.keepalive.idle.nanoseconds
   }
+}
+
+extension ServiceURL {
+  var server: Backend.Server { Backend.Server(isSecure: isSecure, host: host.lowercased(), port: port) }
 }

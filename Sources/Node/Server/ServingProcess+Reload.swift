@@ -44,7 +44,7 @@ extension ServingProcess {
     guard let bytes = (try? link.kept()) ?? nil else { return nil }
     var kept = compile(
       Configuration.load(
-        bytes: bytes, file: path, environment: ProcessInfo.processInfo.environment, checkRouteKeys: APICompiler.check(routeKeys:)),
+        bytes: bytes, file: path, environment: ProcessInfo.processInfo.environment, checks: .gateway),
       .start)
     kept.bytes = bytes
     guard let good = kept.loaded else { return nil }
@@ -82,7 +82,7 @@ extension ServingProcess {
     let bytes: [UInt8]
     do throws(CompileFault) { bytes = try configurationText() } catch { return Attempt(faults: error.faults) }
     let result = Configuration.load(
-      bytes: bytes, file: path, environment: ProcessInfo.processInfo.environment, checkRouteKeys: APICompiler.check(routeKeys:))
+      bytes: bytes, file: path, environment: ProcessInfo.processInfo.environment, checks: .gateway)
     var attempt = compile(result, occasion, doubtsOthers: doubtsOthers)
     attempt.bytes = bytes
     attempt.warnings = result.warnings.map(\.description) + (attempt.loaded?.compiled.deployments.warnings ?? [])

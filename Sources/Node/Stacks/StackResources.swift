@@ -29,7 +29,7 @@ struct StackResources: Sendable {
     guard let root = tree.flatMap({ checker.check($0, .section(StackResources.table), at: "").section }) else {
       throw CompileFault(description: "the keys, usage plans and domains of the stack \(part.stack) cannot be read")
     }
-    let rules = ConfigurationRules(root: root, checkRouteKeys: ConfigurationRules.basicRouteKeyCheck)
+    let rules = ConfigurationRules(root: root)
     for member in root["usage_plans"]?.map ?? [] {
       guard let plan = member.value.section else { continue }
       for section in [plan] + (plan["methods"]?.map ?? []).compactMap(\.value.section) { rules.checkLimits(section, &checker) }

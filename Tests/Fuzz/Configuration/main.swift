@@ -29,7 +29,7 @@ func leakSanitizerIsTurnedOff() -> Int32 { 1 }
 /// The environment of Tests/Vectors/config.
 func load(_ bytes: [UInt8]) -> ConfigurationResult {
   let environment = ["PORT": "9001", "EMPTY": "", "SECRET": "hunter2"]
-  return Configuration.load(bytes: bytes, file: "tidegate.yaml", environment: environment, checkFiles: false)
+  return Configuration.load(bytes: bytes, file: "tidegate.yaml", environment: environment, checkFiles: false, checks: .gateway)
 }
 
 /// Each names a reason and a place inside the document, in order; CR and LF both end lines (YAML 1.2 §5.4).

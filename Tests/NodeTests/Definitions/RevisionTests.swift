@@ -11,7 +11,7 @@ import Testing
 
   private func configuration(_ apis: String, in folder: String = "/etc", _ environment: [String: String] = [:]) throws -> Configuration {
     let text = "listeners: [{address: \"127.0.0.1:8080\"}]\napis:\n" + apis
-    let result = Configuration.load(text: text, file: folder + "/tidegate.yaml", environment: environment)
+    let result = Configuration.load(text: text, file: folder + "/tidegate.yaml", environment: environment, checks: .gateway)
     return try #require(result.configuration, "\(result.faults)")
   }
 

@@ -103,7 +103,7 @@ import Testing
         - { <<: *first, address: 127.0.0.1:81 }
       ---
       """
-    let configuration = try #require(Configuration.load(text: text, file: "t.yaml").configuration)
+    let configuration = try #require(Configuration.load(text: text, file: "t.yaml", checks: .gateway).configuration)
     #expect(configuration.node.name == "no" && configuration.node.workers == 2)
     #expect(configuration.listeners.map(\.http2) == [false, false])
   }

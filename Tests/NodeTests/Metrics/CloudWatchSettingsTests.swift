@@ -8,7 +8,7 @@ import Testing
 struct CloudWatchSettingsTests {
   private func load(_ section: String, _ environment: [String: String]) -> ConfigurationResult {
     let text = "listeners: [{address: '127.0.0.1:8080'}]\nmetrics: {cloudwatch: \(section)}\n"
-    return Configuration.load(text: text, file: "tidegate.yaml", environment: environment)
+    return Configuration.load(text: text, file: "tidegate.yaml", environment: environment, checks: .gateway)
   }
 
   private func endpoint(_ section: String, _ environment: [String: String]) -> String? {

@@ -1,6 +1,8 @@
 // A route that calls several backends and merges their JSON, as the configuration describes it.
 
 public struct AggregateDefinition: Hashable, Sendable {
+  public static let partsMax: Int = 32
+
   public struct Part: Hashable, Sendable {
     public enum Backend: Hashable, Sendable {
       case upstream(String)

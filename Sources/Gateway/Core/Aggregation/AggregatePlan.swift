@@ -5,8 +5,6 @@ import Runtime
 import VTL
 
 public final class AggregatePlan: Sendable {
-  public static let partsMax: Int = 32
-
   let definition: AggregateDefinition
   let parts: [PartPlan]
   let template: Template?
@@ -25,8 +23,8 @@ public final class AggregatePlan: Sendable {
   public init(
     _ definition: AggregateDefinition, route: RouteKey, functions: FunctionResolver, services: ServiceDirectory
   ) throws(AggregateError) {
-    guard (1...AggregatePlan.partsMax).contains(definition.parts.count) else {
-      throw AggregateError("needs between 1 and \(AggregatePlan.partsMax) parts", at: ["parts"])
+    guard (1...AggregateDefinition.partsMax).contains(definition.parts.count) else {
+      throw AggregateError("needs between 1 and \(AggregateDefinition.partsMax) parts", at: ["parts"])
     }
     let parameters: [String] = route.segments.compactMap { segment in
       switch segment {
