@@ -145,7 +145,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
       $0.revision = revision
       $0.keyRules = {
         configuration.apis.flatMap { api in
-          api.routes.compactMap { RouteCaching($0.cache ?? api.cache, api: api.name, needsKey: $0.needsKey ?? api.needsKey)?.key }
+          api.routes.compactMap { RouteCaching($0.cache ?? api.cache, space: api.name, needsKey: $0.needsKey ?? api.needsKey)?.key }
         }
       }
       $0.ports = configuration.listeners.map(\.address.port)

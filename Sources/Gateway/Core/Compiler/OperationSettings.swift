@@ -45,7 +45,7 @@ extension RouteCaching {
   /// Nil if the cache is off.
   ///
   /// - Parameter space: keeps the responses apart from those of other APIs, stages and revisions.
-  init?(_ cache: HTTPCacheSettings?, space: String, needsKey: Bool) {
+  public init?(_ cache: HTTPCacheSettings?, space: String, needsKey: Bool) {
     guard let cache, cache.isEnabled else { return nil }
     self.init(
       rules: CacheRules(
