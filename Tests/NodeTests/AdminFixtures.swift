@@ -89,6 +89,7 @@ final class ScriptedSource: AdminSource, @unchecked Sendable {
   var shownKeys: [ShownKey] = []
   private(set) var keyChanges: [KeyChange] = []
   func apiKeys() -> [ShownKey] { shownKeys }
+  func usagePlans() -> [ShownPlan] { [] }
   func requestKeyChange(_ change: KeyChange, _ completion: @escaping @Sendable (KeyOutcome) -> Void) {
     keyChanges.append(change)
     completion(.done(ShownKey(name: change.name, isEnabled: true, plans: [], isInFile: false, value: "secret"), changeReceipt))

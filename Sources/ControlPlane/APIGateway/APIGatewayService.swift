@@ -1,4 +1,5 @@
 // The `apigateway` and `apigatewayv2` APIs, which share a signing name: runs a call's operation, in a transaction if it writes.
+import Catalog
 import Proxy
 import Runtime
 
@@ -40,10 +41,12 @@ public struct APIGatewayService: ControlService {
         request.rawResponse ?? (result.isNull ? LocalResponse(status: operation.status) : .control(result, status: operation.status))
       return (response, request.changedStages)
     }
+    if operation.method != "GET" && !call.isNested { try refuseOtherOrigins(call, names, body) }
     guard operation.method != "GET", !operation.traits.contains(.writesNoRecord) else { return try respond(nil).response }
     call.auditedResource = apiID.isEmpty ? call.segments.joined(separator: "/") : RecordKey.api(apiID)
-    if host.configuredAPIIDs.contains(apiID) {
-      throw ControlError.badRequest("The API \(apiID) is defined by a configuration file and is read-only here. Edit the file and reload.")
+    if let origin = host.catalog.read({ $0.sites.apis[apiID]?.origin }), origin.isConfigured {
+      // A scoped key does not learn the names of stacks.
+      throw ControlError.badRequest((call.deployer.isScoped ? ResourceOrigin.file : origin).readOnlyMessage("The API \(apiID)"))
     }
     let (response, stages) = try call.change(apiID.isEmpty ? "apigateway" : RecordKey.api(apiID), respond)
     for key in stages {
@@ -51,5 +54,17 @@ public struct APIGatewayService: ControlService {
       throw ControlError.badRequest("The change is stored, but the node cannot serve it and keeps the stage as it was: \(reason)")
     }
     return response
+  }
+
+  /// Refuses a change that names a key, plan or domain of another origin. Without this, the change would not find it.
+  private func refuseOtherOrigins(_ call: ControlCall, _ names: [String: String], _ body: JSONValue) throws {
+    let named: [String?] = [
+      (names["key"] ?? body[text: "keyId"]).map { RecordKey.keys + $0 }, names["plan"].map { RecordKey.plans + $0 },
+      names["domain"].map { RecordKey.domains + $0.lowercased() }, names["arn"].flatMap { TagOperations.key(arn: $0, isV2: false) },
+    ]
+    let others: CatalogRecords = CatalogRecords(host.catalog, guardedBy: call.store.recordGuard)
+    for case let key? in named {
+      if let refusal = others.find(key)?.refusal, try call.store.bytes(key) == nil { throw ControlError.badRequest(refusal) }
+    }
   }
 }

@@ -1,18 +1,17 @@
 // What the API Gateway service needs from its node.
 import APIModel
+import Catalog
 import Runtime
 
 public protocol GatewayHost: Sendable {
   /// Parses JSON or YAML. It opens no file, whatever the document refers to.
   func parseDocument(_ bytes: [UInt8]) throws -> DefinitionDocument
   func yaml(_ value: JSONValue) throws -> [UInt8]
-  /// The ids of the APIs that come from configuration files.
-  var configuredAPIIDs: [String] { get }
+  var catalog: SharedCatalog { get }
+  /// The definition of an API that the catalog has from a file or a stack.
   func configuredAPI(_ id: String) -> ConfiguredAPI?
   /// Whether a value has a secret of the node's configuration or environment in it.
   func isSecret(value: String) -> Bool
-  /// Whether an API or a configured domain has this host already.
-  func isConfigured(host: String) -> Bool
   func hasTrustStore(_ name: String) -> Bool
   /// Why a text is not a resource policy; nil if it is one.
   func fault(inPolicy text: String) -> String?
@@ -23,7 +22,7 @@ public protocol GatewayHost: Sendable {
   func refusal(ofStage key: String) -> String?
   /// Parses AWS's CSV format for API keys.
   func parseKeys(_ csv: [UInt8], warnings: inout [String]) throws -> [ImportedKey]
-  /// Nil if the plan has no quota for the key.
+  /// Nil if the plan has no quota for the key. Both have their names in the catalog.
   func usage(key: String, plan: String) -> QuotaUsage?
   /// Blocks until the other nodes have the extension.
   func extendQuota(key: String, plan: String, by units: UInt64) throws

@@ -38,6 +38,8 @@ public struct AccountScope: Sendable, Equatable {
 
 public final class ControlCall {
   public let request: SignedRequest
+  /// Whether another service has made the call.
+  private(set) var isNested: Bool = false
   /// The deployer's access key id.
   public let keyID: String
   public let scope: AccountScope
@@ -85,7 +87,7 @@ public final class ControlCall {
     let request = SignedRequest(
       method: method, path: String(parts[0]), query: parts.count == 2 ? String(parts[1]) : "", fields: fields, body: body)
     let call = ControlCall(request, keyID: keyID, scope: scope, store: store)
-    call.clientRegion = clientRegion
+    (call.clientRegion, call.isNested) = (clientRegion, true)
     return call
   }
 

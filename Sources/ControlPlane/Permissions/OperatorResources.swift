@@ -15,18 +15,15 @@ public struct OperatorResources: Sendable {
 
   public init() {}
 
-  /// In lower case and without a trailing dot, as the host table compares names.
-  public static func normalized(_ host: String) -> String { Grant.normalized(host) }
-
   public mutating func add(host: String) {
-    let name: String = OperatorResources.normalized(host)
+    let name: String = Grant.normalized(host)
     hosts.insert(name)
     parents.insert("*" + name.drop { $0 != "." })
   }
 
   /// Whether a domain of this name overlaps a host of the operator, or has the form of an API's own host.
   public func reserves(host: String) -> Bool {
-    let name: String = OperatorResources.normalized(host)
+    let name: String = Grant.normalized(host)
     let labels: [Substring] = name.split(separator: ".")
     if hosts.contains("*") || hosts.contains(name) || parents.contains(name) { return true }
     if labels.dropFirst().joined(separator: ".") == hostSuffix { return true }
@@ -41,7 +38,7 @@ public struct OperatorResources: Sendable {
 
   /// A scoped key needs a grant for every domain, because a domain's name has no prefix.
   public func missingGrant(forHost host: String, of deployer: Deployer) -> GrantUse? {
-    let use: GrantUse = GrantUse(.hosts, OperatorResources.normalized(host))
+    let use: GrantUse = GrantUse(.hosts, Grant.normalized(host))
     return deployer.allows(use) || !(deployer.isScoped || reserves(host: host)) ? nil : use
   }
 }

@@ -1,4 +1,5 @@
 // Adjusts the hosts of deployed APIs for private listeners and mutual TLS.
+import Catalog
 import Config
 import Gateway
 
@@ -8,9 +9,8 @@ extension Deployments {
   /// A private API is also reached as `ID-VPCE.SUFFIX`. An API behind a domain with mutual TLS does not take `*`, which the only API of
   /// a configuration has by default, because any other host name would then lead around the certificate check.
   func hosts(in configuration: Configuration) -> [[String]] {
-    let guardedNames: Set<String> = Set(resources.domains.filter { $0.trustStore != nil }.map(\.name))
+    let guardedNames: Set<String> = Set(catalog.orderedDomains.map(\.value).filter { $0.trustStore != nil }.map(\.name))
     let guarded: Set<Int> = Set(domains.filter { guardedNames.contains($0.name) }.flatMap(\.targets))
-    let taken: Set<String> = configuration.configuredHosts.union(apis.flatMap(\.hosts)).union(domains.map(\.name))
     return apis.enumerated().map { index, api in
       let plan: StagePlan = api.stages[0].plan
       let keepsAnyHost: Bool = !guarded.contains(index) || plan.restrictions.trustStore != nil
@@ -19,7 +19,7 @@ extension Deployments {
       // The ids of managed APIs, and their clients' regions, are known to be valid labels.
       let isPlain: Bool = clientRegions[plan.identity.apiID] == Set(regions)
       let printed: [String] = regions.map { "\(plan.identity.apiID).execute-api.\($0).amazonaws.com".lowercased() }
-        .filter { api.closedHosts.isEmpty && !taken.contains($0) && (isPlain || (try? HostPattern($0)) != nil) }
+        .filter { api.closedHosts.isEmpty && !catalog.isTaken($0) && (isPlain || (try? HostPattern($0)) != nil) }
       return api.hosts.filter { $0 != "*" || keepsAnyHost } + printed + api.privateAliases(in: configuration)
     }
   }

@@ -1,6 +1,7 @@
 // Loads the trust stores of a configuration, and hands them to the listeners and the gateway.
 import APIModel
 import Auth
+import Catalog
 import Config
 import Gateway
 import Proxy
@@ -28,7 +29,7 @@ extension CompiledConfiguration {
       ($0, $1.stages[0].plan.restrictions.trustStore)
     }
     var requirements: [String: TLSTrustStore?] = [:]
-    for (hosts, store) in plain + deployed + deployments.resources.domains.map({ ([$0.name], $0.trustStore) }) {
+    for (hosts, store) in plain + deployed + deployments.catalog.orderedDomains.map({ ([$0.value.name], $0.value.trustStore) }) {
       for host in hosts { requirements.updateValue(store.flatMap { node.trustStores[$0] }, forKey: host) }
     }
     return requirements
@@ -38,7 +39,9 @@ extension CompiledConfiguration {
 extension CompiledConfiguration {
   func accessServices(identities: IdentityStore) -> AccessServices {
     let local: PrivateEndpoint? = node.isTolerant ? PrivateEndpoint(id: nil, vpc: nil) : nil
-    let domains: [(String, String)] = deployments.resources.domains.compactMap { domain in domain.trustStore.map { (domain.name, $0) } }
+    let domains: [(String, String)] = deployments.catalog.orderedDomains.map(\.value).compactMap { domain in
+      domain.trustStore.map { (domain.name, $0) }
+    }
     return AccessServices(
       identities: identities, trustStores: node.trustStores, listeners: configuration.listeners.map { $0.endpoint ?? local },
       domainTrustStores: Dictionary(domains) { first, _ in first })

@@ -104,7 +104,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
     case .limits: "Rate-limit statistics, and the clients that this node is rejecting now."
     case .usage: "Quota usage across all nodes, for all API keys or for one: /usage?key=NAME."
     case .extendQuota: "Raises an API key's quota for the current period: {\"key\":…, \"plan\":…, \"add\":1000}."
-    case .apiKeys: "API keys from the configuration file and the admin API, without their values."
+    case .apiKeys: "API keys and usage plans of all origins, without the keys' values."
     case .createKey: "Creates an API key on all nodes: {\"name\":…, \"plans\":[…]}; its value is returned once."
     case .changeKey: "Changes a key that the admin API created: {\"name\":…, \"enabled\":false, \"plans\":[…]}."
     case .rotateKey: "Gives such a key another value: {\"name\":…}."

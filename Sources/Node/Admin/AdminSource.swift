@@ -112,8 +112,10 @@ protocol AdminSource: AnyObject, Sendable {
   /// - Returns: what it then has; nil where there is no such key, or no quota of such a plan for it.
   func addUsage(_ units: UInt64, key: String, plan: String) -> KeyUsage?
 
-  /// API keys of the configuration file and of operators, without their values.
+  /// API keys of all origins, without their values.
   func apiKeys() -> [ShownKey]
+
+  func usagePlans() -> [ShownPlan]
 
   /// - Parameter completion: to be called once, on any thread.
   func requestKeyChange(_ change: KeyChange, _ completion: @escaping @Sendable (KeyOutcome) -> Void)

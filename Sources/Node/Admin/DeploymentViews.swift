@@ -38,6 +38,8 @@ struct DeploymentView: Sendable {
     let stages: [String]
     /// Where clients reach those stages.
     var urls: [String] = []
+    /// Where it is defined. Nil if this node does not serve it.
+    var origin: String?
     var nodes: [Standing] = []
 
     var apiID: String { String(id.prefix { $0 != "/" }) }
@@ -85,7 +87,7 @@ enum DeploymentViews {
     return [
       "api": .string(api.name), "id": .string(api.apiID), "revision": text(api.active.digest), "deployed_at": .string(api.active.time),
       "by": .string(api.active.node), "stages": ChangeViews.list(api.stages), "nodes": .object(nodes), "history": .array(history),
-      "urls": ChangeViews.list(api.urls),
+      "urls": ChangeViews.list(api.urls), "origin": text(api.origin),
     ]
   }
 

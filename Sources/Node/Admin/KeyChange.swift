@@ -23,10 +23,24 @@ struct ShownKey: Sendable, Equatable {
   var name: String
   var isEnabled: Bool
   var plans: [String]
-  /// Whether the configuration file has it, which alone can change it.
+  /// Whether another origin than the admin API has it.
   var isInFile: Bool
   /// Set only in the response that creates or rotates the key, because the node stores just a digest.
   var value: String?
+  /// Where it is defined, as `ResourceOrigin.label` has it.
+  var origin: String = "admin_api"
+  /// What the AWS API calls it, if that is not `name`.
+  var displayName: String?
+  /// The name of the key that has precedence for the same value.
+  var servedAs: String?
+}
+
+/// A usage plan as operators see it.
+struct ShownPlan: Sendable, Equatable {
+  var name: String
+  var displayName: String
+  var origin: String
+  var apis: [String]
 }
 
 /// The result of a change.

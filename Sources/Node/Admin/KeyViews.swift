@@ -3,13 +3,24 @@ import Proxy
 import Runtime
 
 enum KeyViews {
-  static func keys(_ keys: [ShownKey]) -> JSONValue { .object([JSONMember("keys", .array(keys.map(key)))]) }
+  static func keys(_ keys: [ShownKey], plans: [ShownPlan]) -> JSONValue {
+    ["keys": .array(keys.map(key)), "usage_plans": .array(plans.map(plan))]
+  }
+
+  private static func plan(_ plan: ShownPlan) -> JSONValue {
+    [
+      "name": .string(plan.name), "display_name": .string(plan.displayName), "origin": .string(plan.origin),
+      "apis": ChangeViews.list(plan.apis),
+    ]
+  }
 
   private static func key(_ key: ShownKey) -> JSONValue {
     .object(
       [
         JSONMember("name", .string(key.name)), JSONMember("enabled", .bool(key.isEnabled)),
         JSONMember("plans", .array(key.plans.map { .string($0) })), JSONMember("in_file", .bool(key.isInFile)),
+        JSONMember("display_name", .string(key.displayName ?? key.name)), JSONMember("origin", .string(key.origin)),
+        JSONMember("served_as", key.servedAs.map { .string($0) } ?? .null),
       ] + (key.value.map { [JSONMember("value", .string($0))] } ?? []))
   }
 

@@ -1,5 +1,6 @@
 // Owns: how the admin listener shows the stages that are served, of documents and of APIs of routes alike. Pure.
 import APIModel
+import Catalog
 import Config
 import Gateway
 import Glibc
@@ -12,13 +13,16 @@ enum StageViews {
   /// Renders when it is called, so that a deployment does not pay for describing every other API.
   static func stages(_ compiled: CompiledConfiguration, secrets: ServedSecrets) -> @Sendable () -> JSONValue {
     let (apis, configuration) = (compiled.deployments.apis, compiled.node.configuration)
-    let managed = Set(compiled.node.managed.domains.map(\.name)).subtracting(configuration.domains.map(\.name))
-    let domains = configuration.domains + compiled.deployments.resources.domains.filter { managed.contains($0.name) }
+    let catalog: SiteCatalog = compiled.deployments.catalog
     return {
-      let mask: SecretMask = secrets.mask
+      let (mask, domains): (SecretMask, [DomainDefinition]) = (secrets.mask, catalog.orderedDomains.map(\.value))
       let deployed = apis.flatMap { api in api.stages.map { stage(of: api, $0, urls: urls(of: api, $0, domains), mask: mask) } }
       let own = configuration.apis.filter { $0.document == nil }.map(defaultStage)
-      return .object([JSONMember("stages", .array(deployed + own))])
+      let origins: [ResourceOrigin?] = deployed.map { catalog.apis[$0["api_id"]?.stringValue ?? ""]?.origin } + own.map { _ in .file }
+      let stages: [JSONValue] = zip(deployed + own, origins).map { stage, origin in
+        .object((stage.objectValue ?? []) + [JSONMember("origin", origin.map { .string($0.label) } ?? .null)])
+      }
+      return ["stages": .array(stages)]
     }
   }
 

@@ -37,19 +37,19 @@ struct ManagedReview: Sendable {
   /// The author of a record with the permissions that it has now.
   func current(_ author: Deployer?) -> Deployer? { author.map { deployers[$0.keyID] ?? $0 } }
 
-  /// Notes what belongs to the operator. Call it before anything of the management APIs is added to `resources`.
-  mutating func reserve(_ node: CompiledNode, apis: some Sequence<DeployedAPI>, resources: StackResources) {
+  /// Notes what belongs to the operator. The arguments are those of files and stacks.
+  mutating func reserve(_ node: CompiledNode, apis: some Sequence<DeployedAPI>, domains: [String], roles: [ExecutionRole]) {
     let configuration: Configuration = node.configuration
-    var hosts: [String] = configuration.apis.flatMap(\.hosts) + resources.domains.map(\.name)
+    var hosts: [String] = configuration.apis.flatMap(\.hosts) + domains
     for api in configuration.apis where api.document == nil { reserved.apis[FiledAPI.id(of: api.name)] = api.name }
     for api in apis {
       reserved.apis[api.stages[0].plan.identity.apiID] = api.name
       hosts += api.hosts + api.closedHosts
     }
     for host in hosts where host != "*" || configuration.access.reservesEveryHost { reserved.add(host: host) }
-    reserved.hostSuffix = OperatorResources.normalized(configuration.executeAPI.suffix)
+    reserved.hostSuffix = Grant.normalized(configuration.executeAPI.suffix)
     reserved.functions.formUnion(node.functions.names.all.union(node.stacks.functions.map(\.id)))
-    reserved.roles = configuration.access.roleNames.union((resources.roles + node.stacks.roles).map(\.name))
+    reserved.roles = configuration.access.roleNames.union((roles + node.stacks.roles).map(\.name))
   }
 
   mutating func note(stage id: String, uses: Set<GrantUse>, by deployer: Deployer?) {

@@ -18,8 +18,9 @@ extension DeploymentView {
       let stageName: String = String(source.id.dropFirst(stage.apiID.count + 1))
       view.apis.append(API(id: source.id, name: name, active: active, stages: [stageName]))
     }
-    guard let scope else { return view }
     for (index, api) in view.apis.enumerated() {
+      view.apis[index].origin = served[api.apiID]?.first?[text: "origin"]
+      guard let scope else { continue }
       let own: [JSONValue] = (served[api.apiID] ?? []).filter { api.stages.contains($0[text: "stage"] ?? "") }
       view.apis[index].urls = own.compactMap { stage in
         // The first is the API's own host, unless the API has closed that.

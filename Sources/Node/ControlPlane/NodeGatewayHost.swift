@@ -11,22 +11,13 @@ import Runtime
 import Yams
 
 final class NodeGatewayHost: GatewayHost {
-  private struct Served {
-    var configuration: Configuration?
-    /// The APIs with plain routes, by the id that their name gives.
-    var plain: [String: APISettings] = [:]
-    var ids: [String] = []
-    /// Those of APIs and of configured domains.
-    var hosts: [String] = []
-  }
-
   private static let environmentSecrets: [String] = ProcessInfo.processInfo.environment.filter { SecretName.matches($0.key) }.map(\.value)
 
   let deployers: NodeDeployerHost
   private let server: ServerState
   private let managed: ManagedAPIs
   private let invoker: TestInvoker
-  private let served: Locked<Served> = Locked(Served())
+  private let configuration: Locked<Configuration?> = Locked(nil)
   private let started: WallTime = SystemTime().wall()
 
   init(server: ServerState, managed: ManagedAPIs, invoker: TestInvoker) {
@@ -37,14 +28,8 @@ final class NodeGatewayHost: GatewayHost {
   }
 
   func serves(_ compiled: CompiledConfiguration) {
-    let configuration: Configuration = compiled.node.configuration
     deployers.serves(compiled)
-    var next = Served(configuration: configuration)
-    next.hosts =
-      compiled.deployments.apiHosts.flatMap { $0 } + compiled.deployments.apis.flatMap(\.closedHosts) + configuration.configuredHosts
-    for api in configuration.apis where api.document == nil { next.plain[FiledAPI.id(of: api.name)] = api }
-    next.ids = Set(compiled.deployments.entries.filter { !$0.isManaged }.map(\.parts[0].source.id)).union(next.plain.keys).sorted()
-    served.withLock { [next] in $0 = next }
+    configuration.withLock { [next = compiled.node.configuration] in $0 = next }
   }
 
   func parseDocument(_ bytes: [UInt8]) throws -> DefinitionDocument { try DefinitionFile.document(bytes, file: "") }
@@ -67,11 +52,13 @@ final class NodeGatewayHost: GatewayHost {
     return Array(try Yams.serialize(node: node(value), width: -1, allowUnicode: true).utf8)
   }
 
-  var configuredAPIIDs: [String] { served.withLock { $0.ids } }
+  var catalog: SharedCatalog { server.catalog }
 
   func configuredAPI(_ id: String) -> ConfiguredAPI? {
     let deployments: DeploymentService = server.deploymentService
-    guard let digest = deployments.state.withLock({ $0.published[id] }) else { return served.withLock { $0.plain[id] }.map(configured) }
+    guard let digest = deployments.state.withLock({ $0.published[id] }) else {
+      return catalog.read { $0.sites.apis[id]?.value }.flatMap(plain)
+    }
     guard let revision = deployments.store.revision(digest), let api = try? APISettings(portable: revision.settings),
       let settings = api.document, let bytes = revision.documents.first,
       let source = try? DefinitionFile.read(bytes, file: id, api.flavour, settings.basePath)
@@ -91,16 +78,15 @@ final class NodeGatewayHost: GatewayHost {
   }
 
   /// Only the route keys: upstreams have no form in AWS's API.
-  private func configured(_ api: APISettings) -> ConfiguredAPI {
+  private func plain(_ api: CatalogAPI) -> ConfiguredAPI? {
+    guard let keys = api.routeKeys else { return nil }
     var definition = APIDefinition(kind: .http, name: api.name)
-    definition.routes = Set(api.routes.map(\.key)).sorted().compactMap { try? RouteKey($0) }.map { .init(key: $0, operation: .init()) }
+    definition.routes = Set(keys).sorted().compactMap { try? RouteKey($0) }.map { .init(key: $0, operation: .init()) }
     return ConfiguredAPI(definition: definition, deploymentID: "config", deployedAt: started, stages: [StageDefinition(name: "$default")])
   }
 
-  func isConfigured(host: String) -> Bool { served.withLock { $0.hosts }.contains { OperatorResources.normalized($0) == host } }
-
   func isSecret(value: String) -> Bool {
-    let secrets: [String] = NodeGatewayHost.environmentSecrets + (served.withLock { $0.configuration }?.secrets ?? [])
+    let secrets: [String] = NodeGatewayHost.environmentSecrets + (configuration.withLock { $0 }?.secrets ?? [])
     // Shorter values would match by chance.
     return secrets.contains { $0.count >= 8 && value.contains($0) }
   }
@@ -111,7 +97,7 @@ final class NodeGatewayHost: GatewayHost {
       .map { "the stage \($0.key) is not served as it is stored: \($0.value.reason)" }.sorted()
   }
 
-  func hasTrustStore(_ name: String) -> Bool { served.withLock { $0.configuration }?.access.trustStores[name] != nil }
+  func hasTrustStore(_ name: String) -> Bool { configuration.withLock { $0 }?.access.trustStores[name] != nil }
 
   func fault(inPolicy text: String) -> String? {
     do throws(PolicyError) {
@@ -141,11 +127,11 @@ final class NodeGatewayHost: GatewayHost {
   }
 
   func usage(key: String, plan: String) -> QuotaUsage? {
-    server.usage(ofKey: key)?.first { $0.quota.plan == CatalogPlan.name(awsID: plan) }.map { QuotaUsage(used: $0.used, remaining: $0.left) }
+    server.usage(ofKey: key)?.first { $0.quota.plan == plan }.map { QuotaUsage(used: $0.used, remaining: $0.left) }
   }
 
   func extendQuota(key: String, plan: String, by units: UInt64) throws {
-    guard let usage = server.addUsage(units, key: key, plan: CatalogPlan.name(awsID: plan)) else {
+    guard let usage = server.addUsage(units, key: key, plan: plan) else {
       throw ControlError.badRequest("The Usage Plan has no quota")
     }
     let isDurable = Locked<Bool>(false)
@@ -159,7 +145,7 @@ final class NodeGatewayHost: GatewayHost {
   }
 
   func invoke(_ test: TestInvocation, by deployer: Deployer) throws -> TestInvocation.Outcome {
-    guard let configuration = served.withLock({ $0.configuration }) else { throw ControlError.unavailable("The node is starting.") }
+    guard let configuration = configuration.withLock({ $0 }) else { throw ControlError.unavailable("The node is starting.") }
     // A test skips the method's authorization.
     if let use = deployers.review?.reserved.missingGrant(forAPI: test.apiID, of: deployer) {
       throw deployer.refusal(to: "test the API \(test.apiID) of the configuration", needs: [use])

@@ -77,7 +77,7 @@ struct StageGuard: Hashable, Sendable {
   }
 
   func use(of target: HostPort) -> GrantUse? {
-    let host: String = OperatorResources.normalized(target.host)
+    let host: String = Grant.normalized(target.host)
     let literal: SocketAddress? = StageGuard.literal(host)
     if StageGuard.isMetadataService(host, literal) { return GrantUse(.awsCredentials) }
     let isLocal: Bool = host == "localhost" || host.hasSuffix(".localhost") || literal.map { $0.isLoopback || $0.isUnspecified } == true

@@ -1,6 +1,8 @@
 // Links domains and bound listeners to the APIs and stages that they name.
 import APIModel
+import Catalog
 import Config
+import ControlPlane
 import Gateway
 import Runtime
 
@@ -52,4 +54,54 @@ extension Deployments {
       faults += error.faults.map { places.fault(path($0.key), $0.message) }
     }
   }
+
+  /// Adds the domains of the management API that can be served, with their mappings to stages that are served.
+  /// - Parameter trustStores: the names of those that this node has.
+  mutating func add(managed: [ServedDomain], trustStores: Set<String>) {
+    guard !managed.isEmpty else { return }
+    let indices: [String: Int] = Dictionary(apis.enumerated().map { ($1.stages[0].plan.identity.apiID, $0) }) { first, _ in first }
+    for domain in managed {
+      let isTaken: Bool = catalog.isTaken(domain.name)
+      guard !isTaken, domain.trustStore.map(trustStores.contains) != false else {
+        let cause: String = isTaken ? "an API or a configured domain has this host" : "this node lacks its trust store"
+        managedReview.note(problem: "the domain \(domain.name) is not served, because \(cause)")
+        continue
+      }
+      let mappings: [(path: String, api: Int, stage: Int?)] = domain.mappings.compactMap { path, id, name, _ in
+        guard let api = indices[id] else { return nil }
+        let stage: Int? = apis[api].stages.firstIndex { $0.plan.identity.stage == name }
+        return name != nil && stage == nil ? nil : (path, api, stage)
+      }
+      if mappings.isEmpty { continue }
+      guard let deployed = try? DeployedDomain(name: domain.name, mappings: mappings) else {
+        managedReview.note(problem: "the domain \(domain.name) is not served, because its base paths are not valid together")
+        continue
+      }
+      domains.append(deployed)
+      let targets: [DomainDefinition.Mapping] = domain.mappings.map { .init(path: $0.path, target: .init(api: $0.apiID, stage: $0.stage)) }
+      catalog.add(DomainDefinition(name: domain.name, mappings: targets, trustStore: domain.trustStore), from: .awsAPI)
+    }
+  }
+}
+
+extension SiteCatalog {
+  /// The file's APIs with plain routes, its hosts and its domains. APIs with documents follow when their revisions are known.
+  init(_ configuration: Configuration) {
+    self.init()
+    for api in configuration.apis where api.document == nil {
+      add(CatalogAPI(name: api.name, stages: ["$default"], routeKeys: api.routes.map(\.key)), id: FiledAPI.id(of: api.name), from: .file)
+    }
+    add(apiHosts: configuration.apis.flatMap(\.hosts))
+    for domain in configuration.domains { add(domain, from: .file) }
+  }
+
+  mutating func add(_ served: ServedAPI, in configuration: Configuration) {
+    let api: DeployedAPI = served.api
+    add(CatalogAPI(name: api.name, stages: api.stages.map(\.plan.identity.stage)), id: served.parts[0].source.apiID, from: served.origin)
+    add(apiHosts: api.hosts + api.closedHosts + api.privateAliases(in: configuration))
+  }
+}
+
+extension ServedAPI {
+  fileprivate var origin: ResourceOrigin { isManaged ? .awsAPI : parts[0].compiled.resources.stack.map { .stack($0) } ?? .file }
 }

@@ -27,8 +27,10 @@ struct Deployments {
   var localFunctions: [any FunctionInvoker] = []
   /// The keys and usage plans of the configuration and of all deployed stacks.
   private(set) var declarations: [Declarations]
-  /// Their domains, roles and secrets.
-  private(set) var resources: StackResources
+  /// Their roles and secrets.
+  private(set) var resources: StackResources = StackResources()
+  /// The APIs and domains, as the catalog has them once this is published.
+  var catalog: SiteCatalog
   /// By API.
   private(set) var apiHosts: [[String]] = []
   /// The regions that deployment tools print in an API's address, by its id.
@@ -69,7 +71,7 @@ struct Deployments {
     _ node: CompiledNode, _ groups: [[APISource]], after previous: Deployments?, functions: FunctionService, attempts: inout Attempts
   ) throws(CompileFault) {
     let configuration = node.configuration
-    (self.configuration, resources, findings) = (configuration, StackResources(configuration), node.stacks.warnings)
+    (self.configuration, catalog, findings) = (configuration, SiteCatalog(configuration), node.stacks.warnings)
     declarations = [Declarations(origin: .file, keys: configuration.apiKeys, plans: configuration.usagePlans)]
     managedReview = ManagedReview(configuration)
     services = functions.services(for: configuration.executeAPI)
@@ -95,6 +97,7 @@ struct Deployments {
       entries.append(entry)
       apis.append(entry.api)
       if !entry.isManaged { configuredCount = apis.count }
+      catalog.add(entry, in: configuration)
       for part in entry.parts {
         let (source, api): (APISource, CompiledAPI) = (part.source, part.compiled)
         findings += source.warnings + api.warnings
@@ -106,21 +109,20 @@ struct Deployments {
         resources.merge(api.resources)
         if let stack = api.resources.stack {
           declarations.append(Declarations(origin: .stack(stack), keys: api.resources.keys, plans: api.resources.plans))
+          for domain in api.resources.domains { catalog.add(domain, from: .stack(stack)) }
         }
       }
     }
-    managedReview.reserve(node, apis: apis.prefix(configuredCount), resources: resources)
+    managedReview.reserve(node, apis: apis.prefix(configuredCount), domains: catalog.orderedDomains.map(\.id), roles: resources.roles)
     let managed: ManagedAccount = managedReview.admit(node.managed)
     // No host but the listener's own is served in development.
-    for (index, domain) in resources.domains.enumerated() where !node.isTolerant {
+    for (index, domain) in catalog.orderedDomains.map(\.value).enumerated() where !node.isTolerant {
       add(domain, at: "domains[\(index)]")
       review.check(domain, apis: domains.last?.targets.map { apis[$0] } ?? [])
     }
-    for (domain, settings) in managed.domains(for: apis, beside: domains, configuration, &managedReview) {
-      domains.append(domain)
-      resources.add(settings)
-    }
-    resources.inheritTrustStores(from: node.stacks.domains.trustStores, managed, configured: configuration.domains)
+    add(managed: managed.domains, trustStores: Set(configuration.access.trustStores.keys))
+    let declared: [(String, String)] = managed.domains.compactMap { domain in domain.trustStore.map { (domain.name, $0) } }
+    catalog.inheritTrustStores(stacks: node.stacks.domains.trustStores, aws: Dictionary(declared) { first, _ in first })
     for (index, listener) in configuration.listeners.enumerated() {
       let api = listener.api.flatMap { find($0, at: "listeners[\(index)].api") }
       redirects[index] = listener.httpsRedirect
@@ -130,6 +132,7 @@ struct Deployments {
     (faults, findings) = (faults + review.faults, findings + review.warnings)
     if !faults.isEmpty { throw CompileFault(faults: faults) }
     (apiHosts, managedPlans) = (hosts(in: configuration), managed.plans)
+    catalog.add(apiHosts: apiHosts.flatMap { $0 })
     var seen: Set<Backend.Server> = []
     servers = entries.flatMap(\.servers).filter { seen.insert($0).inserted }
   }

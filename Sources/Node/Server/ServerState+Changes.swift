@@ -1,5 +1,6 @@
 // The way of an operator's change to keys or quotas: applied here, stored, served, and confirmed by the other nodes. Also the receiving
 // side, and the problems that keep changes from lasting.
+import APIModel
 import Catalog
 import Dispatch
 import Gateway
@@ -17,8 +18,19 @@ extension ServerState {
   func offload(_ work: @escaping @Sendable () -> Void) { DispatchQueue.global().async(execute: work) }
 
   func apiKeys() -> [ShownKey] {
-    catalog.read { $0.access }.listed.map {
-      ShownKey(name: $0.id, isEnabled: $0.value.key.isEnabled, plans: $0.value.key.plans, isInFile: $0.origin != .adminAPI)
+    let access: KeyCatalog = catalog.read { $0.access }
+    return access.listed.map { entry in
+      let key: APIKey = entry.value.key
+      var shown: ShownKey = ShownKey(
+        name: entry.id, isEnabled: key.isEnabled, plans: key.plans, isInFile: entry.origin != .adminAPI, value: nil)
+      (shown.origin, shown.displayName, shown.servedAs) = (entry.origin.label, entry.value.displayName, access.alias(of: entry))
+      return shown
+    }
+  }
+
+  func usagePlans() -> [ShownPlan] {
+    catalog.read { $0.access.plans }.entries.map {
+      ShownPlan(name: $0.id, displayName: $0.value.displayName, origin: $0.origin.label, apis: $0.value.plan.apis)
     }
   }
 

@@ -9,7 +9,9 @@ extension ServingProcess {
   func publishCatalog(_ compiled: CompiledConfiguration) -> KeyTable {
     state.controlPlane.keys.use(compiled.deployments.managedReview)
     let (declarations, isMissing): ([Declarations], Bool) = (compiled.deployments.declarations, keyTable == nil)
+    let sites: SiteCatalog = compiled.deployments.catalog
     let changed: KeyCatalog? = state.catalog.update { catalog in
+      catalog.sites = sites
       catalog.access.configure(declarations)
       return !catalog.access.takeUpdates().isEmpty || isMissing ? catalog.access : nil
     }

@@ -44,20 +44,3 @@ struct StackDomains {
     return domains
   }
 }
-
-extension StackResources {
-  /// Adds mutual TLS to the domains for which it is declared elsewhere: by a stack of the configuration, or through the management API.
-  /// The latter has no say about an entry of `domains`.
-  mutating func inheritTrustStores(from stacks: [String: String], _ managed: ManagedAccount, configured: [DomainDefinition]) {
-    var stores: [String: String] = stacks
-    let reserved: Set<String> = Set(configured.map(\.name))
-    for domain in managed.domains where stores[domain.name] == nil && !reserved.contains(domain.name) {
-      stores[domain.name] = domain.trustStore
-    }
-    var inherited: StackResources = StackResources()
-    for domain in domains where domain.trustStore == nil {
-      if let store = stores[domain.name] { inherited.add(DomainDefinition(name: domain.name, mappings: [], trustStore: store)) }
-    }
-    merge(inherited)
-  }
-}

@@ -50,24 +50,10 @@ struct StackResources: Sendable {
     roles = part.functions.compactMap(\.definition.role)
   }
 
-  mutating func add(_ domain: DomainDefinition) { domains.append(domain) }
-
-  /// The resources of the configuration itself.
-  init(_ configuration: Configuration) { domains = configuration.domains }
-
-  /// Adds another API's resources. A domain that covers several APIs arrives once with each of them.
+  /// Adds the roles and secrets of another API. The catalog joins keys, plans and domains.
   mutating func merge(_ other: StackResources) {
     roles += other.roles
     secrets += other.secrets
     environmentValues += other.environmentValues
-    for domain in other.domains {
-      if let index = domains.firstIndex(where: { $0.name == domain.name }) {
-        domains[index].mappings += domain.mappings
-        domains[index].rules += domain.rules
-        domains[index].trustStore = domains[index].trustStore ?? domain.trustStore
-      } else {
-        domains.append(domain)
-      }
-    }
   }
 }

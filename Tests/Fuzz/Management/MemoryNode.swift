@@ -39,12 +39,11 @@ struct MemoryNode {
   }
 
   private struct Host: GatewayHost {
-    let configuredAPIIDs: [String] = []
+    let catalog: SharedCatalog = SharedCatalog()
 
     func parseDocument(_ bytes: [UInt8]) throws -> DefinitionDocument { try DefinitionDocument(file: "", json: bytes) }
     func yaml(_ value: JSONValue) -> [UInt8] { value.serialized() }
     func configuredAPI(_ id: String) -> ConfiguredAPI? { nil }
-    func isConfigured(host: String) -> Bool { false }
     func hasTrustStore(_ name: String) -> Bool { true }
     func fault(inPolicy text: String) -> String? { nil }
     func faults(in stage: ServedStage) -> [String] { [] }

@@ -1,5 +1,6 @@
 // Custom domain names and their base path mappings. Both versions of the API show the same records.
 import APIModel
+import Catalog
 import Runtime
 
 enum DomainOperations {
@@ -98,7 +99,7 @@ enum DomainOperations {
     if name.isEmpty { throw ControlError.badRequest("No Domain Name specified") }
     if let fault = DomainDefinition(name: name).faults().first { throw ControlError.badRequest("Invalid domain name: \(fault.reason)") }
     try refuseUnsupported(request.body, request)
-    guard try request.records.bytes(key(name)) == nil, !request.host.isConfigured(host: name.lowercased()) else {
+    guard try request.records.bytes(key(name)) == nil, request.host.catalog.read({ $0.sites.admitsDomain(name) }) else {
       throw ControlError.conflict("The domain name you provided already exists.")
     }
     try request.checkRoom(under: RecordKey.domains, .domains)

@@ -13,9 +13,7 @@ enum KeyOperations {
     .init("ImportApiKeys", "POST /apikeys", 201, [.rawBody, .isImport], importKeys),
     .init("GetApiKeys", "GET /apikeys") { request in
       let (name, customer): (String, String?) = (request.call.parameter("name") ?? "", request.call.parameter("customerId"))
-      let keys: [JSONValue] = try request.list(RecordKey.keys).filter {
-        $0.string("name").hasPrefix(name) && (customer == nil || $0[text: "customerId"] == customer)
-      }
+      let keys: [JSONValue] = try listed(request, named: name).filter { customer == nil || $0[text: "customerId"] == customer }
       return try request.page(request.call.parameter("includeValues") == "true" ? keys : keys.map { $0.omitting(["value"]) })
     },
     .init("GetApiKey", "GET /apikeys/{key}") { request in
@@ -44,8 +42,7 @@ enum KeyOperations {
       return planKey(joined)
     },
     .init("GetUsagePlanKeys", "GET /usageplans/{plan}/keys") { request in
-      let name: String = request.call.parameter("name") ?? ""
-      return try request.page(keys(ofPlan: request["plan"], request).filter { $0.string("name").hasPrefix(name) }, view: planKey)
+      try request.page(listed(request, plan: request["plan"], named: request.call.parameter("name") ?? ""), view: planKey)
     },
     .init("GetUsagePlanKey", "GET /usageplans/{plan}/keys/{key}") { planKey(try member($0)) },
     .init("DeleteUsagePlanKey", "DELETE /usageplans/{plan}/keys/{key}", 202) { request in
@@ -62,8 +59,17 @@ enum KeyOperations {
     try request.record(RecordKey.keys + id, missing: "Invalid API Key identifier specified")
   }
 
-  static func keys(ofPlan plan: String, _ request: GatewayRequest) throws -> [JSONValue] {
-    try request.list(RecordKey.keys).filter { $0[at: "_plans"].strings.contains(plan) }
+  /// The stored keys that match, and in a Get call enough keys of other origins to fill its page.
+  /// - Parameter prefix: what their names begin with.
+  static func listed(_ request: GatewayRequest, plan: String? = nil, named prefix: String = "", id: String? = nil) throws -> [JSONValue] {
+    let stored: [JSONValue] = try request.list(RecordKey.keys).filter { key in
+      key.string("name").hasPrefix(prefix) && plan.map(key[at: "_plans"].strings.contains) != false && (id == nil || key[text: "id"] == id)
+    }
+    let name: String? = id.flatMap(CatalogRecords.name)
+    let others: [JSONValue]? = request.others?.apiKeys(after: request.call.parameter("position"), plan: plan) {
+      $0.hasPrefix(prefix) && (id == nil || $0 == name)
+    }
+    return stored + (others ?? [])
   }
 
   /// The key that the path names, if it is in the plan that the path names.

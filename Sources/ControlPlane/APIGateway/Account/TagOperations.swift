@@ -27,18 +27,20 @@ enum TagOperations {
     }
   }
 
-  private static func resource(_ request: GatewayRequest) throws -> (key: String, record: JSONValue) {
-    let parts: [String] = path(request["arn"])
+  /// The key of a resource's record.
+  static func key(arn: String, isV2: Bool) -> String? {
+    let parts: [String] = path(arn)
     let prefixes: [String: String] = [
       "restapis": RecordKey.apis, "apis": RecordKey.apis, "apikeys": RecordKey.keys, "usageplans": RecordKey.plans,
-      "domainnames": RecordKey.domains, "vpclinks": RecordKey.vpcLink("", isV2: request.isV2),
+      "domainnames": RecordKey.domains, "vpclinks": RecordKey.vpcLink("", isV2: isV2),
     ]
-    let key: String
-    if parts.count == 4, parts[2] == "stages", !request.apiID.isEmpty {
-      key = RecordKey.stage(request.apiID, parts[3])
-    } else if parts.count == 2, let prefix = prefixes[parts[0]] {
-      key = prefix + (parts[0] == "domainnames" ? parts[1].lowercased() : parts[1])
-    } else {
+    if parts.count == 4, parts[2] == "stages", let api = apiID(arn: arn) { return RecordKey.stage(api, parts[3]) }
+    guard parts.count == 2, let prefix = prefixes[parts[0]] else { return nil }
+    return prefix + (parts[0] == "domainnames" ? parts[1].lowercased() : parts[1])
+  }
+
+  private static func resource(_ request: GatewayRequest) throws -> (key: String, record: JSONValue) {
+    guard let key = key(arn: request["arn"], isV2: request.isV2) else {
       throw ControlError.badRequest("Invalid ARN specified in the request")
     }
     return (key, try request.record(key, missing: "Invalid resource identifier specified: \(request["arn"])"))

@@ -21,7 +21,7 @@ enum UsagePlanOperations {
       guard try plan(request["plan"], request)[at: "apiStages"].elements.isEmpty else {
         throw ControlError.badRequest("Cannot delete Usage Plan \(request["plan"]) because there are API Stages associated with it.")
       }
-      for key in try KeyOperations.keys(ofPlan: request["plan"], request) { KeyOperations.remove(key, fromPlan: request["plan"], request) }
+      for key in try KeyOperations.listed(request, plan: request["plan"]) { KeyOperations.remove(key, fromPlan: request["plan"], request) }
       request.delete(RecordKey.plans + request["plan"])
       return .null
     },
@@ -159,10 +159,11 @@ enum UsagePlanOperations {
       throw ControlError.badRequest("The end date must be within \(usageDaysMax) days after the start date")
     }
     let (today, wanted): (Int64, String?) = (Int64(request.call.time.secondsSinceEpoch / 86_400), request.call.parameter("keyId"))
-    let keys: [JSONValue] = try KeyOperations.keys(ofPlan: request["plan"], request).filter { wanted == nil || $0[text: "id"] == wanted }
+    let keys: [JSONValue] = try KeyOperations.listed(request, plan: request["plan"], id: wanted)
     let page: JSONValue = try request.page(keys)
     let values: [JSONMember] = page[at: "item"].elements.compactMap { key in
-      guard let usage = request.host.usage(key: key.string("id"), plan: request["plan"]) else { return nil }
+      let name: String = CatalogRecords.name(of: key.string("id")) ?? key.string("id")
+      guard let usage = request.host.usage(key: name, plan: CatalogRecords.planName(of: request["plan"])) else { return nil }
       let days: [JSONValue] = (first...last).map { day in
         [JSONValue(day == today ? usage.used : 0), day < today ? JSONValue(limit) : JSONValue(usage.remaining)]
       }
@@ -175,16 +176,17 @@ enum UsagePlanOperations {
 
   private static func extend(_ request: GatewayRequest) throws -> JSONValue {
     let (key, plan): (String, String) = (request["key"], request["plan"])
+    let planName: String = CatalogRecords.planName(of: plan)
     request.call.auditedResource = "\(RecordKey.plans)\(plan)/\(key)"
     var wanted: JSONValue = [:]
     try PatchRules(fields: ["/remaining": .integer], listsPaths: true).apply(try request.patches(), to: &wanted)
     _ = try KeyOperations.member(request)
-    guard let before = request.host.usage(key: key, plan: plan) else { throw ControlError.badRequest("The Usage Plan has no quota") }
+    guard let before = request.host.usage(key: key, plan: planName) else { throw ControlError.badRequest("The Usage Plan has no quota") }
     let remaining: Int = wanted.integer("remaining") ?? Int(before.remaining)
     guard remaining >= before.remaining else {
       throw ControlError.badRequest("The remaining quota can only be raised, and is \(before.remaining). Disable the key to stop its use.")
     }
-    if remaining > before.remaining { try request.host.extendQuota(key: key, plan: plan, by: UInt64(remaining) - before.remaining) }
+    if remaining > before.remaining { try request.host.extendQuota(key: key, plan: planName, by: UInt64(remaining) - before.remaining) }
     let today: JSONValue = .string(String(request.call.time.rfc3339.prefix(10)))
     let values: JSONValue = .object([JSONMember(key, [[JSONValue(before.used), JSONValue(remaining)]])])
     return ["usagePlanId": .string(plan), "startDate": today, "endDate": today, "values": values]

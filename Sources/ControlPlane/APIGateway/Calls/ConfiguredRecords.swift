@@ -1,36 +1,45 @@
-// Shows the APIs of configuration files as records, so that the same Get calls read them and the stored APIs.
+// Shows the catalog as records, so that the same Get calls read the resources of other origins and the stored ones.
 import APIModel
+import Catalog
 import Runtime
 
 final class ConfiguredRecords: RecordReader {
   private let stored: any RecordReader
   private let host: any GatewayHost
   private let recordGuard: RecordGuard?
-  private let ids: [String]
+  private let others: CatalogRecords?
+  private let apis: CatalogTable<CatalogAPI>
   private var loaded: [String: [String: JSONValue]] = [:]
 
-  /// A scoped key sees only the APIs that it has been granted.
-  init(over stored: any RecordReader, host: any GatewayHost, guardedBy recordGuard: RecordGuard?) {
-    self.stored = stored
-    self.host = host
-    self.recordGuard = recordGuard
-    ids = host.configuredAPIIDs.filter { recordGuard?.deployer.isScoped != true || recordGuard?.grants(api: $0) == true }
+  /// - Parameter others: nil if only stored keys, plans and domains are to be seen.
+  init(over stored: any RecordReader, and others: CatalogRecords?, host: any GatewayHost, guardedBy recordGuard: RecordGuard?) {
+    (self.stored, self.others, self.host, self.recordGuard) = (stored, others, host, recordGuard)
+    apis = host.catalog.read { $0.sites.apis }
   }
 
   func bytes(_ key: String) throws -> [UInt8]? {
-    guard let id = configuredID(in: key) else { return try stored.bytes(key) }
+    guard let id = configuredID(in: key) else { return try stored.bytes(key) ?? others?.find(key)?.record.serialized() }
     return records(of: id)[key]?.serialized()
   }
 
   func keys(prefix: String) -> [String] {
-    if prefix == RecordKey.apis { return ids.map(RecordKey.api) + stored.keys(prefix: prefix) }
-    guard let id = configuredID(in: prefix) else { return stored.keys(prefix: prefix) }
-    return records(of: id).keys.filter { $0.hasPrefix(prefix) }.sorted()
+    if prefix == RecordKey.apis {
+      return apis.claims(from: \.isConfigured).map(\.id).filter(isVisible).sorted().map(RecordKey.api) + stored.keys(prefix: prefix)
+    }
+    if let id = configuredID(in: prefix) { return records(of: id).keys.filter { $0.hasPrefix(prefix) }.sorted() }
+    let own: [String] = stored.keys(prefix: prefix)
+    guard let more = others?.keys(prefix: prefix), !more.isEmpty else { return own }
+    return own + Set(more).subtracting(own).filter { others?.find($0) != nil }.sorted()
+  }
+
+  /// A scoped key sees only the APIs that it has been granted.
+  private func isVisible(_ id: String) -> Bool {
+    apis[id]?.origin.isConfigured == true && (recordGuard?.deployer.isScoped != true || recordGuard?.grants(api: id) == true)
   }
 
   private func configuredID(in key: String) -> String? {
     let prefix: String? = [RecordKey.apis, RecordKey.stages, "deployment/", RecordKey.documents].first(where: key.hasPrefix)
-    return prefix.map { String(key.dropFirst($0.count).prefix { $0 != "/" }) }.flatMap { ids.contains($0) ? $0 : nil }
+    return prefix.map { String(key.dropFirst($0.count).prefix { $0 != "/" }) }.flatMap { isVisible($0) ? $0 : nil }
   }
 
   private func records(of id: String) -> [String: JSONValue] {

@@ -9,6 +9,8 @@ enum GatewayListing {
     case member(String)
   }
 
+  static let sizeMax: Int = 500
+
   /// The members that identify records. A record's own comes before those by which it refers to others.
   private static let identifiers: [String] = [
     "id", "routeId", "integrationResponseId", "routeResponseId", "integrationId", "authorizerId", "modelId", "apiMappingId", "vpcLinkId",
@@ -37,7 +39,8 @@ extension GatewayRequest {
     }
     let isDescending: Bool = if case .newestFirst = order { true } else { false }
     let found: KeyedPage<Int>? = KeyedPage(
-      Array(records.indices), after: call.parameter(tokenName), size: size == 0 ? 25 : min(size, 500), isDescending: isDescending
+      Array(records.indices), after: call.parameter(tokenName), size: size == 0 ? 25 : min(size, GatewayListing.sizeMax),
+      isDescending: isDescending
     ) { GatewayListing.key(of: records[$0], in: order) }
     guard let found else { throw ControlError.badRequest("Invalid \(tokenName) parameter") }
     let items: [JSONValue] = try found.items.sorted().map { try view(records[$0]).shown }

@@ -5,8 +5,11 @@ import Runtime
 final class GatewayRequest {
   let call: ControlCall
   let host: any GatewayHost
-  /// The stored records, and those that stand for the APIs of configuration files.
+  /// The stored records, and those that stand for the resources of other origins.
   let records: any RecordReader
+  /// Nil in a change, which must not refer to the keys, plans and domains of other origins, and in the calls of a stack, which would take
+  /// such a domain for one that it can share.
+  let others: CatalogRecords?
   let body: JSONValue
   /// Empty if the call concerns no API.
   let apiID: String
@@ -28,7 +31,8 @@ final class GatewayRequest {
     self.names = names
     self.body = body
     self.apiID = apiID
-    records = ConfiguredRecords(over: transaction ?? call.store, host: host, guardedBy: call.store.recordGuard)
+    others = call.request.method == "GET" && !call.isNested ? CatalogRecords(host.catalog, guardedBy: call.store.recordGuard) : nil
+    records = ConfiguredRecords(over: transaction ?? call.store, and: others, host: host, guardedBy: call.store.recordGuard)
     if !apiID.isEmpty, let stored = try records.read(RecordKey.api(apiID)), (stored["protocolType"] != nil) == isV2 {
       (draft, storedDraft) = (stored, stored)
     }

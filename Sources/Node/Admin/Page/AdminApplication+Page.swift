@@ -28,7 +28,8 @@ extension AdminApplication {
         case .apis: apiPage(address, finish)
         case .keys:
           source.offload { [source] in
-            finish(address.view.title, KeysPage(address: address, keys: source.apiKeys(), usage: source.usage()).markup, 200)
+            let page: KeysPage = KeysPage(address: address, keys: source.apiKeys(), plans: source.usagePlans(), usage: source.usage())
+            finish(address.view.title, page.markup, 200)
           }
         case .deployments:
           source.gatherDeployments { finish(address.view.title, DeploymentsPage(view: DeploymentViews.json($0)).markup, 200) }

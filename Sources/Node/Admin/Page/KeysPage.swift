@@ -4,6 +4,7 @@ import Runtime
 struct KeysPage {
   let address: PageAddress
   let keys: [ShownKey]
+  let plans: [ShownPlan]
   let usage: [KeyUsage]
 
   var markup: Markup {
@@ -20,30 +21,40 @@ struct KeysPage {
   private var table: Markup {
     let quotas = Dictionary(usage.map { ([$0.quota.apiKey, $0.quota.plan], $0) }) { first, _ in first }
     let search = address.search.lowercased()
+    let planNames: [String: String] = Dictionary(plans.map { ($0.name, $0.displayName) }) { first, _ in first }
     var entries: [(key: ShownKey, plan: String, usage: KeyUsage?)] = []
     for key in keys {
-      for plan in key.plans.isEmpty ? [""] : key.plans where search.isEmpty || "\(key.name) \(plan)".lowercased().contains(search) {
-        entries.append((key, plan, quotas[[key.name, plan]]))
+      for name in key.plans.isEmpty ? [""] : key.plans {
+        let plan: String = KeysPage.label(name, planNames[name])
+        guard search.isEmpty || "\(KeysPage.label(key.name, key.displayName)) \(plan)".lowercased().contains(search) else { continue }
+        entries.append((key, plan, quotas[[key.name, name]]))
       }
     }
     entries.sort { ($1.usage?.share ?? -1, $0.key.name, $0.plan) < ($0.usage?.share ?? -1, $1.key.name, $1.plan) }
     let rows = entries.prefix(Table.rowsMax).map { key, plan, usage -> [Markup] in
       let state: Markup = key.isEnabled ? "<span class=\"good\">enabled</span>" : "<span class=\"dim\">disabled</span>"
-      let names: [Markup] = ["\(key.name)", state, plan.isEmpty ? "<span class=\"warn\">no plan</span>" : "\(plan)"]
-      guard let usage else { return names + ["<span class=\"dim\">no quota</span>", "", ""] }
+      let names: [Markup] = [
+        "\(KeysPage.label(key.name, key.displayName))", state, plan.isEmpty ? "<span class=\"warn\">no plan</span>" : "\(plan)",
+      ]
+      guard let usage else { return names + ["<span class=\"dim\">no quota</span>", "", "", "\(key.origin)"] }
       let amount = "\(Figures.count(Double(usage.used))) of \(Figures.count(usage.allowed)) per \(usage.quota.period.unit.rawValue)"
       let meter: Markup = """
         <meter value="\(String(usage.share))" low="0.8" high="0.99" optimum="0" aria-label="Share of the quota used"></meter> \(amount)
         """
       let left: Markup = usage.left == 0 ? "<span class=\"bad\">0</span>" : "\(Figures.count(Double(usage.left)))"
-      return names + [meter, left, "\(Figures.time(usage.reset.rfc3339))"]
+      return names + [meter, left, "\(Figures.time(usage.reset.rfc3339))", "\(key.origin)"]
     }
     let rest: Markup =
       entries.count > rows.count
       ? "<p class=\"dim\">The first \(rows.count) of \(Figures.count(Double(entries.count))); search for others.</p>" : ""
     let empty = keys.isEmpty ? "There are no API keys." : "No key or plan matches."
-    return
-      "\(Table.markup("API keys", ["~Key", "State", "Usage plan", "~Quota used", "*Remaining", "Resets (UTC)"], rows, empty: empty))\(rest)"
+    let columns: [String] = ["~Key", "State", "Usage plan", "~Quota used", "*Remaining", "Resets (UTC)", "Origin"]
+    return "\(Table.markup("API keys", columns, rows, empty: empty))\(rest)"
+  }
+
+  /// Logs and metrics have the id of what the AWS API has created, so both are shown.
+  private static func label(_ name: String, _ displayName: String?) -> String {
+    displayName.flatMap { $0 == name ? nil : "\($0) (\(name))" } ?? name
   }
 }
 

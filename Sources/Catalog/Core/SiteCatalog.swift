@@ -1,0 +1,67 @@
+// The APIs and domains of all origins, and who has each host.
+import APIModel
+
+public struct CatalogAPI: Equatable, Sendable {
+  public let name: String
+  public let stages: [String]
+  /// Of an API with plain routes. Nil for an API with a document, which its revision or its records have.
+  public let routeKeys: [String]?
+
+  public init(name: String, stages: [String], routeKeys: [String]? = nil) {
+    (self.name, self.stages, self.routeKeys) = (name, stages, routeKeys)
+  }
+}
+
+/// Conflicts are decided as follows.
+/// - A domain that the file and stacks declare is served once, with all their mappings and rules and the first trust store.
+/// - A domain of the AWS API is served only at a host that no API and no other domain has.
+/// - Mutual TLS applies to a domain whoever declares it, except that the AWS API has no say about a domain of the file.
+public struct SiteCatalog: Sendable {
+  public private(set) var apis: CatalogTable<CatalogAPI> = CatalogTable()
+  /// By host. A domain has the origin that declared it first.
+  public private(set) var domains: CatalogTable<DomainDefinition> = CatalogTable()
+  private var domainOrder: [String] = []
+  private var apiHosts: Set<String> = []
+
+  public init() {}
+
+  /// In the order of their declaration.
+  public var orderedDomains: [CatalogEntry<DomainDefinition>] { domainOrder.compactMap { domains[$0] } }
+
+  private func hasAPI(at host: String) -> Bool { apiHosts.contains(Grant.normalized(host)) }
+
+  /// Whether the AWS API may store a domain. It may store one that a stack has, to declare mutual TLS for it.
+  public func admitsDomain(_ host: String) -> Bool { !hasAPI(at: host) && domains[Grant.normalized(host)]?.origin != .file }
+
+  /// Whether a domain of the AWS API has to yield to what has this host.
+  public func isTaken(_ host: String) -> Bool { hasAPI(at: host) || domains[Grant.normalized(host)] != nil }
+
+  public mutating func add(_ api: CatalogAPI, id: String, from origin: ResourceOrigin) { apis.set(api, id: id, from: origin) }
+
+  public mutating func add(apiHosts hosts: [String]) { apiHosts.formUnion(hosts.map(Grant.normalized)) }
+
+  /// Adds a domain, or joins it to the one that has its host. Check `isTaken` before adding one of the AWS API.
+  public mutating func add(_ domain: DomainDefinition, from origin: ResourceOrigin) {
+    let host: String = Grant.normalized(domain.name)
+    guard var first = domains[host] else {
+      domainOrder.append(host)
+      domains.set(domain, id: host, from: origin)
+      return
+    }
+    first.value.mappings += domain.mappings
+    first.value.rules += domain.rules
+    first.value.trustStore = first.value.trustStore ?? domain.trustStore
+    domains.set(first.value, id: host, from: first.origin)
+  }
+
+  /// Gives mutual TLS to the domains that have none, where a stack or the AWS API declares it without mapping anything.
+  /// - Parameters:
+  ///   - stacks: trust stores by host.
+  ///   - aws: the same.
+  public mutating func inheritTrustStores(stacks: [String: String], aws: [String: String]) {
+    for domain in orderedDomains where domain.value.trustStore == nil {
+      guard let store = stacks[domain.value.name] ?? (domain.origin == .file ? nil : aws[domain.value.name]) else { continue }
+      add(DomainDefinition(name: domain.id, trustStore: store), from: domain.origin)
+    }
+  }
+}

@@ -1,0 +1,148 @@
+// Shows the API keys, usage plans and domains of other origins as read-only records. The catalog has no key's value, so none is shown.
+import APIModel
+import Catalog
+import Runtime
+
+/// A scoped deployer sees no such key or plan. Of domains, it sees those in its grant `hosts`, with the mappings to its `apis`.
+final class CatalogRecords {
+  /// AWS's own ids have no hyphen.
+  private static let idPrefix: String = "tg-"
+  /// They follow the stored records in listings, so a client that reads only the first page still finds its own.
+  private static let created: Int64 = .max
+
+  private let catalog: SharedCatalog
+  private let recordGuard: RecordGuard?
+  private lazy var sites: SiteCatalog = catalog.read { $0.sites }
+  private lazy var apisByName: [String: [CatalogEntry<CatalogAPI>]] = Dictionary(grouping: sites.apis.entries, by: \.value.name)
+
+  init(_ catalog: SharedCatalog, guardedBy recordGuard: RecordGuard?) { (self.catalog, self.recordGuard) = (catalog, recordGuard) }
+
+  private var isScoped: Bool { recordGuard?.deployer.isScoped == true }
+
+  // MARK: ids
+
+  /// The same on every node. Bytes that a path or an ARN cannot hold are written as `~XX`.
+  private static func id(of name: String) -> String {
+    var id: [UInt8] = Array(idPrefix.utf8)
+    for byte in name.utf8 {
+      let isPlain: Bool = (0x61...0x7A).contains(byte | 0x20) || (0x30...0x39).contains(byte) || "._-".utf8.contains(byte)
+      if isPlain { id.append(byte) } else { id += ((byte < 16 ? "~0" : "~") + String(byte, radix: 16)).utf8 }
+    }
+    return String(decoding: id, as: UTF8.self)
+  }
+
+  /// The catalog's name for an id; nil for an id of the AWS API.
+  static func name(of id: String) -> String? {
+    guard id.hasPrefix(idPrefix) else { return nil }
+    let parts: [Substring] = id.dropFirst(idPrefix.count).split(separator: "~", omittingEmptySubsequences: false)
+    var bytes: [UInt8] = Array(parts[0].utf8)
+    for part in parts.dropFirst() { bytes += [UInt8(part.prefix(2), radix: 16) ?? 0] + part.dropFirst(2).utf8 }
+    return String(decoding: bytes, as: UTF8.self)
+  }
+
+  static func planName(of id: String) -> String { name(of: id) ?? CatalogPlan.name(awsID: id) }
+
+  // MARK: reading
+
+  /// The record with a key, and why it cannot be changed. Nil if no other origin has it, or if the deployer may not see it.
+  func find(_ key: String) -> (record: JSONValue, refusal: String)? {
+    let id: String = String(key.drop { $0 != "/" }.dropFirst())
+    if key.hasPrefix(RecordKey.domains) {
+      guard let entry = sites.domains[id], entry.origin != .awsAPI, recordGuard?.admits(key) != false else { return nil }
+      return (record(entry), entry.origin.readOnlyMessage("The domain \(id)"))
+    }
+    guard !isScoped, let name = CatalogRecords.name(of: id) else { return nil }
+    if key.hasPrefix(RecordKey.keys), let entry = catalog.read({ $0.access.listed(name) }), entry.origin != .awsAPI {
+      return (record(entry), entry.origin.readOnlyMessage("The API key \(Shown.text(name))"))
+    }
+    guard key.hasPrefix(RecordKey.plans), let entry = catalog.read({ $0.access.plans[name] }), entry.origin != .awsAPI else { return nil }
+    return (record(entry), entry.origin.readOnlyMessage("The usage plan \(Shown.text(name))"))
+  }
+
+  /// The record keys of plans or of domains.
+  func keys(prefix: String) -> [String] {
+    if prefix == RecordKey.domains { return sites.domains.claims(from: \.isConfigured).map { prefix + $0.id } }
+    guard prefix == RecordKey.plans else { return [] }
+    return catalog.read { $0.access.plans.claims(from: \.isConfigured) }.map { prefix + CatalogRecords.id(of: $0.id) }
+  }
+
+  /// The API keys that can be on the page after `token`. There can be too many to build a record for each.
+  /// - Parameter plan: the id of a plan that they must be in.
+  func apiKeys(after token: String?, plan: String?, where isIncluded: (_ name: String) -> Bool) -> [JSONValue] {
+    guard !isScoped else { return [] }
+    let (access, plan): (KeyCatalog, String?) = (catalog.read { $0.access }, plan.map(CatalogRecords.planName))
+    let names: [String] = access.keys.unordered.filter { $0.origin != .awsAPI && isIncluded($0.id) }.map(\.id).filter { name in
+      plan.map { access.listed(name)?.value.key.plans.contains($0) == true } ?? true
+    }
+    let created: String = String(sortable: CatalogRecords.created)
+    let page: KeyedPage<String>? = KeyedPage(names, after: token, size: GatewayListing.sizeMax + 1) { created + CatalogRecords.id(of: $0) }
+    return (page?.items ?? []).compactMap(access.listed).map(record)
+  }
+
+  // MARK: records
+
+  /// AWS's clients drop members that they do not know, so the origin is a tag.
+  private func frame(_ origin: ResourceOrigin) -> JSONValue {
+    ["tags": ["tidegate:origin": .string(origin.label)], "_created": JSONValue(CatalogRecords.created)]
+  }
+
+  private func record(_ entry: KeyCatalog.Key) -> JSONValue {
+    let plans: [String] = entry.value.key.plans.map { name in
+      let isStored: Bool = catalog.read { $0.access.plans[name]?.origin == .awsAPI }
+      return isStored ? String(name.dropFirst(CatalogPlan.name(awsID: "").count)) : CatalogRecords.id(of: name)
+    }
+    let record: JSONValue = [
+      "id": .string(CatalogRecords.id(of: entry.id)), "name": .string(entry.value.displayName), "enabled": .bool(entry.value.key.isEnabled),
+      "createdDate": 0, "lastUpdatedDate": 0, "stageKeys": [], "_plans": JSONValue(strings: plans),
+    ]
+    return record.merging(frame(entry.origin))
+  }
+
+  private func record(_ entry: CatalogEntry<CatalogPlan>) -> JSONValue {
+    let plan: UsagePlan = entry.value.plan
+    var (record, methods): (JSONValue, JSONValue) = (["id": .string(CatalogRecords.id(of: entry.id))], .null)
+    for (route, limits) in plan.methodLimits.sorted(by: { $0.key < $1.key }) {
+      methods[at: route.split(separator: " ").reversed().joined(separator: "/")] = throttle(limits)
+    }
+    let stages: [JSONValue] = plan.apis.map(StageReference.init).flatMap { target in
+      apis(target.api).flatMap { api in
+        (target.stage.map { [$0] } ?? api.value.stages).map { stage -> JSONValue in
+          var item: JSONValue = ["apiId": .string(api.id), "stage": .string(stage)]
+          item[at: "throttle"] = methods
+          return item
+        }
+      }
+    }
+    record[text: "name"] = entry.value.displayName
+    record[at: "apiStages"] = .array(stages)
+    record[at: "throttle"] = throttle(plan.limits)
+    if let quota = plan.quota, let period = quota.quotaPeriod {
+      record[at: "quota"] = [
+        "limit": JSONValue(quota.units), "offset": JSONValue(period.offset), "period": .string(period.unit.rawValue.uppercased()),
+      ]
+    }
+    return record.merging(frame(entry.origin))
+  }
+
+  /// AWS has one rate for each plan or method, so the first is shown.
+  private func throttle(_ limits: [RateLimit]) -> JSONValue {
+    guard let limit = limits.first(where: { $0.algorithm != .concurrent && !$0.isDryRun }) else { return .null }
+    return ["burstLimit": JSONValue(limit.burst), "rateLimit": JSONValue(Double(limit.units) * 1e9 / Double(limit.period))]
+  }
+
+  private func record(_ entry: CatalogEntry<DomainDefinition>) -> JSONValue {
+    var record: JSONValue = ["domainName": .string(entry.id), "endpointConfiguration": ["types": ["REGIONAL"]]]
+    if let store = entry.value.trustStore { record[at: "mutualTlsAuthentication"] = ["truststoreUri": .string(store)] }
+    for mapping in entry.value.mappings {
+      guard let api = apis(mapping.target.api).first(where: \.origin.isConfigured), !isScoped || recordGuard?.grants(api: api.id) == true
+      else { continue }
+      let id: String = CatalogRecords.id(of: mapping.path)
+      var item: JSONValue = ["apiMappingId": .string(id), "apiMappingKey": .string(mapping.path), "apiId": .string(api.id)]
+      item[text: "stage"] = mapping.target.stage
+      record[at: "_mappings"][at: id] = item
+    }
+    return record.merging(frame(entry.origin))
+  }
+
+  private func apis(_ nameOrID: String) -> [CatalogEntry<CatalogAPI>] { sites.apis[nameOrID].map { [$0] } ?? apisByName[nameOrID] ?? [] }
+}
