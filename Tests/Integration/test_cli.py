@@ -153,6 +153,11 @@ class Glances(unittest.TestCase):
             for renewed, file in zip(authority.issue("renewed", "IP:127.0.0.1"), server):
                 pathlib.Path(renewed).replace(file)
             self.assertEqual([tidegate(verb, "--config", f"{folder}/ann.yaml")[0] for verb in ("reload", "healthcheck")], [0, 0])
+            config["admin"] |= secure([authority.issue("other", "IP:127.0.0.1")], client=client)
+            config["node"]["data"] = f"{folder}/other"
+            code, said = tidegate("healthcheck", "--config", self.written(folder, "other", config))
+            self.assertEqual(code, 1, said)
+            self.assertIn("presents a different certificate", said)
 
     @staticmethod
     def written(folder, name, config):
