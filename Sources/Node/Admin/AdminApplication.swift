@@ -11,9 +11,9 @@ import Telemetry
 /// The operator's listener.
 ///
 /// SAFETY: (@unchecked Sendable) everything is written by `init` and only read afterwards, and is Sendable itself.
-final class AdminApplication: Application, @unchecked Sendable {
+public final class AdminApplication: Application, @unchecked Sendable {
   /// What becomes of a request.
-  enum Answer {
+  public enum Answer {
     case now(LocalResponse)
     /// Answered when the workers have reported.
     case report(@Sendable ([WorkerReport]) -> LocalResponse)
@@ -34,7 +34,7 @@ final class AdminApplication: Application, @unchecked Sendable {
   static let patience: UInt64 = 60_000_000_000
 
   /// In audit lines, a caller without a valid secret.
-  static let stranger: String = "not authenticated"
+  public static let stranger: String = "not authenticated"
 
   let gate: AdminGate
   let identity: AdminIdentity
@@ -42,12 +42,12 @@ final class AdminApplication: Application, @unchecked Sendable {
   let source: any AdminSource
   let time: any TimeSource
   /// Set before the listener serves.
-  var controlPlane: (any ManagementEndpoint)?
+  public var controlPlane: (any ManagementEndpoint)?
   /// For a listener without management APIs, whose budget is used otherwise.
   private let ownBudget: TransferBudget = TransferBudget()
-  var authorizers: AuthorizerService = AuthorizerService()
+  public var authorizers: AuthorizerService = AuthorizerService()
 
-  init(
+  public init(
     _ options: AdminOptions, identity: AdminIdentity, statistics: NodeStatistics, source: any AdminSource,
     time: any TimeSource = SystemTime()
   ) {
@@ -59,7 +59,7 @@ final class AdminApplication: Application, @unchecked Sendable {
     super.init()
   }
 
-  override func decide(_ request: RequestView) -> Step {
+  public override func decide(_ request: RequestView) -> Step {
     let exchange = AdminExchange(request, budget: controlPlane?.budget ?? ownBudget, folder: controlPlane?.spoolFolder ?? "/tmp")
     if controlPlane?.take(exchange) != true { AdminIntake(application: self, exchange: exchange).start() }
     return .held
@@ -121,7 +121,7 @@ final class AdminApplication: Application, @unchecked Sendable {
   }
 
   /// Decides on a request; changes nothing.
-  func respond(to request: LocalRequest) -> Answer {
+  public func respond(to request: LocalRequest) -> Answer {
     switch route(request) {
     case .now(let response): .now(AdminApplication.finished(response))
     case .report(let render): .report { AdminApplication.finished(render($0)) }
@@ -138,7 +138,7 @@ final class AdminApplication: Application, @unchecked Sendable {
   /// - Parameters:
   ///   - worker: the one whose thread this is.
   ///   - completion: called once, on any thread.
-  func tell(_ target: String, on worker: Worker, _ completion: @escaping @Sendable (LocalResponse) -> Void) {
+  public func tell(_ target: String, on worker: Worker, _ completion: @escaping @Sendable (LocalResponse) -> Void) {
     let request = LocalRequest(asking: target)
     guard let path = AdminPath(rawValue: request.path), path.hasScope, let format = path.format(query: request.query) else {
       return completion(LocalResponse(status: 404))
@@ -153,7 +153,7 @@ final class AdminApplication: Application, @unchecked Sendable {
   }
 
   /// What is said here is true for the moment only, and is not for browsers to guess about.
-  static func finished(_ response: LocalResponse) -> LocalResponse {
+  public static func finished(_ response: LocalResponse) -> LocalResponse {
     var response = response
     response.fields += [("Cache-Control", "no-store"), ("X-Content-Type-Options", "nosniff")]
     return response
@@ -319,7 +319,7 @@ final class AdminApplication: Application, @unchecked Sendable {
 
 extension AdminApplication {
   /// All metrics of this node.
-  func families(_ reports: [WorkerReport]) -> [MetricFamily] {
+  public func families(_ reports: [WorkerReport]) -> [MetricFamily] {
     let uptime = time.monotonic().nanoseconds(since: identity.started) / 1_000_000_000
     return statistics.families() + ReportMetrics.families(WorkerReport.merged(reports), identity, uptime)
       + ReportMetrics.families(source.certificates(), automatic: Set(source.automaticCertificateStatus().keys))

@@ -4,11 +4,11 @@ import Foundation
 import Proxy
 
 /// Lets commands reach a node between the renewal of its certificate file and the next reload.
-enum AdminCertificateFile {
-  static func path(_ configuration: Configuration) -> String { configuration.node.data + "/admin.pem" }
+public enum AdminCertificateFile {
+  public static func path(_ configuration: Configuration) -> String { configuration.node.data + "/admin.pem" }
 
   /// A failure is ignored: commands then trust only the configured file.
-  static func write(_ presented: [TLSCertificate], _ configuration: Configuration) {
+  public static func write(_ presented: [TLSCertificate], _ configuration: Configuration) {
     if presented.isEmpty { return }
     try? FileManager.default.createDirectory(
       atPath: configuration.node.data, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])

@@ -7,9 +7,9 @@ import Proxy
 import Runtime
 import Telemetry
 
-struct AdminGate: Sendable {
+public struct AdminGate: Sendable {
   /// How a `Host` or `Origin` relates to this listener.
-  enum Standing: Equatable {
+  public enum Standing: Equatable {
     /// One of the listener's own names, with its port.
     case own
     /// An address, or `localhost` with another port (as after forwarding a port): nobody can make those resolve elsewhere.
@@ -159,7 +159,7 @@ struct AdminGate: Sendable {
   }
 
   /// Host, without brackets and in lower case, and port, where one is given.
-  static func split(_ text: String) -> (String, UInt16?)? {
+  public static func split(_ text: String) -> (String, UInt16?)? {
     let text = text.lowercased()
     var name = Substring(text)
     var port: UInt16?
@@ -215,7 +215,7 @@ struct AdminGate: Sendable {
 
 extension LocalResponse {
   /// `{"message":…}`, as the gateway answers everywhere.
-  static func message(_ status: Int, _ text: String, _ fields: [(name: String, value: String)] = []) -> LocalResponse {
+  public static func message(_ status: Int, _ text: String, _ fields: [(name: String, value: String)] = []) -> LocalResponse {
     var response = LocalResponse(status: status, json: JSONValue.object([JSONMember("message", .string(text))]).text() + "\n")
     response.fields += fields
     return response

@@ -3,7 +3,7 @@ import Foundation
 import Runtime
 
 /// The form of an answer, as `?format=` names it.
-enum AdminFormat: String {
+public enum AdminFormat: String, Sendable {
   case json, text
 }
 
@@ -138,7 +138,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
   /// The media type of a POST's body. No HTML form can send either.
   var bodyType: String { self == .importKeys ? "text/csv" : "application/json" }
 
-  var bodyBytesMax: Int { self == .importKeys ? 16 << 20 : 1 << 20 }
+  public var bodyBytesMax: Int { self == .importKeys ? 16 << 20 : 1 << 20 }
 
   /// The methods for `Allow` (RFC 9110 §10.2.1).
   public var methods: String { [tells ? "GET, HEAD" : nil, changes ? "POST" : nil].compactMap(\.self).joined(separator: ", ") }

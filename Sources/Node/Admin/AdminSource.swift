@@ -11,7 +11,7 @@ import Runtime
 import Telemetry
 
 /// The node as the admin listener sees it. Every call comes on the admin worker's thread and must not block it.
-protocol AdminSource: AnyObject, Sendable {
+public protocol AdminSource: AnyObject, Sendable {
   /// Why the node should get no traffic now, in words for people; empty when it should.
   func readiness() -> [String]
 
@@ -179,30 +179,35 @@ protocol AdminSource: AnyObject, Sendable {
 }
 
 /// A change that collects the other nodes' confirmations by itself.
-enum ConfirmedChange { case deployment, purge }
+public enum ConfirmedChange { case deployment, purge }
 
 /// What one node answers to a question for all of them.
-struct NodeView: Sendable {
-  var node: String
+public struct NodeView: Sendable {
+  public var node: String
   /// Nil: the node did not answer in time.
   var response: LocalResponse?
 
-  init(node: String, response: LocalResponse?) { (self.node, self.response) = (node, response) }
+  public init(node: String, response: LocalResponse?) { (self.node, self.response) = (node, response) }
 }
 
 /// A request that was to change something, as the log has it.
-struct OperatorRequest: Sendable, Equatable {
+public struct OperatorRequest: Sendable, Equatable {
   /// Path and query.
-  var target: String
+  public var target: String
   /// What it carried; no secret is ever asked for so.
-  var body = ""
-  var client: SocketAddress
+  public var body = ""
+  public var client: SocketAddress
   /// What let it in: `token`, `certificate` with its subject, or `this machine` where no secret is asked for.
-  var admission: String
+  public var admission: String
   /// That it was answered with.
-  var status: Int
+  public var status: Int
 
-  var tookEffect: Bool { status < 400 || status == ChangeViews.notDurableStatus }
+  public init(target: String, body: String = "", client: SocketAddress, admission: String, status: Int) {
+    (self.target, self.body, self.client, self.admission) = (target, body, client, admission)
+    self.status = status
+  }
+
+  public var tookEffect: Bool { status < 400 || status == ChangeViews.notDurableStatus }
 }
 
 /// How a reload ended.
@@ -284,7 +289,7 @@ public struct AdminOptions: Sendable {
 
 extension AdminSource {
   /// Writes the audit line of a caller without a valid secret, unless there have been too many of them.
-  func record(ofStranger request: OperatorRequest, _ limiter: AuditLimiter?) {
+  public func record(ofStranger request: OperatorRequest, _ limiter: AuditLimiter?) {
     guard let omitted = limiter?.admit(request.client.hostText, at: SystemTime().monotonic()) else { return }
     var line: OperatorRequest = request
     if omitted > 0 { line.admission += " (\(omitted) earlier lines of unauthenticated callers were omitted)" }

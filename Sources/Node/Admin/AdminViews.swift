@@ -5,10 +5,10 @@ import Gateway
 import Proxy
 import Runtime
 
-enum AdminViews {
+public enum AdminViews {
   // MARK: forms
 
-  static func response(_ value: JSONValue, _ format: AdminFormat = .json, status: Int = 200) -> LocalResponse {
+  public static func response(_ value: JSONValue, _ format: AdminFormat = .json, status: Int = 200) -> LocalResponse {
     switch format {
     case .json: LocalResponse(status: status, json: value.text(.pretty) + "\n")
     case .text: LocalResponse(status: status, text: text(value))
@@ -55,7 +55,7 @@ enum AdminViews {
     }
   }
 
-  static func logLevel(_ level: Configuration.Log.Level, _ format: AdminFormat = .json) -> LocalResponse {
+  public static func logLevel(_ level: Configuration.Log.Level, _ format: AdminFormat = .json) -> LocalResponse {
     response(.object([JSONMember("level", .string(level.rawValue))]), format)
   }
 

@@ -15,7 +15,7 @@ public struct CacheQuestion: Sendable {
   public var request: HeadFields
 
   /// A request without any field.
-  static let plain = HeadFields(head: [UInt8]("GET / HTTP/1.1\r\n\r\n".utf8))
+  public static let plain = HeadFields(head: [UInt8]("GET / HTTP/1.1\r\n\r\n".utf8))
 
   /// A request with such fields, `Name: value` each; nil where one is none.
   static func head(_ lines: [String]) -> HeadFields? {
@@ -33,7 +33,7 @@ public struct CacheQuestion: Sendable {
   ///   - ports: of the listeners, which keys leave away.
   ///   - deployed: knows the keys of OpenAPI documents.
   /// - Returns: nil for what is no URL of HTTP.
-  init?(
+  public init?(
     url: String, request: HeadFields = CacheQuestion.plain, rules: [CacheKeyRules], ports: [UInt16], deployed: GatewayApplication? = nil
   ) {
     guard let colon = url.firstIndex(of: ":"), url[colon...].hasPrefix("://") else { return nil }

@@ -2,7 +2,7 @@
 import Proxy
 import Runtime
 
-enum ChangeViews {
+public enum ChangeViews {
   /// Insufficient Storage: the change is in effect, but no node has stored it.
   static let notDurableStatus: Int = 507
 
@@ -26,12 +26,12 @@ enum ChangeViews {
   }
 
   /// One line for each problem in the nodes' `/overview`.
-  static func problemLines(_ nodes: [(name: String, view: JSONValue?)]) -> [String] {
+  public static func problemLines(_ nodes: [(name: String, view: JSONValue?)]) -> [String] {
     nodes.flatMap { name, view in (view?["problems"]?.arrayValue ?? []).map { "\(name): \($0["message"]?.stringValue ?? "")" } }
   }
 
   /// One line for each warning. Unlike a problem, it does not make a node unhealthy.
-  static func warningLines(_ nodes: [(name: String, view: JSONValue?)]) -> [String] {
+  public static func warningLines(_ nodes: [(name: String, view: JSONValue?)]) -> [String] {
     nodes.flatMap { name, view in (view?["warnings"]?.arrayValue ?? []).map { "\(name): warning: \($0.stringValue ?? "")" } }
   }
 

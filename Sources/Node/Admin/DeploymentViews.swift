@@ -3,62 +3,89 @@ import Proxy
 import Runtime
 
 /// The deployments that a node knows of.
-struct DeploymentView: Sendable {
-  struct Revision: Sendable {
+public struct DeploymentView: Sendable {
+  public struct Revision: Sendable {
     /// In hexadecimal digits. Nil if the API was withdrawn.
-    let digest: String?
+    public let digest: String?
     /// When it was deployed, since 1970.
-    let milliseconds: UInt64
-    let node: String
+    public let milliseconds: UInt64
+    public let node: String
+
+    public init(digest: String?, milliseconds: UInt64, node: String) {
+      (self.digest, self.milliseconds, self.node) = (digest, milliseconds, node)
+    }
 
     var shortDigest: String { digest.map { String($0.prefix(12)) } ?? "withdrawn" }
     var time: String { WallTime(nanoseconds: milliseconds &* 1_000_000).rfc3339 }
   }
 
   /// Whether one node serves the active revision of an API.
-  struct Standing: Sendable {
-    enum State: String, Sendable { case applied, awaited, refused, unknown }
+  public struct Standing: Sendable {
+    public enum State: String, Sendable { case applied, awaited, refused, unknown }
 
-    let node: String
-    var state: State = .unknown
+    public let node: String
+    public var state: State = .unknown
     /// The digest of the revision that the node serves.
-    var served: String?
+    public var served: String?
     /// Why the node refused the active revision.
     var reason: String?
+
+    public init(node: String, state: State = .unknown, served: String? = nil, reason: String? = nil) {
+      (self.node, self.state, self.served, self.reason) = (node, state, served, reason)
+    }
   }
 
-  struct API: Sendable {
+  public struct API: Sendable {
     /// A stage of the management API has the `id` `API/STAGE`.
-    let id: String
-    let name: String
-    let active: Revision
+    public let id: String
+    public let name: String
+    public let active: Revision
     /// The latest first.
-    var history: [Revision] = []
+    public var history: [Revision] = []
     /// The stages that this node serves.
-    let stages: [String]
+    public let stages: [String]
     /// Where clients reach those stages.
-    var urls: [String] = []
+    public var urls: [String] = []
     /// Where it is defined. Nil if this node does not serve it.
-    var origin: String?
-    var nodes: [Standing] = []
+    public var origin: String?
+    public var nodes: [Standing] = []
 
-    var apiID: String { String(id.prefix { $0 != "/" }) }
+    public init(
+      id: String, name: String, active: Revision, history: [Revision] = [], stages: [String], urls: [String] = [], origin: String? = nil,
+      nodes: [Standing] = []
+    ) {
+      (self.id, self.name, self.active, self.history) = (id, name, active, history)
+      (self.stages, self.urls, self.origin, self.nodes) = (stages, urls, origin, nodes)
+    }
+
+    public var apiID: String { String(id.prefix { $0 != "/" }) }
   }
 
-  var apis: [API] = []
+  public var apis: [API] = []
   /// Why the deployments would not survive a restart.
-  var fault: String?
+  public var fault: String?
+
+  public init(apis: [API] = [], fault: String? = nil) {
+    (self.apis, self.fault) = (apis, fault)
+  }
 }
 
 /// The values of the deployment metrics.
-struct DeploymentCounts: Sendable {
-  var applied: UInt64 = 0
-  var refused: UInt64 = 0
-  var fetched: UInt64 = 0
-  var fetchesFailed: UInt64 = 0
+public struct DeploymentCounts: Sendable {
+  public var applied: UInt64 = 0
+  public var refused: UInt64 = 0
+  public var fetched: UInt64 = 0
+  public var fetchesFailed: UInt64 = 0
   /// APIs whose active revision this node cannot serve.
   var behind: Int = 0
   var isStored: Bool = true
+
+  public init(
+    applied: UInt64 = 0, refused: UInt64 = 0, fetched: UInt64 = 0, fetchesFailed: UInt64 = 0, behind: Int = 0, isStored: Bool = true
+  ) {
+    (self.applied, self.refused, self.fetched, self.fetchesFailed) = (applied, refused, fetched, fetchesFailed)
+    (self.behind, self.isStored) = (behind, isStored)
+  }
 }
 
 enum DeploymentViews {

@@ -1,14 +1,14 @@
 // The schemas and limits of the admin API's requests that change IAM users, roles, policies and access keys.
 import Runtime
 
-enum IdentityRequests {
-  static let policiesMax: Int = 20
-  static let tagsMax: Int = 50
-  static let sessionSecondsMax: Int64 = 43_200
+public enum IdentityRequests {
+  public static let policiesMax: Int = 20
+  public static let tagsMax: Int = 50
+  public static let sessionSecondsMax: Int64 = 43_200
   static let nameSchema: JSONValue = ["type": "string", "pattern": "^[A-Za-z0-9_.-]{1,64}$"]
 
   /// The members that a request may have, for each thing that it can be about. The first member names the thing.
-  static func forms(of path: AdminPath) -> [[JSONMember]] {
+  public static func forms(of path: AdminPath) -> [[JSONMember]] {
     let (user, role): (JSONMember, JSONMember) = (JSONMember("user", nameSchema), JSONMember("role", nameSchema))
     let policy: JSONMember = JSONMember("policy", nameSchema)
     let settings: [JSONMember] = [

@@ -1,9 +1,9 @@
 // The requests that change API keys through the admin API, and their results.
 
 /// A change to an API key that an operator requests.
-enum KeyChange: Sendable, Equatable {
+public enum KeyChange: Sendable, Equatable {
   /// As many plans as fit into an entry of the cluster's register, whatever their names.
-  static let plansMax: Int = 5
+  public static let plansMax: Int = 5
 
   case create(name: String, plans: [String])
   /// Gives the key a new value and keeps its usage.
@@ -11,7 +11,7 @@ enum KeyChange: Sendable, Equatable {
   case change(name: String, isEnabled: Bool?, plans: [String]?)
   case delete(name: String)
 
-  var name: String {
+  public var name: String {
     switch self {
     case .create(let name, _), .rotate(let name), .change(let name, _, _), .delete(let name): name
     }
@@ -19,52 +19,68 @@ enum KeyChange: Sendable, Equatable {
 }
 
 /// An API key as operators see it.
-struct ShownKey: Sendable, Equatable {
-  var name: String
-  var isEnabled: Bool
-  var plans: [String]
+public struct ShownKey: Sendable, Equatable {
+  public var name: String
+  public var isEnabled: Bool
+  public var plans: [String]
   /// Whether another origin than the admin API has it.
-  var isInFile: Bool
+  public var isInFile: Bool
   /// Set only in the response that creates or rotates the key, because the node stores just a digest.
-  var value: String?
+  public var value: String?
   /// Where it is defined, as `ResourceOrigin.label` has it.
-  var origin: String = "admin_api"
+  public var origin: String = "admin_api"
   /// What the AWS API calls it, if that is not `name`.
-  var displayName: String?
+  public var displayName: String?
   /// The name of the key that has precedence for the same value.
-  var servedAs: String?
+  public var servedAs: String?
+
+  public init(
+    name: String, isEnabled: Bool, plans: [String], isInFile: Bool, value: String? = nil, origin: String = "admin_api",
+    displayName: String? = nil, servedAs: String? = nil
+  ) {
+    (self.name, self.isEnabled, self.plans, self.isInFile) = (name, isEnabled, plans, isInFile)
+    (self.value, self.origin, self.displayName, self.servedAs) = (value, origin, displayName, servedAs)
+  }
 }
 
 /// A usage plan as operators see it.
-struct ShownPlan: Sendable, Equatable {
-  var name: String
-  var displayName: String
-  var origin: String
-  var apis: [String]
+public struct ShownPlan: Sendable, Equatable {
+  public var name: String
+  public var displayName: String
+  public var origin: String
+  public var apis: [String]
+
+  public init(name: String, displayName: String, origin: String, apis: [String]) {
+    (self.name, self.displayName, self.origin, self.apis) = (name, displayName, origin, apis)
+  }
 }
 
 /// The result of a change.
-enum KeyOutcome: Sendable, Equatable {
+public enum KeyOutcome: Sendable, Equatable {
   case done(ShownKey, ChangeReceipt)
   case imported(KeyImportSummary, ChangeReceipt)
   case refused(KeyRefusal)
 }
 
 /// Why a change to the keys was not made.
-struct KeyRefusal: Error, Sendable, Equatable {
+public struct KeyRefusal: Error, Sendable, Equatable {
   /// Of the HTTP response.
-  let status: Int
-  let message: String
+  public let status: Int
+  public let message: String
 
-  init(_ status: Int, _ message: String) { (self.status, self.message) = (status, message) }
+  public init(_ status: Int, _ message: String) { (self.status, self.message) = (status, message) }
 
   /// The same refusal for a row of an imported file.
-  func at(line: Int) -> KeyRefusal { KeyRefusal(status, "Line \(line): \(message) No key was imported.") }
+  public func at(line: Int) -> KeyRefusal { KeyRefusal(status, "Line \(line): \(message) No key was imported.") }
 }
 
-struct KeyImportSummary: Sendable, Equatable {
-  var created: Int = 0
-  var updated: Int = 0
-  var unchanged: Int = 0
-  var warnings: [String] = []
+public struct KeyImportSummary: Sendable, Equatable {
+  public var created: Int = 0
+  public var updated: Int = 0
+  public var unchanged: Int = 0
+  public var warnings: [String] = []
+
+  public init(created: Int = 0, updated: Int = 0, unchanged: Int = 0, warnings: [String] = []) {
+    (self.created, self.updated, self.unchanged, self.warnings) = (created, updated, unchanged, warnings)
+  }
 }

@@ -16,9 +16,9 @@ public struct LimitsView: Sendable {
   }
 }
 
-enum LimitViews {
+public enum LimitViews {
   /// How many of those who are refused are shown.
-  static let refusedMax = 50
+  public static let refusedMax = 50
 
   static func limits(_ view: LimitsView) -> JSONValue {
     let refused = view.refused.map { record, remaining in

@@ -2,7 +2,7 @@
 import ControlPlane
 import Proxy
 
-protocol ManagementEndpoint: Sendable {
+public protocol ManagementEndpoint: Sendable {
   var access: ControlDispatcher.Access { get }
   /// The memory that all request and response bodies on the listener share.
   var budget: TransferBudget { get }

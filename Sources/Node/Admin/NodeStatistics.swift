@@ -5,7 +5,7 @@ import Proxy
 import Runtime
 
 /// Sums of what was counted for requests.
-struct TrafficNumbers: Equatable {
+public struct TrafficNumbers: Equatable {
   /// Requests begun, malformed ones included.
   var total: UInt64
   /// Answered in about the last second.
@@ -39,7 +39,7 @@ public final class NodeStatistics: Sendable {
   private let window = Locked(LatencyWindow())
 
   /// - Parameter cells: of all workers, of the access log, and of whoever else counts.
-  init(
+  public init(
     _ registry: MetricRegistry, cells: [MetricCells], engine: EngineMetrics, traffic: TrafficMetrics, exemplars: ExemplarBook? = nil,
     webSockets: WebSocketMetrics? = nil, time: any TimeSource = SystemTime()
   ) {
@@ -64,7 +64,7 @@ public final class NodeStatistics: Sendable {
     window.withLock { $0.add(snapshot, at: now) }
   }
 
-  func traffic() -> TrafficNumbers {
+  public func traffic() -> TrafficNumbers {
     let durations = registry.snapshot(metrics.duration, cells)
     let now = time.monotonic()
     let (recent, perSecond) = window.withLock { ($0.recent(durations, at: now), $0.rate(durations, at: now)) }
@@ -76,12 +76,12 @@ public final class NodeStatistics: Sendable {
       latency: LatencySummary(durations), recent: LatencySummary(recent), webSockets: webSockets?.open(in: registry, cells) ?? 0)
   }
 
-  func total(_ counter: CounterHandle) -> UInt64 { registry.total(counter, cells) }
+  public func total(_ counter: CounterHandle) -> UInt64 { registry.total(counter, cells) }
 
   /// Adds metrics that are not counted in cells. A source is called on whichever thread collects.
-  func include(_ more: @Sendable () -> [MetricFamily]...) { sources.withLock { $0 += more } }
+  public func include(_ more: @Sendable () -> [MetricFamily]...) { sources.withLock { $0 += more } }
 
-  func families() -> [MetricFamily] {
+  public func families() -> [MetricFamily] {
     var families = registry.collect(cells)
     if let place = families.firstIndex(where: { $0.name == TrafficMetrics.durationName }), !families[place].series.isEmpty {
       families[place].series[0].exemplars = exemplars?.latest ?? []

@@ -5,11 +5,11 @@ import Runtime
 /// A reload that an operator asks for.
 public struct ReloadQuestion: Sendable, Equatable {
   /// How long to wait for the nodes that live to follow a deployment, nanoseconds: longer than for a purge, since they compile it.
-  static let usualPatience: UInt64 = 1_000_000_000
+  public static let usualPatience: UInt64 = 1_000_000_000
 
   /// Files are deployed also where they have not changed, or another node has deployed something newer.
-  var isForced = false
-  var patience = ReloadQuestion.usualPatience
+  public var isForced = false
+  public var patience = ReloadQuestion.usualPatience
 
   init() {}
 

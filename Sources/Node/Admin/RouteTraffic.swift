@@ -1,18 +1,18 @@
 // Owns the rows that the page and the terminal make of what `/apis` says. Pure.
 import Runtime
 
-struct RouteTraffic {
+public struct RouteTraffic {
   /// With its stage, unless that is `$default`.
-  let api: String
-  let name: String
+  public let api: String
+  public let name: String
   private let figures: JSONValue
 
-  func number(_ name: String) -> Double { figures[name]?.doubleValue ?? 0 }
-  func latency(_ percentile: String) -> String { Figures.milliseconds(figures["latency_ms"]?[percentile]?.doubleValue) }
-  var hitRatio: String { Figures.percent(number("cache_hits"), of: number("cache_hits") + number("cache_misses")) }
+  public func number(_ name: String) -> Double { figures[name]?.doubleValue ?? 0 }
+  public func latency(_ percentile: String) -> String { Figures.milliseconds(figures["latency_ms"]?[percentile]?.doubleValue) }
+  public var hitRatio: String { Figures.percent(number("cache_hits"), of: number("cache_hits") + number("cache_misses")) }
 
   /// The busiest first. Requests that met no route, or one that is not counted by itself, have a row for each stage.
-  static func rows(_ apis: JSONValue) -> [RouteTraffic] {
+  public static func rows(_ apis: JSONValue) -> [RouteTraffic] {
     var rows: [RouteTraffic] = []
     for api in apis["apis"]?.arrayValue ?? [] {
       for stage in api["stages"]?.arrayValue ?? [] {

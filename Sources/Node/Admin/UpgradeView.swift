@@ -3,9 +3,9 @@ import MasterProcess
 import Proxy
 import Runtime
 
-enum UpgradeView {
+public enum UpgradeView {
   /// What the master reported last. One process serves one node, so this is global.
-  static let status: Locked<UpgradeStatus> = Locked(UpgradeStatus())
+  public static let status: Locked<UpgradeStatus> = Locked(UpgradeStatus())
 
   static func respond(starting starts: Bool, signal: () -> Void) -> LocalResponse {
     let latest: UpgradeStatus = status.withLock { $0 }

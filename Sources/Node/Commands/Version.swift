@@ -1,5 +1,4 @@
 // The version and commit of this build.
-import Runtime
 
 public enum Version {
   /// The release that this tree becomes (CHANGELOG.md).

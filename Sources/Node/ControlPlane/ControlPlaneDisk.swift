@@ -13,7 +13,7 @@ final class ControlPlaneDisk: RecordDisk {
     var isClosed: Bool = false
   }
 
-  static let folderName: String = "control-plane"
+  static let folderName: String = SealedDatabase.Store.controlPlane.name
   static let formatKey: [UInt8] = StoredFormat.formatKey
   private static let headerTag: UInt8 = UInt8(ascii: "h")
   private static let valueTag: UInt8 = UInt8(ascii: "v")

@@ -8,12 +8,12 @@ import Runtime
 public struct KeyQuota: Sendable, Equatable {
   public let apiKey: String
   public let plan: String
-  let limit: UInt32
-  let period: QuotaPeriod
+  public let limit: UInt32
+  public let period: QuotaPeriod
   /// What it is counted under.
-  let counted: UInt64
+  public let counted: UInt64
 
-  static func all(of entry: KeyCatalog.Key, in catalog: KeyCatalog) -> [KeyQuota] {
+  public static func all(of entry: KeyCatalog.Key, in catalog: KeyCatalog) -> [KeyQuota] {
     // A key that has joined another one is counted under that key's name.
     guard entry.origin == .adminAPI || catalog.alias(of: entry) == nil else { return [] }
     let key: APIKey = entry.value.key
@@ -36,5 +36,10 @@ public struct KeyUsage: Sendable, Equatable {
   /// In the period before; nil where this node knows of nothing.
   public var usedBefore: UInt64?
 
-  var left: UInt64 { UInt64(quota.limit) + added - min(used, UInt64(quota.limit) + added) }
+  public init(quota: KeyQuota, used: UInt64, added: UInt64, reset: WallTime, usedBefore: UInt64? = nil) {
+    (self.quota, self.used, self.added, self.reset) = (quota, used, added, reset)
+    self.usedBefore = usedBefore
+  }
+
+  public var left: UInt64 { UInt64(quota.limit) + added - min(used, UInt64(quota.limit) + added) }
 }

@@ -8,7 +8,9 @@ import Runtime
 import Synchronization
 
 /// Workers only add to a buffer. Everything else runs on the collector's queue or on the thread of an API call.
-final class LogCollector: Sendable {
+///
+/// SAFETY: (@unchecked Sendable) inherited; all mutable state is behind locks.
+final class LogCollector: ExchangeCollector, @unchecked Sendable {
   private enum Source: Hashable, Sendable {
     case function(String)
     /// By API id and stage.
@@ -46,8 +48,6 @@ final class LogCollector: Sendable {
   private static let interval: DispatchTimeInterval = .milliseconds(250)
   private static let expiryIntervalMilliseconds: UInt64 = 60_000
 
-  /// Whether lines are wanted. Workers read it for each request.
-  let isOn: Atomic<Bool> = Atomic(false)
   private let lanes: [Lane] = (0..<16).map { _ in Lane() }
   private let queue: DispatchQueue = DispatchQueue(label: "log-store")
   private let state: Locked<State> = Locked(State())
@@ -103,8 +103,7 @@ final class LogCollector: Sendable {
     if isOn.load(ordering: .relaxed) { add(.function(function), Array(line.utf8) + [0x0A], at: SystemTime().wall(), lane: lanes.count - 1) }
   }
 
-  /// - Parameter logsAll: whether the node has an access log. Otherwise only stages with a format of their own are logged.
-  func add(_ exchange: ExchangeRef, _ worker: Worker, _ application: Application, logsAll: Bool) {
+  override func add(_ exchange: ExchangeRef, _ worker: Worker, _ application: Application, logsAll: Bool) {
     if let lines = application.executionLines(exchange) { add(.execution, lines, at: SystemTime().wall(), lane: worker.index) }
     let stage: StageIdentity? = AccessRecord.stage(loggedBy: exchange)
     guard !exchange.isOfPeer, logsAll || stage != nil else { return }

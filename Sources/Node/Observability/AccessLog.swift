@@ -23,7 +23,7 @@ public final class AccessLog: Sendable {
   ///   - logsQueries: also write the query of each target. Off by default: queries carry what must not be kept, such as tokens.
   ///   - log: hears when the file cannot be written.
   ///   - cells: where the writer, and nobody else, counts.
-  init(
+  public init(
     _ sink: any LineSink, kind: RequestLogKind = .access, workers: Int, registry: MetricRegistry, log: NodeLog, logsQueries: Bool = false,
     cells: MetricCells = MetricCells(), time: any TimeSource = SystemTime()
   ) throws(AccessLogFault) {
@@ -35,14 +35,14 @@ public final class AccessLog: Sendable {
 
   /// Where lines go that the configuration sends to `place`: a path, `stdout`, or syslog.
   /// - Throws: why the file cannot be opened.
-  static func sink(_ place: String, _ kind: RequestLogKind) throws(AccessLogFault) -> any LineSink {
+  public static func sink(_ place: String, _ kind: RequestLogKind) throws(AccessLogFault) -> any LineSink {
     if place == OutputSink.place { return OutputSink() }
     guard place.hasPrefix(SyslogAddress.scheme), let address = try? SyslogAddress.parse(place) else { return try FileSink(place, kind) }
     return SyslogSink(address, name: place, kind)
   }
 
   /// Has all that is logged from now on go elsewhere; returns at once. What was logged before goes where it went.
-  func use(_ sink: any LineSink) { core.use(sink) }
+  public func use(_ sink: any LineSink) { core.use(sink) }
 
   /// Without a `close` the writer finishes by itself and nobody waits for it.
   deinit {

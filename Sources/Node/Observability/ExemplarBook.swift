@@ -3,7 +3,7 @@
 import Proxy
 import Runtime
 
-final class ExemplarBook: Sendable {
+public final class ExemplarBook: Sendable {
   private static let ladder = HistogramLadder.latency
   private static let layout = HistogramLayout()
 
@@ -12,7 +12,7 @@ final class ExemplarBook: Sendable {
   /// Of each worker, so that none waits for another.
   private let pages: [Page]
 
-  init(workers: Int) { pages = (0..<workers).map { _ in Page() } }
+  public init(workers: Int) { pages = (0..<workers).map { _ in Page() } }
 
   /// Takes the place of whatever stood for the bucket.
   func note(_ x: ExchangeRef, at time: WallTime, _ worker: Int) {
@@ -28,7 +28,7 @@ final class ExemplarBook: Sendable {
   }
 
   /// The latest of each bucket.
-  var latest: [MetricExemplar?] {
+  public var latest: [MetricExemplar?] {
     pages.reduce(into: []) { latest, page in
       let exemplars = page.exemplars.withLock { $0 }
       if latest.isEmpty { return latest = exemplars }

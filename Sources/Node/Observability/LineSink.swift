@@ -3,7 +3,7 @@ import Glibc
 import Runtime
 
 /// What became of bytes that were to be written.
-enum LineOutcome: Equatable {
+public enum LineOutcome: Equatable {
   /// So many were taken, from the first on, of which `lost` lines went nowhere.
   case taken(Int, lost: Int = 0)
   /// Whoever takes them is behind: no error, they wait.
@@ -17,7 +17,7 @@ enum LineOutcome: Equatable {
 }
 
 /// Takes the lines of a log. Used by the thread of its writer only.
-protocol LineSink: AnyObject {
+public protocol LineSink: AnyObject {
   /// What the node's log calls it.
   var name: String { get }
   /// Milliseconds after which the writer looks for lines by itself.
@@ -38,9 +38,9 @@ protocol LineSink: AnyObject {
 }
 
 extension LineSink {
-  var interval: Int32 { AccessLogLimits.intervalMilliseconds }
-  var descriptor: Int32 { -1 }
-  func end() {}
+  public var interval: Int32 { AccessLogLimits.intervalMilliseconds }
+  public var descriptor: Int32 { -1 }
+  public func end() {}
 }
 
 /// Standard output, which others may write to as well: whole lines at a time, of as many bytes as a pipe takes in one piece.

@@ -4,6 +4,19 @@ import Proxy
 import Runtime
 import Telemetry
 
+/// Takes the log lines of completed requests for the log groups. It is a class, so that a worker reads `isOn` without a call.
+///
+/// SAFETY: (@unchecked Sendable) its only state is atomic, and a subclass must be safe to call from all workers.
+open class ExchangeCollector: @unchecked Sendable {
+  /// Whether lines are wanted. Workers read it for each request.
+  public final let isOn: Atomic<Bool> = Atomic(false)
+
+  public init() {}
+
+  /// - Parameter logsAll: whether the node has an access log. Otherwise only stages with a format of their own are logged.
+  open func add(_ exchange: ExchangeRef, _ worker: Worker, _ application: Application, logsAll: Bool) {}
+}
+
 /// Accounts for exchanges. Made once for each publication that changes the access log; the counters are the same ones.
 ///
 /// SAFETY: (@unchecked Sendable) nothing is changed after `init` but metric cells and lanes, each of one worker and touched on its
@@ -14,15 +27,15 @@ public final class NodeObserver: ExchangeObserver, @unchecked Sendable {
   private let executionLog: AccessLog?
   private let traces: AccessLog?
   private let exemplars: ExemplarBook?
-  private let collector: LogCollector?
+  private let collector: ExchangeCollector?
   private let time: any TimeSource
   private let lanes: UnsafeMutablePointer<AccessLogLane>?
   private let laneCount: Int
 
   /// - Parameters: of nil nothing is written; they are made for as many workers as there are.
-  init(
+  public init(
     _ registry: MetricRegistry, accessLog: AccessLog? = nil, executionLog: AccessLog? = nil, traces: AccessLog? = nil,
-    exemplars: ExemplarBook? = nil, collector: LogCollector? = nil, time: any TimeSource = SystemTime()
+    exemplars: ExemplarBook? = nil, collector: ExchangeCollector? = nil, time: any TimeSource = SystemTime()
   ) {
     (self.traces, self.exemplars, self.time) = (traces, exemplars, time)
     self.collector = collector

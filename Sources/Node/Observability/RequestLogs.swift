@@ -3,18 +3,22 @@ import Config
 import Runtime
 
 /// Nil for what is not written.
-struct RequestLogs {
-  var access: AccessLog?
-  var execution: AccessLog?
+public struct RequestLogs {
+  public var access: AccessLog?
+  public var execution: AccessLog?
   /// Spans for a collector.
-  var traces: AccessLog?
+  public var traces: AccessLog?
 
-  func reopen() {
+  public init(access: AccessLog? = nil, execution: AccessLog? = nil, traces: AccessLog? = nil) {
+    (self.access, self.execution, self.traces) = (access, execution, traces)
+  }
+
+  public func reopen() {
     access?.reopen()
     execution?.reopen()
   }
 
-  func close() {
+  public func close() {
     access?.close()
     execution?.close()
     traces?.close()
@@ -26,7 +30,7 @@ struct RequestLogs {
   ///   - spans: makes the place for spans.
   ///   - begin: makes a log that was not there.
   /// - Returns: the logs, and those that nobody writes to any more.
-  func changed(
+  public func changed(
     from before: Configuration?, to after: Configuration, spans: (Configuration.OpenTelemetry, _ node: String) -> any LineSink,
     begin: (any LineSink, RequestLogKind) throws -> AccessLog
   ) throws -> (logs: RequestLogs, retired: RequestLogs) {

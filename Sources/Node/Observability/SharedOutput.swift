@@ -3,8 +3,8 @@ import Glibc
 import Runtime
 
 /// Lines of several writers on one descriptor. Nobody waits for whoever reads it.
-final class SharedOutput: Sendable {
-  static let standard = SharedOutput(STDOUT_FILENO)
+public final class SharedOutput: Sendable {
+  public static let standard = SharedOutput(STDOUT_FILENO)
 
   let descriptor: Int32
   /// Who has written the beginning of a line.
@@ -14,7 +14,7 @@ final class SharedOutput: Sendable {
 
   /// Writes the whole lines among the first `LogLine.bytesMax` bytes, or those bytes where they hold no line's end.
   /// - Returns: `busy` also while another writer is within a line.
-  func write(_ bytes: some Collection<UInt8>, by writer: ObjectIdentifier) -> LineOutcome {
+  public func write(_ bytes: some Collection<UInt8>, by writer: ObjectIdentifier) -> LineOutcome {
     var lines = Array(bytes.prefix(LogLine.bytesMax))
     if let end = lines.lastIndex(of: UInt8(ascii: "\n")) { lines.removeLast(lines.count - end - 1) }
     return holder.withLock { holder in
@@ -30,5 +30,5 @@ final class SharedOutput: Sendable {
   func isHeld(against writer: ObjectIdentifier) -> Bool { holder.withLock { $0 != nil && $0 != writer } }
 
   /// The writer will not end its line.
-  func leave(_ writer: ObjectIdentifier) { holder.withLock { if $0 == writer { $0 = nil } } }
+  public func leave(_ writer: ObjectIdentifier) { holder.withLock { if $0 == writer { $0 = nil } } }
 }

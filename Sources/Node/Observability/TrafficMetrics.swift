@@ -5,7 +5,7 @@ import Runtime
 /// Handles of what is counted for every exchange.
 public struct TrafficMetrics: Sendable {
   public static let classNames: [String] = ["1xx", "2xx", "3xx", "4xx", "5xx"]
-  static let durationName = "tidegate_request_duration_seconds"
+  public static let durationName = "tidegate_request_duration_seconds"
 
   /// By the status's first digit; 0 (no response was begun) and what lies beyond 5 count nowhere.
   private let classes: InlineArray<6, CounterHandle>
@@ -60,7 +60,7 @@ public struct TrafficMetrics: Sendable {
 }
 
 /// The node's own metric names are fixed and few: a registry that refuses one is a programmer's error.
-func made<Handle>(_ register: () throws(MetricError) -> Handle) -> Handle {
+public func made<Handle>(_ register: () throws(MetricError) -> Handle) -> Handle {
   do {
     return try register()
   } catch {

@@ -6,14 +6,14 @@ import Cache
 /// An open database.
 ///
 /// SAFETY: (@unchecked Sendable) RocksDB's handles may be used by several threads; they are given back with the last reference.
-final class RecordDatabase: @unchecked Sendable {
+public final class RecordDatabase: @unchecked Sendable {
   private let options: OpaquePointer
   private let reading: OpaquePointer
   private let writing: OpaquePointer
   private let writingSoon: OpaquePointer
   private let database: OpaquePointer
 
-  enum Opening {
+  public enum Opening: Sendable {
     /// With what its log holds before any damage.
     case lenient
     /// A tail of the log that a crash cut off was never acknowledged; any other damage is a fault.
@@ -23,7 +23,7 @@ final class RecordDatabase: @unchecked Sendable {
   }
 
   /// Opens the database of a folder, or makes one.
-  init(folder: String, _ opening: Opening = .lenient) throws(DiskFault) {
+  public init(folder: String, _ opening: Opening = .lenient) throws(DiskFault) {
     let options = rocksdb_options_create()!
     let reading = rocksdb_readoptions_create()!
     let (writing, writingSoon) = (rocksdb_writeoptions_create()!, rocksdb_writeoptions_create()!)
@@ -66,7 +66,7 @@ final class RecordDatabase: @unchecked Sendable {
   }
 
   /// A record; nil where there is none.
-  func record(_ key: [UInt8]) throws(DiskFault) -> [UInt8]? {
+  public func record(_ key: [UInt8]) throws(DiskFault) -> [UInt8]? {
     var count = 0
     let value = try RecordDatabase.check { error in
       key.withUnsafeBytes { key in
@@ -80,7 +80,7 @@ final class RecordDatabase: @unchecked Sendable {
   }
 
   /// All keys, in their order.
-  func keys() throws(DiskFault) -> [[UInt8]] {
+  public func keys() throws(DiskFault) -> [[UInt8]] {
     let iterator = rocksdb_create_iterator(database, reading)
     defer { rocksdb_iter_destroy(iterator) }
     var keys: [[UInt8]] = []
@@ -96,7 +96,7 @@ final class RecordDatabase: @unchecked Sendable {
   }
 
   /// The records from one key up to another one, which is not among them, in their order.
-  func records(from first: [UInt8], to end: [UInt8], limit: Int = .max) throws(DiskFault) -> [(key: [UInt8], value: [UInt8])] {
+  public func records(from first: [UInt8], to end: [UInt8], limit: Int = .max) throws(DiskFault) -> [(key: [UInt8], value: [UInt8])] {
     let iterator = rocksdb_create_iterator(database, reading)
     defer { rocksdb_iter_destroy(iterator) }
     var records: [(key: [UInt8], value: [UInt8])] = []
@@ -117,7 +117,7 @@ final class RecordDatabase: @unchecked Sendable {
   /// - Parameter removingRanges: as in `records(from:to:)`.
   /// - Parameter isSynced: whether they are on the device when this returns. If not, they outlive this process, and after `sync` the
   ///   machine.
-  func write(
+  public func write(
     _ records: [(key: [UInt8], value: [UInt8])], removing: [[UInt8]], removingRanges: [(from: [UInt8], to: [UInt8])] = [],
     isSynced: Bool = true
   ) throws(DiskFault) {
@@ -146,7 +146,7 @@ final class RecordDatabase: @unchecked Sendable {
   }
 
   /// Writes all files anew without what was removed.
-  func compact() { rocksdb_compact_range(database, nil, 0, nil, 0) }
+  public func compact() { rocksdb_compact_range(database, nil, 0, nil, 0) }
 
   /// Like `compact`, and also rewrites the files of the last level, so that none keeps a replaced value.
   func rewriteAllFiles() {
@@ -158,7 +158,7 @@ final class RecordDatabase: @unchecked Sendable {
   }
 
   /// Brings all that was written to the device; others may write meanwhile.
-  func sync() throws(DiskFault) { try RecordDatabase.check { rocksdb_flush_wal(database, 1, $0) } }
+  public func sync() throws(DiskFault) { try RecordDatabase.check { rocksdb_flush_wal(database, 1, $0) } }
 
   /// Calls RocksDB and makes the message it leaves, if any, a fault.
   @discardableResult

@@ -4,19 +4,19 @@ import Config
 import Gossip
 import Runtime
 
-final class SealedDatabase: Sendable {
-  typealias Record = (key: [UInt8], value: [UInt8])
+public final class SealedDatabase: Sendable {
+  public typealias Record = (key: [UInt8], value: [UInt8])
 
   /// A database that holds secrets.
-  struct Store: Sendable {
+  public struct Store: Sendable {
     /// Relative to `node.data`.
-    let name: String
+    public let name: String
     /// The record whose first byte is the format version. It is never encrypted.
-    let markerKey: [UInt8]
+    public let markerKey: [UInt8]
     let opening: RecordDatabase.Opening
 
-    static let definitions: Store = Store(name: "definitions", markerKey: Array("ledger".utf8), opening: .lenient)
-    static let controlPlane: Store = Store(name: ControlPlaneDisk.folderName, markerKey: ControlPlaneDisk.formatKey, opening: .strict)
+    public static let definitions: Store = Store(name: "definitions", markerKey: Array("ledger".utf8), opening: .lenient)
+    public static let controlPlane: Store = Store(name: "control-plane", markerKey: StoredFormat.formatKey, opening: .strict)
   }
 
   /// The record under `Store.markerKey`. In format 2, a line that lists the forms precedes what the record holds in format 1.
@@ -59,7 +59,7 @@ final class SealedDatabase: Sendable {
   private let box: SecretBox?
 
   /// Opens the database or creates it. `DatabaseConversion` must have brought an existing one into the form of `keys`.
-  init(_ store: Store, folder: String, keys: StorageKeys, readOnly: Bool = false) throws(DiskFault) {
+  public init(_ store: Store, folder: String, keys: StorageKeys, readOnly: Bool = false) throws(DiskFault) {
     let database = try RecordDatabase(folder: folder, readOnly ? .readOnly : store.opening)
     if try Marker(store, in: database).forms != [keys.form] {
       guard try database.keys().isEmpty else { throw DiskFault(.io, "it does not match node.storage_keys; restart the node") }
@@ -72,9 +72,9 @@ final class SealedDatabase: Sendable {
   /// Binds a sealed value to its record.
   static func context(_ key: [UInt8]) -> String { Base64Text.string(key) }
 
-  func keys() throws(DiskFault) -> [[UInt8]] { try database.keys() }
+  public func keys() throws(DiskFault) -> [[UInt8]] { try database.keys() }
 
-  func record(_ key: [UInt8]) throws(DiskFault) -> [UInt8]? {
+  public func record(_ key: [UInt8]) throws(DiskFault) -> [UInt8]? {
     if key == store.markerKey {
       let content: [UInt8] = try Marker(store, in: database).content
       return content.isEmpty ? nil : content
@@ -84,14 +84,14 @@ final class SealedDatabase: Sendable {
   }
 
   /// The range must not include the marker.
-  func records(from first: [UInt8], to end: [UInt8]) throws(DiskFault) -> [Record] {
+  public func records(from first: [UInt8], to end: [UInt8]) throws(DiskFault) -> [Record] {
     var records: [Record] = try database.records(from: first, to: end)
     for index in records.indices { records[index].value = try opened(records[index].value, of: records[index].key) }
     return records
   }
 
   /// Writes and removes records, all or nothing, and returns when they are on the device.
-  func write(_ records: [Record], removing: [[UInt8]]) throws(DiskFault) {
+  public func write(_ records: [Record], removing: [[UInt8]]) throws(DiskFault) {
     let stored: [Record] = records.map { key, value -> Record in
       if key == store.markerKey { return (key, Marker(forms: [form], content: value).bytes) }
       return (key, box?.seal(value, context: SealedDatabase.context(key)) ?? value)

@@ -8,7 +8,7 @@ extension SecretBox {
   private static let creation: Locked<Void> = Locked(())
 
   /// A standalone node's key file is created if it is missing. It still opens messages after the node has joined a cluster.
-  init(_ configuration: Configuration, purpose: String) throws(DataFile.Fault) {
+  public init(_ configuration: Configuration, purpose: String) throws(DataFile.Fault) {
     var keys: [ClusterKey] = (configuration.cluster?.keys ?? []).compactMap { try? ClusterKey(text: $0) }
     let (node, creates): (Configuration.LocalNode, Bool) = (configuration.node, keys.isEmpty)
     let own: ClusterKey? = try SecretBox.creation.withLock { _ throws(DataFile.Fault) in

@@ -5,10 +5,14 @@ import Config
 import Foundation
 import Proxy
 
-enum StartCheck {
+public enum StartCheck {
   /// Why the node does not start, as a whole message.
-  struct Fault: Error, CustomStringConvertible {
-    let description: String
+  public struct Fault: Error, CustomStringConvertible {
+    public let description: String
+
+    public init(description: String) {
+      self.description = description
+    }
   }
 
   /// Descriptors that a node needs besides those of its workers: stores, logs, gossip, and room for a few connections.
@@ -17,7 +21,7 @@ enum StartCheck {
   private static let descriptorsPerWorker: Int = 6
 
   /// One error message for each reason not to start. Writes nothing.
-  static func refusals(_ configuration: Configuration) -> [String] {
+  public static func refusals(_ configuration: Configuration) -> [String] {
     let needed = descriptorsBase + configuration.node.workers * (descriptorsPerWorker + configuration.listeners.count)
     let limit = DescriptorBudget.processLimit
     guard limit >= needed else {
@@ -30,7 +34,7 @@ enum StartCheck {
   }
 
   /// One error message for each store that cannot be read or is newer than this build.
-  static func storeRefusals(in folder: String) -> [String] {
+  public static func storeRefusals(in folder: String) -> [String] {
     // The disk cache stays off while its folder is unreadable, and keeps its files.
     let unreadable = StoredFormat.all.filter { $0.name != "cache" }.compactMap { store -> String? in
       do throws(DataFile.Fault) { try check(folder + "/" + store.name) } catch { return error.refusal }

@@ -4,17 +4,17 @@ import Config
 import Foundation
 import Runtime
 
-struct StorageEncryption {
+public struct StorageEncryption {
   private static let databases: [SealedDatabase.Store] = [.definitions, .controlPlane]
   /// Copies of stores that no node opens or converts.
   private static let leftoverPrefixes: [String] = ["before-restore-", "restore-partial-", "definitions-broken-"]
 
   private let folder: String
   /// The existing stores that hold secrets, each with the forms that its values have.
-  let stores: [(name: String, forms: [StorageKeys.Form])]
+  public let stores: [(name: String, forms: [StorageKeys.Form])]
 
   /// Writes nothing. A store that cannot be read is left out; it reports its damage when it is opened.
-  init(folder: String) {
+  public init(folder: String) {
     var stores: [(name: String, forms: [StorageKeys.Form])] = []
     for store in StorageEncryption.databases where DiskFolder.hasDatabase(folder + "/" + store.name) {
       guard let database = try? RecordDatabase(folder: folder + "/" + store.name, .readOnly),
@@ -27,13 +27,15 @@ struct StorageEncryption {
   }
 
   /// The storage keys without which the folder cannot be read.
-  var neededKeys: [StorageKeys.Form] { Set(stores.flatMap(\.forms)).subtracting([.plain]).sorted { $0.description < $1.description } }
+  public var neededKeys: [StorageKeys.Form] {
+    Set(stores.flatMap(\.forms)).subtracting([.plain]).sorted { $0.description < $1.description }
+  }
 
   /// The stores that `convert` would change.
-  func pending(_ keys: StorageKeys) -> [String] { stores.filter { $0.forms != [keys.form] }.map(\.name) }
+  public func pending(_ keys: StorageKeys) -> [String] { stores.filter { $0.forms != [keys.form] }.map(\.name) }
 
   /// Why `keys` cannot read the stores, as the end of a sentence. Nil if they can.
-  func missingKeys(in keys: StorageKeys) -> String? {
+  public func missingKeys(in keys: StorageKeys) -> String? {
     let missing: [String] = neededKeys.filter { !keys.canRead($0) }.map(\.description)
     if missing.isEmpty { return nil }
     let configured: String = keys.keys.isEmpty ? "is not set" : "has only " + keys.keys.map(\.id.description).joined(separator: ", ")
@@ -41,12 +43,12 @@ struct StorageEncryption {
   }
 
   /// The message that stops a start. Nil if `keys` can read the stores.
-  func refusal(_ keys: StorageKeys) -> String? {
+  public func refusal(_ keys: StorageKeys) -> String? {
     missingKeys(in: keys).map { "\(folder) is \($0). The data folder was not changed. Add the missing key to node.storage_keys." }
   }
 
   /// Brings all stores into the form in which `keys` writes. No store may be open, and `refusal` must be nil.
-  func convert(to keys: StorageKeys) throws(DataFile.Fault) {
+  public func convert(to keys: StorageKeys) throws(DataFile.Fault) {
     let pending: [String] = pending(keys)
     for store in StorageEncryption.databases where pending.contains(store.name) {
       let path: String = folder + "/" + store.name
@@ -59,7 +61,7 @@ struct StorageEncryption {
   }
 
   /// The folders that may still hold secrets without encryption, or under an earlier key.
-  var leftovers: [String] {
+  public var leftovers: [String] {
     let names: [String] = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
     return names.filter { name in StorageEncryption.leftoverPrefixes.contains { name.hasPrefix($0) } }.sorted().map { folder + "/" + $0 }
   }
@@ -70,7 +72,7 @@ struct StorageEncryption {
 extension StorageEncryption {
   /// Converts the data folder of a starting node. Call it after `StartCheck`.
   /// - Returns: why the node cannot start; nil if it can.
-  static func prepare(_ node: Configuration.LocalNode, log: NodeLog) -> String? {
+  public static func prepare(_ node: Configuration.LocalNode, log: NodeLog) -> String? {
     let encryption = StorageEncryption(folder: node.data)
     if let refusal = encryption.refusal(node.storage) { return refusal }
     let pending: [String] = encryption.pending(node.storage)
@@ -89,7 +91,7 @@ extension StorageEncryption {
 
   /// A reload converts nothing, but a crash restarts the node with the reloaded keys. So they must read all that it writes until then.
   /// - Parameter running: the settings with which the node has started.
-  static func reloadRefusal(_ keys: StorageKeys, running: Configuration.LocalNode) -> String? {
+  public static func reloadRefusal(_ keys: StorageKeys, running: Configuration.LocalNode) -> String? {
     let needed: [StorageKeys.Form] = [running.storage.form] + StorageEncryption(folder: running.data).neededKeys
     return needed.first { !keys.canRead($0) }.map {
       "node.storage_keys: the storage key \($0) is still in use; keep it in the list until the node has been restarted with the new setting"

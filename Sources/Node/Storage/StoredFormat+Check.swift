@@ -8,7 +8,7 @@ extension StoredFormat {
   private static let headerBytesMax: Int = 4_096
 
   /// One error message for each store in `folder` that has a newer format. Writes nothing; call it before any store is opened.
-  static func refusals(in folder: String) -> [String] {
+  public static func refusals(in folder: String) -> [String] {
     all.compactMap { format in
       let path = folder + "/" + format.name
       guard let found = format.storedVersion(at: path), found > format.version else { return nil }

@@ -40,9 +40,9 @@ struct Markup: ExpressibleByStringInterpolation, Sendable {
 }
 
 /// Numbers as people read them at a glance.
-enum Figures {
+public enum Figures {
   /// `1,234`; `12.3k` and `4.56M` beyond five digits.
-  static func count(_ value: Double?) -> String {
+  public static func count(_ value: Double?) -> String {
     guard let value, value.isFinite else { return "–" }
     if value >= 1e9 { return rounded(value / 1e9, 3) + "G" }
     if value >= 1e6 { return rounded(value / 1e6, 3) + "M" }
@@ -52,12 +52,12 @@ enum Figures {
   }
 
   /// `0.25`, `12.3`, `1,234`
-  static func rate(_ value: Double?) -> String {
+  public static func rate(_ value: Double?) -> String {
     guard let value, value.isFinite else { return "–" }
     return value >= 100 || value == 0 ? count(value) : rounded(value, 3)
   }
 
-  static func milliseconds(_ value: Double?) -> String {
+  public static func milliseconds(_ value: Double?) -> String {
     guard let value, value.isFinite else { return "–" }
     return value >= 10_000 ? rounded(value / 1000, 3) + " s" : rounded(value, 3) + " ms"
   }
@@ -74,7 +74,7 @@ enum Figures {
   }
 
   /// `3 d 4 h`, `5 min 12 s`
-  static func duration(seconds: Int) -> String {
+  public static func duration(seconds: Int) -> String {
     let units = [("d", 86_400), ("h", 3600), ("min", 60), ("s", 1)]
     guard let first = units.firstIndex(where: { seconds >= $0.1 }) else { return "0 s" }
     let (name, size) = units[first]

@@ -5,7 +5,7 @@ import Gossip
 import Runtime
 import Telemetry
 
-struct OverviewPage {
+public struct OverviewPage {
   let address: PageAddress
   let header: PageHeader
   /// The last five minutes by API, as `/apis` has them.
@@ -38,7 +38,7 @@ struct OverviewPage {
     nodes.reduce(0) { $0 + (OverviewPage.number($1.view, path) ?? 0) }
   }
 
-  static func number(_ value: JSONValue?, _ path: [String]) -> Double? {
+  public static func number(_ value: JSONValue?, _ path: [String]) -> Double? {
     path.reduce(value) { $0?[$1] }?.doubleValue
   }
 

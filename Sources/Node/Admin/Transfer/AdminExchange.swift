@@ -7,15 +7,15 @@ import Runtime
 /// The steps are `receive`, `admit` and `send`. A refusal may be sent at any of them.
 ///
 /// SAFETY: (@unchecked Sendable) other threads only read its constants; its methods are called on the worker's thread.
-final class AdminExchange: @unchecked Sendable {
+public final class AdminExchange: @unchecked Sendable {
   /// For how many seconds the rest of a refused body is discarded.
   private static let discardSecondsMax: Int = 60
   private static let excerptBytes: Int = 2_048
 
   /// The request without its body.
-  let head: LocalRequest
-  let worker: Worker
-  let hasBody: Bool
+  public let head: LocalRequest
+  public let worker: Worker
+  public let hasBody: Bool
   /// Nil for a body of unknown length.
   let declaredBytes: Int?
   private let reply: LocalReply
@@ -46,7 +46,7 @@ final class AdminExchange: @unchecked Sendable {
   func after(_ nanoseconds: UInt64, _ action: @escaping () -> Void) { reply.after(nanoseconds, action) }
 
   /// Calls `action` with the start and the end of the body when no more of it will be read.
-  func whenEnded(_ action: @escaping ([UInt8]) -> Void) {
+  public func whenEnded(_ action: @escaping ([UInt8]) -> Void) {
     if reply.isOpen { onEnd = action } else { action(excerpt.first + excerpt.last) }
   }
 
@@ -55,7 +55,7 @@ final class AdminExchange: @unchecked Sendable {
   /// - Parameters:
   ///   - isAuthenticated: whether the head has shown that the client has a secret.
   ///   - completion: called on the worker's thread, unless the client leaves.
-  func receive(bytesMax: Int, isAuthenticated: Bool, _ completion: @escaping IncomingBody.Completion) {
+  public func receive(bytesMax: Int, isAuthenticated: Bool, _ completion: @escaping IncomingBody.Completion) {
     guard hasBody else { return completion(.success(MemoryBytes([]))) }
     guard declaredBytes ?? 0 <= bytesMax else { return completion(.failure(.tooLarge)) }
     let body = IncomingBody(reply, bytesMax: bytesMax, queue: budget.spoolQueue, folder: folder, completion: completion)
@@ -82,7 +82,7 @@ final class AdminExchange: @unchecked Sendable {
   /// - Parameters:
   ///   - loads: whether the body is then read into memory.
   ///   - completion: called once, on the worker's thread.
-  func admit(
+  public func admit(
     _ body: any ByteSource, memoryBytes: Int, loads: Bool,
     _ completion: @escaping @Sendable (Result<AdmittedBody, TransferFailure>) -> Void
   ) {
@@ -114,7 +114,7 @@ final class AdminExchange: @unchecked Sendable {
   // MARK: the response
 
   /// Does nothing if a response has been sent.
-  func send(_ response: LocalResponse) {
+  public func send(_ response: LocalResponse) {
     guard reply.isOpen, !reply.hasBegun else { return }
     incoming.take()?.cancel()
     if reply.isClientSending { return sendAndDiscard(response) }
@@ -124,7 +124,7 @@ final class AdminExchange: @unchecked Sendable {
   }
 
   /// - Parameter refuse: sends another response if the memory for this one does not become free in time.
-  func send(_ response: LocalResponse, body: Download, refuse: @escaping @Sendable () -> Void) {
+  public func send(_ response: LocalResponse, body: Download, refuse: @escaping @Sendable () -> Void) {
     let isHead: Bool = head.method == "HEAD"
     if isHead || body.isResult {
       memory?.resize(to: isHead ? MemoryBudget.baseBytes : body.memoryBytes)

@@ -5,13 +5,13 @@ import Proxy
 import Runtime
 
 /// Why a body was not accepted.
-enum TransferFailure: Error, Equatable, Sendable {
+public enum TransferFailure: Error, Equatable, Sendable {
   case tooLarge
   case tooManyBodies
   case noMemory
   case disk(String)
 
-  var reason: String {
+  public var reason: String {
     switch self {
     case .tooLarge: "The body is too large."
     case .tooManyBodies: "This node is receiving too many request bodies."
@@ -24,8 +24,8 @@ enum TransferFailure: Error, Equatable, Sendable {
 /// The client is not read from while a piece is being written.
 ///
 /// SAFETY: (@unchecked Sendable) other threads only carry it; its state is used on the worker's thread.
-final class IncomingBody: @unchecked Sendable {
-  typealias Completion = @Sendable (Result<any ByteSource, TransferFailure>) -> Void
+public final class IncomingBody: @unchecked Sendable {
+  public typealias Completion = @Sendable (Result<any ByteSource, TransferFailure>) -> Void
 
   private static let bufferBytes: Int = 64 << 10
 

@@ -1,21 +1,29 @@
 // How far an operator's change has got: whether it survives a restart, and which nodes have it.
 
-struct ChangeReceipt: Sendable, Equatable {
+public struct ChangeReceipt: Sendable, Equatable {
   /// Why this node could not store the change; nil if it did.
-  var fault: String?
-  var isStoredOnPeer: Bool = false
+  public var fault: String?
+  public var isStoredOnPeer: Bool = false
   /// The nodes that serve the change, this one among them.
-  var applied: [String] = []
+  public var applied: [String] = []
   /// Live nodes that have not confirmed it.
-  var awaited: [String] = []
+  public var awaited: [String] = []
   /// Members that are down or cut off.
   var unreached: [String] = []
   /// Live nodes whose version cannot hold as many keys and deployments as the cluster has.
-  var outdated: [String] = []
+  public var outdated: [String] = []
   /// Why this node is not part of its cluster; nil if it is, or has none.
-  var isolation: String?
+  public var isolation: String?
 
-  var isDurable: Bool { fault == nil || isStoredOnPeer }
+  public init(
+    fault: String? = nil, isStoredOnPeer: Bool = false, applied: [String] = [], awaited: [String] = [], unreached: [String] = [],
+    outdated: [String] = [], isolation: String? = nil
+  ) {
+    (self.fault, self.isStoredOnPeer, self.applied, self.awaited) = (fault, isStoredOnPeer, applied, awaited)
+    (self.unreached, self.outdated, self.isolation) = (unreached, outdated, isolation)
+  }
+
+  public var isDurable: Bool { fault == nil || isStoredOnPeer }
 
   /// One sentence for each way in which the change is incomplete.
   var warnings: [String] {
@@ -38,8 +46,8 @@ struct ChangeReceipt: Sendable, Equatable {
 }
 
 /// Something that needs an operator, shown by `tidegate status` and the web page.
-struct NodeProblem: Sendable, Equatable {
-  enum Kind: String, Sendable, CaseIterable {
+public struct NodeProblem: Sendable, Equatable {
+  public enum Kind: String, Sendable, CaseIterable {
     case writeFailed = "write_failed"
     case isolated
     case outdatedPeer = "outdated_peer"
@@ -48,5 +56,9 @@ struct NodeProblem: Sendable, Equatable {
   }
 
   var kind: Kind
-  var message: String
+  public var message: String
+
+  public init(kind: Kind, message: String) {
+    (self.kind, self.message) = (kind, message)
+  }
 }

@@ -25,12 +25,23 @@ public struct DeploymentReport: Sendable, Equatable {
     public var reason: String?
     /// It was deployed here, and another node's deployment was later.
     public var isOvertaken = false
+
+    public init(
+      id: String, name: String, outcome: Outcome, revision: String? = nil, node: String, reason: String? = nil, isOvertaken: Bool = false
+    ) {
+      (self.id, self.name, self.outcome, self.revision) = (id, name, outcome, revision)
+      (self.node, self.reason, self.isOvertaken) = (node, reason, isOvertaken)
+    }
   }
 
   public struct Refusal: Sendable, Equatable {
     public var node: String
     public var api: String
     public var reason: String
+
+    public init(node: String, api: String, reason: String) {
+      (self.node, self.api, self.reason) = (node, api, reason)
+    }
   }
 
   public var apis: [API] = []
