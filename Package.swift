@@ -99,9 +99,20 @@ let package = Package(
       ],
       swiftSettings: acrossRooms),
     .target(
+      name: "Observability", dependencies: ["CEpoll", "Config", "Gateway", "Proxy", "Runtime", "Telemetry"], swiftSettings: acrossRooms),
+    .target(
+      name: "Storage", dependencies: ["CDiskHooks", "CRocksDB", "Cache", "Config", "Gossip", "Observability", "Proxy", "Runtime"],
+      swiftSettings: acrossRooms),
+    .target(
+      name: "Admin",
+      dependencies: [
+        "APIModel", "AWSWire", "Cache", "Catalog", "Config", "ControlPlane", "Gateway", "Gossip", "MasterProcess", "Observability", "Proxy",
+        "Runtime", "Telemetry",
+      ], swiftSettings: acrossRooms),
+    .target(
       name: "Node",
       dependencies: [
-        "MasterProcess", "ACME", "DNS", "Catalog", "Config",
+        "Admin", "Storage", "Observability", "MasterProcess", "ACME", "DNS", "Catalog", "Config",
         "Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "Auth", "CloudFormation", "Functions", "Gateway", "Gossip", "Telemetry",
         "ControlPlane", "CRocksDB",
         "CDiskHooks", "Yams", "CZip",

@@ -1,6 +1,7 @@
 // The commands and their options, with the texts of `--help`.
 import ArgumentParser
 import Node
+import Runtime
 
 struct Tidegate: ParsableCommand {
   static let configuration = CommandConfiguration(

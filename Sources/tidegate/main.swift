@@ -2,6 +2,7 @@
 import ArgumentParser
 import CBuildInfo
 import Node
+import Runtime
 
 Version.commit = String(cString: tg_build_commit())
 Tidegate.main()

@@ -5,6 +5,7 @@ import Runtime
 import Testing
 
 @testable import Node
+@testable import Observability
 
 /// One lane on the heap, and its bell.
 final class LaneFixture: @unchecked Sendable {

@@ -4,6 +4,7 @@ import Runtime
 import Testing
 
 @testable import Node
+@testable import Observability
 @testable import Proxy
 
 /// An ended exchange as the engine leaves it, and the worker that it ended on (whose loop never runs).

@@ -4,6 +4,7 @@ import Runtime
 import Testing
 
 @testable import Node
+@testable import Observability
 
 /// A folder that goes when the test does, a registry, a log that goes into a pipe, and a writer before lanes.
 final class WriterFixture {

@@ -3,6 +3,7 @@ import Gateway
 import Runtime
 import Testing
 
+@testable import Admin
 @testable import Config
 @testable import Node
 @testable import Proxy

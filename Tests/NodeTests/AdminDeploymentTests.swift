@@ -5,6 +5,7 @@ import Gossip
 import Runtime
 import Testing
 
+@testable import Admin
 @testable import Node
 
 @Suite struct AdminDeploymentTests {

@@ -2,11 +2,13 @@ import APIModel
 import Cache
 import Catalog
 import Gateway
+@testable import Admin
 @testable import Config
 @testable import Gossip
 import Runtime
 
 @testable import Node
+@testable import Observability
 @testable import Proxy
 @testable import Telemetry
 

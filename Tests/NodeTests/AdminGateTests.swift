@@ -1,6 +1,7 @@
 import APIModel
 import Testing
 
+@testable import Admin
 @testable import Config
 @testable import Node
 @testable import Proxy

@@ -6,6 +6,7 @@ import Runtime
 import Synchronization
 import Testing
 
+@testable import Admin
 @testable import Config
 @testable import Node
 @testable import Proxy

@@ -1,6 +1,7 @@
 import Runtime
 import Testing
 
+@testable import Admin
 @testable import Node
 @testable import Proxy
 

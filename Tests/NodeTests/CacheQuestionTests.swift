@@ -2,6 +2,7 @@
 import Cache
 import Testing
 
+@testable import Admin
 @testable import Node
 
 @Suite struct CacheQuestionTests {

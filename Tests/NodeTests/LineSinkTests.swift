@@ -6,6 +6,7 @@ import Testing
 
 @testable import Config
 @testable import Node
+@testable import Observability
 @testable import Proxy
 @testable import Telemetry
 

@@ -5,6 +5,7 @@ import Testing
 
 @testable import Config
 @testable import Node
+@testable import Observability
 
 @Suite("The node's own log")
 struct NodeLogTests {

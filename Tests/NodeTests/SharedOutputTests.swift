@@ -3,6 +3,7 @@ import Glibc
 import Testing
 
 @testable import Node
+@testable import Observability
 
 struct SharedOutputTests {
   @Test func nobodyGetsIntoALongLine() throws {

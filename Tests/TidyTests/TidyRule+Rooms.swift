@@ -29,8 +29,14 @@ enum House {
       "Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "Yams", "CYaml", "CIDN2",
       "Foundation",
     ],
+    "Observability": ["CEpoll", "Config", "Dispatch", "Gateway", "Proxy", "Runtime", "Telemetry"],
+    "Storage": ["CDiskHooks", "CRocksDB", "Cache", "Config", "Foundation", "Gossip", "Observability", "Proxy", "Runtime"],
+    "Admin": [
+      "APIModel", "AWSWire", "Cache", "Catalog", "Config", "ControlPlane", "Dispatch", "Foundation", "Gateway", "Gossip", "MasterProcess",
+      "Observability", "Proxy", "Runtime", "Telemetry",
+    ],
     "Node": [
-      "MasterProcess", "ACME", "DNS", "Catalog", "Config",
+      "Admin", "Storage", "Observability", "MasterProcess", "ACME", "DNS", "Catalog", "Config",
       "ControlPlane", "JSONSchema",
       "Runtime", "Proxy", "Cache", "VTL", "Gateway", "Gossip", "CEpoll", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4", "Yams", "CYaml",
       "CZip", "Foundation", "Dispatch", "APIModel", "AWSWire", "Auth", "CloudFormation", "Functions", "Telemetry",

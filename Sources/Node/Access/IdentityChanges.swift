@@ -1,5 +1,6 @@
 // Carries out the admin API's changes to users, roles, policies and access keys.
 import AWSWire
+import Admin
 import Auth
 import Config
 import ControlPlane

@@ -1,4 +1,5 @@
 // Remembers when users and roles were removed, so that their temporary credentials stay invalid if a name is used again.
+import Admin
 import Config
 import Foundation
 import Runtime

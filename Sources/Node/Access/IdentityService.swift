@@ -6,6 +6,7 @@ import Config
 import ControlPlane
 import Dispatch
 import Gossip
+import Observability
 import Runtime
 
 /// Any thread may use it. Some calls read the disk, so workers use only `store`.

@@ -1,4 +1,5 @@
 // Flushes the cached authorizer results of all nodes. Live nodes are asked directly. A register entry reaches the others by gossip.
+import Admin
 import Gateway
 import Gossip
 import Proxy

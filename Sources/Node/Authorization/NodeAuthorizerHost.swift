@@ -2,6 +2,7 @@
 import Config
 import Dispatch
 import Gateway
+import Observability
 import Runtime
 
 final class NodeAuthorizerHost: AuthorizerHost {

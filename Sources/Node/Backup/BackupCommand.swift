@@ -2,6 +2,7 @@
 import Config
 import Foundation
 import Functions
+import Storage
 
 public enum BackupCommand {
   public static func run(configuration path: String, archive: String) -> Int32 {

@@ -1,6 +1,7 @@
 // The list of a backup's contents, stored in the archive as `manifest.json`.
 import Config
 import Foundation
+import Runtime
 
 /// Why a backup or a restore failed, as a whole message.
 struct BackupError: Error, CustomStringConvertible {

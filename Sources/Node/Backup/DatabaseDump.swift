@@ -1,5 +1,6 @@
 // A database's records as one file: each key and value follows its length, a little-endian 32-bit number.
 import Foundation
+import Storage
 
 enum DatabaseDump {
   private static let batchBytes: Int = 4 << 20

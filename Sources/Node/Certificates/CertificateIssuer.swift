@@ -4,6 +4,7 @@ import AWSWire
 import Config
 import DNS
 import Dispatch
+import Observability
 import Runtime
 
 final class CertificateIssuer: Sendable {

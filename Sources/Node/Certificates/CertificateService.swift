@@ -1,6 +1,7 @@
 // The automatic certificates of a node: which one each name is served with, and their state for operators.
 import ACME
 import Config
+import Observability
 import Proxy
 import Runtime
 

@@ -3,6 +3,7 @@ import ACME
 import Config
 import Glibc
 import Gossip
+import Observability
 import Runtime
 
 /// The file and the register repair each other: whichever has the older version of a record gets the newer one. Any thread may use the

@@ -7,6 +7,7 @@ import Foundation
 import Gateway
 import Glibc
 import Gossip
+import Observability
 import Proxy
 import Runtime
 import Telemetry

@@ -5,6 +5,7 @@ import CEpoll
 import Config
 import Dispatch
 import Glibc
+import Observability
 import Runtime
 
 /// Used on one queue only.

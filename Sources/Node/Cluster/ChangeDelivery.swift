@@ -1,5 +1,6 @@
 // Sends an operator's change straight to every live node and collects their confirmations. Gossip spreads the change in any case; this
 // exists so that the response can say who has it.
+import Admin
 import Dispatch
 import Gateway
 import Gossip

@@ -2,6 +2,7 @@
 import Dispatch
 import Gateway
 import Gossip
+import Observability
 import Proxy
 import Runtime
 

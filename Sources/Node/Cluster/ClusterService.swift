@@ -1,5 +1,6 @@
 // Owns: this node's part in the cluster: the gossip loop on its thread, fed from the configuration, and what the rest of the node asks of
 // it. Who is believed to be there is Gossip's.
+import Admin
 import CEpoll
 import Config
 import Dispatch
@@ -7,6 +8,7 @@ import Gateway
 import Glibc
 import Gossip
 import MasterProcess
+import Observability
 import Proxy
 import Runtime
 

@@ -2,6 +2,7 @@
 import Config
 import Dispatch
 import Gossip
+import Observability
 import Runtime
 
 /// Writes on a queue of its own: nothing that gossips waits for a disk.

@@ -7,6 +7,7 @@ import Gateway
 import Glibc
 import Gossip
 import MasterProcess
+import Observability
 import Runtime
 import Synchronization
 

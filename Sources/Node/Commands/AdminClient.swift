@@ -1,6 +1,7 @@
 // The commands' client for the admin API of a running node. The address and the token come from the node's configuration file.
 import APIModel
 import AWSWire
+import Admin
 import Config
 import Proxy
 import Runtime

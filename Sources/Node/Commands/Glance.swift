@@ -1,5 +1,6 @@
 // Owns the cluster at a glance as text: what `tidegate status` prints once and `tidegate top` again and again. Made of what the admin
 // listener answers. Pure.
+import Admin
 import Runtime
 
 struct Glance {

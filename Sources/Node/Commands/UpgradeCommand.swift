@@ -3,6 +3,7 @@ import Config
 import Foundation
 import MasterProcess
 import Runtime
+import Storage
 
 public enum UpgradeCommand {
   /// Longer than all phases of an upgrade and the restart of the previous binary.

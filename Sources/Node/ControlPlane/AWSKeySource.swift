@@ -3,6 +3,7 @@ import APIModel
 import Catalog
 import Config
 import ControlPlane
+import Observability
 import Proxy
 import Runtime
 

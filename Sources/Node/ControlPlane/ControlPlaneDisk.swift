@@ -4,6 +4,7 @@ import Config
 import ControlPlane
 import Foundation
 import Runtime
+import Storage
 
 final class ControlPlaneDisk: RecordDisk {
   private struct State {

@@ -1,5 +1,6 @@
 // The admin listener's entry to the management APIs: recognizes their calls, authenticates them, and writes the audit lines.
 import AWSWire
+import Admin
 import Config
 import ControlPlane
 import Proxy

@@ -2,6 +2,7 @@
 import Config
 import ControlPlane
 import Dispatch
+import Observability
 import Proxy
 import Runtime
 

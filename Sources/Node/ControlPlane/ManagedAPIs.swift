@@ -4,6 +4,7 @@ import APIModel
 import Config
 import ControlPlane
 import Gateway
+import Observability
 import Proxy
 import Runtime
 

@@ -1,4 +1,5 @@
 // How the admin listener shows the stages of the management API among the deployments, and the conflicts that partitions have left.
+import Admin
 import ControlPlane
 import Dispatch
 import Gateway

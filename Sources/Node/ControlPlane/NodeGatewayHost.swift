@@ -1,5 +1,6 @@
 // Gives the API Gateway service what it needs of this node: its parsers, the APIs of its configuration, quotas and backends.
 import APIModel
+import Admin
 import Auth
 import Catalog
 import Config

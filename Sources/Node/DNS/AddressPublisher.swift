@@ -1,6 +1,7 @@
 // Keeps the address records on another DNS server equal to the ready members, with RFC 2136 updates.
 import DNS
 import Dispatch
+import Observability
 import Runtime
 
 /// Any thread may use it. Updates are sent on a queue of their own.

@@ -3,6 +3,7 @@ import ACME
 import Config
 import DNS
 import Gossip
+import Observability
 import Runtime
 
 /// Any thread may use it.

@@ -1,5 +1,6 @@
 // Owns the wait for the other nodes after a deployment: who serves it, who cannot, and whether another deployment has overtaken it. Nothing
 // rests on it but an operator's answer.
+import Admin
 import Dispatch
 import Gateway
 import Runtime

@@ -1,11 +1,13 @@
 // Owns the deployments of this node: what is to be served of each API, and what becomes of it when a file has changed or another node has
 // deployed. Compiling and publishing are the main thread's, which asks here first and says afterwards what it serves. What other nodes say
 // comes by DeploymentService+Cluster.
+import Admin
 import Config
 import Dispatch
 import Functions
 import Gateway
 import Gossip
+import Observability
 import Runtime
 
 /// SAFETY: (@unchecked Sendable) what changes is behind `state`'s lock; `served` and `fileIndexes` are the main thread's, which sets `cache` and

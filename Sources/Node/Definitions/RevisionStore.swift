@@ -3,7 +3,9 @@
 import Cache
 import Config
 import Foundation
+import Observability
 import Runtime
+import Storage
 
 /// Stores revisions and the ledger. Calls block.
 ///

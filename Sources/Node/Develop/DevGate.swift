@@ -1,6 +1,7 @@
 // Keeps other sites' pages in the developer's browser away from `tidegate dev`. `Host` reveals DNS rebinding, and `Origin` reveals a
 // cross-site request.
 import APIModel
+import Admin
 import Gateway
 import Runtime
 

@@ -1,4 +1,5 @@
 // Issues test tokens under `tidegate dev`. The key is made for the first token and is lost when the process ends.
+import Admin
 import Auth
 import Gateway
 import Proxy

@@ -1,6 +1,7 @@
 // Writes the log lines of functions to a file, standard output or syslog, without ever blocking the thread that reports them.
 import Dispatch
 import Foundation
+import Observability
 import Runtime
 
 /// A bounded buffer in front of a `LineSink`. When the reader falls behind, lines are dropped and a line says how many.

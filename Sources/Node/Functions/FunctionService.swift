@@ -6,6 +6,7 @@ import Config
 import ControlPlane
 import Foundation
 import Functions
+import Observability
 import Proxy
 import Runtime
 

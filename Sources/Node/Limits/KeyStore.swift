@@ -4,6 +4,7 @@
 import Config
 import Foundation
 import Gossip
+import Observability
 import Runtime
 
 /// Calls block, and come from one thread at a time.

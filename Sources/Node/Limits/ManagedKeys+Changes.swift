@@ -1,5 +1,6 @@
 // Operators' changes to API keys: checked, written to the register, and stored. Everything here runs on the keys' queue.
 import APIModel
+import Admin
 import Catalog
 import Gateway
 import Gossip

@@ -5,7 +5,9 @@ import Config
 import Dispatch
 import Gateway
 import Gossip
+import Observability
 import Runtime
+import Storage
 
 /// SAFETY: (@unchecked Sendable) `store`, `isRetryDue` and `isCompactionDue` are used on `queue` only, and the rest is behind the lock.
 final class ManagedKeys: @unchecked Sendable {

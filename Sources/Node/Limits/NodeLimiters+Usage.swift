@@ -1,4 +1,5 @@
 // Reads and extends the quotas of API keys for the admin API.
+import Admin
 import Gateway
 import Gossip
 import Runtime

@@ -3,6 +3,7 @@ import APIModel
 import Config
 import Gateway
 import Gossip
+import Observability
 import Runtime
 
 /// SAFETY: (@unchecked Sendable) `loop` is written once, before clients are listened to, and lives as long as the process serves; the

@@ -4,7 +4,9 @@ import Cache
 import Dispatch
 import Foundation
 import Gossip
+import Observability
 import Runtime
+import Storage
 
 /// Keeps quotas, on a queue of its own.
 ///

@@ -3,6 +3,7 @@ import Config
 import ControlPlane
 import Dispatch
 import Gateway
+import Observability
 import Proxy
 import Runtime
 import Synchronization

@@ -3,6 +3,7 @@ import AWSWire
 import Config
 import Dispatch
 import Foundation
+import Observability
 import Runtime
 
 /// Events wait in memory while the service is unreachable. Calls are made one at a time, on the export's own queue.

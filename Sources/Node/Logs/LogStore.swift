@@ -3,6 +3,7 @@ import Cache
 import Config
 import Foundation
 import Runtime
+import Storage
 
 /// Events are stored in blocks, each of one stream. The headers of all blocks are also in memory. Any thread may use it; calls block.
 final class LogStore: Sendable {

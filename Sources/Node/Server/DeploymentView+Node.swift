@@ -1,5 +1,6 @@
 // Builds the admin API's view of deployments from this node's ledger and from what the nodes report that they serve.
 import APIModel
+import Admin
 import Gateway
 import Runtime
 

@@ -3,6 +3,7 @@ import Cache
 import Config
 import Foundation
 import Gateway
+import Observability
 import Runtime
 
 extension CacheDisk {

@@ -1,4 +1,5 @@
 // Logs failed TLS handshakes, at a limited rate.
+import Observability
 import Proxy
 import Runtime
 import Synchronization

@@ -1,4 +1,5 @@
 // The counters of reloads.
+import Observability
 import Runtime
 
 /// Metrics of the serving process itself.

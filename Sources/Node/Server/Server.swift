@@ -1,10 +1,12 @@
 // Owns the life of the serving process: from the configuration to workers that serve, through reloads, to the end of the drain. It runs
 // on the main thread and waits for the master's commands; requests are the workers' business.
+import Admin
 import CEpoll
 import Config
 import Foundation
 import Gateway
 import MasterProcess
+import Observability
 import Proxy
 import Runtime
 import Telemetry

@@ -1,6 +1,7 @@
 // The way of an operator's change to keys or quotas: applied here, stored, served, and confirmed by the other nodes. Also the receiving
 // side, and the problems that keep changes from lasting.
 import APIModel
+import Admin
 import Catalog
 import Dispatch
 import Gateway

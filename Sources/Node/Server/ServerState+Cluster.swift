@@ -1,4 +1,5 @@
 // Owns what one node tells the operators of another one: counts of requests by minutes, and the answers of its admin listener.
+import Admin
 import Config
 import Dispatch
 import ControlPlane

@@ -1,6 +1,7 @@
 // Owns what the admin endpoint may know and ask of the serving process: the state that the main thread publishes, and the wishes that
 // it wakes up for.
 import APIModel
+import Admin
 import CEpoll
 import Cache
 import Catalog
@@ -9,6 +10,7 @@ import ControlPlane
 import Dispatch
 import Gateway
 import Glibc
+import Observability
 import Proxy
 import Runtime
 import Synchronization

@@ -2,6 +2,7 @@
 import Config
 import Foundation
 import Functions
+import Observability
 import Proxy
 import Runtime
 

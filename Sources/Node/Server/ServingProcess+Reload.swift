@@ -1,12 +1,15 @@
 // Owns how the serving process comes to what it serves: the configuration file, read and compiled together with what was deployed, at a
 // start, at a reload, and when another node has deployed something. Which revision counts is DeploymentService's to say.
 import APIModel
+import Admin
 import Config
 import Foundation
 import Gateway
 import MasterProcess
+import Observability
 import Proxy
 import Runtime
+import Storage
 
 extension ServingProcess {
   /// Something that can be published, and what was weighed for it.

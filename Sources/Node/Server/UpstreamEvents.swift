@@ -1,4 +1,5 @@
 // Owns how changes of an upstream's health and names are logged.
+import Observability
 import Proxy
 import Runtime
 

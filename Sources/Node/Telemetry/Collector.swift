@@ -3,6 +3,7 @@
 import Cache
 import Config
 import Gateway
+import Observability
 import Proxy
 import Runtime
 import Telemetry

@@ -1,4 +1,5 @@
 // Counts and logs the spans and data points that a collector rejects within messages that it otherwise accepts.
+import Observability
 import Runtime
 import Telemetry
 

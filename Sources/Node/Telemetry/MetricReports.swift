@@ -2,6 +2,7 @@
 // that gets lost loses nothing.
 import Config
 import Dispatch
+import Observability
 import Runtime
 import Telemetry
 

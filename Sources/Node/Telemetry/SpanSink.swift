@@ -2,6 +2,7 @@
 // collector has taken them. So a collector that is away costs no memory of its own, and what no longer fits a lane is dropped and counted
 // there.
 import Dispatch
+import Observability
 import Runtime
 import Telemetry
 

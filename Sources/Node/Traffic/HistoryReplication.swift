@@ -1,5 +1,6 @@
 // Decides when stored metrics are copied to other nodes: after the membership has changed, and when this node stops or leaves.
 import Dispatch
+import Observability
 import Runtime
 
 final class HistoryReplication: Sendable {

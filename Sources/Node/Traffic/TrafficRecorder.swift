@@ -3,6 +3,7 @@
 import APIModel
 import Dispatch
 import Gateway
+import Observability
 import Proxy
 import Runtime
 import Telemetry

@@ -5,7 +5,9 @@ import Cache
 import Config
 import Foundation
 import Gateway
+import Observability
 import Runtime
+import Storage
 import Telemetry
 
 /// Confined to the recorder's queue.

@@ -5,6 +5,8 @@ import Testing
 
 @testable import Config
 @testable import Node
+@testable import Observability
+@testable import Storage
 
 @Suite struct RevisionTests {
   private let folder = TemporaryData()

@@ -5,6 +5,7 @@ import Runtime
 import Testing
 
 @testable import Node
+@testable import Observability
 @testable import Telemetry
 
 @Suite("history that is copied between nodes")

@@ -4,7 +4,9 @@ import Gateway
 import Runtime
 import Testing
 
+@testable import Admin
 @testable import Node
+@testable import Observability
 @testable import Telemetry
 
 private let shop = TrafficSeries(kind: .http, api: "shop", stage: "$default", operation: "GET /a")

@@ -1,4 +1,5 @@
 // Fills the report of a reload from the steps that the deployment rule has chosen.
+import Admin
 
 extension DeploymentReport.API {
   /// What follows for an API from the rule, before anything is written.

@@ -1,5 +1,6 @@
 // The register entries of the API keys that operators create through the admin API, and the rules for the plans of such a key.
 import APIModel
+import Admin
 import Catalog
 import Gossip
 import Runtime

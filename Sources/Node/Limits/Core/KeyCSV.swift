@@ -1,5 +1,6 @@
 // Reads API keys in AWS's import format (API Gateway developer guide, "API Gateway API key file format"), which is CSV (RFC 4180) with a
 // header row. Error messages never quote a cell, because any cell of a malformed file may be a key.
+import Admin
 import Config
 import Runtime
 

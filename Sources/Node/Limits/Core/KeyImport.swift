@@ -1,6 +1,7 @@
 // Works out what an imported file changes, before anything is changed. As at AWS, a key is identified by its value: the last row with a
 // value replaces what was known of it. AWS allows equal names; here usage is counted by name, so a name that is taken gets a suffix.
 import APIModel
+import Admin
 import Catalog
 import Gateway
 import Runtime

@@ -1,4 +1,5 @@
 // Owns an API key that an operator made through the admin endpoint, as the register that all nodes share has it: never its value. Pure.
+import Admin
 import Gateway
 import Gossip
 import Runtime

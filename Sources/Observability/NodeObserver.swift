@@ -2,6 +2,7 @@
 // Counting by route joins here, where exchange and application are both at hand.
 import Proxy
 import Runtime
+import Synchronization
 import Telemetry
 
 /// Takes the log lines of completed requests for the log groups. It is a class, so that a worker reads `isOn` without a call.

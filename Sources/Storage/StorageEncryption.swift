@@ -2,6 +2,7 @@
 import Cache
 import Config
 import Foundation
+import Observability
 import Runtime
 
 public struct StorageEncryption {

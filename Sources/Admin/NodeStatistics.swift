@@ -1,6 +1,7 @@
 // Owns: the node's numbers as sums over all cells: for /stats, /metrics and the status line of `make run`. What workers must be asked
 // for is in their reports.
 import Gateway
+import Observability
 import Proxy
 import Runtime
 

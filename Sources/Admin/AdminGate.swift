@@ -9,7 +9,7 @@ import Telemetry
 
 public struct AdminGate: Sendable {
   /// How a `Host` or `Origin` relates to this listener.
-  public enum Standing: Equatable {
+  public enum Standing: Equatable, Sendable {
     /// One of the listener's own names, with its port.
     case own
     /// An address, or `localhost` with another port (as after forwarding a port): nobody can make those resolve elsewhere.
