@@ -30,6 +30,11 @@ import Testing
     let upstream = try UpstreamDefinition(Backend.Server(isSecure: false, host: "backend.test", port: 80))
     let timeouts = upstream.timeouts
     #expect(timeouts.firstByte == .zero && timeouts.idle == .seconds(300) && timeouts.connect > .zero)
+    var secure = Backend.Server(isSecure: true, host: "::1", port: 8443)
+    secure.serverName = "backend.test"
+    #expect(try UpstreamDefinition(secure).tls == .init(verify: true, serverName: "backend.test"))
+    secure.serverName = "not a name"
+    #expect(throws: CompileFault.self) { try UpstreamDefinition(secure) }
   }
 
   @Test func theContractOfTheKeysLoads() throws {

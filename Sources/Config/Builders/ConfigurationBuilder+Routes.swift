@@ -112,25 +112,15 @@ extension ConfigurationBuilder {
   /// Those under `upstreams`, then those that routes write as an address.
   public func upstreams(_ root: ConfigurationSection) -> [UpstreamDefinition] {
     var upstreams = (root["upstreams"]?.map ?? []).map { member in
-      UpstreamBuilder(name: member.key, section: member.value.text.map(upstreamSection) ?? member.value.mustBeSection).upstream()
+      member.value.text.map { UpstreamDefinition(name: member.key, address: $0) }
+        ?? UpstreamBuilder(name: member.key, section: member.value.mustBeSection).upstream()
     }
     var names: Set<String> = []
     for reference in root.sections("apis").flatMap(\.routeEntries).flatMap(\.section.upstreamReferences).map(\.text) {
       guard reference.contains(":"), names.insert(upstreamName(reference)).inserted else { continue }
-      let section = upstreamSection(EndpointAddress.resolved(reference, besides: file))
-      upstreams.append(UpstreamBuilder(name: upstreamName(reference), section: section).upstream())
+      upstreams.append(UpstreamDefinition(name: upstreamName(reference), address: EndpointAddress.resolved(reference, besides: file)))
     }
     return upstreams
-  }
-
-  /// The settings of an upstream with one endpoint and all defaults.
-  private func upstreamSection(_ address: String) -> ConfigurationSection {
-    var checker = ConfigurationChecker(file: "", environment: [:], checkFiles: false)
-    let empty = YAMLNode(content: .mapping([]), mark: .none, expandedCount: 1)
-    var section = checker.check(empty, .section(ConfigurationTable.upstream), at: "").mustBeSection
-    let endpoint = CheckedValue(content: .text(address), mark: .none, path: "", given: true)
-    section.values["endpoints"] = CheckedValue(content: .list([endpoint]), mark: .none, path: "", given: true)
-    return section
   }
 
   /// - Parameter listeners: all of the configuration.

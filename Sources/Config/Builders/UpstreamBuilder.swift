@@ -1,15 +1,11 @@
 // Builds one upstream's settings from its checked section.
 import APIModel
 
-public struct UpstreamBuilder {
-  public let name: String
-  public let section: ConfigurationSection
+struct UpstreamBuilder {
+  let name: String
+  let section: ConfigurationSection
 
-  public init(name: String, section: ConfigurationSection) {
-    (self.name, self.section) = (name, section)
-  }
-
-  public func upstream() -> UpstreamDefinition {
+  func upstream() -> UpstreamDefinition {
     let limits = section.child("limits")
     let timeouts = section.child("timeouts")
     let keepalive = section.child("keepalive")
@@ -117,5 +113,19 @@ public struct UpstreamBuilder {
         on.compactMap { try? StatusSet.codes($0) } + (on.contains("gateway_error") ? [502...504] : [])),
       attempts: section.needInteger("attempts"), budgetRatio: budget.needNumber("ratio"),
       budgetMinPerSecond: budget.needInteger("min_per_second"), unsafeMethods: section.needFlag("unsafe_methods"))
+  }
+}
+
+extension UpstreamDefinition {
+  /// An upstream with one endpoint and the defaults of the configuration.
+  ///
+  /// - Parameter address: one that `EndpointAddress.parse` accepts.
+  public init(name: String, address: String) {
+    var checker = ConfigurationChecker(file: "", environment: [:], checkFiles: false)
+    let empty = YAMLNode(content: .mapping([]), mark: .none, expandedCount: 1)
+    var section = checker.check(empty, .section(ConfigurationTable.upstream), at: "").mustBeSection
+    let endpoint = CheckedValue(content: .text(address), mark: .none, path: "", given: true)
+    section.values["endpoints"] = CheckedValue(content: .list([endpoint]), mark: .none, path: "", given: true)
+    self = UpstreamBuilder(name: name, section: section).upstream()
   }
 }

@@ -2,11 +2,11 @@
 import CIDN2
 import Runtime
 
-enum UnicodeHost {
+public enum UnicodeHost {
   /// `*.bücher.example` becomes `*.xn--bcher-kva.example`. ASCII text is returned as it is.
   ///
   /// SAFETY: libidn2 allocates a NUL-terminated result, which is copied before it is freed. Its error texts are static.
-  static func ascii(_ host: String) throws(Quantities.Refusal) -> String {
+  public static func ascii(_ host: String) throws(Quantities.Refusal) -> String {
     if host.utf8.allSatisfy({ $0 < 0x80 }) || host.utf8.contains(0) { return host }
     let wildcard: String = host.hasPrefix("*.") ? "*." : ""
     var converted: UnsafeMutablePointer<UInt8>?

@@ -1,29 +1,20 @@
 // Makes an upstream for a server that a document names by its address.
 import APIModel
 import Config
-import ControlPlane
 import Gateway
-import Runtime
 
 extension UpstreamDefinition {
-  /// A server that a document names: all as an upstream has it by default, but for how long it may take, which each integration says.
+  /// It has the default settings, except that each integration sets its own timeout.
   init(_ server: Backend.Server) throws(CompileFault) {
-    let host = server.host.contains(":") ? "[\(server.host)]" : server.host
-    // A pause as long as the service allows a stream (API Gateway developer guide, "Stream the integration response").
-    var settings: JSONValue = ["endpoints": ["\(host):\(server.port)"], "timeouts": ["first_byte": "0", "idle": "5m"]]
-    if server.isSecure {
-      settings[at: "tls"] = ["verify": .bool(!server.skipsVerification)]
-      settings[at: "tls"][text: "server_name"] = server.serverName
-      settings[at: "tls"][text: "trust"] = server.trustPath
-    }
-    var checker = ConfigurationChecker(file: "", environment: [:], checkFiles: false)
-    // JSON is YAML.
-    guard let tree = try? YAMLTree.compose(Array(settings.configurationText.utf8), limits: YAMLLimits()),
-      let section = checker.check(tree, .section(ConfigurationTable.upstream), at: "").section, checker.faults.isEmpty
-    else {
-      let reason = checker.faults.first?.reason ?? "it is not an address"
-      throw CompileFault(description: "an integration's uri leads to \(server.name), which cannot be reached: \(reason)")
-    }
-    self = UpstreamBuilder(name: server.name, section: section).upstream()
+    let address: String = HostPort(host: server.host, port: server.port).description
+    var serverName: String?
+    do throws(Quantities.Refusal) {
+      _ = try EndpointAddress.parse(address)
+      if server.isSecure, let name = server.serverName { serverName = try HostPort.parse("\(try UnicodeHost.ascii(name)):443").host }
+    } catch { throw CompileFault(description: "an integration's uri leads to \(server.name), which cannot be reached: \(error.reason)") }
+    self.init(name: server.name, address: address)
+    // The longest pause that AWS allows in a stream (API Gateway developer guide, "Stream the integration response").
+    (timeouts.firstByte, timeouts.idle) = (.zero, .seconds(300))
+    if server.isSecure { tls = TLS(verify: !server.skipsVerification, serverName: serverName, trust: server.trustPath) }
   }
 }
