@@ -1,9 +1,10 @@
 """Keys, plans, domains and APIs of every origin, as the admin API, the web page and boto3 show them on each node of a cluster."""
 import json
+import subprocess
 import unittest
 
 from deployers import AUTHORIZED, KEY, SECRET, ClientError, admin, alive, client, mock_api, replace, settings, signed, text
-from harness import Gateway, wait_until
+from harness import Gateway, binary, wait_until
 from test_cluster import gossip_address
 
 VALUES = {"acme": "the-value-of-the-file-key", "shop.Partner": "the-value-of-the-stack-key", "mobile": "the-value-of-the-aws-key",
@@ -96,6 +97,14 @@ class EveryOrigin(unittest.TestCase):
         self.assertEqual([(key["name"], key["in_file"], key["plans"]) for key in admin(self.first, "/api-keys")["keys"]],
                          [("acme", True, ["gold"]), ("shop.Partner", True, ["shop.Basic"]), (self.key, True, [f"aws.{self.plan}"]),
                           ("a/b ü~", False, []), ("beta", False, ["gold", f"aws.{self.plan}"])])
+
+    def test_explain_names_the_key(self):
+        def owner(url, value):
+            command = [binary(), "explain", "GET", url, "--header", f"X-Api-Key: {value}", "--json", "--config", self.first.path]
+            return json.loads(subprocess.run(command, capture_output=True, timeout=120, check=True).stdout)["key owner"]
+        self.assertEqual(owner("http://shop.example.test/v1/", VALUES["shop.Partner"]),
+                         {"name": "shop.Partner", "origin": "stack:shop", "enabled": True, "plans": ["shop.Basic"]})
+        self.assertIsNone(owner("http://plain.example.test/a", "the-value-of-no-key-at-all"))
 
     def test_only_keys_of_the_aws_api_have_values(self):
         shown = [self.aws.get_api_keys(includeValues=True), self.aws.get_api_key(apiKey="tg-acme", includeValue=True),

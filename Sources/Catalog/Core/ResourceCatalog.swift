@@ -1,7 +1,7 @@
 // Everything that a node serves, by kind. Sources write it; the compiler, the admin API and AWS's Get and List calls read it.
 
 public struct ResourceCatalog: Sendable {
-  /// APIs and domains. They are replaced together when a configuration is published.
+  /// APIs, domains and upstreams. They are replaced together when a configuration is published.
   public var sites: SiteCatalog = SiteCatalog()
   /// API keys and usage plans.
   public var access: KeyCatalog = KeyCatalog()

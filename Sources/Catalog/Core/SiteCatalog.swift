@@ -1,4 +1,4 @@
-// The APIs and domains of all origins, and who has each host.
+// The APIs, domains and upstreams of all origins, and who has each host.
 import APIModel
 
 public struct CatalogAPI: Equatable, Sendable {
@@ -20,13 +20,17 @@ public struct SiteCatalog: Sendable {
   public private(set) var apis: CatalogTable<CatalogAPI> = CatalogTable()
   /// By host. A domain has the origin that declared it first.
   public private(set) var domains: CatalogTable<DomainDefinition> = CatalogTable()
+  public private(set) var upstreams: CatalogTable<UpstreamDefinition> = CatalogTable()
   private var domainOrder: [String] = []
+  private var upstreamOrder: [String] = []
   private var apiHosts: Set<String> = []
 
   public init() {}
 
   /// In the order of their declaration.
   public var orderedDomains: [CatalogEntry<DomainDefinition>] { domainOrder.compactMap { domains[$0] } }
+
+  public var orderedUpstreams: [UpstreamDefinition] { upstreamOrder.compactMap { upstreams[$0]?.value } }
 
   private func hasAPI(at host: String) -> Bool { apiHosts.contains(Grant.normalized(host)) }
 
@@ -37,6 +41,11 @@ public struct SiteCatalog: Sendable {
   public func isTaken(_ host: String) -> Bool { hasAPI(at: host) || domains[Grant.normalized(host)] != nil }
 
   public mutating func add(_ api: CatalogAPI, id: String, from origin: ResourceOrigin) { apis.set(api, id: id, from: origin) }
+
+  public mutating func add(_ upstream: UpstreamDefinition, from origin: ResourceOrigin) {
+    if upstreams[upstream.name] == nil { upstreamOrder.append(upstream.name) }
+    upstreams.set(upstream, id: upstream.name, from: origin)
+  }
 
   public mutating func add(apiHosts hosts: [String]) { apiHosts.formUnion(hosts.map(Grant.normalized)) }
 

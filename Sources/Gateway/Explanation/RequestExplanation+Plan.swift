@@ -12,6 +12,7 @@ extension RequestExplanation {
       case .apiKey:
         let source: String = blueprint.access.takesKeyFromAuthorizer ? "from the authorizer" : "in x-api-key"
         add("api key", .bool(true), "needed, \(source), with a usage plan for this API")
+        if let keyOwner, !blueprint.access.takesKeyFromAuthorizer { add("key owner", keyOwner.value, keyOwner.text) }
       case .throttle: add(limitsOf: blueprint.admission)
       case .validate: if let validator = blueprint.operation?.validator { add(validator, hasBody: !request.body.isEmpty) }
       // These have no settings, or are shown with the request that they produce.

@@ -22,6 +22,8 @@ public struct RequestExplanation: Sendable {
     public var choosesCanary = false
     /// The index of the listener that it comes to.
     public var listener = 0
+    /// Whose key is in `x-api-key`. Nil if the request has none.
+    public var keyOwner: (value: JSONValue, text: String)?
 
     public init(_ origin: RequestOrigin) { self.origin = origin }
   }
@@ -32,16 +34,17 @@ public struct RequestExplanation: Sendable {
   /// Of all APIs together.
   let limits: [RateLimit]
   var mask: SecretMask
+  let keyOwner: (value: JSONValue, text: String)?
   /// The stations that show only names and parts of the request.
   private static let unmasked: Set<String> = [
-    "listener", "host", "domain", "api", "stage", "stages", "route", "parameters", "plan", "why", "methods", "nearest",
+    "listener", "host", "domain", "api", "stage", "stages", "route", "parameters", "plan", "why", "methods", "nearest", "key owner",
   ]
 
   public init(
     _ request: RequestText, _ circumstances: Circumstances, _ apis: HTTPAPISet, _ sites: DeployedSites, limits: [RateLimit] = [],
     mask: SecretMask = SecretMask()
   ) {
-    (self.limits, self.mask) = (limits, mask)
+    (self.limits, self.mask, keyOwner) = (limits, mask, circumstances.keyOwner)
     let host = String(decoding: request.host, as: UTF8.self)
     let index = request.host.withUnsafeBufferPointer { host in
       // SAFETY: without a host nothing is read, and the pointer is not kept.

@@ -1,7 +1,10 @@
-// Finds the user or role that `tidegate explain --caller` names.
+// Finds the user or role that `tidegate explain --caller` names, and the API key that the request has.
+import APIModel
 import Auth
+import Catalog
 import Config
 import Gateway
+import Proxy
 import Runtime
 
 extension CompiledConfiguration {
@@ -19,5 +22,19 @@ extension CompiledConfiguration {
     return ExplainedCaller(
       identity: principal.map { IAMIdentity($0, accessKeyID: "") }, endpoint: configuration.listeners[listener].endpoint,
       hasPrivateListener: configuration.listeners.contains { $0.endpoint != nil })
+  }
+
+  /// - Parameter value: of the header `x-api-key`.
+  func explainedKey(_ value: String) -> (value: JSONValue, text: String) {
+    var catalog: KeyCatalog = KeyCatalog()
+    catalog.configure(deployments.declarations)
+    let digest: SHA256Digest = SHA256Hasher().digest(value)
+    guard let key = catalog.key(with: digest), let origin = catalog.claims(to: digest).first?.origin.label else {
+      return (.null, "none in the configuration or its stacks")
+    }
+    let shown: JSONValue = [
+      "name": .string(key.name), "origin": .string(origin), "enabled": .bool(key.isEnabled), "plans": .array(key.plans.map { .string($0) }),
+    ]
+    return (shown, "\(key.name) (\(origin)), \(key.isEnabled ? "enabled" : "disabled"), plans: \(key.plans.joined(separator: ", "))")
   }
 }

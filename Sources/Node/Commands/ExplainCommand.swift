@@ -45,6 +45,8 @@ extension NodeCommands {
         complain(error.reason)
         return 1
       }
+      let key: String? = typed.headers.first { $0.lowercased().hasPrefix("x-api-key:") }
+      circumstances.keyOwner = key.map { compiled.explainedKey($0.dropFirst("x-api-key:".count).trimmingCharacters(in: .whitespaces)) }
       let sites = compiled.deployments.served
       let secrets = ServedSecrets()
       secrets.use(compiled, records: nil)

@@ -1,5 +1,6 @@
 // Gives the permission checks of the management APIs what this node serves now, and keeps deployers' routes out of the admin listener.
 import APIModel
+import Catalog
 import Config
 import ControlPlane
 import Gateway
@@ -29,7 +30,7 @@ final class NodeDeployerHost: DeployerHost {
     let (configuration, review): (Configuration, ManagedReview) = (compiled.node.configuration, compiled.deployments.managedReview)
     let configured: [DeployedAPI] = compiled.deployments.apis.filter { review.reserved.apis[$0.stages[0].plan.identity.apiID] != nil }
     let stageGuard: StageGuard = StageGuard(compiled.node, apis: configured)
-    let endpoints: [HostPort] = configuration.upstreams.flatMap(\.endpoints).compactMap {
+    let endpoints: [HostPort] = compiled.node.catalog.orderedUpstreams.flatMap(\.endpoints).compactMap {
       if case .host(let address) = $0.address { address } else { nil }
     }
     let uses: [GrantUse?] =

@@ -3,6 +3,7 @@
 import APIModel
 import AWSWire
 import Auth
+import Catalog
 import Config
 import ControlPlane
 import Dispatch
@@ -129,7 +130,7 @@ final class TestInvoker: Sendable {
     let shared: ExecuteAPISettings = node.configuration.executeAPI
     let review: StageReview = StageReview(stageGuard)
     let directory = FunctionDirectory(process.compiler.functions, table: node.functions, review: review)
-    var compiler = APICompiler(shared: shared, pools: Set(node.configuration.upstreams.map(\.name)), functions: directory.resolver)
+    var compiler = APICompiler(shared: shared, pools: Set(node.catalog.orderedUpstreams.map(\.name)), functions: directory.resolver)
     (compiler.isManaged, compiler.review) = (true, review.blockedOperations)
     compiler.services = process.compiler.functions.services(for: shared)
     let identity = compiler.identity(apiID: test.apiID, apiName: test.definition.name, stage: test.stage.name, deploymentID: "test")

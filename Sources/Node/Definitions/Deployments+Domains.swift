@@ -85,7 +85,7 @@ extension Deployments {
 }
 
 extension SiteCatalog {
-  /// The file's APIs with plain routes, its hosts and its domains. APIs with documents follow when their revisions are known.
+  /// The file's APIs with plain routes, its hosts, domains and upstreams. APIs with documents follow when their revisions are known.
   init(_ configuration: Configuration) {
     self.init()
     for api in configuration.apis where api.document == nil {
@@ -93,6 +93,7 @@ extension SiteCatalog {
     }
     add(apiHosts: configuration.apis.flatMap(\.hosts))
     for domain in configuration.domains { add(domain, from: .file) }
+    for upstream in configuration.upstreams { add(upstream, from: .file) }
   }
 
   mutating func add(_ served: ServedAPI, in configuration: Configuration) {

@@ -71,16 +71,16 @@ struct Deployments {
     _ node: CompiledNode, _ groups: [[APISource]], after previous: Deployments?, functions: FunctionService, attempts: inout Attempts
   ) throws(CompileFault) {
     let configuration = node.configuration
-    (self.configuration, catalog, findings) = (configuration, SiteCatalog(configuration), node.stacks.warnings)
+    (self.configuration, catalog, findings) = (configuration, node.catalog, node.stacks.warnings)
     declarations = [Declarations(origin: .file, keys: configuration.apiKeys, plans: configuration.usagePlans)]
     managedReview = ManagedReview(configuration)
     services = functions.services(for: configuration.executeAPI)
     var securePools: [String: APICompiler.PoolTLS] = [:]
-    for upstream in configuration.upstreams {
+    for upstream in node.catalog.orderedUpstreams {
       securePools[upstream.name] = upstream.tls.map { $0.verify ? .verified(name: $0.serverName?.lowercased()) : .unverified }
     }
     commonKey = CompiledAPI.Key(
-      digest: RevisionDigest(of: []), pools: Set(configuration.upstreams.map(\.name)), securePools: securePools,
+      digest: RevisionDigest(of: []), pools: Set(node.catalog.orderedUpstreams.map(\.name)), securePools: securePools,
       shared: configuration.executeAPI, functions: node.functions.names, authorizers: configuration.authorizers, stageGuard: nil)
     // Collections that share their storage are compared in constant time.
     if let known = previous?.commonKey, known == commonKey { commonKey = known }

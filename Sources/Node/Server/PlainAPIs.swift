@@ -2,6 +2,7 @@
 import APIModel
 import AWSWire
 import Auth
+import Catalog
 import Config
 import Gateway
 
@@ -35,7 +36,7 @@ struct PlainAPIs: Sendable {
   init(_ node: CompiledNode, after previous: PlainAPIs?, functions: FunctionService) throws(CompileFault) {
     let configuration: Configuration = node.configuration
     environment = Environment(
-      shared: configuration.executeAPI, authorities: Dictionary(configuration.upstreams.map { ($0.name, $0.authorities) }) { $1 },
+      shared: configuration.executeAPI, authorities: Dictionary(node.catalog.orderedUpstreams.map { ($0.name, $0.authorities) }) { $1 },
       authorizers: configuration.authorizers, functions: node.functions.names)
     let known: [String: Entry] = previous?.environment == environment ? previous?.entries ?? [:] : [:]
     var compiler: APICompiler = APICompiler(shared: environment.shared, pools: Set(environment.authorities.keys))

@@ -1,6 +1,7 @@
 // Owns the way from a configuration to what the engine serves by: certificates loaded, routes compiled, options in the engine's words.
 // Publishing it is Server's.
 import APIModel
+import Catalog
 import Config
 import Gateway
 import Proxy
@@ -9,7 +10,9 @@ import Runtime
 /// What a configuration comes to whatever is deployed: files are read once for it, and not again when only a deployment changes.
 struct CompiledNode {
   let configuration: Configuration
-  /// Those that the configuration names.
+  /// What the file defines by itself.
+  let catalog: SiteCatalog
+  /// Those of `catalog`.
   let upstreams: [UpstreamOptions]
   let listeners: [ListenerOptions]
   let admin: ListenerOptions
@@ -96,7 +99,8 @@ final class SnapshotCompiler {
   func node(_ configuration: Configuration, codeOf earlier: CompiledNode? = nil) throws(CompileFault) -> CompiledNode {
     let certificates = CertificateWatcher(configuration)
     var upstreams: [UpstreamOptions] = []
-    for upstream in configuration.upstreams { upstreams.append(try options(upstream, configuration)) }
+    let catalog: SiteCatalog = SiteCatalog(configuration)
+    for upstream in catalog.orderedUpstreams { upstreams.append(try options(upstream, configuration)) }
     (isClustered, acmeDirectory) = (configuration.cluster != nil, configuration.acme.directory)
     var listeners: [ListenerOptions] = []
     for listener in configuration.listeners { listeners.append(try compile(listener)) }
@@ -107,7 +111,7 @@ final class SnapshotCompiler {
     let packager = functions.packager(for: configuration)
     let table: FileFunctions = if let earlier { earlier.functions } else { try functions.fileFunctions(configuration, packager: packager) }
     return CompiledNode(
-      configuration: configuration, upstreams: upstreams, listeners: listeners, admin: admin, functions: table,
+      configuration: configuration, catalog: catalog, upstreams: upstreams, listeners: listeners, admin: admin, functions: table,
       stacks: earlier?.stacks ?? FiledStacks(configuration, packager: packager, isTolerant: functions.isDevelopment),
       isTolerant: functions.isDevelopment, rootStage: rootStage, certificates: certificates,
       trustStores: try configuration.loadTrustStores())
