@@ -75,6 +75,9 @@ enum EffectiveConfiguration {
     // The document of such an API is generated.
     if api["openapi"] == nil { members.append(JSONMember("openapi", .string("0"))) }
     if !hosts.isEmpty { members.append(JSONMember("hosts", .array(hosts.map { .string($0) }))) }
+    if members.contains(where: { ConfigurationRules.routeDefaultKeys.contains($0.name) }) {
+      members.append(JSONMember(ConfigurationRules.routeDefaultsMarker, .bool(true)))
+    }
     return (JSONValue.object(members).configurationText, files)
   }
 
