@@ -9,7 +9,7 @@ import Runtime
 
 extension CompiledConfiguration {
   /// - Parameter name: of a user or a role in the configuration or a stack. Nil for an unsigned request.
-  func explainedCaller(_ name: String?, listener: Int) throws(Quantities.Refusal) -> ExplainedCaller {
+  public func explainedCaller(_ name: String?, listener: Int) throws(Quantities.Refusal) -> ExplainedCaller {
     var builder: DirectoryBuilder = DirectoryBuilder()
     let principals: [IAMPrincipal] = builder.directory(
       configuration.access, roles: deployments.resources.roles, account: configuration.executeAPI.account
@@ -25,7 +25,7 @@ extension CompiledConfiguration {
   }
 
   /// - Parameter value: of the header `x-api-key`.
-  func explainedKey(_ value: String) -> (value: JSONValue, text: String) {
+  public func explainedKey(_ value: String) -> (value: JSONValue, text: String) {
     var catalog: KeyCatalog = KeyCatalog()
     catalog.configure(deployments.declarations)
     let digest: SHA256Digest = SHA256Hasher().digest(value)

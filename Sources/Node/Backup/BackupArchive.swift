@@ -68,12 +68,12 @@ enum BackupArchive {
 }
 
 /// Creates files and folders that only their owner can read.
-enum PrivateFiles {
-  static func createFolder(_ path: String) throws {
+public enum PrivateFiles {
+  public static func createFolder(_ path: String) throws {
     try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true, attributes: [.posixPermissions: 0o700])
   }
 
-  static func create(_ path: String) throws -> FileHandle {
+  public static func create(_ path: String) throws -> FileHandle {
     try createFolder(parent(of: path))
     let descriptor: Int32 = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
     guard descriptor >= 0 else { throw DataFile.Fault(cannot: "create", path) }

@@ -7,14 +7,14 @@ import Proxy
 import Runtime
 
 /// Each request blocks until its response has arrived or the timeout has passed.
-struct AdminClient {
-  struct Answer {
-    let status: Int
+public struct AdminClient {
+  public struct Answer {
+    public let status: Int
     let body: String
   }
 
-  struct Failure: Error, CustomStringConvertible {
-    let description: String
+  public struct Failure: Error, CustomStringConvertible {
+    public let description: String
   }
 
   private static let responseBytesMax: Int = 64 << 20
@@ -22,7 +22,7 @@ struct AdminClient {
   private let configuration: Configuration
   private let timeoutSeconds: Int
 
-  init(_ configuration: Configuration, timeoutSeconds: Int = 10) {
+  public init(_ configuration: Configuration, timeoutSeconds: Int = 10) {
     (self.configuration, self.timeoutSeconds) = (configuration, timeoutSeconds)
   }
 
@@ -33,7 +33,7 @@ struct AdminClient {
     return HostPort(host: host, port: listen.port).description
   }
 
-  func get(_ path: String) throws(Failure) -> Answer { try send("GET", path, json: nil) }
+  public func get(_ path: String) throws(Failure) -> Answer { try send("GET", path, json: nil) }
   func post(_ path: String, json: String = "{}") throws(Failure) -> Answer { try send("POST", path, json: json) }
 
   private func send(_ method: String, _ path: String, json: String?) throws(Failure) -> Answer {

@@ -32,7 +32,7 @@ public enum DefinitionCommands {
       print(description(view, imported).text())
       return 0
     }
-    for warning in imported.warnings { complain("warning: \(warning)") }
+    for warning in imported.warnings { NodeCommands.complain("warning: \(warning)") }
     print("\(definition.name) (\(definition.kind.rawValue))")
     for resource in definition.resources {
       for method in resource.methods { print(line("\(method.method.text) \(resource.path)", method.operation)) }
@@ -74,27 +74,30 @@ public enum DefinitionCommands {
   /// Prints the document that AWS would export.
   public static func export(_ reading: Reading, format: String, extensions: String, host: String?, stage: String) -> Int32 {
     let formats: [String: DefinitionExportOptions.Format] = ["oas30": .oas30, "swagger": .swagger]
-    guard let form = formats[format] else { return refuse("\(format) is not a format; write oas30 or swagger") }
+    guard let form = formats[format] else { return NodeCommands.fail("\(format) is not a format; write oas30 or swagger") }
     let known: [String: DefinitionExportOptions.Extensions] = [
       "integrations": .integrations, "authorizers": .authorizers, "apigateway": .apigateway,
     ]
     var chosen: DefinitionExportOptions.Extensions = []
     for name in extensions.split(separator: ",").map(String.init) {
-      guard let found = known[name] else { return refuse("\(name) is not an extension; write integrations, authorizers or apigateway") }
+      guard let found = known[name] else {
+        return NodeCommands.fail("\(name) is not an extension; write integrations, authorizers or apigateway")
+      }
       chosen.formUnion(found)
     }
     guard let definition = read(reading)?.definition else { return 1 }
     // ExportApi has no other format (API Gateway V2 reference).
-    if definition.kind == .http && form == .swagger { return refuse("an HTTP API can be exported only as oas30") }
+    if definition.kind == .http && form == .swagger { return NodeCommands.fail("an HTTP API can be exported only as oas30") }
     for resource in definition.resources where form == .swagger {
       for method in resource.methods where Set(method.operation.requestModels.map(\.value)).count > 1 {
-        complain("warning: \(resource.path): Swagger has one body model for all media types, here the first; oas30 keeps them")
+        NodeCommands.complain("warning: \(resource.path): Swagger has one body model for all media types, here the first; oas30 keeps them")
       }
       for method in resource.methods {
         let responses = method.operation.responses.map(\.value)
         let types = Set(responses.map { Set($0.models.names) }.filter { !$0.isEmpty })
         guard types.count > 1 || responses.contains(where: { $0.headers.contains(where: \.value) }) else { continue }
-        complain("warning: \(resource.path): Swagger has neither media types by status nor required response headers; oas30 keeps them")
+        NodeCommands.complain(
+          "warning: \(resource.path): Swagger has neither media types by status nor required response headers; oas30 keeps them")
       }
     }
     let server = host.map { DefinitionExportOptions.Server(host: $0, stage: stage) }
@@ -107,11 +110,11 @@ public enum DefinitionCommands {
     let (flavour, basePath) = (reading.flavour, reading.basePath)
     let kind = flavour.map { APISettings.Flavour(rawValue: $0) }
     if case .some(.none) = kind {
-      _ = refuse("\(flavour ?? "") is not a protocol; write rest or http")
+      NodeCommands.complain("\(flavour ?? "") is not a protocol; write rest or http")
       return nil
     }
     guard let basePath = DefinitionImportOptions.BasePath(rawValue: basePath) else {
-      _ = refuse("\(basePath) is not a base path mode; write ignore, prepend or split")
+      NodeCommands.complain("\(basePath) is not a base path mode; write ignore, prepend or split")
       return nil
     }
     var last: DefinitionImport?
@@ -121,27 +124,21 @@ public enum DefinitionCommands {
         var inputs = TemplateInputs(stackName: "definition")
         inputs.values = reading.values
         let loaded = try DefinitionFile.load(file, inputs: inputs)
-        for finding in loaded.findings { complain((finding.kind == .error ? "" : "warning: ") + finding.description) }
+        for finding in loaded.findings { NodeCommands.complain((finding.kind == .error ? "" : "warning: ") + finding.description) }
         if loaded.findings.contains(where: { $0.kind == .error || reading.failsOnWarnings }) { return nil }
         imported = DefinitionFile.imported(
           loaded.document, kind ?? nil, basePath, into: last?.definition, failsOnWarnings: reading.failsOnWarnings)
       } catch {
-        complain(error.description)
+        NodeCommands.complain(error.description)
         return nil
       }
       // The last one's are its caller's to show.
-      for warning in last?.warnings ?? [] { complain("warning: \(warning)") }
-      for fault in imported.errors + (reading.failsOnWarnings ? imported.warnings : []) { complain(fault.description) }
+      for warning in last?.warnings ?? [] { NodeCommands.complain("warning: \(warning)") }
+      for fault in imported.errors + (reading.failsOnWarnings ? imported.warnings : []) { NodeCommands.complain(fault.description) }
       if imported.definition == nil { return nil }
       last = imported
     }
     return last
   }
 
-  private static func refuse(_ text: String) -> Int32 {
-    complain(text)
-    return 1
-  }
-
-  static func complain(_ text: String) { FileHandle.standardError.write(Data((text + "\n").utf8)) }
 }

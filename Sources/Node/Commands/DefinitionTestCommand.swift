@@ -16,7 +16,7 @@ extension DefinitionCommands {
         test = try StageTestReader.read(file)
         run = StageTestRun(try plan(test))
       } catch {
-        for line in error.lines { complain(line) }
+        for line in error.lines { NodeCommands.complain(line) }
         isSound = false
         continue
       }

@@ -91,7 +91,7 @@ extension NodeCommands {
     }
     var body: [UInt8] = []
     if let file = typed.body {
-      guard let read = TemplateCommands.read(file) else { return nil }
+      guard let read = NodeCommands.read(file) else { return nil }
       body = read
       fields.append(MessageField("Content-Length", String(body.count)))
     }

@@ -220,12 +220,29 @@ public enum NodeCommands {
     }
   }
 
-  static func load(_ path: String) -> (Configuration, [ConfigurationFault])? {
+  public static func load(_ path: String) -> (Configuration, [ConfigurationFault])? {
     let result = Configuration.load(path: path, checks: .gateway)
     for fault in result.faults { complain(fault.description) }
     return result.configuration.map { ($0, result.warnings) }
   }
 
-  static func complain(_ text: String) { FileHandle.standardError.write(Data((text + "\n").utf8)) }
+  /// The bytes of a file, or of standard input for `-`; nil if it cannot be read, after printing why.
+  public static func read(_ file: String) -> [UInt8]? {
+    if file == "-" { return [UInt8](FileHandle.standardInput.readDataToEndOfFile()) }
+    switch NamedFile.read(file, bytesMax: 16 << 20) {
+    case .success(let bytes): return bytes
+    case .failure(let refusal):
+      complain("\(file): \(refusal.reason)")
+      return nil
+    }
+  }
+
+  /// Prints an error and returns the exit code 1.
+  public static func fail(_ text: String) -> Int32 {
+    complain(text)
+    return 1
+  }
+
+  public static func complain(_ text: String) { FileHandle.standardError.write(Data((text + "\n").utf8)) }
   private static func count(_ n: Int, _ what: String) -> String { "\(n) \(what)\(n == 1 ? "" : "s")" }
 }

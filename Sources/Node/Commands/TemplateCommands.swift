@@ -13,8 +13,8 @@ public enum TemplateCommands {
     dialect: String
   ) -> Int32 {
     let dialects: [String: TemplateDialect] = ["apigateway": .apiGateway, "velocity": .velocity]
-    guard let rules = dialects[dialect] else { return refuse("\(dialect) is not a dialect; write apigateway or velocity") }
-    guard let source = read(file), let payload = body.map(read) ?? [] else { return 1 }
+    guard let rules = dialects[dialect] else { return NodeCommands.fail("\(dialect) is not a dialect; write apigateway or velocity") }
+    guard let source = NodeCommands.read(file), let payload = body.map(NodeCommands.read) ?? [] else { return 1 }
     guard let headers = pairs(headers), let query = pairs(query), let path = pairs(path), let context = pairs(context),
       let variables = pairs(variables)
     else { return 1 }
@@ -26,39 +26,23 @@ public enum TemplateCommands {
         let rendered = try template.render(with: scope)
         FileHandle.standardOutput.write(Data(rendered.bytes))
         for (name, value) in [("requestOverride", rendered.overrides.request), ("responseOverride", rendered.overrides.response)] {
-          if let value { DefinitionCommands.complain("$context.\(name) = \(value.text())") }
+          if let value { NodeCommands.complain("$context.\(name) = \(value.text())") }
         }
         return 0
-      } catch { return refuse("\(file): \(error)") }
-    } catch { return refuse("\(file): \(error)") }
-  }
-
-  /// The bytes of a file, or of standard input for `-`; nil with its fault printed.
-  static func read(_ file: String) -> [UInt8]? {
-    if file == "-" { return [UInt8](FileHandle.standardInput.readDataToEndOfFile()) }
-    switch NamedFile.read(file, bytesMax: 16 << 20) {
-    case .success(let bytes): return bytes
-    case .failure(let refusal):
-      _ = refuse("\(file): \(refusal.reason)")
-      return nil
-    }
+      } catch { return NodeCommands.fail("\(file): \(error)") }
+    } catch { return NodeCommands.fail("\(file): \(error)") }
   }
 
   private static func pairs(_ texts: [String]) -> [Pair]? {
     var pairs: [Pair] = []
     for text in texts {
       guard let equals = text.firstIndex(of: "="), equals > text.startIndex else {
-        _ = refuse("\"\(Shown.text(text))\" has no name; write name=value")
+        NodeCommands.complain("\"\(Shown.text(text))\" has no name; write name=value")
         return nil
       }
       pairs.append(Pair(name: Array(text[..<equals].utf8)[...], value: Array(text[text.index(after: equals)...].utf8)[...]))
     }
     return pairs
-  }
-
-  private static func refuse(_ text: String) -> Int32 {
-    DefinitionCommands.complain(text)
-    return 1
   }
 }
 

@@ -26,10 +26,12 @@ public enum UpgradeCommand {
     guard let (configuration, _) = NodeCommands.load(path) else { return 1 }
     let client = AdminClient(configuration)
     let answer: AdminClient.Answer
-    do throws(AdminClient.Failure) { answer = try client.post("/upgrade") } catch { return fail(error.description) }
-    if answer.status == 404 { return fail("the running node is too old to upgrade in place; stop it and start the new binary") }
+    do throws(AdminClient.Failure) { answer = try client.post("/upgrade") } catch { return NodeCommands.fail(error.description) }
+    if answer.status == 404 {
+      return NodeCommands.fail("the running node is too old to upgrade in place; stop it and start the new binary")
+    }
     guard answer.status == 202, let before = try? JSONValue.parse(answer.body) else {
-      return fail("the upgrade was refused (\(answer.status)): \(answer.body)")
+      return NodeCommands.fail("the upgrade was refused (\(answer.status)): \(answer.body)")
     }
     let deadline = Date(timeIntervalSinceNow: timeoutSeconds)
     while Date() < deadline {
@@ -40,24 +42,19 @@ public enum UpgradeCommand {
       let detail: String = now["detail"]?.stringValue ?? ""
       switch UpgradeStatus.Outcome(rawValue: now["outcome"]?.stringValue ?? "") ?? .none {
       case .none, .running: continue
-      case .refused: return fail("the upgrade was refused, and the node still runs \(build(now)): \(detail)")
-      case .rolledBack: return fail("the upgrade failed, and the node runs \(build(now)) again: \(detail)")
+      case .refused: return NodeCommands.fail("the upgrade was refused, and the node still runs \(build(now)): \(detail)")
+      case .rolledBack: return NodeCommands.fail("the upgrade failed, and the node runs \(build(now)) again: \(detail)")
       case .upgraded:
         print("upgraded from \(build(before)) to \(build(now))")
         return 0
       }
     }
-    return fail("the node reported no result within \(Int(timeoutSeconds)) s; see its log")
+    return NodeCommands.fail("the node reported no result within \(Int(timeoutSeconds)) s; see its log")
   }
 
   private static func attempt(_ status: JSONValue) -> Int { status["attempt"]?.numberText.flatMap { Int($0) } ?? 0 }
 
   private static func build(_ status: JSONValue) -> String {
     "\(status["version"]?.stringValue ?? "") (commit \(status["commit"]?.stringValue ?? ""))"
-  }
-
-  private static func fail(_ message: String) -> Int32 {
-    NodeCommands.complain(message)
-    return 1
   }
 }

@@ -8,7 +8,7 @@ extension DefinitionFile {
   /// Like `load`, but placeholders that occur only in responses stay as they are, with a warning.
   ///
   /// They reach no backend and affect no protection, and release 0.1.0 served such documents.
-  static func loadForServing(_ path: String, inputs: TemplateInputs) throws(DefinitionFileFault) -> LoadedDocument {
+  public static func loadForServing(_ path: String, inputs: TemplateInputs) throws(DefinitionFileFault) -> LoadedDocument {
     let loaded: LoadedDocument = try load(path, inputs: inputs)
     guard loaded.findings.contains(where: { $0.kind != .warning }) else { return loaded }
     var (inResponses, elsewhere): (Set<String>, Set<String>) = ([], [])

@@ -9,13 +9,13 @@ import Gateway
 import Runtime
 
 /// The deployed APIs, and the domains that lead to them.
-struct Deployments {
+public struct Deployments {
   /// Revisions that were compiled since the last publication. A search for what can be served compiles each only once.
   typealias Attempts = [CompiledAPI.Key: CompiledAPI]
 
   private(set) var entries: [ServedAPI] = []
   /// By entry.
-  private(set) var apis: [DeployedAPI] = []
+  public private(set) var apis: [DeployedAPI] = []
   /// Into `entries`, by `ServedAPI.group(of:)`.
   private var indexes: [String: Int] = [:]
   var domains: [DeployedDomain] = []
@@ -40,7 +40,7 @@ struct Deployments {
   private(set) var configuredCount: Int = 0
   var faults: [String] = []
   private let configuration: Configuration
-  let services: ServiceDirectory
+  public let services: ServiceDirectory
   /// What all revisions are compiled against.
   private var commonKey: CompiledAPI.Key
   private var commonGuard: StageGuard?
@@ -48,7 +48,7 @@ struct Deployments {
   private var listeners: [Int?] = []
   private var redirects: [Int: HTTPSRedirect] = [:]
 
-  var served: DeployedSites { DeployedSites(apis: apis, domains: domains, listeners: listeners, redirects: redirects) }
+  public var served: DeployedSites { DeployedSites(apis: apis, domains: domains, listeners: listeners, redirects: redirects) }
 
   /// What has hosts, in the order in which the host table knows it.
   var sites: [(name: String, hosts: [String])] { zip(apis, apiHosts).map { ($0.name, $1) } + domains.map { ($0.name, [$0.name]) } }
@@ -56,7 +56,7 @@ struct Deployments {
   var places: ConfigurationPlaces { configuration.places }
 
   /// What was found in documents and does not keep them from being served.
-  var warnings: [String] {
+  public var warnings: [String] {
     findings + PlanCoverage.warnings(configuration, plans: declarations.plans.map(\.value.plan) + managedPlans, apis)
   }
 

@@ -26,7 +26,7 @@ struct FiledAPI: Sendable {
 }
 
 /// An API's revision as it is compiled.
-struct APISource: Sendable {
+public struct APISource: Sendable {
   let id: String
   let digest: RevisionDigest
   /// What messages call its documents, by their numbers; nil for a revision that is not from this node's files.

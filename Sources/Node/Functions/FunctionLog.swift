@@ -7,7 +7,7 @@ import Runtime
 /// A bounded buffer in front of a `LineSink`. When the reader falls behind, lines are dropped and a line says how many.
 ///
 /// SAFETY: (@unchecked Sendable) `sink` and `unsent` are used only on `queue`; everything else is behind `state`'s lock.
-final class FunctionLog: @unchecked Sendable {
+public final class FunctionLog: @unchecked Sendable {
   private struct State {
     var pending: [UInt8] = []
     var dropped: Int = 0
@@ -34,7 +34,7 @@ final class FunctionLog: @unchecked Sendable {
   func reopen() { queue.async { [self] in try? sink?.reopen() } }
 
   /// Adds a line that starts with the function's name. Lambda's runtimes separate the lines of one message with carriage returns.
-  func write(function: String, _ line: String) {
+  public func write(function: String, _ line: String) {
     guard line.utf8.contains(0x0D) else { return write("[\(function)] \(line)") }
     for (index, part) in line.utf8.split(separator: 0x0D).enumerated() {
       write("[\(function)] \(index == 0 ? "" : "  ")\(String(decoding: part, as: UTF8.self))")
@@ -42,7 +42,7 @@ final class FunctionLog: @unchecked Sendable {
   }
 
   /// Adds one line. Control characters other than tabs are replaced, so that a function's output cannot fake or hide other lines.
-  func write(_ line: String) {
+  public func write(_ line: String) {
     let schedules: Bool = state.withLock { state in
       guard state.pending.count < FunctionLog.bufferBytesMax else {
         state.dropped += 1

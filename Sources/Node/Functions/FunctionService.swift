@@ -13,13 +13,17 @@ import Runtime
 /// Creates the invokers of functions. Confined to the main thread.
 ///
 /// Until `start` is called it only checks functions, which is what `validate` and `explain` need.
-final class FunctionService {
+public final class FunctionService {
   /// The differences between `tidegate dev` and `tidegate run`.
-  struct Development {
+  public struct Development {
     /// Added to the environment of every function.
     var environment: [String: String] = [:]
     /// Whether an ARN that names no local function is called at AWS.
     var callsAWS: Bool = false
+
+    public init(environment: [String: String] = [:], callsAWS: Bool = false) {
+      (self.environment, self.callsAWS) = (environment, callsAWS)
+    }
   }
 
   private struct ContextSource: Equatable {
@@ -58,7 +62,7 @@ final class FunctionService {
   /// Where the log goes now.
   private var logPlace: String?
 
-  init(development: Development? = nil) {
+  public init(development: Development? = nil) {
     self.development = development
     uploaded = UploadedFunctions(catalog: catalog, identities: identities)
   }
@@ -86,7 +90,7 @@ final class FunctionService {
   }
 
   /// - Parameter uploads: the folder for the code of uploaded functions.
-  func start(
+  public func start(
     _ options: FunctionHostOptions, store: CodeStore, uploads: String, warn: @escaping @Sendable (String) -> Void,
     onFailure: @escaping @Sendable (FunctionID, String, UnavailableFunction) -> Void = { _, _, _ in }
   ) {
@@ -168,7 +172,7 @@ final class FunctionService {
   // MARK: Invokers
 
   /// - Parameter origin: the file or a stack.
-  func invoker(for function: PackagedFunction, from origin: ResourceOrigin) throws(UnavailableFunction) -> any FunctionInvoker {
+  public func invoker(for function: PackagedFunction, from origin: ResourceOrigin) throws(UnavailableFunction) -> any FunctionInvoker {
     guard let registry else {
       if function.blockers.isEmpty { return CheckedFunction() }
       throw UnavailableFunction(description: function.blockers.joined(separator: "; "))
@@ -186,7 +190,9 @@ final class FunctionService {
     registry?.handle(FunctionID(reference.name, from: .awsAPI), qualifier: reference.qualifier, fallback: fallback) ?? CheckedFunction()
   }
 
-  func invoker(atAWS reference: FunctionReference) -> any FunctionInvoker { registry?.function(atAWS: reference) ?? CheckedFunction() }
+  public func invoker(atAWS reference: FunctionReference) -> any FunctionInvoker {
+    registry?.function(atAWS: reference) ?? CheckedFunction()
+  }
 
   /// Opens the endpoint at which functions reach a WebSocket API's `@connections`. Call it before those functions are resolved.
   func prepareCallbacks(for apiID: String) {
@@ -231,7 +237,7 @@ final class FunctionService {
   }
 
   /// Stops all function processes. Call it when no worker serves any more.
-  func stop() {
+  public func stop() {
     uploaded.stop()
     registry?.stop()
     for directory in directories.values { directory.shutdown() }

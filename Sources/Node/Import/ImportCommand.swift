@@ -32,7 +32,7 @@ public struct ImportCommand {
     guard let configurationPath else { return report.hasErrors ? 1 : 0 }
     fflush(nil)
     let obstacle = report.hasErrors ? "the file has errors" : starter.isEmpty ? "the file has no REST or HTTP API" : starter.write()
-    DefinitionCommands.complain(
+    NodeCommands.complain(
       obstacle.map { "\(configurationPath) was not written: \($0)" }
         ?? "wrote \(configurationPath); complete its commented lines, then run `tidegate validate -c \(configurationPath)`")
     return obstacle == nil ? 0 : 1

@@ -3,7 +3,7 @@ import Config
 import Foundation
 import Runtime
 
-enum TemplateFile {
+public enum TemplateFile {
   /// Levels of CDK stages, each of which is a folder with its own manifest.
   private static let depthMax: Int = 4
   private static let foldersMax: Int = 256
@@ -11,7 +11,7 @@ enum TemplateFile {
   /// The one file that `path` names.
   ///
   /// - Throws: for a folder that has no stack, or several with an API.
-  static func locate(_ path: String) throws(DefinitionFileFault) -> String {
+  public static func locate(_ path: String) throws(DefinitionFileFault) -> String {
     var files = try all(at: path)
     if files.count > 1, case let serving = files.filter(mentionsAPI), !serving.isEmpty { files = serving }
     guard files.count == 1 else {
@@ -26,7 +26,7 @@ enum TemplateFile {
   }
 
   /// The path itself, or for a folder the templates of its stacks. Nested stacks are left to their parents.
-  static func all(at path: String) throws(DefinitionFileFault) -> [String] {
+  public static func all(at path: String) throws(DefinitionFileFault) -> [String] {
     guard let names = try? FileManager.default.contentsOfDirectory(atPath: path) else { return [path] }
     let folder = path.hasSuffix("/") ? path : path + "/"
     var files = manifestStacks(in: folder)

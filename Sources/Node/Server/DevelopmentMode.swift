@@ -7,17 +7,24 @@ import Proxy
 /// The settings of a serving process that runs under `tidegate dev`.
 public struct DevelopmentMode {
   /// The user's template or document, for messages.
-  let file: String?
+  public let file: String?
   /// The stage that is served at the root.
   let rootStage: String?
-  let functions: FunctionService.Development
+  public let functions: FunctionService.Development
   /// Makes the session. Calling `reload` from any thread makes the process ask the session for its configuration again.
   let makeSession: (_ output: FunctionLog, AuthorizerService, _ reload: @escaping @Sendable () -> Void) -> any DevelopmentSession
+
+  public init(
+    file: String?, rootStage: String?, functions: FunctionService.Development,
+    makeSession: @escaping (FunctionLog, AuthorizerService, @escaping @Sendable () -> Void) -> any DevelopmentSession
+  ) {
+    (self.file, self.rootStage, self.functions, self.makeSession) = (file, rootStage, functions, makeSession)
+  }
 
   /// A message whose advice to add a configuration line is replaced with the command-line option that has the same effect.
   ///
   /// The line is `parameters: { NAME: ... }`, `values: { NAME: ... }` or `functions: { ID: { code: ... } }`.
-  static func naming(optionIn message: String) -> String {
+  public static func naming(optionIn message: String) -> String {
     guard let advice = message.range(of: "; add `", options: .backwards), message.hasSuffix("}`") else { return message }
     let parts: [String] = message[advice.upperBound...].components(separatedBy: ": ").map { part in
       part.trimmingCharacters(in: CharacterSet(charactersIn: "{ \""))
@@ -29,7 +36,7 @@ public struct DevelopmentMode {
 }
 
 /// Supplies the configuration and reports on the console. The serving process calls it on the main thread.
-protocol DevelopmentSession: AnyObject {
+public protocol DevelopmentSession: AnyObject {
   func configuration() throws(CompileFault) -> [UInt8]
   /// Call it before a reload, and call the result when the reload has ended.
   func beginReload() -> () -> Void

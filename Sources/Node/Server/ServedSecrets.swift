@@ -6,7 +6,7 @@ import Gateway
 import Runtime
 
 /// Masks are built when a view is requested, so that a deployment does not pay for them.
-final class ServedSecrets: Sendable {
+public final class ServedSecrets: Sendable {
   private struct Sources: Sendable {
     let configuration: Configuration
     let apis: [DeployedAPI]
@@ -17,8 +17,10 @@ final class ServedSecrets: Sendable {
   /// By prefix and key: the secrets of a record, and the version from which they were read.
   private let uploaded: Locked<[String: [String: (stamp: RecordStamp, values: [String])]]> = Locked([:])
 
+  public init() {}
+
   /// - Parameter records: nil outside a running node.
-  func use(_ compiled: CompiledConfiguration, records: RecordStore?) {
+  public func use(_ compiled: CompiledConfiguration, records: RecordStore?) {
     let sources = Sources(
       configuration: compiled.node.configuration, apis: compiled.deployments.apis, resources: compiled.deployments.resources)
     served.withLock { $0 = (sources, records) }
@@ -27,7 +29,7 @@ final class ServedSecrets: Sendable {
   func close() { served.withLock { $0 = nil } }
 
   /// For descriptions of APIs.
-  var mask: SecretMask {
+  public var mask: SecretMask {
     guard let (sources, records) = served.withLock({ $0 }) else { return SecretMask() }
     let configuration: Configuration = sources.configuration
     let plans: [StagePlan] = sources.apis.flatMap(\.stages).flatMap { [$0.plan, $0.canary].compactMap(\.self) }

@@ -8,7 +8,7 @@ import Proxy
 import Runtime
 
 /// What a configuration comes to whatever is deployed: files are read once for it, and not again when only a deployment changes.
-struct CompiledNode {
+public struct CompiledNode {
   let configuration: Configuration
   /// What the file defines by itself.
   let catalog: SiteCatalog
@@ -17,7 +17,7 @@ struct CompiledNode {
   let listeners: [ListenerOptions]
   let admin: ListenerOptions
   let functions: FileFunctions
-  let stacks: FiledStacks
+  public let stacks: FiledStacks
   /// Under `tidegate dev`: routes that cannot be served answer 501, and one stage may be served at the root.
   let isTolerant: Bool
   let rootStage: String?
@@ -31,11 +31,11 @@ struct CompiledNode {
 }
 
 /// A compiled configuration that is not published yet.
-struct CompiledConfiguration {
-  var node: CompiledNode
+public struct CompiledConfiguration {
+  public var node: CompiledNode
   let plain: PlainAPIs
-  let apis: HTTPAPISet
-  var deployments: Deployments
+  public let apis: HTTPAPISet
+  public var deployments: Deployments
   /// Those of the configuration, then those that documents name by their address.
   var upstreams: [UpstreamOptions]
   let limits: Limits
@@ -43,7 +43,7 @@ struct CompiledConfiguration {
   /// Whether it differs from what is served only in the routes of some deployed APIs.
   var changesRoutesOnly: Bool = false
 
-  var configuration: Configuration { node.configuration }
+  public var configuration: Configuration { node.configuration }
   var listeners: [ListenerOptions] { node.listeners }
   var admin: ListenerOptions { node.admin }
 
@@ -70,7 +70,7 @@ struct CompiledConfiguration {
 
 /// Compiles configurations one after the other; ticket keys that nobody configured live on from one to the next, so that a reload keeps
 /// clients' sessions good.
-final class SnapshotCompiler {
+public final class SnapshotCompiler {
   private var rings: [String: TLSTicketKeyRing] = [:]
   /// The keys of all listeners of a node in a cluster, so that a session resumes on any node: its own until the cluster has some.
   let clusterTickets = TLSTicketKeyRing()
@@ -90,7 +90,7 @@ final class SnapshotCompiler {
   /// The admin settings that the running listener uses. A new `admin.listen` and everything with it waits for a restart.
   var runningAdmin: Configuration.Admin?
 
-  init(development: DevelopmentMode? = nil) {
+  public init(development: DevelopmentMode? = nil) {
     functions = FunctionService(development: development?.functions)
     rootStage = development?.rootStage
   }
@@ -127,7 +127,7 @@ final class SnapshotCompiler {
   }
 
   /// What a configuration and the documents that it names come to by themselves.
-  func compile(files configuration: Configuration) throws(CompileFault) -> CompiledConfiguration {
+  public func compile(files configuration: Configuration) throws(CompileFault) -> CompiledConfiguration {
     let node = try node(configuration)
     let files = FiledAPI.all(in: node)
     if !files.refusals.isEmpty { throw CompileFault(faults: files.refusals.map(\.fault)) }
@@ -143,7 +143,7 @@ final class SnapshotCompiler {
   /// - Parameters:
   ///   - sources: the revisions that are to be served.
   ///   - ids: the ids of the served revisions that `sources` replace, under the configuration that is served. Nil replaces all.
-  func compile(
+  public func compile(
     _ node: CompiledNode, _ sources: [APISource], replacing ids: Set<String>? = nil
   ) throws(CompileFault) -> CompiledConfiguration {
     functions.compiling = node.configuration

@@ -7,14 +7,14 @@ import ControlPlane
 import Foundation
 import Runtime
 
-struct ExpandedStack {
+public struct ExpandedStack {
   let settings: Configuration.Stack
-  let definition: StackDefinition
+  public let definition: StackDefinition
   /// The values of the template's `NoEcho` parameters.
   let secrets: [String]
 
   /// - Throws: if the template cannot be read at all. All other problems are findings of the definition.
-  init(_ settings: Configuration.Stack, region: String, account: String) throws(DefinitionFileFault) {
+  public init(_ settings: Configuration.Stack, region: String, account: String) throws(DefinitionFileFault) {
     self.settings = settings
     let path: String = try TemplateFile.locate(settings.template)
     let template: DefinitionDocument = try DefinitionFile.document(try DefinitionFile.bytes(of: path), file: path)
@@ -59,7 +59,7 @@ struct ExpandedStack {
     return warnings
   }
 
-  var servableAPIs: [StackDefinition.API] { definition.apis }
+  public var servableAPIs: [StackDefinition.API] { definition.apis }
 
   /// The name of an API in logs and metrics. An API without a usable name of its own is named after the stack, as SAM does.
   func name(of api: StackDefinition.API) -> String {
@@ -71,7 +71,7 @@ struct ExpandedStack {
   }
 
   /// The functions whose names appear in the API's document or in its stage variables.
-  func functions(of api: StackDefinition.API) -> [StackDefinition.Function] {
+  public func functions(of api: StackDefinition.API) -> [StackDefinition.Function] {
     var words: Set<Substring> = []
     func collect(_ value: JSONValue) {
       switch value {
@@ -91,7 +91,7 @@ struct ExpandedStack {
 
 extension TemplateInputs {
   /// Lets a document name a configured function directly, where a bare name would otherwise count as a missing value.
-  mutating func addFunctionNames(_ names: some Sequence<String>) {
+  public mutating func addFunctionNames(_ names: some Sequence<String>) {
     // The key is one that no placeholder has, so that `${orders}` in a mapping template stays as it is.
     for name in names { values["function \(name)"] = name }
   }
@@ -102,7 +102,7 @@ extension TemplateFinding {
   func refusesDeployment(isTolerant: Bool) -> Bool { isTolerant ? kind == .error : kind != .warning }
 
   /// The finding with the configuration line that resolves it.
-  var explanation: String {
+  public var explanation: String {
     guard case .missing(_, let line?) = kind, !message.contains(line) else { return description }
     return "\(description); add `\(line)`"
   }

@@ -8,7 +8,7 @@ import Gateway
 import Runtime
 
 /// The APIs of all stacks of a configuration. Their function code is in the code store.
-struct FiledStacks {
+public struct FiledStacks {
   private(set) var apis: [FiledAPI] = []
   /// One for each stack that cannot be deployed. None of its APIs is in `apis`.
   private(set) var refusals: [FiledAPI.Refusal] = []
@@ -16,7 +16,7 @@ struct FiledStacks {
   /// The ids of those that are WebSocket APIs.
   private(set) var webSocketAPIs: [String] = []
   /// All functions of the stacks, whether or not an API calls them.
-  private(set) var functions: [CatalogEntry<CatalogFunction>] = []
+  public private(set) var functions: [CatalogEntry<CatalogFunction>] = []
   private(set) var domains: StackDomains = StackDomains()
 
   var archives: Set<SHA256Digest> { Set(functions.flatMap(\.value.current.archives)) }

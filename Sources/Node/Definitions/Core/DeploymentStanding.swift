@@ -7,7 +7,7 @@ public struct DeploymentStanding: Sendable, Equatable {
   private static let format: UInt8 = 1
   private static let reasonBytesMax = 1_024
 
-  struct API: Sendable, Equatable {
+  public struct API: Sendable, Equatable {
     /// nil: the API is not served.
     var served: RevisionDigest?
     /// What rules and cannot be served there.
