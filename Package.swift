@@ -118,9 +118,21 @@ let package = Package(
         "CDiskHooks", "Yams", "CZip",
       ],
       swiftSettings: acrossRooms),
+    .target(
+      name: "Commands",
+      dependencies: [
+        "APIModel", "AWSWire", "Admin", "CZip", "Cache", "Config", "Functions", "Gateway", "MasterProcess", "Node", "Proxy", "Runtime",
+        "Storage",
+      ], swiftSettings: acrossRooms),
+    .target(
+      name: "DevTools",
+      dependencies: [
+        "APIModel", "AWSWire", "Admin", "Auth", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Functions", "Gateway",
+        "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
+      ], swiftSettings: acrossRooms),
     .executableTarget(
       name: "tidegate",
-      dependencies: ["Node", "CBuildInfo", .product(name: "ArgumentParser", package: "swift-argument-parser")],
+      dependencies: ["DevTools", "Commands", "Node", "CBuildInfo", .product(name: "ArgumentParser", package: "swift-argument-parser")],
       swiftSettings: acrossRooms),
 
     .testTarget(name: "RuntimeTests", dependencies: ["Runtime"]),
@@ -152,6 +164,7 @@ let package = Package(
     .testTarget(name: "DNSTests", dependencies: ["DNS", "Runtime"]),
     .testTarget(name: "ControlPlaneTests", dependencies: ["ControlPlane", "Runtime"]),
     .testTarget(name: "MasterProcessTests", dependencies: ["MasterProcess"]),
+    .testTarget(name: "DevToolsTests", dependencies: ["DevTools"]),
     .testTarget(name: "NodeTests", dependencies: ["Node"]),
     .testTarget(name: "TidyTests"),
   ] + fuzzers,

@@ -1,5 +1,7 @@
 // The commands and their options, with the texts of `--help`.
 import ArgumentParser
+import Commands
+import DevTools
 import Node
 import Runtime
 

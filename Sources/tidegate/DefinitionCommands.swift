@@ -1,6 +1,7 @@
 // The commands for those who write definitions and templates, with the texts of `--help`.
 import ArgumentParser
-import Node
+import Commands
+import DevTools
 
 struct Explain: ParsableCommand {
   static let configuration = CommandConfiguration(

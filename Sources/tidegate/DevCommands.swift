@@ -1,7 +1,7 @@
 // The commands for local development, `dev` and `invoke`, with the texts of `--help`.
 import ArgumentParser
+import DevTools
 import Foundation
-import Node
 
 /// An option value of the form `NAME=VALUE`.
 struct Assignment: ExpressibleByArgument {

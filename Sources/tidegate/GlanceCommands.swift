@@ -1,6 +1,6 @@
 // The commands that show a running cluster, with the texts of `--help`.
 import ArgumentParser
-import Node
+import Commands
 
 struct Status: ParsableCommand {
   static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
 // The command line of `tidegate import`.
 import ArgumentParser
-import Node
+import DevTools
 
 /// An option's `NAME=VALUE`.
 struct NamedValue: ExpressibleByArgument {

@@ -1,6 +1,7 @@
 // The commands for upgrades, backups and the demo, with the texts of `--help`.
 import ArgumentParser
-import Node
+import Commands
+import DevTools
 
 struct Upgrade: ParsableCommand {
   static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
 // The command `token`, with the text of `--help`.
 import ArgumentParser
-import Node
+import DevTools
 
 struct Token: ParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(

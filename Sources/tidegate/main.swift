@@ -1,7 +1,6 @@
 // The command line: parsed here, carried out in Node.
 import ArgumentParser
 import CBuildInfo
-import Node
 import Runtime
 
 Version.commit = String(cString: tg_build_commit())

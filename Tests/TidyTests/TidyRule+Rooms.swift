@@ -41,7 +41,15 @@ enum House {
       "Runtime", "Proxy", "Cache", "VTL", "Gateway", "Gossip", "CEpoll", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4", "Yams", "CYaml",
       "CZip", "Foundation", "Dispatch", "APIModel", "AWSWire", "Auth", "CloudFormation", "Functions", "Telemetry",
     ],
-    "tidegate": ["Node", "Config", "CBuildInfo", "ArgumentParser", "Foundation"],
+    "Commands": [
+      "APIModel", "AWSWire", "Admin", "CZip", "Cache", "Config", "Dispatch", "Foundation", "Functions", "Gateway", "MasterProcess", "Node",
+      "Proxy", "Runtime", "Storage",
+    ],
+    "DevTools": [
+      "APIModel", "AWSWire", "Admin", "Auth", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Foundation", "Functions",
+      "Gateway", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
+    ],
+    "tidegate": ["DevTools", "Commands", "Node", "Config", "CBuildInfo", "ArgumentParser", "Foundation"],
   ]
 
   /// What a pure heart may import: nothing that reaches a socket, a file or a clock by design.

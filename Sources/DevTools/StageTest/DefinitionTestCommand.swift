@@ -1,5 +1,6 @@
 // Owns the command that runs tests of OpenAPI documents, and what it prints of them.
 import APIModel
+import Commands
 import Foundation
 import Gateway
 import Runtime

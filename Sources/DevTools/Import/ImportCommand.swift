@@ -1,9 +1,11 @@
 // `tidegate import`: reports what a document or a template needs, and writes a configuration to start from.
 import APIModel
 import CloudFormation
+import Commands
 import Config
 import Foundation
 import Gateway
+import Node
 import Runtime
 
 public struct ImportCommand {

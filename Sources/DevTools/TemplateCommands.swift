@@ -1,4 +1,5 @@
 // Owns the command that renders a mapping template with a body and parameters from the command line.
+import Commands
 import Config
 import Foundation
 import Runtime

@@ -1,5 +1,6 @@
 // `tidegate token`: gets a test token from a running `tidegate dev` and prints it.
 import AWSWire
+import Commands
 import Glibc
 import Runtime
 

@@ -1,10 +1,13 @@
 // `tidegate invoke`: calls one function with one event, without a running node.
 import AWSWire
 import APIModel
+import Catalog
+import Commands
 import Config
 import Foundation
 import Functions
 import Gateway
+import Node
 import Runtime
 
 public struct InvokeCommand {

@@ -1,9 +1,11 @@
 // Owns the commands that read a definition without serving it: what it says in the words of AWS's control plane, and what AWS would export.
 import APIModel
 import CloudFormation
+import Commands
 import Config
 import Foundation
 import Gateway
+import Node
 import Runtime
 
 public enum DefinitionCommands {

@@ -5,6 +5,7 @@ import Config
 import Foundation
 import Gateway
 import MasterProcess
+import Node
 import Runtime
 
 public enum NodeCommands {

@@ -5,6 +5,7 @@ import Config
 import Foundation
 import Functions
 import Gateway
+import Node
 import Runtime
 
 struct TestedAPI {

@@ -5,7 +5,7 @@ import Gateway
 import Testing
 
 @testable import Config
-@testable import Node
+@testable import DevTools
 
 @Suite struct StageTestTests {
   private func read(_ text: String) throws -> StageTest {

@@ -1,5 +1,6 @@
 // `tidegate demo`: runs three nodes and two backends on loopback from this binary alone, in a temporary folder.
 import CEpoll
+import Commands
 import Config
 import Foundation
 import MasterProcess

@@ -3,6 +3,7 @@ import APIModel
 import CloudFormation
 import Config
 import Gateway
+import Node
 import Proxy
 import Runtime
 

@@ -2,6 +2,7 @@
 import APIModel
 import CloudFormation
 import Gateway
+import Node
 import Runtime
 
 /// What a file defines, what it needs from the user, and what this build cannot serve.

@@ -1,8 +1,10 @@
 // `tidegate dev`: runs a node with a generated configuration and a temporary data folder.
 import APIModel
+import Commands
 import Config
 import Foundation
 import MasterProcess
+import Node
 import Runtime
 
 public enum DevCommand {

@@ -1,7 +1,7 @@
 import Runtime
 import Testing
 
-@testable import Node
+@testable import DevTools
 @testable import Proxy
 
 private func request(

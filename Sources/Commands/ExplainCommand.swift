@@ -3,6 +3,7 @@ import APIModel
 import Config
 import Foundation
 import Gateway
+import Node
 import Proxy
 import Runtime
 

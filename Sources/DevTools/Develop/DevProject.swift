@@ -4,6 +4,7 @@ import CloudFormation
 import Config
 import Foundation
 import Gateway
+import Node
 import Runtime
 
 /// One reading of the user's template or document.
