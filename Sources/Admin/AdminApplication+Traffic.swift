@@ -1,4 +1,4 @@
-// Owns the admin listener's answers about requests over time and over all nodes: CloudWatch's API, `/apis` and `/overview`.
+// The admin listener's endpoints for traffic history: CloudWatch's API, `/apis` and `/overview`.
 import Dispatch
 import Gateway
 import Proxy

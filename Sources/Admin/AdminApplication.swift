@@ -1,5 +1,5 @@
-// Owns: the admin listener's answers: the way from a request to what is said or done. Who gets in is AdminGate's, how things look is
-// AdminViews', where they come from is AdminSource's and NodeStatistics'.
+// Routes the admin listener's requests to their handlers. `AdminGate` authenticates them, `AdminSource` supplies the data, and the views
+// format it.
 import Cache
 import Config
 import ControlPlane

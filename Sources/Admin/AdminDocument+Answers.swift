@@ -1,4 +1,4 @@
-// Owns: what the admin listener's OpenAPI document says of its answers in JSON: their members and of what kind these are. Pure.
+// The response schemas in the admin API's OpenAPI document.
 import Runtime
 
 extension AdminPath {

@@ -1,4 +1,4 @@
-// Owns: the OpenAPI document of the admin listener (https://spec.openapis.org/oas/v3.1.0), made from the list of its paths. Pure.
+// Generates the admin API's OpenAPI document (https://spec.openapis.org/oas/v3.1.0) from `AdminPath`.
 import Config
 import Runtime
 

@@ -1,6 +1,5 @@
-// Owns: who gets in at the admin listener. Pure. Three dangers: somebody without the secret; a page in an operator's browser that
-// sends requests here (CSRF), which the content type, Host and Origin give away; and a foreign name that was made to resolve to this
-// address (DNS rebinding), which Host gives away.
+// Authenticates requests to the admin listener. It refuses callers without a valid secret, cross-site requests from a browser (CSRF,
+// detected by Content-Type, Host and Origin), and DNS rebinding (detected by Host).
 import AWSWire
 import Gateway
 import Proxy

@@ -1,4 +1,4 @@
-// Owns: the list of the admin listener's paths, from which the router, the index and the documentation come.
+// The paths of the admin API. The router, the index and the documentation are all derived from this list.
 import Foundation
 import Runtime
 

@@ -1,5 +1,5 @@
-// Owns: what the admin listener asks of the node. Workers' state may be read on their own threads only, so what comes from there comes
-// later, by a call.
+// The interface through which the admin API reads and changes the node. A worker's state can be read only on the worker's own thread, so
+// methods that need it take a completion handler.
 import APIModel
 import Cache
 import Catalog

@@ -1,4 +1,4 @@
-// Owns: how the admin listener shows things: the JSON shapes, and the plain text made from them. Pure: values in, response out.
+// Formats the admin API's responses as JSON and as plain text.
 import APIModel
 import Config
 import Gateway

@@ -1,4 +1,4 @@
-// Owns: what `/cache?url=` and `/cache?key=` ask for, and how what was found is shown. Pure.
+// Parses `/cache?url=` and `/cache?key=`, and formats the entries that were found.
 import Cache
 import Config
 import Gateway

@@ -1,5 +1,4 @@
-// Owns: how the admin listener shows the response cache and what became of a purge, and the metrics made from the cache's figures when
-// somebody asks. Pure: values in, response out.
+// The admin API's responses about the cache and about purges, and the cache's metrics.
 import Cache
 import Gateway
 import Proxy

@@ -1,4 +1,4 @@
-// How far an operator's change has got: whether it survives a restart, and which nodes have it.
+// The progress of an operator's change: whether it survives a restart, and which nodes have applied it.
 
 public struct ChangeReceipt: Sendable, Equatable {
   /// Why this node could not store the change; nil if it did.

@@ -1,4 +1,4 @@
-// How responses show whether a change is durable and which nodes have it, and how a node's problems are shown.
+// Formats whether a change is durable, which nodes have applied it, and a node's problems.
 import Proxy
 import Runtime
 

@@ -1,4 +1,4 @@
-// Owns: the metrics of the cluster, made from the gossip loop's counts when somebody asks.
+// The cluster's metrics, computed from the gossip counters at each scrape.
 import Gossip
 import Runtime
 

@@ -1,5 +1,5 @@
-// Owns the answers of several nodes as one: each as it is, by the node's name, and for metrics one exposition in which every series names
-// its node. Nothing is averaged; who is refused is summed up. Pure.
+// Combines the responses of several nodes for `scope=cluster`. JSON is listed by node name, and each metric series gets a label for its
+// node. Counts of rejected clients are summed; nothing is averaged.
 import Proxy
 import Runtime
 

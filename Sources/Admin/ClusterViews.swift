@@ -1,4 +1,4 @@
-// Owns: how the admin listener shows the cluster. Pure: values in, response out.
+// The admin API's responses about the cluster: its members, the placement of cache keys, and the cluster keys.
 import Gossip
 import Proxy
 import Runtime

@@ -1,4 +1,4 @@
-// Owns how the admin listener shows clients' connections. Pure: values in, JSON out.
+// The admin API's list of client connections.
 import Proxy
 import Runtime
 

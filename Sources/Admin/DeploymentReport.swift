@@ -1,4 +1,4 @@
-// Owns what an operator is told of a reload's deployments. How it looks is DeploymentViews'.
+// The result of a reload for each API, and the nodes that have applied it.
 
 /// What became of the APIs that a node's files name, and which nodes have followed.
 public struct DeploymentReport: Sendable, Equatable {

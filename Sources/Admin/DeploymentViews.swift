@@ -1,4 +1,4 @@
-// Owns: how the admin listener shows deployments and what a reload made of them, and the metrics of both. Pure: values in, response out.
+// The admin API's responses about deployments and reloads, and their metrics.
 import Proxy
 import Runtime
 

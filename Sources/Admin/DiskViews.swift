@@ -1,4 +1,4 @@
-// Owns: the metrics of the cache's disk tier. Pure: values in, families out.
+// The metrics of the disk cache.
 import Cache
 import Gateway
 import Runtime

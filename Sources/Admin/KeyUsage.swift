@@ -1,4 +1,4 @@
-// Owns what API keys have used of their quotas, as operators ask for it (API Gateway API reference, "GetUsage").
+// How much of its quotas an API key has used (API Gateway API reference, "GetUsage").
 import APIModel
 import Catalog
 import Gateway

@@ -1,4 +1,4 @@
-// Owns how operators ask for changes of API keys, and what they see of them. Pure.
+// Parses the admin API's requests to change API keys, and formats its responses about keys.
 import Proxy
 import Runtime
 

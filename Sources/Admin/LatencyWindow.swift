@@ -1,4 +1,4 @@
-// Owns: the latencies of about the last second, as the difference of two snapshots of a histogram that only grows. Pure.
+// The latencies of about the last second, computed as the difference between two snapshots of a cumulative histogram.
 import Runtime
 
 /// Percentiles in microseconds.

@@ -1,4 +1,4 @@
-// Owns: how the admin listener shows limits on requests: what they did, and who is refused now. Pure: values in, response out.
+// The admin API's responses about rate limits and quotas, including the clients that are being rejected.
 import Gateway
 import Proxy
 import Runtime

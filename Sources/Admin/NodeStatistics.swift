@@ -1,5 +1,4 @@
-// Owns: the node's numbers as sums over all cells: for /stats, /metrics and the status line of `make run`. What workers must be asked
-// for is in their reports.
+// Sums the metrics of all threads for `/stats`, `/metrics` and the status line of `make run`.
 import Gateway
 import Observability
 import Proxy

@@ -1,4 +1,4 @@
-// Owns: reading what `POST /purge` asks for. Pure. What comes of it is CacheViews' to show.
+// Parses the request of `POST /purge`.
 import Cache
 import Config
 import Proxy

@@ -1,4 +1,4 @@
-// Owns: reading how a reload is asked for. Pure. What comes of it is AdminViews' to show.
+// Parses the parameters of `POST /reload`.
 import Config
 import Runtime
 

@@ -1,5 +1,4 @@
-// Owns: the metrics that are made from the workers' reports when somebody asks, instead of being counted in cells: what is there now,
-// and what is known by endpoint.
+// The metrics that are computed from the workers' reports at each scrape: current values, and values per upstream endpoint.
 import Proxy
 import Runtime
 

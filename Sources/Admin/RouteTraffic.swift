@@ -1,4 +1,4 @@
-// Owns the rows that the page and the terminal make of what `/apis` says. Pure.
+// Turns the response of `/apis` into table rows for the web page and the terminal.
 import Runtime
 
 public struct RouteTraffic {

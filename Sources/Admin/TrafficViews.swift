@@ -1,4 +1,4 @@
-// Owns how the admin listener shows what was asked of APIs lately: by API, stage and route, over all nodes. Pure.
+// The response to `/apis`: recent traffic by API, stage and route, summed over all nodes.
 import APIModel
 import Gateway
 import Proxy

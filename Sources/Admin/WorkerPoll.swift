@@ -1,5 +1,4 @@
-// Owns: asking all workers something and waiting for the answers, without a thread that blocks: each worker answers through its mailbox,
-// the last one or the deadline ends it.
+// Queries all workers without blocking. Each replies through its mailbox, and the poll ends with the last reply or at the deadline.
 import Proxy
 import Runtime
 

@@ -1,4 +1,4 @@
-// Owns the command that tells what a node would do with a request, and what it prints.
+// `tidegate explain`: prints what a node would do with a request.
 import APIModel
 import Config
 import Foundation

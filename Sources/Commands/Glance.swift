@@ -1,5 +1,4 @@
-// Owns the cluster at a glance as text: what `tidegate status` prints once and `tidegate top` again and again. Made of what the admin
-// listener answers. Pure.
+// Formats the admin API's responses as the cluster summary that `tidegate status` and `tidegate top` print.
 import Admin
 import Runtime
 

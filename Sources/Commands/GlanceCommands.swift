@@ -1,4 +1,4 @@
-// Owns the commands that show a running cluster in a terminal: once, again and again, or as the admin listener says it.
+// `tidegate status`, `tidegate top` and `tidegate stats`.
 import Foundation
 import Runtime
 

@@ -1,5 +1,5 @@
-// Owns what the commands do besides running a node: checking a configuration, and asking a running node. Each returns an exit code and
-// prints what a person needs; parsing the command line is the executable's business.
+// The commands that start a node, check a configuration or call a running node. Each prints its result and returns an exit code. The
+// executable parses the command line.
 import APIModel
 import Config
 import Foundation

@@ -1,4 +1,4 @@
-// Owns the line by which a command shows on a terminal that it still waits.
+// Shows a progress line on a terminal while a command waits for a node.
 import Dispatch
 import Foundation
 import Glibc

@@ -1,4 +1,4 @@
-// Owns the commands that read a definition without serving it: what it says in the words of AWS's control plane, and what AWS would export.
+// The commands that read an OpenAPI document without serving it, and print it as AWS's management API or AWS's export would.
 import APIModel
 import CloudFormation
 import Commands

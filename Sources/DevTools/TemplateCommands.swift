@@ -1,4 +1,4 @@
-// Owns the command that renders a mapping template with a body and parameters from the command line.
+// The command that renders a mapping template with a body and parameters from the command line.
 import Commands
 import Config
 import Foundation

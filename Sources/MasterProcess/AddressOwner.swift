@@ -1,5 +1,5 @@
-// Owns: who listens on a taken address, for the message to the operator: /proc/net/tcp{,6} gives the inode of the socket,
-// /proc/*/fd the process that holds it (proc(5)). What cannot be read, as other users' processes, is left out.
+// Finds the process that listens on an address, for error messages. /proc/net/tcp{,6} gives the socket's inode, and /proc/*/fd the process
+// that holds it (proc(5)). Processes that cannot be read, such as those of other users, are skipped.
 import Glibc
 import Runtime
 

@@ -1,5 +1,5 @@
-// Owns: one message with its descriptors over a SOCK_SEQPACKET socket (unix(7), cmsg(3)). What the bytes mean is ControlMessage's
-// business. This is the only file that builds control messages by hand, because their macros do not reach Swift.
+// Sends and receives one message with its file descriptors over a SOCK_SEQPACKET socket (unix(7), cmsg(3)). The ancillary data is built by
+// hand, because Swift cannot import the CMSG macros.
 import CEpoll
 import Glibc
 

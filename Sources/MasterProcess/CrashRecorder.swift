@@ -1,6 +1,5 @@
-// Owns: what the serving process does when it dies by a fault: signal, address, backtrace and the request lines in flight go into the
-// CrashRegion, then the signal takes its default course. The master writes the report. Everything below `handler` runs inside a
-// signal handler: memory only, no allocation, no lock of ours.
+// Records a crash of the serving process. The signal, the address, the backtrace and the requests in flight go into the `CrashRegion`, from
+// which the master writes a report. Everything below `handler` runs inside a signal handler, so it must not allocate or lock.
 import CEpoll
 import Glibc
 import Synchronization

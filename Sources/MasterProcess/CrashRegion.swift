@@ -1,5 +1,5 @@
-// Owns: the piece of memory in which a dying serving process leaves its last words. The master makes it before each start and reads it
-// after a death; the server maps it and only ever writes memory there, which a signal handler may do.
+// The shared memory in which a crashing serving process leaves its record. The master creates it before each start and reads it after a
+// crash. Writing to it is safe in a signal handler.
 import CEpoll
 import Glibc
 

@@ -1,5 +1,4 @@
-// Owns: crash reports on disk: one text file for each death of the serving process, the newest kept. Their content comes from
-// CrashRegion and Master.
+// Writes one text file for each crash of the serving process, and deletes the oldest files.
 import Glibc
 
 enum CrashReport {

@@ -1,4 +1,4 @@
-// Owns: the master's side of the control socket: it answers what the serving process asks, and queues what that does not read yet.
+// The master's end of the control socket. It handles the serving process's requests, and queues messages while the socket is full.
 import Glibc
 
 extension MasterLoop {

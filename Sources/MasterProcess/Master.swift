@@ -1,5 +1,5 @@
-// Owns: the master process: it holds the listening sockets, keeps one serving process alive and passes on what the operator signals.
-// It knows nothing of configuration, reads no request and decides nothing itself: Supervision decides, this file carries out.
+// The master process. It holds the listening sockets, restarts the serving process and forwards signals to it. It reads neither the
+// configuration nor requests. `Supervision` makes the decisions, and this file carries them out.
 import CEpoll
 import Glibc
 

@@ -1,5 +1,5 @@
-// Owns: the serving process's end of the control socket: it asks the master for sockets, hands it the configuration to keep, and hears
-// its commands. Confined to one thread, the serving process's main thread.
+// The serving process's end of the control socket. It requests listening sockets, leaves the configuration with the master, and receives
+// commands. Use it only on the main thread.
 import CEpoll
 import Glibc
 

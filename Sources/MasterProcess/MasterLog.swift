@@ -1,4 +1,4 @@
-// Owns: the master's log: one JSON line a state change, on standard error.
+// The master's log: one JSON line on standard error for each change of state.
 import CEpoll
 import Glibc
 import Runtime

@@ -1,5 +1,4 @@
-// Owns: starting the serving process (posix_spawn of this same binary) and reading how it ended. When to do so is Supervision's
-// decision.
+// Spawns the serving process from this binary, and interprets its exit status.
 import CEpoll
 import Glibc
 

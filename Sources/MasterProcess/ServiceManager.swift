@@ -1,5 +1,5 @@
 // tidy: allow file-name: "service manager" is systemd's own word
-// Owns: the few datagrams that systemd wants to hear (sd_notify(3)). Without NOTIFY_SOCKET it is silent.
+// Sends status notifications to systemd (sd_notify(3)). It does nothing unless NOTIFY_SOCKET is set.
 import CEpoll
 import Glibc
 

@@ -1,5 +1,4 @@
-// Owns: the listening sockets of a node. They live in the master, so that connections waiting to be accepted survive the death of the
-// serving process. It accepts nothing and sends nothing.
+// Opens and holds a node's listening sockets. They belong to the master, so queued connections survive a crash of the serving process.
 import CEpoll
 import Glibc
 import Runtime

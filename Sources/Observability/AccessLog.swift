@@ -1,5 +1,4 @@
-// Owns: the access log as the node holds it: the lanes of the workers, the thread that empties them, and the calls to it. Workers hand
-// lines over through their lane and never wait.
+// A log of requests: one ring buffer for each worker, and the thread that drains them. Workers never wait for it.
 import CEpoll
 import Config
 import Glibc

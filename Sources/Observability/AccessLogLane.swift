@@ -1,5 +1,5 @@
-// Owns: one worker's lines on their way to the writer: a ring of bytes that the worker fills and the writer's thread empties, without a
-// lock. A line that does not fit is not written at all; counting it is the caller's.
+// A lock-free ring buffer that carries one worker's log lines to the writer thread. A line that does not fit is dropped, and the caller
+// counts it.
 import CEpoll
 import Gateway
 import Glibc

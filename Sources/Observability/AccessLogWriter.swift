@@ -1,5 +1,4 @@
-// Owns: emptying the lanes of a log of requests into the place where its lines go, and what happens when that does not take them. Runs on
-// one thread, AccessLog's; nothing here is on a request's path.
+// Drains the workers' ring buffers into a `LineSink`, and handles a sink that is slow or fails. It runs on the log's own thread.
 import Glibc
 import Runtime
 

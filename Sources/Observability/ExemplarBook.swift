@@ -1,5 +1,4 @@
-// Owns the traced requests that stand for the buckets of the latency histogram, so that who sees a slow one finds its trace. Noted for
-// traced requests alone.
+// Stores a traced request for each bucket of the latency histogram, as a Prometheus exemplar.
 import Proxy
 import Runtime
 

@@ -1,4 +1,4 @@
-// Owns where the lines of a log of requests go, as its writer sees it, and the usual place: a file, or standard output.
+// The destination of a request log's lines, and its implementations for a file and for standard output.
 import Glibc
 import Runtime
 

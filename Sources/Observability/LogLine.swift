@@ -1,5 +1,4 @@
-// Owns: the one format of the node's own log, for whichever process speaks: a JSON object a line, with time, level, who speaks,
-// message and then the message's own fields. Where the line goes is NodeLog's and MasterLog's.
+// Formats a line of the node's log: a JSON object with the time, the level, the source, the message and the message's fields.
 import Runtime
 
 enum LogLine {

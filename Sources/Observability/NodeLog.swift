@@ -1,4 +1,4 @@
-// Owns: the serving process's own log: one JSON line a state change, on standard error. Never on a request's path, never a secret.
+// The serving process's log: one JSON line on standard error for each change of state. Do not call it per request or pass it secrets.
 import CEpoll
 import Config
 import Dispatch

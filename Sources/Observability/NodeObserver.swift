@@ -1,5 +1,4 @@
-// Owns: what is done for every exchange that has ended, on its worker's thread: counting, and the access log's line where it is on.
-// Counting by route joins here, where exchange and application are both at hand.
+// Counts and logs each completed request, on the thread of its worker.
 import Proxy
 import Runtime
 import Synchronization

@@ -1,4 +1,4 @@
-// Owns: what a node writes down of requests, as one: opened, opened anew and closed together.
+// A node's access log, execution log and trace export, which are opened, reopened and closed together.
 import Config
 import Runtime
 

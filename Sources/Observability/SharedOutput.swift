@@ -1,4 +1,4 @@
-// Owns a descriptor that several threads write lines to: a line longer than a pipe takes at once goes in pieces, and nobody gets between.
+// Serializes the writes of several threads to one descriptor, so that long lines do not interleave.
 import Glibc
 import Runtime
 

@@ -1,5 +1,4 @@
-// Owns the lines of a log of requests on their way to syslog: one datagram a line, over the network as RFC 5424 has them, on this machine
-// as syslog(3) writes them.
+// Sends a request log to syslog, one datagram per line: in the format of RFC 5424 over the network, and of syslog(3) locally.
 import CEpoll
 import Config
 import Glibc

@@ -1,4 +1,4 @@
-// Owns: the metrics of ended exchanges, registered once and counted by each worker in its own cells.
+// The metrics of completed requests. They are registered once, and each worker counts in its own cells.
 import Proxy
 import Runtime
 

@@ -1,4 +1,4 @@
-// Owns a small database of records below the data folder: what was deployed, what API keys have used. What is kept is its user's to say.
+// A small key-value database in the data folder, used for deployments and quota usage among others.
 import CDiskHooks
 import CRocksDB
 import Cache

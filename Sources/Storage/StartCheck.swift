@@ -1,5 +1,5 @@
-// What must hold before a node opens its data folder for writing: enough descriptors, and stores that can be read. A node that started
-// without a store would serve without its keys, quotas or deployments, and later overwrite them.
+// The checks before a node opens its data folder for writing: enough file descriptors, and readable stores. A node that started without a
+// store would serve without its keys, quotas or deployments, and later overwrite them.
 import Cache
 import Config
 import Foundation

@@ -1,4 +1,4 @@
-// Owns how values become HTML: everything that comes from outside is escaped here and nowhere else. Pure.
+// Builds HTML. All escaping of values happens here.
 import Runtime
 
 /// HTML that is safe to send.

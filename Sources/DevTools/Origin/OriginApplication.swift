@@ -1,5 +1,4 @@
-// A small origin in the manner of httpbin, to have something behind the gateway: for a first look, for tests, for benches. It decides
-// what each path answers; sockets and signals are OriginServer's.
+// The request handler of `tidegate origin`, a small httpbin-like backend for demos, tests and benchmarks.
 import Proxy
 import Runtime
 

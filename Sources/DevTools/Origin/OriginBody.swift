@@ -1,4 +1,4 @@
-// Bodies that are made piece by piece while they are sent, no faster than the client takes them.
+// Response bodies that are generated while they are sent, at the pace of the client.
 import Proxy
 import Runtime
 

@@ -1,4 +1,4 @@
-// A response that caches may keep: its representation depends on the URL alone, so every origin answers a revalidation alike.
+// Cacheable responses. Their content depends only on the URL, so all origins give the same result for a revalidation.
 import Proxy
 import Runtime
 

@@ -1,4 +1,4 @@
-// What the origin tells of a request, as JSON in httpbin's words: args, headers, data, json, origin, url.
+// Describes a request as JSON with httpbin's field names: args, headers, data, json, origin and url.
 import Foundation
 import Proxy
 import Runtime

@@ -1,4 +1,4 @@
-// Which of the origin's resources a path names, with its number read and bounded. What they answer is OriginApplication's.
+// Parses a path of `tidegate origin` into a resource, and checks its numeric argument against a limit.
 
 /// Bounds of what one may ask the origin for.
 struct OriginLimits: Sendable, Equatable {

@@ -1,4 +1,4 @@
-// `tidegate origin`: one listening socket, one worker on the calling thread, and an orderly end. What it answers is OriginApplication's.
+// `tidegate origin`: listens on one socket, runs one worker on the calling thread, and shuts down gracefully.
 import CEpoll
 import Glibc
 import MasterProcess

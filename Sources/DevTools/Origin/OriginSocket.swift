@@ -1,4 +1,4 @@
-// `/ws`: a WebSocket that sends every message back. Reading and writing frames is Proxy's.
+// `/ws` of `tidegate origin`: a WebSocket that echoes every message.
 import Proxy
 import Runtime
 

@@ -1,4 +1,4 @@
-// Owns the command that runs tests of OpenAPI documents, and what it prints of them.
+// `tidegate test`: runs test files against OpenAPI documents and prints the results.
 import APIModel
 import Commands
 import Foundation

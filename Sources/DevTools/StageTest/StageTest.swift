@@ -1,4 +1,4 @@
-// Owns a test of an OpenAPI document as its file states it: requests, what the backend answers, and what is expected of both.
+// A test case of `tidegate test`: requests, the backend's responses, and the expectations for both.
 import APIModel
 import AWSWire
 import Config

@@ -1,4 +1,4 @@
-// Owns the reading of a test's file, with every fault at its place.
+// Parses a test file of `tidegate test`, and reports each error with its location.
 import APIModel
 import AWSWire
 import Config

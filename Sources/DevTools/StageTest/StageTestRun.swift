@@ -1,5 +1,5 @@
-// Owns the run of a test: each request goes the way that the server would send it, without a socket, a clock or chance, and what comes out
-// is held against what is expected.
+// Runs a test of `tidegate test`. Each request passes through the stage without sockets, clocks or randomness, and the result is compared
+// with the expectations.
 import APIModel
 import AWSWire
 import Gateway

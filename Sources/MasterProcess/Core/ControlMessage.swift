@@ -1,6 +1,5 @@
-// Owns: the words that the master and the serving process say to each other, and their bytes: one message per SOCK_SEQPACKET
-// datagram, a verb and its arguments in ASCII, so that strace shows the talk as it is. Descriptors travel beside the bytes
-// (ControlSocket). During an upgrade the two ends are different releases, so messages may be added but never changed.
+// The protocol between the master and the serving process. Each datagram is a verb and its arguments in ASCII, so it is readable in strace.
+// During an upgrade the two ends are different releases, so messages may be added but never changed.
 
 /// Bounds of the control protocol.
 enum ControlLimits {

@@ -1,5 +1,5 @@
-// Owns: how a request line may appear in a crash report: method, path and version; never a query, never a credential, never a
-// byte that a terminal would obey. Runs inside a signal handler: pointers only, no allocation.
+// Reduces a request line to its method, path and version for a crash report. Queries, credentials and control characters are removed. It
+// runs inside a signal handler, so it must not allocate.
 
 enum RequestLineRedaction {
   /// Bytes of one line in a report, its newline included.

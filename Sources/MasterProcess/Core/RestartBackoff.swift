@@ -1,4 +1,4 @@
-// Owns: how long the master waits before it starts a dead serving process again.
+// The delay before the master restarts a serving process that has died.
 
 /// Doubling waits for a process that keeps dying; one that lived long enough starts again from the shortest wait.
 struct RestartBackoff: Equatable, Sendable {

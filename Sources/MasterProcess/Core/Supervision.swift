@@ -1,5 +1,5 @@
-// Owns: the master's decisions: when the serving process is started, told something, killed, started again, and with which code the
-// master leaves. A pure value: events and the time come in, effects go out, Master carries them out.
+// The master's state machine. It decides when to start, signal, kill and restart the serving process, and the master's exit code. Events
+// and the time come in, and effects go out for `Master` to carry out.
 
 /// How the serving process ended.
 enum ServerEnd: Equatable, Sendable {

@@ -1,4 +1,4 @@
-// Owns: how the admin listener shows the stages that are served, of documents and of APIs of routes alike. Pure.
+// The response to `/stages`: the stages of OpenAPI documents and of APIs with plain routes.
 import APIModel
 import Catalog
 import Config

@@ -1,4 +1,4 @@
-// Owns the calendar of quotas: which days belong together.
+// The calendar periods in which quotas are counted.
 import Runtime
 
 /// How long a quota holds before it begins anew: whole days in UTC.

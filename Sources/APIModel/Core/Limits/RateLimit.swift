@@ -1,5 +1,5 @@
-// Owns what a limit on requests is: how many in what time, counted for whom, and who hears of it. Pure: who counts is RateLimiter's, and
-// which requests it is asked for is ThrottlePlan's.
+// A rate limit as a value: the number of requests, the period, what they are counted by, and how clients are informed. `RateLimiter`
+// counts, and `ThrottlePlan` selects the requests.
 import Runtime
 
 /// How often something may be asked for.

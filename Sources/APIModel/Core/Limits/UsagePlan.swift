@@ -1,5 +1,5 @@
-// Owns who may ask by an API key, and what comes with one (API Gateway developer guide, "Usage plans and API keys for REST APIs"): values.
-// Requests are measured by them in KeyTable and KeyGate.
+// API keys and usage plans as values (API Gateway developer guide, "Usage plans and API keys for REST APIs"). `KeyTable` and `KeyGate`
+// enforce them.
 import Runtime
 
 /// What a client sends in `x-api-key`.
