@@ -81,12 +81,6 @@ enum CacheViews {
 
   static func families(_ view: CacheView) -> [MetricFamily] {
     let (report, memory) = (view.report, view.report.memory)
-    func gauge(_ name: String, _ help: String, _ value: Int) -> MetricFamily {
-      MetricFamily(name: name, help: help, kind: .gauge(.sum), series: [MetricSeries(labels: .none, value: .gauge(Int64(value)))])
-    }
-    func counter(_ name: String, _ help: String, _ value: UInt64) -> MetricFamily {
-      MetricFamily(name: name, help: help, kind: .counter, series: [MetricSeries(labels: .none, value: .counter(value))])
-    }
     let evictions = [("trial", memory.evictions.evictedSmall), ("proved", memory.evictions.evictedMain)].map {
       MetricSeries(labels: ["from": $0.0], value: .counter($0.1))
     }

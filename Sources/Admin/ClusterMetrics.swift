@@ -5,13 +5,6 @@ import Runtime
 enum ClusterMetrics {
   static func families(_ view: ClusterView?) -> [MetricFamily] {
     guard let status = view?.status else { return [] }
-    func counter(_ name: String, _ help: String, _ value: Int) -> MetricFamily {
-      MetricFamily(
-        name: name, help: help, kind: .counter, series: [MetricSeries(labels: .none, value: .counter(UInt64(clamping: value)))])
-    }
-    func gauge(_ name: String, _ help: String, _ value: Int) -> MetricFamily {
-      MetricFamily(name: name, help: help, kind: .gauge(.sum), series: [MetricSeries(labels: .none, value: .gauge(Int64(value)))])
-    }
     let counts = status.counts
     return [
       members(status), roundTrips(status), dropped(status), unsent(status), datagrams(status), bytes(status), streamBytes(status),

@@ -59,17 +59,12 @@ enum ClusterViews {
       JSONMember("admin", text(member.record.admin)), JSONMember("zone", .string(member.record.zone)),
       JSONMember("weight", JSONValue(Double(member.record.weightPercent) / 100)), JSONMember("build", .string(member.record.build)),
       JSONMember("draining", .bool(member.record.isDraining)),
-      JSONMember("definitions", .string(ClusterViews.hexadecimal(member.record.revision))),
+      JSONMember("definitions", .string(String(member.record.revision, radix: 16, width: 16))),
       JSONMember("generation", JSONValue(member.version.generation)),
       JSONMember("incarnation", JSONValue(Int(member.version.incarnation))),
       JSONMember("state_seconds", member.stateAge.map { JSONValue(Double($0 / 1_000_000) / 1_000) } ?? .null),
       JSONMember("rtt_ms", member.roundTrip.map { JSONValue(Double($0 / 1_000) / 1_000) } ?? .null),
     ])
-  }
-
-  private static func hexadecimal(_ number: UInt64) -> String {
-    let digits = String(number, radix: 16)
-    return String(repeating: "0", count: 16 - digits.count) + digits
   }
 
   /// - Parameter own: what this node serves; whoever serves something else is marked.

@@ -148,9 +148,6 @@ enum DeploymentViews {
       MetricFamily(
         name: name, help: help, kind: .counter, series: series.map { MetricSeries(labels: $0.labels, value: .counter($0.value)) })
     }
-    func gauge(_ name: String, _ help: String, _ value: Int) -> MetricFamily {
-      MetricFamily(name: name, help: help, kind: .gauge(.sum), series: [MetricSeries(labels: .none, value: .gauge(Int64(value)))])
-    }
     return [
       counter(
         "tidegate_deployments_applied_total", "Times this node switched an API to another revision or withdrew it.",

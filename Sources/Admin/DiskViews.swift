@@ -8,12 +8,6 @@ enum DiskViews {
   static func families(_ standing: DiskStanding?) -> [MetricFamily] {
     guard let standing else { return [] }
     let figures = standing.figures
-    func gauge(_ name: String, _ help: String, _ value: Int) -> MetricFamily {
-      MetricFamily(name: name, help: help, kind: .gauge(.sum), series: [MetricSeries(labels: .none, value: .gauge(Int64(value)))])
-    }
-    func counter(_ name: String, _ help: String, _ value: UInt64) -> MetricFamily {
-      MetricFamily(name: name, help: help, kind: .counter, series: [MetricSeries(labels: .none, value: .counter(value))])
-    }
     let lookups = [("hit", figures.hits), ("miss", figures.misses)].map {
       MetricSeries(labels: ["result": $0.0], value: .counter($0.1))
     }

@@ -4,9 +4,6 @@ import Runtime
 
 enum ReportMetrics {
   static func families(_ report: WorkerReport, _ identity: AdminIdentity, _ uptimeSeconds: UInt64) -> [MetricFamily] {
-    func gauge(_ name: String, _ help: String, _ value: Int, _ labels: MetricLabels = .none) -> MetricFamily {
-      MetricFamily(name: name, help: help, kind: .gauge(.sum), series: [MetricSeries(labels: labels, value: .gauge(Int64(value)))])
-    }
     return [
       gauge(
         "tidegate_build_info", "Always 1. The labels identify the running build.", 1, ["version": identity.version, "node": identity.name]),

@@ -71,12 +71,6 @@ public struct ByteReader {
     }
   }
 
-  /// A signed number in zigzag form: 0, -1, 1, -2 … are 0, 1, 2, 3 … on the wire.
-  public mutating func readSignedVarint() throws(ByteReadError) -> Int64 {
-    let folded = try readVarint()
-    return Int64(bitPattern: folded >> 1) ^ -Int64(bitPattern: folded & 1)
-  }
-
   /// The next `count` bytes as a view into the reader's memory.
   public mutating func readBytes(_ count: Int) throws(ByteReadError) -> UnsafeRawBufferPointer {
     guard count >= 0, remaining >= count else { throw .truncated(at: position) }

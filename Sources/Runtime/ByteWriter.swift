@@ -41,9 +41,6 @@ public struct ByteWriter: Sendable {
     bytes.append(UInt8(truncatingIfNeeded: rest))
   }
 
-  /// A signed number in zigzag form, short for numbers near zero on both sides.
-  public mutating func writeSignedVarint(_ value: Int64) { writeVarint(UInt64(bitPattern: (value << 1) ^ (value >> 63))) }
-
   /// Bytes as they are.
   public mutating func write(bytes source: UnsafeRawBufferPointer) {
     if claim(source.count) { bytes.append(contentsOf: source) }

@@ -35,3 +35,11 @@ public enum DecimalText {
     return digits
   }
 }
+
+extension String {
+  /// The digits of a number, with leading zeros up to `width`.
+  public init(_ number: UInt64, radix: Int = 10, width: Int) {
+    let digits: String = String(number, radix: radix)
+    self = String(repeating: "0", count: Swift.max(0, width - digits.utf8.count)) + digits
+  }
+}

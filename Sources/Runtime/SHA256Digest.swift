@@ -37,9 +37,6 @@ public struct SHA256Digest: Hashable, Sendable, CustomStringConvertible {
 
   /// 64 hexadecimal digits.
   public var description: String {
-    [head, second, third, last].map { word in
-      let digits = String(word, radix: 16)
-      return String(repeating: "0", count: 16 - digits.count) + digits
-    }.joined()
+    [head, second, third, last].map { String($0, radix: 16, width: 16) }.joined()
   }
 }

@@ -57,20 +57,19 @@ struct ByteReaderTests {
   }
 
   private enum Item: Equatable {
-    case u8(UInt8), u16(UInt16), u32(UInt32), u64(UInt64), double(UInt64), varint(UInt64), signed(Int64), bytes([UInt8]), text(String)
+    case u8(UInt8), u16(UInt16), u32(UInt32), u64(UInt64), double(UInt64), varint(UInt64), bytes([UInt8]), text(String)
   }
 
   private func randomItem(_ random: inout SeededRandom) -> Item {
     let word = random.next() >> random.below(64)
-    switch random.below(9) {
+    switch random.below(8) {
     case 0: return .u8(UInt8(truncatingIfNeeded: word))
     case 1: return .u16(UInt16(truncatingIfNeeded: word))
     case 2: return .u32(UInt32(truncatingIfNeeded: word))
     case 3: return .u64(word)
     case 4: return .double(random.next())
     case 5: return .varint(word)
-    case 6: return .signed(Int64(bitPattern: random.below(2) == 0 ? word : ~word))
-    case 7: return .bytes((0..<random.below(300)).map { UInt8(truncatingIfNeeded: $0) })
+    case 6: return .bytes((0..<random.below(300)).map { UInt8(truncatingIfNeeded: $0) })
     default: return .text(String(repeating: "aé€𝄞", count: Int(random.below(5))))
     }
   }
@@ -83,7 +82,6 @@ struct ByteReaderTests {
     case .u64(let value): writer.write(value)
     case .double(let bits): writer.write(Double(bitPattern: bits))
     case .varint(let value): writer.writeVarint(value)
-    case .signed(let value): writer.writeSignedVarint(value)
     case .bytes(let value): writer.writeLengthPrefixed(value)
     case .text(let value): writer.write(string: value)
     }
@@ -97,7 +95,6 @@ struct ByteReaderTests {
     case .u64: .u64(try reader.readUInt64())
     case .double: .double(try reader.readDouble().bitPattern)
     case .varint: .varint(try reader.readVarint())
-    case .signed: .signed(try reader.readSignedVarint())
     case .bytes: .bytes(Array(try reader.readLengthPrefixed(limit: 300)))
     case .text: .text(try reader.readString(limit: 100))
     }

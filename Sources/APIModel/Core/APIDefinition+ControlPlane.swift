@@ -24,8 +24,7 @@ public struct ControlPlaneView {
 
   /// Ten digits of base 36, as AWS's are.
   private func identifier(_ kind: String, _ name: String) -> String {
-    let digits = String(StableHash.hash("\(kind)\n\(apiID)\n\(name)") % 3_656_158_440_062_976, radix: 36)
-    return String(repeating: "0", count: 10 - digits.utf8.count) + digits
+    String(StableHash.hash("\(kind)\n\(apiID)\n\(name)") % 3_656_158_440_062_976, radix: 36, width: 10)
   }
 
   public func restAPI() -> JSONValue {

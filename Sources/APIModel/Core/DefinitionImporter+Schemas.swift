@@ -76,8 +76,7 @@ extension DefinitionImporter {
     guard spend(text.count / 16) else { return nil }
     for seed in 0..<UInt64(8) {
       let hash = text.withUnsafeBytes { StableHash.hash($0, seed: seed) }
-      let digits = String(hash % 0xFF_FFFF_FFFF, radix: 16)
-      let name = "MODEL" + String(repeating: "0", count: 10 - digits.utf8.count) + digits
+      let name = "MODEL" + String(hash % 0xFF_FFFF_FFFF, radix: 16, width: 10)
       if let known = definition.models[name] {
         if known == model { return name }
         continue

@@ -28,7 +28,6 @@ public struct KeyedPage<Item> {
 extension String {
   /// A number with leading zeros, so that keys sort as their numbers do.
   public init(sortable number: some BinaryInteger) {
-    let digits: String = String(UInt64(clamping: number))
-    self = String(repeating: "0", count: 20 - digits.utf8.count) + digits
+    self.init(UInt64(clamping: number), width: 20)
   }
 }

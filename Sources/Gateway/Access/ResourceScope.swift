@@ -26,10 +26,6 @@ struct ResourceScope: Sendable {
   /// `arn:aws:execute-api:REGION:ACCOUNT:API/STAGE/METHOD/PATH`, with the path as it was sent.
   func arn(_ request: RoutedRequest) -> String { arn(method: request.method.typedBytes, path: request.path.typedBytes) }
 
-  func policyRequest(_ request: RoutedRequest, action: String = PolicyRequest.invoke, identity: IAMIdentity? = nil) -> PolicyRequest {
-    PolicyRequest(action: action, resource: arn(request), caller: identity, context: context(request.view, readsHeaders: true))
-  }
-
   /// Evaluates the caller's policies together with the resource policy.
   func decide(
     _ request: RoutedRequest, action: String = PolicyRequest.invoke, caller: AccessDecision.Caller, identity: IAMIdentity? = nil

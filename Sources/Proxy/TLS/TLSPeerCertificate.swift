@@ -25,7 +25,4 @@ extension UnsafeMutablePointer where Pointee == Exchange {
 
 extension RequestView {
   public var clientCertificate: TLSPeerCertificate? { exchange.clientCertificate }
-
-  /// Its verified path to the trust anchor, as `TLSSession.peerChain` has it.
-  public var clientChain: [TLSCertificate] { exchange.pointee.downstream?.pointee.tls.map { TLSSession.peerChain($0) } ?? [] }
 }

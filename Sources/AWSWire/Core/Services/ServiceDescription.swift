@@ -21,8 +21,6 @@ public struct ServiceDescription: Sendable, Equatable {
   public var signingName: String { endpoints.signingName }
   /// What precedes the region in the host name at AWS.
   public var hostPrefix: String { hostLabel + endpoints.hostPrefix }
-  /// Whether the service has one endpoint for all regions of the `aws` partition.
-  public var isGlobal: Bool { resolve(region: "eu-west-3", variant: EndpointTable.Variant())?.signingRegion != "eu-west-3" }
   public var isS3: Bool { name == "s3" }
 
   /// A service that botocore does not know gets the usual names. Without a protocol here, requests are sent as the integration maps them.

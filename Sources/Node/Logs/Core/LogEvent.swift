@@ -18,7 +18,7 @@ struct LogPosition: Comparable, Sendable {
   }
 
   /// The `eventId`: 40 digits.
-  var id: String { [time, serial].map { String(repeating: "0", count: 20 - String($0).count) + String($0) }.joined() }
+  var id: String { [time, serial].map { String($0, width: 20) }.joined() }
 
   static func < (left: LogPosition, right: LogPosition) -> Bool { (left.time, left.serial) < (right.time, right.serial) }
 }

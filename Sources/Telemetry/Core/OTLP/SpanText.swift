@@ -51,17 +51,13 @@ public enum SpanText {
     _ attributes: [(String, JSONValue?)]
   ) -> [UInt8] {
     var members = [
-      JSONMember("traceId", .string(x.traceIDText)), JSONMember("spanId", .string(hex(id))), JSONMember("name", .string(name)),
+      JSONMember("traceId", .string(x.traceIDText)), JSONMember("spanId", .string(String(id, radix: 16, width: 16))),
+      JSONMember("name", .string(name)),
       JSONMember("kind", JSONValue(kind.rawValue)), JSONMember("startTimeUnixNano", TelemetryText.time(start)),
       JSONMember("endTimeUnixNano", TelemetryText.time(end)), JSONMember("attributes", TelemetryText.attributes(attributes)),
     ]
-    if parent != 0 { members.append(JSONMember("parentSpanId", .string(hex(parent)))) }
+    if parent != 0 { members.append(JSONMember("parentSpanId", .string(String(parent, radix: 16, width: 16)))) }
     if isBroken { members.append(JSONMember("status", ["code": 2])) }
     return JSONValue.object(members).serialized() + [UInt8(ascii: "\n")]
-  }
-
-  static func hex(_ value: UInt64) -> String {
-    let digits = String(value, radix: 16)
-    return String(repeating: "0", count: 16 - digits.count) + digits
   }
 }
