@@ -28,7 +28,7 @@ extension ServingProcess {
 
   /// Loads the TLS files again if they have changed. The configuration file is not read, so an edit in progress does not take effect.
   func renewCertificates() {
-    let changed = current.node.certificates.poll() + state.automaticCertificates.changedNames().map { "acme:\($0)" }
+    let changed = compiler.pollCertificates() + state.automaticCertificates.changedNames().map { "acme:\($0)" }
     if changed.isEmpty { return }
     let files = JSONValue.array(changed.map { .string($0) })
     var renewed: CompiledConfiguration = current

@@ -8,7 +8,7 @@ import Proxy
 import Runtime
 
 /// What a configuration comes to whatever is deployed: files are read once for it, and not again when only a deployment changes.
-public struct CompiledNode {
+public struct CompiledNode: Sendable {
   let configuration: Configuration
   /// What the file defines by itself.
   let catalog: SiteCatalog
@@ -31,7 +31,7 @@ public struct CompiledNode {
 }
 
 /// A compiled configuration that is not published yet.
-public struct CompiledConfiguration {
+public struct CompiledConfiguration: Sendable {
   public var node: CompiledNode
   let plain: PlainAPIs
   public let apis: HTTPAPISet
@@ -139,6 +139,9 @@ public final class SnapshotCompiler {
     (served, attempts) = (compiled, [:])
     served?.changesRoutesOnly = false
   }
+
+  /// The TLS files of the served configuration that have changed.
+  func pollCertificates() -> [String] { served?.node.certificates.poll() ?? [] }
 
   /// - Parameters:
   ///   - sources: the revisions that are to be served.

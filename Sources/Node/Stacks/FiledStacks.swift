@@ -8,7 +8,7 @@ import Gateway
 import Runtime
 
 /// The APIs of all stacks of a configuration. Their function code is in the code store.
-public struct FiledStacks {
+public struct FiledStacks: Sendable {
   private(set) var apis: [FiledAPI] = []
   /// One for each stack that cannot be deployed. None of its APIs is in `apis`.
   private(set) var refusals: [FiledAPI.Refusal] = []
