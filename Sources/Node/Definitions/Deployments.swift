@@ -9,7 +9,7 @@ import Gateway
 import Runtime
 
 /// The deployed APIs, and the domains that lead to them.
-public struct Deployments {
+public struct Deployments: Sendable {
   /// Revisions that were compiled since the last publication. A search for what can be served compiles each only once.
   typealias Attempts = [CompiledAPI.Key: CompiledAPI]
 
@@ -86,10 +86,14 @@ public struct Deployments {
     if let known = previous?.commonKey, known == commonKey { commonKey = known }
     for id in node.stacks.webSocketAPIs { functions.prepareCallbacks(for: id) }
     var review: AccessReview = AccessReview(node)
+    // At a start, and when something that all APIs depend on has changed.
+    let compilesAll: Bool = previous?.commonKey != commonKey
+    if compilesAll { compileAhead(groups.joined().filter { $0.managed == nil }, on: node, functions, &attempts) }
     for sources in groups {
       if sources[0].managed != nil && commonGuard == nil {
         let stageGuard: StageGuard = StageGuard(node, apis: apis)
         commonGuard = stageGuard == previous?.commonGuard ? previous?.commonGuard : stageGuard
+        if compilesAll { compileAhead(groups.joined().filter { $0.managed != nil }, on: node, functions, &attempts) }
       }
       let group: String = ServedAPI.group(of: sources[0].id)
       guard let entry = compile(sources, after: previous?[group], on: node, functions, &attempts) else { continue }
@@ -137,15 +141,32 @@ public struct Deployments {
     servers = entries.flatMap(\.servers).filter { seen.insert($0).inserted }
   }
 
+  private func key(of source: APISource) -> CompiledAPI.Key {
+    var key: CompiledAPI.Key = commonKey
+    key.digest = source.digest
+    key.stageGuard = source.managed.flatMap { commonGuard?.acting(as: managedReview.current($0.author)) }
+    return key
+  }
+
+  /// Compiles revisions on all processors. One that fails is compiled again by `compile`, so that errors keep their order.
+  private func compileAhead(_ sources: [APISource], on node: CompiledNode, _ functions: FunctionService, _ attempts: inout Attempts) {
+    let work: [(key: CompiledAPI.Key, source: APISource)] = sources.map { (key(of: $0), $0) }.filter { attempts[$0.0] == nil }
+    // SAFETY: `RevisionCompiler` uses the service only within `exclusively`, and this thread waits.
+    nonisolated(unsafe) let functions: FunctionService = functions
+    let results: [CompiledAPI?] = work.concurrentMap { key, source in
+      var compiler: RevisionCompiler = RevisionCompiler(key, on: node, functions: functions)
+      return compiler.compile(source)
+    }
+    for (item, compiled) in zip(work, results) { attempts[item.key] = compiled }
+  }
+
   /// Compiles the revisions of one API, unless they are compiled already. Nil if that adds to `faults`.
   private mutating func compile(
     _ sources: [APISource], after previous: ServedAPI?, on node: CompiledNode, _ functions: FunctionService, _ attempts: inout Attempts
   ) -> ServedAPI? {
     var parts: [ServedAPI.Part] = []
     for var source in sources {
-      var key: CompiledAPI.Key = commonKey
-      key.digest = source.digest
-      key.stageGuard = source.managed.flatMap { commonGuard?.acting(as: managedReview.current($0.author)) }
+      let key: CompiledAPI.Key = key(of: source)
       var compiled: CompiledAPI? = previous?.parts.first { $0.key == key }?.compiled ?? attempts[key]
       if compiled == nil {
         var compiler: RevisionCompiler = RevisionCompiler(key, on: node, functions: functions)

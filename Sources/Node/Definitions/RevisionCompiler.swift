@@ -22,7 +22,7 @@ struct RevisionCompiler {
     stageReview = key.stageGuard.map(StageReview.init)
     compiler = APICompiler(shared: key.shared, pools: key.pools)
     (compiler.securePools, compiler.authorizers) = (key.securePools, key.authorizers)
-    (compiler.services, compiler.isTolerant) = (functions.services(for: key.shared), node.isTolerant)
+    (compiler.services, compiler.isTolerant) = (functions.exclusively { functions.services(for: key.shared) }, node.isTolerant)
     compiler.review = stageReview?.blockedOperations
   }
 
@@ -67,7 +67,7 @@ struct RevisionCompiler {
       faults += error.faults.map { "\(from.file(0)): \($0)" }
       return nil
     }
-    if api.flavour == .websocket { functionService.prepareCallbacks(for: from.apiID) }
+    if api.flavour == .websocket { functionService.exclusively { functionService.prepareCallbacks(for: from.apiID) } }
     guard let settings = api.document, let source = read(settings.path, of: revision, from, api) else { return nil }
     if api.flavour == .websocket && source.definition.webSocket == nil {
       faults.append("\(from.file(0)): is not the document of a WebSocket API; remove `openapi` and write `websocket.routes`")

@@ -29,7 +29,11 @@ final class FunctionDirectory {
     (stackName, reservedNames) = (stack?.stack ?? "", Set(self.stack.keys))
   }
 
-  var resolver: FunctionResolver { FunctionResolver { self.resolve($0).mapError { FunctionLookupError($0.description) } } }
+  var resolver: FunctionResolver {
+    FunctionResolver { reference in
+      self.service.exclusively { self.resolve(reference) }.mapError { FunctionLookupError($0.description) }
+    }
+  }
 
   private func resolve(_ reference: FunctionReference) -> Result<any FunctionInvoker, UnavailableFunction> {
     if let review, let reason = review.refusal(of: review.stageGuard.use(of: reference)) {

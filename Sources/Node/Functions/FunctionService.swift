@@ -10,7 +10,7 @@ import Observability
 import Proxy
 import Runtime
 
-/// Creates the invokers of functions. Confined to the main thread.
+/// Creates the invokers of functions. Confined to the main thread, except for calls within `exclusively`.
 ///
 /// Until `start` is called it only checks functions, which is what `validate` and `explain` need.
 public final class FunctionService {
@@ -43,6 +43,7 @@ public final class FunctionService {
   /// The configuration that is being compiled. The credentials of functions depend on it.
   var compiling: Configuration?
   private let development: Development?
+  private let compilationLock: NSLock = NSLock()
   let catalog: SharedCatalog = SharedCatalog()
   let uploaded: UploadedFunctions
   private(set) var registry: FunctionRegistry?
@@ -171,6 +172,9 @@ public final class FunctionService {
 
   // MARK: Invokers
 
+  /// For the threads that compile revisions while the main thread waits for them.
+  func exclusively<Result>(_ body: () -> Result) -> Result { compilationLock.withLock(body) }
+
   /// - Parameter origin: the file or a stack.
   public func invoker(for function: PackagedFunction, from origin: ResourceOrigin) throws(UnavailableFunction) -> any FunctionInvoker {
     guard let registry else {
@@ -261,7 +265,7 @@ extension Configuration {
   /// The files that hold TLS private keys and session ticket keys.
   fileprivate var privateKeyFiles: [String] {
     let servers: [ServerTLS] = (listeners.map(\.tls) + [admin.tls]).compactMap { $0 }
-    let clients: [Certificate] = (upstreams.map { $0.tls?.clientCertificate } + [admin.client]).compactMap { $0 }
+    let clients: [CertificateFiles] = (upstreams.map { $0.tls?.clientCertificate } + [admin.client]).compactMap { $0 }
     return servers.flatMap { $0.certificates.map(\.key) + $0.ticketKeys } + clients.map(\.key)
   }
 }
