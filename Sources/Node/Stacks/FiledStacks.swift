@@ -66,8 +66,7 @@ public struct FiledStacks: Sendable {
     let fatal: [TemplateFinding] = findings.filter { $0.refusesDeployment(isTolerant: isTolerant) }
     if !fatal.isEmpty { throw CompileFault(faults: fatal.map(\.explanation)) }
     if stack.hasNoRoutes && stack.definition.functions.isEmpty {
-      throw CompileFault(
-        faults: ["\(stack.settings.template): the template has no API and no function that can run"] + findings.map(\.description))
+      throw CompileFault(faults: ["\(stack.settings.template): the template has no API and no function"])
     }
     warnings += findings.filter { $0.kind == .warning }.map(\.description)
   }
