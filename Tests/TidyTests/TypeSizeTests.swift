@@ -4,7 +4,7 @@ import Testing
 /// Counts the lines of code in a type's declaration and in all its extensions.
 enum TypeSize {
   /// When a type shrinks, lower its limit. Never raise one: put new behaviour into a type of its own.
-  static let linesMax: [String: Int] = ["Worker": 4484, "Exchange": 104, "CacheService": 1007]
+  static let linesMax: [String: Int] = ["Worker": 4484, "Exchange": 104, "CacheService": 1007, "Invocation": 1198, "ServingProcess": 818]
 
   static func lines(of type: String, in source: SourceText) -> Int {
     var (count, isInside) = (0, false)
