@@ -112,10 +112,8 @@ let package = Package(
     .target(
       name: "Node",
       dependencies: [
-        "Admin", "Storage", "Observability", "MasterProcess", "ACME", "DNS", "Catalog", "Config",
-        "Runtime", "Proxy", "Cache", "VTL", "APIModel", "AWSWire", "Auth", "CloudFormation", "Functions", "Gateway", "Gossip", "Telemetry",
-        "ControlPlane", "CRocksDB",
-        "CDiskHooks", "Yams", "CZip",
+        "ACME", "APIModel", "AWSWire", "Admin", "Auth", "Cache", "Catalog", "CloudFormation", "Config", "ControlPlane", "DNS", "Functions",
+        "Gateway", "Gossip", "MasterProcess", "Observability", "Proxy", "Runtime", "Storage", "Telemetry", "VTL", "Yams",
       ],
       swiftSettings: acrossRooms),
     .target(

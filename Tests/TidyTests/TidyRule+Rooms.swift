@@ -36,10 +36,9 @@ enum House {
       "Observability", "Proxy", "Runtime", "Telemetry",
     ],
     "Node": [
-      "Admin", "Storage", "Observability", "MasterProcess", "ACME", "DNS", "Catalog", "Config",
-      "ControlPlane", "JSONSchema",
-      "Runtime", "Proxy", "Cache", "VTL", "Gateway", "Gossip", "CEpoll", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4", "Yams", "CYaml",
-      "CZip", "Foundation", "Dispatch", "APIModel", "AWSWire", "Auth", "CloudFormation", "Functions", "Telemetry",
+      "ACME", "APIModel", "AWSWire", "Admin", "Auth", "CEpoll", "COpenSSL", "Cache", "Catalog", "CloudFormation", "Config", "ControlPlane",
+      "DNS", "Dispatch", "Foundation", "Functions", "Gateway", "Gossip", "JSONSchema", "MasterProcess", "Observability", "Proxy", "Runtime",
+      "Storage", "Telemetry", "VTL", "Yams",
     ],
     "Commands": [
       "APIModel", "AWSWire", "Admin", "CZip", "Cache", "Config", "Dispatch", "Foundation", "Functions", "Gateway", "MasterProcess", "Node",

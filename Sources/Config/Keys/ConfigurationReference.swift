@@ -19,7 +19,7 @@ public enum ConfigurationReference {
   private static let preface = """
     # Configuration
 
-    <!-- Generated from Sources/Node/Configuration/ConfigurationTable*.swift: a test in NodeTests compares it, and rewrites it when
+    <!-- Generated from Sources/Config/Keys/ConfigurationTable*.swift: a test in NodeTests compares it, and rewrites it when
     TIDEGATE_WRITE_REFERENCE is set. -->
 
     One YAML file configures one node: `tidegate run --config FILE`. `tidegate validate --config FILE` runs the same checks as
