@@ -37,9 +37,9 @@ def settings(upstream_port, clustered=True):
     return config
 
 
-def restore(fixture, gateway):
+def restore(fixture, gateway, name="data.tar.gz"):
     """Unpacks the release's data folder as `var` of a gateway that has not started."""
-    with tarfile.open(fixture / "data.tar.gz") as archive:
+    with tarfile.open(fixture / name) as archive:
         archive.extractall(gateway.folder, **({"filter": "tar"} if hasattr(tarfile, "tar_filter") else {}))
 
 

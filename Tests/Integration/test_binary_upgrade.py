@@ -10,9 +10,12 @@ import subprocess
 import threading
 import unittest
 
+import deployed_fixture
+import deployers
 from harness import Gateway, Process, binary, configuration, full_only, wait_until
 from release_fixture import admin_json
-from serverless import command, function, node_settings, template, write
+from serverless import command, function, node_settings, returning, template, write
+from serverless import reload as reload_with_token
 from test_cluster import gossip_address, node, states
 from test_deployments import deploying, document, put, reload, version
 from test_keys import key, usage
@@ -113,6 +116,10 @@ class UpgradeCase(unittest.TestCase):
     def settle(self, nodes):
         wait_until(lambda: all(states(n) == dict.fromkeys("abc", "alive") for n in nodes), "all three nodes are alive")
 
+    def assert_has_the_state(self, nodes, used):
+        self.assertEqual([version(n) for n in nodes], ["newer"] * 3)
+        wait_until(lambda: all(usage(n, "live")["used"] == used for n in nodes), f"all nodes count {used} requests")
+
 
 class OneNode(UpgradeCase):
     def test_no_request_or_quota_count_is_lost(self):
@@ -197,10 +204,6 @@ class OneNode(UpgradeCase):
 
 
 class ThreeNodes(UpgradeCase):
-    def assert_has_the_state(self, nodes, used):
-        self.assertEqual([version(n) for n in nodes], ["newer"] * 3)
-        wait_until(lambda: all(usage(n, "live")["used"] == used for n in nodes), f"all nodes count {used} requests")
-
     def test_each_node_upgrades_in_place_under_load(self):
         nodes, value = self.three()
         with Load([n.port() for n in nodes], value) as load:
@@ -210,18 +213,42 @@ class ThreeNodes(UpgradeCase):
         self.assertEqual(list(load.results), [200])
         self.assert_has_the_state(nodes, load.results[200])
 
-    @unittest.skipUnless(shutil.which(os.environ.get("TIDEGATE_RELEASE_BIN", "")), "make test-upgrade builds the release to start from")
-    def test_a_rolling_upgrade_from_the_release(self):
-        """Release 0.1.0 cannot upgrade in place, so each node is taken out of the load and restarted, as behind a load balancer."""
+
+@unittest.skipUnless(shutil.which(os.environ.get("TIDEGATE_RELEASE_BIN", "")), "make test-upgrade builds the release to start from")
+class FromTheRelease(UpgradeCase):
+    def test_each_node_upgrades_in_place_under_load(self):
         nodes, value = self.three(pathlib.Path(os.environ["TIDEGATE_RELEASE_BIN"]))
-        used = 0
-        for gateway in nodes:
-            self.assertIn("too old", gateway.upgrade().stderr)
-            with Load([n.port() for n in nodes if n is not gateway], value) as load:
-                gateway.stop()
+        with Load([n.port() for n in nodes], value) as load:
+            for gateway in nodes:
                 gateway.install()
-                gateway.start()
+                self.assertEqual(gateway.upgrade().returncode, 0)
                 self.settle(nodes)
-            self.assertEqual(list(load.results), [200])
-            used += load.results[200]
-            self.assert_has_the_state(nodes, used)
+        self.assertEqual(list(load.results), [200])
+        self.assert_has_the_state(nodes, load.results[200])
+
+    def test_a_mixed_cluster_serves_what_either_version_deploys(self):
+        nodes = []
+        for name in "abc":
+            config = deployers.settings(name, [gossip_address(n) for n in nodes[:1]], **deployed_fixture.SECTIONS)
+            gateway = Installed(config, first=pathlib.Path(os.environ["TIDEGATE_RELEASE_BIN"]))
+            write(gateway.folder, deployed_fixture.STACK_FILES)
+            nodes.append(self.enterContext(gateway))
+        wait_until(lambda: all(len(deployers.alive(n)) == 3 for n in nodes), "all nodes see each other")
+        contents = deployed_fixture.fill(nodes[0])
+        host, target, _, _ = contents["requests"][0]
+
+        def assert_all_serve(host, target, body):
+            wait_until(lambda: all(deployers.text(n, None, target, host=host) == body for n in nodes), f"all nodes serve {body}")
+
+        for upgraded in nodes:
+            upgraded.install()
+            self.assertEqual(upgraded.upgrade().returncode, 0)
+            wait_until(lambda: all(len(deployers.alive(n)) == 3 for n in nodes), "all nodes see each other")
+            for gateway in nodes:
+                self.assertEqual(deployed_fixture.losses(gateway, {**contents, "requests": contents["requests"][1:]}), [])
+            for source in {upgraded, nodes[-1]}:
+                name = f"after-{upgraded.config['node']['name']}-through-{source.config['node']['name']}"
+                write(source.folder, {"stack/src/index.js": returning(name)})
+                self.assertEqual(reload_with_token(source)[0], 200)
+                assert_all_serve(host, target, name)
+                assert_all_serve(f"{deployed_fixture.add_http_api(source, name)}.execute-api.localhost", "/", name)

@@ -8,9 +8,12 @@ import subprocess
 import tempfile
 import unittest
 
+import deployed_fixture
+import deployers
 import release_fixture as fixtures
 from clock import Clock
 from harness import Gateway, binary, free_port, wait_until
+from serverless import command
 from test_cluster import members
 from test_deployments import version
 from test_keys import key, usage
@@ -80,6 +83,26 @@ class Upgrade:
                 self.assertEqual(unknown_keys(path, [*names, "invented"]), ["invented"])
 
 
+class UpgradeOfDeployments(Upgrade):
+    """For releases with management APIs. The node starts without the stack's template, so it serves what was stored."""
+
+    def assert_has_the_deployments(self, restore):
+        gateway = Gateway(deployers.settings(**deployed_fixture.SECTIONS))
+        gateway.write(gateway.config)
+        restore(gateway)
+        with gateway:
+            self.assertEqual(deployed_fixture.losses(gateway, json.loads((self.fixture / "deployed.json").read_text())), [])
+
+    def test_what_was_deployed_is_listed_and_served(self):
+        self.assert_has_the_deployments(lambda gateway: fixtures.restore(self.fixture, gateway, "deployed.tar.gz"))
+
+    def test_a_backup_is_restored(self):
+        def restore(gateway):
+            done = command("restore", str(self.fixture / "deployed-backup.zip"), folder=gateway.folder)
+            self.assertEqual(done.returncode, 0, done.stderr)
+        self.assert_has_the_deployments(restore)
+
+
 def unknown_keys(path, names):
     """Which of the names `tidegate validate` reports as unknown in the section at `path`."""
     value = dict.fromkeys(names, "x")
@@ -96,4 +119,5 @@ def unknown_keys(path, names):
 
 for release in sorted(path for path in fixtures.FIXTURES.iterdir() if path.is_dir()):
     case = "From_" + re.sub(r"\W", "_", release.name)
-    globals()[case] = type(case, (Upgrade, unittest.TestCase), {"fixture": release})
+    checks = UpgradeOfDeployments if (release / "deployed.json").exists() else Upgrade
+    globals()[case] = type(case, (checks, unittest.TestCase), {"fixture": release})
