@@ -9,6 +9,7 @@ import http.client
 import io
 import itertools
 import json
+import os
 import secrets
 import statistics
 import subprocess
@@ -50,7 +51,7 @@ def document(name: str, version: int) -> str:
 def code(version: int) -> str:
     archive = io.BytesIO()
     with zipfile.ZipFile(archive, 'w') as files:
-        files.writestr('index.py', f'def handler(event, context):\n    return {{"statusCode": 200, "body": "{version}"}}\n')
+        files.writestr('index.js', f'exports.handler = async () => ({{statusCode: 200, body: "{version}"}});')
     return base64.b64encode(archive.getvalue()).decode()
 
 
@@ -78,7 +79,7 @@ class Node:
         with (self.folder / 'log').open('ab') as log:
             self.process = subprocess.Popen(
                 [self.binary, 'run', '--config', 'tidegate.yaml'], cwd=self.folder, stdout=log, stderr=log,
-                env={'PATH': '/usr/local/bin:/usr/bin:/bin', 'AWS_EC2_METADATA_DISABLED': 'true'})
+                env={'PATH': os.environ['PATH'], 'AWS_EC2_METADATA_DISABLED': 'true'})
         while self.process.poll() is None and time.monotonic() < began + 300:
             with contextlib.suppress(OSError):
                 status, _ = self.get(self.apis[-1]) if self.apis else self.request(self.admin, 'GET', '/readyz', {})
@@ -108,7 +109,7 @@ class Node:
 
     def populate(self, count: int) -> None:
         deployer = Deployer(self)
-        function = {'FunctionName': 'bench', 'Runtime': 'python3.12', 'Handler': 'index.handler', 'Code': {'ZipFile': code(0)},
+        function = {'FunctionName': 'bench', 'Runtime': 'nodejs20.x', 'Handler': 'index.handler', 'Code': {'ZipFile': code(0)},
                     'Role': 'arn:aws:iam::000000000000:role/bench'}
         deployer.call('POST', '/2015-03-31/functions', '', json.dumps(function), 'lambda')
         self.apis = [deployer.create(document(f'api{number}', 0)) for number in range(count)]

@@ -172,7 +172,8 @@ class Files(Changes):
 
     def test_a_reload_compiles_only_what_has_changed(self):
         plain = [{"name": name, "hosts": [f"{name}.test"], "routes": {"GET /": {"mock": 200}}} for name in ("p", "q")]
-        config = node_settings(apis=self.apis("abf") + plain, functions={"f": {"runtime": "nodejs20.x", "handler": "index.handler", "code": "f"}})
+        function = {"runtime": "nodejs20.x", "handler": "index.handler", "code": "f"}
+        config = node_settings(apis=self.apis("abf") + plain, functions={"f": function})
         node = self.enterContext(node_with(config, {
             "a.json": document("a", "1"), "b.json": document("b", "1"), "f.json": proxy_document("f"), "f/index.js": returning("old")}))
         with self.undisturbed("b", "1", node):
