@@ -1,3 +1,4 @@
+import APIModel
 import CEpoll
 import Foundation
 import Glibc
