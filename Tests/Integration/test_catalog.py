@@ -189,7 +189,7 @@ class EveryOrigin(unittest.TestCase):
 
     def test_changes_of_keys_and_plans_take_effect_without_a_new_snapshot(self):
         def published():
-            return [admin(n, "/stats")["revision"] for n in self.nodes]
+            return [admin(n, "/upstreams")["revision"] for n in self.nodes]
 
         def responses():
             return [text(n, self.api, fields=[("x-api-key", key["value"])]) for n in self.nodes]
