@@ -179,7 +179,8 @@ var/release/.build/release/tidegate:
 	$(SWIFT) build -c release --product tidegate --package-path var/release
 
 test-upgrade: setup build var/release/.build/release/tidegate ## build the last release, and upgrade three loaded nodes from it
-	TIDEGATE_RELEASE_BIN=$(CURDIR)/var/release/.build/release/tidegate $(PYTHON_TESTS) --binary $(BINARY) test_binary_upgrade
+	TIDEGATE_RELEASE_BIN=$(CURDIR)/var/release/.build/release/tidegate $(PYTHON_TESTS) --binary $(BINARY) test_binary_upgrade \
+		test_function_catalog.Cluster
 
 test-kills: build ## kill a node fifty times while it stores: nothing that is found afterwards may be mixed or cut short (ten minutes)
 	cd Tests/Integration && TIDEGATE_FULL=1 TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B -m unittest test_cache_disk.Kills

@@ -87,7 +87,7 @@ class FunctionMetrics(unittest.TestCase):
         self.assertEqual(json.loads(ask(first, "/apis"))["all"]["requests"], 5, "invocations are not counted as requests")
         row = re.search(r">work</th>(.*?)</tr>", ask(first, "/ui"), re.S).group(1)
         cells = re.sub(r"<[^>]+>", " ", row).split()
-        self.assertEqual(cells[:3] + cells[-1:], ["4", "1", "0", "3"])
+        self.assertEqual(cells[:3] + cells[-2:], ["4", "1", "0", "3", "file"])
 
     def test_both_exporters_send_them(self):
         clock, service = self.enterContext(Clock()), self.enterContext(Service(lambda _: (200, {}, {})))
