@@ -74,6 +74,8 @@ extension APIDefinition {
     public var cacheKeyParameters: [String] = []
     public var tls: TLS?
     public var payloadFormatVersion: String?
+    /// The version that an HTTP API uses, also where the document names none.
+    public var effectivePayloadFormat: String { payloadFormatVersion ?? (kind == .awsProxy && subtype == nil ? "2.0" : "1.0") }
     public var subtype: String?
     public var transferMode: TransferMode?
     public var target: String?

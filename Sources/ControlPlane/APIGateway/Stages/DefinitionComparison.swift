@@ -97,7 +97,7 @@ struct DefinitionComparison {
     if !checks.validatesBody { operation.requestModels = [:] }
     guard var integration = given.integration else { return operation }
     integration.timeoutMilliseconds = integration.timeoutMilliseconds ?? APIDefinition.defaultTimeoutMilliseconds(definition.kind)
-    integration.payloadFormatVersion = integration.payloadFormatVersion ?? "1.0"
+    integration.payloadFormatVersion = integration.effectivePayloadFormat
     if integration.credentials == "" { integration.credentials = nil }
     if integration.uri == "" { integration.uri = nil }
     if integration.tls?.serverNameToVerify == "" { integration.tls?.serverNameToVerify = nil }

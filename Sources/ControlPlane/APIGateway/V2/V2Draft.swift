@@ -96,7 +96,7 @@ enum V2Draft {
     ]
     let texts: KeyValuePairs<String, String?> = [
       "integrationUri": integration.uri, "integrationMethod": integration.httpMethod, "integrationSubtype": integration.subtype,
-      "credentialsArn": integration.credentials, "payloadFormatVersion": integration.payloadFormatVersion ?? "1.0",
+      "credentialsArn": integration.credentials, "payloadFormatVersion": integration.effectivePayloadFormat,
     ]
     for (name, text) in texts { record[text: name] = text }
     record[at: "tlsConfig"][text: "serverNameToVerify"] = integration.tls?.serverNameToVerify

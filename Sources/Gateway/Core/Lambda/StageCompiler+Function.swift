@@ -32,6 +32,6 @@ extension StageCompiler {
   private func format(of integration: APIDefinition.Integration) -> FunctionPlan.Format {
     if integration.kind != .awsProxy { return .custom }
     if definition.kind == .rest { return .rest }
-    return integration.payloadFormatVersion == "1.0" ? .version1 : .version2
+    return integration.effectivePayloadFormat == "1.0" ? .version1 : .version2
   }
 }
