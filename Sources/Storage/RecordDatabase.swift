@@ -157,6 +157,13 @@ public final class RecordDatabase: @unchecked Sendable {
     rocksdb_compact_range_opt(database, options, nil, 0, nil, 0)
   }
 
+  /// Moves the write-ahead log into a table file, so that the next opening need not replay it. If that fails, the log stays.
+  func emptyLog() {
+    let options = rocksdb_flushoptions_create()
+    defer { rocksdb_flushoptions_destroy(options) }
+    try? RecordDatabase.check { rocksdb_flush(database, options, $0) }
+  }
+
   /// Brings all that was written to the device; others may write meanwhile.
   public func sync() throws(DiskFault) { try RecordDatabase.check { rocksdb_flush_wal(database, 1, $0) } }
 

@@ -99,6 +99,9 @@ public final class SealedDatabase: Sendable {
     try database.write(stored, removing: removing)
   }
 
+  /// Call it when the node stops. A start opens the database four times, and replays its log each time.
+  public func emptyLog() { database.emptyLog() }
+
   private func opened(_ value: [UInt8], of key: [UInt8]) throws(DiskFault) -> [UInt8] {
     guard let box else { return value }
     guard let plain = box.open(value, context: SealedDatabase.context(key)) else {

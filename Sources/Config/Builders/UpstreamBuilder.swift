@@ -117,13 +117,17 @@ struct UpstreamBuilder {
 }
 
 extension UpstreamDefinition {
+  private static let defaults: ConfigurationSection = {
+    var checker = ConfigurationChecker(file: "", environment: [:], checkFiles: false)
+    let empty = YAMLNode(content: .mapping([]), mark: .none, expandedCount: 1)
+    return checker.check(empty, .section(ConfigurationTable.upstream), at: "").mustBeSection
+  }()
+
   /// An upstream with one endpoint and the defaults of the configuration.
   ///
   /// - Parameter address: one that `EndpointAddress.parse` accepts.
   public init(name: String, address: String) {
-    var checker = ConfigurationChecker(file: "", environment: [:], checkFiles: false)
-    let empty = YAMLNode(content: .mapping([]), mark: .none, expandedCount: 1)
-    var section = checker.check(empty, .section(ConfigurationTable.upstream), at: "").mustBeSection
+    var section: ConfigurationSection = UpstreamDefinition.defaults
     let endpoint = CheckedValue(content: .text(address), mark: .none, path: "", given: true)
     section.values["endpoints"] = CheckedValue(content: .list([endpoint]), mark: .none, path: "", given: true)
     self = UpstreamBuilder(name: name, section: section).upstream()

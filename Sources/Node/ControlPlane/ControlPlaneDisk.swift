@@ -34,7 +34,12 @@ final class ControlPlaneDisk: RecordDisk {
   /// Why the last write failed; nil if it succeeded.
   var fault: String? { lastFault.withLock { $0 } }
 
-  func close() { state.withLock { $0 = State(isClosed: true) } }
+  func close() {
+    state.withLock { state in
+      if state.isWritable { state.database?.emptyLog() }
+      state = State(isClosed: true)
+    }
+  }
 
   func headers() throws -> [RecordHeader] {
     let tag: UInt8 = ControlPlaneDisk.headerTag

@@ -123,6 +123,7 @@ final class RevisionStore: Sendable {
   func close() {
     state.withLock { state in
       if state.journal.isEmpty { catchUp(&state) } else { write(&state, isWhole: true) }
+      state.database?.emptyLog()
       (state.database, state.isClosed) = (nil, true)
     }
   }

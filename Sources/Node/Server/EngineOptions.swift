@@ -70,8 +70,11 @@ extension UpstreamOptions {
       }
     }
     self.init(name: upstream.name, endpoints: endpoints)
-    // The whole text of the settings: equal settings are one pool over a reload.
-    fingerprint = StableHash.hash("\(upstream) \(zone ?? "")")
+    // Equal settings keep their pool over a reload. The value never leaves this process.
+    var hasher: Hasher = Hasher()
+    hasher.combine(upstream)
+    hasher.combine(zone)
+    fingerprint = UInt64(truncatingIfNeeded: hasher.finalize())
     speaksHTTP2 = upstream.protocol == .http2
     rewritesHost = upstream.host == .endpoint
     switch upstream.dnsFamily {
@@ -147,7 +150,7 @@ extension UpstreamOptions {
     if upstream.retries.onReset { conditions.insert(.resetBeforeResponse) }
     if upstream.retries.onTimeout { conditions.insert(.firstByteTimeout) }
     if upstream.retries.onRefusedStream { conditions.insert(.refusedStream) }
-    let statuses = (400...599).filter { upstream.retries.onStatuses.contains($0) }.map { UInt16($0) }
+    let statuses = upstream.retries.onStatuses.ranges.flatMap { $0 }.filter { (400...599).contains($0) }.map { UInt16($0) }
     if !statuses.isEmpty { conditions.insert(.status) }
     if upstream.retries.unsafeMethods { conditions.insert(.unsafeMethods) }
     retry = RetryPolicy(

@@ -79,7 +79,7 @@ public final class SnapshotCompiler {
   let automaticCertificates: CertificateService = CertificateService()
   private var acmeDirectory: String = ""
   /// Contexts by settings and contents of the files that they name: an upstream that did not change keeps its connections.
-  private var clients: [String: TLSClientContext] = [:]
+  private var clients: [[AnyHashable]: TLSClientContext] = [:]
   /// What the workers serve. A compilation reuses as much of it as it can.
   private(set) var served: CompiledConfiguration?
   private var attempts: Deployments.Attempts = [:]
@@ -252,7 +252,7 @@ public final class SnapshotCompiler {
     let contents = paths.map { path in
       (try? NamedFile.read(path, bytesMax: 4 << 20).get()).map { $0.withUnsafeBytes { StableHash.hash($0) } } ?? 0
     }
-    let key = "\(settings) \(upstream.protocol) \(contents)"
+    let key: [AnyHashable] = [settings, upstream.protocol, contents]
     if let known = clients[key] { return known }
     do throws(TLSFault) {
       let context = try TLSClientContext(
