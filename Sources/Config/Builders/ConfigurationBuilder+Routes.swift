@@ -65,7 +65,7 @@ extension ConfigurationBuilder {
   }
 
   /// The options that both an API and a route may have.
-  func sharedOptions(_ section: ConfigurationSection, inheriting inherited: RouteOptions) -> RouteOptions {
+  func sharedOptions(_ section: ConfigurationSection, inheriting inherited: RouteOptions, hasDocument: Bool = false) -> RouteOptions {
     var options = inherited
     options.requestHeaders = headerRules(section.section("request_headers")).applied(after: inherited.requestHeaders)
     options.responseHeaders = headerRules(section.section("response_headers")).applied(after: inherited.responseHeaders)
@@ -79,7 +79,7 @@ extension ConfigurationBuilder {
     if let compression = section["compression"] {
       let types = compression.section?.texts("types").map { $0.lowercased() } ?? ConfigurationTable.compressedTypes
       // A document may turn compression on by itself.
-      let off: RouteOptions.Compression? = section.isDeployedAPI ? .off : nil
+      let off: RouteOptions.Compression? = hasDocument ? .off : nil
       options.compression =
         compression.flag == false ? off : .init(bytesMin: compression.section?.needSize("min_size") ?? 1024, types: types)
     }

@@ -118,7 +118,8 @@ public struct ConfigurationBuilder {
     api.flavour = section.text("protocol").flatMap(APISettings.Flavour.init)
     (api.hosts, api.document, api.routes) = (hosts, document(of: section, hosts), routes(of: section))
     api.stages = (section["stages"]?.map ?? []).map { stage($0.key, $0.value.mustBeSection, of: section) }
-    (api.routeDefaults, api.throttles) = (sharedOptions(section, inheriting: RouteOptions()), throttles(section) ?? [])
+    api.routeDefaults = sharedOptions(section, inheriting: RouteOptions(), hasDocument: section.isDeployedAPI)
+    api.throttles = throttles(section) ?? []
     (api.needsKey, api.cache) = (section.needFlag("api_key_required"), section.section("cache").map(routeCache))
     (api.accessLog, api.access, api.authorizer) = (section.text("access_log"), section.accessSettings, section.authorizerChoice())
     api.webSocket = WebSocketSection(api: section).settings
