@@ -34,6 +34,8 @@ public struct TemplateInputs {
   public var exists: (_ path: String) -> Bool
   /// Why the policy of a role cannot be enforced, with the path to the cause. Nil if it can.
   public var checkPolicy: (JSONValue) -> (path: [String], message: String)? = { _ in nil }
+  /// Returns why the gateway cannot write an access log format.
+  public var checkLogFormat: (String) -> String? = { _ in nil }
 
   public init(stackName: String, read: @escaping (String) -> File, exists: @escaping (String) -> Bool) {
     self.stackName = stackName

@@ -44,6 +44,10 @@ struct StageSettings {
     }
     let log: Node = given["AccessLogSetting"].or(given["AccessLogSettings"])
     result.accessLogFormat = log["Format"].knownText?.split(whereSeparator: \.isNewline).joined(separator: " ").trimmed
+    if let reason = result.accessLogFormat.flatMap(expansion.inputs.checkLogFormat) {
+      result.accessLogFormat = nil
+      draft.resource.warn(at: log["Format"], "stage \(stage.name): using the default access log format, because: \(reason)")
+    }
     result.accessLogDestination = log["DestinationArn"].knownText
     var defaults: Node = given["DefaultRouteSettings"]
     var specific: [Node.Member] = given["RouteSettings"].members

@@ -8,7 +8,7 @@ public struct CompilerChecks: Sendable {
   /// Returns the first error of a route's aggregate, with the keys that lead to it.
   let aggregate: @Sendable (AggregateDefinition, RouteKey) -> (place: [String], reason: String)?
   /// Returns why a text is not an access log format.
-  let logFormat: @Sendable (String) -> String?
+  public let logFormat: @Sendable (String) -> String?
 
   public init(
     routeKeys: @escaping @Sendable ([String]) -> [(index: Int, reason: String)],

@@ -10,6 +10,8 @@ public struct StackEnvironment: Sendable {
   let lambda: LambdaService
   let parse: @Sendable (_ bytes: [UInt8], _ name: String) throws -> DefinitionDocument
   let operations: DispatchGroup
+  /// Returns why the gateway cannot write an access log format.
+  public var checkLogFormat: @Sendable (String) -> String? = { _ in nil }
 
   /// - Parameters:
   ///   - operations: each stack operation is in this group while it runs.
@@ -175,6 +177,7 @@ struct StackPlan {
     (inputs.region, inputs.account, inputs.isUploaded, inputs.physicalIDs) = (
       call.scope.region, call.scope.account, true, stack.physicalIDs
     )
+    inputs.checkLogFormat = environment.checkLogFormat
     return inputs
   }
 

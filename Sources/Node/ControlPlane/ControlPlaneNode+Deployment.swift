@@ -11,9 +11,10 @@ extension ControlPlaneNode {
     if let registry = functions.registry { functions.uploaded.start(process.first, registry: registry, records: store) }
     gatewayHost.deployers.roles.withLock { [roles = functions.uploaded.roles] in $0 = roles }
     let lambda = LambdaService(runner: functions.uploaded, catalog: functions.catalog)
-    let environment = StackEnvironment(dispatcher: dispatcher, lambda: lambda, operations: stackOperations) { bytes, name in
+    var environment = StackEnvironment(dispatcher: dispatcher, lambda: lambda, operations: stackOperations) { bytes, name in
       try DefinitionFile.document(bytes, file: name)
     }
+    environment.checkLogFormat = CompilerChecks.gateway.logFormat
     register(lambda, as: .lambda)
     register(CloudFormationService(environment), as: .cloudformation)
     register(S3Service(), as: .s3)

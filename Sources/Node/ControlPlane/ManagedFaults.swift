@@ -11,7 +11,7 @@ extension ServedStage {
     for method in stage.methodSettings {
       faults += RateLimit.all(method.value.throttles ?? [], scope: "", name: "").faults(of: method.name)
     }
-    if let refusal = stage.accessLog.flatMap(TextForm.logFormat.refusal) { faults.append("the access log format: \(refusal.reason)") }
+    if let reason = stage.accessLog.flatMap(CompilerChecks.gateway.logFormat) { faults.append("the access log format: \(reason)") }
     return faults
   }
 }

@@ -29,6 +29,7 @@ public struct ExpandedStack {
       do throws(PolicyError) { _ = try PolicyDocument(json: json, kind: .identity, name: "") } catch { return (error.path, error.message) }
       return nil
     }
+    inputs.checkLogFormat = CompilerChecks.gateway.logFormat
     var definition = StackDefinition(template: template, inputs: inputs)
     for index in definition.functions.indices {
       guard let concurrency = settings.functions[definition.functions[index].logicalID]?.concurrency else { continue }
@@ -39,24 +40,9 @@ public struct ExpandedStack {
       let message: String = "the template has no API \(Shown.text(name)); it has \(known.joined(separator: ", "))"
       definition.findings.append(TemplateFinding(.error, file: path, position: nil, message: message))
     }
-    for index in definition.apis.indices {
-      definition.findings += ExpandedStack.dropInvalidLogFormats(of: &definition.apis[index])
-    }
     definition.files.append(path)
     self.definition = definition
     secrets = StackSecrets.values(of: template.root, given: settings.values.merging(settings.parameters) { $1 })
-  }
-
-  /// An access log format that this build cannot write is no reason to refuse the stack.
-  private static func dropInvalidLogFormats(of api: inout StackDefinition.API) -> [TemplateFinding] {
-    var warnings: [TemplateFinding] = []
-    for (index, stage) in api.stages.enumerated() {
-      guard let refusal = stage.accessLogFormat.flatMap(TextForm.logFormat.refusal) else { continue }
-      api.stages[index].accessLogFormat = nil
-      let message: String = "\(api.logicalID), stage \(stage.name): using the default access log format, because: \(refusal.reason)"
-      warnings.append(TemplateFinding(.warning, file: api.document.file, position: nil, message: message))
-    }
-    return warnings
   }
 
   public var servableAPIs: [StackDefinition.API] { definition.apis }
