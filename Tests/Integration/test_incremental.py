@@ -189,6 +189,16 @@ class Files(Changes):
                 node.write(config)
                 self.assertEqual((reload(node)[0], call(node, None, "/", host="p.test").status), (200, 202))
 
+    def test_an_unchanged_document_takes_a_new_value_and_keeps_the_lines_of_its_errors(self):
+        linked = {"type": "http_proxy", "httpMethod": "GET", "uri": "http://main/", "connectionType": "VPC_LINK", "connectionId": "main"}
+        config = node_settings(apis=self.apis("ab"), upstreams={"main": {"endpoints": [loopback(self.backend("main")[0].port)]}})
+        node = self.enterContext(node_with(config, {"a.json": document("a", "__WORD__"), "b.json": "\n\n" + document("b", "1", up=linked)}))
+        config["apis"][0]["values"] = {"WORD": "given"}
+        node.write(config)
+        self.assertEqual((reload(node)[0], text(node, "a")), (200, "given"))
+        node.write(config | {"upstreams": {}})
+        self.assertIn("b.json:3:", reload(node)[1])
+
     def test_peers_compile_one_of_many_apis_and_still_have_it_after_a_crash(self):
         """The ledger of 80 APIs is large enough to take a change as a journal record."""
         names = [f"api{number}" for number in range(80)]

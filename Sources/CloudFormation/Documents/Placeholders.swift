@@ -48,7 +48,7 @@ struct Placeholders {
   }
 
   func resolve(_ text: String, in context: Context, at origin: Origin?) -> String {
-    guard text.utf8.contains(where: { "${<_@%[".utf8.contains($0) }) || context == .address else { return text }
+    guard text.utf8.contains(where: Placeholders.opensPlaceholder) || context == .address else { return text }
     let variables: Set<String> = context == .mappingTemplate ? Placeholders.variables(in: text) : []
     let pieces: [String] = isTemplated ? text.parts(separatedBy: "$${") : [text]
     var result: String = pieces.map { piece in
@@ -67,6 +67,13 @@ struct Placeholders {
     guard isURL else { return resolveIdentifier(result, at: origin) }
     return result.replacingSpans("<", ">") { $0.hasPrefix("missing:") ? nil : given($0, at: origin) ?? missing($0, at: origin) }
       .replacingSpans("__", "__") { given($0, at: origin) }
+  }
+
+  private static func opensPlaceholder(_ byte: UInt8) -> Bool {
+    switch Unicode.Scalar(byte) {
+    case "$", "{", "<", "_", "@", "%", "[": true
+    default: false
+    }
   }
 
   private func given(_ name: String, at origin: Origin?) -> String? {

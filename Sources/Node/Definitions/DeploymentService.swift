@@ -10,8 +10,8 @@ import Gossip
 import Observability
 import Runtime
 
-/// SAFETY: (@unchecked Sendable) what changes is behind `state`'s lock; `served` and `fileIndexes` are the main thread's, which sets `cache` and
-/// `wake` before there is another one.
+/// SAFETY: (@unchecked Sendable) what changes is behind `state`'s lock; `served` and `filed` are the main thread's, which sets
+/// `cache` and `wake` before there is another one.
 final class DeploymentService: @unchecked Sendable {
   struct Refusal: Sendable, Equatable {
     /// nil: the API was to be withdrawn.
@@ -81,8 +81,8 @@ final class DeploymentService: @unchecked Sendable {
   var wake: @Sendable () -> Void = {}
   /// As `State.published`.
   private var served: [String: RevisionDigest] = [:]
-  /// By id: where the served configuration names an API.
-  private var fileIndexes: [String: Int] = [:]
+  /// By id: what the served configuration's files held, without the parsed documents.
+  private var filed: [String: FiledAPI] = [:]
 
   init(_ configuration: Configuration, log: NodeLog) {
     self.log = log
@@ -113,7 +113,7 @@ final class DeploymentService: @unchecked Sendable {
       }
       return known
     }
-    return FiledAPI.all(in: node, at: ids?.compactMap { fileIndexes[$0] }, known: known)
+    return FiledAPI.all(in: node, at: ids?.compactMap { filed[$0]?.index }, known: known, earlier: ids == nil ? Array(filed.values) : [])
   }
 
   /// Lets the cluster and the disk go. On the main thread, after the gossip loop has ended.
@@ -303,7 +303,11 @@ final class DeploymentService: @unchecked Sendable {
     let changed: [(id: String, source: APISource?)] = changes(plan, trial.chosen)
     for (id, source) in changed { served[id] = source?.digest }
     if !plan.isPartial {
-      fileIndexes = Dictionary(plan.files.apis.compactMap { api in api.index.map { (api.id, $0) } }) { first, _ in first }
+      filed = [:]
+      for var api in plan.files.apis where api.index != nil {
+        (api.source.documents, api.source.first) = ([], nil)
+        filed[api.id] = api
+      }
     }
     let stages: [[String]?] = changed.map { trial.compiled.deployments[$0.id]?.api.stages.map(\.plan.identity.stage) }
     var refused: [String: Refusal] = [:]

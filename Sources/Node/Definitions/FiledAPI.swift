@@ -20,9 +20,18 @@ struct FiledAPI: Sendable {
   let id: String
   let name: String
   let path: String
-  let source: APISource
+  var source: APISource
   /// Its index in the configuration's `apis`. Nil for an API of a stack.
   var index: Int?
+  /// Set if its revision has its files byte for byte. The same files and inputs then need not be parsed again.
+  var inputs: Inputs?
+
+  /// What reading an API's documents depends on, besides their bytes.
+  struct Inputs: Equatable, Sendable {
+    let api: APISettings
+    let shared: ExecuteAPISettings
+    let functions: Set<String>
+  }
 }
 
 /// An API's revision as it is compiled.
@@ -59,14 +68,24 @@ extension FiledAPI {
   /// - Parameters:
   ///   - indexes: the entries of `apis` to read; nil for all.
   ///   - known: the id and the name of each active revision.
-  static func all(in node: CompiledNode, at indexes: [Int]? = nil, known: [RevisionDigest: (id: String, name: String)] = [:]) -> Files {
+  ///   - earlier: what the served configuration's files held.
+  static func all(
+    in node: CompiledNode, at indexes: [Int]? = nil, known: [RevisionDigest: (id: String, name: String)] = [:], earlier: [FiledAPI] = []
+  ) -> Files {
     let configuration: Configuration = node.configuration
     let functions: Set<String> = node.functions.names.all
+    let reusable: [APISettings: FiledAPI] = Dictionary(
+      earlier.compactMap { api in
+        guard let inputs = api.inputs, inputs.shared == configuration.executeAPI, inputs.functions == functions else { return nil }
+        return known[api.source.digest] == nil ? nil : (inputs.api, api)
+      }
+    ) { first, _ in first }
     let read: [Result<FiledAPI, Refusal>?] = (indexes ?? Array(configuration.apis.indices)).concurrentMap {
       [isTolerant = node.isTolerant] index in
       configuration.apis[index].document.map { settings in
         Result { () throws(Refusal) in
-          try FiledAPI(settings, at: index, in: configuration, functions: functions, isTolerant: isTolerant, known: known)
+          if let unchanged = reusable[configuration.apis[index]]?.ifUnchanged(at: index) { return unchanged }
+          return try FiledAPI(settings, at: index, in: configuration, functions: functions, isTolerant: isTolerant, known: known)
         }
       }
     }
@@ -85,6 +104,14 @@ extension FiledAPI {
       } catch { refusals.append(error) }
     }
     return (apis, refusals)
+  }
+
+  /// The same API at an index of `apis`, or nil if one of its files has changed.
+  private func ifUnchanged(at index: Int) -> FiledAPI? {
+    guard source.files?.map({ try? DefinitionFile.bytes(of: $0) }) == source.revision()?.documents else { return nil }
+    var api: FiledAPI = self
+    (api.index, api.source.place, api.source.isStored) = (index, "apis[\(index)]", true)
+    return api
   }
 
   /// Why an API's files make no revision.
@@ -138,6 +165,9 @@ extension FiledAPI {
     }
     let digest = RevisionDigest(of: bytes)
     path = settings.path
+    if loaded.allSatisfy({ $0.originalBytes != nil && $0.files.count == 1 }) {
+      self.inputs = Inputs(api: api, shared: configuration.executeAPI, functions: functions)
+    }
     var first: DefinitionSource?
     if let told, !api.name.isEmpty {
       (id, name) = (told, api.name)
