@@ -30,16 +30,19 @@ PORT ?= 3000
 PREFIX ?= /usr/local
 # What `make package` makes; by default all of: deb wheel image functions-image.
 PACKAGES ?=
-# The release that `make test-upgrade` starts from.
-RELEASE_COMMIT := 4ab49af
+# Release 0.2.0, which `make test-upgrade` starts from.
+RELEASE_COMMIT := 5cfb8e1
+RELEASE := $(RELEASE)
 # The Debian package that `make test-packages` upgrades from: release 0.2.0, built from its commit unless you name a ready-made one.
 RELEASE_DEB ?= var/release-deb/tidegate.deb
-RELEASE_DEB_COMMIT := 5cfb8e1
 
 # For `tidegate version`.
 export TIDEGATE_COMMIT ?= $(shell git rev-parse HEAD 2>/dev/null | cut -c1-7 | grep . || echo unknown)
 
 BINARY := .build/release/tidegate
+# Backtraces and profiles name functions without debug information, and packages strip it. For a debugger: `make build DEBUG_INFO=dwarf`.
+DEBUG_INFO ?= none
+BUILD_RELEASE := $(SWIFT) build -c release -debug-info-format $(DEBUG_INFO)
 # Debug builds, which compile the tests too, take no warning. Release builds, which users make with compilers we have not seen, do.
 STRICT := -Xswiftc -warnings-as-errors
 # The debug build has its own folder, because SwiftPM locks a folder and `make test` builds both at once. It keeps the index store, which
@@ -82,7 +85,7 @@ resolve: setup-run
 	$(SWIFT) package resolve
 
 build: setup-run ## build .build/release/tidegate
-	$(SWIFT) build -c release --product tidegate
+	$(BUILD_RELEASE) --product tidegate
 
 install: build ## install a binary that needs no Swift library, with man page and completions: make install PREFIX=~/.local
 	@$(PYTHON) -B ops/packaging/package.py --install "$(DESTDIR)$(PREFIX)"
@@ -93,8 +96,8 @@ package: build ## write a Debian package, a wheel and two container images to di
 
 # The programs that the tests run beside the release build.
 build-tools: build
-	$(SWIFT) build -c release --product measure
-	$(SWIFT) build -c release --product sign-request
+	$(BUILD_RELEASE) --product measure
+	$(BUILD_RELEASE) --product sign-request
 
 build-tests: setup ## the debug build with the unit tests, with warnings as errors
 	$(BUILD_DEBUG) --build-tests
@@ -157,7 +160,7 @@ corpus: setup build ## the shares of real documents and templates that `tidegate
 	@TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B Tests/Corpus/shares.py "$(CORPUS)"
 
 test-simulation: setup-run ## check that simulations are deterministic, and run their scenarios on real processes
-	@$(SWIFT) build -c release --product simulate
+	@$(BUILD_RELEASE) --product simulate
 	@mkdir -p var; for run in 1 2; do \
 		for seed in 1 2 3 4 5; do .build/release/simulate life --seed $$seed --steps 120; done > var/simulation-$$run || exit 1; done
 	@cmp var/simulation-1 var/simulation-2 && echo "simulation: five seeds gave the same output in two processes"
@@ -170,16 +173,16 @@ test-packages: setup package $(RELEASE_DEB) ## run the packages under systemd, i
 
 # Git must not find this repository from there, or the package would get a pre-release version.
 var/release-deb/tidegate.deb:
-	mkdir -p $(@D) && git archive $(RELEASE_DEB_COMMIT) | tar -x -C $(@D)
-	GIT_CEILING_DIRECTORIES=$(CURDIR)/var $(MAKE) -C $(@D) package PACKAGES=deb TIDEGATE_COMMIT=$(RELEASE_DEB_COMMIT)
+	mkdir -p $(@D) && git archive $(RELEASE_COMMIT) | tar -x -C $(@D)
+	GIT_CEILING_DIRECTORIES=$(CURDIR)/var $(MAKE) -C $(@D) package PACKAGES=deb TIDEGATE_COMMIT=$(RELEASE_COMMIT)
 	cp $(@D)/dist/tidegate_*.deb $@
 
-var/release/.build/release/tidegate:
-	mkdir -p var/release && git archive $(RELEASE_COMMIT) | tar -x -C var/release
-	$(SWIFT) build -c release --product tidegate --package-path var/release
+$(RELEASE)/.build/release/tidegate:
+	mkdir -p $(RELEASE) && git archive $(RELEASE_COMMIT) | tar -x -C $(RELEASE)
+	$(SWIFT) build -c release --product tidegate --package-path $(RELEASE)
 
-test-upgrade: setup build var/release/.build/release/tidegate ## build the last release, and upgrade three loaded nodes from it
-	TIDEGATE_RELEASE_BIN=$(CURDIR)/var/release/.build/release/tidegate $(PYTHON_TESTS) --binary $(BINARY) test_binary_upgrade \
+test-upgrade: setup build $(RELEASE)/.build/release/tidegate ## build the last release, and upgrade three loaded nodes from it
+	TIDEGATE_RELEASE_BIN=$(CURDIR)/$(RELEASE)/.build/release/tidegate $(PYTHON_TESTS) --binary $(BINARY) test_binary_upgrade \
 		test_function_catalog.Cluster
 
 test-kills: build ## kill a node fifty times while it stores: nothing that is found afterwards may be mixed or cut short (ten minutes)
@@ -206,15 +209,15 @@ fuzz: setup-run ## fuzz each parser for FUZZ_SECONDS (default 300)
 	done
 
 simulate: setup-run ## one simulated run of a cluster: make simulate SEED=7 NODES=12 STEPS=200
-	@$(SWIFT) build -c release --product simulate
+	@$(BUILD_RELEASE) --product simulate
 	@.build/release/simulate life $(if $(SEED),--seed $(SEED)) $(if $(NODES),--nodes $(NODES)) $(if $(STEPS),--steps $(STEPS))
 
 simulate-many: setup-run ## simulate SEEDS (default 1000) random runs, until one fails
-	@$(SWIFT) build -c release --product simulate
+	@$(BUILD_RELEASE) --product simulate
 	@.build/release/simulate many --count $(SEEDS)
 
 bench-gossip: setup-run ## the figures of gossip, simulated and on real processes (about twenty minutes; see bench/README.md)
-	@$(SWIFT) build -c release --product simulate
+	@$(BUILD_RELEASE) --product simulate
 	@.build/release/simulate consume
 	@.build/release/simulate real limits
 	@.build/release/simulate real deaths
@@ -237,7 +240,7 @@ bench-changes: build ## the CPU of one change with 1,000 APIs against 10, and th
 	bench/changes.py $(BENCH)
 
 bench-steps: setup-run ## what the steps of a request to an OpenAPI definition cost, without sockets
-	@$(SWIFT) build -c release --product measure
+	@$(BUILD_RELEASE) --product measure
 	@.build/release/measure
 
 bench-throttle: build ## measure limits, quotas and overload on real clusters (some eight minutes; see bench/README.md)
@@ -246,7 +249,7 @@ bench-throttle: build ## measure limits, quotas and overload on real clusters (s
 
 bench-cache: build ## measure the cache beside nginx, HAProxy and Varnish, and over nodes (a quarter of an hour; see bench/README.md)
 	@ops/setup bench
-	@$(SWIFT) build -c release --product simulate
+	@$(BUILD_RELEASE) --product simulate
 	@.build/release/simulate placement
 	bench/run hit1k hit64k peerhit collapse purge diskhit restart killratio $(BENCH)
 

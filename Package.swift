@@ -1,12 +1,19 @@
 // swift-tools-version:6.2
-// The house: one target a room, arrows point down only (docs/internals/architecture.md; Tests/TidyTests holds them).
+// The targets of Tidegate. docs/internals/architecture.md describes the modules, and Tests/TidyTests checks their imports.
 import PackageDescription
 
-/// Release builds see across rooms, so that a step from one room to the next costs a call and not a witness. Exclusive access is checked at
-/// run time in debug builds, where the tests run; a worker's state is confined to its thread, and the check costs on every access.
-let acrossRooms: [SwiftSetting] = [
-  .unsafeFlags(["-cross-module-optimization", "-enforce-exclusivity=unchecked"], .when(configuration: .release))
-]
+/// Flags for release builds. Debug builds, in which the unit tests run, still check exclusive access to memory at run time.
+func release(_ flags: String...) -> [SwiftSetting] {
+  [.unsafeFlags(flags + ["-enforce-exclusivity=unchecked"], .when(configuration: .release))]
+}
+
+// Optimization takes four fifths of a module's build time. docs/internals/building.md has the measurements.
+/// For modules that run for each request. Calls between them are inlined and specialized.
+let forSpeed: [SwiftSetting] = release("-cross-module-optimization")
+/// For modules off the request path whose work grows with the number of APIs or with the stored data.
+let forSize: [SwiftSetting] = release("-Osize", "-disable-cmo")
+/// For commands and management calls, which leave their heavy work to the optimized modules.
+let unoptimized: [SwiftSetting] = release("-Onone", "-assert-config", "Release", "-disable-cmo")
 
 /// Built only if TIDEGATE_FUZZ is set: `make fuzz` links them with libFuzzer, and `make test` with the replay driver at the end of
 /// this file.
@@ -64,94 +71,94 @@ let package = Package(
     .systemLibrary(name: "CLDNS", pkgConfig: "ldns", providers: [.apt(["libldns-dev"])]),
     .systemLibrary(name: "CCares", pkgConfig: "libcares", providers: [.apt(["libc-ares-dev"])]),
 
-    .target(name: "Runtime", dependencies: ["CEpoll"], swiftSettings: acrossRooms),
-    .target(name: "Proxy", dependencies: ["Runtime", "CVector", "COpenSSL", "CNghttp2", "CCares"], swiftSettings: acrossRooms),
+    .target(name: "Runtime", dependencies: ["CEpoll"], swiftSettings: forSpeed),
+    .target(name: "Proxy", dependencies: ["Runtime", "CVector", "COpenSSL", "CNghttp2", "CCares"], swiftSettings: forSpeed),
     .target(
       name: "Cache", dependencies: ["Runtime", "CEpoll", "CVector", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4"],
-      swiftSettings: acrossRooms),
-    .target(name: "VTL", dependencies: ["Runtime", "CPCRE2", "CVector"], swiftSettings: acrossRooms),
-    .target(name: "JSONSchema", dependencies: ["Runtime", "VTL", "CPCRE2", "CIDN2"], swiftSettings: acrossRooms),
-    .target(name: "APIModel", dependencies: ["Runtime", "VTL", "JSONSchema"], swiftSettings: acrossRooms),
-    .target(name: "AWSWire", dependencies: ["Runtime", "Proxy", "COpenSSL", "CZlib"], swiftSettings: acrossRooms),
-    .target(name: "Auth", dependencies: ["Runtime", "Proxy", "AWSWire", "APIModel", "COpenSSL"], swiftSettings: acrossRooms),
-    .target(name: "CloudFormation", dependencies: ["Runtime", "APIModel"], swiftSettings: acrossRooms),
-    .target(name: "Catalog", dependencies: ["Runtime", "APIModel"], swiftSettings: acrossRooms),
+      swiftSettings: forSpeed),
+    .target(name: "VTL", dependencies: ["Runtime", "CPCRE2", "CVector"], swiftSettings: forSpeed),
+    .target(name: "JSONSchema", dependencies: ["Runtime", "VTL", "CPCRE2", "CIDN2"], swiftSettings: forSpeed),
+    .target(name: "APIModel", dependencies: ["Runtime", "VTL", "JSONSchema"], swiftSettings: forSpeed),
+    .target(name: "AWSWire", dependencies: ["Runtime", "Proxy", "COpenSSL", "CZlib"], swiftSettings: forSpeed),
+    .target(name: "Auth", dependencies: ["Runtime", "Proxy", "AWSWire", "APIModel", "COpenSSL"], swiftSettings: forSpeed),
+    .target(name: "CloudFormation", dependencies: ["Runtime", "APIModel"], swiftSettings: unoptimized),
+    .target(name: "Catalog", dependencies: ["Runtime", "APIModel"], swiftSettings: forSize),
     .target(
       name: "Functions", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CEpoll", "COpenSSL", "CZip", "CProcess"],
-      swiftSettings: acrossRooms
+      swiftSettings: forSpeed
     ),
     .target(
       name: "Gateway",
       dependencies: ["Runtime", "Proxy", "Cache", "VTL", "JSONSchema", "APIModel", "AWSWire", "Auth", "CPCRE2", "CZlib", "CBrotli"],
-      swiftSettings: acrossRooms),
-    .target(name: "Telemetry", dependencies: ["Runtime", "Proxy", "APIModel"], swiftSettings: acrossRooms),
+      swiftSettings: forSpeed),
+    .target(name: "Telemetry", dependencies: ["Runtime", "Proxy", "APIModel"], swiftSettings: forSize),
     .target(
       name: "ControlPlane", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CloudFormation"],
-      swiftSettings: acrossRooms),
-    .target(name: "ACME", dependencies: ["Runtime", "Proxy", "AWSWire", "COpenSSL"], swiftSettings: acrossRooms),
-    .target(name: "DNS", dependencies: ["Runtime", "CEpoll", "CLDNS"], swiftSettings: acrossRooms),
-    .target(name: "Gossip", dependencies: ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"], swiftSettings: acrossRooms),
-    .target(name: "MasterProcess", dependencies: ["CEpoll", "Runtime"], swiftSettings: acrossRooms),
+      swiftSettings: unoptimized),
+    .target(name: "ACME", dependencies: ["Runtime", "Proxy", "AWSWire", "COpenSSL"], swiftSettings: unoptimized),
+    .target(name: "DNS", dependencies: ["Runtime", "CEpoll", "CLDNS"], swiftSettings: forSize),
+    .target(name: "Gossip", dependencies: ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"], swiftSettings: forSpeed),
+    .target(name: "MasterProcess", dependencies: ["CEpoll", "Runtime"], swiftSettings: forSize),
     .target(
       name: "Config",
       dependencies: [
         "Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "Yams", "CIDN2",
       ],
-      swiftSettings: acrossRooms),
+      swiftSettings: forSize),
     .target(
-      name: "Observability", dependencies: ["CEpoll", "Config", "Gateway", "Proxy", "Runtime", "Telemetry"], swiftSettings: acrossRooms),
+      name: "Observability", dependencies: ["CEpoll", "Config", "Gateway", "Proxy", "Runtime", "Telemetry"], swiftSettings: forSpeed),
     .target(
       name: "Storage", dependencies: ["CDiskHooks", "CRocksDB", "Cache", "Config", "Gossip", "Observability", "Proxy", "Runtime"],
-      swiftSettings: acrossRooms),
+      swiftSettings: forSize),
     .target(
       name: "Admin",
       dependencies: [
         "APIModel", "AWSWire", "Cache", "Catalog", "Config", "ControlPlane", "Gateway", "Gossip", "MasterProcess", "Observability", "Proxy",
         "Runtime", "Telemetry",
-      ], swiftSettings: acrossRooms),
+      ], swiftSettings: unoptimized),
     .target(
       name: "Node",
       dependencies: [
         "ACME", "APIModel", "AWSWire", "Admin", "Auth", "Cache", "Catalog", "CloudFormation", "Config", "ControlPlane", "DNS", "Functions",
         "Gateway", "Gossip", "MasterProcess", "Observability", "Proxy", "Runtime", "Storage", "Telemetry", "VTL", "Yams",
       ],
-      swiftSettings: acrossRooms),
+      swiftSettings: forSize),
     .target(
       name: "Commands",
       dependencies: [
         "APIModel", "AWSWire", "Admin", "CZip", "Cache", "Config", "Functions", "Gateway", "MasterProcess", "Node", "Proxy", "Runtime",
         "Storage",
-      ], swiftSettings: acrossRooms),
+      ], swiftSettings: unoptimized),
     .target(
       name: "DevTools",
       dependencies: [
         "APIModel", "AWSWire", "Admin", "Auth", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Functions", "Gateway",
         "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
-      ], swiftSettings: acrossRooms),
+      ], swiftSettings: unoptimized),
     .executableTarget(
       name: "tidegate",
       dependencies: ["DevTools", "Commands", "Node", "CBuildInfo", .product(name: "ArgumentParser", package: "swift-argument-parser")],
-      swiftSettings: acrossRooms),
+      swiftSettings: forSpeed),
 
     .testTarget(name: "RuntimeTests", dependencies: ["Runtime"]),
     .testTarget(name: "ProxyTests", dependencies: ["Proxy"]),
-    .executableTarget(name: "disk-writer", dependencies: ["Cache", "Runtime"], path: "Tests/DiskWriter", swiftSettings: acrossRooms),
+    .executableTarget(name: "disk-writer", dependencies: ["Cache", "Runtime"], path: "Tests/DiskWriter", swiftSettings: unoptimized),
     .testTarget(name: "CacheTests", dependencies: ["Cache", "disk-writer"]),
     .testTarget(name: "FunctionsTests", dependencies: ["Functions"]),
     .testTarget(name: "GatewayTests", dependencies: ["Gateway", "Cache"]),
-    .target(name: "SimulationKit", dependencies: ["Runtime", "Gossip"], path: "Tests/SimulationKit", swiftSettings: acrossRooms),
+    .target(name: "SimulationKit", dependencies: ["Runtime", "Gossip"], path: "Tests/SimulationKit", swiftSettings: forSpeed),
     .executableTarget(
       name: "simulate",
       dependencies: [
         "Runtime", "Gossip", "Cache", "Gateway", "SimulationKit", "CEpoll",
         .product(name: "ArgumentParser", package: "swift-argument-parser"),
       ],
-      path: "Tests/Simulate", swiftSettings: acrossRooms),
+      path: "Tests/Simulate", swiftSettings: forSpeed),
     .target(name: "AllocationCount", path: "Tests/AllocationCount"),
     .executableTarget(
       name: "measure", dependencies: ["Runtime", "VTL", "Proxy", "Gateway", "AllocationCount"], path: "Tests/Measure",
-      swiftSettings: acrossRooms),
-    .executableTarget(name: "sign-request", dependencies: ["AWSWire", "Runtime"], path: "Tests/SignRequest", swiftSettings: acrossRooms),
+      swiftSettings: forSpeed),
+    .executableTarget(name: "sign-request", dependencies: ["AWSWire", "Runtime"], path: "Tests/SignRequest", swiftSettings: unoptimized),
     .testTarget(name: "GossipTests", dependencies: ["Gossip", "SimulationKit"]),
     .testTarget(name: "VTLTests", dependencies: ["VTL", "Runtime"]),
     .testTarget(name: "CloudFormationTests", dependencies: ["CloudFormation", "APIModel", "Runtime"]),
