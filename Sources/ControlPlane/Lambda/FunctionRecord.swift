@@ -27,7 +27,7 @@ public struct FunctionRecord: Sendable {
   }
 
   var arn: String { current[text: "FunctionArn"] ?? "" }
-  public var aliases: [String] { json[at: "aliases"].members.map(\.name) }
+  var aliases: [String] { json[at: "aliases"].members.map(\.name) }
 
   /// The version that a number or an alias stands for.
   func version(_ qualifier: String?) -> JSONValue? {
@@ -35,9 +35,7 @@ public struct FunctionRecord: Sendable {
     return json[at: "versions"][json[at: "aliases"][at: name][text: "FunctionVersion"] ?? name]
   }
 
-  public func program(_ qualifier: String?) -> PackagedFunction? {
-    version(qualifier).map { PackagedFunction(version: $0, reserved: json[at: "reserved"]) }
-  }
+  public var currentProgram: PackagedFunction { PackagedFunction(version: current) }
 
   /// - Parameter limit: applied to each version.
   public func catalogFunction(limit: (PackagedFunction) -> PackagedFunction) -> CatalogFunction {

@@ -67,7 +67,7 @@ struct FunctionProvisioner {
     for role in plan.resources(ofType: "AWS::IAM::Role") { try write(role, plan) }
     for function in functions {
       operation.current = function.resource
-      if let old = try FunctionRecord(function.name, in: call.store)?.program(nil) {
+      if let old = try FunctionRecord(function.name, in: call.store)?.currentProgram {
         // A rollback needs the replaced code.
         for digest in old.archives { try BlobStore(call.store).postponeCollection(of: digest.description) }
       }

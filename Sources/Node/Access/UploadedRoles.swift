@@ -82,7 +82,7 @@ final class UploadedRoles: Sendable {
 
   /// Call it when a function has changed. `record` is nil if it was deleted.
   func note(function name: String, _ record: FunctionRecord?) {
-    let role: String? = record?.author == nil ? record?.program(nil)?.definition.role?.name : nil
+    let role: String? = record?.author == nil ? record?.currentProgram.definition.role?.name : nil
     state.withLock { $0.inheritedRoles[name] = role }
   }
 

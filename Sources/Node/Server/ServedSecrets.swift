@@ -1,5 +1,6 @@
 // Collects the secrets that may have been substituted into the served APIs, for the masks of the admin views and of `explain`.
 import APIModel
+import Catalog
 import Config
 import ControlPlane
 import Gateway
@@ -49,16 +50,13 @@ public final class ServedSecrets: Sendable {
   }
 
   /// For the reasons of errors, which may quote what a function has thrown, and with it the function's environment.
-  var errorMask: SecretMask {
+  func errorMask(functions: CatalogTable<CatalogFunction>) -> SecretMask {
     var mask: SecretMask = self.mask
-    guard let (sources, records) = served.withLock({ $0 }) else { return mask }
-    mask.add(sources.configuration.functions.local.flatMap(\.environment.values) + sources.resources.environmentValues)
-    guard let records else { return mask }
-    mask.add(
-      values(FunctionRecord.prefix, in: records) { key in
-        guard let record = try FunctionRecord(String(key.dropFirst(FunctionRecord.prefix.count)), in: records) else { return [] }
-        return ([FunctionRecord.latest] + record.aliases).compactMap { record.program($0) }.flatMap(\.definition.environment.values)
-      })
+    // The APIs of a stack can be at different revisions, and the catalog has the functions of only one.
+    mask.add(served.withLock { $0?.sources.resources.environmentValues } ?? [])
+    for function in functions.claims(from: { _ in true }).map(\.value) {
+      mask.add(([function.current] + function.aliases.keys.compactMap(function.version)).flatMap(\.definition.environment.values))
+    }
     return mask
   }
 

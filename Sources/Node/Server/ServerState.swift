@@ -103,7 +103,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
     self.catalog = catalog
     (automaticCertificates, dns) = (certificates, DNSService(mirror, log: log))
     let secrets = ServedSecrets()
-    (self.secrets, recentErrors) = (secrets, RecentErrors { secrets.errorMask })
+    (self.secrets, recentErrors) = (secrets, RecentErrors { secrets.errorMask(functions: catalog.read(\.functions)) })
     self.masterPid = masterPid
     self.log = log
     wishes = eventfd(0, Int32(EFD_NONBLOCK | EFD_CLOEXEC))
