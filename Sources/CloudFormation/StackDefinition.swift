@@ -5,8 +5,6 @@ import Runtime
 /// The parts of a CloudFormation stack that a gateway serves. Text may contain `MissingValue` markers.
 public struct StackDefinition: Sendable {
   public struct API: Sendable {
-    public enum Kind: String, Sendable { case rest, http, websocket }
-
     /// A route of a WebSocket API.
     public struct WebSocketRoute: Hashable, Sendable {
       /// For example `$connect` or `sendMessage`.
@@ -23,7 +21,7 @@ public struct StackDefinition: Sendable {
     public var name: String
     /// What `Ref` returns: ten characters, derived from the stack's name and the logical id.
     public var id: String
-    public var kind: Kind
+    public var kind: APISettings.Flavour
     /// The API as an OpenAPI document without intrinsic functions. Its positions point into the user's file.
     public var document: DefinitionDocument
     /// At least one: an API without a stage in the template has a default stage.

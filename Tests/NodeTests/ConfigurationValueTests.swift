@@ -76,7 +76,7 @@ import Testing
     ("1000", 1000.0), ("0.5", 0.5), ("30/m", 0.5), ("1.5/m", 0.025), ("0.0015", 0.0015), ("0.0001", 0.0001), ("1.23456", 1.23456),
   ])
   func aRateIsWhatItSays(_ text: String, _ perSecond: Double) throws {
-    let rate = try RequestRate(text)
+    let rate = try Throttle(rate: text)
     #expect(abs(Double(rate.units) * 1e9 / Double(rate.period) / perSecond - 1) < 1e-6)
   }
 

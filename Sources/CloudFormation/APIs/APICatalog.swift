@@ -1,4 +1,5 @@
 // All APIs of a stack, and the way from an API's id to its draft.
+import APIModel
 import Runtime
 
 /// Creates the drafts of a stack's APIs and attaches the stages and protections that stand in resources of their own.
@@ -37,7 +38,7 @@ final class APICatalog {
   private func apiID(of resource: Resource) -> Node { resource[resource.type.includes("V2::") ? "ApiId" : "RestApiId"] }
 
   /// The API that a method or a route belongs to. An API outside the stack gets a draft, so that its routes are listed.
-  func ownerOrForeignAPI(of route: Resource, kind: StackDefinition.API.Kind) -> APIDraft? {
+  func ownerOrForeignAPI(of route: Resource, kind: APISettings.Flavour) -> APIDraft? {
     if let draft = owner(of: route) { return draft }
     let id: Node = apiID(of: route)
     guard let text = id.text else {

@@ -1,4 +1,5 @@
 // An API while its resources are being collected.
+import APIModel
 import Runtime
 
 /// The document, stages and routes of one API, before they are checked and frozen.
@@ -10,7 +11,7 @@ final class APIDraft {
   }
 
   let resource: Resource
-  let kind: StackDefinition.API.Kind
+  let kind: APISettings.Flavour
   var logicalID: String
   var id: String
   var document: APIDocument
@@ -22,7 +23,7 @@ final class APIDraft {
   /// - Parameters:
   ///   - body: the property with an inline document.
   ///   - location: the property with the location of a document.
-  init(_ resource: Resource, kind: StackDefinition.API.Kind, body: String = "", location: String = "") {
+  init(_ resource: Resource, kind: APISettings.Flavour, body: String = "", location: String = "") {
     self.resource = resource
     self.kind = kind
     logicalID = resource.id

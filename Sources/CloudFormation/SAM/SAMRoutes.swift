@@ -1,4 +1,5 @@
 // Adds the operation of an `Api` or `HttpApi` event to the document of its API.
+import APIModel
 import Runtime
 
 /// Applies events to one SAM API.
@@ -9,7 +10,7 @@ struct SAMRoutes {
   private var api: Resource { draft.resource }
 
   /// The path and the member of the path item, or nil if the event names none.
-  static func place(of event: SAMEvent, kind: StackDefinition.API.Kind) -> (path: String, member: String)? {
+  static func place(of event: SAMEvent, kind: APISettings.Flavour) -> (path: String, member: String)? {
     let (path, method): (Node, Node) = (event.properties["Path"], event.properties["Method"])
     if kind == .http, path.isNull && method.isNull || path.text == "$default" { return (APIDocument.defaultPath, APIDocument.anyMethod) }
     guard let text = path.string, let member = method.string.flatMap(APIDocument.member(forMethod:)) else { return nil }

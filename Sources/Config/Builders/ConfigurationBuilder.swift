@@ -303,11 +303,11 @@ extension ConfigurationSection {
   func throttle() -> Throttle {
     let (ipv4Bits, ipv6Bits) = (needInteger("ipv4_prefix"), needInteger("ipv6_prefix"))
     let atOnce = self["concurrent"]?.integer.map { UInt32($0) }
-    guard let rate = atOnce.map({ RequestRate(atOnce: $0) }) ?? text("rate").flatMap({ try? RequestRate($0) }) else {
+    let concurrent: Throttle? = atOnce.map { Throttle(units: $0, period: 1_000_000_000, burst: $0) }
+    guard var throttle = concurrent ?? text("rate").flatMap({ try? Throttle(rate: $0) }) else {
       preconditionFailure("`\(path)` passed the check without being a limit")
     }
-    var throttle: Throttle = Throttle(
-      units: rate.units, period: rate.period, burst: self["burst"]?.integer.map { UInt32($0) } ?? rate.whole)
+    if let burst = self["burst"]?.integer { throttle.burst = UInt32(burst) }
     throttle.algorithm = atOnce != nil ? .concurrent : text("algorithm") == "sliding_window" ? .slidingWindow : .tokenBucket
     throttle.subjects = texts("by").compactMap { try? LimitSubject($0, ipv4Bits: ipv4Bits, ipv6Bits: ipv6Bits).subject }
     (throttle.exempt, throttle.isShared) = (texts("except").compactMap { AddressRange($0) }, needText("scope") == "cluster")

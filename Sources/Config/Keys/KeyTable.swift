@@ -127,7 +127,7 @@ public enum TextForm: String, Sendable, CaseIterable {
       case .status: _ = try StatusSet.codes(text)
       case .routeKey: if text.isEmpty || text.utf8.count > 4096 { throw .init("a route key has 1 to 4096 bytes") }
       case .base64Key: try Self.checkKey(text)
-      case .requestRate: _ = try RequestRate(text)
+      case .requestRate: _ = try Throttle(rate: text)
       case .limitSubject: _ = try LimitSubject(text)
       case .apiKey:
         // API Gateway API reference, "CreateApiKey".

@@ -1,4 +1,5 @@
 // The rules for rate limits, including that a request's cost fits into each limit that applies to it.
+import APIModel
 import Gossip
 import Runtime
 
@@ -62,7 +63,7 @@ extension ConfigurationRules {
     if isWindow, let burst = limit["burst"] {
       checker.fault(burst.mark, burst.path, "belongs to `token_bucket`; remove it, since a sliding window has no burst")
     }
-    guard let rate = limit["rate"], let value = rate.text.flatMap({ try? RequestRate($0) }), let burst = ConfigurationRules.burst(limit)
+    guard let rate = limit["rate"], let value = rate.text.flatMap({ try? Throttle(rate: $0) }), let burst = ConfigurationRules.burst(limit)
     else {
       return
     }
@@ -80,7 +81,7 @@ extension ConfigurationRules {
 
   /// What a limit lets through at once; nil where it is not sound, or where a request counts for one whatever it costs.
   public static func burst(_ limit: ConfigurationSection) -> Int? {
-    guard let rate = limit.text("rate").flatMap({ try? RequestRate($0) }) else { return nil }
-    return limit.text("algorithm") == "sliding_window" ? Int(rate.units) : limit["burst"]?.integer ?? Int(rate.whole)
+    guard let rate = limit.text("rate").flatMap({ try? Throttle(rate: $0) }) else { return nil }
+    return limit.text("algorithm") == "sliding_window" ? Int(rate.units) : limit["burst"]?.integer ?? Int(rate.burst)
   }
 }

@@ -2,25 +2,16 @@
 import APIModel
 import Runtime
 
-/// Requests in a time: `1000` a second, `30/m` a minute, `0.5/s`.
-struct RequestRate: Equatable {
-  /// As written, at least 1: what may be asked for at once, unless something else says so.
-  let whole: UInt32
-  let units: UInt32
-  /// Nanoseconds in which `units` flow in.
-  let period: UInt64
-
-  private static let units: [(name: String, nanoseconds: UInt64)] = [
+extension Throttle {
+  private static let timeUnits: [(name: String, nanoseconds: UInt64)] = [
     ("s", 1_000_000_000), ("m", 60_000_000_000), ("h", 3_600_000_000_000), ("d", 86_400_000_000_000),
   ]
 
-  /// So many at once, in no time.
-  init(atOnce count: UInt32) { (whole, units, period) = (count, count, 1_000_000_000) }
-
-  init(_ text: String) throws(Quantities.Refusal) {
+  /// Requests in a time: `1000` a second, `30/m` a minute, `0.5/s`.
+  init(rate text: String) throws(Quantities.Refusal) {
     let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false).map(String.init)
     let unit = parts.count == 2 ? parts[1] : "s"
-    guard let time = RequestRate.units.first(where: { $0.name == unit })?.nanoseconds else {
+    guard let time = Throttle.timeUnits.first(where: { $0.name == unit })?.nanoseconds else {
       throw .init("`\(Shown.text(unit))` is not a unit for a rate; write `30/s`, `30/m`, `30/h` or `30/d`")
     }
     let value: Double
@@ -28,8 +19,7 @@ struct RequestRate: Equatable {
       throw .init("a rate such as `1000`, `0.5` or `30/m` is expected: \(error.reason)")
     }
     guard value > 0 else { throw .init("a rate must be above 0; to reject all requests, remove the route") }
-    let throttle = Throttle(rate: value, per: time)
-    (whole, units, period) = (throttle.burst, throttle.units, throttle.period)
+    self.init(rate: value, per: time)
   }
 }
 

@@ -52,7 +52,7 @@ struct DevProject {
       for case .path(let path) in (function.code.map { [$0] } ?? []) + function.layers { paths.append(path) }
     }
     notices = stack.definition.findings.compactMap(DevProject.notice)
-    let stages: [String] = stack.servableAPIs.flatMap { $0.stages.map(\.name) }
+    let stages: [String] = stack.definition.apis.flatMap { $0.stages.map(\.name) }
     if let stage = options.stage, !stages.contains(stage), !stages.isEmpty {
       faults.append("--stage \(Shown.text(stage)): no API of \(file) has this stage; the stages are \(stages.joined(separator: ", "))")
     }
@@ -64,7 +64,7 @@ struct DevProject {
       "template": .string(file), "name": .string(settings.name), "parameters": JSONValue(texts: settings.parameters),
       "values": JSONValue(texts: settings.values), "functions": .object(functions),
     ]
-    return ("stacks", entry, stack.servableAPIs.map(\.id))
+    return ("stacks", entry, stack.definition.apis.map(\.id))
   }
 
   private mutating func document(_ file: String, _ options: DevOptions) throws(DefinitionFileFault) -> Served {

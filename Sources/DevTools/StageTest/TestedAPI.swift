@@ -17,7 +17,7 @@ struct TestedAPI {
     var (flavour, basePath, stage) = (test.flavour, test.basePath, test.stage)
     if let api = try TestedAPI.templateAPI(test) {
       document = api.document
-      flavour = APISettings.Flavour(rawValue: api.kind.rawValue)
+      flavour = api.kind
       if api.basePath != .ignore { basePath = api.basePath }
       if let declared = test.namesStage ? api.stages.first(where: { $0.name == stage.name }) : api.stages.first {
         stage = StageDefinition(name: declared.name)
@@ -46,9 +46,9 @@ struct TestedAPI {
     }
     guard let stack else { return nil }
     try check(stack.definition.findings)
-    let apis: [StackDefinition.API] = stack.servableAPIs.filter { test.resource == nil || $0.logicalID == test.resource }
+    let apis: [StackDefinition.API] = stack.definition.apis.filter { test.resource == nil || $0.logicalID == test.resource }
     if apis.count == 1 { return apis[0] }
-    let known: String = stack.servableAPIs.map(\.logicalID).joined(separator: ", ")
+    let known: String = stack.definition.apis.map(\.logicalID).joined(separator: ", ")
     throw StageTestFaults(lines: ["\(test.api): " + (known.isEmpty ? "has no REST or HTTP API" : "set `resource` to one of \(known)")])
   }
 

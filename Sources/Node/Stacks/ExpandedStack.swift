@@ -45,8 +45,6 @@ public struct ExpandedStack {
     secrets = StackSecrets.values(of: template.root, given: settings.values.merging(settings.parameters) { $1 })
   }
 
-  public var servableAPIs: [StackDefinition.API] { definition.apis }
-
   /// The name of an API in logs and metrics. An API without a usable name of its own is named after the stack, as SAM does.
   func name(of api: StackDefinition.API) -> String {
     if let name = settings.apis[api.logicalID]?.name { return name }

@@ -43,10 +43,10 @@ public struct FiledStacks: Sendable {
         try check(stack, isTolerant: isTolerant)
         let hosts: [DomainDefinition] = try domains.domains(of: stack.definition, file: settings.template)
         let isOnly: Bool =
-          configuration.apis.isEmpty && configuration.stacks.count == 1 && stack.servableAPIs.count == 1
+          configuration.apis.isEmpty && configuration.stacks.count == 1 && stack.definition.apis.count == 1
           && !StackDomains.hasUnmappedDomain(stack.definition)
         let packaged: [String: PackagedFunction] = try FiledStacks.package(stack, by: packager, isTolerant: isTolerant)
-        apis += try stack.servableAPIs.map { api throws(CompileFault) in
+        apis += try stack.definition.apis.map { api throws(CompileFault) in
           let functions: [PackagedFunction] = stack.functions(of: api).compactMap { packaged[$0.logicalID] }
           return try FiledStacks.file(api, of: stack, functions: functions, domains: hosts, takesAllHosts: isOnly, at: place)
         }
