@@ -120,7 +120,9 @@ extension SchemaCompiler {
     return Int32(program.valueSets.count - 1)
   }
 
-  mutating func add(required names: [String]) -> Int32 {
+  /// The names are sorted, as AWS stores them, so that messages do not depend on how a model was deployed.
+  mutating func add(required given: [String]) -> Int32 {
+    let names: [String] = given.sorted()
     program.required.append(SchemaRequired(table: NameTable(names), names: names))
     return Int32(program.required.count - 1)
   }

@@ -31,7 +31,7 @@ import Testing
 
   static let single: [Said] = [
     Said(#"{"required": ["id", "name"]}"#, "{}", #"[object has missing required properties (["id","name"])]"#),
-    Said(#"{"properties": {"a": {}}, "required": ["b", "a"]}"#, "{}", #"[object has missing required properties (["b","a"])]"#),
+    Said(#"{"properties": {"a": {}}, "required": ["b", "a"]}"#, "{}", #"[object has missing required properties (["a","b"])]"#),
     Said(#"{"type": "integer"}"#, #""a""#, #"[instance type (string) does not match any allowed primitive type (allowed: ["integer"])]"#),
     Said(
       #"{"type": "number"}"#, #""a""#,
