@@ -37,7 +37,7 @@ final class DeploymentConfirmation: Sendable {
     report.applied = [service.node]
     var expected: [String: RevisionDigest?] = [:]
     for api in apis where api.outcome == .deployed || api.outcome == .withdrawn {
-      expected[api.id] = .some(api.revision.flatMap { RevisionDigest(text: $0) })
+      expected[api.id] = .some(api.revision.flatMap { RevisionDigest(hex: $0) })
     }
     let nodes = expected.isEmpty ? [] : service.cache.peerNodes
     if nodes.isEmpty { return tell(report) }

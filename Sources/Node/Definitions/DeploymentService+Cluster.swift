@@ -153,7 +153,7 @@ extension DeploymentService {
     }
     guard mayGive else { return completion(LocalResponse(status: 503)) }
     queue.async { [self] in
-      let bytes = RevisionDigest(text: digest).flatMap { store.bytes(of: $0) }
+      let bytes = RevisionDigest(hex: digest).flatMap { store.bytes(of: $0) }
       completion(bytes.map { LocalResponse(status: 200, body: $0) } ?? LocalResponse(status: 404))
       state.withLock { $0.giving -= 1 }
     }

@@ -10,7 +10,7 @@ import Gossip
 import Observability
 import Runtime
 
-/// SAFETY: (@unchecked Sendable) what changes is behind `state`'s lock; `served` and `filed` are the main thread's, which sets
+/// SAFETY: (@unchecked Sendable) what changes is behind `state`'s lock; `filed` is the main thread's, which sets
 /// `cache` and `wake` before there is another one.
 final class DeploymentService: @unchecked Sendable {
   struct Refusal: Sendable, Equatable {
@@ -79,8 +79,6 @@ final class DeploymentService: @unchecked Sendable {
   var cache: CacheService!
   /// Has the main thread look at what was deployed elsewhere.
   var wake: @Sendable () -> Void = {}
-  /// As `State.published`.
-  private var served: [String: RevisionDigest] = [:]
   /// By id: what the served configuration's files held, without the parsed documents.
   private var filed: [String: FiledAPI] = [:]
 
@@ -293,6 +291,7 @@ final class DeploymentService: @unchecked Sendable {
 
   /// The ids whose revisions differ from those that are served, each with its new revision.
   func changes(_ plan: Plan, _ chosen: [APISource?]) -> [(id: String, source: APISource?)] {
+    let served: [String: RevisionDigest] = state.withLock { $0.published }
     let dropped: Set<String> = plan.isPartial ? [] : Set(served.keys).subtracting(plan.wishes.lazy.map(\.id))
     let changed: [(id: String, source: APISource?)] = zip(plan.wishes, chosen).filter { served[$0.id] != $1?.digest }.map { ($0.id, $1) }
     return (changed + dropped.map { ($0, nil) }).sorted { $0.id < $1.id }
@@ -301,7 +300,6 @@ final class DeploymentService: @unchecked Sendable {
   /// What is served from now on. On the main thread, when it has been published.
   func serves(_ plan: Plan, _ trial: DeploymentTrial.Result<APISource, CompiledConfiguration>) {
     let changed: [(id: String, source: APISource?)] = changes(plan, trial.chosen)
-    for (id, source) in changed { served[id] = source?.digest }
     if !plan.isPartial {
       filed = [:]
       for var api in plan.files.apis where api.index != nil {

@@ -1,18 +1,14 @@
 // Owns the reading of what a node's own configuration says of an API: its settings and its documents, as the revision that they make.
 // Whether that revision is served is DeploymentRule's to say.
 import APIModel
-import COpenSSL
 import CloudFormation
 import Config
 import Gateway
+import Proxy
 import Runtime
 
 extension RevisionDigest {
-  init(of bytes: [UInt8]) {
-    var digest = [UInt8](repeating: 0, count: RevisionDigest.byteCount)
-    precondition(EVP_Digest(bytes, bytes.count, &digest, nil, EVP_sha256(), nil) == 1, "no SHA-256 in OpenSSL")
-    self.init(digest)!
-  }
+  init(of bytes: [UInt8]) { self = SHA256Hasher().digest(bytes) }
 }
 
 /// An API whose documents have been read.

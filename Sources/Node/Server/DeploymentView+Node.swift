@@ -22,7 +22,7 @@ extension DeploymentView {
   func adding(_ standings: [(node: String, standing: DeploymentStanding?)], mask: SecretMask) -> DeploymentView {
     var view: DeploymentView = self
     for (index, api) in apis.enumerated() {
-      let expected: [String: RevisionDigest?] = [api.id: api.active.digest.flatMap { RevisionDigest(text: $0) }]
+      let expected: [String: RevisionDigest?] = [api.id: api.active.digest.flatMap { RevisionDigest(hex: $0) }]
       view.apis[index].nodes = standings.map { node, standing in
         let served: String? = standing?.apis[api.id]?.served?.description
         return switch standing?.verdict(on: expected) {

@@ -5,7 +5,7 @@ import Gossip
 extension RevisionDigest {
   /// A made-up one for each letter.
   static func made(_ letter: Character) -> RevisionDigest {
-    RevisionDigest([UInt8](repeating: letter.asciiValue!, count: byteCount))!
+    RevisionDigest(bytes: [UInt8](repeating: letter.asciiValue!, count: byteCount))!
   }
 }
 

@@ -54,7 +54,7 @@ import Testing
     _ = ledger.hear(.made("gone", nil, at: 7))
     ledger.weigh("filed", last: .made("c"), path: nil)
     let read = try DeploymentLedger(ledger.bytes)
-    #expect(read == ledger && read.id(ofPath: "/etc/shop.yaml") == "shop" && read.lastStamp == HybridStamp(milliseconds: 7))
+    #expect(read == ledger && read.ids(ofPath: "/etc/shop.yaml") == ["shop"] && read.lastStamp == HybridStamp(milliseconds: 7))
     for count in 0..<ledger.bytes.count { #expect(throws: (any Error).self) { try DeploymentLedger(Array(ledger.bytes.prefix(count))) } }
   }
 

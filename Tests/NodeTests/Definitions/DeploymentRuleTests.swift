@@ -6,7 +6,7 @@ import Testing
 @Suite struct DeploymentRuleTests {
   /// Revisions by letter; `-` is none, `!` a file that cannot be read, `0` what was withdrawn.
   private static func digest(_ letter: Character) -> RevisionDigest? {
-    letter.isLetter ? RevisionDigest([UInt8](repeating: letter.asciiValue!, count: RevisionDigest.byteCount)) : nil
+    letter.isLetter ? RevisionDigest(bytes: [UInt8](repeating: letter.asciiValue!, count: RevisionDigest.byteCount)) : nil
   }
 
   private static func file(_ letter: Character) -> FiledRevision {

@@ -66,7 +66,7 @@ import Testing
     let revision = Revision(settings: "{}", documents: [Array("one".utf8), []])
     #expect(try Revision(revision.bytes) == revision)
     let digest = RevisionDigest(of: revision.bytes)
-    #expect(RevisionDigest(text: digest.description) == digest && RevisionDigest(text: digest.short) == nil)
+    #expect(RevisionDigest(hex: digest.description) == digest && RevisionDigest(hex: digest.short) == nil)
     #expect(RevisionDigest(of: Revision(settings: "{}", documents: [Array("two".utf8), []]).bytes) != digest)
     #expect(RevisionDigest(of: Revision(settings: "{ }", documents: revision.documents).bytes) != digest)
     // FIPS 180-2, appendix B.1.

@@ -59,18 +59,13 @@ struct Deployment: Sendable, Equatable {
 
   /// nil for what is none. What a later version adds behind it is left unread.
   init?(_ value: [UInt8]) {
-    // SAFETY: the array outlives the call; what is read is copied out of it.
-    let read = value.withUnsafeBytes { bytes in
-      try? { () throws(ByteReadError) -> (RevisionDigest?, String, String, [UInt64]) in
-        var reader = ByteReader(bytes)
-        let digest = Array(try reader.readLengthPrefixed(limit: RevisionDigest.byteCount))
-        guard digest.isEmpty || digest.count == RevisionDigest.byteCount else { throw .notAllowed(at: 0) }
-        let api = try reader.readString(limit: Deployment.textMax)
-        let node = try reader.readString(limit: Deployment.textMax)
-        var replaced: [UInt64] = []
-        for _ in 0..<min(try reader.readVarint(), UInt64(Deployment.replacedMax)) { replaced.append(try reader.readUInt64()) }
-        return (RevisionDigest(digest), api, node, replaced)
-      }()
+    let read = try? ByteReader.decode(value) { reader throws(ByteReadError) -> (RevisionDigest?, String, String, [UInt64]) in
+      let digest = try reader.readDigest()
+      let api = try reader.readString(limit: Deployment.textMax)
+      let node = try reader.readString(limit: Deployment.textMax)
+      var replaced: [UInt64] = []
+      for _ in 0..<min(try reader.readVarint(), UInt64(Deployment.replacedMax)) { replaced.append(try reader.readUInt64()) }
+      return (digest, api, node, replaced)
     }
     guard let read else { return nil }
     (digest, api, node, replaced) = read

@@ -41,9 +41,6 @@ struct DeploymentLedger: Sendable, Equatable {
   var ids: [String] { apis.keys.sorted() }
   subscript(_ id: String) -> API { apis[id] ?? API() }
 
-  /// Whose file this was.
-  func id(ofPath path: String) -> String? { ids.first { apis[$0]?.path == path } }
-
   /// The APIs that came from a file. A template can have several.
   func ids(ofPath path: String) -> [String] { ids.filter { apis[$0]?.path == path } }
 
@@ -126,21 +123,16 @@ struct DeploymentLedger: Sendable, Equatable {
   }
 
   init(_ bytes: [UInt8]) throws(ByteReadError) {
-    // SAFETY: the array outlives the call; what is read is copied out of it.
-    let read = bytes.withUnsafeBytes { bytes in
-      Result { () throws(ByteReadError) -> [String: API] in
-        var reader = ByteReader(bytes)
-        guard try reader.readUInt8() == DeploymentLedger.format else { throw .notAllowed(at: 0) }
-        var apis: [String: API] = [:]
-        for _ in 0..<(try reader.readVarint()) {
-          let id = try reader.readString(limit: 1 << 10)
-          apis[id] = try API(from: &reader)
-        }
-        try reader.expectEnd()
-        return apis
+    apis = try ByteReader.decode(bytes) { reader throws(ByteReadError) -> [String: API] in
+      guard try reader.readUInt8() == DeploymentLedger.format else { throw .notAllowed(at: 0) }
+      var apis: [String: API] = [:]
+      for _ in 0..<(try reader.readVarint()) {
+        let id = try reader.readString(limit: 1 << 10)
+        apis[id] = try API(from: &reader)
       }
+      try reader.expectEnd()
+      return apis
     }
-    apis = try read.get()
   }
 }
 
@@ -148,13 +140,13 @@ extension DeploymentLedger.API {
   fileprivate init(from reader: inout ByteReader) throws(ByteReadError) {
     var entry = ByteReader(try reader.readLengthPrefixed(limit: 1 << 12))
     if !entry.isAtEnd { ruling = RegisteredDeployment(try RegisterEntry(from: &entry)) }
-    served = RevisionDigest(Array(try reader.readLengthPrefixed(limit: RevisionDigest.byteCount)))
-    last = RevisionDigest(Array(try reader.readLengthPrefixed(limit: RevisionDigest.byteCount)))
+    served = try reader.readDigest()
+    last = try reader.readDigest()
     let path = try reader.readString(limit: 1 << 16)
     self.path = path.isEmpty ? nil : path
     for _ in 0..<(try reader.readVarint()) {
       let start = reader.position
-      guard let digest = RevisionDigest(Array(try reader.readBytes(RevisionDigest.byteCount))) else { throw .notAllowed(at: start) }
+      guard let digest = RevisionDigest(bytes: Array(try reader.readBytes(RevisionDigest.byteCount))) else { throw .notAllowed(at: start) }
       let milliseconds = try reader.readVarint()
       history.append(.init(digest: digest, milliseconds: milliseconds, node: try reader.readString(limit: 1 << 10)))
     }

@@ -65,22 +65,17 @@ public struct DeploymentStanding: Sendable, Equatable {
   }
 
   init(_ bytes: [UInt8]) throws(ByteReadError) {
-    // SAFETY: the array outlives the call; what is read is copied out of it.
-    let read = bytes.withUnsafeBytes { bytes in
-      Result { () throws(ByteReadError) -> DeploymentStanding in
-        var reader = ByteReader(bytes)
-        guard try reader.readUInt8() == DeploymentStanding.format else { throw .notAllowed(at: 0) }
-        var standing = DeploymentStanding(serial: try reader.readUInt64(), apis: [:])
-        for _ in 0..<(try reader.readVarint()) {
-          let id = try reader.readString(limit: 1 << 10)
-          let served = RevisionDigest(Array(try reader.readLengthPrefixed(limit: RevisionDigest.byteCount)))
-          let refused = RevisionDigest(Array(try reader.readLengthPrefixed(limit: RevisionDigest.byteCount)))
-          let reason = try reader.readString(limit: DeploymentStanding.reasonBytesMax)
-          standing.apis[id] = API(served: served, refused: refused, reason: reason)
-        }
-        return standing
+    self = try ByteReader.decode(bytes) { reader throws(ByteReadError) -> DeploymentStanding in
+      guard try reader.readUInt8() == DeploymentStanding.format else { throw .notAllowed(at: 0) }
+      var standing = DeploymentStanding(serial: try reader.readUInt64(), apis: [:])
+      for _ in 0..<(try reader.readVarint()) {
+        let id = try reader.readString(limit: 1 << 10)
+        let served = try reader.readDigest()
+        let refused = try reader.readDigest()
+        let reason = try reader.readString(limit: DeploymentStanding.reasonBytesMax)
+        standing.apis[id] = API(served: served, refused: refused, reason: reason)
       }
+      return standing
     }
-    self = try read.get()
   }
 }

@@ -3,45 +3,38 @@
 import Runtime
 
 /// SHA-256 of a revision's bytes, by which it is named everywhere.
-struct RevisionDigest: Hashable, Comparable, Sendable, CustomStringConvertible {
-  static let byteCount = 32
+typealias RevisionDigest = SHA256Digest
 
-  let bytes: [UInt8]
-
-  /// nil for another number of bytes.
-  init?(_ bytes: [UInt8]) {
+extension RevisionDigest {
+  /// Nil for another number of bytes than 32.
+  init?(bytes: [UInt8]) {
     guard bytes.count == RevisionDigest.byteCount else { return nil }
-    self.bytes = bytes
+    self.init(bytes)
   }
-
-  /// From what `description` says.
-  init?(text: String) {
-    let digits = Array(text.utf8)
-    guard digits.count == 2 * RevisionDigest.byteCount else { return nil }
-    var bytes: [UInt8] = []
-    for at in stride(from: 0, to: digits.count, by: 2) {
-      guard let byte = UInt8(String(decoding: digits[at...at + 1], as: UTF8.self), radix: 16) else { return nil }
-      bytes.append(byte)
-    }
-    self.bytes = bytes
-  }
-
-  static func < (left: RevisionDigest, right: RevisionDigest) -> Bool { left.bytes.lexicographicallyPrecedes(right.bytes) }
-
-  /// 64 hexadecimal digits.
-  var description: String { RevisionDigest.hex(bytes[...]) }
 
   /// The first twelve digits, for people.
-  var short: String { RevisionDigest.hex(bytes.prefix(6)) }
-
-  private static func hex(_ bytes: ArraySlice<UInt8>) -> String {
-    var digits: [UInt8] = []
-    for byte in bytes { digits += [byte >> 4, byte & 15].map { $0 + ($0 < 10 ? UInt8(ascii: "0") : UInt8(ascii: "a") - 10) } }
-    return String(decoding: digits, as: UTF8.self)
-  }
+  var short: String { String(description.prefix(12)) }
 
   /// The first eight bytes: enough to tell the revisions of one API apart.
-  var mark: UInt64 { bytes.prefix(8).reduce(0) { $0 << 8 | UInt64($1) } }
+  var mark: UInt64 { head }
+}
+
+extension ByteReader {
+  /// Decodes a value that holds no view of the bytes.
+  static func decode<Value>(_ bytes: [UInt8], _ read: (inout ByteReader) throws(ByteReadError) -> Value) throws(ByteReadError) -> Value {
+    // SAFETY: the array outlives the call; what is read is copied out of it.
+    try bytes.withUnsafeBytes { bytes in
+      var reader: ByteReader = ByteReader(bytes)
+      return Result { () throws(ByteReadError) -> Value in try read(&reader) }
+    }.get()
+  }
+
+  /// Nil if the field is empty.
+  mutating func readDigest() throws(ByteReadError) -> RevisionDigest? {
+    let bytes: [UInt8] = Array(try readLengthPrefixed(limit: RevisionDigest.byteCount))
+    guard bytes.isEmpty || bytes.count == RevisionDigest.byteCount else { throw .notAllowed(at: position) }
+    return RevisionDigest(bytes: bytes)
+  }
 }
 
 /// What one API is deployed as. Immutable; equal settings and documents are one revision.
@@ -76,22 +69,17 @@ struct Revision: Sendable, Equatable {
 
   /// - Throws: also for a revision of a later version, whose settings may mean more than is known here.
   init(_ bytes: [UInt8]) throws(ByteReadError) {
-    // SAFETY: the array outlives the call; what is read is copied out of it.
-    let read = bytes.withUnsafeBytes { bytes in
-      Result { () throws(ByteReadError) -> Revision in
-        var reader = ByteReader(bytes)
-        let format = try reader.readUInt8()
-        guard format == Revision.format || format == Revision.stackFormat else { throw .notAllowed(at: 0) }
-        let settings = try reader.readString(limit: Revision.bytesMax)
-        let count = try reader.readVarint()
-        guard count <= UInt64(reader.remaining) else { throw .overLimit(at: reader.position) }
-        var documents: [[UInt8]] = []
-        for _ in 0..<count { documents.append(Array(try reader.readLengthPrefixed(limit: Revision.bytesMax))) }
-        let stack = format == Revision.stackFormat ? try reader.readString(limit: Revision.bytesMax) : nil
-        try reader.expectEnd()
-        return Revision(settings: settings, documents: documents, stack: stack)
-      }
+    self = try ByteReader.decode(bytes) { reader throws(ByteReadError) -> Revision in
+      let format = try reader.readUInt8()
+      guard format == Revision.format || format == Revision.stackFormat else { throw .notAllowed(at: 0) }
+      let settings = try reader.readString(limit: Revision.bytesMax)
+      let count = try reader.readVarint()
+      guard count <= UInt64(reader.remaining) else { throw .overLimit(at: reader.position) }
+      var documents: [[UInt8]] = []
+      for _ in 0..<count { documents.append(Array(try reader.readLengthPrefixed(limit: Revision.bytesMax))) }
+      let stack = format == Revision.stackFormat ? try reader.readString(limit: Revision.bytesMax) : nil
+      try reader.expectEnd()
+      return Revision(settings: settings, documents: documents, stack: stack)
     }
-    self = try read.get()
   }
 }
