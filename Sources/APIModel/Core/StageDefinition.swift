@@ -35,7 +35,6 @@ public struct StageDefinition: Hashable, Sendable {
 
   /// `$default` for the stage of an HTTP API that does not appear in paths.
   public var name: String
-  public var description: String?
   public var variables: NamedValues<String> = [:]
   public var canary: Canary?
   /// False keeps the names of the headers that AWS renames to `x-amzn-Remapped-…`.
@@ -52,7 +51,6 @@ public struct StageDefinition: Hashable, Sendable {
   public var isDetailed: Bool?
   /// By operation, for example `GET /pets/{id}`.
   public var methodSettings: NamedValues<MethodSettings> = [:]
-  public var tags: NamedValues<String> = [:]
 
   public init(name: String) { self.name = name }
 

@@ -1,6 +1,7 @@
 // Builds Configuration values from a document that has passed all checks. It validates nothing. A missing value means that this file and
 // ConfigurationTable disagree, and traps.
 import APIModel
+import Proxy
 import Runtime
 
 public struct ConfigurationBuilder {
@@ -248,18 +249,18 @@ public struct ConfigurationBuilder {
       mode: section.word("mode"), forwarded: section.needFlag("forwarded"), via: section.needFlag("via"))
   }
 
-  private func limits(_ section: ConfigurationSection) -> Configuration.Limits {
-    let http2 = section.child("http2")
-    return .init(
-      targetBytes: section.needSize("target"), headerBytes: section.needSize("header_bytes"),
-      headerCount: section.needInteger("header_count"), bodyBytes: section.needSize("body"),
-      headTimeout: section.needDuration("head_timeout"), bodyTimeout: section.needDuration("body_timeout"),
-      halfCloseTimeout: section.needDuration("half_close_timeout"),
-      idleTimeout: section.needDuration("idle_timeout"), tunnelTimeout: section.needDuration("tunnel_timeout"),
-      connections: section.needInteger("connections"),
-      http2: .init(
-        maxStreams: http2.needInteger("max_streams"), controlFrames: http2.needInteger("control_frames"),
-        streamBufferBytes: http2.needSize("stream_buffer")))
+  private func limits(_ section: ConfigurationSection) -> Limits {
+    func timeout(_ key: String) -> UInt64 { UInt64(section.needDuration(key).wholeNanoseconds) }
+    let http2: ConfigurationSection = section.child("http2")
+    var limits: Limits = Limits()
+    (limits.targetBytesMax, limits.headBytesMax) = (section.needSize("target"), section.needSize("header_bytes"))
+    (limits.fieldsMax, limits.bodyBytesMax) = (section.needInteger("header_count"), section.needSize("body"))
+    (limits.headTimeout, limits.bodyTimeout) = (timeout("head_timeout"), timeout("body_timeout"))
+    (limits.idleTimeout, limits.tunnelTimeout) = (timeout("idle_timeout"), timeout("tunnel_timeout"))
+    (limits.halfCloseTimeout, limits.connectionsMax) = (timeout("half_close_timeout"), section.needInteger("connections"))
+    (limits.http2StreamsMax, limits.http2NuisanceMax) = (http2.needInteger("max_streams"), http2.needInteger("control_frames"))
+    limits.streamBufferBytes = http2.needSize("stream_buffer")
+    return limits
   }
 }
 

@@ -62,7 +62,8 @@ extension ConfigurationRules {
       if let value = part[key] { checker.fault(value.mark, value.path, "has no effect with `\(given[0])`") }
     }
     let signed: [String] = given[0] == "service" ? ["authorization", "x-amz-date", "x-amz-security-token", "x-amz-content-sha256"] : []
-    for member in part["headers"]?.map ?? [] where (["host", "expect"] + signed + Self.ownFields).contains(member.key.lowercased()) {
+    for member in part["headers"]?.map ?? []
+    where (["host", "expect"] + signed + HeaderChanges.ownFields).contains(member.key.lowercased()) {
       checker.fault(member.mark, member.value.path, "is set by the gateway; remove it")
     }
     let known: [String] = (root["functions"]?.map ?? []).map(\.key)

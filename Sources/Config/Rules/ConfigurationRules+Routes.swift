@@ -54,7 +54,7 @@ extension ConfigurationRules {
     for (key, integrations) in Self.dependentKeys where !integrations.contains(kind) {
       if let value = entry[key] { checker.fault(value.mark, value.path, "has no effect on \(kind == "aggregate" ? "an" : "a") \(kind)") }
     }
-    for member in entry.section("mock")?["headers"]?.map ?? [] where Self.ownFields.contains(member.key.lowercased()) {
+    for member in entry.section("mock")?["headers"]?.map ?? [] where HeaderChanges.ownFields.contains(member.key.lowercased()) {
       checker.fault(member.mark, member.value.path, "is set by the gateway; remove it")
     }
     if let split = entry["split"], split.map?.allSatisfy({ $0.value.integer == 0 }) ?? false {
@@ -134,7 +134,7 @@ extension ConfigurationRules {
     if members.reduce(0, { $0 + $1.key.utf8.count + ($1.value.text?.utf8.count ?? 0) }) > 16 << 10 {
       checker.fault(rules.mark, rules.path, "has more than 16KiB of headers")
     }
-    let protected = Self.ownFields.sorted() + reserved + ["http2-settings", "tidegate-peer", "tidegate-client", "tidegate-key"]
+    let protected = HeaderChanges.ownFields.sorted() + reserved + ["http2-settings", "tidegate-peer", "tidegate-client", "tidegate-key"]
     for (name, mark, path) in members.map({ ($0.key, $0.mark, $0.value.path) }) + removed.map({ ($0.text ?? "", $0.mark, $0.path) }) {
       guard let field = protected.first(where: { HeaderChanges.covers(name, $0) }) else { continue }
       let advice = field == "host" ? "use the route's `host` instead" : "remove this rule"

@@ -93,7 +93,7 @@ public struct ConfigurationRules {
   }
 
   private func telemetry(_ checker: inout ConfigurationChecker) {
-    let own = Self.ownFields.union(["host", "content-type", "content-encoding"])
+    let own = HeaderChanges.ownFields.union(["host", "content-type", "content-encoding"])
     for member in root.section("opentelemetry")?["headers"]?.map ?? [] where own.contains(member.key.lowercased()) {
       checker.fault(member.mark, member.value.path, "is set by the gateway; remove it")
     }
@@ -289,11 +289,6 @@ public struct ConfigurationRules {
       checker.fault(stages.mark, stages.path, "an API needs a stage, `prod: {}` for example")
     }
   }
-
-  /// Framing and hop-by-hop fields (RFC 9110 §7.6.1, RFC 9112 §6), which only the engine can set rightly.
-  static let ownFields: Set<String> = [
-    "connection", "content-length", "keep-alive", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade",
-  ]
 
   private func limits(_ checker: inout ConfigurationChecker) {
     guard let limits = root.section("limits") else { return }

@@ -2,6 +2,7 @@
 // describes the keys.
 import APIModel
 import Auth
+import Proxy
 import Runtime
 
 /// The settings of one node.

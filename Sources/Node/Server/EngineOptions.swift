@@ -10,25 +10,6 @@ extension Duration {
   fileprivate var nanoseconds: UInt64 { UInt64(wholeNanoseconds) }
 }
 
-extension Limits {
-  init(_ limits: Configuration.Limits) {
-    self.init()
-    targetBytesMax = limits.targetBytes
-    headBytesMax = limits.headerBytes
-    fieldsMax = limits.headerCount
-    bodyBytesMax = limits.bodyBytes
-    headTimeout = limits.headTimeout.nanoseconds
-    bodyTimeout = limits.bodyTimeout.nanoseconds
-    halfCloseTimeout = limits.halfCloseTimeout.nanoseconds
-    idleTimeout = limits.idleTimeout.nanoseconds
-    tunnelTimeout = limits.tunnelTimeout.nanoseconds
-    connectionsMax = limits.connections
-    http2StreamsMax = limits.http2.maxStreams
-    http2NuisanceMax = limits.http2.controlFrames
-    streamBufferBytes = limits.http2.streamBufferBytes
-  }
-}
-
 extension ForwardingOptions {
   /// - Parameter traces: share of the requests that are traced; nil where no collector is configured.
   init(_ forwarding: Configuration.Forwarding, traces: Double?) {
@@ -50,24 +31,17 @@ extension UpstreamOptions {
     let endpoints = upstream.endpoints.map { endpoint in
       // Without zones on either side everything is near.
       let near = zone == nil || endpoint.zone == nil || endpoint.zone == zone
+      var options = EndpointOptions(
+        host: "", port: 0, weight: UInt16(clamping: endpoint.weight), sameZone: near, priority: UInt8(clamping: endpoint.priority))
       switch endpoint.address {
-      case .host(let host):
-        return EndpointOptions(
-          host: host.host, port: host.port, weight: UInt16(clamping: endpoint.weight), sameZone: near,
-          priority: UInt8(clamping: endpoint.priority))
+      case .host(let host): (options.host, options.port) = (host.host, host.port)
+      case .service(let name): (options.host, options.isService) = (name, true)
       case .socket(let path):
-        var options = EndpointOptions(
-          host: "localhost", port: 80, weight: UInt16(clamping: endpoint.weight), sameZone: near,
-          priority: UInt8(clamping: endpoint.priority))
         options.socket = SocketAddress(unixPath: path)
         // Without an address, the name must not be looked up instead.
-        if options.socket == nil { options.host = "socket.invalid" }
-        return options
-      case .service(let name):
-        return EndpointOptions(
-          host: name, port: 0, isService: true, weight: UInt16(clamping: endpoint.weight), sameZone: near,
-          priority: UInt8(clamping: endpoint.priority))
+        (options.host, options.port) = (options.socket == nil ? "socket.invalid" : "localhost", 80)
       }
+      return options
     }
     self.init(name: upstream.name, endpoints: endpoints)
     // Equal settings keep their pool over a reload. The value never leaves this process.

@@ -189,7 +189,7 @@ public final class SnapshotCompiler {
     if !deployments.localFunctions.isEmpty { try requireAdminCredentials(configuration) }
     return CompiledConfiguration(
       node: node, plain: plain, apis: apis, deployments: deployments, upstreams: upstreams,
-      limits: Limits(configuration.limits),
+      limits: configuration.limits,
       forwarding: ForwardingOptions(configuration.forwarding, traces: configuration.openTelemetry?.traces))
   }
 

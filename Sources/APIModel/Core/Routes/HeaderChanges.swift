@@ -3,6 +3,11 @@ import Runtime
 
 /// Headers are removed first, then set, then added.
 public struct HeaderChanges: Hashable, Sendable {
+  /// Framing and hop-by-hop fields (RFC 9110 §7.6.1, RFC 9112 §6), which only the engine may set.
+  public static let ownFields: Set<String> = [
+    "connection", "content-length", "keep-alive", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade",
+  ]
+
   /// The most rules in one section of the configuration.
   public static let rulesMax: Int = 32
 

@@ -19,13 +19,11 @@ extension PlainRoute.Mock {
 
   /// What is wrong with a response field, if anything (RFC 9110 section 5; framing belongs to the engine).
   private static func fieldFault(_ field: String, _ value: String) -> String? {
-    if field.isEmpty || !field.utf8.allSatisfy(isTokenByte) {
+    if !MappingAction.isToken(field) {
       return "\"\(field)\" is not a header name (RFC 9110 section 5.6.2: letters, digits and !#$%&'*+-.^_`|~)"
     }
-    switch field.lowercased() {
-    case "connection", "content-length", "keep-alive", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade":
+    if HeaderChanges.ownFields.contains(field.lowercased()) {
       return "\"\(field)\" belongs to the connection; the gateway writes it itself"
-    default: break
     }
     if value.utf8.contains(where: { ($0 < 0x20 && $0 != 0x09) || $0 == 0x7F }) {
       return "the value of \"\(field)\" contains a control character"
@@ -33,12 +31,5 @@ extension PlainRoute.Mock {
     let edges = [value.utf8.first, value.utf8.last]
     if edges.contains(0x20) || edges.contains(0x09) { return "the value of \"\(field)\" begins or ends with white space" }
     return nil
-  }
-
-  private static func isTokenByte(_ byte: UInt8) -> Bool {
-    switch byte {
-    case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"), UInt8(ascii: "0")...UInt8(ascii: "9"): true
-    default: "!#$%&'*+-.^_`|~".utf8.contains(byte)
-    }
   }
 }
