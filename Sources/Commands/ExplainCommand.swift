@@ -42,10 +42,7 @@ extension NodeCommands {
           throw .init("--client: \"\(Shown.text(typed.client))\" is not an IP address")
         }
         circumstances.origin.explained = try compiled.explainedCaller(typed.caller, listener: circumstances.listener)
-      } catch {
-        complain(error.reason)
-        return 1
-      }
+      } catch { return fail(error.reason) }
       let key: String? = typed.headers.first { $0.lowercased().hasPrefix("x-api-key:") }
       circumstances.keyOwner = key.map { compiled.explainedKey($0.dropFirst("x-api-key:".count).trimmingCharacters(in: .whitespaces)) }
       let sites = compiled.deployments.served

@@ -11,10 +11,7 @@ extension NodeCommands {
       let glance = try glance(AdminClient(configuration))
       print(glance.text(), terminator: "")
       return glance.isWell ? 0 : 1
-    } catch {
-      complain(error.description)
-      return 1
-    }
+    } catch { return fail(error.description) }
   }
 
   /// Shows the cluster until it is interrupted: on a terminal in one place, else a picture behind the other.

@@ -45,10 +45,7 @@ public enum NodeCommands {
   ///   - wait: for how long the node waits for the others, such as `2s`; nil for its usual time.
   /// - Returns: 0 when the file was taken over, 1 when it was not, or another deployment has overtaken it.
   public static func reload(configuration path: String, force: Bool = false, wait: String? = nil, json: Bool = false) -> Int32 {
-    guard let (configuration, _) = load(path) else {
-      complain("not reloaded: the running node keeps its configuration")
-      return 1
-    }
+    guard let (configuration, _) = load(path) else { return fail("not reloaded: the running node keeps its configuration") }
     let query = "?force=\(force)" + (wait.map { "&wait=" + escaped($0) } ?? "")
     return ask(configuration) { client throws(AdminClient.Failure) in
       try ReloadRequest.send("/reload" + query, by: client)
@@ -127,17 +124,7 @@ public enum NodeCommands {
 
   /// Has a running node say goodbye to its cluster.
   public static func leave(configuration path: String) -> Int32 {
-    guard let (configuration, _) = load(path) else { return 1 }
-    return ask(configuration) { client throws(AdminClient.Failure) in
-      try client.post("/leave")
-    } said: { answer in
-      if answer.status == 200 {
-        print("the node has left the cluster and serves on its own until it is restarted")
-        return 0
-      }
-      complain("refused (\(answer.status)): \(answer.body)")
-      return 1
-    }
+    change(path, "/leave") { _ in print("the node has left the cluster and serves on its own until it is restarted") }
   }
 
   /// What `tidegate purge` is asked for.
@@ -151,7 +138,6 @@ public enum NodeCommands {
   /// Has a running node purge the cache of all nodes, and prints who has done so.
   /// - Parameter wait: for how long the node waits for the others, such as `2s`; nil for its usual time.
   public static func purge(configuration path: String, _ wish: PurgeWish, soft: Bool, wait: String?, json: Bool) -> Int32 {
-    guard let (configuration, _) = load(path) else { return 1 }
     let what: JSONMember
     switch wish {
     case .url(let url): what = JSONMember("url", .string(url))
@@ -160,15 +146,8 @@ public enum NodeCommands {
     case .all: what = JSONMember("all", true)
     }
     let query = wait.map { "?wait=" + escaped($0) } ?? ""
-    return ask(configuration) { client throws(AdminClient.Failure) in
-      try client.post("/purge" + query, json: JSONValue.object([what, JSONMember("soft", .bool(soft))]).text())
-    } said: { answer in
-      guard answer.status == 200, let said = try? JSONValue.parse(answer.body) else {
-        complain("refused (\(answer.status)): \(answer.body)")
-        return 1
-      }
-      print(json ? answer.body : purged(said), terminator: json ? "" : "\n")
-      return 0
+    return change(path, "/purge" + query, json: JSONValue.object([what, JSONMember("soft", .bool(soft))]).text()) { body in
+      print(json ? body : purged((try? JSONValue.parse(body)) ?? .null), terminator: json ? "" : "\n")
     }
   }
 
@@ -179,10 +158,7 @@ public enum NodeCommands {
     return ask(configuration) { client throws(AdminClient.Failure) in
       try client.get("/cache?format=\(json ? "json" : "text")&url=" + wanted)
     } said: { answer in
-      guard answer.status == 200 else {
-        complain("refused (\(answer.status)): \(answer.body)")
-        return 1
-      }
+      guard answer.status == 200 else { return refused(answer) }
       print(answer.body, terminator: "")
       return 0
     }
@@ -208,6 +184,20 @@ public enum NodeCommands {
     }
   }
 
+  /// Sends a POST request, and passes the body of a successful response to `report`.
+  private static func change(_ path: String, _ target: String, json: String = "{}", report: (String) -> Void) -> Int32 {
+    guard let (configuration, _) = load(path) else { return 1 }
+    return ask(configuration) { client throws(AdminClient.Failure) in
+      try client.post(target, json: json)
+    } said: { answer in
+      guard answer.status == 200 else { return refused(answer) }
+      report(answer.body)
+      return 0
+    }
+  }
+
+  private static func refused(_ answer: AdminClient.Answer) -> Int32 { fail("refused (\(answer.status)): \(answer.body)") }
+
   private static func ask(
     _ configuration: Configuration, _ question: (AdminClient) throws(AdminClient.Failure) -> AdminClient.Answer,
     said: (AdminClient.Answer) -> Int32
@@ -215,10 +205,7 @@ public enum NodeCommands {
     do throws(AdminClient.Failure) {
       let client = AdminClient(configuration)
       return said(try WaitingLine.during(client.address) { () throws(AdminClient.Failure) in try question(client) })
-    } catch {
-      complain(error.description)
-      return 1
-    }
+    } catch { return fail(error.description) }
   }
 
   public static func load(_ path: String) -> (Configuration, [ConfigurationFault])? {

@@ -12,10 +12,7 @@ public enum BackupCommand {
       print("wrote \(archive): \(manifest.summary)")
       print("The archive holds secrets. The configuration, the cluster keys and the storage keys are not in it; back them up separately.")
       return 0
-    } catch {
-      NodeCommands.complain("no backup was written: \(message(of: error))")
-      return 1
-    }
+    } catch { return NodeCommands.fail("no backup was written: \(message(of: error))") }
   }
 
   static func message(of error: any Error) -> String { error is CocoaError ? error.localizedDescription : "\(error)" }

@@ -14,10 +14,7 @@ public enum RestoreCommand {
     do {
       if let configuration { try restore(archive, configuration, replaces: replaces) } else { try verify(archive) }
       return 0
-    } catch {
-      NodeCommands.complain(BackupCommand.message(of: error))
-      return 1
-    }
+    } catch { return NodeCommands.fail(BackupCommand.message(of: error)) }
   }
 
   private static func verify(_ archive: String) throws {

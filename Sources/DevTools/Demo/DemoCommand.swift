@@ -23,10 +23,7 @@ public final class DemoCommand {
     defer { demo.stop() }
     do {
       if let nodes = try demo.start() { demo.describe(nodes) } else { return 0 }
-    } catch {
-      NodeCommands.complain("the demo did not start: \(error)")
-      return 1
-    }
+    } catch { return NodeCommands.fail("the demo did not start: \(error)") }
     while !demo.children.isEmpty {
       if demo.isInterrupted(within: 500) { return 0 }
       for name in demo.reap() { demo.output("\(name) has ended") }
