@@ -10,7 +10,7 @@ import Gossip
 import Observability
 import Runtime
 
-/// SAFETY: (@unchecked Sendable) what changes is behind `state`'s lock; `filed` is the main thread's, which sets
+/// SAFETY: (@unchecked Sendable) what changes is behind `state`'s lock; `kept` and `filed` are the main thread's, which sets
 /// `cache` and `wake` before there is another one.
 final class DeploymentService: @unchecked Sendable {
   struct Refusal: Sendable, Equatable {
@@ -79,6 +79,8 @@ final class DeploymentService: @unchecked Sendable {
   var cache: CacheService!
   /// Has the main thread look at what was deployed elsewhere.
   var wake: @Sendable () -> Void = {}
+  /// The ledger as it is stored.
+  private var kept: DeploymentLedger
   /// By id: what the served configuration's files held, without the parsed documents.
   private var filed: [String: FiledAPI] = [:]
 
@@ -87,8 +89,9 @@ final class DeploymentService: @unchecked Sendable {
     node = configuration.node.name
     store = RevisionStore(data: configuration.node.data, keys: configuration.node.storage, log: log)
     code = CodeStore(folder: configuration.node.data + "/functions")
+    kept = store.read()
     var random = SeededRandom.fromSystem()
-    state = Locked(State(ledger: store.read(), serial: random.next() >> 1))
+    state = Locked(State(ledger: kept, serial: random.next() >> 1))
   }
 
   /// The APIs that other nodes have deployed since the last call, and those that could not be served so far.
@@ -237,7 +240,7 @@ final class DeploymentService: @unchecked Sendable {
       }
     }
     let refusedChanges: Set<String> = Set(plan.changes.filter { refused.contains($0.wish) }.map(\.id))
-    let entries: [String: DeploymentLedger.API] = state.withLock { state in
+    let ledger: DeploymentLedger = state.withLock { state in
       for (id, last, path) in plan.weighed where !refusedChanges.contains(id) {
         state.ledger.weigh(id, last: last, path: path)
       }
@@ -246,9 +249,12 @@ final class DeploymentService: @unchecked Sendable {
         let digest = state.ledger[wish.id].ruling?.digest
         if digest == nil || digest == chosen?.digest { state.ledger.keepRuling(wish.id) }
       }
-      return Dictionary(plan.weighed.map { ($0.id, state.ledger[$0.id]) }) { first, _ in first }
+      return state.ledger
     }
-    store.keep(entries)
+    if !plan.weighed.isEmpty {
+      store.keep(ledger, over: kept)
+      kept = ledger
+    }
     for id in overtaken { follow(id) }
     for (id, fault) in plan.unreadable {
       log.error("cannot read an API definition; serving its last deployed revision", ["api": .string(id), "fault": .string(fault)])

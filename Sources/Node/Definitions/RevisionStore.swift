@@ -7,21 +7,12 @@ import Observability
 import Runtime
 import Storage
 
-/// Stores revisions and the ledger. Calls block.
-///
-/// The ledger is one record, which is all that earlier releases read. A change to a large ledger is written as a journal record of its
-/// API. The whole ledger is written again after one change for every `apisPerJournalWrite` APIs, and when the store is closed.
+/// Keeps revisions and the ledger. Calls block.
 final class RevisionStore: Sendable {
   private struct State {
     var database: SealedDatabase?
-    var ledger: DeploymentLedger = DeploymentLedger()
-    /// The APIs that have a journal record, and how many such records were written since the whole ledger was.
-    var journal: Set<String> = []
-    var journalWrites: Int = 0
-    /// The revisions that a stored ledger or journal record has named. Those that are no longer needed go with the journal.
-    var named: Set<RevisionDigest> = []
     /// What is not on the disk yet.
-    var changed: Set<String> = []
+    var ledger: [UInt8]?
     var revisions: [RevisionDigest: [UInt8]] = [:]
     /// Why not.
     var fault: String?
@@ -30,9 +21,6 @@ final class RevisionStore: Sendable {
   }
 
   private static let ledgerKey = SealedDatabase.Store.definitions.markerKey
-  private static let apisPerJournalWrite: Int = 32
-  private static let journalTag: UInt8 = UInt8(ascii: "a")
-  private static func journalKey(_ id: String) -> [UInt8] { [journalTag] + id.utf8 }
   private static func key(_ digest: RevisionDigest) -> [UInt8] { Array("r".utf8) + digest.bytes }
 
   let folder: String
@@ -57,21 +45,12 @@ final class RevisionStore: Sendable {
       guard let database = openForReading(&state) else { return DeploymentLedger() }
       do throws(DiskFault) {
         guard let bytes = try database.record(RevisionStore.ledgerKey) else { return DeploymentLedger() }
-        guard var ledger = try? DeploymentLedger(bytes) else {
+        guard let ledger = try? DeploymentLedger(bytes) else {
           log.error("cannot read the stored deployments: another version wrote them", ["folder": .string(folder)])
           return DeploymentLedger()
         }
-        state.named = ledger.revisions
-        for record in try database.records(from: [RevisionStore.journalTag], to: [RevisionStore.journalTag + 1]) {
-          for (id, api) in (try? DeploymentLedger(record.value))?.apis ?? [:] {
-            ledger.set(id, api)
-            state.journal.insert(id)
-          }
-        }
-        if !state.journal.isEmpty { state.named.formUnion(ledger.revisions) }
-        (state.ledger, state.journalWrites) = (ledger, state.journal.count)
         // Revisions that were written when the node died before it knew what they were for.
-        let known = Set(state.named.map(RevisionStore.key) + state.journal.map(RevisionStore.journalKey))
+        let known = Set(ledger.revisions.map(RevisionStore.key))
         let strays = try database.keys().filter { $0 != RevisionStore.ledgerKey && !known.contains($0) }
         if !strays.isEmpty { try? state.database?.write([], removing: strays) }
         return ledger
@@ -99,30 +78,26 @@ final class RevisionStore: Sendable {
   func keep(_ revisions: [(digest: RevisionDigest, bytes: [UInt8])]) {
     if revisions.isEmpty { return }
     state.withLock { state in
-      for (digest, bytes) in revisions {
-        state.revisions[digest] = bytes
-        state.named.remove(digest)
-      }
-      write(&state)
+      for (digest, bytes) in revisions { state.revisions[digest] = bytes }
+      write(&state, removing: [])
     }
   }
 
-  /// Stores the ledger's entries of some APIs. An empty entry removes its API.
-  func keep(_ apis: [String: DeploymentLedger.API]) {
+  /// Keeps the ledger, and forgets the revisions that only the one before it named.
+  func keep(_ ledger: DeploymentLedger, over before: DeploymentLedger) {
+    if ledger == before { return state.withLock { catchUp(&$0) } }
+    let gone = before.revisions.subtracting(ledger.revisions)
     state.withLock { state in
-      for (id, api) in apis where state.ledger[id] != api {
-        state.ledger.set(id, api)
-        state.changed.insert(id)
-        state.named.formUnion(DeploymentLedger([id: api]).revisions)
-      }
-      catchUp(&state)
+      state.ledger = ledger.bytes
+      for digest in gone { state.revisions[digest] = nil }
+      write(&state, removing: gone.map(RevisionStore.key))
     }
   }
 
   /// Gives the files back.
   func close() {
     state.withLock { state in
-      if state.journal.isEmpty { catchUp(&state) } else { write(&state, isWhole: true) }
+      catchUp(&state)
       state.database?.emptyLog()
       (state.database, state.isClosed) = (nil, true)
     }
@@ -132,29 +107,15 @@ final class RevisionStore: Sendable {
 
   /// Writes what a disk that failed has not taken.
   private func catchUp(_ state: inout State) {
-    if !state.changed.isEmpty || !state.revisions.isEmpty || state.fault != nil { write(&state) }
+    if state.ledger != nil || !state.revisions.isEmpty || state.fault != nil { write(&state, removing: []) }
   }
 
-  private func write(_ state: inout State, isWhole: Bool = false) {
+  private func write(_ state: inout State, removing: [[UInt8]]) {
     guard let database = open(&state) else { return }
-    let writes: Int = state.journalWrites + state.changed.count
-    let isWhole: Bool = isWhole || !state.changed.isEmpty && writes * RevisionStore.apisPerJournalWrite > state.ledger.apis.count
-    let gone: Set<RevisionDigest> = isWhole ? state.named.subtracting(state.ledger.revisions) : []
-    var records: [SealedDatabase.Record] = state.revisions.filter { !gone.contains($0.key) }.map { (RevisionStore.key($0), $1) }
-    if isWhole {
-      records.append((RevisionStore.ledgerKey, state.ledger.bytes))
-    } else {
-      records += state.changed.map { (RevisionStore.journalKey($0), DeploymentLedger([$0: state.ledger[$0]]).bytes) }
-    }
+    let records = (state.ledger.map { [(RevisionStore.ledgerKey, $0)] } ?? []) + state.revisions.map { (RevisionStore.key($0), $1) }
     do throws(DiskFault) {
-      try database.write(records, removing: gone.map(RevisionStore.key) + (isWhole ? state.journal.map(RevisionStore.journalKey) : []))
-      state.named.subtract(gone)
-      if isWhole {
-        (state.journal, state.journalWrites) = ([], 0)
-      } else {
-        state.journal.formUnion(state.changed); state.journalWrites = writes
-      }
-      (state.changed, state.revisions) = ([], [:])
+      try database.write(records, removing: removing)
+      (state.ledger, state.revisions) = (nil, [:])
       if state.fault != nil { log.info("deployments are stored on disk again", ["folder": .string(folder)]) }
       state.fault = nil
     } catch { fail(error, &state) }
@@ -174,7 +135,6 @@ final class RevisionStore: Sendable {
         log.error(
           "the stored deployments are unusable and were set aside", ["folder": .string(path), "reason": .string(error.description)])
         state.database = try make()
-        state.changed.formUnion(state.ledger.apis.keys)
       }
       return state.database
     } catch {

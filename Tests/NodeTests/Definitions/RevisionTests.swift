@@ -91,37 +91,14 @@ import Testing
       let store = RevisionStore(data: folder.path, log: NodeLog(descriptor: -1))
       #expect(store.read() == DeploymentLedger() && !FileManager.default.fileExists(atPath: store.folder), "nothing to keep, nothing made")
       store.keep([(.made("a"), revision.bytes), (.made("b"), [1]), (.made("x"), [2])])
-      store.keep(kept("ab").apis)
+      store.keep(kept("ab"), over: DeploymentLedger())
       #expect(store.fault == nil)
     }
     let store = RevisionStore(data: folder.path, log: NodeLog(descriptor: -1))
     #expect(store.read() == kept("ab") && store.revision(.made("a")) == revision)
     #expect(store.bytes(of: .made("x")) == nil, "what no ledger names is gone")
-    store.keep(["b": DeploymentLedger.API()])
+    store.keep(kept("a"), over: kept("ab"))
     #expect(store.bytes(of: .made("b")) == nil && store.bytes(of: .made("a")) != nil)
-  }
-
-  @Test func changesToALargeLedgerSurviveACrashAndJoinTheLedgerAtTheEnd() throws {
-    func open() -> RevisionStore { RevisionStore(data: folder.path, log: NodeLog(descriptor: -1)) }
-    func storedWhole() throws -> DeploymentLedger {
-      let database = try SealedDatabase(.definitions, folder: folder.path + "/definitions", keys: StorageKeys())
-      return try DeploymentLedger(database.record(SealedDatabase.Store.definitions.markerKey) ?? [])
-    }
-    let first = DeploymentLedger(Dictionary(uniqueKeysWithValues: (0..<200).map { ("api\($0)", kept("a")["a"]) }))
-    var changed: DeploymentLedger = first
-    changed.set("api7", kept("b")["b"])
-    changed.set("api8", DeploymentLedger.API())
-    do {
-      let store: RevisionStore = open()
-      store.keep(first.apis)
-      store.keep([(.made("b"), [2])])
-      store.keep(["api7": changed["api7"], "api8": changed["api8"]])
-    }
-    #expect(try storedWhole() == first, "two changes did not rewrite the ledger")
-    let store: RevisionStore = open()
-    #expect(store.read() == changed && store.bytes(of: .made("b")) == [2])
-    store.close()
-    #expect(try storedWhole() == changed)
   }
 
   @Test func filesThatCannotBeUsedAreSetAside() throws {
@@ -141,7 +118,7 @@ import Testing
     let place = folder.path + "/definitions"
     #expect(FileManager.default.createFile(atPath: place, contents: nil))
     let store = RevisionStore(data: folder.path, log: NodeLog(descriptor: -1))
-    store.keep(kept("a").apis)
+    store.keep(kept("a"), over: DeploymentLedger())
     try FileManager.default.removeItem(atPath: place)
     store.close()
     #expect(RevisionStore(data: folder.path, log: NodeLog(descriptor: -1)).read() == kept("a"))
@@ -154,7 +131,7 @@ import Testing
       #expect(FileManager.default.createFile(atPath: place, contents: nil))
       let store = RevisionStore(data: folder.path, log: NodeLog(descriptor: -1))
       store.keep([(.made("a"), [1])])
-      store.keep(kept("a").apis)
+      store.keep(kept("a"), over: DeploymentLedger())
       #expect(store.fault != nil && store.bytes(of: .made("a")) == [1])
       try FileManager.default.removeItem(atPath: place)
       store.keep([(.made("b"), [2])])

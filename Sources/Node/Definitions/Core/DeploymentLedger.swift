@@ -36,7 +36,7 @@ struct DeploymentLedger: Sendable, Equatable {
   /// By identifier. Iterated in the order of `ids` only.
   private(set) var apis: [String: API] = [:]
 
-  init(_ apis: [String: API] = [:]) { self.apis = apis }
+  init() {}
 
   var ids: [String] { apis.keys.sorted() }
   subscript(_ id: String) -> API { apis[id] ?? API() }
@@ -45,9 +45,6 @@ struct DeploymentLedger: Sendable, Equatable {
   func ids(ofPath path: String) -> [String] { ids.filter { apis[$0]?.path == path } }
 
   // MARK: changes
-
-  /// Replaces everything that is known of an API.
-  mutating func set(_ id: String, _ api: API) { apis[id] = api == API() ? nil : api }
 
   /// Takes in what the register says of a name.
   /// - Parameter now: given where the register itself tells it, which may have stamped it anew.
