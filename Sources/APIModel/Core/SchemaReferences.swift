@@ -2,7 +2,7 @@
 import JSONSchema
 import Runtime
 
-enum SchemaReferences {
+public enum SchemaReferences {
   /// What stands under a keyword.
   enum Holding {
     case schema
@@ -47,7 +47,7 @@ enum SchemaReferences {
   }
 
   /// The schema with the names after each `required` in the order of the alphabet, as AWS keeps them.
-  static func sortingRequired(_ schema: JSONValue) -> JSONValue {
+  public static func sortingRequired(_ schema: JSONValue) -> JSONValue {
     rewritten(schema) { name, value in
       guard name == "required", case .array(let names) = value else { return value }
       let texts = names.compactMap(\.stringValue)

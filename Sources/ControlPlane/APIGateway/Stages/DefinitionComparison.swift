@@ -114,7 +114,7 @@ struct DefinitionComparison {
       let own: String = ModelSchemas.prefix + name
       // A record names a schema's own parts through its model, and sorts what is required.
       func canonical(_ schema: JSONValue) -> JSONValue {
-        ModelSchemas.mappingReferences(in: Self.sortingRequired(schema)) { reference in
+        ModelSchemas.mappingReferences(in: SchemaReferences.sortingRequired(schema)) { reference in
           guard reference.hasPrefix(ModelSchemas.prefix) else { return reference }
           let target: String = String(reference.dropFirst(ModelSchemas.prefix.count).prefix { $0 != "/" })
           pending.append(target)
@@ -124,16 +124,5 @@ struct DefinitionComparison {
       guard let other = kept.models[name], canonical(model.schema) == canonical(other.schema) else { return name }
     }
     return nil
-  }
-
-  private static func sortingRequired(_ value: JSONValue) -> JSONValue {
-    if let elements = value.arrayValue { return .array(elements.map(sortingRequired)) }
-    guard let members = value.objectValue else { return value }
-    return .object(
-      members.map { member in
-        let isList: Bool = member.name == "required" && member.value.arrayValue != nil
-        return JSONMember(
-          member.name, isList ? .array(member.value.elements.sorted { $0.text() < $1.text() }) : sortingRequired(member.value))
-      })
   }
 }
