@@ -121,7 +121,10 @@ def servable(path, folder):
                                           for name, kind in kinds.items() if not CREATED_TYPES.match(kind)}}
     label = f"{path.parent.name}-{path.name}"
     file = folder / f"{label}.json"
-    file.write_text(json.dumps(template))
+    file.write_text(text := json.dumps(template))
+    # CloudFormation also needs the conditions of resources that no API uses.
+    conditions = set(re.findall(r'"(?:Condition": |Fn::If": \[)"(\w+)"', text)) - set(mapping(template.get("Conditions")))
+    given["values"].update(dict.fromkeys(conditions, "true"))
     while True:
         options = [word for section, named in given.items() for item in named.items() for word in (f"--{section[:-1]}", "=".join(item))]
         result = subprocess.run([binary(), "import", file, "--json", "--details", *options], capture_output=True, timeout=120, check=False)

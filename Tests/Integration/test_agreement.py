@@ -175,4 +175,4 @@ class Agreement(unittest.TestCase):
 
     @unittest.skipUnless(CORPUS.is_dir(), f"no corpus at {CORPUS}; set TIDEGATE_CORPUS")
     def test_the_inputs_of_the_sam_translator(self):
-        self.check(sorted(CORPUS.glob("sam/input/*")), 110)
+        self.check(sorted(CORPUS.glob("sam/input/*")), 90)
