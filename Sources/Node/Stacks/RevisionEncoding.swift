@@ -8,10 +8,11 @@ import Proxy
 import Runtime
 
 extension StackDefinition.API {
-  /// `stages` and `basepath`, which `APISettings(portable:)` reads back.
+  /// `basepath` and `stages`, which `APISettings(portable:)` reads back.
   var encodedSettings: JSONValue {
-    var settings: JSONValue = ["stages": .object(stages.map { JSONMember($0.name, $0.encoded) })]
+    var settings: JSONValue = [:]
     settings[text: "basepath"] = basePath == .ignore ? nil : basePath.rawValue
+    settings[at: "stages"] = .object(stages.map { JSONMember($0.name, $0.encoded) })
     return settings
   }
 }

@@ -53,9 +53,11 @@ import Testing
         {'ResourcePath': '/~1a', 'HttpMethod': 'GET', 'ThrottlingBurstLimit': 0, 'CachingEnabled': false, 'MetricsEnabled': false},
         {'ResourcePath': '/~1b', 'HttpMethod': '*', 'ThrottlingBurstLimit': 3, 'CacheTtlInSeconds': 9999, 'DataTraceEnabled': true}],
       """
-    let api: StackDefinition.API = try #require(try expand(api("Api", stage: stage)).apis.first)
+    var api: StackDefinition.API = try #require(try expand(api("Api", stage: stage)).apis.first)
+    api.basePath = .prepend
     let expected = """
-      {'stages': {'prod': {'variables': {'v': '$1'}, 'canary': {'percent': 10.0}, 'access_log': '$context.requestId',
+      {'basepath': 'prepend', 'stages': {'prod': {
+        'variables': {'v': '$1'}, 'canary': {'percent': 10.0}, 'access_log': '$context.requestId',
         'throttle': {'rate': '0.0015'}, 'cache': {'ttl': '300s'}, 'execution_log': 'info', 'methods': {
           'GET /a': {'throttle': {'rate': '1/d', 'burst': 1}, 'cache': {'enabled': false}, 'detailed_metrics': false},
           'GET /b': {'throttle': {'rate': '0.0015', 'burst': 3}, 'cache': {'ttl': '3600s'}, 'data_trace': true}}}}}
