@@ -265,9 +265,7 @@ public final class AdminApplication: Application, @unchecked Sendable {
     case .extendQuota:
       return LimitViews.extend(request, source)
     case .apiKeys:
-      return .later { [source] tell in
-        source.offload { tell(AdminViews.response(KeyViews.keys(source.apiKeys(), plans: source.usagePlans()), format)) }
-      }
+      return .later { [source] tell in source.offload { tell(AdminViews.response(KeyViews.keys(source.keyCatalog()), format)) } }
     case .functions:
       return .later { [source] send in source.offload { send(AdminViews.response(FunctionViews.listing(source.functions()), format)) } }
     case .authorizers: return .now(AdminViews.response(AuthorizerViews.state(authorizers), format))

@@ -91,7 +91,7 @@ public protocol AdminSource: AnyObject, Sendable {
   /// The same for one key; nil if there is no such key.
   func usage(ofKey name: String) -> [KeyUsage]?
 
-  /// Runs work that may take long, such as listing all keys, on another thread. `usage()` and `apiKeys()` are called there.
+  /// Runs work that may take long, such as listing all keys, on another thread. `usage()` is called there.
   func offload(_ work: @escaping @Sendable () -> Void)
 
   /// Stores what `addUsage` has added, and sends it to the other nodes.
@@ -112,10 +112,8 @@ public protocol AdminSource: AnyObject, Sendable {
   /// - Returns: what it then has; nil where there is no such key, or no quota of such a plan for it.
   func addUsage(_ units: UInt64, key: String, plan: String) -> KeyUsage?
 
-  /// API keys of all origins, without their values.
-  func apiKeys() -> [ShownKey]
-
-  func usagePlans() -> [ShownPlan]
+  /// The API keys and usage plans of all origins.
+  func keyCatalog() -> KeyCatalog
 
   /// - Parameter completion: to be called once, on any thread.
   func requestKeyChange(_ change: KeyChange, _ completion: @escaping @Sendable (KeyOutcome) -> Void)

@@ -1,4 +1,5 @@
 // The requests that change API keys through the admin API, and their results.
+import APIModel
 
 /// A change to an API key that an operator requests.
 public enum KeyChange: Sendable, Equatable {
@@ -18,46 +19,10 @@ public enum KeyChange: Sendable, Equatable {
   }
 }
 
-/// An API key as operators see it.
-public struct ShownKey: Sendable, Equatable {
-  public var name: String
-  public var isEnabled: Bool
-  public var plans: [String]
-  /// Whether another origin than the admin API has it.
-  public var isInFile: Bool
-  /// Set only in the response that creates or rotates the key, because the node stores just a digest.
-  public var value: String?
-  /// Where it is defined, as `ResourceOrigin.label` has it.
-  public var origin: String = "admin_api"
-  /// What the AWS API calls it, if that is not `name`.
-  public var displayName: String?
-  /// The name of the key that has precedence for the same value.
-  public var servedAs: String?
-
-  public init(
-    name: String, isEnabled: Bool, plans: [String], isInFile: Bool, value: String? = nil, origin: String = "admin_api",
-    displayName: String? = nil, servedAs: String? = nil
-  ) {
-    (self.name, self.isEnabled, self.plans, self.isInFile) = (name, isEnabled, plans, isInFile)
-    (self.value, self.origin, self.displayName, self.servedAs) = (value, origin, displayName, servedAs)
-  }
-}
-
-/// A usage plan as operators see it.
-public struct ShownPlan: Sendable, Equatable {
-  public var name: String
-  public var displayName: String
-  public var origin: String
-  public var apis: [String]
-
-  public init(name: String, displayName: String, origin: String, apis: [String]) {
-    (self.name, self.displayName, self.origin, self.apis) = (name, displayName, origin, apis)
-  }
-}
-
 /// The result of a change.
 public enum KeyOutcome: Sendable, Equatable {
-  case done(ShownKey, ChangeReceipt)
+  /// Only a change that creates or rotates the key has its `value`, because the node stores just a digest.
+  case done(APIKey, value: String?, ChangeReceipt)
   case imported(KeyImportSummary, ChangeReceipt)
   case refused(KeyRefusal)
 }

@@ -1,32 +1,39 @@
 // Parses the admin API's requests to change API keys, and formats its responses about keys.
+import APIModel
+import Catalog
 import Proxy
 import Runtime
 
 enum KeyViews {
-  static func keys(_ keys: [ShownKey], plans: [ShownPlan]) -> JSONValue {
-    ["keys": .array(keys.map(key)), "usage_plans": .array(plans.map(plan))]
+  static func keys(_ catalog: KeyCatalog) -> JSONValue {
+    let keys: [JSONValue] = catalog.listed.map { .object(members($0, servedAs: catalog.alias(of: $0))) }
+    return ["keys": .array(keys), "usage_plans": .array(catalog.plans.entries.map(plan))]
   }
 
-  private static func plan(_ plan: ShownPlan) -> JSONValue {
+  private static func plan(_ entry: CatalogEntry<CatalogPlan>) -> JSONValue {
     [
-      "name": .string(plan.name), "display_name": .string(plan.displayName), "origin": .string(plan.origin),
-      "apis": ChangeViews.list(plan.apis),
+      "name": .string(entry.id), "display_name": .string(entry.value.displayName), "origin": .string(entry.origin.label),
+      "apis": ChangeViews.list(entry.value.plan.apis),
     ]
   }
 
-  private static func key(_ key: ShownKey) -> JSONValue {
-    .object(
-      [
-        JSONMember("name", .string(key.name)), JSONMember("enabled", .bool(key.isEnabled)),
-        JSONMember("plans", .array(key.plans.map { .string($0) })), JSONMember("in_file", .bool(key.isInFile)),
-        JSONMember("display_name", .string(key.displayName ?? key.name)), JSONMember("origin", .string(key.origin)),
-        JSONMember("served_as", key.servedAs.map { .string($0) } ?? .null),
-      ] + (key.value.map { [JSONMember("value", .string($0))] } ?? []))
+  private static func members(_ entry: KeyCatalog.Key, servedAs alias: String?) -> [JSONMember] {
+    [
+      JSONMember("name", .string(entry.id)), JSONMember("enabled", .bool(entry.value.key.isEnabled)),
+      JSONMember("plans", ChangeViews.list(entry.value.key.plans)), JSONMember("in_file", .bool(entry.origin != .adminAPI)),
+      JSONMember("display_name", .string(entry.value.displayName)), JSONMember("origin", .string(entry.origin.label)),
+      JSONMember("served_as", alias.map { .string($0) } ?? .null),
+    ]
+  }
+
+  private static func changed(_ key: APIKey, value: String?) -> JSONValue {
+    let entry: KeyCatalog.Key = CatalogEntry(id: key.name, origin: .adminAPI, value: CatalogKey(key))
+    return .object(members(entry, servedAs: nil) + (value.map { [JSONMember("value", .string($0))] } ?? []))
   }
 
   static func changed(_ outcome: KeyOutcome) -> LocalResponse {
     switch outcome {
-    case .done(let key, let receipt): ChangeViews.response(self.key(key), receipt)
+    case .done(let key, let value, let receipt): ChangeViews.response(changed(key, value: value), receipt)
     case .imported(let summary, let receipt):
       ChangeViews.response(
         ["created": JSONValue(summary.created), "updated": JSONValue(summary.updated), "unchanged": JSONValue(summary.unchanged)], receipt,

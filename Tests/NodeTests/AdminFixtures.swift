@@ -2,11 +2,11 @@ import APIModel
 import Cache
 import Catalog
 import Gateway
+import Runtime
+
 @testable import Admin
 @testable import Config
 @testable import Gossip
-import Runtime
-
 @testable import Node
 @testable import Observability
 @testable import Proxy
@@ -88,21 +88,18 @@ final class ScriptedSource: AdminSource, @unchecked Sendable {
     extended.append("\(units) \(key) \(plan)")
     return keyUsage.first { $0.quota.apiKey == key && $0.quota.plan == plan }
   }
-  var shownKeys: [ShownKey] = []
   private(set) var keyChanges: [KeyChange] = []
-  func apiKeys() -> [ShownKey] { shownKeys }
-  func usagePlans() -> [ShownPlan] { [] }
+  func keyCatalog() -> KeyCatalog { KeyCatalog() }
   func requestKeyChange(_ change: KeyChange, _ completion: @escaping @Sendable (KeyOutcome) -> Void) {
     keyChanges.append(change)
-    completion(.done(ShownKey(name: change.name, isEnabled: true, plans: [], isInFile: false, value: "secret"), changeReceipt))
+    let key = APIKey(name: change.name, digest: SHA256Hasher().digest("secret"), plans: [])
+    completion(.done(key, value: "secret", changeReceipt))
   }
   var changeReceipt: ChangeReceipt = ChangeReceipt()
   func requestKeyImport(csv: [UInt8], _ completion: @escaping @Sendable (KeyOutcome) -> Void) {
     completion(.imported(KeyImportSummary(), changeReceipt))
   }
-  func usage(ofKey name: String) -> [KeyUsage]? {
-    shownKeys.contains { $0.name == name } ? keyUsage.filter { $0.quota.apiKey == name } : nil
-  }
+  func usage(ofKey name: String) -> [KeyUsage]? { nil }
   func offload(_ work: @escaping @Sendable () -> Void) { work() }
   func confirmUsage(of quota: KeyQuota, _ completion: @escaping @Sendable (ChangeReceipt) -> Void) { completion(changeReceipt) }
   func receipt(for change: ConfirmedChange) -> ChangeReceipt { changeReceipt }

@@ -28,7 +28,7 @@ extension AdminApplication {
         case .apis: apiPage(address, finish)
         case .keys:
           source.offload { [source] in
-            let page: KeysPage = KeysPage(address: address, keys: source.apiKeys(), plans: source.usagePlans(), usage: source.usage())
+            let page: KeysPage = KeysPage(address: address, catalog: source.keyCatalog(), usage: source.usage())
             finish(address.view.title, page.markup, 200)
           }
         case .deployments:

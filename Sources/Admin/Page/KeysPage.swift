@@ -1,10 +1,11 @@
 // The web page's view of API keys and their use of quotas. It never shows a key's value.
+import APIModel
+import Catalog
 import Runtime
 
 struct KeysPage {
   let address: PageAddress
-  let keys: [ShownKey]
-  let plans: [ShownPlan]
+  let catalog: KeyCatalog
   let usage: [KeyUsage]
 
   var markup: Markup {
@@ -21,28 +22,28 @@ struct KeysPage {
   private var table: Markup {
     let quotas = Dictionary(usage.map { ([$0.quota.apiKey, $0.quota.plan], $0) }) { first, _ in first }
     let search = address.search.lowercased()
-    let planNames: [String: String] = Dictionary(plans.map { ($0.name, $0.displayName) }) { first, _ in first }
-    var entries: [(key: ShownKey, plan: String, usage: KeyUsage?)] = []
+    let keys: [KeyCatalog.Key] = catalog.listed
+    var entries: [(key: KeyCatalog.Key, plan: String, usage: KeyUsage?)] = []
     for key in keys {
-      for name in key.plans.isEmpty ? [""] : key.plans {
-        let plan: String = KeysPage.label(name, planNames[name])
-        guard search.isEmpty || "\(KeysPage.label(key.name, key.displayName)) \(plan)".lowercased().contains(search) else { continue }
-        entries.append((key, plan, quotas[[key.name, name]]))
+      for name in key.value.key.plans.isEmpty ? [""] : key.value.key.plans {
+        let plan: String = KeysPage.label(name, catalog.plans[name]?.value.displayName)
+        guard search.isEmpty || "\(KeysPage.label(key.id, key.value.displayName)) \(plan)".lowercased().contains(search) else { continue }
+        entries.append((key, plan, quotas[[key.id, name]]))
       }
     }
-    entries.sort { ($1.usage?.share ?? -1, $0.key.name, $0.plan) < ($0.usage?.share ?? -1, $1.key.name, $1.plan) }
+    entries.sort { ($1.usage?.share ?? -1, $0.key.id, $0.plan) < ($0.usage?.share ?? -1, $1.key.id, $1.plan) }
     let rows = entries.prefix(Table.rowsMax).map { key, plan, usage -> [Markup] in
-      let state: Markup = key.isEnabled ? "<span class=\"good\">enabled</span>" : "<span class=\"dim\">disabled</span>"
+      let state: Markup = key.value.key.isEnabled ? "<span class=\"good\">enabled</span>" : "<span class=\"dim\">disabled</span>"
       let names: [Markup] = [
-        "\(KeysPage.label(key.name, key.displayName))", state, plan.isEmpty ? "<span class=\"warn\">no plan</span>" : "\(plan)",
+        "\(KeysPage.label(key.id, key.value.displayName))", state, plan.isEmpty ? "<span class=\"warn\">no plan</span>" : "\(plan)",
       ]
-      guard let usage else { return names + ["<span class=\"dim\">no quota</span>", "", "", "\(key.origin)"] }
+      guard let usage else { return names + ["<span class=\"dim\">no quota</span>", "", "", "\(key.origin.label)"] }
       let amount = "\(Figures.count(Double(usage.used))) of \(Figures.count(usage.allowed)) per \(usage.quota.period.unit.rawValue)"
       let meter: Markup = """
         <meter value="\(String(usage.share))" low="0.8" high="0.99" optimum="0" aria-label="Share of the quota used"></meter> \(amount)
         """
       let left: Markup = usage.left == 0 ? "<span class=\"bad\">0</span>" : "\(Figures.count(Double(usage.left)))"
-      return names + [meter, left, "\(Figures.time(usage.reset.rfc3339))", "\(key.origin)"]
+      return names + [meter, left, "\(Figures.time(usage.reset.rfc3339))", "\(key.origin.label)"]
     }
     let rest: Markup =
       entries.count > rows.count

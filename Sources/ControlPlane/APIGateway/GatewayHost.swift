@@ -45,19 +45,18 @@ public struct ConfiguredAPI: Sendable {
   }
 }
 
+/// A row of a file in AWS's CSV format for API keys.
 public struct ImportedKey: Sendable {
+  /// Where the row begins, counted from 1.
+  public let line: Int
   public var name: String
   public var value: String
   public var isEnabled: Bool
   public var plans: [String]
-  public var description: String
+  public var description: String = ""
 
-  public init(name: String, value: String, isEnabled: Bool, plans: [String], description: String = "") {
-    self.description = description
-    self.name = name
-    self.value = value
-    self.isEnabled = isEnabled
-    self.plans = plans
+  public init(line: Int, name: String, value: String, isEnabled: Bool, plans: [String]) {
+    (self.line, self.name, self.value, self.isEnabled, self.plans) = (line, name, value, isEnabled, plans)
   }
 }
 

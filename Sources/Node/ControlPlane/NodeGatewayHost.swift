@@ -119,11 +119,9 @@ final class NodeGatewayHost: GatewayHost {
 
   func parseKeys(_ csv: [UInt8], warnings: inout [String]) throws -> [ImportedKey] {
     do throws(KeyRefusal) {
-      let file: (rows: [KeyCSV.Row], warnings: [String]) = try KeyCSV.read(csv, storesDescriptions: true)
+      let file: (rows: [ImportedKey], warnings: [String]) = try KeyCSV.read(csv, storesDescriptions: true)
       warnings += file.warnings
-      return file.rows.map {
-        ImportedKey(name: $0.name, value: $0.value, isEnabled: $0.isEnabled, plans: $0.plans, description: $0.description)
-      }
+      return file.rows
     } catch { throw ControlError.badRequest(error.message) }
   }
 

@@ -2,6 +2,7 @@
 import APIModel
 import Admin
 import Catalog
+import ControlPlane
 import Gateway
 import Gossip
 import Proxy
@@ -11,8 +12,8 @@ extension ManagedKeys {
   /// Entries that the gossip thread writes in one turn.
   private static let batchMax: Int = 200
 
-  /// - Returns: the key, and the entry that the other nodes need.
-  func apply(_ change: KeyChange) throws(KeyRefusal) -> (key: ShownKey, entry: RegisterEntry) {
+  /// - Returns: the key, its value if that is new, and the entry that the other nodes need.
+  func apply(_ change: KeyChange) throws(KeyRefusal) -> (key: APIKey, value: String?, entry: RegisterEntry) {
     let name = change.name
     let entry: RegisterEntry? = withBook { $0.entries[name] }
     let (current, owner): (APIKey?, ResourceOrigin?) = catalog.read { ($0.access.adminKey(name), $0.access.otherOwner(of: name)) }
@@ -54,13 +55,13 @@ extension ManagedKeys {
     take([written]) { $0.overrides($1) }
     flush()
     log.info("API key changed", ["key": .string(name), "change": .string(ManagedKeys.word(change))])
-    return (ShownKey(name: name, isEnabled: next.isEnabled, plans: next.plans, isInFile: false, value: value), written)
+    return (next, value, written)
   }
 
   /// Imports a file in AWS's CSV format. A file with an error changes nothing.
   func importKeys(csv: [UInt8]) throws(KeyRefusal) -> (summary: KeyImportSummary, entries: [RegisterEntry]) {
     let hasher = SHA256Hasher()
-    let (rows, warnings): ([KeyCSV.Row], [String]) = try KeyCSV.read(csv, storesDescriptions: false)
+    let (rows, warnings): ([ImportedKey], [String]) = try KeyCSV.read(csv, storesDescriptions: false)
     let plan = try KeyImport(rows, into: catalog.read { $0.access }) { hasher.digest($0) }
     try checkRoom(keys: plan.summary.created, names: plan.keys.count { key in withBook { $0.entries[key.name] == nil } })
     let writes: [(name: String, value: [UInt8]?)] = plan.keys.map { ($0.name, registerValue($0)) } + plan.removals.map { ($0, nil) }

@@ -18,25 +18,10 @@ extension ServerState {
 
   func offload(_ work: @escaping @Sendable () -> Void) { DispatchQueue.global().async(execute: work) }
 
-  func apiKeys() -> [ShownKey] {
-    let access: KeyCatalog = catalog.read { $0.access }
-    return access.listed.map { entry in
-      let key: APIKey = entry.value.key
-      var shown: ShownKey = ShownKey(
-        name: entry.id, isEnabled: key.isEnabled, plans: key.plans, isInFile: entry.origin != .adminAPI, value: nil)
-      (shown.origin, shown.displayName, shown.servedAs) = (entry.origin.label, entry.value.displayName, access.alias(of: entry))
-      return shown
-    }
-  }
-
-  func usagePlans() -> [ShownPlan] {
-    catalog.read { $0.access.plans }.entries.map {
-      ShownPlan(name: $0.id, displayName: $0.value.displayName, origin: $0.origin.label, apis: $0.value.plan.apis)
-    }
-  }
+  func keyCatalog() -> KeyCatalog { catalog.read { $0.access } }
 
   func usage() -> [KeyUsage] {
-    let access: KeyCatalog = catalog.read { $0.access }
+    let access: KeyCatalog = keyCatalog()
     return limiters.usage(of: access.listed.flatMap { KeyQuota.all(of: $0, in: access) })
   }
 
@@ -63,8 +48,8 @@ extension ServerState {
     keys.queue.async { [self] in
       do throws(KeyRefusal) {
         keys.catchUp()
-        let (key, entry) = try keys.apply(change)
-        confirmKeys([entry]) { completion(.done(key, $0)) }
+        let (key, value, entry) = try keys.apply(change)
+        confirmKeys([entry]) { completion(.done(key, value: value, $0)) }
       } catch { completion(.refused(error)) }
     }
   }

@@ -50,7 +50,7 @@ struct MemoryNode {
     func faults(in plan: UsagePlan) -> [String] { [] }
     func refusal(ofStage key: String) -> String? { nil }
     func parseKeys(_ csv: [UInt8], warnings: inout [String]) -> [ImportedKey] {
-      [ImportedKey(name: "imported", value: String(decoding: csv, as: UTF8.self), isEnabled: true, plans: [])]
+      [ImportedKey(line: 2, name: "imported", value: String(decoding: csv, as: UTF8.self), isEnabled: true, plans: [])]
     }
     func usage(key: String, plan: String) -> QuotaUsage? { QuotaUsage(used: 1, remaining: 2) }
     func extendQuota(key: String, plan: String, by units: UInt64) {}

@@ -2,19 +2,10 @@
 // header row. Error messages never quote a cell, because any cell of a malformed file may be a key.
 import Admin
 import Config
+import ControlPlane
 import Runtime
 
 struct KeyCSV {
-  struct Row: Equatable, Sendable {
-    /// Where the row begins, counted from 1.
-    var line: Int
-    var name: String
-    var value: String
-    var isEnabled: Bool
-    var plans: [String]
-    var description: String = ""
-  }
-
   static let nameBytesMax: Int = 240
   private static let columnsMax: Int = 256
   private static let separators: [UInt8] = Array(",;\t".utf8)
@@ -27,11 +18,11 @@ struct KeyCSV {
   private var line: Int = 1
 
   /// - Parameter storesDescriptions: whether the caller uses the column `Description`. If not, it is reported as ignored.
-  static func read(_ file: [UInt8], storesDescriptions: Bool) throws(KeyRefusal) -> (rows: [Row], warnings: [String]) {
+  static func read(_ file: [UInt8], storesDescriptions: Bool) throws(KeyRefusal) -> (rows: [ImportedKey], warnings: [String]) {
     let bytes: [UInt8]
     do throws(YAMLFault) { bytes = try SourceText.utf8(file) } catch { throw KeyRefusal(400, "The file \(error.reason).").at(line: 1) }
     var (reader, header): (KeyCSV, KeyColumns) = try readHeader(bytes)
-    var rows: [Row] = []
+    var rows: [ImportedKey] = []
     var filled: Set<Int> = []
     while let (line, cells) = try reader.record(listColumn: header[.plans]) {
       guard rows.count < KeyBook.keysMax else { throw KeyRefusal(413, "A file holds at most \(KeyBook.keysMax) keys.").at(line: line) }
@@ -40,7 +31,7 @@ struct KeyCSV {
           line: line)
       }
       func cell(_ column: KeyColumns.Column) -> String { header[column].flatMap { $0 < cells.count ? cells[$0] : nil } ?? "" }
-      var next: Row = try row(line, name: cell(.name), value: cell(.key), enabled: cell(.enabled).lowercased(), plans: cell(.plans))
+      var next: ImportedKey = try row(line, name: cell(.name), value: cell(.key), enabled: cell(.enabled).lowercased(), plans: cell(.plans))
       next.description = cell(.description)
       rows.append(next)
       for index in cells.indices where !cells[index].isEmpty { filled.insert(index) }
@@ -62,7 +53,7 @@ struct KeyCSV {
       .at(line: 1)
   }
 
-  private static func row(_ line: Int, name: String, value: String, enabled: String, plans: String) throws(KeyRefusal) -> Row {
+  private static func row(_ line: Int, name: String, value: String, enabled: String, plans: String) throws(KeyRefusal) -> ImportedKey {
     func refusal(_ message: String) -> KeyRefusal { KeyRefusal(400, message).at(line: line) }
     guard name.utf8.count <= nameBytesMax, name.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7F }) else {
       throw refusal("`Name` has at most \(nameBytesMax) bytes and no control characters.")
@@ -76,7 +67,7 @@ struct KeyCSV {
       if !plan.isEmpty && !names.contains(plan) { names.append(plan) }
       guard names.count <= KeyChange.plansMax else { throw refusal("A key has at most \(KeyChange.plansMax) usage plans.") }
     }
-    return Row(line: line, name: name, value: value, isEnabled: enabled != "false", plans: names)
+    return ImportedKey(line: line, name: name, value: value, isEnabled: enabled != "false", plans: names)
   }
 
   private static func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x09 }

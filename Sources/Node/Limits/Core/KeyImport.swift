@@ -3,6 +3,7 @@
 import APIModel
 import Admin
 import Catalog
+import ControlPlane
 import Gateway
 import Runtime
 
@@ -16,7 +17,7 @@ struct KeyImport: Sendable, Equatable {
   private(set) var summary: KeyImportSummary = KeyImportSummary()
 
   /// - Parameter digest: hashes a key's value.
-  init(_ rows: [KeyCSV.Row], into catalog: KeyCatalog, digest: (String) -> SHA256Digest) throws(KeyRefusal) {
+  init(_ rows: [ImportedKey], into catalog: KeyCatalog, digest: (String) -> SHA256Digest) throws(KeyRefusal) {
     let digests = rows.map { digest($0.value) }
     let lastRows = Dictionary(zip(digests, rows.indices)) { _, last in last }
     var checkedPlans: Set<[String]> = []
