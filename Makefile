@@ -9,7 +9,7 @@ JOBS ?=
 # Seconds that each fuzzer gets: `make fuzz FUZZ_SECONDS=3600`. Within `make test-full` it is a short, fixed budget.
 FUZZ_SECONDS ?= 300
 FUZZ_SECONDS_IN_TEST ?= 15
-# Of `make simulate` and `make simulate-many`.
+# Of `make simulate`, `make simulate-many` and `make simulate-records`.
 SEED ?=
 NODES ?=
 STEPS ?=
@@ -66,7 +66,7 @@ SANITIZED := test_http1 test_http2 test_malformed test_tls test_forwarding test_
 .PHONY: help setup setup-run resolve build build-tools build-tests run run-petstore run-serverless test test-full check lint format docs clean
 .PHONY: install package test-packages test-upgrade
 .PHONY: test-unit test-python test-integration test-parity test-vectors test-budgets test-simulation test-kills test-asan test-tsan
-.PHONY: corpus fuzz simulate simulate-many chaos bench bench-changes bench-gossip bench-steps bench-cache bench-throttle
+.PHONY: corpus fuzz simulate simulate-many simulate-records chaos bench bench-changes bench-gossip bench-steps bench-cache bench-throttle
 .PHONY: run-dynamodb run-product-page
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
@@ -215,6 +215,11 @@ simulate: setup-run ## one simulated run of a cluster: make simulate SEED=7 NODE
 simulate-many: setup-run ## simulate SEEDS (default 1000) random runs, until one fails
 	@$(BUILD_RELEASE) --product simulate
 	@.build/release/simulate many --count $(SEEDS)
+
+simulate-records: ## simulate the Raft record store under faults for SEEDS seeds: make simulate-records SEED=7 SEEDS=1
+	@ops/setup raft
+	@$(SWIFT) build -c release --product simulate-records
+	@.build/release/simulate-records $(or $(SEED),1) $(SEEDS)
 
 bench-gossip: setup-run ## the figures of gossip, simulated and on real processes (about twenty minutes; see bench/README.md)
 	@$(BUILD_RELEASE) --product simulate

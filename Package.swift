@@ -69,6 +69,7 @@ let package = Package(
     .systemLibrary(name: "CIDN2", providers: [.apt(["libidn2-dev"])]),
     .systemLibrary(name: "CZip", providers: [.apt(["libzip-dev"])]),
     .systemLibrary(name: "CLDNS", pkgConfig: "ldns", providers: [.apt(["libldns-dev"])]),
+    .systemLibrary(name: "CRaft", providers: [.apt(["libraft-dev"])]),
     .systemLibrary(name: "CCares", pkgConfig: "libcares", providers: [.apt(["libc-ares-dev"])]),
 
     .target(name: "Runtime", dependencies: ["CEpoll"], swiftSettings: forSpeed),
@@ -97,6 +98,7 @@ let package = Package(
       swiftSettings: unoptimized),
     .target(name: "ACME", dependencies: ["Runtime", "Proxy", "AWSWire", "COpenSSL"], swiftSettings: unoptimized),
     .target(name: "DNS", dependencies: ["Runtime", "CEpoll", "CLDNS"], swiftSettings: forSize),
+    .target(name: "Records", dependencies: ["Runtime", "CRaft"], swiftSettings: forSize),
     .target(name: "Gossip", dependencies: ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"], swiftSettings: forSpeed),
     .target(name: "MasterProcess", dependencies: ["CEpoll", "Runtime"], swiftSettings: forSize),
     .target(
@@ -160,6 +162,9 @@ let package = Package(
       swiftSettings: forSpeed),
     .executableTarget(name: "sign-request", dependencies: ["AWSWire", "Runtime"], path: "Tests/SignRequest", swiftSettings: unoptimized),
     .testTarget(name: "GossipTests", dependencies: ["Gossip", "SimulationKit"]),
+    .target(name: "RecordSimulation", dependencies: ["Runtime", "Records"], path: "Tests/RecordSimulation", swiftSettings: forSize),
+    .executableTarget(name: "simulate-records", dependencies: ["RecordSimulation", "Records"], path: "Tests/SimulateRecords"),
+    .testTarget(name: "RecordsTests", dependencies: ["Records", "RecordSimulation", "Runtime"]),
     .testTarget(name: "VTLTests", dependencies: ["VTL", "Runtime"]),
     .testTarget(name: "CloudFormationTests", dependencies: ["CloudFormation", "APIModel", "Runtime"]),
     .testTarget(name: "AWSWireTests", dependencies: ["AWSWire", "Runtime"]),

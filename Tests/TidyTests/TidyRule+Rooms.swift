@@ -14,6 +14,7 @@ enum House {
     "ACME": ["Runtime", "Proxy", "AWSWire", "COpenSSL"],
     "DNS": ["Runtime", "CEpoll", "CLDNS", "Dispatch"],
     "Gossip": ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"],
+    "Records": ["Runtime", "CRaft"],
     "JSONSchema": ["Runtime", "VTL", "CPCRE2", "CIDN2"],
     "APIModel": ["Runtime", "VTL", "JSONSchema"],
     "AWSWire": ["Runtime", "Proxy", "CEpoll", "COpenSSL", "CZlib", "Dispatch"],
@@ -72,11 +73,13 @@ enum House {
     if file.room == "Simulate" {
       return Set(["Runtime", "Gossip", "Cache", "Gateway", "SimulationKit", "CEpoll", "ArgumentParser"]).union(toolchain)
     }
+    if file.room == "RecordSimulation" { return Set(["Runtime", "Records"]).union(toolchain) }
+    if file.room == "SimulateRecords" { return Set(["Records", "RecordSimulation"]).union(toolchain) }
     if file.room == "Measure" { return Set(["Runtime", "VTL", "Proxy", "Gateway", "AllocationCount"]).union(toolchain) }
     if file.room == "DiskWriter" { return Set(["Runtime", "Cache", "Dispatch"]).union(toolchain) }
     if file.room == "TidyTests" { return ["Testing", "Foundation"] }
     guard file.room.hasSuffix("Tests"), let below = rooms[String(file.room.dropLast(5))] else { return nil }
-    let simulation: Set<String> = file.room == "GossipTests" ? ["SimulationKit"] : []
+    let simulation: Set<String> = ["GossipTests": ["SimulationKit"], "RecordsTests": ["RecordSimulation"]][file.room] ?? []
     return below.union(toolchain).union(simulation).union(["Testing", "Foundation", String(file.room.dropLast(5))])
   }
 }

@@ -68,7 +68,7 @@ enum Tree {
       House.rooms.keys.map { "\($0)Tests" }
         + [
           "TidyTests", "Integration", "AWSParityTests", "Vectors", "Fuzz", "SimulationKit", "Simulate", "DiskWriter", "Measure",
-          "AllocationCount", "SignRequest", "Corpus",
+          "AllocationCount", "SignRequest", "Corpus", "RecordSimulation", "SimulateRecords",
         ])
     for name in try Tree.names("Tests") where name != "README.md" && name != "__pycache__" {
       #expect(known.contains(name), "Tests/\(name) mirrors no room. Name it <Room>Tests, or put its data into Tests/Vectors/<subject>.")

@@ -1,0 +1,90 @@
+// Decides which nodes vote. The leader asks for one step at a time, until the configuration fits the members.
+
+/// A node that gossip considers alive.
+public struct ReplicaMember: Equatable, Sendable {
+  public var id: ReplicaID
+  public var zone: String
+  /// The node is stopping. It gives up its vote and the leadership, and still gets the log.
+  public var isLeaving: Bool
+  public var isLowOnSpace: Bool
+
+  public init(id: ReplicaID, zone: String = "", isLeaving: Bool = false, isLowOnSpace: Bool = false) {
+    (self.id, self.zone, self.isLeaving, self.isLowOnSpace) = (id, zone, isLeaving, isLowOnSpace)
+  }
+}
+
+struct VoterPlan {
+  static let votersMax: Int = 5
+
+  enum Step: Equatable {
+    case reconfigure(RaftConfiguration)
+    case handOver(to: ReplicaID)
+  }
+
+  /// What the leader has seen of a server.
+  struct Contact {
+    var silence: Milliseconds = 0
+    var isResponsive: Bool = true
+    var isCaughtUp: Bool = true
+  }
+
+  let leader: ReplicaID
+  let configuration: RaftConfiguration
+  let members: [ReplicaID: ReplicaMember]
+  let settings: ReplicationSettings
+  let contact: (ReplicaID) -> Contact
+
+  /// Nil if nothing can be improved now.
+  var nextStep: Step? {
+    if configuration.servers.count < RaftConfiguration.serversMax,
+      let new = members.values.filter({ $0.id != 0 && !$0.isLeaving && !configuration.contains($0.id) }).map(\.id).min()
+    {
+      return .reconfigure(configuration.setting(new, isVoter: false))
+    }
+    return voterStep ?? configuration.standbys.first(where: isForgotten).map { .reconfigure(configuration.removing($0)) }
+  }
+
+  private var voterStep: Step? {
+    let (voters, wanted): ([ReplicaID], [ReplicaID]) = (configuration.voters, wantedVoters)
+    guard wanted.contains(where: { contact($0).isResponsive }) else { return nil }
+    // A leader never demotes itself: libraft would let a sole remaining voter lead in the same term.
+    if !wanted.contains(leader), let heir = wanted.first(where: { voters.contains($0) && contact($0).isResponsive }) {
+      return .handOver(to: heir)
+    }
+    var candidates: [RaftConfiguration] = []
+    if voters.count < VoterPlan.votersMax {
+      candidates = wanted.filter { !voters.contains($0) }.map { configuration.setting($0, isVoter: true) }
+    }
+    let unwanted: [ReplicaID] = voters.filter { $0 != leader && !wanted.contains($0) }
+    candidates += unwanted.sorted { contact($0).silence > contact($1).silence }.map { configuration.setting($0, isVoter: false) }
+    return candidates.first { 2 * $0.voters.count(where: { contact($0).isResponsive }) > $0.voters.count }.map(Step.reconfigure)
+  }
+
+  /// One, three or five nodes in as many zones as possible, preferring those that vote already.
+  private var wantedVoters: [ReplicaID] {
+    let staying: [ReplicaID] = configuration.voters.filter { members[$0]?.isLeaving != true && !isForgotten($0) }
+    let standbys: [ReplicaID] = configuration.standbys.filter {
+      members[$0]?.isLeaving == false && contact($0).isResponsive && contact($0).isCaughtUp
+    }
+    // In order of preference.
+    var healthy: [ReplicaID] = staying.filter { $0 == leader } + staying.filter { $0 != leader && !isDead($0) } + standbys
+    // A dead voter keeps its place until it is replaced or forgotten, because it is probably restarting.
+    let available: Int = min(VoterPlan.votersMax, max(healthy.count, staying.count))
+    let count: Int = available.isMultiple(of: 2) ? available - 1 : available
+    var (chosen, perZone): ([ReplicaID], [String?: Int]) = ([], [:])
+    while chosen.count < count,
+      let best = healthy.min(by: { perZone[members[$0]?.zone, default: 0] < perZone[members[$1]?.zone, default: 0] })
+    {
+      chosen.append(best)
+      healthy.removeAll { $0 == best }
+      if let zone = members[best]?.zone { perZone[zone, default: 0] += 1 }
+    }
+    return chosen + staying.filter(isDead).prefix(max(0, count - chosen.count))
+  }
+
+  private func isDead(_ id: ReplicaID) -> Bool {
+    contact(id).silence >= (members[id] == nil ? settings.electionTimeout : settings.replacementDelay)
+  }
+
+  private func isForgotten(_ id: ReplicaID) -> Bool { members[id] == nil && contact(id).silence >= settings.removalDelay }
+}
