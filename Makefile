@@ -218,7 +218,7 @@ simulate-many: setup-run ## simulate SEEDS (default 1000) random runs, until one
 
 simulate-records: ## simulate the Raft record store under faults for SEEDS seeds: make simulate-records SEED=7 SEEDS=1
 	@ops/setup raft
-	@$(SWIFT) build -c release --product simulate-records
+	@$(BUILD_RELEASE) --product simulate-records
 	@.build/release/simulate-records $(or $(SEED),1) $(SEEDS)
 
 bench-gossip: setup-run ## the figures of gossip, simulated and on real processes (about twenty minutes; see bench/README.md)
