@@ -42,13 +42,15 @@ export TIDEGATE_COMMIT ?= $(shell git rev-parse HEAD 2>/dev/null | cut -c1-7 | g
 BINARY := .build/release/tidegate
 # Backtraces and profiles name functions without debug information, and packages strip it. For a debugger: `make build DEBUG_INFO=dwarf`.
 DEBUG_INFO ?= none
-BUILD_RELEASE := $(SWIFT) build -c release -debug-info-format $(DEBUG_INFO)
+# The compiler spends an eighth of its time in malloc.
+BUILD := GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=1000:glibc.malloc.top_pad=67108864 $(SWIFT) build
+BUILD_RELEASE := $(BUILD) -c release -debug-info-format $(DEBUG_INFO)
 # Debug builds, which compile the tests too, take no warning. Release builds, which users make with compilers we have not seen, do.
 STRICT := -Xswiftc -warnings-as-errors
 # The debug build has its own folder, because SwiftPM locks a folder and `make test` builds both at once. It keeps the index store, which
 # SwiftPM needs to link a test bundle. TIDEGATE_FUZZ=replay adds the fuzzers, without libFuzzer, for the test that replays their corpora.
 DEBUG := .build-debug/debug
-BUILD_DEBUG := TIDEGATE_FUZZ=replay $(SWIFT) build --scratch-path .build-debug -debug-info-format none $(STRICT) -Xswiftc -use-ld=lld
+BUILD_DEBUG := TIDEGATE_FUZZ=replay $(BUILD) --scratch-path .build-debug -debug-info-format none $(STRICT) -Xswiftc -use-ld=lld
 SWIFT_TESTS := $(PYTHON) -B ops/testing/swift_tests.py --build $(DEBUG)
 PYTHON_TESTS := $(PYTHON) -B ops/testing/python_tests.py $(if $(JOBS),--processes $(JOBS))
 RUN_STEPS := $(PYTHON) -B ops/testing/steps.py

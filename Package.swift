@@ -4,7 +4,7 @@ import PackageDescription
 
 /// Flags for release builds. Debug builds, in which the unit tests run, still check exclusive access to memory at run time.
 func release(_ flags: String...) -> [SwiftSetting] {
-  [.unsafeFlags(flags + ["-enforce-exclusivity=unchecked"], .when(configuration: .release))]
+  [.unsafeFlags(flags + ["-enforce-exclusivity=unchecked", "-Xfrontend", "-disable-llvm-verify"], .when(configuration: .release))]
 }
 
 // Optimization takes four fifths of a module's build time. docs/internals/building.md has the measurements.
@@ -140,7 +140,7 @@ let package = Package(
     .executableTarget(
       name: "tidegate",
       dependencies: ["DevTools", "Commands", "Node", "CBuildInfo", .product(name: "ArgumentParser", package: "swift-argument-parser")],
-      swiftSettings: forSpeed),
+      swiftSettings: unoptimized),
 
     .testTarget(name: "RuntimeTests", dependencies: ["Runtime"]),
     .testTarget(name: "ProxyTests", dependencies: ["Proxy"]),
@@ -182,7 +182,9 @@ let package = Package(
   cxxLanguageStandard: .cxx17
 )
 
+// The debug build of `make test`. It replays the fuzzers' corpora, and omits the tools that the tests take from the release build.
 if Context.environment["TIDEGATE_FUZZ"] == "replay" {
+  package.targets.removeAll { ["measure", "AllocationCount", "sign-request"].contains($0.name) }
   for fuzzer in fuzzers { fuzzer.dependencies.append("FuzzReplay") }
   package.targets += [
     .target(name: "FuzzReplay", path: "Tests/Fuzz/Replay"), .testTarget(name: "FuzzCorpusTests", path: "Tests/Fuzz/CorpusTests"),
