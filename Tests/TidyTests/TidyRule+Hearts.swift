@@ -4,7 +4,7 @@
 private enum Banned: Sendable {
   /// The word wherever it stands.
   case word(String)
-  /// The word as a call, on nothing: `print(`, not `writer.print(` and not `func print(`.
+  /// The word as a call, on nothing: `print(`, not `writer.print(` and not `func print(` or `case print(`.
   case call(String)
   /// The word as a member: `.random`; not with `using:` on the same line, which hands the generator in.
   case drawn(String)
@@ -16,6 +16,7 @@ private enum Banned: Sendable {
     case .word(let text): word.text == text
     case .call(let text):
       word.text == text && word.after == UInt8(ascii: "(") && word.before != UInt8(ascii: ".") && previous?.text != "func"
+        && previous?.text != "case"
     case .drawn(let text):
       word.text == text && word.before == UInt8(ascii: ".") && !line.words.contains { $0.text == "using" && $0.after == UInt8(ascii: ":") }
     case .prefix(let text): word.text.hasPrefix(text)

@@ -49,7 +49,7 @@ enum House {
       "APIModel", "AWSWire", "Admin", "Auth", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Foundation", "Functions",
       "Gateway", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
     ],
-    "tidegate": ["DevTools", "Commands", "Node", "Config", "CBuildInfo", "ArgumentParser", "Foundation"],
+    "tidegate": ["DevTools", "Commands", "Node", "Config", "Runtime", "CBuildInfo", "ArgumentParser", "Foundation"],
   ]
 
   /// What a pure heart may import: nothing that reaches a socket, a file or a clock by design.
@@ -75,7 +75,9 @@ enum House {
     }
     if file.room == "RecordSimulation" { return Set(["Runtime", "Records"]).union(toolchain) }
     if file.room == "SimulateRecords" { return Set(["Records", "RecordSimulation"]).union(toolchain) }
-    if file.room == "Measure" { return Set(["Runtime", "VTL", "Proxy", "Gateway", "AllocationCount"]).union(toolchain) }
+    if file.room == "Measure" {
+      return Set(["Runtime", "VTL", "JSONSchema", "APIModel", "Proxy", "Gateway", "AllocationCount"]).union(toolchain)
+    }
     if file.room == "DiskWriter" { return Set(["Runtime", "Cache", "Dispatch"]).union(toolchain) }
     if file.room == "TidyTests" { return ["Testing", "Foundation"] }
     guard file.room.hasSuffix("Tests"), let below = rooms[String(file.room.dropLast(5))] else { return nil }
