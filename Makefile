@@ -243,7 +243,7 @@ bench: build ## measure beside nginx, HAProxy, Envoy and Caddy (about twenty min
 test-budgets: build-tools ## the steps of a request take no more allocations and instructions than they may
 	@.build/release/measure --budgets
 
-bench-changes: build ## the CPU of one change with 1,000 APIs against 10, and the time of a restart (a minute; see bench/README.md)
+bench-changes: build ## the CPU of one change with 1,000 APIs against 10, and the time of a restart (a few minutes; see bench/README.md)
 	bench/changes.py $(BENCH)
 
 bench-steps: setup-run ## what the steps of a request to an OpenAPI definition cost, without sockets
