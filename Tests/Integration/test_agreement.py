@@ -34,6 +34,8 @@ def normalized(stage, names):
     API's name, which a file makes unique and free of special characters, while CloudFormation keeps AWS's.
 
     `names` maps the other generated ids and names to logical ids: those of APIs, and of functions without a `FunctionName`."""
+    # This summary masks a file's `values`. The plans have the variables themselves.
+    stage = {**stage, "variables": None, "canary": stage["canary"] and {**stage["canary"], "variables": None}}
     text = re.sub(r'"(origin|api|apiName|deployment|deploymentID|revision|variant)": "[^"]+"', r'"\1": "generated"', json.dumps(stage))
     resources = {operation["resourceID"]: "resource " + operation["resourcePath"]
                  for plan in stage["plans"] for operation in plan["operations"] if operation["resourceID"]}
