@@ -82,7 +82,7 @@ let package = Package(
     .target(name: "APIModel", dependencies: ["Runtime", "VTL", "JSONSchema"], swiftSettings: forSpeed),
     .target(name: "AWSWire", dependencies: ["Runtime", "Proxy", "COpenSSL", "CZlib"], swiftSettings: forSpeed),
     .target(name: "Auth", dependencies: ["Runtime", "Proxy", "AWSWire", "APIModel", "COpenSSL"], swiftSettings: forSpeed),
-    .target(name: "CloudFormation", dependencies: ["Runtime", "APIModel"], swiftSettings: unoptimized),
+    .target(name: "CloudFormation", dependencies: ["Runtime", "APIModel"], swiftSettings: forSize),
     .target(name: "Catalog", dependencies: ["Runtime", "APIModel"], swiftSettings: forSize),
     .target(
       name: "Functions", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CEpoll", "COpenSSL", "CZip", "CProcess"],
