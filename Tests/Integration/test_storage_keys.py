@@ -100,7 +100,8 @@ class StorageKeys(unittest.TestCase):
     def assert_whole(self, gateway):
         self.assertEqual(key_values(gateway), [MARKERS["key value"]])
         functions = deployers.client(gateway, "lambda").list_functions()["Functions"]
-        self.assertEqual([f["Environment"]["Variables"]["VALUE"] for f in functions], [MARKERS["uploaded parameter"]])
+        # The functions of files are listed without their environment.
+        self.assertEqual([f["Environment"]["Variables"]["VALUE"] for f in functions if "Environment" in f], [MARKERS["uploaded parameter"]])
 
     def assert_refused(self, gateway, text):
         before = snapshot(gateway.folder / "var")
