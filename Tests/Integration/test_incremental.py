@@ -192,7 +192,7 @@ class Files(Changes):
     def test_an_unchanged_document_takes_a_new_value_and_keeps_the_lines_of_its_errors(self):
         linked = {"type": "http_proxy", "httpMethod": "GET", "uri": "http://main/", "connectionType": "VPC_LINK", "connectionId": "main"}
         config = node_settings(apis=self.apis("ab"), upstreams={"main": {"endpoints": [loopback(self.backend("main")[0].port)]}})
-        node = self.enterContext(node_with(config, {"a.json": document("a", "__WORD__"), "b.json": "\n\n" + document("b", "1", up=linked)}))
+        node = self.enterContext(node_with(config, {"a.json": document("a", "${WORD}"), "b.json": "\n\n" + document("b", "1", up=linked)}))
         config["apis"][0]["values"] = {"WORD": "given"}
         node.write(config)
         self.assertEqual((reload(node)[0], text(node, "a")), (200, "given"))
