@@ -235,7 +235,9 @@ class FromTheRelease(UpgradeCase):
             nodes.append(self.enterContext(gateway))
         wait_until(lambda: all(len(deployers.alive(n)) == 3 for n in nodes), "all nodes see each other")
         contents = deployed_fixture.fill(nodes[0])
-        host, target, _, _ = contents["requests"][0]
+        # The test deploys the file's stack again, which changes its response and its date in the list of APIs.
+        host, target, _, _ = contents["requests"].pop(0)
+        contents["reads"] = [read for read in contents["reads"] if read[1] != "get_rest_apis"]
 
         def assert_all_serve(host, target, body):
             wait_until(lambda: all(deployers.text(n, None, target, host=host) == body for n in nodes), f"all nodes serve {body}")
@@ -245,7 +247,7 @@ class FromTheRelease(UpgradeCase):
             self.assertEqual(upgraded.upgrade().returncode, 0)
             wait_until(lambda: all(len(deployers.alive(n)) == 3 for n in nodes), "all nodes see each other")
             for gateway in nodes:
-                self.assertEqual(deployed_fixture.losses(gateway, {**contents, "requests": contents["requests"][1:]}), [])
+                self.assertEqual(deployed_fixture.losses(gateway, contents), [])
             for source in {upgraded, nodes[-1]}:
                 name = f"after-{upgraded.config['node']['name']}-through-{source.config['node']['name']}"
                 write(source.folder, {"stack/src/index.js": returning(name)})
