@@ -44,6 +44,12 @@ def normalized(stage, names):
     return json.loads(text)
 
 
+def has_several_body_models(document):
+    """Swagger 2.0 has one body schema for all content types of an operation, so it cannot express such an API."""
+    return any(len({json.dumps(media) for media in operation.get("requestBody", {}).get("content", {}).values()}) > 1
+               for path in document["paths"].values() for operation in path.values() if isinstance(operation, dict))
+
+
 def by_name(stages, names):
     return {f"{names[stage['api_id']]}/{stage['stage']}": normalized(stage, names) for stage in stages}
 
@@ -124,9 +130,11 @@ class Agreement(unittest.TestCase):
         api, name = stage["api_id"], stage["stage"]
         if stage["protocol"] == "rest":
             variables = self.v1.get_stage(restApiId=api, stageName=name).get("variables", {})
-            exports = {kind: self.v1.get_export(restApiId=api, stageName=name, exportType=kind, parameters={"extensions": "apigateway"})
-                       for kind in ("oas30", "swagger")}
-            copies = {kind: self.v1.import_rest_api(body=export["body"].read())["id"] for kind, export in exports.items()}
+            call = {"restApiId": api, "stageName": name, "parameters": {"extensions": "apigateway"}}
+            exports = {kind: self.v1.get_export(**call, exportType=kind)["body"].read() for kind in ("oas30", "swagger")}
+            if has_several_body_models(json.loads(exports["oas30"])):
+                del exports["swagger"]
+            copies = {kind: self.v1.import_rest_api(body=export)["id"] for kind, export in exports.items()}
             for each in (api, *copies.values()):
                 self.v1.create_deployment(restApiId=each, stageName="bare", variables=variables)
             return copies
