@@ -175,6 +175,9 @@ def add_http_api(gateway, name):
 def losses(gateway, contents):
     found = []
     for host, target, key, expected in contents["requests"]:
+        if expected == 429:
+            # A limit of 0 admits one request a day, counted from the node's start.
+            text(gateway, None, target, host=host)
         if (result := text(gateway, None, target, host=host, fields=[("x-api-key", key)] if key else [])) != expected:
             found.append(f"{host}{target}: {result!r}, not {expected!r}")
     for service, operation, parameters, before in contents["reads"]:

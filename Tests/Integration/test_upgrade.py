@@ -13,7 +13,7 @@ import deployers
 import release_fixture as fixtures
 from clock import Clock
 from harness import Gateway, binary, free_port, wait_until
-from serverless import command
+from serverless import command, node_with
 from test_cluster import members
 from test_deployments import version
 from test_keys import key, usage
@@ -59,9 +59,11 @@ class Upgrade:
     def test_a_single_node_reads_the_data(self):
         self.assert_has_the_data(self.start(clustered=False))
 
-    def test_a_cluster_member_reads_the_data_and_keeps_its_identity(self):
+    def test_a_cluster_member_reads_the_data_and_its_identity(self):
         gateway = self.start(clustered=True)
-        self.assertEqual(members(gateway)["under-test"]["id"], self.contents["id"])
+        # Since 0.2.0 a folder records its location, and a copy such as this one must not claim the identity of the original.
+        is_same = members(gateway)["under-test"]["id"] == self.contents["id"]
+        self.assertEqual(is_same, self.fixture.name == "0.1.0")
         self.assert_has_the_data(gateway)
 
     def test_admin_paths_and_metrics_still_exist(self):
@@ -84,14 +86,16 @@ class Upgrade:
 
 
 class UpgradeOfDeployments(Upgrade):
-    """For releases with management APIs. The node starts without the stack's template, so it serves what was stored."""
+    """For releases with management APIs."""
 
-    def assert_has_the_deployments(self, restore):
-        gateway = Gateway(deployers.settings(**deployed_fixture.SECTIONS))
+    def assert_has_the_deployments(self, restore, without=None):
+        contents = json.loads((self.fixture / "deployed.json").read_text())
+        contents["reads"] = [read for read in contents["reads"] if read[0] != without]
+        gateway = node_with(deployers.settings(**deployed_fixture.SECTIONS), deployed_fixture.STACK_FILES)
         gateway.write(gateway.config)
         restore(gateway)
         with gateway:
-            self.assertEqual(deployed_fixture.losses(gateway, json.loads((self.fixture / "deployed.json").read_text())), [])
+            self.assertEqual(deployed_fixture.losses(gateway, contents), [])
 
     def test_what_was_deployed_is_listed_and_served(self):
         self.assert_has_the_deployments(lambda gateway: fixtures.restore(self.fixture, gateway, "deployed.tar.gz"))
@@ -100,7 +104,8 @@ class UpgradeOfDeployments(Upgrade):
         def restore(gateway):
             done = command("restore", str(self.fixture / "deployed-backup.zip"), folder=gateway.folder)
             self.assertEqual(done.returncode, 0, done.stderr)
-        self.assert_has_the_deployments(restore)
+        # A backup holds no log events.
+        self.assert_has_the_deployments(restore, without="logs")
 
 
 def unknown_keys(path, names):
