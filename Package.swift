@@ -136,7 +136,7 @@ let package = Package(
       dependencies: [
         "APIModel", "AWSWire", "Admin", "Auth", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Functions", "Gateway",
         "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
-      ], swiftSettings: unoptimized),
+      ], swiftSettings: forSize),
     .executableTarget(
       name: "tidegate",
       dependencies: ["DevTools", "Commands", "Node", "CBuildInfo", .product(name: "ArgumentParser", package: "swift-argument-parser")],
