@@ -7,7 +7,7 @@ enum House {
 
   /// Rooms that hold code, each with the rooms, system libraries and packages that it may import. Arrows point down only.
   static let rooms: [String: Set<String>] = [
-    "Runtime": ["CEpoll"],
+    "Runtime": ["CEpoll", "Dispatch"],
     "Proxy": ["Runtime", "CEpoll", "CVector", "COpenSSL", "CNghttp2", "CCares"],
     "Cache": ["Runtime", "CEpoll", "CVector", "COpenSSL", "CRocksDB", "CDiskHooks", "CLZ4"],
     "VTL": ["Runtime", "CPCRE2", "CVector"],
