@@ -15,7 +15,7 @@ public struct CatalogAPI: Equatable, Sendable {
 /// Conflicts are decided as follows.
 /// - A domain that the file and stacks declare is served once, with all their mappings and rules and the first trust store.
 /// - A domain of the AWS API is served only at a host that no API and no other domain has.
-/// - Mutual TLS applies to a domain whoever declares it, except that the AWS API has no say about a domain of the file.
+/// - Mutual TLS from any origin applies to a domain, except that the AWS API cannot set it on a domain of the configuration file.
 public struct SiteCatalog: Sendable {
   public private(set) var apis: CatalogTable<CatalogAPI> = CatalogTable()
   /// By host. A domain has the origin that declared it first.

@@ -98,7 +98,7 @@ extension StageProperties {
 }
 
 extension StageProperties.Method {
-  /// - Parameter filledIn: the limits that the method has if nobody has stated any.
+  /// - Parameter filledIn: the default limits, for a method that specifies none.
   fileprivate init(record: JSONValue, stated: [String], filledIn: RateProperties) {
     self.init()
     limits = RateProperties(record: record[at: "throttlingRateLimit"], burst: record[at: "throttlingBurstLimit"])
