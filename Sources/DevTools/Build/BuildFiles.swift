@@ -1,0 +1,121 @@
+// The file operations that the builders share.
+import Config
+import Foundation
+import Functions
+import Runtime
+
+enum BuildFiles {
+  private static let manifestBytesMax: Int = 64 << 20
+
+  static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
+  static func isFolder(_ path: String) -> Bool { FunctionPackager.isFolder(path) }
+  static func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
+  static func names(in folder: String) -> [String] { ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted() }
+  static func remove(_ path: String) { try? FileManager.default.removeItem(atPath: path) }
+
+  /// - Parameter path: absolute.
+  static func parent(_ path: String) -> String { "/" + path.split(separator: "/").dropLast().joined(separator: "/") }
+
+  static func absolute(_ path: String, in folder: String = FileManager.default.currentDirectoryPath) -> String {
+    URL(fileURLWithPath: path.hasPrefix("/") ? path : folder + "/" + path).standardizedFileURL.path
+  }
+
+  /// The path for a message: relative to the current folder if it is inside it.
+  static func shown(_ path: String) -> String {
+    let current: String = FileManager.default.currentDirectoryPath
+    return path == current ? "." : path.hasPrefix(current + "/") ? String(path.dropFirst(current.count + 1)) : path
+  }
+
+  /// `folder` and its parents up to `top`, or `folder` alone if it is outside `top`.
+  static func folders(from folder: String, upTo top: String) -> [String] {
+    Array(sequence(first: folder) { $0.hasPrefix(top + "/") ? parent($0) : nil })
+  }
+
+  /// PowerShell writes `pip freeze > requirements.txt` as UTF-16, so a byte order mark is honoured.
+  static func text(_ path: String) -> String? {
+    guard let bytes = try? NamedFile.read(path, bytesMax: manifestBytesMax).get() else { return nil }
+    if bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF]) { return String(data: Data(bytes), encoding: .utf16) }
+    return String(decoding: bytes.dropFirst(bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0), as: UTF8.self)
+  }
+
+  /// A JSON or YAML file.
+  static func document(_ path: String) throws(FunctionError) -> JSONValue {
+    do throws(DefinitionFileFault) { return try DefinitionFile.document(try DefinitionFile.bytes(of: path), file: shown(path)).root } catch
+    { throw FunctionError(error.description) }
+  }
+
+  /// Changes when the file, or a file in the folder, is written, added or removed.
+  /// - Parameter skipped: the names of files and folders that do not count.
+  static func fingerprint(_ path: String, skipping skipped: Set<String> = []) -> String {
+    var status: stat = stat()
+    guard stat(path, &status) == 0 else { return "absent" }
+    return String((try? list(path, skipping: skipped))?.fingerprint ?? CodeFolder.fingerprint(status, seed: 0), radix: 36)
+  }
+
+  /// The entries of a folder, without logs, caches, virtual environments and this process's output.
+  static func list(_ folder: String, skipping skipped: Set<String> = []) throws(CodeError) -> CodeFolder {
+    var unlimited: CodeSize?
+    let own: [stat] = ["/proc/self/fd/1", "/proc/self/fd/2", BuildCache().folder].compactMap { path in
+      var status: stat = stat()
+      return stat(path, &status) == 0 ? status : nil
+    }
+    return try CodeFolder(folder, size: &unlimited) { name, status in
+      skipped.contains(name) || WorkingTree.isNoise(name) || own.contains { $0.st_ino == status.st_ino && $0.st_dev == status.st_dev }
+    }
+  }
+
+  static func makeFolder(_ path: String) throws(FunctionError) {
+    try attempt("create \(path)") { try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true) }
+  }
+
+  /// Replaces the file in one step, and leaves it alone if it has this content already.
+  static func write(_ content: String, to path: String) throws(FunctionError) {
+    guard text(path) != content else { return }
+    try makeFolder(parent(path))
+    try attempt("write \(path)") { try Data(content.utf8).write(to: URL(fileURLWithPath: path), options: .atomic) }
+  }
+
+  static func link(_ path: String, to target: String) throws(FunctionError) {
+    try makeFolder(parent(path))
+    remove(path)
+    try attempt("create \(path)") { try FileManager.default.createSymbolicLink(atPath: path, withDestinationPath: target) }
+  }
+
+  /// Copies a source folder as `list` sees it. Links are pointed at their original targets.
+  static func copySource(_ folder: String, to target: String, skipping skipped: Set<String> = []) throws(FunctionError) {
+    try makeFolder(target)
+    try attempt("copy \(shown(folder))") {
+      for entry in try list(folder, skipping: skipped).entries {
+        let (from, to): (String, String) = ("\(folder)/\(entry.path)", "\(target)/\(entry.path)")
+        switch entry.kind {
+        case .folder: try makeFolder(to)
+        case .file: try copy(from, to: to)
+        case .link(let text):
+          let original: String = absolute(text, in: parent(from))
+          try link(to, to: original.hasPrefix(folder + "/") ? text : original)
+        }
+      }
+    }
+  }
+
+  static func copy(_ path: String, to target: String) throws(FunctionError) {
+    try makeFolder(parent(target))
+    try attempt("copy \(shown(path))") { try FileManager.default.copyItem(atPath: path, toPath: target) }
+  }
+
+  /// The time of the last edit to a file in the folder.
+  static func lastEdit(in folder: String) -> Double {
+    ((try? list(folder))?.entries ?? []).reduce(0) { latest, entry in
+      var status: stat = stat()
+      guard case .file = entry.kind, stat("\(folder)/\(entry.path)", &status) == 0 else { return latest }
+      return max(latest, Double(status.st_ctim.tv_sec) + Double(status.st_ctim.tv_nsec) / 1e9)
+    }
+  }
+
+  static func attempt(_ action: String, _ body: () throws -> Void) throws(FunctionError) {
+    do { try body() } catch {
+      throw error as? FunctionError
+        ?? FunctionError("cannot \(action): \((error as? CodeError)?.description ?? error.localizedDescription)")
+    }
+  }
+}

@@ -1,0 +1,91 @@
+// Installs Python packages with uv or pip, into a plain folder or a virtual environment of the cache.
+import Foundation
+import Functions
+
+struct PythonInstaller {
+  let python: PythonInterpreter
+  let progress: (String) -> Void
+
+  /// A virtual environment with these packages, which is created once. Its programs are in `bin`.
+  /// - Parameter minorMin: 10 for packages that need Python 3.10 or newer.
+  static func environment(with packages: [String], minorMin: Int, progress: @escaping (String) -> Void) throws(FunctionError) -> String {
+    try environment(key: packages) { folder in
+      let usual: PythonInterpreter? = PythonInterpreter.standard.flatMap { $0.minor >= minorMin ? $0 : nil }
+      guard let python = usual ?? PythonInterpreter.nearest(minor: max(minorMin, 12), progress: progress), python.minor >= minorMin else {
+        throw FunctionError("found no Python 3.\(minorMin) or newer; install it (apt-get install python3 python3-venv), or install uv")
+      }
+      progress("Installing \(packages.joined(separator: " ")); this happens once")
+      try PythonInstaller(python: python, progress: progress).makeEnvironment(folder, installing: packages, from: folder)
+    }
+  }
+
+  /// An environment of the cache. It is filled again if its interpreter has been uninstalled.
+  static func environment(key: [String], fill: (String) throws -> Void) throws(FunctionError) -> String {
+    let path: String = BuildCache().path("environments", key: key)
+    if !BuildFiles.exists(path + "/bin/python") { BuildFiles.remove(path + ".complete") }
+    return try BuildCache().entry("environments", key: key, fill: fill)
+  }
+
+  func makeEnvironment(_ folder: String, installing arguments: [String], from workingFolder: String) throws(FunctionError) {
+    let own: String = folder + "/bin/python"
+    if let uv = PythonInstaller.uv, python.minor >= 8 {
+      try run([uv, "venv", "--quiet", "--python", python.executable, folder], in: "/")
+      try run([uv, "pip", "install", "--python", own] + arguments, in: workingFolder)
+    } else if (try? run([python.executable, "-m", "venv", folder], in: "/")) != nil {
+      try run([own, "-I", "-m", "pip"] + PythonInstaller.pipArguments + ["--no-compile"] + arguments, in: workingFolder)
+    } else {
+      // Debian's python3 can create an environment with pip only if python3-venv is installed.
+      try run([python.executable, "-m", "venv", "--clear", "--without-pip", folder], in: "/")
+      try run(try pip() + ["--python", own] + PythonInstaller.pipArguments + arguments, in: workingFolder)
+    }
+  }
+
+  /// The modules are compiled, because functions do not write bytecode and would compile them at every start.
+  /// - Parameter workingFolder: what relative paths in the arguments and in requirements files start from.
+  func install(_ arguments: [String], into target: String, from workingFolder: String) throws(FunctionError) {
+    let command: [String] =
+      if let uv = PythonInstaller.uv, python.minor >= 8 {
+        [uv, "pip", "install", "--python", python.executable, "--compile-bytecode"]
+      } else { try pip() + PythonInstaller.pipArguments + ["--no-warn-conflicts"] }
+    try run(command + ["--target", target] + arguments, in: workingFolder)
+  }
+
+  private static let pipArguments: [String] = ["install", "--no-input", "--disable-pip-version-check", "--retries", "1"]
+
+  /// Nil if pip is configured with an index. uv does not read that setting, and would look for private packages at PyPI.
+  private static var uv: String? {
+    let environment: [String: String] = ProcessInfo.processInfo.environment
+    let home: String = environment["HOME"] ?? NSHomeDirectory()
+    let files: [String] = [
+      environment["PIP_CONFIG_FILE"] ?? "", "/etc/pip.conf", home + "/.pip/pip.conf",
+      (environment["XDG_CONFIG_HOME"] ?? home + "/.config") + "/pip/pip.conf",
+    ]
+    let hasIndex: Bool =
+      environment.keys.contains { $0.hasPrefix("PIP_") && $0.contains("INDEX") }
+      || files.contains { BuildFiles.text($0)?.contains("index") == true }
+    return hasIndex ? nil : ExternalCommand.locate("uv").first
+  }
+
+  private func pip() throws(FunctionError) -> [String] {
+    if (try? run([python.executable, "-I", "-c", "import pip"], in: "/")) != nil { return [python.executable, "-I", "-m", "pip"] }
+    let folder: String? = try? PythonInstaller.environment(key: ["pip", python.executable]) {
+      try run([python.executable, "-m", "venv", $0], in: "/")
+    }
+    guard let folder else {
+      throw FunctionError("\(python.executable) has no pip; install it (apt-get install python3-pip), or install uv")
+    }
+    return [folder + "/bin/python", "-I", "-m", "pip"]
+  }
+
+  private func run(_ arguments: [String], in folder: String) throws(FunctionError) {
+    var command: ExternalCommand = ExternalCommand(
+      arguments, in: folder, adding: ["PIP_USER": "0", "PIP_REQUIRE_VIRTUALENV": "0", "PIP_ROOT_USER_ACTION": "ignore", "NO_COLOR": "1"])
+    for name in ["PYTHONHOME", "PYTHONPATH", "PIP_PREFIX"] { command.environment[name] = nil }
+    try command.run { line in
+      let steps: [String] = ["Collecting ", "Building ", "Installing collected", "Resolved ", "Downloading ", "Installed "]
+      if steps.contains(where: line.hasPrefix), !line.contains("->"), !line.contains(".whl") {
+        progress("  " + line.components(separatedBy: " (from ")[0].prefix(120))
+      }
+    }
+  }
+}
