@@ -218,8 +218,7 @@ simulate-many: setup-run ## simulate SEEDS (default 1000) random runs, until one
 	@$(BUILD_RELEASE) --product simulate
 	@.build/release/simulate many --count $(SEEDS)
 
-simulate-records: ## simulate the Raft record store under faults for SEEDS seeds: make simulate-records SEED=7 SEEDS=1
-	@ops/setup raft
+simulate-records: setup-run ## simulate the Raft record store under faults for SEEDS seeds: make simulate-records SEED=7 SEEDS=1
 	@$(BUILD_RELEASE) --product simulate-records
 	@.build/release/simulate-records $(or $(SEED),1) $(SEEDS)
 

@@ -5,7 +5,7 @@
 
 // Older releases can lose committed entries, and newer code changes who frees the arguments of raft_step.
 #if !defined(RAFT_VERSION_NUMBER) || RAFT_VERSION_NUMBER != 2201
-#error "Tidegate needs libraft 0.22.1 exactly. Run ops/setup test."
+#error "Tidegate needs libraft 0.22.1 exactly. Run ops/setup run."
 #endif
 
 #endif

@@ -9,7 +9,9 @@ SUMMARY: str = "Self-hosted API gateway that is compatible with AWS API Gateway"
 # Linked into the binary, with their licenses.
 STATIC_LIBRARIES: dict[str, str] = {
     "Swift runtime, Foundation and libdispatch": "Apache-2.0 WITH Swift-exception", "ICU (in Foundation)": "Unicode-3.0",
-    "swift-argument-parser": "Apache-2.0 WITH Swift-exception", "Yams with libyaml": "MIT"}
+    "swift-argument-parser": "Apache-2.0 WITH Swift-exception", "Yams with libyaml": "MIT",
+    "libraft 0.22.1": "LGPL-3.0-only WITH LGPL-3.0-linking-exception"}
+RAFT_NOTICE: Path = ROOT / "packaging/notices/libraft.txt"
 
 
 class PackagingError(Exception):

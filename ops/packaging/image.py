@@ -6,7 +6,7 @@ import tarfile
 from pathlib import Path
 from typing import Any
 
-from binary import ROOT, Binary, debian_package, put, run, shared_libraries
+from binary import RAFT_NOTICE, ROOT, Binary, debian_package, put, run, shared_libraries
 from python_wheel import TOOLS
 
 USER: int = 65532
@@ -60,6 +60,7 @@ def add_python_packages(root: Path) -> None:
 
 
 def pack(binary: Binary, root: Path, dist: Path, suffix: str) -> Path:
+    put(root / "usr/share/doc/tidegate/libraft.txt", RAFT_NOTICE.read_text())
     put(root / "usr/bin/tidegate", binary.path.read_bytes(), 0o755)
     put(root / "etc/tidegate/tidegate.yaml", (ROOT / "packaging/container.yaml").read_text())
     for name, line in (("passwd", f"tidegate:x:{USER}:{USER}::/var/lib/tidegate:/sbin/nologin"), ("group", f"tidegate:x:{USER}:")):

@@ -3,7 +3,7 @@ import os
 import platform
 from pathlib import Path
 
-from binary import ROOT, SUMMARY, Binary, put, run
+from binary import RAFT_NOTICE, ROOT, SUMMARY, Binary, put, run
 
 TOOLS: Path = ROOT / "var/package/venv/bin"
 
@@ -18,6 +18,7 @@ def build(binary: Binary, work: Path, dist: Path) -> Path:
     put(tree / "tidegate/__main__.py", (ROOT / "packaging/wheel_launcher.py").read_text())
     put(information / "entry_points.txt", "[console_scripts]\ntidegate = tidegate.__main__:main\n")
     put(information / "LICENSE", (ROOT / "LICENSE").read_text())
+    put(information / "libraft.txt", RAFT_NOTICE.read_text())
     put(information / "METADATA",
         f"Metadata-Version: 2.1\nName: tidegate\nVersion: {version}\nSummary: {SUMMARY}\nLicense: Apache-2.0\n"
         f"Description-Content-Type: text/markdown\n\n{(ROOT / 'README.md').read_text()}")
