@@ -37,7 +37,7 @@ let fuzzers: [Target] =
     .executableTarget(name: "fuzz-services", dependencies: ["Gateway", "AWSWire", "VTL", "Runtime"], path: "Tests/Fuzz/Services"),
     .executableTarget(name: "fuzz-signatures", dependencies: ["Auth", "AWSWire", "Runtime"], path: "Tests/Fuzz/Signatures"),
     .executableTarget(
-      name: "fuzz-management", dependencies: ["ControlPlane", "APIModel", "AWSWire", "Catalog", "Proxy", "Runtime"],
+      name: "fuzz-management", dependencies: ["ControlPlane", "APIModel", "AWSWire", "Catalog", "Proxy", "RecordSimulation", "Runtime"],
       path: "Tests/Fuzz/Management"),
   ]
 
@@ -94,7 +94,7 @@ let package = Package(
       swiftSettings: forSpeed),
     .target(name: "Telemetry", dependencies: ["Runtime", "Proxy", "APIModel"], swiftSettings: forSize),
     .target(
-      name: "ControlPlane", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CloudFormation"],
+      name: "ControlPlane", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CloudFormation", "Records"],
       swiftSettings: unoptimized),
     .target(name: "ACME", dependencies: ["Runtime", "Proxy", "AWSWire", "COpenSSL"], swiftSettings: unoptimized),
     .target(name: "DNS", dependencies: ["Runtime", "CEpoll", "CLDNS"], swiftSettings: forSize),
@@ -110,7 +110,8 @@ let package = Package(
     .target(
       name: "Observability", dependencies: ["CEpoll", "Config", "Gateway", "Proxy", "Runtime", "Telemetry"], swiftSettings: forSpeed),
     .target(
-      name: "Storage", dependencies: ["CDiskHooks", "CRocksDB", "Cache", "Config", "Gossip", "Observability", "Proxy", "Runtime"],
+      name: "Storage",
+      dependencies: ["CDiskHooks", "CRocksDB", "Cache", "Config", "Gossip", "Observability", "Proxy", "Records", "Runtime"],
       swiftSettings: forSize),
     .target(
       name: "Admin",
@@ -122,7 +123,7 @@ let package = Package(
       name: "Node",
       dependencies: [
         "ACME", "APIModel", "AWSWire", "Admin", "Auth", "Cache", "Catalog", "CloudFormation", "Config", "ControlPlane", "DNS", "Functions",
-        "Gateway", "Gossip", "MasterProcess", "Observability", "Proxy", "Runtime", "Storage", "Telemetry", "VTL", "Yams",
+        "Gateway", "Gossip", "MasterProcess", "Observability", "Proxy", "Records", "Runtime", "Storage", "Telemetry", "VTL", "Yams",
       ],
       swiftSettings: forSize),
     .target(
@@ -172,7 +173,7 @@ let package = Package(
     .testTarget(name: "AuthTests", dependencies: ["Auth", "Runtime"]),
     .testTarget(name: "ACMETests", dependencies: ["ACME", "Runtime"]),
     .testTarget(name: "DNSTests", dependencies: ["DNS", "Runtime"]),
-    .testTarget(name: "ControlPlaneTests", dependencies: ["ControlPlane", "Runtime"]),
+    .testTarget(name: "ControlPlaneTests", dependencies: ["ControlPlane", "RecordSimulation", "Runtime"]),
     .testTarget(name: "MasterProcessTests", dependencies: ["MasterProcess"]),
     .testTarget(name: "DevToolsTests", dependencies: ["DevTools"]),
     .testTarget(name: "NodeTests", dependencies: ["Node"]),

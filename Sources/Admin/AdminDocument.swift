@@ -53,7 +53,8 @@ extension AdminPath {
       result.append(AdminParameter("force", "Deploy documents that have not changed as well.", ["type": "boolean", "default": false]))
     case .index, .health, .readiness, .metrics, .statistics, .upstreams, .members, .keys, .limits, .configuration, .deployments, .stages,
       .functions,
-      .certificates, .overview, .page, .document, .logLevel, .drain, .upgrade, .leave, .extendQuota, .apiKeys, .createKey, .changeKey,
+      .certificates, .overview, .page, .document, .logLevel, .drain, .upgrade, .leave, .records, .recover, .extendQuota, .apiKeys,
+      .createKey, .changeKey,
       .rotateKey,
       .deleteKey, .importKeys, .authorizers, .flushAuthorizers, .identities, .putIdentity, .deleteIdentity, .createAccessKey,
       .createSession:
@@ -91,7 +92,7 @@ extension AdminPath {
     case .rotateKey, .deleteKey: return object(["name": text], needed: ["name"])
     case .index, .health, .readiness, .metrics, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits, .usage,
       .configuration, .deployments, .apis, .stages, .functions, .certificates, .errors, .overview, .page, .document, .reload, .drain,
-      .upgrade, .leave,
+      .upgrade, .leave, .records, .recover,
       .apiKeys,
       .importKeys, .authorizers, .flushAuthorizers, .identities:
       return nil

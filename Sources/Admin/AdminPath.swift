@@ -18,6 +18,8 @@ public enum AdminPath: String, CaseIterable, Sendable {
   case upstreams = "/upstreams"
   case connections = "/connections"
   case members = "/members"
+  case records = "/records"
+  case recover = "/records/recover"
   case ring = "/ring"
   case keys = "/keys"
   case cache = "/cache"
@@ -57,11 +59,11 @@ public enum AdminPath: String, CaseIterable, Sendable {
   public var changes: Bool {
     switch self {
     case .logLevel, .reload, .drain, .upgrade, .leave, .purge, .extendQuota, .createKey, .changeKey, .rotateKey, .deleteKey, .importKeys,
-      .putIdentity, .deleteIdentity, .createAccessKey, .createSession, .flushAuthorizers:
+      .putIdentity, .deleteIdentity, .createAccessKey, .createSession, .flushAuthorizers, .recover:
       true
     case .index, .document, .health, .readiness, .metrics, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits,
       .usage, .configuration, .deployments, .apis, .stages, .functions, .certificates, .errors, .overview, .page, .authorizers, .identities,
-      .apiKeys:
+      .apiKeys, .records:
       false
     }
   }
@@ -79,7 +81,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
       .purge,
       .extendQuota, .apiKeys, .createKey, .changeKey, .rotateKey, .deleteKey, .importKeys, .authorizers, .identities, .putIdentity,
       .deleteIdentity,
-      .createAccessKey, .createSession, .flushAuthorizers:
+      .createAccessKey, .createSession, .flushAuthorizers, .records, .recover:
       false
     }
   }
@@ -95,6 +97,8 @@ public enum AdminPath: String, CaseIterable, Sendable {
     case .upstreams: "Every endpoint in detail."
     case .connections: "Client connections, those with the longest-running requests first: /connections?limit=100."
     case .members: "Every node known to this one, with its state."
+    case .records: "The leader and the voters of the management APIs' records, and whether this node can be stopped safely."
+    case .recover: "After most voters are lost for good, makes the cluster take changes again with the records of this node."
     case .ring: "Each node's share of the keys. With ?key= and a URL or a key from /cache, the nodes for that key, owner first."
     case .keys: "Ids of the cluster keys, the encrypting key first."
     case .cache:
@@ -149,12 +153,12 @@ public enum AdminPath: String, CaseIterable, Sendable {
     case .index, .health: [.text, .json]
     case .readiness, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits, .usage, .deployments, .apis, .stages,
       .functions,
-      .certificates, .errors, .overview, .authorizers, .identities, .apiKeys, .configuration, .logLevel:
+      .certificates, .errors, .overview, .authorizers, .identities, .apiKeys, .configuration, .logLevel, .records:
       [.json, .text]
     case .page: [.text]
     case .metrics: [.text]
     case .document, .reload, .drain, .upgrade, .leave, .purge, .extendQuota, .createKey, .changeKey, .rotateKey,
-      .deleteKey, .importKeys, .putIdentity, .deleteIdentity, .createAccessKey, .createSession, .flushAuthorizers:
+      .deleteKey, .importKeys, .putIdentity, .deleteIdentity, .createAccessKey, .createSession, .flushAuthorizers, .recover:
       [.json]
     }
   }
@@ -176,7 +180,7 @@ extension AdminPath {
     case .index, .document, .usage, .deployments, .apis, .page, .reload, .drain, .upgrade, .leave, .purge, .extendQuota, .apiKeys,
       .createKey,
       .changeKey, .rotateKey, .deleteKey, .importKeys, .authorizers, .identities, .putIdentity, .deleteIdentity, .createAccessKey,
-      .createSession, .flushAuthorizers:
+      .createSession, .flushAuthorizers, .records, .recover:
       false
     }
   }

@@ -53,6 +53,8 @@ public struct NodeProblem: Sendable, Equatable {
     case outdatedPeer = "outdated_peer"
     case conflict
     case notServed = "not_served"
+    case noLeader = "no_leader"
+    case separateCluster = "separate_cluster"
   }
 
   var kind: Kind

@@ -122,6 +122,15 @@ public final class MasterLink {
     _ = socket.send(ControlRequest.data(path: path).encoded)
   }
 
+  /// Whether a command to stop is waiting. It does not block, and `nextCommand` then returns that command first.
+  public var isToldToStop: Bool {
+    var commands: [MasterCommand] = []
+    while commands.last != .masterGone, let command = nextCommand(timeoutMilliseconds: 0) { commands.append(command) }
+    let stops: [MasterCommand] = commands.filter { $0 == .drain || $0 == .masterGone }
+    waiting = stops.isEmpty ? commands : stops
+    return !stops.isEmpty
+  }
+
   /// Waits for the master's next command.
   /// - Parameters:
   ///   - other: a descriptor whose readability ends the wait too; -1 for none.

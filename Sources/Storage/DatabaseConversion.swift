@@ -68,6 +68,6 @@ struct DatabaseConversion {
 
   private func dataFiles() throws(DiskFault) -> Set<String> {
     guard let names = try? FileManager.default.contentsOfDirectory(atPath: folder) else { throw DiskFault(.io, "it cannot be listed") }
-    return Set(names.filter { $0.hasSuffix(".sst") || $0.hasSuffix(".log") })
+    return Set(names.filter { [".sst", ".log", ".blob"].contains(where: $0.hasSuffix) })
   }
 }

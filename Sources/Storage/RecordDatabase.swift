@@ -2,6 +2,7 @@
 import CDiskHooks
 import CRocksDB
 import Cache
+import Records
 
 /// An open database.
 ///
@@ -22,8 +23,28 @@ public final class RecordDatabase: @unchecked Sendable {
     case readOnly
   }
 
+  /// The contents at one moment.
+  ///
+  /// SAFETY: (@unchecked Sendable) the handles never change, and the snapshot keeps its database open.
+  public final class Snapshot: @unchecked Sendable {
+    fileprivate let reading: OpaquePointer = rocksdb_readoptions_create()
+    private let handle: OpaquePointer?
+    private let owner: RecordDatabase
+
+    init(of owner: RecordDatabase) {
+      (self.owner, handle) = (owner, rocksdb_create_snapshot(owner.database))
+      rocksdb_readoptions_set_snapshot(reading, handle)
+    }
+
+    deinit {
+      rocksdb_readoptions_destroy(reading)
+      rocksdb_release_snapshot(owner.database, handle)
+    }
+  }
+
   /// Opens the database of a folder, or makes one.
-  public init(folder: String, _ opening: Opening = .lenient) throws(DiskFault) {
+  /// - Parameter hasLargeValues: puts large values into files of their own, which compactions delete but never copy.
+  public init(folder: String, _ opening: Opening = .lenient, hasLargeValues: Bool = false) throws(DiskFault) {
     let options = rocksdb_options_create()!
     let reading = rocksdb_readoptions_create()!
     let (writing, writingSoon) = (rocksdb_writeoptions_create()!, rocksdb_writeoptions_create()!)
@@ -31,7 +52,13 @@ public final class RecordDatabase: @unchecked Sendable {
     let recovery = opening == .strict ? rocksdb_tolerate_corrupted_tail_records_recovery : rocksdb_point_in_time_recovery
     rocksdb_options_set_wal_recovery_mode(options, Int32(recovery))
     rocksdb_options_set_compression(options, Int32(rocksdb_lz4_compression))
-    rocksdb_options_set_write_buffer_size(options, 8 << 20)
+    rocksdb_options_set_write_buffer_size(options, hasLargeValues ? 2 << 20 : 8 << 20)
+    rocksdb_options_set_enable_blob_files(options, hasLargeValues ? 1 : 0)
+    rocksdb_options_set_min_blob_size(options, 64 << 10)
+    rocksdb_options_set_blob_file_size(options, 64 << 10)
+    // Without the option, a compaction moves such values back, so that `rewriteAllFiles` replaces their files too.
+    rocksdb_options_set_enable_blob_gc(options, hasLargeValues ? 0 : 1)
+    rocksdb_options_set_blob_gc_age_cutoff(options, 1)
     rocksdb_options_set_max_open_files(options, 64)
     rocksdb_options_set_max_manifest_file_size(options, 1 << 20)
     rocksdb_options_set_manifest_preallocation_size(options, 64 << 10)
@@ -66,11 +93,11 @@ public final class RecordDatabase: @unchecked Sendable {
   }
 
   /// A record; nil where there is none.
-  public func record(_ key: [UInt8]) throws(DiskFault) -> [UInt8]? {
+  public func record(_ key: [UInt8], in snapshot: Snapshot? = nil) throws(DiskFault) -> [UInt8]? {
     var count = 0
     let value = try RecordDatabase.check { error in
       key.withUnsafeBytes { key in
-        rocksdb_get(database, reading, key.bindMemory(to: CChar.self).baseAddress, key.count, &count, error)
+        rocksdb_get(database, snapshot?.reading ?? reading, key.bindMemory(to: CChar.self).baseAddress, key.count, &count, error)
       }
     }
     guard let value else { return nil }
@@ -96,17 +123,21 @@ public final class RecordDatabase: @unchecked Sendable {
   }
 
   /// The records from one key up to another one, which is not among them, in their order.
-  public func records(from first: [UInt8], to end: [UInt8], limit: Int = .max) throws(DiskFault) -> [(key: [UInt8], value: [UInt8])] {
-    let iterator = rocksdb_create_iterator(database, reading)
+  public func records(
+    from first: [UInt8], to end: [UInt8], limit: Int = .max, bytesMax: Int = .max, in snapshot: Snapshot? = nil
+  ) throws(DiskFault) -> [(key: [UInt8], value: [UInt8])] {
+    let iterator = rocksdb_create_iterator(database, snapshot?.reading ?? reading)
+    var bytes: Int = 0
     defer { rocksdb_iter_destroy(iterator) }
     var records: [(key: [UInt8], value: [UInt8])] = []
     first.withUnsafeBytes { rocksdb_iter_seek(iterator, $0.bindMemory(to: CChar.self).baseAddress, $0.count) }
-    while rocksdb_iter_valid(iterator) != 0, records.count < limit {
+    while rocksdb_iter_valid(iterator) != 0, records.count < limit, bytes < bytesMax {
       var (keyCount, valueCount) = (0, 0)
       // SAFETY: RocksDB keeps key and value until the iterator moves.
       let key = Array(UnsafeRawBufferPointer(start: rocksdb_iter_key(iterator, &keyCount), count: keyCount))
       if !key.lexicographicallyPrecedes(end) { break }
       records.append((key, Array(UnsafeRawBufferPointer(start: rocksdb_iter_value(iterator, &valueCount), count: valueCount))))
+      bytes += keyCount + valueCount
       rocksdb_iter_next(iterator)
     }
     try RecordDatabase.check { rocksdb_iter_get_error(iterator, $0) }
@@ -121,25 +152,20 @@ public final class RecordDatabase: @unchecked Sendable {
     _ records: [(key: [UInt8], value: [UInt8])], removing: [[UInt8]], removingRanges: [(from: [UInt8], to: [UInt8])] = [],
     isSynced: Bool = true
   ) throws(DiskFault) {
+    var operations: [StorageBatch.Operation] = records.map { .put(key: $0.key, value: $0.value) }
+    operations += removing.map { .delete(key: $0) }
+    try write(operations + removingRanges.map { .deleteRange(start: $0.from, end: $0.to) }, isSynced: isSynced)
+  }
+
+  /// Applies the operations in order, all of them or none.
+  func write(_ operations: [StorageBatch.Operation], isSynced: Bool) throws(DiskFault) {
     let batch = rocksdb_writebatch_create()
     defer { rocksdb_writebatch_destroy(batch) }
-    for (key, value) in records {
-      key.withUnsafeBytes { key in
-        value.withUnsafeBytes { value in
-          let (name, bytes) = (key.bindMemory(to: CChar.self), value.bindMemory(to: CChar.self))
-          rocksdb_writebatch_put(batch, name.baseAddress, name.count, bytes.baseAddress, bytes.count)
-        }
-      }
-    }
-    for key in removing {
-      key.withUnsafeBytes { rocksdb_writebatch_delete(batch, $0.bindMemory(to: CChar.self).baseAddress, $0.count) }
-    }
-    for (first, end) in removingRanges {
-      first.withUnsafeBytes { first in
-        end.withUnsafeBytes { end in
-          let (from, to) = (first.bindMemory(to: CChar.self), end.bindMemory(to: CChar.self))
-          rocksdb_writebatch_delete_range(batch, from.baseAddress, from.count, to.baseAddress, to.count)
-        }
+    for operation in operations {
+      switch operation {
+      case .put(let key, let value): rocksdb_writebatch_put(batch, key, key.count, value, value.count)
+      case .delete(let key): rocksdb_writebatch_delete(batch, key, key.count)
+      case .deleteRange(let start, let end): rocksdb_writebatch_delete_range(batch, start, start.count, end, end.count)
       }
     }
     try RecordDatabase.check { rocksdb_write(database, isSynced ? writing : writingSoon, batch, $0) }

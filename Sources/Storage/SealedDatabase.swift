@@ -2,6 +2,7 @@
 import Cache
 import Config
 import Gossip
+import Records
 import Runtime
 
 public final class SealedDatabase: Sendable {
@@ -14,9 +15,11 @@ public final class SealedDatabase: Sendable {
     /// The record whose first byte is the format version. It is never encrypted.
     public let markerKey: [UInt8]
     let opening: RecordDatabase.Opening
+    var hasLargeValues: Bool = false
 
     public static let definitions: Store = Store(name: "definitions", markerKey: Array("ledger".utf8), opening: .lenient)
     public static let controlPlane: Store = Store(name: "control-plane", markerKey: StoredFormat.formatKey, opening: .strict)
+    public static let uploads: Store = Store(name: "uploads", markerKey: StoredFormat.formatKey, opening: .strict, hasLargeValues: true)
   }
 
   /// The record under `Store.markerKey`. In format 2, a line that lists the forms precedes what the record holds in format 1.
@@ -60,7 +63,7 @@ public final class SealedDatabase: Sendable {
 
   /// Opens the database or creates it. `DatabaseConversion` must have brought an existing one into the form of `keys`.
   public init(_ store: Store, folder: String, keys: StorageKeys, readOnly: Bool = false) throws(DiskFault) {
-    let database = try RecordDatabase(folder: folder, readOnly ? .readOnly : store.opening)
+    let database = try RecordDatabase(folder: folder, readOnly ? .readOnly : store.opening, hasLargeValues: store.hasLargeValues)
     if try Marker(store, in: database).forms != [keys.form] {
       guard try database.keys().isEmpty else { throw DiskFault(.io, "it does not match node.storage_keys; restart the node") }
       if !readOnly { try Marker(forms: [keys.form], content: []).write(to: database, of: store) }
@@ -74,30 +77,39 @@ public final class SealedDatabase: Sendable {
 
   public func keys() throws(DiskFault) -> [[UInt8]] { try database.keys() }
 
-  public func record(_ key: [UInt8]) throws(DiskFault) -> [UInt8]? {
+  public func record(_ key: [UInt8], in snapshot: RecordDatabase.Snapshot? = nil) throws(DiskFault) -> [UInt8]? {
     if key == store.markerKey {
       let content: [UInt8] = try Marker(store, in: database).content
       return content.isEmpty ? nil : content
     }
-    guard let value = try database.record(key) else { return nil }
+    guard let value = try database.record(key, in: snapshot) else { return nil }
     return try opened(value, of: key)
   }
 
   /// The range must not include the marker.
-  public func records(from first: [UInt8], to end: [UInt8]) throws(DiskFault) -> [Record] {
-    var records: [Record] = try database.records(from: first, to: end)
+  func records(from first: [UInt8], to end: [UInt8], bytesMax: Int, in snapshot: RecordDatabase.Snapshot) throws(DiskFault) -> [Record] {
+    var records: [Record] = try database.records(from: first, to: end, bytesMax: bytesMax, in: snapshot)
     for index in records.indices { records[index].value = try opened(records[index].value, of: records[index].key) }
     return records
   }
 
   /// Writes and removes records, all or nothing, and returns when they are on the device.
   public func write(_ records: [Record], removing: [[UInt8]]) throws(DiskFault) {
-    let stored: [Record] = records.map { key, value -> Record in
-      if key == store.markerKey { return (key, Marker(forms: [form], content: value).bytes) }
-      return (key, box?.seal(value, context: SealedDatabase.context(key)) ?? value)
-    }
-    try database.write(stored, removing: removing)
+    try write(records.map { .put(key: $0.key, value: $0.value) } + removing.map { .delete(key: $0) }, isSynced: true)
   }
+
+  func write(_ operations: [StorageBatch.Operation], isSynced: Bool) throws(DiskFault) {
+    let stored: [StorageBatch.Operation] = operations.map { operation in
+      guard case .put(let key, let value) = operation else { return operation }
+      if key == store.markerKey { return .put(key: key, value: Marker(forms: [form], content: value).bytes) }
+      return .put(key: key, value: box?.seal(value, context: SealedDatabase.context(key)) ?? value)
+    }
+    try database.write(stored, isSynced: isSynced)
+  }
+
+  func snapshot() -> RecordDatabase.Snapshot { RecordDatabase.Snapshot(of: database) }
+
+  func compact() { database.rewriteAllFiles() }
 
   /// Call it when the node stops. A start opens the database four times, and replays its log each time.
   public func emptyLog() { database.emptyLog() }

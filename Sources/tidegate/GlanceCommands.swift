@@ -7,8 +7,12 @@ struct Status: ParsableCommand {
     abstract: "Print the cluster's status: nodes, endpoints, and the busiest routes of the last five minutes.",
     discussion: "Connects to the admin address in the configuration file. Exit code 0: all nodes and endpoints are healthy.")
   @OptionGroup var options: ConfigurationOption
+  @Flag(help: "Only check whether this node can be stopped without endangering records or changes. Exit code 0: it can.")
+  var canStop: Bool = false
 
-  func run() throws { throw ExitCode(NodeCommands.status(configuration: options.file)) }
+  func run() throws {
+    throw ExitCode(canStop ? RecordCommands.canStop(configuration: options.file) : NodeCommands.status(configuration: options.file))
+  }
 }
 
 struct Top: ParsableCommand {

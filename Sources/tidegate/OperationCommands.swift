@@ -54,6 +54,18 @@ struct Restore: ParsableCommand {
   }
 }
 
+struct Recover: ParsableCommand {
+  static let configuration: CommandConfiguration = CommandConfiguration(
+    abstract: "Make a cluster take changes again after most of its voters are lost for good.",
+    discussion: """
+      Run it on one surviving node while all survivors run. Changes that had not reached them are lost; the command prints the time of \
+      the last one that is kept. It refuses if the cluster has a leader. Do not use it if the other nodes are only cut off.
+      """)
+  @OptionGroup var options: ConfigurationOption
+
+  func run() throws { throw ExitCode(RecordCommands.recover(configuration: options.file)) }
+}
+
 struct Demo: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Run a cluster of three nodes and two backends on this machine, until Ctrl-C.",

@@ -1,11 +1,10 @@
-"""AWS's management APIs in a cluster: any node takes a change, changes survive crashes, and a partition loses none silently."""
+"""AWS's management APIs in a cluster: any node takes a change, changes survive crashes, and a partition loses none."""
 import concurrent.futures
-import json
 import signal
 import unittest
 
 import deployers
-from deployers import ClientError, admin, alive, client, cluster, mock_api, replace, respond_with, text
+from deployers import ClientError, alive, client, cluster, mock_api, replace, respond_with, text
 from harness import free_port, wait_until
 from machines import Machine, Node
 
@@ -49,11 +48,11 @@ class ThreeNodes(unittest.TestCase):
             self.clients[0].create_deployment(restApiId=api, stageName="prod")
         self.nodes[0].process.kill()
         self.assertEqual(self.answers(apis[-1], self.nodes[1:]), ["one"] * 2)
-        # Until the crash is detected, the APIs that the node owned answer 503.
+        # Changes may get 503 until a leader is elected.
         statuses = {outcome(self.clients[1].update_rest_api, restApiId=api, patchOperations=[replace("/name", "b")]) for api in apis}
         self.assertLessEqual(statuses, {200, 503})
         wait_until(lambda: all(outcome(self.clients[1].update_rest_api, restApiId=api, patchOperations=[replace("/name", "c")]) == 200
-                               for api in apis), "another node owns the APIs", 60)
+                               for api in apis), "another node leads", 60)
         respond_with(self.clients[2], places[0], "two")
         self.clients[1].create_deployment(restApiId=apis[0], stageName="prod")
         self.clients[2].delete_rest_api(restApiId=apis[1])
@@ -64,13 +63,13 @@ class ThreeNodes(unittest.TestCase):
             node.process.kill()
         self.nodes[0].start()
         self.assertEqual([text(self.nodes[0], api) for api in apis], ["two", 404, "one", "one"])
-        # Alone, it reaches no owner.
+        # Alone, it is no majority.
         self.assertEqual(outcome(self.clients[0].create_rest_api, name="alone"), 503)
-        self.assertEqual(len(self.clients[0].get_rest_apis()["items"]), 3)
+        self.assertEqual(outcome(self.clients[0].get_rest_apis), 503)
 
 
 class Partition(unittest.TestCase):
-    def test_of_two_changes_in_a_partition_the_later_wins_and_the_other_is_stored_and_reported(self):
+    def test_of_two_nodes_that_are_cut_off_only_the_voter_takes_calls(self):
         machines, addresses = [Machine(self), Machine(self)], ["10.44.0.1", "10.44.0.2"]
         machines[0].connect(machines[1], "wire", *addresses)
         nodes, port = [], free_port()
@@ -89,22 +88,10 @@ class Partition(unittest.TestCase):
         api = on(nodes[0], "create_rest_api", name="before")["id"]
         machines[0].run("ip link set wire down")
         wait_until(lambda: all(len(alive(node)) == 1 for node in nodes), "each node is alone", 60)
-        for node, name in zip(nodes, ("earlier", "later"), strict=True):
-            wait_until(lambda node=node, name=name: rename(node, name) == 200, "the node takes changes by itself", 60)
-        other = on(nodes[0], "create_rest_api", name="elsewhere")["id"]
+        self.assertEqual([rename(nodes[0], "voter"), rename(nodes[1], "follower")], [200, 503])
         machines[0].run("ip link set wire up")
-
-        def conflicts(node):
-            return json.loads(deployers.signed(node, "GET", "/conflicts").text)["conflicts"]
-        wait_until(lambda: all(conflicts(node) for node in nodes), "both nodes report the conflict", 90)
-        for node in nodes:
-            self.assertEqual({item["id"]: item["name"] for item in on(node, "get_rest_apis")["items"]}, {api: "later", other: "elsewhere"})
-            self.assertIn("conflict", [problem["kind"] for problem in admin(node, "/overview")["problems"]])
-        [lost] = conflicts(nodes[1])
-        self.assertEqual((lost["record"], lost["written_by"]), (f"api/{api}", "a"))
-        self.assertEqual(json.loads(deployers.signed(nodes[1], "GET", f"/conflicts/{lost['id']}").text)["name"], "earlier")
-        self.assertEqual(deployers.signed(nodes[1], "DELETE", f"/conflicts/{lost['id']}").status, 204)
-        self.assertEqual(conflicts(nodes[0]), [])
+        wait_until(lambda: outcome(lambda: on(nodes[1], "get_rest_apis")) == 200, "the follower has its leader again", 90)
+        self.assertEqual([on(node, "get_rest_api", restApiId=api)["name"] for node in nodes], ["voter"] * 2)
 
 
 if __name__ == "__main__":

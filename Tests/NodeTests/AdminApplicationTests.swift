@@ -27,7 +27,9 @@ struct AdminApplicationTests {
   // Issuing credentials needs a running node; test_iam_users.py reads those responses.
   @Test(
     "answers have the members that the OpenAPI document names",
-    arguments: AdminPath.allCases.filter { $0.answerMembers != nil && $0 != .createAccessKey && $0 != .createSession })
+    arguments: AdminPath.allCases.filter {
+      $0.answerMembers != nil && ![.createAccessKey, .createSession, .records, .recover].contains($0)
+    })
   func answers(_ path: AdminPath) throws {
     let fixture = AdminFixture()
     let bodies: [AdminPath: String] = [

@@ -91,3 +91,39 @@ package final class MemoryDisk: RecordStorage {
     unsynced.removeFirst(count)
   }
 }
+
+/// For a `RecordReplica` without files. Any thread may use it.
+package final class SharedMemoryDisk: RecordDisk {
+  private let table: Locked<MemoryDisk.Table> = Locked(MemoryDisk.Table())
+
+  package init() {}
+
+  package var freeBytes: Int { .max }
+
+  package func view() -> any StorageView { table.withLock { $0 } }
+  package func write(_ batch: StorageBatch) { table.withLock { for operation in batch.operations { $0.apply(operation) } } }
+  package func makeWritable() {}
+  package func compact() {}
+}
+
+private struct StandaloneLink: RecordLink {
+  let membership: RecordMembership = RecordMembership(own: RecordNode(id: 0, name: "memory"))
+
+  func send(_: RecordRequest, _: [UInt8], to: UInt64, timeout: Duration, completion: @escaping @Sendable (RecordResponse) -> Void) {
+    completion(.failed)
+  }
+
+  func fetch(_: CodePiece, from: UInt64, timeout: Duration, completion: @escaping @Sendable (RecordResponse) -> Void) {
+    completion(.failed)
+  }
+}
+
+extension RecordReplica {
+  /// A started, standalone replica in memory.
+  package static func inMemory(_ disk: SharedMemoryDisk = SharedMemoryDisk()) throws -> RecordReplica {
+    let replica: RecordReplica = try RecordReplica(
+      disk: disk, uploadDisk: SharedMemoryDisk(), link: StandaloneLink(), log: RecordLog { _, _, _ in })
+    replica.start()
+    return replica
+  }
+}

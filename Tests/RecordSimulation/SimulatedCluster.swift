@@ -65,7 +65,7 @@ package final class SimulatedCluster {
   package init(zones: [String], seed: UInt64 = 1, settings: ReplicationSettings = ReplicationSettings()) {
     (self.settings, random) = (settings, SeededRandom(seed: seed))
     for zone in zones { addNode(zone: zone) }
-    if let first = nodes.first { call(first) { $0.found(now: $1) } }
+    if let first = nodes.first { restart(first, after: .found(writes: [:])) }
     gossip()
   }
 
@@ -138,6 +138,12 @@ package final class SimulatedCluster {
     guard let store = node.store else { return }
     (node.store, node.lastStatus, node.backlog, node.waiting) = (nil, store.status, nil, [:])
     if node.disk.crash(losingPower: losingPower, random: &random) { counts["torn or lost writes", default: 0] += 1 }
+  }
+
+  package func restart(_ node: SimulatedNode, after transition: ClusterTransition) {
+    kill(node)
+    do { node.disk.write(try transition.batch(for: node.disk.view(), owner: 0, seed: random.next())) } catch { errors.append("\(error)") }
+    start(node)
   }
 
   package func pause(_ node: SimulatedNode) {

@@ -68,9 +68,33 @@ import Testing
       #expect(cluster.now - start < cluster.settings.electionTimeout / 2)
       cluster.run(for: 50)
     }
-    #expect(!cluster.voters.isEmpty && !cluster.voters.contains(0))
+    // The third of three voters keeps its place, in case it restarts.
+    #expect(cluster.leader !== cluster.nodes[0] && cluster.voters.contains(0) == (nodes == 3))
     cluster.kill(cluster.nodes[0])
     #expect(try cluster.read("a", on: 1) == "19")
+  }
+
+  @Test func nodesThatLeaveInTurnPassTheVoteToTheLastOne() throws {
+    let cluster = SimulatedCluster.settled(5)
+    for node in cluster.nodes[..<4] {
+      node.announce(isLeaving: true)
+      cluster.run(for: 1_500)
+      cluster.kill(node)
+      try cluster.commit(.put("a", "\(node.address)"), on: 4)
+    }
+    #expect(cluster.voters == [4])
+  }
+
+  @Test(arguments: [ClusterTransition.renewID, .leave]) func aNodeReturnsUnderANewID(after transition: ClusterTransition) throws {
+    let cluster = SimulatedCluster.settled(3)
+    let (node, oldID) = (cluster.nodes[2], cluster.nodes[2].id)
+    try cluster.commit(.put("a", "1"), on: 2)
+    cluster.kill(node)
+    try cluster.commit(.delete("a"), on: 0)
+    cluster.restart(node, after: transition)
+    #expect(try node.stored("a") == "1" && node.id != oldID)
+    #expect(try cluster.read("a", on: 2) == nil)
+    #expect(cluster.run(for: 5_000) { cluster.voters == [0, 1, 2] })
   }
 
   @Test func replacingEveryNodeLosesNothing() throws {
@@ -78,7 +102,7 @@ import Testing
     for old in 0..<3 {
       try cluster.commit(.put(RecordKey("k\(old)"), "v"), on: old)
       cluster.nodes[old].announce(isLeaving: true)
-      #expect(cluster.run(for: 2_000) { !cluster.voters.isEmpty && !cluster.voters.contains(old) })
+      #expect(cluster.run(for: 2_000) { cluster.leader != nil && cluster.leader !== cluster.nodes[old] })
       cluster.kill(cluster.nodes[old])
       cluster.addNode()
       cluster.run(for: 2_000)
@@ -92,7 +116,7 @@ import Testing
     try cluster.commit(.put("a", "1"), on: 0)
     for node in cluster.nodes { cluster.kill(node, losingPower: true) }
     cluster.start(cluster.nodes[1])
-    cluster.call(cluster.nodes[1]) { $0.recover(now: $1) }
+    cluster.restart(cluster.nodes[1], after: .found(writes: [:]))
     #expect(try cluster.read("a", on: 1) == "1")
   }
 
@@ -107,7 +131,7 @@ import Testing
     let cluster = SimulatedCluster.settled(3)
     try cluster.commit(.put("a", "before"), on: 2)
     for node in cluster.nodes[..<2] { cluster.kill(node) }
-    cluster.call(cluster.nodes[2]) { $0.recover(now: $1) }
+    cluster.restart(cluster.nodes[2], after: .found(writes: [:]))
     #expect(try cluster.read("a", on: 2) == "before")
     try cluster.commit(.put("a", "after"), on: 2)
     let old: SimulatedNode = cluster.nodes[0]
@@ -120,14 +144,13 @@ import Testing
     #expect(try cluster.read("a", on: 0) == "after" && old.id != oldID)
   }
 
-  @Test func aNodeWithoutAClusterRefusesAndAMemberCannotFoundAnother() throws {
+  @Test func aNodeWithoutAClusterRefusesUntilItJoins() throws {
     let cluster = SimulatedCluster.settled(1)
     cluster.isolate(1)
     let new: SimulatedNode = cluster.addNode()
     #expect(cluster.perform(.put("a", "1"), on: new) == .refused(.noCluster))
     cluster.heal()
     try cluster.commit(.put("a", "2"), on: 1)
-    cluster.call(new) { $0.found(now: $1) }
     #expect(new.store?.status.cluster == cluster.nodes[0].store?.status.cluster)
   }
 
@@ -139,6 +162,7 @@ import Testing
     try cluster.commit(.delete("deleted"), on: 0)
     for number in 0..<40 { try cluster.commit(.put(RecordKey("k\(number)"), String(repeating: "x", count: 100)), on: 0) }
     #expect(try #require(cluster.nodes[0].store).status.logLength <= 8)
+    cluster.counts = [:]
     cluster.start(late)
     if isInterrupted {
       // Half a snapshot is on disk, and none of it shows.

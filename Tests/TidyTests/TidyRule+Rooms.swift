@@ -14,7 +14,7 @@ enum House {
     "ACME": ["Runtime", "Proxy", "AWSWire", "COpenSSL"],
     "DNS": ["Runtime", "CEpoll", "CLDNS", "Dispatch"],
     "Gossip": ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"],
-    "Records": ["Runtime", "CRaft"],
+    "Records": ["Runtime", "CRaft", "Dispatch"],
     "JSONSchema": ["Runtime", "VTL", "CPCRE2", "CIDN2"],
     "APIModel": ["Runtime", "VTL", "JSONSchema"],
     "AWSWire": ["Runtime", "Proxy", "CEpoll", "COpenSSL", "CZlib", "Dispatch"],
@@ -24,14 +24,14 @@ enum House {
     "Functions": ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CEpoll", "COpenSSL", "CZip", "CProcess", "Foundation"],
     "Gateway": ["Runtime", "Proxy", "Cache", "VTL", "JSONSchema", "APIModel", "AWSWire", "CPCRE2", "CZlib", "CBrotli", "Auth"],
     "Telemetry": ["Runtime", "Proxy", "APIModel"],
-    "ControlPlane": ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CloudFormation", "Dispatch"],
+    "ControlPlane": ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CloudFormation", "Dispatch", "Records"],
     "MasterProcess": ["CEpoll", "Foundation", "Runtime"],
     "Config": [
       "Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "Yams", "CYaml", "CIDN2",
       "Foundation",
     ],
     "Observability": ["CEpoll", "Config", "Dispatch", "Gateway", "Proxy", "Runtime", "Telemetry"],
-    "Storage": ["CDiskHooks", "CRocksDB", "Cache", "Config", "Foundation", "Gossip", "Observability", "Proxy", "Runtime"],
+    "Storage": ["CDiskHooks", "CRocksDB", "Cache", "Config", "Foundation", "Gossip", "Observability", "Proxy", "Records", "Runtime"],
     "Admin": [
       "APIModel", "AWSWire", "Cache", "Catalog", "Config", "ControlPlane", "Dispatch", "Foundation", "Gateway", "Gossip", "MasterProcess",
       "Observability", "Proxy", "Runtime", "Telemetry",
@@ -39,7 +39,7 @@ enum House {
     "Node": [
       "ACME", "APIModel", "AWSWire", "Admin", "Auth", "CEpoll", "COpenSSL", "Cache", "Catalog", "CloudFormation", "Config", "ControlPlane",
       "DNS", "Dispatch", "Foundation", "Functions", "Gateway", "Gossip", "JSONSchema", "MasterProcess", "Observability", "Proxy", "Runtime",
-      "Storage", "Telemetry", "VTL", "Yams",
+      "Records", "Storage", "Telemetry", "VTL", "Yams",
     ],
     "Commands": [
       "APIModel", "AWSWire", "Admin", "CZip", "Cache", "Config", "Dispatch", "Foundation", "Functions", "Gateway", "MasterProcess", "Node",
@@ -81,7 +81,8 @@ enum House {
     if file.room == "DiskWriter" { return Set(["Runtime", "Cache", "Dispatch"]).union(toolchain) }
     if file.room == "TidyTests" { return ["Testing", "Foundation"] }
     guard file.room.hasSuffix("Tests"), let below = rooms[String(file.room.dropLast(5))] else { return nil }
-    let simulation: Set<String> = ["GossipTests": ["SimulationKit"], "RecordsTests": ["RecordSimulation"]][file.room] ?? []
+    let simulation: Set<String> =
+      ["GossipTests": ["SimulationKit"], "RecordsTests": ["RecordSimulation"], "ControlPlaneTests": ["RecordSimulation"]][file.room] ?? []
     return below.union(toolchain).union(simulation).union(["Testing", "Foundation", String(file.room.dropLast(5))])
   }
 }

@@ -48,6 +48,7 @@ public enum RestoreCommand {
       throw BackupError("cannot restore from \(archive): it is \(reason). Nothing was changed. Add the missing key to node.storage_keys.")
     }
     try encryption.convert(to: configuration.node.storage)
+    try ReplicaDatabase.markRestored(data: work, keys: configuration.node.storage)
     let aside: String = "\(data)/before-restore-\(Int(Date().timeIntervalSince1970))"
     for store in displaced { try move(store, from: data, to: aside) }
     for store in manifest.presentStores { try move(store, from: work, to: data) }

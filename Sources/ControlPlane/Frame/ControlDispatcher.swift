@@ -74,7 +74,7 @@ public final class ControlDispatcher: Sendable {
     do {
       guard let service = service(name) else { throw ControlError(501, "NotImplemented", "This node does not provide \(name.rawValue).") }
       try call.requireDistinctParameters(of: name)
-      store.catchUp()
+      if ControlDispatcher.needsCurrentRecords(call, name) { try store.requireCurrent() }
       var response: LocalResponse = try service.handle(call)
       // A client that reads slowly must not hold a large response in memory. If the disk is full, it has to.
       if response.body.count > Download.inMemoryBytesMax, let file = try? call.makeSpoolFile(), (try? file.append(response.body)) != nil {
@@ -83,6 +83,16 @@ public final class ControlDispatcher: Sendable {
       return ControlDispatcher.outcome(response, of: call, name, download: call.download)
     } catch {
       return ControlDispatcher.refusal(error as? ControlError ?? ControlError(500, "InternalFailure", "\(error)"), of: call, name)
+    }
+  }
+
+  /// Calls of functions, log events and the caller's identity belong to serving, so they work without a leader.
+  private static func needsCurrentRecords(_ call: ControlCall, _ name: ServiceName) -> Bool {
+    switch name {
+    case .sts: false
+    case .lambda: ControlOperation(call, name).name != "Invoke"
+    case .logs: !["LogEvents", "LogStream", "LogStreams"].contains(where: ControlOperation(call, name).name.hasSuffix)
+    case .apigateway, .cloudformation, .s3, .iam, .events: true
     }
   }
 

@@ -103,14 +103,11 @@ public final class RecordGuard: Sendable {
   }
 
   /// Makes the deployer the author of the `usedRoles` that release 0.2.0 stored, so that new code does not inherit their access.
-  /// Call it after the change, because each role is changed under its own group.
-  func adoptUsedRoles() throws {
+  func adoptUsedRoles(in transaction: RecordTransaction) throws {
     for key in usedRoles.withLock({ exchange(&$0, with: []) }) {
-      try store.change(key) { (transaction: RecordTransaction) throws -> Void in
-        guard var role = try transaction.read(key), Deployer(authorOf: role) == nil else { return }
-        role[at: Deployer.authorMember] = deployer.stamp
-        transaction.write(key, role)
-      }
+      guard var role = try transaction.read(key), Deployer(authorOf: role) == nil else { continue }
+      role[at: Deployer.authorMember] = deployer.stamp
+      transaction.write(key, role)
     }
   }
 

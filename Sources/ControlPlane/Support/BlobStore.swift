@@ -1,5 +1,6 @@
-// Stores zip files and other uploads in the replicated records, by content. Objects, functions and layers share them.
+// Stores zip files and other uploads by their content. Objects, functions and layers share them.
 import Proxy
+import Records
 import Runtime
 
 public struct BlobStore: Sendable {
@@ -7,117 +8,121 @@ public struct BlobStore: Sendable {
   static let blobBytesMax: Int = 256 << 20
   static let totalBytesMax: Int = 8 << 30
   static let pieceBytes: Int = CodePiece.bytesMax
-  fileprivate static let prefix: String = "blob/"
   /// The records that can refer to a blob, each with a member called `blob`.
-  private static let ownerPrefixes: [String] = [FunctionRecord.prefix, LayerCalls.prefix, S3Service.objectPrefix, S3Service.uploadPrefix]
-  /// A blob is stored before the record that refers to it, so a new one is left alone.
-  private static let graceSeconds: Int64 = 600
+  static let ownerPrefixes: [String] = [FunctionRecord.prefix, LayerCalls.prefix, S3Service.objectPrefix, S3Service.uploadPrefix]
+  /// A blob is stored before the record that refers to it, so a new one is left alone. An upload or a stack operation may take longer.
+  private static let graceSeconds: (usual: Int64, inProgress: Int64) = (60, 600)
 
   private let store: RecordStore
 
   /// Uploads are shared among deployers. The guard applies to the records that refer to them.
   public init(_ store: RecordStore) { self.store = store.unguarded }
 
-  /// Returns the digest by which the bytes are known.
+  private static var now: Int64 { Int64(SystemTime().wall().secondsSinceEpoch) }
+
+  /// Returns when a majority of the voters has the bytes.
+  /// - Returns: the digest by which the bytes are known.
   func put(_ bytes: any ByteSource) throws -> String {
-    let digest: String = try bytes.digest().description
-    let key: String = BlobStore.prefix + digest
-    // One transaction, so that the blob cannot be collected between the check and the renewal.
-    let isStored: Bool = try store.change(key) { transaction in
-      guard try transaction.read(key)?.isTrue("complete") == true else { return false }
-      transaction.write(key, BlobStore.manifest(size: bytes.count, isComplete: true))
-      return true
-    }
-    if isStored { return digest }
-    try collectGarbage()
-    let used: Int = store.headers(prefix: BlobStore.prefix).reduce(0) { $0 + Int($1.byteCount ?? 0) }
-    guard bytes.count <= BlobStore.blobBytesMax, used + bytes.count <= BlobStore.totalBytesMax else {
+    let new: UploadManifest = UploadManifest(try bytes.digest(), size: bytes.count)
+    var fits: Bool { store.header(new.key) != nil || store.replica.uploads.totalBytes + new.size <= BlobStore.totalBytesMax }
+    if !fits { try collectGarbage() }
+    guard bytes.count <= BlobStore.blobBytesMax, fits else {
       throw ControlError.limitExceeded(
         "An upload has at most 256 MiB, and all uploads together at most 8 GiB. Delete old function versions or objects.")
     }
-    try store.change(key) { $0.write(key, BlobStore.manifest(size: bytes.count, isComplete: false)) }
-    var index: Int = 0
-    try bytes.forEachPiece { piece in
-      try store.write(piece: piece, key: "\(key)/\(index)")
-      index += 1
+    let reserved: UploadManifest = try store.change(new.key) { BlobStore.renew(try BlobStore.manifest(new.key, in: $0) ?? new, in: $0) }
+    // Nodes fetch only the pieces that they lack, so uploading something again repairs it.
+    try ControlError.translating {
+      try store.replica.uploads.distribute(reserved) { try bytes.read($0.offset..<min($0.offset + BlobStore.pieceBytes, bytes.count)) }
     }
-    try store.change(key) { $0.write(key, BlobStore.manifest(size: bytes.count, isComplete: true)) }
-    return digest
+    try store.change(new.key) { transaction in
+      guard var manifest = try BlobStore.manifest(new.key, in: transaction), manifest.reservation == reserved.reservation else {
+        throw BlobStore.collected(new.digest)
+      }
+      if !exchange(&manifest.isComplete, with: true) { BlobStore.renew(manifest, in: transaction) }
+    }
+    return new.digest.description
   }
 
   /// Treats the blob as new, so that it outlasts a short time without references.
   func postponeCollection(of digest: String) throws {
-    let key: String = BlobStore.prefix + digest
-    try store.change(key) { transaction in
-      guard let size = try transaction.read(key)?["size"]?.intValue else { return }
-      transaction.write(key, BlobStore.manifest(size: Int(size), isComplete: true))
+    let key: String = UploadManifest.prefix + digest
+    try store.change(key) { if let manifest = try BlobStore.manifest(key, in: $0) { BlobStore.renew(manifest, in: $0) } }
+  }
+
+  /// Rewrites the manifest of each blob that the transaction starts to refer to. So either the change or a concurrent collection fails.
+  static func confirmReferences(in transaction: RecordTransaction) throws {
+    for (key, bytes) in transaction.changes where bytes != nil && ownerPrefixes.contains(where: key.hasPrefix) {
+      for digest in UploadManifest.references(in: bytes).subtracting(UploadManifest.references(in: try transaction.storedBytes(key))) {
+        guard let manifest = try manifest(UploadManifest.key(digest), in: transaction), manifest.isComplete else { throw collected(digest) }
+        renew(manifest, in: transaction)
+      }
     }
   }
 
-  /// Reads none of the content, but checks that all of it is on this node.
-  public func open(_ digest: String) throws -> any ByteSource {
-    let key: String = BlobStore.prefix + digest
-    guard let size = try store.read(key)?["size"]?.intValue.map({ Int($0) }),
-      stride(from: 0, to: size, by: BlobStore.pieceBytes).allSatisfy({ store.header("\(key)/\($0 / BlobStore.pieceBytes)") != nil })
-    else { throw StoredBlob.missing(digest) }
-    return StoredBlob(store: store, name: digest, count: size)
-  }
-
-  /// For another node. Nil if the piece is not stored here.
-  public func read(_ piece: CodePiece) throws -> [UInt8]? {
-    let (index, rest): (Int, Int) = piece.offset.quotientAndRemainder(dividingBy: BlobStore.pieceBytes)
-    return rest == 0 ? try store.bytes("\(BlobStore.prefix)\(piece.digest)/\(index)") : nil
-  }
-
-  /// The piece that a record with this key holds.
-  static func piece(key: String) -> CodePiece? {
-    guard key.hasPrefix(prefix), let numbered = CodePiece(String(key.dropFirst(prefix.count))) else { return nil }
-    return CodePiece(numbered.digest, offset: numbered.offset * pieceBytes)
+  /// Reads none of the content. Reading fetches the pieces that are not on this node yet.
+  public func open(_ name: String) throws -> any ByteSource {
+    guard let manifest = try BlobStore.manifest(UploadManifest.prefix + name, in: store) else { throw StoredBlob.missing(name) }
+    return StoredBlob(uploads: store.replica.uploads, digest: manifest.digest, count: manifest.size)
   }
 
   /// The whole content. Check its size first.
   func read(_ digest: String) throws -> [UInt8] { try open(digest).readAll() }
 
   /// Deletes the blobs that nothing refers to any more.
-  func collectGarbage() throws {
-    let old: [String] = try store.keys(prefix: BlobStore.prefix).filter { try $0.count { $0 == "/" } == 1 && isOld(store.read($0)) }
-    if old.isEmpty { return }
-    var needed: Set<String> = []
-    func collect(_ value: JSONValue) {
-      if let digest = value[text: "blob"] { needed.insert(BlobStore.prefix + digest) }
-      for child in value.elements + value.members.map(\.value) { collect(child) }
+  /// - Returns: whether some were left only because they are new.
+  @discardableResult
+  func collectGarbage() throws -> Bool {
+    // The manifests are read before the references, so a reference that is added meanwhile changes a version.
+    var unused: [String: UInt64] = [:]
+    for key in store.keys(prefix: UploadManifest.prefix) { unused[key] = store.header(key)?.version }
+    for key in BlobStore.ownerPrefixes.flatMap(store.keys) where !unused.isEmpty {
+      for digest in UploadManifest.references(in: try store.bytes(key)) { unused[UploadManifest.key(digest)] = nil }
     }
-    for prefix in BlobStore.ownerPrefixes { try store.readAll(prefix: prefix).forEach(collect) }
-    for key in old where !needed.contains(key) {
-      try store.change(key) { transaction in
-        guard isOld(try transaction.read(key)) else { return }
-        for piece in transaction.keys(prefix: key) { transaction.delete(piece) }
+    guard !unused.isEmpty else { return false }
+    let isBusy: Bool = store.count(prefix: Lease.grantPrefix) > 0
+    return try store.change(UploadManifest.prefix) { transaction in
+      for (key, version) in unused {
+        guard let manifest = try BlobStore.manifest(key, in: transaction), store.header(key)?.version == version else { continue }
+        let grace: Int64 = isBusy || !manifest.isComplete ? BlobStore.graceSeconds.inProgress : BlobStore.graceSeconds.usual
+        if manifest.storedTime + grace < BlobStore.now { transaction.delete(key) }
       }
+      return transaction.changes.count < unused.count
     }
   }
 
-  private func isOld(_ manifest: JSONValue?) -> Bool {
-    manifest?["stored"]?.intValue.map { $0 + BlobStore.graceSeconds < Int64(SystemTime().wall().secondsSinceEpoch) } ?? false
+  private static func manifest(_ key: String, in records: any RecordReader) throws -> UploadManifest? {
+    UploadManifest(key: key, try records.bytes(key))
   }
 
-  private static func manifest(size: Int, isComplete: Bool) -> JSONValue {
-    ["size": JSONValue(size), "complete": .bool(isComplete), "stored": JSONValue(SystemTime().wall().secondsSinceEpoch)]
+  @discardableResult
+  private static func renew(_ manifest: UploadManifest, in transaction: RecordTransaction) -> UploadManifest {
+    var renewed: UploadManifest = manifest
+    renewed.storedTime = now
+    transaction.write(renewed.key, bytes: renewed.content)
+    return renewed
+  }
+
+  private static func collected(_ digest: SHA256Digest) -> ControlError {
+    .unavailable("The upload \(digest) was removed as unused while this call ran. Nothing was changed. Try again.")
   }
 }
 
-/// A blob's content, read one record at a time.
+/// A blob's content, read one piece at a time.
 private struct StoredBlob: ByteSource {
-  let store: RecordStore
-  let name: String
+  let uploads: UploadReplica
+  let digest: SHA256Digest
   let count: Int
 
-  var knownDigest: SHA256Digest? { SHA256Digest(hex: name) }
+  var knownDigest: SHA256Digest? { digest }
 
-  static func missing(_ digest: String) -> ControlError { .unavailable("The upload \(digest) is not on this node yet. Try again.") }
+  static func missing(_ digest: String) -> ControlError { .unavailable("No node that responds has the upload \(digest). Try again.") }
 
   func read(at offset: Int, upTo limit: Int) throws -> [UInt8] {
-    let (index, start): (Int, Int) = offset.quotientAndRemainder(dividingBy: BlobStore.pieceBytes)
-    guard let piece = try store.bytes("\(BlobStore.prefix)\(name)/\(index)"), start < piece.count else { throw StoredBlob.missing(name) }
+    let start: Int = offset % BlobStore.pieceBytes
+    guard let piece = try uploads.read(CodePiece(digest, offset: offset - start)), start < piece.count else {
+      throw StoredBlob.missing(digest.description)
+    }
     return start == 0 && piece.count <= limit ? piece : Array(piece[start...].prefix(limit))
   }
 }

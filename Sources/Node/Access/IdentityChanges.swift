@@ -81,6 +81,7 @@ struct IdentityChanges {
       Base64Text.string((0..<30).map { _ in UInt8.random(in: .min ... .max) })
     )
     let box: SecretBox? = path == .createAccessKey ? try service.box() : nil
+    try records.requireCurrent()
     try records.change(IdentityService.group) { transaction in
       let existing: IdentityRecord? = try transaction.read(key).map { IdentityRecord(kind, name: name, json: $0) }
       // An entry that the file hides would be in force again when the file's goes, so it can be deleted.

@@ -60,6 +60,23 @@ final class ClusterSeeds {
     ask(isAlone)
   }
 
+  /// The nodes that the seeds name, each once.
+  struct Answers: Sendable {
+    var addresses: [SocketAddress] = []
+    /// The names that have no address yet.
+    var unresolved: [String] = []
+  }
+
+  /// A name with both IPv4 and IPv6 addresses lists each node twice, so only one family counts.
+  func nodes(prefersIPv4: Bool) -> Answers {
+    let addresses: [SocketAddress] = answers.flatMap { all in
+      all.contains { $0.isIPv4 == prefersIPv4 } ? all.filter { $0.isIPv4 == prefersIPv4 } : all
+    }
+    return Answers(
+      addresses: Set(addresses).sorted { $0.description < $1.description },
+      unresolved: zip(seeds, answers).filter(\.1.isEmpty).map(\.0.name))
+  }
+
   func stop() {
     worker.cancel(alarm: alarm)
     if let handOver { worker.cancel(alarm: handOver) }

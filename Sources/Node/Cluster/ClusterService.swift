@@ -27,6 +27,7 @@ final class ClusterService: @unchecked Sendable {
     var known: KnownPeers
     /// Whether the seeds name another node than this one.
     var expectsPeers: Bool = false
+    var otherSeeds: ClusterSeeds.Answers
     /// What was said of members whose definitions are others; by member, lookup only.
     var warned: [MemberID: UInt64] = [:]
   }
@@ -94,7 +95,7 @@ final class ClusterService: @unchecked Sendable {
         "the data folder's identity belongs to another node; this node has a new identity and keeps the data",
         ["old": .string(id.description), "id": .string(identity.id.description), "reason": .string(reason)])
     }
-    state = Locked(State(keys: ring.keys.map(\.id.description), known: known))
+    state = Locked(State(keys: ring.keys.map(\.id.description), known: known, otherSeeds: ClusterSeeds.Answers(unresolved: cluster.seeds)))
     let admin = SocketAddress(configuration.admin.listen.description)
     let record = MemberRecord(
       name: configuration.node.name, peer: survey.advertised, client: client, admin: admin,
@@ -212,6 +213,8 @@ final class ClusterService: @unchecked Sendable {
       _ = joined.wait(timeout: .now() + ClusterService.joinPatience)
     }
     if case .refused(let reason)? = outcome.withLock({ $0 }) { return reason }
+    // The loop publishes its members a moment after it reports the join.
+    for _ in 0..<500 where outcome.withLock({ $0 }) == .joined && loop.status.members.count < 2 { usleep(1_000) }
     return nil
   }
 
@@ -219,6 +222,10 @@ final class ClusterService: @unchecked Sendable {
     let own = loop.status.members.first(where: \.isSelf)?.record.peer
     let others = addresses.filter { $0 != own && !AdvertisedAddress.isOwn($0, listening: loop.address) }
     if !addresses.isEmpty { state.withLock { $0.expectsPeers = !others.isEmpty } }
+    if var nodes = seeds?.value.nodes(prefersIPv4: own?.isIPv4 != false) {
+      nodes.addresses.removeAll { !others.contains($0) }
+      state.withLock { [nodes] in $0.otherSeeds = nodes }
+    }
     // A name may resolve only after the start. A route to loopback is no better than the address chosen then.
     let route = AdvertisedAddress.route(from: loop.address, to: others).flatMap { $0.isLoopback ? nil : $0 }
     loop.post { loop in
@@ -228,6 +235,7 @@ final class ClusterService: @unchecked Sendable {
   }
 
   var expectsPeers: Bool { state.withLock { $0.expectsPeers } }
+  var otherSeeds: ClusterSeeds.Answers { state.withLock { $0.otherSeeds } }
 
   /// The names of members that should be there and are not.
   func missingPeers(_ status: GossipStatus) -> [String] { state.withLock { $0.known }.missing(from: status.members) }

@@ -45,6 +45,14 @@ struct ControlPlaneEndpoint: ManagementEndpoint {
 
   func isFromRoute(_ request: LocalRequest) -> Bool { deployers.isFromRoute(request) }
 
+  func recordReport() -> JSONValue { dispatcher.store.replica.lifecycle.report() }
+
+  func recoverRecords() -> LocalResponse {
+    do { return AdminViews.response(try ControlError.translating(dispatcher.store.replica.lifecycle.recover)) } catch {
+      return .message((error as? ControlError)?.status ?? 503, (error as? ControlError)?.message ?? "\(error)")
+    }
+  }
+
   func take(_ exchange: AdminExchange) -> Bool {
     let request: LocalRequest = exchange.head
     let claim: ClaimedCredential? = ClaimedCredential(authorization: request.field("authorization"))
@@ -55,6 +63,7 @@ struct ControlPlaneEndpoint: ManagementEndpoint {
     var call = Pending(exchange: exchange, service: service, head: head, keyID: claim?.keyID ?? "")
     do throws(ControlError) {
       call.isVerified = try ControlDispatcher.authenticate(head: head, hasBody: exchange.hasBody, service, access, at: call.time)
+      guard server.published.withLock({ $0.isReady }) else { throw .unavailable("This node is starting. Nothing was changed. Try again.") }
     } catch {
       refuse(call, error)
       return true

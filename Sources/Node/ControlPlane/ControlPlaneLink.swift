@@ -1,64 +1,67 @@
 // Connects the record store to the cluster: gossip for the membership, and the peer link for requests.
-import ControlPlane
 import Gateway
 import Gossip
+import Records
 import Runtime
 
 final class ControlPlaneLink: RecordLink {
   private static let responseBytesMax: Int = 64 << 20
 
-  private let node: String
-  /// Nil until the node has workers, and after it has stopped.
-  let server: Locked<ServerState?> = Locked(nil)
+  private let own: Locked<RecordNode>
+  /// Nil on a standalone node, and after the node has stopped.
+  private let services: Locked<(cluster: ClusterService, cache: CacheService)?> = Locked(nil)
 
-  init(node: String) { self.node = node }
+  init(node: String) { own = Locked(RecordNode(id: 0, name: node)) }
+
+  func connect(_ cluster: ClusterService, _ cache: CacheService) {
+    own.withLock { ($0.id, $0.generation) = (StableHash.avalanche(cluster.identity.id.value), cluster.identity.generation) }
+    services.withLock { $0 = (cluster, cache) }
+  }
+
+  func disconnect() { services.withLock { $0 = nil } }
 
   var membership: RecordMembership {
-    var membership = RecordMembership(own: RecordNode(name: node, id: 0))
-    let server: ServerState? = server.withLock { $0 }
-    if server?.published.withLock({ $0.isReady || $0.isDraining }) != true { membership.exclusion = "it is starting" }
-    guard let cluster = server?.clusterService.withLock({ $0 }) else { return membership }
+    var membership: RecordMembership = RecordMembership(own: own.withLock { $0 })
+    guard let cluster = services.withLock({ $0 })?.cluster else { return membership }
     let status: GossipStatus = cluster.loop.status
     for member in status.members {
-      let node = RecordNode(name: member.record.name, id: StableHash.avalanche(member.id.value), isDraining: member.record.isDraining)
       if member.isSelf {
-        membership.own = node
+        membership.own.zone = member.record.zone
         if member.state == .left { membership.exclusion = "it has left its cluster" }
       } else if member.isPresent && member.record.constants.confirmsChanges {
         // Release 0.1.0 stores no records.
-        membership.peers.append(node)
+        let id: UInt64 = StableHash.avalanche(member.id.value)
+        membership.peers.append(
+          RecordNode(id: id, name: member.record.name, zone: member.record.zone, generation: member.version.generation))
       }
     }
+    let addresses: Set<SocketAddress> = Set(status.members.filter(\.isPresent).map(\.record.peer))
+    let seeds: ClusterSeeds.Answers = cluster.otherSeeds
+    membership.answeredSeeds = seeds.addresses.filter(addresses.contains).map(\.description)
+    membership.silentSeeds = seeds.addresses.filter { !addresses.contains($0) }.map(\.description) + seeds.unresolved
     membership.missing = cluster.missingPeers(status)
     membership.exclusion = membership.exclusion ?? cluster.exclusion(status)
+    if membership.exclusion != nil { membership.peers = [] }
     return membership
   }
 
   func send(
-    _ request: RecordRequest, _ body: [UInt8], to node: RecordNode, timeout: Duration, completion: @escaping @Sendable ([UInt8]?) -> Void
+    _ request: RecordRequest, _ body: [UInt8], to node: UInt64, timeout: Duration, completion: @escaping @Sendable (RecordResponse) -> Void
   ) {
-    guard let cache = server.withLock({ $0 })?.cacheService, let peer = cache.peerNodes.first(where: { $0.node == node.id }) else {
-      return completion(nil)
-    }
+    guard let (peer, cache) = find(node) else { return completion(.failed) }
     cache.ask(
       peer, .records, about: request.rawValue, body: body, bytesMax: ControlPlaneLink.responseBytesMax,
       within: UInt64(timeout.wholeNanoseconds)
-    ) { completion($0?.status == 200 ? $0?.body : nil) }
+    ) { completion($0?.status == 200 ? .done($0?.body ?? []) : $0?.status == 400 ? .unsupported : .failed) }
   }
 
-  func transfer(_ request: PieceRequest, with node: RecordNode, timeout: Duration, completion: @escaping @Sendable (PieceResponse) -> Void)
-  {
-    guard let cache = server.withLock({ $0 })?.cacheService, let peer = cache.peerNodes.first(where: { $0.node == node.id }) else {
-      return completion(.failed)
-    }
-    switch request {
-    case .fetch(let piece): CodeTransfer.request(piece, from: peer, over: cache, timeout: timeout, completion: completion)
-    case .announce(let body):
-      cache.ask(
-        peer, .records, about: RecordRequest.announce.rawValue, body: body, bytesMax: 1_024, within: UInt64(timeout.wholeNanoseconds)
-      ) {
-        completion($0?.status == 200 ? .done([]) : $0?.status == 400 ? .unsupported : .failed)
-      }
-    }
+  func fetch(_ piece: CodePiece, from node: UInt64, timeout: Duration, completion: @escaping @Sendable (RecordResponse) -> Void) {
+    guard let (peer, cache) = find(node) else { return completion(.failed) }
+    CodeTransfer.request(piece, from: peer, over: cache, timeout: timeout, completion: completion)
+  }
+
+  private func find(_ node: UInt64) -> (CacheMember, CacheService)? {
+    guard let cache = services.withLock({ $0 })?.cache else { return nil }
+    return cache.peerNodes.first { $0.node == node }.map { ($0, cache) }
   }
 }

@@ -4,7 +4,9 @@ import ControlPlane
 import Dispatch
 import Observability
 import Proxy
+import Records
 import Runtime
+import Storage
 
 final class ControlPlaneNode: Sendable {
   let store: RecordStore
@@ -14,24 +16,38 @@ final class ControlPlaneNode: Sendable {
   let keys: AWSKeySource
   let gatewayHost: NodeGatewayHost
   let testInvoker: TestInvoker = TestInvoker()
-  let disk: ControlPlaneDisk
   let stackOperations: DispatchGroup = DispatchGroup()
   private let link: ControlPlaneLink
+  private let disks: [ReplicaDatabase]
+  private let collector: BlobCollector
 
   init(_ configuration: Configuration, server: ServerState, log: NodeLog) throws(CompileFault) {
-    disk = ControlPlaneDisk(data: configuration.node.data, keys: configuration.node.storage)
     link = ControlPlaneLink(node: configuration.node.name)
-    do {
-      store = try RecordStore(disk: disk, link: link) { conflict in
-        log.error(
-          "a change made during a partition lost against a later one; its content is stored; see /conflicts on the admin listener",
-          ["record": .string(conflict.key), "written_by": .string(conflict.stamp.nodeName), "conflict": .string(conflict.shortID)])
+    let (data, stores): (String, [SealedDatabase.Store]) = (configuration.node.data, [.controlPlane, .uploads])
+    func reading<Result>(_ store: SealedDatabase.Store, _ open: () throws -> Result) throws(CompileFault) -> Result {
+      do { return try open() } catch {
+        throw CompileFault(faults: [
+          "cannot read \(data)/\(store.name): \(error). Restore it from a backup, "
+            + "or move it away so that the node copies it from its cluster."
+        ])
       }
-    } catch {
-      throw CompileFault(faults: [
-        "cannot read \(disk.folder): \(error). Restore it from a backup, or move it away so that the node copies it from its cluster."
-      ])
     }
+    disks = try stores.map { store throws(CompileFault) in
+      try reading(store) { try ReplicaDatabase(store, data: data, keys: configuration.node.storage) }
+    }
+    let recordLog: RecordLog = RecordLog { level, message, detail in
+      let fields: NodeLog.Fields = detail.map { ["detail": .string($0)] } ?? [:]
+      switch level {
+      case .info: log.info(message, fields)
+      case .warning: log.warning(message, fields)
+      case .error: log.error(message, fields)
+      }
+    }
+    let replica: RecordReplica = try reading(.controlPlane) { [disks, link] in
+      try RecordReplica(disk: disks[0], uploadDisk: disks[1], link: link, log: recordLog)
+    }
+    store = RecordStore(replica)
+    collector = BlobCollector(store)
     logs.attach(store, node: configuration.node, log: log)
     dispatcher = ControlDispatcher(store: store)
     managed = ManagedAPIs(store: store, log: log)
@@ -41,24 +57,31 @@ final class ControlPlaneNode: Sendable {
 
   /// Call it on the main thread, when the workers exist and before the admin listener serves.
   func start(_ process: ServingProcess) {
-    link.server.withLock { [server = process.state] in $0 = server }
     managed.follow(process.state)
     keys.follow(process.state)
     registerServices(process)
-    store.startSynchronizing()
   }
+
+  /// Call it after `start`, when the node has its identity and before gossip starts.
+  func startReplica(_ process: ServingProcess) {
+    if let cluster = process.cluster { link.connect(cluster, process.cache) }
+    store.replica.start()
+    collector.start()
+  }
+
+  var lifecycle: ReplicaLifecycle { store.replica.lifecycle }
 
   func close() {
     logs.close()
-    store.close()
+    store.replica.close()
     dispatcher.close()
-    link.server.withLock { $0 = nil }
-    disk.close()
+    link.disconnect()
+    for disk in disks { disk.close() }
   }
 
   /// Responds to `TIDEGATE-RECORDS` on the peer link.
   func respond(to kind: String, _ body: [UInt8], _ completion: @escaping @Sendable (LocalResponse) -> Void) {
     guard let request = RecordRequest(rawValue: kind) else { return completion(LocalResponse(status: 400)) }
-    store.respond(to: request, body) { completion($0.map { LocalResponse(status: 200, body: $0) } ?? LocalResponse(status: 503)) }
+    store.replica.respond(to: request, body) { completion($0.map { LocalResponse(status: 200, body: $0) } ?? LocalResponse(status: 503)) }
   }
 }

@@ -165,7 +165,7 @@ final class ManagedAPIs: Sendable {
     let wasIncomplete: Bool = state.incomplete.remove(key) != nil
     state.problems[key] = nil
     do {
-      guard let header = store.header(key), let stage = try ServedStage(key: key, records: store) else { return state.stages[id] = nil }
+      guard let stamp = try store.stamp(key), let stage = try ServedStage(key: key, records: store) else { return state.stages[id] = nil }
       guard store.header(RecordKey.api(stage.apiID)) != nil else {
         state.incomplete.insert(key)
         return state.stages[id] = nil
@@ -177,7 +177,7 @@ final class ManagedAPIs: Sendable {
       let digest = RevisionDigest(of: revision.bytes + identity.utf8)
       var source = APISource(id: id, digest: digest) { revision }
       source.managed = ManagedStage(
-        apiID: stage.apiID, api: stage.api, deploymentID: stage.deploymentID, region: stage.region, stamp: header.stamp, author: author)
+        apiID: stage.apiID, api: stage.api, deploymentID: stage.deploymentID, region: stage.region, stamp: stamp, author: author)
       state.stages[id] = source
     } catch {
       state.incomplete.insert(key)

@@ -1,4 +1,4 @@
-// How the admin listener shows the stages of the management API among the deployments, and the conflicts that partitions have left.
+// How the admin listener shows the stages of the management API among the deployments, and the conflicts that release 0.2.0 has left.
 import Admin
 import ControlPlane
 import Dispatch
@@ -44,14 +44,22 @@ extension ControlPlaneNode {
 
   var problems: [NodeProblem] {
     let count: Int = store.count(prefix: RecordConflict.prefix)
-    var failures: [NodeProblem] = [disk.fault].compactMap(\.self).map {
-      NodeProblem(kind: .writeFailed, message: "changes through the management APIs cannot be stored or served on this node: \($0)")
+    var failures: [NodeProblem] = lifecycle.problems.map { problem in
+      let kind: NodeProblem.Kind =
+        switch problem.kind {
+        case .writeFailed: .writeFailed
+        case .noLeader: .noLeader
+        case .separateCluster: .separateCluster
+        case .outdatedPeer: .outdatedPeer
+        case .incomplete: .notServed
+        }
+      return NodeProblem(kind: kind, message: problem.message)
     }
     let stalled: [String] = managed.progress.failure.map { ["changes through the management APIs are not applied: \($0)"] } ?? []
     let unserved: [String] = stalled + gatewayHost.refusedStages + (keys.review?.problems ?? [])
     failures += ControlPlaneNode.shortened(unserved).map { NodeProblem(kind: .notServed, message: $0) }
     guard count > 0 else { return failures }
-    let message: String = "\(count) change\(count == 1 ? "" : "s") made during a partition lost against later ones; see GET /conflicts"
+    let message: String = "\(count) change\(count == 1 ? "" : "s") that release 0.2.0 stored lost against others; see GET /conflicts"
     return failures + [NodeProblem(kind: .conflict, message: message)]
   }
 
@@ -61,9 +69,9 @@ extension ControlPlaneNode {
 
     func handle(_ call: ControlCall) throws -> LocalResponse {
       guard call.segments.first == "conflicts" else { return try next.handle(call) }
-      let conflicts: [RecordConflict] = call.store.conflicts
+      let conflicts: [RecordConflict] = call.store.keys(prefix: RecordConflict.prefix).map(RecordConflict.init)
       if call.request.method == "GET" && call.segments.count == 1 {
-        return .control(["conflicts": .array(conflicts.prefix(conflictsShownMax).map(summary))])
+        return .control(["conflicts": .array(try conflicts.prefix(conflictsShownMax).compactMap { try summary($0, in: call.store) })])
       }
       guard call.segments.count == 2, let conflict = conflicts.first(where: { $0.shortID == call.segments[1] }) else {
         throw ControlError.notFound("There is no such conflict")
@@ -77,10 +85,11 @@ extension ControlPlaneNode {
       return LocalResponse(status: 204)
     }
 
-    private func summary(_ conflict: RecordConflict) -> JSONValue {
-      [
-        "id": .string(conflict.shortID), "record": .string(conflict.key), "written_by": .string(conflict.stamp.nodeName),
-        "written_at": .string(WallTime(nanoseconds: conflict.stamp.milliseconds &* 1_000_000).rfc3339),
+    private func summary(_ conflict: RecordConflict, in store: RecordStore) throws -> JSONValue? {
+      guard let stamp = try store.stamp(conflict.id) else { return Optional<JSONValue>.none }
+      return [
+        "id": .string(conflict.shortID), "record": .string(conflict.key), "written_by": .string(stamp.nodeName),
+        "written_at": .string(stamp.time.rfc3339),
       ]
     }
   }

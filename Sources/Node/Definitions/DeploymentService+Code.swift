@@ -1,10 +1,10 @@
 // Downloads the function code of revisions from other nodes, and knows which archives the stored revisions need.
 import Cache
-import ControlPlane
 import Dispatch
 import Functions
 import Gateway
 import Proxy
+import Records
 import Runtime
 
 extension DeploymentService {

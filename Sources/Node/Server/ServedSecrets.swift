@@ -16,7 +16,7 @@ public final class ServedSecrets: Sendable {
 
   private let served: Locked<(sources: Sources, records: RecordStore?)?> = Locked(nil)
   /// By prefix and key: the secrets of a record, and the version from which they were read.
-  private let uploaded: Locked<[String: [String: (stamp: RecordStamp, values: [String])]]> = Locked([:])
+  private let uploaded: Locked<[String: [String: (version: UInt64?, values: [String])]]> = Locked([:])
 
   public init() {}
 
@@ -62,12 +62,12 @@ public final class ServedSecrets: Sendable {
 
   /// Reads only the records that have changed since the last call.
   private func values(_ prefix: String, in records: RecordStore, read: (String) throws -> [String]) -> [String] {
-    let known: [String: (stamp: RecordStamp, values: [String])] = uploaded.withLock { $0[prefix] ?? [:] }
-    var current: [String: (stamp: RecordStamp, values: [String])] = [:]
-    for header in records.headers(prefix: prefix) {
-      let key: String = header.name
+    let known: [String: (version: UInt64?, values: [String])] = uploaded.withLock { $0[prefix] ?? [:] }
+    var current: [String: (version: UInt64?, values: [String])] = [:]
+    for key in records.keys(prefix: prefix) {
+      let version: UInt64? = records.header(key)?.version
       current[key] = known[key]
-      if known[key]?.stamp != header.stamp, let values = try? read(key) { current[key] = (header.stamp, values) }
+      if known[key]?.version != version, let values = try? read(key) { current[key] = (version, values) }
     }
     uploaded.withLock { [current] in $0[prefix] = current }
     return current.values.flatMap { $0.values }

@@ -120,6 +120,7 @@ final class ServingProcess {
       publish(compiled)
       let joining = SystemTime().monotonic()
       try prepareCluster(configuration)
+      state.controlPlane.startReplica(self)
       if let cluster { webSockets.join(asMember: cluster.identity.id.value) }
       let startNameServer = try prepareEdge(configuration)
       // Behind it: what operators write from the first moment on, purges above all, is for the whole cluster.
@@ -129,6 +130,8 @@ final class ServingProcess {
         return false
       }
       keepQuotas()
+      // A node that is stopped meanwhile accepts no connection, and goes straight to its drain.
+      guard cluster == nil || RecordStartup.catchUp(state.controlPlane.store.replica, master: link) else { return true }
       deployAtStart(loaded, joining: joining)
       export.begin()
       publishKeys()

@@ -93,7 +93,7 @@ final class NodeAnswers: NodePeer {
   func answer(_ message: NodeMessage, about: String, body: [UInt8], _ completion: @escaping @Sendable (LocalResponse) -> Void) {
     switch message {
     case .revision: deployments.giveRevision(about, completion)
-    case .code: CodeTransfer.respond(to: about, from: deployments.code, BlobStore(state.controlPlane.store), completion)
+    case .code: CodeTransfer.respond(to: about, from: deployments.code, state.controlPlane.store.replica.uploads, completion)
     case .standing: deployments.tellStanding(since: about, completion)
     case .traffic: traffic.answer(about, completion)
     case .lastTraffic: traffic.keep(body, completion)

@@ -167,7 +167,10 @@ final class ServerState: AdminSource, @unchecked Sendable {
   var isServing: Bool { published.withLock { $0.isReady && !$0.isDraining } }
 
   func setReady() { published.withLock { $0.isReady = true } }
-  func setDraining() { published.withLock { $0.isDraining = true } }
+  func setDraining() {
+    for worker in workers { worker.post { $0.keepsClients = false } }
+    published.withLock { $0.isDraining = true }
+  }
 
   /// Those who have asked for a reload before the file is read.
   func takeReloads() -> AskedReload {
@@ -232,7 +235,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
     }
     for name in upstreams?.value.unresolved ?? [] { reasons.append("upstream \(name): its names are not resolved yet") }
     if let reason = clusterService.withLock({ $0 }).flatMap({ $0.exclusion($0.loop.status) }) { reasons.append(reason) }
-    return reasons
+    return reasons + [controlPlane.lifecycle.unreadiness].compactMap(\.self)
   }
 
   func configurationJSON() -> String { published.withLock { $0.json } }
@@ -304,6 +307,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
     guard let service = clusterService.withLock({ $0 }) else { return completion() }
     // Waits for the goodbye to be told, which the control worker must not.
     DispatchQueue.global().async { [self] in
+      controlPlane.lifecycle.handOver(within: .seconds(5), isRestart: false) { usleep(50_000) }
       traffic.handOver()
       service.leave()
       completion()

@@ -140,7 +140,6 @@ extension ServingProcess {
     if cluster == nil { return }
     let left = ServingProcess.clusterPatience - (SystemTime().monotonic() - joining)
     deployments.waitUntilCompared(within: max(0, left / .seconds(1)))
-    catchUpWithRecords()
     deploy(atStartWith: loaded.plan.files)
   }
 

@@ -6,7 +6,7 @@ import Proxy
 import Runtime
 
 extension ServingProcess {
-  /// In a hand-over, a keep-alive connection has this long to send a last request, whose response closes it without a race.
+  /// A keep-alive connection has this long to send a last request, whose response closes it without a race.
   private static let idleGraceNanoseconds: UInt64 = 150_000_000
   /// How long a hand-over waits for requests before it releases the stores. New connections are queued meanwhile.
   private static let handOverWait: DispatchTimeInterval = .milliseconds(250)
@@ -22,9 +22,11 @@ extension ServingProcess {
     }
   }
 
-  /// An abandoned operation would lock its stack for minutes.
-  private func finishStackOperations(within duration: Duration) {
+  /// Lets stack operations finish, and then passes on this node's part in the record store. Each has `duration`.
+  private func handOverRecords(within duration: Duration, isRestart: Bool) {
+    state.controlPlane.lifecycle.beginLeaving()
     stay(for: duration) { state.controlPlane.stackOperations.wait(timeout: .now()) == .success }
+    state.controlPlane.lifecycle.handOver(within: max(duration, .seconds(3)), isRestart: isRestart) { stay(for: .milliseconds(1)) }
   }
 
   /// Stops accepting, and finishes the requests in flight within `node.drain`.
@@ -33,13 +35,13 @@ extension ServingProcess {
     state.setDraining()
     log.info("draining", ["seconds": JSONValue(Double(deadline) / 1e9)])
     stay(for: max(current.configuration.node.drainDelay, withdrawFromEdge()))
-    finishStackOperations(within: current.configuration.node.drain / 2)
+    handOverRecords(within: current.configuration.node.drain / 2, isRestart: false)
     closeWebSockets(within: deadline / 2)
     deployments.beginToEnd()
     // Peers are notified before the listeners close.
     cluster?.announceDrain(givingAway: cache, within: deadline / 4)
     for listener in current.listeners { try? link.unlisten(listener.address) }
-    drain(workers, within: deadline).wait()
+    drain(workers, within: deadline, idleGrace: ServingProcess.idleGraceNanoseconds).wait()
     // The history is sent through the workers.
     traffic.handOver(within: max(current.configuration.node.drain, .seconds(5)))
     stopWorkers()
@@ -51,7 +53,7 @@ extension ServingProcess {
   func handOver() -> Int32 {
     let deadline: UInt64 = UInt64(current.configuration.node.drain.wholeNanoseconds)
     log.info("handing over to the new binary")
-    finishStackOperations(within: .seconds(5))
+    handOverRecords(within: .seconds(5), isRestart: true)
     deployments.beginToEnd()
     cluster?.announceDrain(givingAway: cache, within: deadline / 4)
     let clients: DispatchGroup = drain(workers, within: deadline, idleGrace: ServingProcess.idleGraceNanoseconds)

@@ -330,7 +330,7 @@ extension Worker {
     c.pointee.requests &+= 1
     let x = makeExchange(c, p, k)
     x.pointee.minor = request.pointee.minor
-    x.pointee.keepsDownstream = request.pointee.persists && !isDraining && !c.pointee.isDismissed
+    x.pointee.keepsDownstream = request.pointee.persists && keepsClients && !c.pointee.isDismissed
     x.pointee.requestBody.begin(request.pointee.requestFraming, length: request.pointee.contentLength)
     c.pointee.exchange = x
     let bodyless = x.pointee.requestBody.isDone

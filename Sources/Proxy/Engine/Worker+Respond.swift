@@ -97,7 +97,7 @@ extension Worker {
   @inline(__always)
   func putResponseEnd(_ x: ExchangeRef, _ out: Bytes, _ at: Int) -> Int {
     var o = x.pointee.isSelfNamed ? at : putRequestID(x, out, put(out, at, forwarding.responseVia, forwarding.responseLeadCount))
-    if x.pointee.downstreamID == 0 && (!x.pointee.keepsDownstream || isDraining || !x.pointee.requestIsComplete) {
+    if x.pointee.downstreamID == 0 && (!x.pointee.keepsDownstream || !keepsClients || !x.pointee.requestIsComplete) {
       x.pointee.keepsDownstream = false
       o = put(out, o, "Connection: close\r\n")
     } else if x.pointee.minor == 0 {

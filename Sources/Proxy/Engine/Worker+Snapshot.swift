@@ -176,8 +176,7 @@ extension Worker {
   public func drain(within nanoseconds: UInt64, idleGrace: UInt64 = 0, _ done: @escaping @Sendable (Bool) -> Void) {
     if isDraining { return }
     connections.forEach { if $0.pointee.role == .listener { closeListener($0) } }
-    isDraining = true
-    drainDeadline = now &+ nanoseconds
+    (isDraining, keepsClients, drainDeadline) = (true, false, now &+ nanoseconds)
     drained = done
     if idleGrace > 0 { after(idleGrace) { [unowned self] in connections.forEach { drainDownstream($0) } } }
     if idleGrace == 0 { connections.forEach { drainDownstream($0) } }

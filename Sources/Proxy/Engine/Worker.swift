@@ -111,6 +111,8 @@ public final class Worker: @unchecked Sendable {
   private(set) var lastBatch = 0
   private let sharesProcessor: Bool
   var isDraining = false
+  /// False once the node drains: each HTTP/1 response then closes its connection.
+  public var keepsClients: Bool = true
   var isStopped = false
   /// Called when draining has finished or its deadline has passed.
   var drained: (@Sendable (Bool) -> Void)?

@@ -9,6 +9,8 @@ public struct RecordKey: Hashable, Comparable, Sendable, ExpressibleByStringLite
   let bytes: [UInt8]
 
   public init(_ name: String) { bytes = Array(name.utf8) }
+  /// Only for the bounds of ranges, which need not be UTF-8.
+  init(bytes: [UInt8]) { self.bytes = bytes }
   public init(stringLiteral name: String) { self.init(name) }
 
   public var description: String { String(decoding: bytes, as: UTF8.self) }
@@ -22,7 +24,8 @@ public struct RecordKey: Hashable, Comparable, Sendable, ExpressibleByStringLite
 }
 
 public struct Change: Equatable, Sendable {
-  public static let valueBytesMax: Int = 16 << 20
+  /// 16 MiB, and space for a `RecordStamp`.
+  public static let valueBytesMax: Int = (16 << 20) + 4_096
   public static let bytesMax: Int = 48 << 20
 
   /// A record's version is the index of the entry that last wrote it.

@@ -17,7 +17,9 @@ public struct Lease: Equatable, Sendable {
   public var renewal: Change { Change(conditions: [fence], writes: [Lease.renewalKey(name): []]) }
   public var release: Change { Change(conditions: [fence], writes: [Lease.grantKey(name): nil, Lease.renewalKey(name): nil]) }
 
-  static func grantKey(_ name: String) -> RecordKey { RecordKey("lease/grant/\(name)") }
+  public static let grantPrefix: String = "lease/grant/"
+
+  static func grantKey(_ name: String) -> RecordKey { RecordKey(grantPrefix + name) }
   /// Apart from the grant, so that a renewal leaves the token unchanged.
   static func renewalKey(_ name: String) -> RecordKey { RecordKey("lease/renewal/\(name)") }
 }

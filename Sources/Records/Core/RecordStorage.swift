@@ -7,7 +7,7 @@ public protocol RecordStorage {
 }
 
 /// Unaffected by later writes, like a RocksDB snapshot. Keys are ordered byte by byte.
-public protocol StorageView {
+public protocol StorageView: Sendable {
   func value(of key: [UInt8]) throws -> [UInt8]?
   /// The first pairs from `start` up to but excluding `end`, stopping once they have `bytesMax` bytes. Empty only if the range is empty.
   func scan(from start: [UInt8], to end: [UInt8], bytesMax: Int) throws -> [(key: [UInt8], value: [UInt8])]
@@ -26,6 +26,9 @@ public struct StorageBatch: Equatable, Sendable {
   public internal(set) var operations: [Operation] = []
   /// This batch and all before it must be on the device before the write is reported.
   public internal(set) var needsSync: Bool = false
+
+  /// Whether the storage holds a replicated log after this batch. Release 0.2.0 must not open it then.
+  public var storesLog: Bool { operations.contains { if case .put(let key, _) = $0 { key == StorageLayout.nodeKey } else { false } } }
 }
 
 /// Stored data that this release cannot use.

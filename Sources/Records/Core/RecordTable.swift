@@ -40,10 +40,14 @@ struct RecordTable {
     }
   }
 
+  subscript(prefix prefix: RecordKey) -> ArraySlice<RecordSummary> {
+    records[offset(of: prefix)..<offset(of: RecordKey(bytes: StorageLayout.end(of: prefix.bytes)))]
+  }
+
   private func holds(_ condition: Change.Condition) -> Bool {
     switch condition {
     case .record(let key, let version): self[key]?.version ?? 0 == version
-    case .prefix(let prefix, _, _): condition == .unchanged(records[offset(of: prefix)...].prefix { $0.key.hasPrefix(prefix) }, prefix)
+    case .prefix(let prefix, _, _): condition == .unchanged(self[prefix: prefix], prefix)
     }
   }
 

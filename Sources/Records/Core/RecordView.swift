@@ -2,7 +2,7 @@
 // any thread and without a leader.
 
 /// The records as they were after one entry. It is current if it was opened after a `ReplicatedStore.read` was done.
-public struct RecordView {
+public struct RecordView: Sendable {
   private let storage: any StorageView
   let applied: AppliedState
 
@@ -59,10 +59,11 @@ public struct RecordView {
 
 /// Builds a change that applies only if nothing that was read or written here has changed. It sees its own writes.
 public struct ChangeBuilder {
-  private let view: RecordView
+  let view: RecordView
   private var conditions: [Change.Condition] = []
   private var known: Set<Change.Condition> = []
-  private var writes: [RecordKey: [UInt8]?] = [:]
+  /// An entry that is set directly has no condition.
+  var writes: [RecordKey: [UInt8]?] = [:]
 
   public init(_ view: RecordView) { self.view = view }
 
@@ -71,6 +72,11 @@ public struct ChangeBuilder {
 
   public mutating func value(_ key: RecordKey) throws -> [UInt8]? {
     if let written = writes[key] { return written }
+    return try storedValue(key)
+  }
+
+  /// The value before this change.
+  mutating func storedValue(_ key: RecordKey) throws -> [UInt8]? {
     let record: VersionedRecord? = try view.record(key)
     require(.record(key, version: record?.version ?? 0))
     return record?.value

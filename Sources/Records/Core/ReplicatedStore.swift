@@ -40,14 +40,15 @@ public final class ReplicatedStore {
   private var nextChoresTime: Milliseconds = 0
   private var hasStopped: Bool = false
 
-  /// Loads the stored state. With an empty storage, the node takes a new ID and waits for `found` or for a leader that adds it.
+  /// Loads the stored state. With an empty storage, the node takes a new ID and writes nothing until a leader adds it.
   /// - Parameter seed: must differ for every start of every node, because IDs are drawn from it.
-  public init(storage: any RecordStorage, settings: ReplicationSettings, seed: UInt64, now: MonotonicTime) throws {
+  /// - Parameter owner: stored with the ID, so that a copy of the storage can be recognized.
+  public init(storage: any RecordStorage, settings: ReplicationSettings, seed: UInt64, owner: UInt64 = 0, now: MonotonicTime) throws {
     (self.storage, self.settings) = (storage, settings)
     generator = SeededRandom(seed: seed)
     let view: any StorageView = storage.view()
     let records: RecordView = try RecordView(view)
-    let fresh: NodeState = NodeState(id: max(1, generator.next()))
+    let fresh: NodeState = NodeState(id: max(1, generator.next()), owner: owner)
     node = try view.nodeState() ?? fresh
     applied = records.applied
     let log: RaftLog = try view.log(after: applied.metadata, ballot: node.ballot)
@@ -55,9 +56,11 @@ public final class ReplicatedStore {
     requests = PendingRequests(session: generator.next())
     server = try RaftServer(id: node.id, ballot: node.ballot, log: log, settings: settings, seed: generator.next(), now: now.milliseconds)
     for summary in try records.summaries(prefix: "") { table[summary.key] = summary }
-    // This also syncs what a killed process wrote and did not sync.
-    queue.next.put(node)
-    queue.next.deleteRecords(generation: !applied.generation)
+    if node.cluster != 0 {
+      // This also syncs what a killed process wrote and did not sync.
+      queue.next.put(node)
+      queue.next.deleteRecords(generation: !applied.generation)
+    }
     handle(at: now) {}
   }
 
@@ -84,22 +87,21 @@ public final class ReplicatedStore {
 
   // MARK: the cluster
 
-  /// Makes this node the sole voter of a new cluster. Does nothing if it already belongs to one.
-  public func found(now: MonotonicTime) {
-    if node.cluster == 0 { recover(now: now) }
+  var lastPosition: LogPosition { server.log.position(at: server.log.lastIndex) ?? LogPosition() }
+
+  /// Whether the log has changes that this node does not know to be committed. Another node may have acknowledged them.
+  var hasPendingChanges: Bool {
+    server.log.entries.suffix(Int(server.log.lastIndex - server.commitIndex)).contains {
+      if case .proposal(let proposal) = $0.payload { proposal.change != nil } else { false }
+    }
   }
 
-  /// Makes this node the sole voter of a new cluster that has everything in its log. For when a majority is lost for good.
-  ///
-  /// Changes that never reached this node are lost. Nodes of the old cluster are ignored from now on, and can join after being wiped.
-  public func recover(now: MonotonicTime) {
-    handle(at: now) { () throws(RaftLibraryError) in
-      var log: RaftLog = server.log
-      let ballot: Ballot = Ballot(term: server.term + 1, votedFor: id)
-      log.write([LogEntry(term: ballot.term, payload: .configuration(RaftConfiguration(voters: [id])))], at: log.lastIndex + 1)
-      server = try RaftServer(id: id, ballot: ballot, log: log, settings: settings, seed: generator.next(), now: server.now)
-      node.cluster = max(1, generator.next())
-    }
+  /// Whether this node leads, and the voters fit the members.
+  var hasSettledVoters: Bool { !isFailing && server.canReconfigure && voterPlan.isSettled }
+
+  /// The last committed entry that a follower has confirmed to this leader.
+  func confirmedIndex(of follower: ReplicaID) -> UInt64 {
+    server.isLeader && server.log.configuration.contains(follower) ? min(server.commitIndex, server.matchIndex(of: follower)) : 0
   }
 
   /// The live nodes, this one included. The leader adds, promotes, demotes and removes nodes to match them.
@@ -118,7 +120,7 @@ public final class ReplicatedStore {
     // Defect 4: this replaces libraft's check of free space.
     let voters: [ReplicaID] = server.log.configuration.voters
     let full: Int = voters.count { members[$0]?.isLowOnSpace == true }
-    if full > 0, 2 * full >= voters.count, change.writes.contains(where: { $0.value != nil }) { return finishAtOnce(.refused(.lowOnSpace)) }
+    if full > 0, 2 * full >= voters.count, change.writes.allSatisfy({ $0.value != nil }) { return finishAtOnce(.refused(.lowOnSpace)) }
     return start(change, now: now)
   }
 
@@ -207,11 +209,14 @@ public final class ReplicatedStore {
     handle(at: now) {}
   }
 
-  private func adjustVoters() throws(RaftLibraryError) {
-    let plan: VoterPlan = VoterPlan(leader: id, configuration: server.log.configuration, members: members, settings: settings) { [self] in
+  private var voterPlan: VoterPlan {
+    VoterPlan(leader: id, configuration: server.log.configuration, members: members, settings: settings) { [self] in
       VoterPlan.Contact(silence: server.silence(of: $0), isResponsive: server.isResponsive($0), isCaughtUp: isCaughtUp($0))
     }
-    switch plan.nextStep {
+  }
+
+  private func adjustVoters() throws(RaftLibraryError) {
+    switch voterPlan.nextStep {
     case .reconfigure(let next): _ = try server.reconfigure(to: next)
     case .handOver(let voter): try server.handOver(to: voter)
     case nil: break

@@ -2,6 +2,7 @@
 //
 //   n                   the node's ID, its cluster and its ballot
 //   a                   the last applied entry, and the generation that holds the records
+//   b                   present from a restore until the node has started
 //   l INDEX             a log entry
 //   r GENERATION h KEY  a record's version and size, so that a start and a listing read no values
 //   r GENERATION v KEY  a record's value
@@ -14,6 +15,10 @@ struct NodeState: Equatable {
   /// 0 until the node founds or joins a cluster.
   var cluster: UInt64 = 0
   var ballot: Ballot = Ballot()
+  /// The gossip identity of the node that uses the ID, or 0 on a standalone node.
+  var owner: UInt64 = 0
+  /// The ID that the storage had before it was copied or moved, or 0.
+  var formerID: ReplicaID = 0
 }
 
 struct AppliedState: Equatable {
@@ -31,6 +36,7 @@ public struct VersionedRecord: Equatable, Sendable {
 enum StorageLayout {
   static let nodeKey: [UInt8] = [UInt8(ascii: "n")]
   static let appliedKey: [UInt8] = [UInt8(ascii: "a")]
+  static let restoredKey: [UInt8] = [UInt8(ascii: "b")]
 
   struct Header {
     let version: UInt64
@@ -53,6 +59,10 @@ enum StorageLayout {
 }
 
 extension StorageBatch {
+  /// Makes a restored node found a cluster of its own when it starts.
+  public static let restoreMark: StorageBatch = StorageBatch(
+    operations: [.put(key: StorageLayout.restoredKey, value: [1])], needsSync: true)
+
   mutating func put(_ state: NodeState) {
     operations.append(.put(key: StorageLayout.nodeKey, value: state.encoded))
     needsSync = true
@@ -126,24 +136,25 @@ extension StorageView {
 
 extension NodeState: BinaryFormat {
   func encode(into writer: inout ByteWriter) {
-    for value in [id, cluster, ballot.votedFor] { writer.write(value) }
+    for value in [id, cluster, owner, formerID, ballot.votedFor] { writer.write(value) }
     writer.writeVarint(ballot.term)
   }
 
   init(from reader: inout ByteReader) throws(ByteReadError) {
     self.init(id: try reader.readID(), cluster: try reader.readUInt64())
+    (owner, formerID) = (try reader.readUInt64(), try reader.readUInt64())
     (ballot.votedFor, ballot.term) = (try reader.readUInt64(), try reader.readNumber())
   }
 }
 
 extension AppliedState: BinaryFormat {
   func encode(into writer: inout ByteWriter) {
-    metadata.encode(into: &writer)
+    writer.write(optional: metadata.position.index == 0 ? nil : metadata)
     writer.write(flag: generation)
   }
 
   init(from reader: inout ByteReader) throws(ByteReadError) {
-    self.init(metadata: try SnapshotMetadata(from: &reader), generation: try reader.readFlag())
+    self.init(metadata: try reader.readOptional() ?? SnapshotMetadata(), generation: try reader.readFlag())
   }
 }
 

@@ -4,9 +4,11 @@
 public struct ReplicaMember: Equatable, Sendable {
   public var id: ReplicaID
   public var zone: String
-  /// The node is stopping. It gives up its vote and the leadership, and still gets the log.
+  /// The node is stopping. It gives up the leadership and, unless it is one of the last three, its vote.
   public var isLeaving: Bool
   public var isLowOnSpace: Bool
+  /// False while the node lacks uploads. It is not promoted then, so that every upload stays on a majority of the voters.
+  public var canVote: Bool = true
 
   public init(id: ReplicaID, zone: String = "", isLeaving: Bool = false, isLowOnSpace: Bool = false) {
     (self.id, self.zone, self.isLeaving, self.isLowOnSpace) = (id, zone, isLeaving, isLowOnSpace)
@@ -44,11 +46,23 @@ struct VoterPlan {
     return voterStep ?? configuration.standbys.first(where: isForgotten).map { .reconfigure(configuration.removing($0)) }
   }
 
+  /// Whether there is no step now, and none that only waits for a silent voter to count as dead.
+  var isSettled: Bool { nextStep == nil && (candidates.isEmpty || configuration.voters.allSatisfy { contact($0).isResponsive }) }
+
+  /// The standbys that could vote.
+  private var candidates: [ReplicaID] {
+    configuration.standbys.filter {
+      members[$0].map { !$0.isLeaving && $0.canVote } == true && contact($0).isResponsive && contact($0).isCaughtUp
+    }
+  }
+
   private var voterStep: Step? {
     let (voters, wanted): ([ReplicaID], [ReplicaID]) = (configuration.voters, wantedVoters)
     guard wanted.contains(where: { contact($0).isResponsive }) else { return nil }
     // A leader never demotes itself: libraft would let a sole remaining voter lead in the same term.
-    if !wanted.contains(leader), let heir = wanted.first(where: { voters.contains($0) && contact($0).isResponsive }) {
+    if !wanted.contains(leader) || members[leader]?.isLeaving == true,
+      let heir = wanted.first(where: { voters.contains($0) && contact($0).isResponsive && members[$0]?.isLeaving != true })
+    {
       return .handOver(to: heir)
     }
     var candidates: [RaftConfiguration] = []
@@ -63,11 +77,14 @@ struct VoterPlan {
   /// One, three or five nodes in as many zones as possible, preferring those that vote already.
   private var wantedVoters: [ReplicaID] {
     let staying: [ReplicaID] = configuration.voters.filter { members[$0]?.isLeaving != true && !isForgotten($0) }
-    let standbys: [ReplicaID] = configuration.standbys.filter {
-      members[$0]?.isLeaving == false && contact($0).isResponsive && contact($0).isCaughtUp
-    }
     // In order of preference.
-    var healthy: [ReplicaID] = staying.filter { $0 == leader } + staying.filter { $0 != leader && !isDead($0) } + standbys
+    var healthy: [ReplicaID] = staying.filter { $0 == leader } + staying.filter { $0 != leader && !isDead($0) } + candidates
+    // The third voter keeps its place while it restarts. Otherwise the cluster would depend on one node until it is back.
+    if healthy.count == 2, staying.count == 2, configuration.voters.count >= 3,
+      let third = configuration.voters.first(where: { members[$0]?.isLeaving == true })
+    {
+      return healthy + [third]
+    }
     // A dead voter keeps its place until it is replaced or forgotten, because it is probably restarting.
     let available: Int = min(VoterPlan.votersMax, max(healthy.count, staying.count))
     let count: Int = available.isMultiple(of: 2) ? available - 1 : available

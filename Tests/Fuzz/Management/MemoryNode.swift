@@ -5,31 +5,10 @@ import Catalog
 import ControlPlane
 import Dispatch  // tidy: allow arrow: the services run on threads of their own, and StackEnvironment takes a DispatchGroup
 import Proxy
+import RecordSimulation  // tidy: allow arrow: it has the disk in memory
 import Runtime
 
 struct MemoryNode {
-  private final class Disk: RecordDisk {
-    private let records: Locked<[[UInt8]: StoredRecord]> = Locked([:])
-
-    func headers() -> [RecordHeader] { [] }
-    func value(of key: [UInt8]) -> [UInt8]? { records.withLock { $0[key]?.value } }
-    func write(_ written: [StoredRecord], forgetting forgotten: [[UInt8]]) {
-      records.withLock { records in for record in written { records[record.header.key] = record } }
-    }
-  }
-
-  private struct Link: RecordLink {
-    let membership: RecordMembership = RecordMembership(own: RecordNode(name: "fuzz", id: 1))
-
-    func send(
-      _ request: RecordRequest, _ body: [UInt8], to node: RecordNode, timeout: Duration, completion: @escaping @Sendable ([UInt8]?) -> Void
-    ) { completion(nil) }
-
-    func transfer(
-      _ request: PieceRequest, with node: RecordNode, timeout: Duration, completion: @escaping @Sendable (PieceResponse) -> Void
-    ) { completion(.failed) }
-  }
-
   private struct Runner: FunctionRunner {
     func check(_ function: PackagedFunction, zip: (any ByteSource)?) {}
     func check(layer zip: any ByteSource, digest: String) {}
@@ -63,7 +42,7 @@ struct MemoryNode {
   private let stackOperations: DispatchGroup = DispatchGroup()
 
   init() {
-    do { store = try RecordStore(disk: Disk(), link: Link()) { _ in } } catch { fatalError("the empty store does not open: \(error)") }
+    do { store = RecordStore(try .inMemory()) } catch { fatalError("the empty store does not open: \(error)") }
     dispatcher = ControlDispatcher(store: store)
     let lambda = LambdaService(runner: Runner(), catalog: SharedCatalog())
     let environment = StackEnvironment(dispatcher: dispatcher, lambda: lambda, operations: stackOperations) { bytes, name in
@@ -107,6 +86,6 @@ struct MemoryNode {
 
   func close() {
     dispatcher.close()
-    store.close()
+    store.replica.close()
   }
 }
