@@ -123,7 +123,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
     case .createSession: "Issues temporary credentials: {\"role\" or \"user\":…, \"seconds\":3600}."
     case .configuration: "The configuration in effect, secrets redacted."
     case .apis: "Requests by API, stage and route, over all nodes, in the last minutes: /apis?minutes=5."
-    case .stages: "Every stage that is served: its addresses, deployment, canary, variables, limits, cache and logs."
+    case .stages: "Every stage that is served: its addresses, deployment, canary, variables, limits, cache and logs. Also all domains."
     case .functions: "Every function of the configuration, its stacks and the Lambda API, with its origin and without secrets."
     case .certificates: "The listeners' certificates and their expiry."
     case .errors: "Samples of the latest responses with status 400 or more: /errors?api=NAME&stage=NAME&route=KEY."

@@ -17,7 +17,7 @@ extension StackDefinition {
     let catalog: APICatalog = APICatalog(stack)
     let keySettings: KeySettings = KeySettings(catalog)
     let domainSettings: DomainSettings = DomainSettings(catalog)
-    (keys, plans) = (keySettings.apiKeys(), keySettings.usagePlans)
+    (keys, plans, displayNames) = (keySettings.apiKeys(), keySettings.usagePlans, keySettings.displayNames)
     (domains, borrowedHosts) = (domainSettings.domains, domainSettings.borrowedHosts)
     let roles: StackRoles = StackRoles(stack)
     var mentions: [Node] = []

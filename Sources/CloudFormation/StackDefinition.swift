@@ -46,15 +46,19 @@ public struct StackDefinition: Sendable {
     public var isEnabled: Bool
     /// Names from `StackDefinition.plans`.
     public var plans: [String]
+    /// The plans that the stack does not create, as the template refers to them.
+    public var foreignPlans: [String]
   }
 
   public var apis: [API] = []
   public var functions: [Function] = []
   public var serviceResources: [ServiceResource] = []
   public var keys: [Key] = []
-  /// Plans and domains name APIs by their ids.
+  /// Plans and domains name APIs by their ids. An API may be outside the stack.
   public var plans: [PlanProperties] = []
   public var domains: [DomainDefinition] = []
+  /// By the name of a key or a plan: its `Name` or `UsagePlanName`, if it has one.
+  public var displayNames: [String: String] = [:]
   /// The host names that the stack maps and does not declare. Their mutual TLS is for another stack to decide.
   public var borrowedHosts: [String] = []
   /// Empty unless `TemplateInputs.isUploaded`.

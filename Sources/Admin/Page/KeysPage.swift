@@ -14,7 +14,7 @@ struct KeysPage {
     <form method="get" action="\(AdminPath.page.rawValue)"><input type="hidden" name="view" value="keys" aria-label="View">
     <input name="search" type="search" value="\(address.search)" placeholder="Search keys and plans" aria-label="Search keys and plans" \
     autocomplete="off"></form>
-    <div id="keys" data-live>\(table)</div></section>
+    <div id="keys" data-live>\(table)\(plans)</div></section>
     """
   }
 
@@ -51,6 +51,16 @@ struct KeysPage {
     let empty = keys.isEmpty ? "There are no API keys." : "No key or plan matches."
     let columns: [String] = ["~Key", "State", "Usage plan", "~Quota used", "*Remaining", "Resets (UTC)", "Origin"]
     return "\(Table.markup("API keys", columns, rows, empty: empty))\(rest)"
+  }
+
+  /// A plan may have no key, and so no row in `table`.
+  private var plans: Markup {
+    let rows: [[Markup]] = catalog.plans.entries.compactMap { plan in
+      let name: String = KeysPage.label(plan.id, plan.value.displayName)
+      guard address.search.isEmpty || name.lowercased().contains(address.search.lowercased()) else { return nil }
+      return ["\(name)", "\(plan.value.plan.apis.joined(separator: ", "))", "\(plan.origin.label)"]
+    }
+    return rows.isEmpty ? "" : Table.titled("Usage plans", ["~Usage plan", "~APIs and stages", "Origin"], rows)
   }
 
   /// Logs and metrics have the id of what the AWS API has created, so both are shown.

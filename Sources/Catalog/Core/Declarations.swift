@@ -7,9 +7,11 @@ public struct Declarations: Equatable, Sendable {
   public let origin: ResourceOrigin
   public let keys: [APIKey]
   public let plans: [UsagePlan]
+  /// The names that a template gives to keys and plans, by their names in the catalog.
+  let displayNames: [String: String]
 
-  public init(origin: ResourceOrigin, keys: [APIKey] = [], plans: [UsagePlan] = []) {
-    (self.origin, self.keys, self.plans) = (origin, keys, plans)
+  public init(origin: ResourceOrigin, keys: [APIKey] = [], plans: [UsagePlan] = [], displayNames: [String: String] = [:]) {
+    (self.origin, self.keys, self.plans, self.displayNames) = (origin, keys, plans, displayNames)
   }
 }
 
@@ -17,7 +19,7 @@ extension [Declarations] {
   /// In the order of their declaration.
   public var plans: [CatalogEntry<CatalogPlan>] {
     let parts: [CatalogEntry<CatalogPlan>] = flatMap { part in
-      part.plans.map { CatalogEntry(id: $0.name, origin: part.origin, value: CatalogPlan($0)) }
+      part.plans.map { CatalogEntry(id: $0.name, origin: part.origin, value: CatalogPlan($0, displayName: part.displayNames[$0.name])) }
     }
     return parts.joined { $0.plan.apis += $1.plan.apis }
   }
@@ -31,7 +33,8 @@ extension [Declarations] {
         let isFirstValue: Bool = digests[key.name, default: key.digest] == key.digest
         if isFirstValue { digests[key.name] = key.digest }
         let id: String = isFirstValue ? key.name : "\(key.name)~\(key.digest.description.prefix(16))"
-        parts.append(CatalogEntry(id: id, origin: part.origin, value: CatalogKey(key, rank: parts.count)))
+        let value: CatalogKey = CatalogKey(key, displayName: part.displayNames[key.name], rank: parts.count)
+        parts.append(CatalogEntry(id: id, origin: part.origin, value: value))
       }
     }
     return parts.joined { $0.key.join($1.key) }

@@ -126,6 +126,11 @@ public struct KeyCatalog: Sendable {
 
   public func listed(_ id: String) -> Key? { keys[id].map(shown) }
 
+  /// The key with this name, or else the first with this display name. Only that search takes O(n).
+  public func find(_ name: String) -> Key? {
+    keys[name] ?? keys.unordered.filter { $0.value.displayName == name }.min(by: KeyCatalog.precedes)
+  }
+
   /// The name under which requests with the key's value are logged and counted, if that is another key's.
   public func alias(of entry: Key) -> String? {
     guard idsByDigest[entry.value.key.digest]?.count != 1, let name = key(with: entry.value.key.digest)?.name else { return nil }
@@ -137,8 +142,8 @@ public struct KeyCatalog: Sendable {
     var entry: Key = entry
     let digest: SHA256Digest = entry.value.key.digest
     if idsByDigest[digest]?.count != 1, let served = key(with: digest), served.name == entry.value.key.name { entry.value.key = served }
-    // A plan of the AWS API is not served while it has no stages.
-    if entry.origin == .awsAPI { entry.value.key.plans.removeAll { plans[$0] == nil } }
+    // A plan of the AWS API counts among the plans of its keys only while it has stages.
+    if entry.origin == .awsAPI { entry.value.key.plans.removeAll { plans[$0]?.value.plan.apis.isEmpty != false } }
     return entry
   }
 }

@@ -20,6 +20,8 @@ public struct SiteCatalog: Sendable {
   public private(set) var apis: CatalogTable<CatalogAPI> = CatalogTable()
   /// By host. A domain has the origin that declared it first.
   public private(set) var domains: CatalogTable<DomainDefinition> = CatalogTable()
+  /// By host: the domains that lead to no stage, and those that have to yield. They are only listed.
+  public private(set) var unservedDomains: CatalogTable<DomainDefinition> = CatalogTable()
   public private(set) var upstreams: CatalogTable<UpstreamDefinition> = CatalogTable()
   private var domainOrder: [String] = []
   private var upstreamOrder: [String] = []
@@ -32,12 +34,24 @@ public struct SiteCatalog: Sendable {
 
   public var orderedUpstreams: [UpstreamDefinition] { upstreamOrder.compactMap { upstreams[$0]?.value } }
 
+  /// The domain that a file or a stack declares, whether or not it is served.
+  public func configuredDomain(_ host: String) -> CatalogEntry<DomainDefinition>? {
+    (domains.claims(host) + unservedDomains.claims(host)).first(where: \.origin.isConfigured)
+  }
+
+  /// Why a domain of the AWS API has to yield at this host. Nil if it need not.
+  public func conflict(at host: String) -> String? {
+    if hasAPI(at: host) { return "the domain \(host) is not served, because an API has this host" }
+    guard let origin = domains[Grant.normalized(host)]?.origin, origin.isConfigured else { return nil }
+    return "the domain \(host) is not served as the AWS API defines it, because \(origin.source) defines it too"
+  }
+
   private func hasAPI(at host: String) -> Bool { apiHosts.contains(Grant.normalized(host)) }
 
   /// Whether the AWS API may store a domain. It may store one that a stack has, to declare mutual TLS for it.
   public func admitsDomain(_ host: String) -> Bool { !hasAPI(at: host) && domains[Grant.normalized(host)]?.origin != .file }
 
-  /// Whether a domain of the AWS API has to yield to what has this host.
+  /// Whether an API or a served domain has this host.
   public func isTaken(_ host: String) -> Bool { hasAPI(at: host) || domains[Grant.normalized(host)] != nil }
 
   public mutating func add(_ api: CatalogAPI, id: String, from origin: ResourceOrigin) { apis.set(api, id: id, from: origin) }
@@ -49,7 +63,7 @@ public struct SiteCatalog: Sendable {
 
   public mutating func add(apiHosts hosts: [String]) { apiHosts.formUnion(hosts.map(Grant.normalized)) }
 
-  /// Adds a domain, or joins it to the one that has its host. Check `isTaken` before adding one of the AWS API.
+  /// Adds a domain, or joins it to the one that has its host. Check `conflict(at:)` before adding one of the AWS API.
   public mutating func add(_ domain: DomainDefinition, from origin: ResourceOrigin) {
     let host: String = Grant.normalized(domain.name)
     guard var first = domains[host] else {
@@ -61,6 +75,10 @@ public struct SiteCatalog: Sendable {
     first.value.rules += domain.rules
     first.value.trustStore = first.value.trustStore ?? domain.trustStore
     domains.set(first.value, id: host, from: first.origin)
+  }
+
+  public mutating func add(unserved domain: DomainDefinition, from origin: ResourceOrigin) {
+    unservedDomains.set(domain, id: Grant.normalized(domain.name), from: origin)
   }
 
   /// Gives mutual TLS to the domains that have none, where a stack or the AWS API declares it without mapping anything.

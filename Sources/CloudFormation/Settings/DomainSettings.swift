@@ -8,6 +8,7 @@ struct DomainSettings {
   private var mappings: OrderedMap<NamedValues<StageReference>> = OrderedMap()
   /// By host name. It includes domains without a mapping, because another stack may map them.
   private var trustStores: OrderedMap<String> = OrderedMap()
+  private var declaredHosts: [String] = []
   /// The host names that the stack maps and does not declare.
   private(set) var borrowedHosts: [String] = []
 
@@ -25,27 +26,40 @@ struct DomainSettings {
       expansion.demand(doubts)
       doubtsByHost[DomainSettings.host(domain["DomainName"]) ?? "", default: []] += doubts
       if domain["DomainName"].knownText == nil { sharedDoubts += doubts }
+      declare(domain)
     }
     for mapping in catalog.stack.take("AWS::ApiGateway::BasePathMapping", "AWS::ApiGatewayV2::ApiMapping") {
-      guard let draft = catalog.drafts[mapping["RestApiId"].or(mapping["ApiId"]).text ?? ""] else {
-        mapping.isUsed = false
-        continue
-      }
+      let api: Node = mapping["RestApiId"].or(mapping["ApiId"])
+      let draft: APIDraft? = catalog.drafts[api.text ?? ""]
       let host: String = DomainSettings.host(mapping["DomainName"]) ?? ""
-      draft.block(sharedDoubts + doubtsByHost[host, default: []])
+      let doubts: [String] = sharedDoubts + doubtsByHost[host, default: []]
+      draft?.block(doubts)
       if doubtsByHost[host] == nil { borrowedHosts.append(host) }
       var path: Node = mapping["BasePath"].or(mapping["ApiMappingKey"]).or("")
       path.doubts += mapping.doubts
-      let stage: String? = mapping["Stage"].unresolved.isEmpty ? mapping["Stage"].knownText : draft.stages.first?.name
-      add(mapping["DomainName"], path: path, stage: stage, draft, owner: mapping)
+      // An API outside the stack cannot be blocked, so any doubt leaves its mapping out.
+      if draft == nil { path.doubts += doubts + api.unresolved + mapping["Stage"].unresolved }
+      let stage: String? = mapping["Stage"].unresolved.isEmpty ? mapping["Stage"].knownText : draft?.stages.first?.name
+      add(mapping["DomainName"], path: path, to: StageReference(api: draft?.id ?? api.text ?? "", stage: stage), draft, owner: mapping)
     }
   }
 
   var domains: [DomainDefinition] {
-    (mappings.entries.map(\.name) + trustStores.entries.map(\.name)).distinct.map { host in
+    (mappings.entries.map(\.name) + trustStores.entries.map(\.name) + declaredHosts).distinct.map { host in
       let targets: [DomainDefinition.Mapping] = (mappings[host] ?? [:]).map { DomainDefinition.Mapping(path: $0.name, target: $0.value) }
       return DomainDefinition(name: host, mappings: targets, trustStore: trustStores[host])
     }
+  }
+
+  private mutating func declare(_ domain: Resource) {
+    let name: Node = domain["DomainName"]
+    if let unresolved = (name.unresolved + domain.doubts).first {
+      return domain.warn(at: name, "the domain is not created: \(expansion.explanation(of: unresolved))")
+    }
+    guard let host = DomainSettings.host(name), DomainDefinition(name: host).faults().isEmpty else {
+      return domain.warn(at: name, "DomainName is not a valid domain name")
+    }
+    declaredHosts.append(host)
   }
 
   private mutating func addSAMDomain(of draft: APIDraft) {
@@ -64,7 +78,9 @@ struct DomainSettings {
       // Unless told otherwise, SAM removes all but letters and digits from the base path of a REST API.
       if draft.kind == .rest, domain["NormalizeBasePath"].flag != false, let text = path.knownText { path = Node(text.words().joined()) }
       path.doubts += domain.doubts
-      add(domain.isMap ? domain["DomainName"] : domain, path: path, stage: api.stageName, draft, owner: api)
+      add(
+        domain.isMap ? domain["DomainName"] : domain, path: path, to: StageReference(api: draft.id, stage: api.stageName), draft, owner: api
+      )
     }
   }
 
@@ -91,21 +107,22 @@ struct DomainSettings {
   }
 
   /// A domain is one more way to reach an API, so one that is unresolved is left out with a warning.
-  private mutating func add(_ name: Node, path: Node, stage: String?, _ draft: APIDraft, owner: Resource) {
+  /// - Parameter draft: nil for an API outside the stack.
+  private mutating func add(_ name: Node, path: Node, to target: StageReference, _ draft: APIDraft?, owner: Resource) {
     if let unresolved = (name.unresolved + path.unresolved).first {
       return owner.warn(at: name, "its domain is not served: \(expansion.explanation(of: unresolved))")
     }
     guard let host = DomainSettings.host(name), let written = path.text else {
       return owner.warn(at: name, "its domain is not served, because DomainName is not a host name or the base path is not a string")
     }
-    guard stage == nil || draft.stages.contains(where: { $0.name == stage }) else {
+    if let draft, let stage = target.stage, !draft.stages.contains(where: { $0.name == stage }) {
       return owner.warn(
-        at: name, "its domain is not served, because \(Shown.text(draft.logicalID)) has no stage \(Shown.text(stage ?? ""))")
+        at: name, "its domain is not served, because \(Shown.text(draft.logicalID)) has no stage \(Shown.text(stage))")
     }
     let key: String = written.parts(separatedBy: "/").filter { !$0.isEmpty }.joined(separator: "/")
     var entries: NamedValues<StageReference> = mappings[host] ?? [:]
     expansion.charge(entries.count * 8, at: name.origin)
-    entries[key == "(none)" ? "" : key] = StageReference(api: draft.id, stage: stage)
+    entries[key == "(none)" ? "" : key] = target
     mappings.set(host, entries)
   }
 }

@@ -16,6 +16,7 @@ struct KeySettings {
   private var plans: OrderedMap<PlanProperties> = OrderedMap()
   private var keys: OrderedMap<Key> = OrderedMap()
   private var memberships: [String: [String]] = [:]
+  private(set) var displayNames: [String: String] = [:]
 
   private var expansion: Expansion { catalog.stack.expansion }
 
@@ -24,16 +25,21 @@ struct KeySettings {
     for (_, draft) in catalog.drafts.entries where draft.resource.type == "AWS::Serverless::Api" { addSAMPlan(of: draft) }
     for plan in catalog.stack.take("AWS::ApiGateway::UsagePlan") {
       expansion.demand(plan.doubts + plan["ApiStages"].allDoubts)
-      addPlan(plan.physicalID, id: plan.id, plan.select("ApiStages", "Throttle", "Quota"), owner: plan)
+      addPlan(plan.physicalID, id: plan.id, plan.select("ApiStages", "Throttle", "Quota", "UsagePlanName"), owner: plan)
     }
     // A key or a membership that may not exist opens nothing.
     for key in catalog.stack.take("AWS::ApiGateway::ApiKey") {
       expansion.demand(key.doubts + key["Enabled"].unresolved)
       if key.doubts.isEmpty { keys.set(key.physicalID, Key(id: key.id, value: key["Value"], enabled: key["Enabled"], owner: key)) }
+      displayNames[name(key.id)] = key["Name"].knownText.flatMap { $0.isEmpty ? nil : $0 }
     }
     for link in catalog.stack.take("AWS::ApiGateway::UsagePlanKey") {
       expansion.demand(link.doubts)
       guard link.doubts.isEmpty, let key = link["KeyId"].text, let plan = link["UsagePlanId"].text else { continue }
+      if let unresolved = link["UsagePlanId"].unresolved.first {
+        link.warn("its API key does not join the usage plan: \(expansion.explanation(of: unresolved))")
+        continue
+      }
       memberships[key, default: []].append(plan)
       if keys[key] == nil { link.warn("its API key is not created by this stack; add the key under `api_keys`") }
     }
@@ -63,27 +69,55 @@ struct KeySettings {
   private mutating func addPlan(_ reference: String, id: String, _ given: Node, owner: Resource) {
     var plan: PlanProperties = plans[reference] ?? PlanProperties(name: name(id))
     for entry in given["ApiStages"].items {
-      guard let draft = entry["ApiId"].text.flatMap({ catalog.drafts[$0] }) else { continue }
-      draft.block(owner.flaws + owner.properties.doubts + [entry, given["Throttle"], given["Quota"]].flatMap(ThrottleSettings.doubts))
-      let stage: String? = entry["Stage"].unresolved.isEmpty ? entry["Stage"].text : "default"
-      guard let stage, draft.stages.contains(where: { $0.name == stage }) else {
-        owner.warn(at: entry, "the usage plan names a stage that \(Shown.text(draft.logicalID)) does not have")
+      let doubts: [String] =
+        owner.flaws + owner.properties.doubts + [entry, given["Throttle"], given["Quota"]].flatMap(ThrottleSettings.doubts)
+      let draft: APIDraft? = entry["ApiId"].text.flatMap { catalog.drafts[$0] }
+      draft?.block(doubts)
+      guard let stage = draft.map({ stage(entry, of: $0, owner: owner) }) ?? foreignStage(entry, doubts: doubts, owner: owner) else {
         continue
       }
-      plan.stages.append(StageReference(api: draft.id, stage: stage))
+      plan.stages.append(stage)
       for (method, limits) in entry["Throttle"].members {
         let parts: [String] = method.parts(separatedBy: "/")
         let throttle: RateProperties? = throttle(limits, of: owner)
-        let path: String = StageProperties.path(parts.dropLast().joined(separator: "/"))
-        let all: [String] = path == "/*" ? draft.document.routeKeys.sorted() : ["\(parts[parts.count - 1].uppercased()) \(path)"]
+        let path: String = path(ofMethod: method)
+        let all: [String] = path == "/*" ? draft?.document.routeKeys.sorted() ?? [] : ["\(parts[parts.count - 1].uppercased()) \(path)"]
         guard expansion.charge(all.count * all.count, at: limits.origin) else { return }
         for key in all where throttle != nil { plan.methods[key] = throttle }
       }
     }
-    guard !plan.stages.isEmpty else { return owner.warn("the usage plan covers no API of this stack and is skipped") }
+    if let text = given["UsagePlanName"].knownText, !text.isEmpty { displayNames[plan.name] = text }
     plan.limits = throttle(given["Throttle"], of: owner) ?? plan.limits
     plan.quota = quota(given["Quota"], of: owner) ?? plan.quota
     plans.set(reference, plan)
+  }
+
+  /// - Parameter method: such as `/pets/GET`.
+  private func path(ofMethod method: String) -> String {
+    StageProperties.path(method.parts(separatedBy: "/").dropLast().joined(separator: "/"))
+  }
+
+  private func stage(_ entry: Node, of draft: APIDraft, owner: Resource) -> StageReference? {
+    let stage: String? = entry["Stage"].unresolved.isEmpty ? entry["Stage"].text : "default"
+    if draft.stages.contains(where: { $0.name == stage }) { return StageReference(api: draft.id, stage: stage) }
+    owner.warn(at: entry, "the usage plan names a stage that \(Shown.text(draft.logicalID)) does not have")
+    return nil
+  }
+
+  /// A stage of an API outside the stack. The plan covers it only if all limits for it are known.
+  private func foreignStage(_ entry: Node, doubts: [String], owner: Resource) -> StageReference? {
+    let reason: String
+    if let unresolved = (entry.unresolved + doubts).first {
+      reason = expansion.explanation(of: unresolved)
+    } else if entry["Throttle"].members.contains(where: { path(ofMethod: $0.name) == "/*" }) {
+      reason = "its routes are not known here, so `Throttle` must name each method"
+    } else if let api = entry["ApiId"].knownText, let stage = entry["Stage"].knownText {
+      return StageReference(api: api, stage: stage)
+    } else {
+      reason = "ApiId or Stage is missing"
+    }
+    owner.warn(at: entry, "the usage plan does not cover an API outside the stack: \(reason)")
+    return nil
   }
 
   private func throttle(_ given: Node, of owner: Resource) -> RateProperties? {
@@ -106,27 +140,37 @@ struct KeySettings {
 
   var usagePlans: [PlanProperties] { plans.entries.map(\.value) }
 
-  /// The keys that belong to a plan and have a value. AWS would generate the value of the others, so it is reported as missing.
+  /// The keys that have a value. AWS would generate the value of the others, so it is reported as missing.
   func apiKeys() -> [StackDefinition.Key] {
     var result: [StackDefinition.Key] = []
     for (reference, key) in keys.entries {
-      let names: [String] = (memberships[reference] ?? []).distinct.compactMap { plans[$0]?.name }
-      guard !names.isEmpty else {
-        key.owner.warn("the API key belongs to no usage plan of this stack and is skipped")
-        continue
-      }
+      let joined: [String] = (memberships[reference] ?? []).distinct
+      let own: [PlanProperties] = joined.compactMap { plans[$0] }
       let valueName: String = key.id + ".Value"
       let given: Node = expansion.inputs.values[valueName].map { Node($0) } ?? key.value
+      // The stack's APIs can be served without a key that opens none of them.
+      let isNeeded: Bool = expansion.inputs.isUploaded || own.flatMap(\.stages).contains { catalog.drafts[$0.api] != nil }
+      guard isNeeded || given.knownText.map(KeySettings.isKeyValue) == true else {
+        key.owner.warn("the API key is not created; give it 20 to 128 characters with `values: { \(Shown.text(valueName)): VALUE }`")
+        continue
+      }
       let value: Node = given.or(expansion.value(valueName, at: key.owner.origin, "the API key \(Shown.text(key.id)) has no value"))
       expansion.demand(value.unresolved)
       guard let text = value.knownText else { continue }
-      guard (20...128).contains(text.utf8.count), text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
+      guard KeySettings.isKeyValue(text) else {
         key.owner.fail(at: value, "the value of an API key has 20 to 128 visible ASCII characters")
         continue
       }
       if key.enabled.isNull { key.owner.warn("the API key is disabled, as at AWS, because it does not set Enabled") }
-      result.append(StackDefinition.Key(name: name(key.id), value: text, isEnabled: key.enabled.flag ?? false, plans: names))
+      result.append(
+        StackDefinition.Key(
+          name: name(key.id), value: text, isEnabled: key.enabled.flag ?? false, plans: own.map(\.name),
+          foreignPlans: joined.filter { plans[$0] == nil }))
     }
     return result
+  }
+
+  private static func isKeyValue(_ text: String) -> Bool {
+    (20...128).contains(text.utf8.count) && text.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F }
   }
 }

@@ -29,16 +29,16 @@ struct AccountProvisioner {
 
   private func usagePlan(_ entry: PlanProperties, _ plan: StackPlan) throws -> String {
     operation.current = plan.resources.first { $0.logicalID == entry.name }
-    let name: String = operation.current?.properties[text: "UsagePlanName"] ?? "\(operation.stack.name)-\(entry.name)"
+    let name: String = plan.definition.displayNames[entry.name] ?? "\(operation.stack.name)-\(entry.name)"
     let old: JSONValue = try ensure(entry.name, in: "/usageplans", ["name": .string(name)])
     let id: String = old.string("id")
     operation.onFailure { try replaceSettings(ofPlan: id, with: old) }
-    try replaceSettings(ofPlan: id, with: entry.record)
+    try replaceSettings(ofPlan: id, with: entry.record.merging(["name": .string(name)]))
     return id
   }
 
   private func replaceSettings(ofPlan id: String, with wanted: JSONValue) throws {
-    let names: [String] = ["throttle", "quota", "apiStages"]
+    let names: [String] = ["name", "throttle", "quota", "apiStages"]
     try client.gateway("PATCH", "/usageplans/\(id)") { request in
       _ = try UsagePlanOperations.store(UsagePlanOperations.plan(id, request).omitting(names).merging(wanted.picking(names)), request)
     }
@@ -46,16 +46,20 @@ struct AccountProvisioner {
 
   private func key(_ entry: StackDefinition.Key, planIDs: [String: String], _ plan: StackPlan) throws {
     operation.current = plan.resources.first { $0.logicalID == entry.name }
-    let name: String = operation.current?.properties[text: "Name"] ?? "\(operation.stack.name)-\(entry.name)"
+    let name: String = plan.definition.displayNames[entry.name] ?? "\(operation.stack.name)-\(entry.name)"
     let body: JSONValue = ["value": .string(entry.value), "enabled": .bool(entry.isEnabled), "name": .string(name)]
     let stored: JSONValue = try ensure(entry.name, in: "/apikeys", body) { $0["value"] == body["value"] }
     let id: String = stored[text: "id"] ?? ""
-    if stored.isTrue("enabled") != body.isTrue("enabled") {
-      let wasEnabled: Bool = stored.isTrue("enabled")
-      operation.onFailure { try client.patch("/apikeys/\(id)", [StackClient.patch("replace", "/enabled", String(wasEnabled))]) }
-      try client.patch("/apikeys/\(id)", [StackClient.patch("replace", "/enabled", String(!wasEnabled))])
+    for member in ["enabled", "name"] where stored[member] != body[member] {
+      let take: (JSONValue) throws -> Void = { [client] key in
+        let value: String = key[member]?.boolValue.map { String($0) } ?? key.string(member)
+        try client.patch("/apikeys/\(id)", [StackClient.patch("replace", "/\(member)", value)])
+      }
+      operation.onFailure { try take(stored) }
+      try take(body)
     }
-    for members in entry.plans.compactMap({ planIDs[$0] }).map({ "/usageplans/\($0)/keys" }) {
+    let plans: [String] = entry.plans.compactMap { planIDs[$0] } + entry.foreignPlans.map(StackClient.segment)
+    for members in plans.map({ "/usageplans/\($0)/keys" }) {
       if try client.find("\(members)/\(id)") == nil { try client.gateway("POST", members, ["keyId": .string(id), "keyType": "API_KEY"]) }
       try operation.own(OwnedResource(.gateway, "\(members)/\(id)"))
     }

@@ -29,12 +29,15 @@ extension CompiledConfiguration {
     var catalog: KeyCatalog = KeyCatalog()
     catalog.configure(deployments.declarations)
     let digest: SHA256Digest = SHA256Hasher().digest(value)
-    guard let key = catalog.key(with: digest), let origin = catalog.claims(to: digest).first?.origin.label else {
+    guard let key = catalog.key(with: digest), let first = catalog.claims(to: digest).first else {
       return (.null, "none in the configuration or its stacks")
     }
+    let (origin, displayName): (String, String) = (first.origin.label, first.value.displayName)
+    let label: String = displayName == key.name ? "\(key.name) (\(origin))" : "\(Shown.text(displayName)) (\(key.name), \(origin))"
     let shown: JSONValue = [
-      "name": .string(key.name), "origin": .string(origin), "enabled": .bool(key.isEnabled), "plans": .array(key.plans.map { .string($0) }),
+      "name": .string(key.name), "display_name": .string(displayName), "origin": .string(origin), "enabled": .bool(key.isEnabled),
+      "plans": .array(key.plans.map { .string($0) }),
     ]
-    return (shown, "\(key.name) (\(origin)), \(key.isEnabled ? "enabled" : "disabled"), plans: \(key.plans.joined(separator: ", "))")
+    return (shown, "\(label), \(key.isEnabled ? "enabled" : "disabled"), plans: \(key.plans.joined(separator: ", "))")
   }
 }

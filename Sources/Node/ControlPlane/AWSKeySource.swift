@@ -84,7 +84,9 @@ final class AWSKeySource: Sendable {
     let (name, key): (String, String) = (CatalogPlan.name(awsID: id), RecordKey.plans + id)
     state.plans[name] = nil
     do throws(CompileFault) {
-      if let record, let plan = try AWSKeySource.compile(PlanProperties(name: name, record: record)) {
+      if let record {
+        let plan: UsagePlan = PlanProperties(name: name, record: record).usagePlan
+        guard plan.faults.isEmpty else { throw CompileFault(faults: plan.faults) }
         state.plans[name] = (CatalogPlan(plan, displayName: record[text: "name"]), Deployer(authorOf: record))
       }
     } catch {
@@ -92,12 +94,5 @@ final class AWSKeySource: Sendable {
       log.error("cannot apply a usage plan; its keys are rejected", ["plan": .string(key), "reason": .string(error.description)])
     }
     publish(plan: name, state)
-  }
-
-  /// Nil for a plan without stages.
-  private static func compile(_ properties: PlanProperties) throws(CompileFault) -> UsagePlan? {
-    let plan: UsagePlan = properties.usagePlan
-    guard plan.faults.isEmpty else { throw CompileFault(faults: plan.faults) }
-    return plan.apis.isEmpty ? nil : plan
   }
 }

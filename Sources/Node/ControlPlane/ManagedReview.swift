@@ -76,13 +76,20 @@ struct ManagedReview: Sendable {
   }
 
   /// The domains without what their authors may no longer use.
-  mutating func admit(_ account: ManagedAccount) -> ManagedAccount {
+  mutating func admit(_ account: ManagedAccount, besides sites: SiteCatalog) -> ManagedAccount {
     var result: ManagedAccount = account
     let reserved: OperatorResources = reserved
     problems += account.problems
     result.domains = []
     for var domain in account.domains {
       let name: String = domain.name
+      if let conflict = sites.conflict(at: name), let author = current(domain.author),
+        reserved.missingGrant(forHost: name, of: author) != nil
+      {
+        // The grant would not get the domain served, so the conflict is the cause to report.
+        problems.append(conflict)
+        continue
+      }
       guard admits("the domain \(name)", by: domain.author, { reserved.missingGrant(forHost: name, of: $0) }) else { continue }
       domain.mappings = domain.mappings.filter { mapping in
         admits("the mapping \(name)/\(mapping.path)", by: mapping.author) { reserved.missingGrant(forAPI: mapping.apiID, of: $0) }

@@ -52,7 +52,7 @@ final class NodeDeployerHost: DeployerHost {
   var warnings: [String] {
     let uploaded: UploadedRoles? = roles.withLock { $0 }
     return ControlPlaneNode.shortened(server.controlPlane.keys.review?.warnings ?? [])
-      + ControlPlaneNode.shortened(uploaded?.warnings ?? [])
+      + ControlPlaneNode.shortened(uploaded?.warnings ?? []) + ControlPlaneNode.shortened(server.catalog.read { $0 }.conflicts)
   }
 
   func stageGuard(for deployer: Deployer) throws -> StageGuard { try current().stageGuard.acting(as: deployer) }

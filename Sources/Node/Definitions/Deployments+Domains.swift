@@ -7,15 +7,18 @@ import Gateway
 import Runtime
 
 extension Deployments {
+  /// A deployer may delete a managed API at any time, so the configuration cannot depend on one.
+  private func index(of name: String) -> Int? {
+    apis.prefix(configuredCount).firstIndex { $0.name == name || $0.stages[0].plan.identity.apiID == name }
+  }
+
   /// The API that the configuration names at a place, by its name or its identifier.
   mutating func find(_ name: String, at place: String) -> Int? {
-    // A deployer may delete a managed API at any time, so the configuration cannot depend on one.
-    let apis = apis.prefix(configuredCount)
-    if let api = apis.firstIndex(where: { $0.name == name || $0.stages[0].plan.identity.apiID == name }) { return api }
+    if let api = index(of: name) { return api }
     // An API that is refused itself says nothing of what leads to it.
     guard faults.isEmpty else { return nil }
     let reason = "there is no OpenAPI document named \"\(Shown.text(name))\""
-    faults.append(places.fault(place, reason, suggestion: NearMiss.nearest(to: name, among: apis.map(\.name))))
+    faults.append(places.fault(place, reason, suggestion: NearMiss.nearest(to: name, among: apis.prefix(configuredCount).map(\.name))))
     return nil
   }
 
@@ -55,16 +58,49 @@ extension Deployments {
     }
   }
 
+  /// Puts a stack's other domains into the catalog, with their mappings to the APIs of files and of other stacks.
+  /// - Returns: a warning for each mapping that is left out.
+  mutating func add(domainsOf remainder: StackRemainder) -> [String] {
+    var warnings: [String] = []
+    for var domain in remainder.domains {
+      for mapping in exchange(&domain.mappings, with: []) {
+        if let reason = obstacle(to: mapping, at: domain.name) {
+          warnings.append("stack \(remainder.stack): the mapping \(domain.name)/\(Shown.text(mapping.path)) is not served: \(reason)")
+        } else {
+          domain.mappings.append(mapping)
+        }
+      }
+      if !domain.mappings.isEmpty {
+        catalog.add(domain, from: .stack(remainder.stack))
+      } else if catalog.domains[domain.name] == nil {
+        catalog.add(unserved: domain, from: .stack(remainder.stack))
+      }
+    }
+    return warnings
+  }
+
+  private func obstacle(to mapping: DomainDefinition.Mapping, at host: String) -> String? {
+    let target: StageReference = mapping.target
+    let stages: [String] = index(of: target.api).map { apis[$0].stages.map(\.plan.identity.stage) } ?? []
+    guard target.stage.map(stages.contains) ?? !stages.isEmpty else {
+      return "no OpenAPI document and no stack has \(Shown.text(target.description))"
+    }
+    guard let served = catalog.domains[host]?.value else { return catalog.isTaken(host) ? "an API has this host" : nil }
+    return served.mappings.contains { $0.path == mapping.path } ? "another mapping has its path" : nil
+  }
+
   /// Adds the domains of the management API that can be served, with their mappings to stages that are served.
   /// - Parameter trustStores: the names of those that this node has.
   mutating func add(managed: [ServedDomain], trustStores: Set<String>) {
     guard !managed.isEmpty else { return }
     let indices: [String: Int] = Dictionary(apis.enumerated().map { ($1.stages[0].plan.identity.apiID, $0) }) { first, _ in first }
     for domain in managed {
-      let isTaken: Bool = catalog.isTaken(domain.name)
-      guard !isTaken, domain.trustStore.map(trustStores.contains) != false else {
-        let cause: String = isTaken ? "an API or a configured domain has this host" : "this node lacks its trust store"
-        managedReview.note(problem: "the domain \(domain.name) is not served, because \(cause)")
+      if let conflict = catalog.conflict(at: domain.name) {
+        managedReview.note(problem: conflict)
+        continue
+      }
+      guard domain.trustStore.map(trustStores.contains) != false else {
+        managedReview.note(problem: "the domain \(domain.name) is not served, because this node lacks its trust store")
         continue
       }
       let mappings: [(path: String, api: Int, stage: Int?)] = domain.mappings.compactMap { path, id, name, _ in
@@ -78,8 +114,7 @@ extension Deployments {
         continue
       }
       domains.append(deployed)
-      let targets: [DomainDefinition.Mapping] = domain.mappings.map { .init(path: $0.path, target: .init(api: $0.apiID, stage: $0.stage)) }
-      catalog.add(DomainDefinition(name: domain.name, mappings: targets, trustStore: domain.trustStore), from: .awsAPI)
+      catalog.add(domain.definition, from: .awsAPI)
     }
   }
 }

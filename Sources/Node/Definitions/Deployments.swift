@@ -57,7 +57,8 @@ public struct Deployments: Sendable {
 
   /// What was found in documents and does not keep them from being served.
   public var warnings: [String] {
-    findings + PlanCoverage.warnings(configuration, plans: declarations.plans.map(\.value.plan) + managedPlans, apis)
+    let plans: [UsagePlan] = declarations.plans.map(\.value.plan) + managedPlans
+    return findings + catalog.conflicts + PlanCoverage.warnings(configuration, plans: plans, keys: declarations.flatMap(\.keys), apis)
   }
 
   subscript(group: String) -> ServedAPI? { indexes[group].map { entries[$0] } }
@@ -112,19 +113,29 @@ public struct Deployments: Sendable {
         localFunctions += api.localFunctions
         resources.merge(api.resources)
         if let stack = api.resources.stack {
-          declarations.append(Declarations(origin: .stack(stack), keys: api.resources.keys, plans: api.resources.plans))
+          declarations.append(
+            Declarations(
+              origin: .stack(stack), keys: api.resources.keys, plans: api.resources.plans, displayNames: api.resources.displayNames))
           for domain in api.resources.domains { catalog.add(domain, from: .stack(stack)) }
         }
       }
     }
+    declarations += node.stacks.remainders.map { $0.declarations(besides: declarations) }
+    for remainder in node.stacks.remainders {
+      let skipped: [String] = add(domainsOf: remainder)
+      findings += skipped
+    }
     managedReview.reserve(node, apis: apis.prefix(configuredCount), domains: catalog.orderedDomains.map(\.id), roles: resources.roles)
-    let managed: ManagedAccount = managedReview.admit(node.managed)
+    let managed: ManagedAccount = managedReview.admit(node.managed, besides: catalog)
     // No host but the listener's own is served in development.
     for (index, domain) in catalog.orderedDomains.map(\.value).enumerated() where !node.isTolerant {
       add(domain, at: "domains[\(index)]")
       review.check(domain, apis: domains.last?.targets.map { apis[$0] } ?? [])
     }
     add(managed: managed.domains, trustStores: Set(configuration.access.trustStores.keys))
+    for domain in node.managed.domains where catalog.domains[Grant.normalized(domain.name), from: .awsAPI] == nil {
+      catalog.add(unserved: domain.definition, from: .awsAPI)
+    }
     let declared: [(String, String)] = managed.domains.compactMap { domain in domain.trustStore.map { (domain.name, $0) } }
     catalog.inheritTrustStores(stacks: node.stacks.domains.trustStores, aws: Dictionary(declared) { first, _ in first })
     for (index, listener) in configuration.listeners.enumerated() {

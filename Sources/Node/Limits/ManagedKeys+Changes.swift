@@ -39,7 +39,10 @@ extension ManagedKeys {
       chosen = plans ?? []
     case .delete: break
     }
-    guard let next else { throw KeyRefusal(404, "There is no key \(Shown.text(name)).") }
+    guard let next else {
+      guard let other = catalog.read({ $0.access }).find(name) else { throw KeyRefusal(404, "There is no key \(Shown.text(name)).") }
+      throw KeyRefusal(409, other.origin.readOnlyMessage("The key \(Shown.text(name))"))
+    }
     // Only new plans are checked: those that a key has already may have left the file.
     if let refusal = catalog.read({ $0.access.refusal(ofPlans: chosen) }) { throw refusal }
     // The register forgets deletions after a while; none stands in the way of a new key.

@@ -15,7 +15,7 @@ enum PlanCoverage {
   }
 
   /// - Parameter apis: those that are deployed.
-  static func warnings(_ configuration: Configuration, plans: [UsagePlan], _ apis: [DeployedAPI]) -> [String] {
+  static func warnings(_ configuration: Configuration, plans: [UsagePlan], keys: [APIKey], _ apis: [DeployedAPI]) -> [String] {
     var served = configuration.apis.filter { $0.document == nil }.map { api in
       Served(names: [api.name], stage: nil, routes: api.routes.map { ($0.key, $0.needsKey ?? api.needsKey) })
     }
@@ -26,7 +26,13 @@ enum PlanCoverage {
           names: [identity.apiName, identity.apiID], stage: identity.stage,
           routes: stage.plan.operations.map { ($0.name, $0.admission.needsKey) }))
     }
-    return plans.flatMap { unknown(in: $0, served, configuration.places) } + uncovered(served, plans)
+    let names: Set<String> = Set(plans.map(\.name))
+    let absent: [String] = keys.flatMap { key in
+      key.plans.filter { !names.contains($0) }.map {
+        "the API key \(key.name) names the usage plan \(Shown.text($0)), which does not exist"
+      }
+    }
+    return absent + plans.flatMap { unknown(in: $0, served, configuration.places) } + uncovered(served, plans)
   }
 
   private static func unknown(in plan: UsagePlan, _ served: [Served], _ places: ConfigurationPlaces) -> [String] {

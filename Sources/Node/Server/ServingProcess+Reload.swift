@@ -267,7 +267,9 @@ extension ServingProcess {
       let what = wish.first.map { "revision \($0.digest.short) cannot be served here" } ?? "it cannot be withdrawn here"
       return "\(wish.id): \(what): \(refusal.reason.joined(separator: "; "))"
     }
-    return refused + (deployments.store.fault.map { ["deployments would not survive a restart: \($0)"] } ?? [])
+    let conflicts: [String] = state.catalog.read { $0 }.conflicts
+    for conflict in conflicts { log.warning("configuration", ["warning": .string(conflict)]) }
+    return refused + conflicts + (deployments.store.fault.map { ["deployments would not survive a restart: \($0)"] } ?? [])
   }
 
   private static func keysNeedingRestart(_ after: Configuration, over before: Configuration) -> [String] {

@@ -1,4 +1,4 @@
-// The response to `/stages`: the stages of OpenAPI documents and of APIs with plain routes.
+// The response to `/stages`: the stages of OpenAPI documents and of APIs with plain routes, and the domains of all origins.
 import APIModel
 import Catalog
 import Config
@@ -22,8 +22,17 @@ enum StageViews {
       let stages: [JSONValue] = zip(deployed + own, origins).map { stage, origin in
         .object((stage.objectValue ?? []) + [JSONMember("origin", origin.map { .string($0.label) } ?? .null)])
       }
-      return ["stages": .array(stages)]
+      let unserved: [JSONValue] = catalog.unservedDomains.claims { _ in true }.map { domain($0, isServed: false) }
+      return ["stages": .array(stages), "domains": .array(catalog.orderedDomains.map { domain($0, isServed: true) } + unserved)]
     }
+  }
+
+  private static func domain(_ entry: CatalogEntry<DomainDefinition>, isServed: Bool) -> JSONValue {
+    let mappings: [JSONValue] = entry.value.mappings.map { ["path": .string($0.path), "to": .string($0.target.description)] }
+    return [
+      "name": .string(entry.id), "origin": .string(entry.origin.label), "served": .bool(isServed), "mappings": .array(mappings),
+      "rules": JSONValue(entry.value.rules.count), "mutual_tls": .bool(entry.value.trustStore != nil),
+    ]
   }
 
   /// Hosts with what leads to the stage in their paths.

@@ -18,6 +18,7 @@ public struct FiledStacks: Sendable {
   /// All functions of the stacks, whether or not an API calls them.
   public private(set) var functions: [CatalogEntry<CatalogFunction>] = []
   private(set) var domains: StackDomains = StackDomains()
+  private(set) var remainders: [StackRemainder] = []
 
   var archives: Set<SHA256Digest> { Set(functions.flatMap(\.value.current.archives)) }
   var roles: [ExecutionRole] { functions.compactMap(\.value.current.definition.role) }
@@ -50,6 +51,7 @@ public struct FiledStacks: Sendable {
           let functions: [PackagedFunction] = stack.functions(of: api).compactMap { packaged[$0.logicalID] }
           return try FiledStacks.file(api, of: stack, functions: functions, domains: hosts, takesAllHosts: isOnly, at: place)
         }
+        remainders.append(StackRemainder(settings.name, stack.definition, domains: hosts))
         webSocketAPIs += stack.definition.apis.filter { $0.kind == .websocket }.map(\.id)
         functions += packaged.sorted { $0.key < $1.key }.map {
           CatalogEntry(id: $1.definition.name, origin: .stack(settings.name), value: CatalogFunction($1))
@@ -65,8 +67,13 @@ public struct FiledStacks: Sendable {
     let findings: [TemplateFinding] = stack.definition.findings
     let fatal: [TemplateFinding] = findings.filter { $0.refusesDeployment(isTolerant: isTolerant) }
     if !fatal.isEmpty { throw CompileFault(faults: fatal.map(\.explanation)) }
-    if stack.hasNoRoutes && stack.definition.functions.isEmpty {
-      throw CompileFault(faults: ["\(stack.settings.template): the template has no API and no function"])
+    let definition: StackDefinition = stack.definition
+    let counts: [Int] = [
+      definition.apis.count, definition.functions.count, definition.keys.count, definition.plans.count, definition.domains.count,
+    ]
+    if counts.max() == 0 {
+      let fault: String = "\(stack.settings.template): the template has no API and no function, API key, usage plan or domain"
+      throw CompileFault(faults: [fault] + findings.map(\.description))
     }
     warnings += findings.filter { $0.kind == .warning }.map(\.description)
   }
@@ -83,7 +90,9 @@ public struct FiledStacks: Sendable {
       packaged[function.logicalID] = result
       faults += result.blockers.map { "\(stack.settings.template): the function \(function.logicalID) cannot run: \($0)" }
     }
-    if stack.hasNoRoutes && !isTolerant && !faults.isEmpty { throw CompileFault(faults: faults) }
+    if stack.definition.apis.isEmpty && stack.definition.domains.isEmpty && !isTolerant && !faults.isEmpty {
+      throw CompileFault(faults: faults)
+    }
     return packaged
   }
 
@@ -99,6 +108,9 @@ public struct FiledStacks: Sendable {
         "hosts", hosts.map { .array($0.map { .string($0) }) })
     var part = StackPart(
       stack: stack.settings.name, functions: functions, settings: StackPart.settings(of: api.id, in: stack.definition, domains: domains))
+    let plans: Set<String> = Set(stack.definition.plans.filter { $0.stages.contains { $0.api == api.id } }.map(\.name))
+    let carried: Set<String> = plans.union(stack.definition.keys.filter { !plans.isDisjoint(with: $0.plans) }.map(\.name))
+    part.displayNames = stack.definition.displayNames.filter { carried.contains($0.key) }
     let bytes: [UInt8] = api.document.root.serialized()
     if !stack.secrets.isEmpty {
       let texts: [JSONValue] = [api.document.root, api.encodedSettings]
@@ -116,8 +128,4 @@ public struct FiledStacks: Sendable {
     }
     return FiledAPI(id: api.id, name: name, path: origin(stack.settings), source: source)
   }
-}
-
-extension ExpandedStack {
-  fileprivate var hasNoRoutes: Bool { definition.apis.isEmpty && StackDomains.declared(in: definition).isEmpty }
 }

@@ -22,12 +22,15 @@ struct StackDomains {
     }
   }
 
-  static func declared(in definition: StackDefinition) -> [(host: String, store: String)] {
+  private static func declared(in definition: StackDefinition) -> [(host: String, store: String)] {
     definition.domains.compactMap { domain in domain.trustStore.map { (host: domain.name, store: $0) } }
   }
 
   /// Whether a domain with mutual TLS leads to none of the stack's APIs. An API at the host `*` would answer there without a certificate.
-  static func hasUnmappedDomain(_ definition: StackDefinition) -> Bool { definition.domains.contains { $0.mappings.isEmpty } }
+  static func hasUnmappedDomain(_ definition: StackDefinition) -> Bool {
+    let own: Set<String> = Set(definition.apis.map(\.id))
+    return definition.domains.contains { $0.trustStore != nil && !$0.mappings.contains { own.contains($0.target.api) } }
+  }
 
   /// The stack's domains with the trust stores of other stacks filled in, so that its revisions carry them to every node.
   func domains(of definition: StackDefinition, file: String) throws(CompileFault) -> [DomainDefinition] {

@@ -11,10 +11,14 @@ struct StackPart: Sendable {
   var settings: String
   /// The values of `NoEcho` parameters that occur in this API, so that every node can hide them.
   var secrets: [String] = []
+  /// Those of the keys and plans in `settings`. Release 0.2.0 ignores them.
+  var displayNames: [String: String] = [:]
 
   var text: String {
     let json: JSONValue = ["stack": .string(stack), "functions": .array(functions.map(\.json)), "settings": .string(settings)]
-    return json.setting("secrets", secrets.isEmpty ? .none : .some(.array(secrets.map { .string($0) }))).text()
+    let names: [JSONMember] = displayNames.sorted { $0.key < $1.key }.map { JSONMember($0.key, .string($0.value)) }
+    return json.setting("secrets", secrets.isEmpty ? .none : .some(.array(secrets.map { .string($0) })))
+      .setting("names", names.isEmpty ? .none : .some(.object(names))).text()
   }
 
   init(stack: String, functions: [PackagedFunction], settings: String) {
@@ -29,6 +33,7 @@ struct StackPart: Sendable {
     else { return nil }
     self.init(stack: stack, functions: listed.compactMap(PackagedFunction.init(json:)), settings: settings)
     secrets = (json["secrets"]?.arrayValue ?? []).compactMap(\.stringValue)
+    for member in json["names"]?.objectValue ?? [] { displayNames[member.name] = member.value.stringValue }
     if functions.count != listed.count { return nil }
   }
 }

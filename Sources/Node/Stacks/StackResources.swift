@@ -9,6 +9,8 @@ struct StackResources: Sendable {
   private(set) var keys: [APIKey] = []
   private(set) var plans: [UsagePlan] = []
   private(set) var domains: [DomainDefinition] = []
+  /// As `Declarations` has them.
+  private(set) var displayNames: [String: String] = [:]
   /// Those of the stacks' functions.
   private(set) var roles: [ExecutionRole] = []
   /// What views must hide: the values of `NoEcho` parameters, and those of the functions' environment variables.
@@ -45,6 +47,7 @@ struct StackResources: Sendable {
     }
     plans = (root["usage_plans"]?.map ?? []).map { builder.usagePlan("\(part.stack).\($0.key)", $0.value.mustBeSection) }
     domains = root.sections("domains").map(builder.domain)
+    for (name, shown) in part.displayNames { displayNames["\(part.stack).\(name)"] = shown }
     stack = part.stack
     (secrets, environmentValues) = (part.secrets, part.functions.flatMap(\.definition.environment.values))
     roles = part.functions.compactMap(\.definition.role)

@@ -67,7 +67,7 @@ enum KeyOperations {
     }
     let name: String? = id.flatMap(CatalogRecords.name)
     let others: [JSONValue]? = request.others?.apiKeys(after: request.call.parameter("position"), plan: plan) {
-      $0.hasPrefix(prefix) && (id == nil || $0 == name)
+      $1.hasPrefix(prefix) && (id == nil || $0 == name)
     }
     return stored + (others ?? [])
   }

@@ -30,4 +30,9 @@ public struct ServedDomain: Sendable {
     }
     author = Deployer(authorOf: record)
   }
+
+  public var definition: DomainDefinition {
+    let targets: [DomainDefinition.Mapping] = mappings.map { .init(path: $0.path, target: .init(api: $0.apiID, stage: $0.stage)) }
+    return DomainDefinition(name: name, mappings: targets, trustStore: trustStore)
+  }
 }

@@ -48,7 +48,7 @@ final class CatalogRecords {
   func find(_ key: String) -> (record: JSONValue, refusal: String)? {
     let id: String = String(key.drop { $0 != "/" }.dropFirst())
     if key.hasPrefix(RecordKey.domains) {
-      guard let entry = sites.domains[id], entry.origin != .awsAPI, recordGuard?.admits(key) != false else { return nil }
+      guard let entry = sites.configuredDomain(id), recordGuard?.admits(key) != false else { return nil }
       return (record(entry), entry.origin.readOnlyMessage("The domain \(id)"))
     }
     guard !isScoped, let name = CatalogRecords.name(of: id) else { return nil }
@@ -59,19 +59,30 @@ final class CatalogRecords {
     return (record(entry), entry.origin.readOnlyMessage("The usage plan \(Shown.text(name))"))
   }
 
+  /// What is served in the place of a stored domain that has to yield. Nil for any other record.
+  func replacement(of key: String, stored: [UInt8]) -> JSONValue? {
+    let host: String = String(key.dropFirst(RecordKey.domains.count))
+    guard key.hasPrefix(RecordKey.domains), sites.conflict(at: host) != nil, let record = try? JSONValue.parse(stored) else { return nil }
+    let notice: JSONValue = ["domainNameStatusMessage": "The configuration has this host, so the stored mappings are not served."]
+    return record.omitting(["_mappings"]).merging(find(key)?.record.picking(["_mappings"]) ?? [:]).merging(notice)
+  }
+
   /// The record keys of plans or of domains.
   func keys(prefix: String) -> [String] {
-    if prefix == RecordKey.domains { return sites.domains.claims(from: \.isConfigured).map { prefix + $0.id } }
+    if prefix == RecordKey.domains {
+      return [sites.domains, sites.unservedDomains].flatMap { $0.claims(from: \.isConfigured) }.map { prefix + $0.id }
+    }
     guard prefix == RecordKey.plans else { return [] }
     return catalog.read { $0.access.plans.claims(from: \.isConfigured) }.map { prefix + CatalogRecords.id(of: $0.id) }
   }
 
   /// The API keys that can be on the page after `token`. There can be too many to build a record for each.
   /// - Parameter plan: the id of a plan that they must be in.
-  func apiKeys(after token: String?, plan: String?, where isIncluded: (_ name: String) -> Bool) -> [JSONValue] {
+  func apiKeys(after token: String?, plan: String?, where isIncluded: (_ name: String, _ displayName: String) -> Bool) -> [JSONValue] {
     guard !isScoped else { return [] }
     let (access, plan): (KeyCatalog, String?) = (catalog.read { $0.access }, plan.map(CatalogRecords.planName))
-    let names: [String] = access.keys.unordered.filter { $0.origin != .awsAPI && isIncluded($0.id) }.map(\.id).filter { name in
+    let names: [String] = access.keys.unordered.filter { $0.origin != .awsAPI && isIncluded($0.id, $0.value.displayName) }.map(\.id).filter
+    { name in
       plan.map { access.listed(name)?.value.key.plans.contains($0) == true } ?? true
     }
     let created: String = String(sortable: CatalogRecords.created)

@@ -18,8 +18,9 @@ final class ConfiguredRecords: RecordReader {
   }
 
   func bytes(_ key: String) throws -> [UInt8]? {
-    guard let id = configuredID(in: key) else { return try stored.bytes(key) ?? others?.find(key)?.record.serialized() }
-    return records(of: id)[key]?.serialized()
+    if let id = configuredID(in: key) { return records(of: id)[key]?.serialized() }
+    guard let own = try stored.bytes(key) else { return others?.find(key)?.record.serialized() }
+    return others?.replacement(of: key, stored: own)?.serialized() ?? own
   }
 
   func keys(prefix: String) -> [String] {

@@ -44,7 +44,8 @@ extension KeyCatalog {
     for plan in chosen {
       let before = covered
       guard let apis = self.plan(named: plan)?.apis else {
-        let near = NearMiss.nearest(to: plan, among: plans.entries.map(\.id)).map { "; did you mean \($0)?" } ?? "."
+        let shown: String? = plans.entries.first { $0.value.displayName == plan }?.id
+        let near = (shown ?? NearMiss.nearest(to: plan, among: plans.entries.map(\.id))).map { "; did you mean \($0)?" } ?? "."
         return KeyRefusal(404, "There is no usage plan \(Shown.text(plan))\(near)")
       }
       for api in apis {
