@@ -18,7 +18,6 @@ struct StageGuard: Hashable, Sendable {
 
   /// Nil for a stage that release 0.2.0 deployed. It is reviewed and not restricted.
   var deployer: Deployer?
-  private let functions: Set<String>
   /// Those that the APIs of configuration files call.
   private let upstreams: Set<String>
   private let account: String
@@ -27,7 +26,6 @@ struct StageGuard: Hashable, Sendable {
   /// - Parameter apis: the deployed APIs of configuration files.
   init(_ node: CompiledNode, apis: some Sequence<DeployedAPI>) {
     let configuration: Configuration = node.configuration
-    functions = node.functions.names.all
     account = configuration.executeAPI.account
     var upstreams: Set<String> = []
     for case .pool(let name) in apis.flatMap(\.plans).flatMap(\.backends) { upstreams.insert(name) }
@@ -63,8 +61,9 @@ struct StageGuard: Hashable, Sendable {
 
   func allows(_ use: GrantUse) -> Bool { deployer?.allows(use) ?? true }
 
-  func use(of function: FunctionReference) -> GrantUse? {
-    if functions.contains(function.name) { return GrantUse(.functions, function.name) }
+  /// - Parameter isConfigured: whether the configuration file has a function of this name.
+  func use(of function: FunctionReference, isConfigured: Bool) -> GrantUse? {
+    if isConfigured { return GrantUse(.functions, function.name) }
     if function.isAtAWS && function.account != account { return GrantUse(.awsCredentials) }
     return deployer?.isInScope(function.name) == false ? GrantUse(.functions, function.name) : nil
   }

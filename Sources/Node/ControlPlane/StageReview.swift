@@ -47,8 +47,9 @@ final class StageReview: Sendable {
     let api: APISettings = stage.api
     let settings: StageDefinition = api.stages[0]
     let identity = StageIdentity(apiID: stage.apiID, apiName: "", stage: stage.name, accountID: "", deploymentID: stage.deploymentID)
+    let configured: Set<String> = Set(configuration.functions.local.map(\.name)).union(configuration.functions.remote.keys)
     let functions = FunctionResolver { [self] reference in
-      _ = refusal(of: stageGuard.use(of: reference))
+      _ = refusal(of: stageGuard.use(of: reference, isConfigured: configured.contains(reference.name)))
       return .success(UncalledFunction())
     }
     var compiler: APICompiler = APICompiler(functions: functions)

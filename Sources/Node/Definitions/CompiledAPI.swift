@@ -14,7 +14,7 @@ struct CompiledAPI {
     let pools: Set<String>
     let securePools: [String: APICompiler.PoolTLS]
     let shared: ExecuteAPISettings
-    let functions: FunctionNames
+    let functions: FunctionNames.Generation
     let authorizers: AuthorizerCatalog
     /// For a stage of the management API.
     var stageGuard: StageGuard?
@@ -25,11 +25,13 @@ struct CompiledAPI {
 
   let api: DeployedAPI
   let warnings: [String]
-  /// The functions on this node that it calls.
-  let localFunctions: [any FunctionInvoker]
-  let resources: StackResources
-  /// As `FunctionDirectory` has them.
-  let reservedNames: Set<String>
+  var functions: FunctionBindings
+  var resources: StackResources
+  /// Names what the routes were compiled from: the revision without the keys, plans, domains and functions of its stack.
+  /// It includes the functions if a stage has a cache, so that new code does not get the responses of the old.
+  let routes: RevisionDigest
+  /// The functions of its stack whose authorization results the routes may cache.
+  let cachedFunctions: Set<String>
   /// The grants that a stage of the management API needs.
   let uses: Set<GrantUse>
 }

@@ -82,7 +82,7 @@ public struct Deployments: Sendable {
     }
     commonKey = CompiledAPI.Key(
       digest: RevisionDigest(of: []), pools: Set(node.catalog.orderedUpstreams.map(\.name)), securePools: securePools,
-      shared: configuration.executeAPI, functions: node.functions.names, authorizers: configuration.authorizers, stageGuard: nil)
+      shared: configuration.executeAPI, functions: node.functions.names.generation, authorizers: configuration.authorizers, stageGuard: nil)
     // Collections that share their storage are compared in constant time.
     if let known = previous?.commonKey, known == commonKey { commonKey = known }
     for id in node.stacks.webSocketAPIs { functions.prepareCallbacks(for: id) }
@@ -108,9 +108,9 @@ public struct Deployments: Sendable {
         findings += source.warnings + api.warnings
         if let region = source.managed?.region { clientRegions[source.apiID, default: []].insert(region) }
         review.check(api.api, file: source.file(0), isDocument: api.resources.stack == nil && source.managed == nil)
-        managedReview.reserved.functions.formUnion(api.reservedNames)
+        managedReview.reserved.functions.formUnion(part.reservedNames)
         if let stageGuard = part.key.stageGuard { managedReview.note(stage: source.id, uses: api.uses, by: stageGuard.deployer) }
-        localFunctions += api.localFunctions
+        localFunctions += api.functions.local
         resources.merge(api.resources)
         if let stack = api.resources.stack {
           declarations.append(
@@ -178,10 +178,12 @@ public struct Deployments: Sendable {
     var parts: [ServedAPI.Part] = []
     for var source in sources {
       let key: CompiledAPI.Key = key(of: source)
-      var compiled: CompiledAPI? = previous?.parts.first { $0.key == key }?.compiled ?? attempts[key]
+      let candidates: [CompiledAPI?] = [previous?.parts.first { $0.key == key }?.compiled, attempts[key]]
+      var compiled: CompiledAPI? = candidates.compactMap { $0 }.first { $0.functions.hold(with: node.functions.names) }
       if compiled == nil {
         var compiler: RevisionCompiler = RevisionCompiler(key, on: node, functions: functions)
-        compiled = compiler.compile(source)
+        let earlier: ServedAPI.Part? = previous?.parts.first { $0.compiled.resources.stack != nil && $0.key == self.key(of: $0.source) }
+        compiled = compiler.compile(source, after: earlier?.compiled)
         attempts[key] = compiled
         // The stages of a managed API may share a document.
         faults += compiler.faults.filter { !faults.contains($0) }

@@ -10,6 +10,8 @@ import Runtime
 struct RevisionCompiler {
   private(set) var faults: [String] = []
   private(set) var warnings: [String] = []
+  /// The URIs of the Lambda authorizers in the documents that were read.
+  private var authorizerURIs: [String] = []
   private let places: ConfigurationPlaces
   private var compiler: APICompiler
   private let table: FileFunctions
@@ -26,14 +28,32 @@ struct RevisionCompiler {
     compiler.review = stageReview?.blockedOperations
   }
 
+  /// - Parameter earlier: another revision of the API, compiled against the same configuration. Its routes are kept if they are the same.
   /// - Returns: nil if there are `faults`.
-  mutating func compile(_ source: APISource) -> CompiledAPI? {
+  mutating func compile(_ source: APISource, after earlier: CompiledAPI? = nil) -> CompiledAPI? {
     guard let (revision, stack, resources) = unpack(source) else { return nil }
     let directory = FunctionDirectory(functionService, table: table, stack: stack, review: stageReview)
-    guard let deployed = deploy(revision, source, directory.resolver), faults.isEmpty else { return nil }
+    func digest(with functions: [PackagedFunction]) -> RevisionDigest {
+      guard let stack else { return source.digest }
+      let part: StackPart = StackPart(stack: stack.stack, functions: functions, settings: "")
+      return RevisionDigest(of: Revision(settings: revision.settings, documents: revision.documents, stack: part.text).bytes)
+    }
+    let (routes, withFunctions): (RevisionDigest, RevisionDigest) = (digest(with: []), digest(with: stack?.functions ?? []))
+    if var kept = earlier, [routes, withFunctions].contains(kept.routes),
+      let bindings = directory.rebinding(kept.functions, cached: kept.cachedFunctions)
+    {
+      (kept.functions, kept.resources) = (bindings, resources)
+      return kept
+    }
+    // Nodes must agree on the name of cached responses, whether they have kept the routes or not.
+    guard let deployed = deploy(revision, source, directory.resolver, cacheName: withFunctions.short), faults.isEmpty else { return nil }
+    let hasCache: Bool = deployed.plans.contains { $0.operations.contains { $0.cacheSeconds > 0 } }
+    let cached: Set<String> = directory.bindings.stackNames.filter { name in
+      authorizerURIs.contains { $0.contains(name) || $0.contains("${") }
+    }
     return CompiledAPI(
-      api: deployed, warnings: warnings, localFunctions: directory.local, resources: resources,
-      reservedNames: source.managed == nil ? directory.reservedNames : [], uses: stageReview?.uses ?? [])
+      api: deployed, warnings: warnings, functions: directory.bindings, resources: resources,
+      routes: hasCache ? withFunctions : routes, cachedFunctions: cached, uses: stageReview?.uses ?? [])
   }
 
   /// A document's definition, and what names its content.
@@ -59,7 +79,7 @@ struct RevisionCompiler {
     }
   }
 
-  private mutating func deploy(_ revision: Revision, _ from: APISource, _ functions: FunctionResolver) -> DeployedAPI? {
+  private mutating func deploy(_ revision: Revision, _ from: APISource, _ functions: FunctionResolver, cacheName: String) -> DeployedAPI? {
     let api: APISettings
     do throws(CompileFault) {
       if let managed = from.managed { api = managed.api } else { api = try APISettings(portable: revision.settings) }
@@ -80,7 +100,7 @@ struct RevisionCompiler {
       APICompiler.Document($0.definition, deploymentID: from.managed?.deploymentID ?? FiledAPI.digits($0.digest, count: 6))
     }
     (compiler.functions, compiler.isManaged) = (functions, from.managed != nil)
-    do throws(APIFaults) { return try compiler.compile(api, id: from.apiID, documents: documents, revision: from.digest.short) } catch {
+    do throws(APIFaults) { return try compiler.compile(api, id: from.apiID, documents: documents, revision: cacheName) } catch {
       note(error.faults, from, documents: api.documentPaths.compactMap { path in sources[path].map { (path, $0.document) } })
       return nil
     }
@@ -147,6 +167,7 @@ struct RevisionCompiler {
     let imported = read.imported
     warnings += imported.warnings.map(\.description)
     warnings += imported.definition.map(api.routeDefaults.replacedSettings)?.map { "\(from.file(number)): \($0)" } ?? []
+    authorizerURIs += imported.definition?.authorizers.compactMap(\.value.uri) ?? []
     faults += imported.errors.map(\.description)
     return imported.definition.map { Source(definition: $0, document: read.document, digest: read.digest) }
   }

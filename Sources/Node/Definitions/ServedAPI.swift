@@ -10,6 +10,9 @@ final class ServedAPI: Sendable {
     let source: APISource
     let key: CompiledAPI.Key
     let compiled: CompiledAPI
+
+    /// A deployer's stage reserves no names of functions.
+    var reservedNames: Set<String> { source.managed == nil ? compiled.functions.reservedNames : [] }
   }
 
   /// Everything that `Deployments` reads of an API when it links APIs, domains and hosts. An API can be replaced by one with the same
@@ -57,7 +60,7 @@ final class ServedAPI: Sendable {
   /// - Parameter previous: its `api` is kept if no part has changed, so that the API's route plans are kept too.
   init(_ parts: [Part], after previous: ServedAPI?) {
     self.parts = parts
-    if let previous, parts.elementsEqual(previous.parts, by: { $0.compiled.api === $1.compiled.api }) {
+    if let previous, parts.elementsEqual(previous.parts, by: { $0.compiled.api === $1.compiled.api && $0.key.digest == $1.key.digest }) {
       (api, outline, servers) = (previous.api, previous.outline, previous.servers)
       return
     }
@@ -74,8 +77,8 @@ final class ServedAPI: Sendable {
       Outline.Origin(
         stack: $0.compiled.resources.stack == nil ? nil : $0.source.digest, region: $0.source.managed?.region,
         stageGuard: $0.key.stageGuard,
-        uses: $0.compiled.uses, reservedNames: $0.compiled.reservedNames,
-        localFunctions: Set($0.compiled.localFunctions.map { ObjectIdentifier($0) }))
+        uses: $0.compiled.uses, reservedNames: $0.reservedNames,
+        localFunctions: Set($0.compiled.functions.local.map { ObjectIdentifier($0) }))
     }
     outline = Outline(
       name: api.name, hosts: api.hosts, closedHosts: api.closedHosts, stages: stages, origins: origins, backends: Set(backends))

@@ -8,6 +8,17 @@ import Runtime
 
 /// What compiled routes depend on. New code or settings of a function do not change it, because routes hold handles.
 struct FunctionNames: Hashable, Sendable {
+  enum Declaration: Equatable, Sendable {
+    case absent, local
+    case remote(FunctionReference)
+  }
+
+  /// The part that all APIs depend on. Of the names, an API depends only on those that it has looked up.
+  struct Generation: Hashable, Sendable {
+    let credentialSource: UInt64
+    let availability: Int
+  }
+
   var local: Set<String> = []
   var remote: [String: FunctionReference] = [:]
   /// Changes when the credentials of functions have to be issued again: with the first cluster key or the account of a role.
@@ -16,6 +27,9 @@ struct FunctionNames: Hashable, Sendable {
   var availability: Int = 0
 
   var all: Set<String> { local.union(remote.keys) }
+  var generation: Generation { Generation(credentialSource: credentialSource, availability: availability) }
+
+  subscript(name: String) -> Declaration { local.contains(name) ? .local : remote[name].map { .remote($0) } ?? .absent }
 }
 
 struct FileFunctions: Sendable {

@@ -14,10 +14,7 @@ final class FunctionDirectory {
   private let stack: [String: PackagedFunction]
   private let stackName: String
   private var resolved: [String: Result<any FunctionInvoker, UnavailableFunction>] = [:]
-  /// The functions on this node that the API calls.
-  private(set) var local: [any FunctionInvoker] = []
-  /// The names that an uploaded function must not take: those of the stack, and those of the functions that the API calls at AWS.
-  private(set) var reservedNames: Set<String>
+  private(set) var bindings: FunctionBindings = FunctionBindings()
   private let review: StageReview?
 
   /// - Parameter review: for a deployer's API.
@@ -26,7 +23,8 @@ final class FunctionDirectory {
     self.review = review
     self.table = table
     self.stack = Dictionary((stack?.functions ?? []).map { ($0.definition.name, $0) }) { first, _ in first }
-    (stackName, reservedNames) = (stack?.stack ?? "", Set(self.stack.keys))
+    stackName = stack?.stack ?? ""
+    bindings.stackNames = Set(self.stack.keys)
   }
 
   var resolver: FunctionResolver {
@@ -35,15 +33,34 @@ final class FunctionDirectory {
     }
   }
 
+  /// The bindings with which routes of an earlier revision call this revision's functions. Nil if they have to be compiled again.
+  /// - Parameter cached: the functions whose results those routes cache. A change to one of them must not get the old results.
+  func rebinding(_ earlier: FunctionBindings, cached: Set<String>) -> FunctionBindings? {
+    guard !earlier.hasFailures, earlier.hold(with: table.names), bindings.stackNames.isDisjoint(with: earlier.lookups.keys) else {
+      return nil
+    }
+    var next: FunctionBindings = earlier
+    next.stackNames = bindings.stackNames
+    for (name, old) in earlier.pinned where stack[name] != old.function {
+      guard let function = stack[name], !cached.contains(name),
+        let invoker = service.exclusively({ try? service.invoker(for: function, from: .stack(stackName)) })
+      else { return nil }
+      next.pinned[name] = FunctionBindings.Pinned(function: function, invoker: invoker, slot: old.slot)
+    }
+    return next
+  }
+
   private func resolve(_ reference: FunctionReference) -> Result<any FunctionInvoker, UnavailableFunction> {
-    if let review, let reason = review.refusal(of: review.stageGuard.use(of: reference)) {
+    let declaration: FunctionNames.Declaration = table.names[reference.name]
+    if stack[reference.name] == nil { bindings.lookups[reference.name] = declaration }
+    if let review, let reason = review.refusal(of: review.stageGuard.use(of: reference, isConfigured: declaration != .absent)) {
       return .failure(UnavailableFunction(description: reason))
     }
     if let function = stack[reference.name] { return resolve(function, from: .stack(stackName)) }
     if let function = table.local[reference.name] { return resolve(function, from: .file) }
     if let remote = table.names.remote[reference.name] { return .success(service.invoker(atAWS: remote)) }
     let isAtAWS: Bool = reference.isAtAWS && review?.stageGuard.allows(GrantUse(.awsCredentials)) != false
-    if isAtAWS { reservedNames.insert(reference.name) }
+    if isAtAWS { bindings.remoteNames.insert(reference.name) }
     if service.mayBeUploaded(reference) {
       let fallback: (any FunctionInvoker)? = isAtAWS && service.callsUndeclaredFunctions ? service.invoker(atAWS: reference) : nil
       return .success(service.invoker(uploaded: reference, fallback: fallback))
@@ -58,9 +75,16 @@ final class FunctionDirectory {
     let result: Result<any FunctionInvoker, UnavailableFunction>
     do throws(UnavailableFunction) {
       let invoker: any FunctionInvoker = try service.invoker(for: function, from: origin)
-      local.append(invoker)
-      result = .success(invoker)
-    } catch { result = .failure(UnavailableFunction(description: "the function \(name) cannot run: \(error)")) }
+      if origin == .file {
+        bindings.filed.append(invoker)
+      } else {
+        bindings.pinned[name] = FunctionBindings.Pinned(function: function, invoker: invoker, slot: FunctionSlot(invoker))
+      }
+      result = .success(bindings.pinned[name]?.slot ?? invoker)
+    } catch {
+      bindings.hasFailures = true
+      result = .failure(UnavailableFunction(description: "the function \(name) cannot run: \(error)"))
+    }
     resolved[name] = result
     return result
   }

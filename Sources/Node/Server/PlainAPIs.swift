@@ -13,21 +13,20 @@ struct PlainAPIs: Sendable {
     /// By upstream.
     let authorities: [String: Set<String>]
     let authorizers: AuthorizerCatalog
-    let functions: FunctionNames
+    let functions: FunctionNames.Generation
   }
 
   private struct Entry {
     let settings: APISettings
     let api: HTTPAPI
-    let localFunctions: [any FunctionInvoker]
-    let reservedNames: Set<String>
+    let functions: FunctionBindings
   }
 
   /// In the order of the configuration.
   private(set) var apis: [HTTPAPI] = []
   /// The functions on this node that they call.
   private(set) var localFunctions: [any FunctionInvoker] = []
-  /// As `FunctionDirectory` has them.
+  /// As `FunctionBindings` has them.
   private(set) var reservedNames: Set<String> = []
   private let environment: Environment
   /// By name.
@@ -37,14 +36,14 @@ struct PlainAPIs: Sendable {
     let configuration: Configuration = node.configuration
     environment = Environment(
       shared: configuration.executeAPI, authorities: Dictionary(node.catalog.orderedUpstreams.map { ($0.name, $0.authorities) }) { $1 },
-      authorizers: configuration.authorizers, functions: node.functions.names)
+      authorizers: configuration.authorizers, functions: node.functions.names.generation)
     let known: [String: Entry] = previous?.environment == environment ? previous?.entries ?? [:] : [:]
     var compiler: APICompiler = APICompiler(shared: environment.shared, pools: Set(environment.authorities.keys))
     (compiler.authorities, compiler.authorizers) = (environment.authorities, environment.authorizers)
     compiler.services = functions.services(for: environment.shared)
     var faults: [APIFault] = []
     for settings in configuration.apis where settings.document == nil {
-      if let entry = known[settings.name], entry.settings == settings {
+      if let entry = known[settings.name], entry.settings == settings, entry.functions.hold(with: node.functions.names) {
         add(entry)
         continue
       }
@@ -52,7 +51,7 @@ struct PlainAPIs: Sendable {
       compiler.functions = directory.resolver
       do throws(APIFaults) {
         let api: HTTPAPI = try compiler.compile(routesOf: settings)
-        add(Entry(settings: settings, api: api, localFunctions: directory.local, reservedNames: directory.reservedNames))
+        add(Entry(settings: settings, api: api, functions: directory.bindings))
       } catch { faults += error.faults }
     }
     for fault in faults {
@@ -65,7 +64,7 @@ struct PlainAPIs: Sendable {
   private mutating func add(_ entry: Entry) {
     entries[entry.settings.name] = entry
     apis.append(entry.api)
-    localFunctions += entry.localFunctions
-    reservedNames.formUnion(entry.reservedNames)
+    localFunctions += entry.functions.local
+    reservedNames.formUnion(entry.functions.reservedNames)
   }
 }

@@ -136,6 +136,7 @@ public final class SnapshotCompiler {
 
   /// Call it when the workers have taken a compiled configuration over.
   func serve(_ compiled: CompiledConfiguration) {
+    if !compiled.changesRoutesOnly { for part in compiled.deployments.entries.flatMap(\.parts) { part.compiled.functions.activate() } }
     (served, attempts) = (compiled, [:])
     served?.changesRoutesOnly = false
   }
