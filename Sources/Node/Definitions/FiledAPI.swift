@@ -9,6 +9,11 @@ import Runtime
 
 extension RevisionDigest {
   init(of bytes: [UInt8]) { self = SHA256Hasher().digest(bytes) }
+
+  fileprivate init?(ofFile path: String) {
+    guard !path.utf8.contains(0), let bytes = try? DefinitionFile.bytes(of: path) else { return nil }
+    self.init(of: bytes)
+  }
 }
 
 /// An API whose documents have been read.
@@ -19,14 +24,18 @@ struct FiledAPI: Sendable {
   var source: APISource
   /// Its index in the configuration's `apis`. Nil for an API of a stack.
   var index: Int?
-  /// Set if its revision has its files byte for byte. The same files and inputs then need not be parsed again.
+  /// Nil for an API of a stack. While they stay the same, the documents need not be parsed and resolved again.
   var inputs: Inputs?
 
-  /// What reading an API's documents depends on, besides their bytes.
-  struct Inputs: Equatable, Sendable {
+  /// What reading an API's documents depends on.
+  struct Inputs: Sendable {
     let api: APISettings
     let shared: ExecuteAPISettings
-    let functions: Set<String>
+    var functions: Set<String>
+    /// By path: every file that was read or looked for. Nil for one that could not be read.
+    let files: [String: RevisionDigest?]
+    /// Whether the revision has the files byte for byte, so that positions in it are positions in them.
+    let isVerbatim: Bool
   }
 }
 
@@ -40,6 +49,8 @@ public struct APISource: Sendable {
   var place: String?
   /// Its documents as they were resolved, with positions in the user's files. Empty if only the revision's bytes are known.
   var documents: [DefinitionDocument] = []
+  /// Reads `documents` for an API whose files were skipped as unchanged, in case it has to be compiled after all.
+  var readDocuments: (@Sendable () -> [DefinitionDocument])?
   /// What resolving those documents has warned about.
   var warnings: [String] = []
   /// Its first document, where that has been read already.
@@ -72,7 +83,7 @@ extension FiledAPI {
     let functions: Set<String> = node.functions.names.all
     let reusable: [APISettings: FiledAPI] = Dictionary(
       earlier.compactMap { api in
-        guard let inputs = api.inputs, inputs.shared == configuration.executeAPI, inputs.functions == functions else { return nil }
+        guard let inputs = api.inputs, inputs.shared == configuration.executeAPI else { return nil }
         return known[api.source.digest] == nil ? nil : (inputs.api, api)
       }
     ) { first, _ in first }
@@ -80,8 +91,17 @@ extension FiledAPI {
       [isTolerant = node.isTolerant] index in
       configuration.apis[index].document.map { settings in
         Result { () throws(Refusal) in
-          if let unchanged = reusable[configuration.apis[index]]?.ifUnchanged(at: index) { return unchanged }
-          return try FiledAPI(settings, at: index, in: configuration, functions: functions, isTolerant: isTolerant, known: known)
+          @Sendable func load() throws(Refusal) -> FiledAPI {
+            try FiledAPI(settings, at: index, in: configuration, functions: functions, isTolerant: isTolerant, known: known)
+          }
+          guard var unchanged = reusable[configuration.apis[index]]?.ifUnchanged(at: index, functions: functions) else { return try load() }
+          if unchanged.inputs?.isVerbatim == false {
+            unchanged.source.readDocuments = { [digest = unchanged.source.digest] in
+              guard let source = try? load().source, source.digest == digest else { return [] }
+              return source.documents
+            }
+          }
+          return unchanged
         }
       }
     }
@@ -102,10 +122,14 @@ extension FiledAPI {
     return (apis, refusals)
   }
 
-  /// The same API at an index of `apis`, or nil if one of its files has changed.
-  private func ifUnchanged(at index: Int) -> FiledAPI? {
-    guard source.files?.map({ try? DefinitionFile.bytes(of: $0) }) == source.revision()?.documents else { return nil }
+  /// The same API at an index of `apis`, or nil if one of its files has changed, or if a function that it names has come or gone.
+  private func ifUnchanged(at index: Int, functions: Set<String>) -> FiledAPI? {
+    guard let inputs, inputs.files.allSatisfy({ RevisionDigest(ofFile: $0.key) == $0.value }) else { return nil }
+    for name in inputs.functions == functions ? [] : inputs.functions.symmetricDifference(functions) {
+      guard source.revision()?.documents.allSatisfy({ $0.firstRange(of: name.utf8) == nil }) == true else { return nil }
+    }
     var api: FiledAPI = self
+    api.inputs?.functions = functions
     (api.index, api.source.place, api.source.isStored) = (index, "apis[\(index)]", true)
     return api
   }
@@ -138,6 +162,13 @@ extension FiledAPI {
     (inputs.region, inputs.account) = (configuration.executeAPI.region, configuration.executeAPI.account)
     inputs.values = settings.values
     inputs.addFunctionNames(functions)
+    // A file is hashed before it is parsed, so an edit in between shows as a change at the next reload.
+    var files: [String: RevisionDigest?] = [:]
+    for path in settings.files { files.updateValue(RevisionDigest(ofFile: path), forKey: path) }
+    inputs.read = { [read = inputs.read] path in
+      if files.index(forKey: path) == nil { files.updateValue(RevisionDigest(ofFile: path), forKey: path) }
+      return read(path)
+    }
     var loaded: [LoadedDocument] = []
     if let root = settings.generated {
       loaded = [LoadedDocument(document: DefinitionDocument(file: settings.path, root: root), findings: [], files: [], originalBytes: nil)]
@@ -161,8 +192,9 @@ extension FiledAPI {
     }
     let digest = RevisionDigest(of: bytes)
     path = settings.path
-    if loaded.allSatisfy({ $0.originalBytes != nil && $0.files.count == 1 }) {
-      self.inputs = Inputs(api: api, shared: configuration.executeAPI, functions: functions)
+    if loaded.flatMap(\.files).allSatisfy(files.keys.contains) {
+      let isVerbatim: Bool = loaded.allSatisfy { $0.originalBytes != nil }
+      self.inputs = Inputs(api: api, shared: configuration.executeAPI, functions: functions, files: files, isVerbatim: isVerbatim)
     }
     var first: DefinitionSource?
     if let told, !api.name.isEmpty {

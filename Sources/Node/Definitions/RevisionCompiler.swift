@@ -31,6 +31,8 @@ struct RevisionCompiler {
   /// - Parameter earlier: another revision of the API, compiled against the same configuration. Its routes are kept if they are the same.
   /// - Returns: nil if there are `faults`.
   mutating func compile(_ source: APISource, after earlier: CompiledAPI? = nil) -> CompiledAPI? {
+    var source: APISource = source
+    if let read = source.readDocuments { source.documents = read() }
     guard let (revision, stack, resources) = unpack(source) else { return nil }
     let directory = FunctionDirectory(functionService, table: table, stack: stack, review: stageReview)
     func digest(with functions: [PackagedFunction]) -> RevisionDigest {
