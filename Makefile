@@ -32,7 +32,7 @@ PREFIX ?= /usr/local
 PACKAGES ?=
 # Release 0.2.0, which `make test-upgrade` starts from.
 RELEASE_COMMIT := 5cfb8e1
-RELEASE := $(RELEASE)
+RELEASE := var/release-$(RELEASE_COMMIT)
 # The Debian package that `make test-packages` upgrades from: release 0.2.0, built from its commit unless you name a ready-made one.
 RELEASE_DEB ?= var/release-deb/tidegate.deb
 
