@@ -104,6 +104,9 @@ extension ConfigurationRules {
   private func headersAndCORS(_ section: ConfigurationSection, _ checker: inout ConfigurationChecker) {
     if let rules = section.section("request_headers") { headerRules(rules, reserved: ["host", "expect"], &checker) }
     if let rules = section.section("response_headers") { headerRules(rules, reserved: [], &checker) }
+    for type in section.section("compression")?["types"]?.list ?? [] where type.text?.contains(where: "/*".contains) == false {
+      checker.warn(type.mark, type.path, "matches no media type; write one such as `application/json`, or a pattern such as `*json`")
+    }
     guard let cors = section.section("cors") else { return }
     for origin in cors["allow_origins"]?.list ?? [] {
       guard let text = origin.text else { continue }
