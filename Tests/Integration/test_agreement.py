@@ -2,6 +2,8 @@
 
 The plans are those that `/stages` shows under TIDEGATE_DEBUG_PLANS. The templates name real hosts, so the nodes have only loopback."""
 import concurrent.futures
+import hashlib
+import hmac
 import json
 import pathlib
 import re
@@ -19,6 +21,20 @@ from wire import Wire
 
 OWN = [*sorted(ROOT.glob("examples/*/template.yaml")), *sorted(ROOT.glob("Tests/Vectors/templates/*.yaml"))]
 STACK = "agreed"
+PLAN_KEY = "the-key-that-masks-the-plans"
+WORD = re.compile(r"[0-9A-Za-z\x80-\U0010ffff]+")
+
+
+def masked(text):
+    """The text as it appears in a plan."""
+    key = hashlib.sha256(PLAN_KEY.encode()).digest()
+    return WORD.sub(lambda word: hmac.new(key, word[0].encode(), "sha256").hexdigest()[:12], text)
+
+
+def unmasked(text, source):
+    """Restores the words that the source has, for the message of a failure."""
+    words = {masked(word): word for word in WORD.findall(repr(source))}
+    return WORD.sub(lambda word: words.get(word[0], word[0]), text)
 
 
 def differences(left, right, path=""):
@@ -39,7 +55,8 @@ def normalized(stage, names):
     text = re.sub(r'"(origin|api|apiName|deployment|deploymentID|revision|variant)": "[^"]+"', r'"\1": "generated"', json.dumps(stage))
     resources = {operation["resourceID"]: "resource " + operation["resourcePath"]
                  for plan in stage["plans"] for operation in plan["operations"] if operation["resourceID"]}
-    for name, constant in sorted({**names, **resources}.items(), key=lambda item: -len(item[0])):
+    in_plans = {masked(name): masked(constant) for name, constant in names.items()}
+    for name, constant in sorted({**names, **in_plans, **resources}.items(), key=lambda item: -len(item[0])):
         text = text.replace(name, constant)
     return json.loads(text)
 
@@ -63,7 +80,7 @@ class Agreement(unittest.TestCase):
                     "trust_stores": {TRUST_STORE: {"certificates": str(self.enterContext(Authority()).certificate)}}}
         self.filed, self.managed = (Node(self, deployers.settings(**sections), machine) for _ in "ab")
         for node in (self.filed, self.managed):
-            node.environment = {"TIDEGATE_DEBUG_PLANS": "1"}
+            node.environment = {"TIDEGATE_DEBUG_PLANS": PLAN_KEY}
             node.start()
         self.enterContext(machine.network())
         self.v1, self.v2, self.stacks = (deployers.client(self.managed, name) for name in ("apigateway", "apigatewayv2", "cloudformation"))
@@ -159,7 +176,7 @@ class Agreement(unittest.TestCase):
                 pair = [normalized(bare[each], {**names, copy: names[api]})["plans"] for each in (api, copy)]
                 found += differences(*pair, f"{names[api]} != its {kind} export: ")
         if found:
-            self.fail("\n".join(found[:20]))
+            self.fail(unmasked("\n".join(found[:20]), source))
 
     def check(self, paths, least):
         with tempfile.TemporaryDirectory() as folder, concurrent.futures.ThreadPoolExecutor(2) as pool:

@@ -83,7 +83,7 @@ class Masking(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         files = {"doc.json": DOCUMENT, "stack.json": STACK, "src/index.js": THROWS}
-        cls.gateway = cls.enterClassContext(node_with(settings(), files))
+        cls.gateway = cls.enterClassContext(node_with(settings(), files, {"TIDEGATE_DEBUG_PLANS": "the-key-that-masks-the-plans"}))
         # This node knows the stack only from its revision.
         cls.peer = cls.enterClassContext(Gateway(deployers.settings("b", [gossip_address(cls.gateway)])))
         wait_until(lambda: '"live"' in fetch(cls.peer, "/stages"), "the second node serves the stack")
@@ -107,6 +107,12 @@ class Masking(unittest.TestCase):
         everything = html.unescape("".join(pages(self.gateway).values()))
         for shown in "x-origin-secret: ***", "x-plan: shown", "/x?token=***&page=shown":
             self.assertIn(shown, everything)
+
+    def test_compiled_plans_show_no_secret_as_text_or_as_bytes(self):
+        plans = json.dumps([stage.get("plans") for stage in deployers.admin(self.gateway, "/stages")["stages"]])
+        self.assertIn('"resourcePath": "/', plans)
+        self.assertEqual(LEAK.findall(plans), [])
+        self.assertNotIn(", ".join(map(str, b"hush")), plans)
 
     def test_the_reason_why_a_node_refuses_a_revision_is_masked(self):
         link = get(type="http_proxy", httpMethod="GET", uri="http://127.0.0.1:9/", connectionType="VPC_LINK", connectionId={"Ref": "Given"})

@@ -7,8 +7,8 @@ import Glibc
 import Runtime
 
 enum StageViews {
-  /// For tests that compare ways of deploying: `/stages` also shows the compiled plans, with their secrets.
-  private static let showsPlans: Bool = getenv("TIDEGATE_DEBUG_PLANS") != nil
+  /// For tests that compare ways of deploying: `/stages` also shows the compiled plans, masked with this key.
+  private static let planKey: String = getenv("TIDEGATE_DEBUG_PLANS").map { String(cString: $0) } ?? ""
 
   /// Renders when it is called, so that a deployment does not pay for describing every other API.
   static func stages(_ compiled: CompiledConfiguration, secrets: ServedSecrets) -> @Sendable () -> JSONValue {
@@ -71,8 +71,9 @@ enum StageViews {
       JSONMember("access_log", .string(plan.hasAccessLog ? "own format" : "as all")),
       JSONMember("execution_log", .string(plan.execution?.level.rawValue ?? "off")),
     ]
-    guard showsPlans else { return .object(members) }
-    let plans: [JSONValue] = [plan, stage.canary].compactMap { $0?.structure }
+    guard planKey.utf8.count >= PlanMask.keyBytesMin else { return .object(members) }
+    var planMask: PlanMask = PlanMask(key: planKey)
+    let plans: [JSONValue] = [plan, stage.canary].compactMap { $0?.structure }.map { planMask.json($0) }
     return .object(members + [JSONMember("plans", .array(plans)), JSONMember("closed", .bool(!api.closedHosts.isEmpty))])
   }
 
