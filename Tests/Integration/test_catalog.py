@@ -103,7 +103,8 @@ class EveryOrigin(unittest.TestCase):
             command = [binary(), "explain", "GET", url, "--header", f"X-Api-Key: {value}", "--json", "--config", self.first.path]
             return json.loads(subprocess.run(command, capture_output=True, timeout=120, check=True).stdout)["key owner"]
         self.assertEqual(owner("http://shop.example.test/v1/", VALUES["shop.Partner"]),
-                         {"name": "shop.Partner", "origin": "stack:shop", "enabled": True, "plans": ["shop.Basic"]})
+                         {"name": "shop.Partner", "display_name": "shop.Partner", "origin": "stack:shop", "enabled": True,
+                          "plans": ["shop.Basic"]})
         self.assertIsNone(owner("http://plain.example.test/a", "the-value-of-no-key-at-all"))
 
     def test_only_keys_of_the_aws_api_have_values(self):
@@ -163,9 +164,10 @@ class EveryOrigin(unittest.TestCase):
             status, message = self.refused(operation, **parameters)
             self.assertEqual(status, 400, message)
             self.assertIn(origin, message)
-        status, body = post(self.first, "/api-keys/delete", name=self.key)
-        self.assertEqual(status, 409)
-        self.assertIn("through the AWS API", body["message"])
+        for name in self.key, "mobile":
+            status, body = post(self.first, "/api-keys/delete", name=name)
+            self.assertEqual(status, 409)
+            self.assertIn("through the AWS API", body["message"])
 
     def test_an_imported_key_cannot_join_a_plan_of_the_file(self):
         value = "the-value-of-an-outsider"

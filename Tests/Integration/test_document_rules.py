@@ -178,3 +178,11 @@ class Revisions(unittest.TestCase):
         self.assertNotEqual(result.returncode, 0)
         for key in RULES:
             self.assertIn(f"apis[0].{key}: has no effect on a WebSocket API", result.stdout + result.stderr)
+
+    def test_a_compression_type_that_matches_nothing_gives_a_warning(self):
+        plain = {"name": "p", "routes": {"GET /": {"mock": 200}}, "compression": {"types": ["text/html", "json", "*xml"]}}
+        with Project({"tidegate.yaml": node_settings(apis=[plain])}) as folder:
+            result = command("validate", "--config", "tidegate.yaml", folder=folder)
+        output = result.stdout + result.stderr
+        self.assertEqual((result.returncode, output.count("matches no media type")), (0, 1), output)
+        self.assertIn("compression.types[1]", output)

@@ -9,7 +9,8 @@ import deployers
 from deployers import call, client, cluster, text
 from harness import Gateway, loopback, parse_metrics, wait_until
 from isolated_cluster import ROLE, handler, zipped
-from serverless import AUTHORIZED, node_settings, node_with, proxy_document, reload, returning, write
+from serverless import AUTHORIZED, node_settings, node_with, proxy_document, reload, returning, template, write
+from serverless import function as sam_function
 from sockets import Socket
 from test_cluster import gossip_address
 from upstream import Upstream
@@ -199,6 +200,34 @@ class Files(Changes):
         node.write(config | {"upstreams": {}})
         self.assertIn("b.json:3:", reload(node)[1])
 
+    def test_a_resolved_document_follows_its_included_file_and_keeps_the_lines_of_its_errors(self):
+        linked = {"type": "http_proxy", "httpMethod": "GET", "uri": "http://main/", "connectionType": "VPC_LINK", "connectionId": "${Link}"}
+        main = json.loads(document("a", "1", up=linked))
+        root, main["paths"]["/"] = json.dumps(main["paths"]["/"]), {"$ref": "root.json"}
+        config = node_settings(apis=[self.apis("a")[0] | {"values": {"Link": "main"}}], upstreams={"main": "127.0.0.1:9"})
+        node = self.enterContext(node_with(config, {"a.json": "\n\n" + json.dumps(main), "root.json": root}))
+        for count, answer in (0, "1"), (1, "2"), (0, "2"):
+            write(node.folder, {"root.json": root.replace('"1"', f'"{answer}"')})
+            with self.compiles(count, node):
+                self.assertEqual((reload(node)[0], text(node, "a")), (200, answer))
+        node.write(config | {"upstreams": {}})
+        self.assertIn("a.json:3:", reload(node)[1])
+
+    def test_adding_or_removing_a_function_compiles_only_the_apis_that_name_it(self):
+        function = {"runtime": "nodejs20.x", "handler": "index.handler", "code": "f", "timeout": "20s"}
+        later = json.dumps(proxy_document("g", title="g")).replace(
+            "functions/g/", "functions/arn:aws:lambda:us-east-1:000000000000:function:g/")
+        plain = {"name": "p", "hosts": ["p.test"], "routes": {"GET /": {"function": "f"}}}
+        config = deployers.settings(apis=[*self.apis("fg"), plain], functions={"f": function})
+        node = self.enterContext(node_with(config, {"f.json": proxy_document("f"), "g.json": later, "f/index.js": returning("file")}))
+        deploy(client(node), document("managed", "1"))
+        for names, count, answer in ("fx", 0, 500), ("fg", 1, "file"), ("f", 1, 500):
+            node.write(config | {"functions": dict.fromkeys(names, function)})
+            with self.compiles(count, node):
+                self.assertEqual((reload(node)[0], text(node, "f", "/prod/f"), text(node, "g", "/prod/g")), (200, "file", answer))
+        node.write(config | {"functions": {}, "apis": self.apis("f")})
+        self.assertIn("there is no function f", reload(node)[1])
+
     def test_peers_compile_one_of_many_apis_and_still_have_it_after_a_crash(self):
         names = [f"api{number}" for number in range(12)]
         first = self.enterContext(node_with(deployers.settings("a", [], apis=self.apis(names)),
@@ -214,3 +243,58 @@ class Files(Changes):
             node.process.kill()
         nodes[2].start()
         self.assertEqual([text(nodes[2], name) for name in ("api7", "api11")], ["2", "1"])
+
+
+class Stacks(Changes):
+    """The second node knows the stack only from its revisions."""
+    KEY = "the-first-value-of-the-key"
+
+    def start(self, auth=None, files=None, resources=None, **properties):
+        auth = {"ApiKeyRequired": True, "UsagePlan": {"CreateUsagePlan": "PER_API"}, **(auth or {})}
+        stack = template(Api={"Type": "AWS::Serverless::Api", "Properties": {"StageName": "prod", "Auth": auth, **properties}},
+                         Hello=sam_function("/", "Api", event={"RestApiId": {"Ref": "Api"}}), **(resources or {}))
+        config = deployers.settings("a", [], stacks=[{"template": "shop.json", "values": {"ApiApiKey.Value": self.KEY}}])
+        self.first = self.enterContext(node_with(config, {"shop.json": stack, "src/index.js": returning("old"), **(files or {})}))
+        self.nodes = [self.first, self.enterContext(Gateway(deployers.settings("b", [gossip_address(self.first)])))]
+        self.expect("old")
+
+    def expect(self, answer, key=KEY):
+        fields = [("x-api-key", key), ("Authorization", "token")]
+        wait_until(lambda: all(text(node, "any", fields=fields) == answer for node in self.nodes), f"all nodes respond with {answer}", 60)
+
+    def change(self, files, compiles, answer):
+        write(self.first.folder, files)
+        with self.compiles(compiles, *self.nodes):
+            self.assertEqual(reload(self.first)[0], 200)
+            self.expect(answer)
+
+    def rotate_key(self, answer):
+        self.first.config["stacks"][0]["values"]["ApiApiKey.Value"] = "the-second-value-of-the-key"
+        self.first.write(self.first.config)
+        self.change({}, 0, 403)
+        self.expect(answer, "the-second-value-of-the-key")
+
+    def test_code_and_keys_compile_no_api_and_a_refused_reload_changes_no_code(self):
+        self.start()
+        config = self.first.config
+        write(self.first.folder, {"src/index.js": returning("refused")})
+        self.first.write(config | {"domains": [{"name": "a.test", "mappings": {"v1": "absent/prod"}}]})
+        self.assertEqual(reload(self.first)[0], 422)
+        self.expect("old")
+        self.first.write(config)
+        for answer in "new", "newer":
+            self.change({"src/index.js": returning(answer)}, 0, answer)
+        self.rotate_key("newer")
+
+    def test_new_code_does_not_get_the_cached_responses_of_the_old(self):
+        self.start(CacheClusterEnabled=True, MethodSettings=[{"ResourcePath": "/*", "HttpMethod": "*", "CachingEnabled": True}])
+        self.change({"src/index.js": returning("new")}, 1, "new")
+        self.rotate_key("new")
+
+    def test_a_new_authorizer_does_not_get_the_cached_results_of_the_old(self):
+        code = ("exports.handler = async event => ({principalId: 'p', policyDocument: {Version: '2012-10-17', "
+                "Statement: [{Action: 'execute-api:Invoke', Effect: 'Allow', Resource: event.methodArn}]}});")
+        self.start({"DefaultAuthorizer": "A", "Authorizers": {"A": {"FunctionArn": {"Fn::GetAtt": ["Guard", "Arn"]}}}},
+                   {"guard/index.js": code}, {"Guard": sam_function(CodeUri="guard", Events={})})
+        self.change({"src/index.js": returning("new")}, 0, "new")
+        self.change({"guard/index.js": code.replace("Allow", "Deny")}, 1, 403)

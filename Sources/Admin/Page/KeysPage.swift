@@ -14,7 +14,7 @@ struct KeysPage {
     <form method="get" action="\(AdminPath.page.rawValue)"><input type="hidden" name="view" value="keys" aria-label="View">
     <input name="search" type="search" value="\(address.search)" placeholder="Search keys and plans" aria-label="Search keys and plans" \
     autocomplete="off"></form>
-    <div id="keys" data-live>\(table)\(plans)</div></section>
+    <div id="keys" data-live>\(table)</div><div id="plans" data-live>\(plans)</div></section>
     """
   }
 
