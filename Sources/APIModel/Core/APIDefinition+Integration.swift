@@ -31,11 +31,6 @@ extension APIDefinition {
       case never
     }
 
-    public enum ContentHandling: String, Hashable, Sendable, CaseIterable {
-      case convertToText = "CONVERT_TO_TEXT"
-      case convertToBinary = "CONVERT_TO_BINARY"
-    }
-
     public enum TransferMode: String, Hashable, Sendable, CaseIterable {
       case buffered = "BUFFERED"
       case stream = "STREAM"
@@ -95,7 +90,7 @@ extension APIDefinition {
     public var parameters: NamedValues<String> = [:]
     /// By media type.
     public var templates: NamedValues<String> = [:]
-    public var contentHandling: Integration.ContentHandling?
+    public var contentHandling: ContentHandling?
 
     public init(selectionPattern: String?, statusCode: String) {
       self.selectionPattern = selectionPattern

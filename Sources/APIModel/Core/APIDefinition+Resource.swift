@@ -23,29 +23,7 @@ extension APIDefinition {
   }
 
   /// One part of a REST API's path.
-  public enum PathPart: Hashable, Sendable {
-    case literal(String)
-    /// `{name}`
-    case parameter(String)
-    /// `{name+}`, which takes the rest of the path.
-    case greedy(String)
-
-    public var text: String {
-      switch self {
-      case .literal(let text): text
-      case .parameter(let name): "{\(name)}"
-      case .greedy(let name): "{\(name)+}"
-      }
-    }
-
-    /// The name under which a request's value is found.
-    public var parameterName: String? {
-      switch self {
-      case .literal: nil
-      case .parameter(let name), .greedy(let name): name
-      }
-    }
-  }
+  public typealias PathPart = RouteKey.Segment
 
   /// What a REST resource does with one HTTP method, or with ANY that has none of its own.
   public struct Method: Hashable, Sendable {

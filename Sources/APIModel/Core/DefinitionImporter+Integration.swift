@@ -141,8 +141,8 @@ extension DefinitionImporter {
     if milliseconds > ceiling { note(node, "AWS ends at \(ceiling) ms by default; here the timeout holds as it is") }
   }
 
-  private mutating func contentHandling(_ node: DocumentNode?) -> APIDefinition.Integration.ContentHandling? {
-    word(node, "contentHandling", as: APIDefinition.Integration.ContentHandling.self)
+  private mutating func contentHandling(_ node: DocumentNode?) -> ContentHandling? {
+    word(node, "contentHandling", as: ContentHandling.self)
   }
 
   private mutating func tls(_ node: DocumentNode?) -> APIDefinition.Integration.TLS? {

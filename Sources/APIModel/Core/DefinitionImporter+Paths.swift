@@ -169,6 +169,7 @@ extension DefinitionImporter {
 }
 
 extension RouteKey.Segment {
+  /// The name under which a request's value is found.
   public var parameterName: String? {
     switch self {
     case .literal: nil
@@ -177,7 +178,7 @@ extension RouteKey.Segment {
   }
 
   /// As it stands in a path.
-  fileprivate var text: String {
+  public var text: String {
     switch self {
     case .literal(let text): text
     case .parameter(let name): "{\(name)}"

@@ -81,7 +81,7 @@ struct IntegrationVectorTests {
     try #require(!rows.isEmpty)
     for row in rows {
       let templates = TemplateTable((row["requestTemplates"]?.arrayValue ?? []).compactMap(\.stringValue).map { ($0, "text") })
-      let behavior = try #require(row["passthroughBehavior"]?.stringValue.flatMap(PassthroughBehavior.init))
+      let behavior = try #require(row["passthroughBehavior"]?.stringValue.flatMap { PassthroughBehavior(rawValue: $0.lowercased()) })
       let choice = templates.choice(contentType: row["contentType"]?.bytes, behavior)
       if row["expected"]?["status"]?.intValue == 415 {
         #expect(choice == .unsupportedMediaType, "\(row.id)")

@@ -1,13 +1,10 @@
 // Owns which mapping template a body goes through, if any (API Gateway developer guide, "Select a VTL mapping template" and "Integration
 // passthrough behaviors"). What a template says and renders is room VTL's.
+import APIModel
 import Runtime
 
 /// What a request body for which no template fits meets.
-public enum PassthroughBehavior: String, Hashable, Sendable, CaseIterable {
-  case whenNoMatch = "WHEN_NO_MATCH"
-  case whenNoTemplates = "WHEN_NO_TEMPLATES"
-  case never = "NEVER"
-}
+public typealias PassthroughBehavior = APIDefinition.Integration.Passthrough
 
 /// What happens to a body.
 public enum TemplateChoice: Equatable, Sendable {

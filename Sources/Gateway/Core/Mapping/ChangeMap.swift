@@ -5,15 +5,11 @@ import Runtime
 
 /// An HTTP API's mapping.
 public struct ChangeMap: Sendable {
-  public enum Side: Hashable, Sendable {
-    case request
-    case response
-  }
+  public typealias Side = MappingAction.Side
+  private typealias Verb = MappingAction.Verb
 
-  private enum Verb: String, Sendable, CaseIterable {
-    // In the order in which they are carried out.
-    case remove, overwrite, append
-  }
+  /// In the order in which they are carried out.
+  private static let verbs: [Verb] = [.remove, .overwrite, .append]
 
   private enum Part: Sendable {
     case header(ArraySlice<UInt8>)
@@ -110,7 +106,7 @@ public struct ChangeMap: Sendable {
       }
     }
     if !faults.isEmpty { throw MappingFaults(faults: faults) }
-    self.entries = Verb.allCases.flatMap { verb in entries.filter { $0.verb == verb } }
+    self.entries = ChangeMap.verbs.flatMap { verb in entries.filter { $0.verb == verb } }
     self.selector = selector
     needsBody = entries.contains { $0.value.pieces.contains(where: ChangeMap.isOfBody) }
     valueBytesMax = limits.valueBytesMax
@@ -124,20 +120,14 @@ public struct ChangeMap: Sendable {
   }
 
   private static func target(_ key: String, _ side: Side) throws(SourceRefusal) -> (Verb, Part) {
-    guard let colon = key.firstIndex(of: ":"), let verb = Verb(rawValue: String(key[..<colon])) else {
-      throw SourceRefusal("it does not begin with append:, overwrite: or remove:")
+    let action: MappingAction
+    do throws(MappingRefusal) { action = try MappingAction(key, on: side) } catch { throw SourceRefusal(error.description) }
+    switch action.part {
+    case .header(let name): return (action.verb, .header(ArraySlice(name.utf8)))
+    case .querystring(let name): return (action.verb, .query(ArraySlice(name.utf8)))
+    case .path: return (action.verb, .path)
+    case .statusCode: return (action.verb, .status)
     }
-    let rest = String(key[key.index(after: colon)...])
-    if let name = rest.dropping("header.") {
-      if !FieldName.isToken(Array(name.utf8)[...]) { throw SourceRefusal("\"\(name)\" is not a header name (RFC 9110 section 5.6.2)") }
-      if ReservedHeaders.contains(name) { throw SourceRefusal("the header \"\(name)\" is reserved; no mapping may change it") }
-      return (verb, .header(Array(name.utf8)[...]))
-    }
-    if let name = rest.dropping("querystring."), !name.isEmpty, side == .request { return (verb, .query(Array(name.utf8)[...])) }
-    if rest == "path", side == .request, verb == .overwrite { return (verb, .path) }
-    if rest == "statuscode", side == .response, verb == .overwrite { return (verb, .status) }
-    let known = side == .request ? "header.NAME, querystring.NAME or overwrite:path" : "header.NAME or overwrite:statuscode"
-    throw SourceRefusal("it is not a valid target of this action in a \(side) mapping; write \(known)")
   }
 
   /// The status of a final response (RFC 9110 section 15.2: a 1xx one would leave the client waiting).
@@ -181,20 +171,5 @@ public struct ChangeMap: Sendable {
       guard let status = status(text[...]) else { throw .invalidStatus }
       return .overwriteStatus(status)
     }
-  }
-}
-
-/// Header fields that no mapping of an HTTP API may change (same page, "Reserved headers").
-public enum ReservedHeaders {
-  private static let names = ByteTable<Bool>(
-    [
-      "Authorization", "Connection", "Content-Encoding", "Content-Length", "Content-Location", "Forwarded", "Keep-Alive", "Origin",
-      "Proxy-Authenticate", "Proxy-Authorization", "TE", "Trailers", "Transfer-Encoding", "Upgrade", "X-Forwarded-For",
-      "X-Forwarded-Host", "X-Forwarded-Proto", "Via",
-    ].map { ($0, true) })
-  private static let prefixes = ["access-control-", "apigw-", "x-amz-", "x-amzn-"]
-
-  public static func contains(_ name: String) -> Bool {
-    names[Array(name.utf8)[...]] != nil || prefixes.contains { name.lowercased().hasPrefix($0) }
   }
 }

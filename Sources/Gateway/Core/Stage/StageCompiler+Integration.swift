@@ -44,24 +44,8 @@ extension StageCompiler {
       uri: isAddress(integration.uri) ? uri : nil, target: target, function: function, timeout: UInt64(milliseconds) * 1_000_000,
       isStreamed: integration.transferMode == .stream, parameters: parameters,
       changes: changes, templates: templates.table, rendered: templates.compiled,
-      passthrough: passthrough(integration.passthrough), contentHandling: contentHandling(integration.contentHandling),
+      passthrough: integration.passthrough, contentHandling: integration.contentHandling,
       selector: responses.selector, responses: responses.plans, responseChanges: responseChanges, service: service)
-  }
-
-  private func passthrough(_ behavior: APIDefinition.Integration.Passthrough) -> PassthroughBehavior {
-    switch behavior {
-    case .whenNoMatch: .whenNoMatch
-    case .whenNoTemplates: .whenNoTemplates
-    case .never: .never
-    }
-  }
-
-  private func contentHandling(_ handling: APIDefinition.Integration.ContentHandling?) -> ContentHandling? {
-    switch handling {
-    case .convertToText: .convertToText
-    case .convertToBinary: .convertToBinary
-    case nil: nil
-    }
   }
 
   // MARK: addresses
@@ -175,7 +159,7 @@ extension StageCompiler {
       plans.append(
         IntegrationResponsePlan(
           status: status, parameters: parameters, templates: templates.table, mediaTypes: response.templates.map { Array($0.name.utf8) },
-          rendered: templates.compiled, contentHandling: contentHandling(response.contentHandling)))
+          rendered: templates.compiled, contentHandling: response.contentHandling))
     }
     guard plans.count == integration.responses.count else { return nil }
     var failed: (pattern: String, reason: String)?

@@ -64,13 +64,6 @@ struct StageCompiler {
     let view = ControlPlaneView(definition, apiID: identity.apiID)
     var result: [(key: RouteKey, plan: OperationPlan)] = []
     for resource in definition.resources {
-      let segments = resource.segments.map { part -> RouteKey.Segment in
-        switch part {
-        case .literal(let text): .literal(text)
-        case .parameter(let name): .parameter(name)
-        case .greedy(let name): .greedy(name)
-        }
-      }
       for method in resource.methods {
         let text = "\(method.method.text) \(resource.path)"
         let word = method.method == .any ? "x-amazon-apigateway-any-method" : method.method.text.lowercased()
@@ -78,7 +71,7 @@ struct StageCompiler {
           let plan = operation(
             method.operation, text, path: resource.path, id: view.resourceID(resource), at: DocumentPointer(["paths", resource.path, word]))
         else { continue }
-        result.append((RouteKey(text: text, method: method.method, segments: segments, isDefault: false), plan))
+        result.append((RouteKey(text: text, method: method.method, segments: resource.segments, isDefault: false), plan))
       }
     }
     for route in definition.routes {
@@ -151,13 +144,7 @@ struct StageCompiler {
     var required: [RequestParameter] = []
     if rules.validatesParameters {
       for parameter in operation.requestParameters where parameter.isRequired {
-        let place: RequestParameter.Place =
-          switch parameter.location {
-          case .path: .path
-          case .querystring: .querystring
-          case .header: .header
-          }
-        required.append(RequestParameter(place: place, name: parameter.name))
+        required.append(RequestParameter(place: parameter.location, name: parameter.name))
       }
     }
     var schemas: [String: CompiledSchema] = [:]

@@ -1,15 +1,14 @@
 // Owns: a REST method's request validator: whether required parameters are there, which model a body is held against, and what is said
 // when it fails (API Gateway developer guide, "Request validation for REST APIs"). Where parameters come from, and what the answer looks
 // like, is the caller's.
+import APIModel
 import JSONSchema
 import Runtime
 import VTL
 
 /// A parameter that a method declares in `requestParameters`.
 public struct RequestParameter: Equatable, Sendable {
-  public enum Place: String, Sendable {
-    case path, querystring, header
-  }
+  public typealias Place = APIDefinition.RequestParameter.Location
 
   public let place: Place
   public let name: String
