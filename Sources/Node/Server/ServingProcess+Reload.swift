@@ -262,11 +262,7 @@ extension ServingProcess {
 
   /// What an operator should know of deployments although the reload went well.
   private func warnings(_ loaded: Loaded) -> [String] {
-    let refused = loaded.trial.refused.map { refusal in
-      let wish = loaded.plan.wishes[refusal.wish]
-      let what = wish.first.map { "revision \($0.digest.short) cannot be served here" } ?? "it cannot be withdrawn here"
-      return "\(wish.id): \(what): \(refusal.reason.joined(separator: "; "))"
-    }
+    let refused: [String] = loaded.trial.refused.map { loaded.plan.wishes[$0.wish].refusal(because: $0.reason) }
     let conflicts: [String] = state.catalog.read { $0 }.conflicts
     for conflict in conflicts { log.warning("configuration", ["warning": .string(conflict)]) }
     return refused + conflicts + (deployments.store.fault.map { ["deployments would not survive a restart: \($0)"] } ?? [])
@@ -314,5 +310,12 @@ extension ServingProcess {
     log.error(
       "reload refused; still using the previous configuration; correct the errors and reload",
       ["faults": .array(faults.map { .string($0) })])
+  }
+}
+
+extension DeploymentWish<APISource> {
+  fileprivate func refusal(because reasons: [String]) -> String {
+    let what: String = first.map { "revision \($0.digest.short) cannot be served here" } ?? "it cannot be withdrawn here"
+    return "\(id): \(what): \(reasons.joined(separator: "; "))"
   }
 }
