@@ -39,6 +39,17 @@ public struct FunctionDefinition: Hashable, Sendable {
   /// How long a process above `concurrencyMin` may stay idle.
   public var idleMilliseconds: Int = 300_000
   public var logFormat: LogFormat = .text
+  /// Lambda's `ApplicationLogLevel` and `SystemLogLevel`, such as `WARN`. They apply only to the JSON format.
+  public var applicationLogLevel: String?
+  public var systemLogLevel: String?
+  /// Whether `command` or `handler` starts an HTTP server, which gets each event as a request.
+  public var isWebServer: Bool = false
 
   public init(name: String) { self.name = name }
+
+  /// Whether this is the ARN of a layer that AWS publishes for its Lambda Web Adapter.
+  public static func isWebAdapter(layer arn: String) -> Bool {
+    let parts: [Substring] = arn.split(separator: ":")
+    return parts.count == 8 && parts[0] == "arn" && ["LambdaAdapterLayerX86", "LambdaAdapterLayerArm64"].contains(parts[6])
+  }
 }

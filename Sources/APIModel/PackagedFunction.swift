@@ -41,7 +41,8 @@ extension PackagedFunction {
     func texts(_ all: [String]) -> JSONValue { .array(all.map { .string($0) }) }
     let optional: [(String, String?)] = [
       ("runtime", definition.runtime), ("handler", definition.handler), ("code", code?.description), ("folder", workingCopy?.folder),
-      ("fingerprint", workingCopy?.fingerprint),
+      ("fingerprint", workingCopy?.fingerprint), ("log_level", definition.applicationLogLevel),
+      ("system_log_level", definition.systemLogLevel),
     ]
     var members: [JSONMember] = [
       JSONMember("name", .string(definition.name)), JSONMember("command", texts(definition.command)),
@@ -51,6 +52,7 @@ extension PackagedFunction {
     ]
     for case (let name, let text?) in optional { members.append(JSONMember(name, .string(text))) }
     for (name, path) in PackagedFunction.numbers { members.append(JSONMember(name, JSONValue(definition[keyPath: path]))) }
+    if definition.isWebServer { members.append(JSONMember("web", true)) }
     if let role = definition.role {
       members.append(
         JSONMember("role", ["name": .string(role.name), "documents": texts(role.documents), "managed": texts(role.managedPolicies)]))
@@ -65,6 +67,8 @@ extension PackagedFunction {
     self.init(FunctionDefinition(name: name))
     (definition.runtime, definition.handler) = (json["runtime"]?.stringValue, json["handler"]?.stringValue)
     (definition.command, definition.logFormat, blockers) = (texts("command"), format, texts("blockers"))
+    (definition.applicationLogLevel, definition.systemLogLevel) = (json["log_level"]?.stringValue, json["system_log_level"]?.stringValue)
+    definition.isWebServer = json["web"]?.boolValue ?? false
     for member in json["environment"]?.objectValue ?? [] { definition.environment[member.name] = member.value.stringValue }
     for (name, path) in PackagedFunction.numbers {
       guard let number = json[name]?.intValue, number >= 0 else { return nil }

@@ -47,7 +47,9 @@ public final class FunctionHost: Sendable {
       if let running = known?.pool {
         pool = running
       } else {
-        pool = FunctionPool(deployment, plan: try planner.plan(deployment), options: options, supervisor: supervisor)
+        var adjusted: FunctionDeployment = deployment
+        options.debugger(for: deployment.definition)?.adjust(&adjusted.definition)
+        pool = FunctionPool(adjusted, plan: try planner.plan(adjusted), options: options, supervisor: supervisor)
       }
       let function: LocalFunction = LocalFunction(pool: pool, inbox: supervisor.inbox)
       registry.withLock {

@@ -29,6 +29,9 @@ public struct FunctionHostOptions: Sendable {
   /// The folders that are searched for interpreters and `bwrap`, separated by colons.
   public var searchPath: String = getenv("PATH").map { String(cString: $0) } ?? "/usr/local/bin:/usr/bin:/bin"
   public var limits: FunctionLimits = FunctionLimits()
+  /// Whether functions without isolation also find their files in `/var/task` and `/opt`, if bubblewrap works.
+  public var showsLambdaPaths: Bool = false
+  public var debugger: FunctionDebugger?
 
   public init(isolation: Isolation, stateFolder: String) {
     self.isolation = isolation

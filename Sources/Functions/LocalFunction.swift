@@ -10,6 +10,7 @@ public final class LocalFunction: FunctionInvoker {
   private let inbox: SupervisorInbox
 
   public var deployment: FunctionDeployment { pool.deployment }
+  public var isDebugged: Bool { pool.isDebugged }
 
   init(pool: FunctionPool, inbox: SupervisorInbox) {
     self.pool = pool

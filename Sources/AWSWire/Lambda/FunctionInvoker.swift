@@ -84,4 +84,10 @@ public protocol FunctionInvoker: AnyObject, Sendable {
   ///
   /// `handler` runs on the same thread, never before this method returns. It is released when the call ends or is cancelled.
   func invoke(_ request: FunctionRequest, on worker: Worker, handler: @escaping (FunctionEvent) -> Void) -> any FunctionCall
+  /// Whether a debugger may hold the function at a breakpoint, so that callers must not time out.
+  var isDebugged: Bool { get }
+}
+
+extension FunctionInvoker {
+  public var isDebugged: Bool { false }
 }

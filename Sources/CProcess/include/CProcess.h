@@ -24,6 +24,9 @@ int tg_pipe(int *ends);
 /// Returns 0 if no process holds the socket, and -1 if the look-up fails.
 int64_t tg_socket_inode(uint32_t address, uint16_t port, uint16_t listener_port);
 
+/// Makes a listening socket of another process accept only connections from this machine. Returns 0 or an error number.
+int tg_restrict_to_loopback(pid_t pid, int descriptor);
+
 /// Whether systemd has marked this cgroup folder as delegated.
 int tg_is_delegated(const char *folder);
 

@@ -32,7 +32,17 @@ struct FunctionReader {
       definition.concurrencyMin = min(max(provisioned, 0), definition.concurrencyMax)
     }
     if resource["LoggingConfig"]["LogFormat"].text == "JSON" { definition.logFormat = .json }
+    definition.applicationLogLevel = logLevel("ApplicationLogLevel", ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"])
+    definition.systemLogLevel = logLevel("SystemLogLevel", ["DEBUG", "INFO", "WARN"])
     unresolved = unresolved.distinct
+  }
+
+  private mutating func logLevel(_ name: String, _ levels: [String]) -> String? {
+    let node: Node = resource["LoggingConfig"][name]
+    if node.isNull { return nil }
+    if definition.logFormat == .json, let level = node.knownText, levels.contains(level) { return level }
+    warnings.append((node, "\(name) is ignored; it needs `LogFormat: JSON` and one of \(levels.joined(separator: ", "))"))
+    return nil
   }
 
   private mutating func integer(_ node: Node, _ name: String, _ range: ClosedRange<Int>) -> Int? {
@@ -125,6 +135,10 @@ struct FunctionReader {
     unresolved += resource["Layers"].allDoubts
     for item in resource["Layers"].items {
       let arn: String = item.text ?? ""
+      if layers[arn] == nil, FunctionDefinition.isWebAdapter(layer: arn) {
+        definition.isWebServer = true
+        if !expansion.inputs.isUploaded { continue }
+      }
       if let layer = layers[arn] {
         if let code = code(of: layer, at: layer["ContentUri"].or(layer["Content"])) { definition.layers.append(code) }
       } else if !item.unresolved.isEmpty {

@@ -198,8 +198,8 @@ enum PropertyRoles {
       SourceKMSKeyArn Tracing VersionDeletionPolicy VersionDescription noticed: DeadLetterQueue EventInvokeConfig ;
     Serverless::Function.Environment Lambda::Function.Environment implemented: Variables ;
     Serverless::Function.EphemeralStorage Lambda::Function.EphemeralStorage implemented: Size ;
-    Serverless::Function.LoggingConfig Lambda::Function.LoggingConfig implemented: LogFormat
-      ignored: ApplicationLogLevel LogGroup SystemLogLevel ;
+    Serverless::Function.LoggingConfig Lambda::Function.LoggingConfig implemented: ApplicationLogLevel LogFormat SystemLogLevel
+      ignored: LogGroup ;
     Serverless::Function.ProvisionedConcurrencyConfig implemented: ProvisionedConcurrentExecutions ;
     Serverless::Function.CodeUri Serverless::LayerVersion.ContentUri implemented: Bucket Key ignored: StorageMode Version ;
     Lambda::Function Lambda::LayerVersion implemented: Code:ot Content:ot ;

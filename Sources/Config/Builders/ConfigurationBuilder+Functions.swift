@@ -28,6 +28,7 @@ extension ConfigurationBuilder {
       stack.functions[member.key] = .init(
         code: function.text("code"), command: function["command"].map { _ in function.texts("command") },
         concurrency: function.section("concurrency").map(concurrency))
+      stack.functions[member.key]?.isWebServer = function.needFlag("web")
     }
     for member in section["apis"]?.map ?? [] {
       let api: ConfigurationSection = member.value.mustBeSection
@@ -48,6 +49,7 @@ extension ConfigurationBuilder {
     (function.memoryBytes, function.scratchBytes) = (section.needSize("memory"), section.needSize("scratch"))
     function.apply(concurrency(section.child("concurrency")))
     function.role = section.text("role").map(ExecutionRole.init(name:))
+    function.isWebServer = section.needFlag("web")
     function.logFormat = section.word("log_format")
     return function
   }

@@ -9,6 +9,7 @@ extension ConfigurationTable {
       .optional("inline", .text(.nonEmpty), "The source of the handler's module, instead of `code`. Write `$$` for a dollar sign."),
       .optional("handler", .text(.nonEmpty), "The module and the function that handles events: `index.handler`."),
       .optional("command", .list(.text(.any), atLeast: 1), "A program that implements the Lambda Runtime API, and its arguments."),
+      .init("web", .flag, "false", "`command` or `handler` starts a web server on `$PORT`, which gets each event as an HTTP request."),
       .init("layers", .list(.text(.path), atLeast: 0), "[]", "Up to five folders or zip files, unpacked in order into `/opt`."),
       .init("environment", .map(keys: .nonEmpty, .text(.any)), "{}", secret: true, "Environment variables. None is inherited."),
       .optional("role", .text(.name), "An entry of `iam.roles`. The function gets credentials for calling this gateway's APIs."),
@@ -56,6 +57,7 @@ extension ConfigurationTable {
     keys: [
       .optional("code", .text(.path), "A folder or a zip file, instead of the location in the template."),
       .optional("command", .list(.text(.any), atLeast: 1), "The program that starts a Java, .NET, Ruby or image function."),
+      .init("web", .flag, "false", "The function is a web server, as an image with the Lambda Web Adapter is."),
       .optional("concurrency", .section(concurrency), "How many processes run on each node, instead of what the template says."),
     ])
 

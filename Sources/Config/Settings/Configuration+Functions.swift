@@ -29,6 +29,7 @@ extension Configuration {
       public var code: String?
       public var command: [String]?
       public var concurrency: Concurrency?
+      public var isWebServer: Bool = false
 
       public init(code: String? = nil, command: [String]? = nil, concurrency: Concurrency? = nil) {
         (self.code, self.command, self.concurrency) = (code, command, concurrency)

@@ -43,6 +43,8 @@ extension FunctionRecord {
     version[at: "MemorySize"] = JSONValue(definition.memoryBytes >> 20)
     version[at: "EphemeralStorage"][at: "Size"] = JSONValue(definition.scratchBytes >> 20)
     if definition.logFormat == .json { version[at: "LoggingConfig"][text: "LogFormat"] = "JSON" }
+    version[at: "LoggingConfig"][text: "ApplicationLogLevel"] = definition.applicationLogLevel
+    version[at: "LoggingConfig"][text: "SystemLogLevel"] = definition.systemLogLevel
     if !function.blockers.isEmpty { version[text: "State"] = "Failed" }
     current = version
   }

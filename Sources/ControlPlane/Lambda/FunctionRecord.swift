@@ -88,6 +88,9 @@ extension PackagedFunction {
     definition.memoryBytes = Int(version["MemorySize"]?.intValue ?? 128) << 20
     definition.scratchBytes = Int(version[at: "EphemeralStorage"]["Size"]?.intValue ?? 512) << 20
     definition.logFormat = version[at: "LoggingConfig"][text: "LogFormat"] == "JSON" ? .json : .text
+    definition.applicationLogLevel = version[at: "LoggingConfig"][text: "ApplicationLogLevel"]
+    definition.systemLogLevel = version[at: "LoggingConfig"][text: "SystemLogLevel"]
+    definition.isWebServer = version[at: "Layers"].elements.contains { FunctionDefinition.isWebAdapter(layer: $0[text: "Arn"] ?? "") }
     if let limit = reserved.intValue { definition.concurrencyMax = Int(limit) }
     code = SHA256Digest(hex: version[text: "blob"] ?? "")
     layers = version[at: "Layers"].elements.compactMap { SHA256Digest(hex: $0[text: "blob"] ?? "") }

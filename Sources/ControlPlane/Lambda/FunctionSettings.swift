@@ -60,7 +60,8 @@ struct FunctionSettings {
 
   func apply(_ changes: JSONValue, to version: JSONValue) -> JSONValue {
     var result: JSONValue = version.merging(changes).merging(["LastModified": now, "RevisionId": .string(ControlCall.randomUUID())])
-    result[at: "LoggingConfig"] = version[at: "LoggingConfig"].merging(changes[at: "LoggingConfig"])
+    let resetLevels: [String] = changes[at: "LoggingConfig"].isNull ? [] : ["ApplicationLogLevel", "SystemLogLevel"]
+    result[at: "LoggingConfig"] = version[at: "LoggingConfig"].omitting(resetLevels).merging(changes[at: "LoggingConfig"])
     if result[at: "Environment"][at: "Variables"].members.isEmpty { result[at: "Environment"] = .null }
     if result[at: "VpcConfig"][at: "SubnetIds"].elements.isEmpty { result[at: "VpcConfig"] = .null }
     for name in ["KMSKeyArn", "DeadLetterConfig"] { result[at: name] = result[at: name].unlessEmpty }

@@ -1,4 +1,5 @@
 // Lambda's layers. A function keeps the content of a layer version after that version is deleted.
+import APIModel
 import Proxy
 import Runtime
 
@@ -34,6 +35,7 @@ struct LayerCalls {
   /// The entry for a function's `Layers`.
   static func reference(_ arn: String, in store: RecordStore) throws -> JSONValue {
     guard let content = try? version(arn, in: store)[at: "Content"] else {
+      if FunctionDefinition.isWebAdapter(layer: arn) { return ["Arn": .string(arn), "CodeSize": 0] }
       throw FunctionSettings.invalid("Layer version \(arn) does not exist. Layers at AWS are not downloaded; publish its zip file here.")
     }
     return ["Arn": .string(arn), "CodeSize": content[at: "CodeSize"], "blob": content[at: "blob"]]

@@ -138,6 +138,8 @@ struct FunctionProvisioner {
       "LoggingConfig": ["LogFormat": definition.logFormat == .json ? "JSON" : "Text"],
       "Layers": JSONValue(strings: definition.layers.compactMap { if case .path(let arn) = $0 { arn } else { nil } }),
     ])
+    body[at: "LoggingConfig"][text: "ApplicationLogLevel"] = definition.applicationLogLevel
+    body[at: "LoggingConfig"][text: "SystemLogLevel"] = definition.systemLogLevel
     (body[text: "Runtime"], body[text: "Handler"]) = (definition.runtime, definition.handler)
     body[text: "Role"] = definition.role.map { "arn:aws:iam::\(call.scope.account):role/\($0.name)" }
     return body

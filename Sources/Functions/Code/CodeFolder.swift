@@ -21,12 +21,23 @@ public struct CodeFolder {
   public let root: String
   public private(set) var entries: [Entry] = []
   private let skips: (_ name: String, _ status: stat) -> Bool
+  private let isLayer: Bool
+  private var links: CodeLinks?
 
   /// - Parameters:
   ///   - size: the total so far, which the entries are added to. Nil applies no limit.
   ///   - skips: entries to leave out, with everything below them.
   public init(_ root: String, size: inout CodeSize?, skips: @escaping (_ name: String, _ status: stat) -> Bool) throws(CodeError) {
-    self.root = root
+    try self.init(root, isLayer: false, links: nil, size: &size, skips: skips)
+  }
+
+  /// - Parameters:
+  ///   - isLayer: includes the folder `python` even if it is a virtual environment, which has the layout that a layer needs.
+  ///   - links: nil lists every link as it is.
+  init(
+    _ root: String, isLayer: Bool, links: CodeLinks?, size: inout CodeSize?, skips: @escaping (_ name: String, _ status: stat) -> Bool
+  ) throws(CodeError) {
+    (self.root, self.isLayer, self.links) = (root, isLayer, links)
     self.skips = skips
     try list("", depth: 0, &size)
   }
@@ -57,12 +68,22 @@ public struct CodeFolder {
         if errno == ENOENT { continue }
         throw CodeError(cannot: "read", root + "/" + path)
       }
+      var link: String = ""
+      if status.st_mode & S_IFMT == S_IFLNK {
+        link = try target(ofLink: path)
+        switch try links?.action(for: path, target: link) {
+        case nil: break
+        case .link(let target)?: link = target
+        case .omit?: continue
+        case .copy?: guard stat(root + "/" + path, &status) == 0 else { throw CodeError(cannot: "read", root + "/" + path) }
+        }
+      }
       let isVirtualEnvironment: Bool = status.st_mode & S_IFMT == S_IFDIR && access("\(root)/\(path)/pyvenv.cfg", F_OK) == 0
-      if isVirtualEnvironment || skips(name, status) { continue }
+      if isVirtualEnvironment && !(isLayer && path == "python") || skips(name, status) { continue }
       try size?.add(bytes: status.st_mode & S_IFMT == S_IFREG ? UInt64(status.st_size) : 0, of: root)
       switch status.st_mode & S_IFMT {
       case S_IFREG: entries.append(Entry(path: path, kind: .file, status: status))
-      case S_IFLNK: entries.append(Entry(path: path, kind: .link(target: try target(ofLink: path)), status: status))
+      case S_IFLNK: entries.append(Entry(path: path, kind: .link(target: link), status: status))
       case S_IFDIR:
         entries.append(Entry(path: path, kind: .folder, status: status))
         try list(path + "/", depth: depth + 1, &size)

@@ -32,7 +32,7 @@ public struct CodeSource {
       var status = stat()
       guard stat(path, &status) == 0 else { throw CodeError(cannot: "read", path) }
       if status.st_mode & S_IFMT == S_IFDIR {
-        let folder: CodeFolder = try CodeSource.folder(path, excluded: excluded, size: &size)
+        let folder: CodeFolder = try CodeSource.folder(path, isLayer: function.layers.contains(code), excluded: excluded, size: &size)
         (content, fingerprint) = (.folder(folder), folder.fingerprint)
         return
       }
@@ -44,21 +44,17 @@ public struct CodeSource {
     }
   }
 
-  private static func folder(_ path: String, excluded: [String], size: inout CodeSize) throws(CodeError) -> CodeFolder {
+  private static func folder(_ path: String, isLayer: Bool, excluded: [String], size: inout CodeSize) throws(CodeError) -> CodeFolder {
     let inodes: [stat] = (excluded + NodeCredentials.paths).compactMap { path in
       var status = stat()
       return stat(path, &status) == 0 ? status : nil
     }
     var total: CodeSize? = size
-    let folder = try CodeFolder(path, size: &total) { _, status in
+    let links: CodeLinks = CodeLinks(root: path, excluded: excluded + NodeCredentials.paths)
+    let folder = try CodeFolder(path, isLayer: isLayer, links: links, size: &total) { _, status in
       inodes.contains { $0.st_ino == status.st_ino && $0.st_dev == status.st_dev }
     }
     size = total ?? size
-    for entry in folder.entries {
-      guard case .link(let target) = entry.kind else { continue }
-      let depth: Int = entry.path.utf8.count { $0 == UInt8(ascii: "/") }
-      if !CodePath.staysInside(linkTarget: target, depth: depth) { throw CodeError(leavingLink: entry.path, target: target, of: path) }
-    }
     return folder
   }
 

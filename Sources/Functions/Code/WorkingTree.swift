@@ -52,7 +52,7 @@ public struct WorkingTree {
       return fstat(descriptor, &status) == 0 ? status : nil
     }
     var unlimited: CodeSize?
-    return try CodeFolder(folder, size: &unlimited) { name, status in
+    return try CodeFolder(folder, isLayer: true, links: nil, size: &unlimited) { name, status in
       isNoise(name) || outputs.contains { $0.st_ino == status.st_ino && $0.st_dev == status.st_dev }
     }
   }

@@ -12,6 +12,8 @@ enum InvocationFailure: Equatable {
   case responseTooLarge(limit: Int)
   /// The runtime closed its connection in the middle of a response.
   case truncated
+  /// Any other failure that the node detected, such as that of an extension.
+  case platform(type: String, message: String)
 
   private static let signalNames: [Int: String] = [
     1: "hangup", 2: "interrupt", 3: "quit", 4: "illegal instruction", 6: "aborted", 7: "bus error", 8: "floating point exception",
@@ -30,6 +32,7 @@ enum InvocationFailure: Equatable {
     case .outOfMemory: "Runtime.OutOfMemory"
     case .responseTooLarge: "Function.ResponseSizeTooLarge"
     case .truncated: "Runtime.TruncatedResponse"
+    case .platform(let type, _): type
     }
   }
 
@@ -44,7 +47,7 @@ enum InvocationFailure: Equatable {
     switch self {
     case .reported(let document): return document
     case .responseTooLarge: text = message
-    case .timedOut, .exited, .outOfMemory, .truncated: text = "RequestId: \(requestID) Error: \(message)"
+    case .timedOut, .exited, .outOfMemory, .truncated, .platform: text = "RequestId: \(requestID) Error: \(message)"
     }
     let document: JSONValue = ["errorType": .string(platformType ?? ""), "errorMessage": .string(text)]
     return document.serialized()
@@ -70,6 +73,7 @@ enum InvocationFailure: Equatable {
         + (InvocationFailure.signalNames[status - 128].map { "signal: \($0)" } ?? "exit status \(status)")
     case .outOfMemory: return "Runtime exited with error: signal: killed"
     case .responseTooLarge(let limit): return "Response payload size exceeded maximum allowed payload size (\(limit) bytes)."
+    case .platform(_, let message): return message
     case .truncated: return "Runtime closed the connection before its response was complete"
     }
   }

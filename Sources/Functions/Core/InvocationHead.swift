@@ -8,6 +8,10 @@ struct InvocationHead {
 
   private(set) var bytes: [UInt8] = []
   private var generator: SeededRandom
+  private var traceRange: Range<Int> = 0..<0
+
+  /// The trace id in `bytes`. Valid after `write`.
+  var traceID: String { String(decoding: bytes[traceRange], as: UTF8.self) }
 
   init(generator: SeededRandom) { self.generator = generator }
 
@@ -33,6 +37,7 @@ struct InvocationHead {
     append("\r\nLambda-Runtime-Invoked-Function-Arn: ")
     appendValue(arn.utf8.prefix(InvocationHead.fieldBytesMax))
     append("\r\nLambda-Runtime-Trace-Id: ")
+    let traceStart: Int = bytes.count
     if let traceID, traceID.utf8.count <= InvocationHead.fieldBytesMax {
       appendValue(traceID.utf8)
     } else {
@@ -42,6 +47,7 @@ struct InvocationHead {
       appendHex(generator.next(), digits: 16, then: ";Parent=")
       appendHex(generator.next(), digits: 16, then: ";Sampled=0")
     }
+    traceRange = traceStart..<bytes.count
     if let clientContext, clientContext.count <= InvocationHead.fieldBytesMax {
       append("\r\nLambda-Runtime-Client-Context: ")
       appendValue(clientContext)

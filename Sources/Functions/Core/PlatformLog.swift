@@ -14,11 +14,14 @@ struct PlatformLog {
     var failure: InvocationFailure?
   }
 
+  /// False if `SystemLogLevel` is WARN, which leaves only the reports of failed calls.
+  let logsEveryCall: Bool
   private let isJSON: Bool
   private let memorySize: String
 
   init(_ definition: FunctionDefinition) {
     isJSON = definition.logFormat == .json
+    logsEveryCall = !isJSON || definition.systemLogLevel != "WARN"
     memorySize = String(definition.memoryBytes >> 20)
   }
 
@@ -50,6 +53,11 @@ struct PlatformLog {
   func failedInit(_ failure: InvocationFailure, duration: UInt64, at time: WallTime) -> String {
     guard isJSON else { return "INIT_REPORT Init Duration: \(milliseconds(duration)) ms\tPhase: init" + outcome(failure) }
     return record("initReport", #""phase":"init","metrics":{"durationMs":\#(milliseconds(duration))}"# + outcome(failure), time)
+  }
+
+  /// A line of the node's own, for which Lambda has no format.
+  func notice(_ text: String, at time: WallTime) -> String {
+    isJSON ? record("notice", #""message":\#(JSONValue.string(text).text())"#, time) : "NOTICE " + text
   }
 
   private func outcome(_ failure: InvocationFailure?) -> String {

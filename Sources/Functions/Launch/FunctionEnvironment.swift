@@ -1,5 +1,6 @@
 // The environment variables of a function: Lambda's defaults, the node's, the function's own, and the reserved ones.
 import APIModel
+import Glibc
 
 /// Collects the variables that all processes of a function share.
 struct FunctionEnvironment {
@@ -7,6 +8,13 @@ struct FunctionEnvironment {
   private static let withheld: Set<String> = [
     "AWS_LAMBDA_RUNTIME_API", "AWS_LAMBDA_LOG_STREAM_NAME", "AWS_LAMBDA_MAX_CONCURRENCY", "_X_AMZN_TRACE_ID", "_LAMBDA_TELEMETRY_LOG_FD",
   ]
+
+  /// Lambda's locale if the host has it. A locale that is not installed makes `setlocale` fail.
+  private static let locale: String = {
+    guard let found = newlocale(1 << LC_CTYPE, "en_US.UTF-8", nil) else { return "C.UTF-8" }
+    freelocale(found)
+    return "en_US.UTF-8"
+  }()
 
   /// The node's and the function's variables override these.
   var defaults: [String: String]
@@ -24,7 +32,7 @@ struct FunctionEnvironment {
       guard !value.utf8.contains(0) else { throw FunctionError("the environment variable \(name) contains a NUL character; remove it") }
     }
     defaults = [
-      "AWS_REGION": options.region, "AWS_DEFAULT_REGION": options.region, "LANG": "en_US.UTF-8", "TZ": ":UTC",
+      "AWS_REGION": options.region, "AWS_DEFAULT_REGION": options.region, "LANG": FunctionEnvironment.locale, "TZ": ":UTC",
       "AWS_XRAY_CONTEXT_MISSING": "LOG_ERROR",
       // Without this, an AWS SDK in the function would use the instance role of the node.
       "AWS_EC2_METADATA_DISABLED": "true",
@@ -32,14 +40,20 @@ struct FunctionEnvironment {
     ]
     let libraries: [String] = (layout.task.map { [$0, $0 + "/lib"] } ?? []) + layout.inLayers("lib")
     if !libraries.isEmpty { defaults["LD_LIBRARY_PATH"] = libraries.joined(separator: ":") }
-    if definition.logFormat == .json { defaults["AWS_LAMBDA_LOG_FORMAT"] = "JSON" }
+    if definition.logFormat == .json {
+      (defaults["AWS_LAMBDA_LOG_FORMAT"], defaults["AWS_LAMBDA_LOG_LEVEL"]) = ("JSON", definition.applicationLogLevel ?? "INFO")
+    }
     reserved = [
       "AWS_LAMBDA_FUNCTION_NAME": definition.name, "AWS_LAMBDA_FUNCTION_VERSION": "$LATEST",
       "AWS_LAMBDA_FUNCTION_MEMORY_SIZE": String(definition.memoryBytes >> 20), "AWS_LAMBDA_INITIALIZATION_TYPE": "on-demand",
       "AWS_LAMBDA_LOG_GROUP_NAME": "/aws/lambda/\(definition.name)", "LAMBDA_RUNTIME_DIR": layout.runtime,
     ]
     reserved["LAMBDA_TASK_ROOT"] = layout.task
-    reserved["_HANDLER"] = definition.handler
+    // Without the sandbox, a handler such as /opt/nodejs/wrapper.handler is somewhere else.
+    reserved["_HANDLER"] = definition.handler.map { handler in
+      guard handler.hasPrefix("/"), let folder = layout.locate(Files.parent(handler) + "/") else { return handler }
+      return folder.function + Files.name(handler)
+    }
     if let runtime = definition.runtime, !runtime.hasPrefix("provided") { reserved["AWS_EXECUTION_ENV"] = "AWS_Lambda_" + runtime }
   }
 

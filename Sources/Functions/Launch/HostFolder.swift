@@ -1,5 +1,6 @@
 // The folder of one FunctionHost, with its bootstraps and scratch folders. During an upgrade, two hosts share a state folder.
 import Glibc
+import Runtime
 
 /// A folder that is locked while its host lives, so that a later host can remove it after a crash.
 final class HostFolder: Sendable {
@@ -30,6 +31,20 @@ final class HostFolder: Sendable {
   deinit {
     remove()
     close(lock)
+  }
+
+  /// A subfolder with these symbolic links and executable scripts, by name. Functions that need equal contents share it.
+  func subfolder(links: [String: String] = [:], scripts: [String: String] = [:]) throws(FunctionError) -> String {
+    let key: UInt64 = StableHash.hash("\(links.sorted(by: <))\(scripts.sorted(by: <))")
+    let folder: String = "\(path)/support-\(String(key, radix: 16))"
+    if Files.isFolder(folder) { return folder }
+    guard mkdir(folder, 0o755) == 0, chmod(folder, 0o755) == 0, links.allSatisfy({ symlink($0.value, "\(folder)/\($0.key)") == 0 }),
+      scripts.allSatisfy({ Files.write($0.value, to: "\(folder)/\($0.key)", mode: 0o755) })
+    else {
+      defer { Files.remove(folder) }
+      throw FunctionError("cannot write \(folder): \(String(cString: strerror(errno)))")
+    }
+    return folder
   }
 
   func remove() { Files.remove(path) }

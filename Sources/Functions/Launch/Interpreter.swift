@@ -24,7 +24,7 @@ struct Interpreter: Sendable {
     import importlib.util, json, os, sys, sysconfig
     sys.path = [path for path in sys.path if path]
     found = {}
-    for names in (("awslambdaric", "runtime_client", "simplejson"), ("boto3", "botocore")):
+    for names in (("awslambdaric", "runtime_client", "simplejson"), ("boto3", "botocore"), ("debugpy",)):
         specs = [importlib.util.find_spec(name) for name in names]
         if all(spec and spec.origin for spec in specs):
             found[names[0]] = os.path.dirname(os.path.dirname(specs[0].origin))

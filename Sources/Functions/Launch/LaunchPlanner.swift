@@ -9,16 +9,32 @@ struct LaunchPlanner: Sendable {
     let definition: FunctionDefinition
     var layout: FunctionLayout
     var environment: FunctionEnvironment
+    let debugger: FunctionDebugger?
+    var interpreter: Interpreter?
+    /// Set if one of our bootstraps runs the handler.
+    var bootstrap: Interpreter.Language?
+
+    /// Dependencies that were installed outside the code folder, and count as part of it.
+    var packageFolders: [String] {
+      (environment.variables["TIDEGATE_PACKAGE_PATH"] ?? "").split(separator: ":").map { layout.locate(String($0))?.function ?? String($0) }
+    }
 
     mutating func use(_ interpreter: Interpreter) {
       layout.show(interpreter)
-      environment.defaults["PATH"] = Files.parent(interpreter.executable) + ":" + (environment.defaults["PATH"] ?? "")
+      self.interpreter = interpreter
+      prepend([Files.parent(interpreter.executable)], to: "PATH")
+    }
+
+    mutating func prepend(_ folders: [String], to variable: String) {
+      guard !folders.isEmpty else { return }
+      environment.defaults[variable] = (folders + [environment.defaults[variable]].compactMap { $0 }).joined(separator: ":")
     }
   }
 
   private let options: FunctionHostOptions
   private let folder: HostFolder
   private let sandbox: Sandbox?
+  private let lambdaPaths: LambdaPaths?
   private var interpreters: InterpreterFinder
   private var packages: PythonPackages
   /// Warnings are not repeated for each new version of a function.
@@ -26,6 +42,7 @@ struct LaunchPlanner: Sendable {
 
   init(options: FunctionHostOptions, folder: HostFolder, sandbox: Sandbox?) {
     (self.options, self.folder, self.sandbox) = (options, folder, sandbox)
+    lambdaPaths = sandbox == nil && options.showsLambdaPaths ? LambdaPaths(searchPath: options.searchPath) : nil
     interpreters = InterpreterFinder(searchPath: options.searchPath)
     packages = PythonPackages(toolsFolder: options.toolsFolder ?? options.stateFolder, warn: options.warn)
   }
@@ -36,16 +53,28 @@ struct LaunchPlanner: Sendable {
       try checkFolders(deployment)
       let layout: FunctionLayout = FunctionLayout(deployment, hostFolder: folder.path, isSandboxed: sandbox != nil)
       var draft: Draft = Draft(
-        definition: definition, layout: layout, environment: try FunctionEnvironment(definition, layout: layout, options: options))
+        definition: definition, layout: layout, environment: try FunctionEnvironment(definition, layout: layout, options: options),
+        debugger: options.debugger(for: definition))
       if let pem = deployment.trustedCertificate {
         var layout: FunctionLayout = draft.layout
         try TrustedCertificate(pem: pem).install(in: folder.path, &layout, &draft.environment)
         draft.layout = layout
       }
-      var command: [String] = try command(&draft)
+      let web: WebSettings? = try webSettings(draft)
+      var command: [String] = web != nil && definition.command.isEmpty ? try webCommand(&draft) : try command(&draft)
+      let libraries: [String: String] = SystemLibraries.replacements(for: deployment, interpreter: draft.interpreter)
+      if !libraries.isEmpty { draft.prepend([draft.layout.showInRuntime(try folder.subfolder(links: libraries))], to: "LD_LIBRARY_PATH") }
       let variables: [String: String] = draft.environment.variables
-      if let wrapper = variables["AWS_LAMBDA_EXEC_WRAPPER"], !wrapper.isEmpty, definition.runtime?.hasPrefix("provided") == false {
+      if let wrapper = variables["AWS_LAMBDA_EXEC_WRAPPER"], !wrapper.isEmpty, definition.runtime?.hasPrefix("provided") == false,
+        web == nil || wrapper != WebSettings.adapterWrapper
+      {
         command.insert(layout.locate(wrapper)?.function ?? wrapper, at: 0)
+      }
+      if draft.debugger != nil && draft.bootstrap == nil {
+        warn(definition, "its timeout is suspended, but only Node.js and Python handlers get a debugger port; attach to its process")
+      }
+      if sandbox == nil && options.showsLambdaPaths && lambdaPaths == nil && layout.layers != nil {
+        warn(definition, "its layers are searched but are not in /opt; for that, install bubblewrap and allow it to create namespaces")
       }
       guard !(command + variables.values).contains(where: { $0.utf8.contains(0) }) else {
         throw FunctionError("its command or handler contains a NUL character; remove it")
@@ -57,7 +86,9 @@ struct LaunchPlanner: Sendable {
         sandbox: sandbox?.command(mounts: draft.layout.mounts, links: draft.layout.links, scratchBytes: definition.scratchBytes) ?? [],
         command: command, workingFolder: layout.task, environment: variables,
         // The sandbox's /tmp is held in memory, and the kernel charges it to the cgroup.
-        cgroupBytes: definition.memoryBytes + (sandbox == nil ? 0 : definition.scratchBytes))
+        cgroupBytes: definition.memoryBytes + (sandbox == nil ? 0 : definition.scratchBytes),
+        lambdaPaths: lambdaPaths?.command(for: deployment, layout: draft.layout) ?? [], extensions: try extensions(draft), web: web,
+        usesNodeBootstrap: draft.bootstrap == .node)
     } catch {
       throw FunctionError("function \(definition.name) cannot run: \(error)")
     }
@@ -70,6 +101,49 @@ struct LaunchPlanner: Sendable {
     if let path = deployment.codeFolder, sandbox?.changesUser == true, (Files.mode(path) ?? 0) & 0o005 != 0o005 {
       throw FunctionError("it runs as user \(Sandbox.unprivilegedID), who cannot read \(path); run chmod -R a+rX on that folder")
     }
+  }
+
+  private mutating func extensions(_ draft: Draft) throws(FunctionError) -> [String] {
+    guard let place = draft.layout.locate("/opt/extensions") else { return [] }
+    var programs: [String] = []
+    for name in Files.names(in: place.host).sorted() where name != WebSettings.adapterName && !Files.isFolder("\(place.host)/\(name)") {
+      if Files.isExecutable("\(place.host)/\(name)") {
+        programs.append("\(place.function)/\(name)")
+      } else {
+        warn(draft.definition, "its extension \(name.debugDescription) is not executable and is not started; run chmod +x on it")
+      }
+    }
+    guard programs.count <= Extensions.countMax else { throw FunctionError("its layers have more than \(Extensions.countMax) extensions") }
+    return programs
+  }
+
+  /// Nil unless the function is a web server.
+  private mutating func webSettings(_ draft: Draft) throws(FunctionError) -> WebSettings? {
+    guard draft.definition.isWebServer || draft.layout.locate("/opt/extensions/" + WebSettings.adapterName) != nil else { return nil }
+    let settings: WebSettings = try WebSettings(draft.environment.variables)
+    for name in settings.ignoredNames { warn(draft.definition, "the Lambda Web Adapter's setting \(name) is not supported and is ignored") }
+    return settings
+  }
+
+  /// The handler of a web server names a script, which expects the runtime's interpreter on PATH.
+  private mutating func webCommand(_ draft: inout Draft) throws(FunctionError) -> [String] {
+    let runtime: String = draft.definition.runtime ?? ""
+    if runtime.hasPrefix("provided") { return try command(&draft) }
+    guard let handler = draft.definition.handler, draft.layout.locate(handler) != nil else {
+      throw FunctionError("it is a web server, so its handler must name the script in its code that starts the server, such as run.sh")
+    }
+    if runtime.hasPrefix("nodejs") { _ = try chooseNode(runtime, &draft) }
+    if runtime.hasPrefix("python3") {
+      let python: Interpreter = try choosePython(runtime, packages: ["boto3"], &draft)
+      exposePythonModules(python, &draft)
+      // Many hosts have no `python`, and scripts replace PYTHONPATH with folders that have these packages only at AWS.
+      let modules: String = Launcher.quoted(draft.environment.defaults["PYTHONPATH"] ?? "")
+      let script: String =
+        "#!/bin/sh\nexport PYTHONPATH=\"$PYTHONPATH\":\(modules)\nexec \(Launcher.quoted(python.executable)) -B -s \"$@\"\n"
+      let scripts: [String: String] = Dictionary(["python", "python3", Files.name(runtime)].map { ($0, script) }) { $1 }
+      draft.prepend([draft.layout.showInRuntime(try folder.subfolder(scripts: scripts))], to: "PATH")
+    }
+    return [try ownProgram([handler], draft)]
   }
 
   private mutating func command(_ draft: inout Draft) throws(FunctionError) -> [String] {
@@ -94,25 +168,61 @@ struct LaunchPlanner: Sendable {
     return runtime.hasPrefix("nodejs") ? try nodeCommand(runtime, &draft) : try pythonCommand(runtime, &draft)
   }
 
-  private mutating func nodeCommand(_ runtime: String, _ draft: inout Draft) throws(FunctionError) -> [String] {
+  private mutating func chooseNode(_ runtime: String, _ draft: inout Draft) throws(FunctionError) -> Interpreter {
     let wanted: String = String(runtime.dropFirst("nodejs".count).prefix { $0.isASCII && $0.isNumber })
     guard let node = interpreters.find("node" + wanted, .node) ?? interpreters.find("node", .node) ?? interpreters.find("nodejs", .node)
     else { throw FunctionError("the runtime \(runtime) needs Node.js, but `node` is not on PATH; install it (apt-get install nodejs)") }
     if !wanted.isEmpty && wanted != node.version { warnAboutVersion(draft.definition, "Node.js", node) }
     useNode(node, major: wanted.isEmpty ? node.version : wanted, &draft)
+    return node
+  }
+
+  private mutating func nodeCommand(_ runtime: String, _ draft: inout Draft) throws(FunctionError) -> [String] {
+    let node: Interpreter = try chooseNode(runtime, &draft)
+    draft.bootstrap = .node
+    if sandbox == nil && lambdaPaths == nil { draft.environment.reserved["_TIDEGATE_LAYERS"] = draft.layout.layers }
+    openDebuggerPort(usually: 9229, for: "the Node.js inspector", &draft)
     // V8 sizes its heap by the machine's memory, so without these flags it would not collect garbage before the limit.
     let megabytes: Int = max(draft.definition.memoryBytes >> 20, 32)
     let heap: [String] = ["--max-semi-space-size=\(min(megabytes / 20, 64))", "--max-old-space-size=\(megabytes - megabytes / 10)"]
     return [node.executable] + heap + [draft.layout.showBootstrap(NodeBootstrap.fileName)]
   }
 
+  private mutating func openDebuggerPort(usually usualPort: UInt16, for tool: String, _ draft: inout Draft) {
+    guard let debugger = draft.debugger else { return }
+    let port: String = String(debugger.port ?? usualPort)
+    draft.environment.reserved["_TIDEGATE_DEBUG_PORT"] = port
+    draft.environment.reserved["_TIDEGATE_DEBUG_WAIT"] = debugger.waits ? "1" : nil
+    warn(draft.definition, "its timeout is suspended, and \(tool) \(debugger.waits ? "waits" : "listens") on 127.0.0.1:\(port)")
+  }
+
   private func useNode(_ node: Interpreter, major: String, _ draft: inout Draft) {
     draft.use(node)
-    let modules: [String] = draft.layout.inLayers("nodejs/node\(major)/node_modules", "nodejs/node_modules")
+    let modules: [String] = draft.packageFolders + draft.layout.inLayers("nodejs/node\(major)/node_modules", "nodejs/node_modules")
     draft.environment.defaults["NODE_PATH"] = (modules + [draft.layout.task].compactMap { $0 }).joined(separator: ":")
   }
 
   private mutating func pythonCommand(_ runtime: String, _ draft: inout Draft) throws(FunctionError) -> [String] {
+    let python: Interpreter = try choosePython(
+      runtime, packages: ["awslambdaric", "boto3"] + (draft.debugger == nil ? [] : ["debugpy"]), &draft)
+    draft.bootstrap = .python
+    openDebuggerPort(usually: 5678, for: "debugpy", &draft)
+    let own: [String] = [draft.layout.task].compactMap { $0 } + draft.packageFolders + layerModules(python, draft)
+    // The function may set PYTHONPATH itself, so the bootstrap gets the installed packages by another way too.
+    let installed: String = draft.environment.defaults["PYTHONPATH"] ?? ""
+    // -B keeps bytecode out of the code folder, and -s ignores the home folder of the node's user.
+    let flags: [String] = ["-B", "-s"] + (draft.debugger == nil ? [] : ["-Xfrozen_modules=off"])
+    return [python.executable] + flags + [draft.layout.showBootstrap(PythonBootstrap.fileName), installed] + own
+  }
+
+  /// For a Python program that our bootstrap does not start.
+  private func exposePythonModules(_ python: Interpreter, _ draft: inout Draft) {
+    draft.prepend(draft.packageFolders + layerModules(python, draft), to: "PYTHONPATH")
+    draft.prepend(draft.packageFolders.map { $0 + "/bin" }, to: "PATH")
+    draft.environment.defaults["PYTHONUNBUFFERED"] = "1"
+  }
+
+  private mutating func choosePython(_ runtime: String, packages: [String], _ draft: inout Draft) throws(FunctionError) -> Interpreter {
     let wanted: String = String(runtime.dropFirst("python".count).prefix { $0.isASCII && ($0.isNumber || $0 == ".") })
     var failure: FunctionError = FunctionError(
       "the runtime \(runtime) needs Python, but `python3` is not on PATH; install it (apt-get install python3 python3-pip)")
@@ -120,17 +230,13 @@ struct LaunchPlanner: Sendable {
     for name in ["python" + wanted, "python3"] {
       guard let python = interpreters.find(name, .python), tried.insert(python.executable).inserted else { continue }
       do {
-        try usePython(python, installing: true, &draft)
+        try usePython(python, installing: packages, &draft)
       } catch {
         failure = error
         continue
       }
       if wanted != "3" && wanted != python.version { warnAboutVersion(draft.definition, "Python", python) }
-      let own: [String] = [draft.layout.task].compactMap { $0 } + layerModules(python, draft)
-      // The function may set PYTHONPATH itself, so the bootstrap gets the installed packages by another way too.
-      let installed: String = draft.environment.defaults["PYTHONPATH"] ?? ""
-      // -B keeps bytecode out of the code folder, and -s ignores the home folder of the node's user.
-      return [python.executable, "-B", "-s", draft.layout.showBootstrap(PythonBootstrap.fileName), installed] + own
+      return python
     }
     throw failure
   }
@@ -143,8 +249,8 @@ struct LaunchPlanner: Sendable {
       + draft.layout.inLayers("python")
   }
 
-  private mutating func usePython(_ python: Interpreter, installing: Bool, _ draft: inout Draft) throws(FunctionError) {
-    let installed: [String] = installing ? try packages.folders(for: python) : []
+  private mutating func usePython(_ python: Interpreter, installing names: [String], _ draft: inout Draft) throws(FunctionError) {
+    let installed: [String] = try packages.folders(for: python, packages: names)
     draft.use(python)
     let folders: [String] = installed.map { draft.layout.showInRuntime($0) } + Set(python.packageFolders.values).sorted()
     if !folders.isEmpty { draft.environment.defaults["PYTHONPATH"] = folders.joined(separator: ":") }
@@ -169,9 +275,8 @@ struct LaunchPlanner: Sendable {
       return node.executable
     }
     if name == "python" || name.hasPrefix("python3"), let python = interpreters.find(program, .python) {
-      try usePython(python, installing: draft.definition.command.contains("awslambdaric"), &draft)
-      let folders: [String] = layerModules(python, draft) + [draft.environment.defaults["PYTHONPATH"]].compactMap { $0 }
-      if !folders.isEmpty { draft.environment.defaults["PYTHONPATH"] = folders.joined(separator: ":") }
+      try usePython(python, installing: draft.definition.command.contains("awslambdaric") ? ["awslambdaric", "boto3"] : [], &draft)
+      exposePythonModules(python, &draft)
       return python.executable
     }
     if let path = isName ? Files.executables(named: program, in: options.searchPath).first : program, Files.isExecutable(path) {

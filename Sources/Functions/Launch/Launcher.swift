@@ -13,6 +13,15 @@ struct LaunchPlan: Sendable {
   var environment: [String: String]
   /// The limit of the process's cgroup, if the node can create one.
   var cgroupBytes: Int
+  /// Without isolation: the command of `LambdaPaths`, if any.
+  var lambdaPaths: [String] = []
+  /// The programs in /opt/extensions, as the process sees them.
+  var extensions: [String] = []
+  var web: WebSettings?
+  var usesNodeBootstrap: Bool = false
+
+  /// A web server runs under `ExtensionRunner` too, because it expects the SIGTERM that the adapter's extension causes at AWS.
+  var needsRunner: Bool { !extensions.isEmpty || web != nil }
 }
 
 struct Launcher: Sendable {
@@ -65,13 +74,16 @@ struct Launcher: Sendable {
   let folder: HostFolder
   let cgroup: MemoryCgroup?
 
-  func launch(_ plan: LaunchPlan, runtimeAPI: SocketAddress, at time: WallTime) throws(SystemFault) -> GuardedProcess {
+  func launch(
+    _ plan: LaunchPlan, runtimeAPI: SocketAddress, webPort: UInt16? = nil, runner: ExtensionRunner? = nil, at time: WallTime
+  ) throws(SystemFault) -> GuardedProcess {
     let identifier: String = (0..<32).map { _ in String(Int.random(in: 0..<16), radix: 16) }.joined()
     let scratch: String = plan.sandbox.isEmpty ? "\(folder.path)/tmp-\(identifier.prefix(12))" : ""
     let day: String = time.rfc3339.prefix(10).split(separator: "-").joined(separator: "/")
     var environment: [String: String] = plan.environment
     environment["AWS_LAMBDA_RUNTIME_API"] = runtimeAPI.description
     environment["AWS_LAMBDA_LOG_STREAM_NAME"] = "\(day)/[$LATEST]\(identifier)"
+    if let webPort { for name in plan.web?.portVariables ?? [] { environment[name] = String(webPort) } }
     if !scratch.isEmpty && environment["TMPDIR"] == nil { environment["TMPDIR"] = scratch }
     let script: String =
       "cd \(Launcher.quoted(plan.workingFolder ?? (scratch.isEmpty ? "/tmp" : scratch))) || exit 127\nunset OLDPWD\n"
@@ -83,10 +95,13 @@ struct Launcher: Sendable {
     fchmod(output.writer.number, 0o622)
     let null: OwnedDescriptor = try OwnedDescriptor.null()
     let settings: [String] = [scratch, cgroup?.folder(for: identifier) ?? "", String(plan.cgroupBytes)]
+    let starter: [String] = runner == nil ? [] : ExtensionRunner.command(extensions: plan.extensions)
+    let command: [String] = [plan.sandbox, plan.lambdaPaths, Launcher.entry, starter, plan.command].flatMap { $0 }
+    let control: [OwnedDescriptor] = runner.map { [$0.scriptEnd] } ?? []
     let pid: pid_t = try ChildProcess.spawn(
-      ["/bin/sh", "-c", #"eval "$GUARDIAN""#, "tidegate-guardian"] + settings + plan.sandbox + Launcher.entry + plan.command,
+      ["/bin/sh", "-c", #"eval "$GUARDIAN""#, "tidegate-guardian"] + settings + command,
       environment: ["GUARDIAN=" + Launcher.guardian, "PATH=/usr/bin:/bin"],
-      descriptors: [null, output.writer, null, try OwnedDescriptor.memoryFile(script), lifeline.reader])
+      descriptors: [null, output.writer, null, try OwnedDescriptor.memoryFile(script), lifeline.reader] + control)
     do {
       let exitNotice: OwnedDescriptor = try OwnedDescriptor(tg_process_descriptor(pid), from: "pidfd_open")
       return GuardedProcess(
@@ -98,7 +113,7 @@ struct Launcher: Sendable {
   }
 
   /// Quotes text as one word of the shell.
-  private static func quoted(_ text: String) -> String {
+  static func quoted(_ text: String) -> String {
     let quote: UInt8 = UInt8(ascii: "'")
     return "'" + String(decoding: text.utf8.flatMap { $0 == quote ? Array(#"'\''"#.utf8) : [$0] }, as: UTF8.self) + "'"
   }

@@ -3,6 +3,10 @@
 enum NodeBootstrap {
   static let fileName: String = "lambda-bootstrap.cjs"
 
+  /// The exit status of a process that ends between two calls. It has the parity of the calls that the process has started, so the node
+  /// can tell whether the event that it sent last was still unread.
+  static func idleExitStatus(afterCalls count: Int) -> Int { 212 + count & 1 }
+
   static let source: String = [prelude, logging, loader, client, streaming, invocationLoop].joined(separator: "\n\n")
 
   private static let prelude: String = #"""
@@ -11,7 +15,8 @@ enum NodeBootstrap {
     const net = require('net');
     const path = require('path');
     const util = require('util');
-    const { createRequire } = require('module');
+    const vm = require('vm');
+    const Module = require('module');
     const { Writable } = require('stream');
     const { pathToFileURL } = require('url');
 
@@ -41,13 +46,29 @@ enum NodeBootstrap {
     const logsJSON = env.AWS_LAMBDA_LOG_FORMAT === 'JSON';
     const lowestLevel = logsJSON ? LEVELS.indexOf((env.AWS_LAMBDA_LOG_LEVEL || '').toUpperCase()) : 0;
 
+    // An error with its own properties, such as `code`, which often are the only cause given.
+    function errorRecord(error, stackName, depth = 0) {
+      const { errorType, errorMessage, trace } = describe(error);
+      const record = { errorType, errorMessage };
+      for (const name of error instanceof Error ? [...Object.keys(error), 'cause'] : []) {
+        try {
+          const value = error[name];
+          const isNested = value instanceof Error && depth < 3;
+          record[name] ??= isNested ? errorRecord(value, stackName, depth + 1) : JSON.parse(JSON.stringify(value));
+        } catch {
+          // The value is undefined, circular or otherwise not JSON.
+        }
+      }
+      return { ...record, [stackName]: trace };
+    }
+
     function formatJSON(timestamp, level, values) {
       const record = { timestamp, level, requestId, message: values.length === 1 ? values[0] : util.format(...values) };
       const error = values.find((value) => value instanceof Error);
       if (error) {
-        const { errorType, errorMessage, trace } = describe(error);
-        if (values.length === 1) record.message = { errorType, errorMessage, stackTrace: trace };
-        else Object.assign(record, { errorType, errorMessage, stackTrace: trace });
+        const details = errorRecord(error, 'stackTrace');
+        if (values.length === 1) record.message = details;
+        else Object.assign(record, { ...details, ...record });
       }
       try {
         return JSON.stringify(record);
@@ -66,86 +87,11 @@ enum NodeBootstrap {
     }
 
     function logError(title, error) {
-      const { errorType, errorMessage, trace } = describe(error);
-      log('ERROR', logsJSON ? [title, error] : [`${title} \t${JSON.stringify({ errorType, errorMessage, stack: trace })}`]);
+      log('ERROR', logsJSON ? [title, error] : [`${title} \t${JSON.stringify(errorRecord(error, 'stack'))}`]);
     }
 
     for (const level of LEVELS) console[level.toLowerCase()] = (...values) => log(level, values);
     console.log = console.info;
-    """#
-
-  /// Finds the handler as Lambda does.
-  private static let loader: String = #"""
-    function isFile(file) {
-      try {
-        return fs.statSync(file).isFile();
-      } catch {
-        return false;
-      }
-    }
-
-    function isInModulePackage(folder) {
-      if (path.basename(folder) === 'node_modules') return false;
-      const file = path.join(folder, 'package.json');
-      if (!isFile(file)) return folder !== path.dirname(folder) && isInModulePackage(path.dirname(folder));
-      try {
-        return JSON.parse(fs.readFileSync(file, 'utf8')).type === 'module';
-      } catch {
-        return false;
-      }
-    }
-
-    // Node.js ignores NODE_PATH for `import`, but Lambda finds the packages of layers there too. The hook costs a thread, so it is
-    // registered only if a layer has packages. It needs Node.js 18.19 or newer.
-    function resolveImportsInLayers() {
-      const isPackages = (folder) => path.basename(folder) === 'node_modules' && fs.existsSync(folder);
-      const folders = (env.NODE_PATH ?? '').split(':').filter(isPackages);
-      const parents = folders.map((folder) => pathToFileURL(path.join(folder, '..', 'index.js')).href);
-      const hook = `export async function resolve(name, context, next) {
-        const importer = context.parentURL;
-        let failure;
-        for (const parentURL of [importer, ...(/^[./]|:/.test(name) ? [] : ${JSON.stringify(parents)})]) {
-          try {
-            return await next(name, { ...context, parentURL });
-          } catch (error) {
-            failure ??= error;
-            if (error.code !== 'ERR_MODULE_NOT_FOUND') break;
-          }
-        }
-        throw failure;
-      }`;
-      if (parents.length > 0) require('node:module').register?.(`data:text/javascript,${encodeURIComponent(hook)}`);
-    }
-
-    async function loadModule(folder, name) {
-      const base = path.resolve(env.LAMBDA_TASK_ROOT, folder, name);
-      const requireFromTask = createRequire(path.join(env.LAMBDA_TASK_ROOT, 'index.js'));
-      const file = ['', '.js', '.mjs', '.cjs'].map((extension) => base + extension).find(isFile);
-      if (!file) return requireFromTask(requireFromTask.resolve(name, { paths: [env.LAMBDA_TASK_ROOT, path.dirname(base)] }));
-      const isModule = file.endsWith('.mjs') || (file.endsWith('.js') && isInModulePackage(path.dirname(file)));
-      if (isModule) resolveImportsInLayers();
-      return isModule ? import(pathToFileURL(file).href) : requireFromTask(file);
-    }
-
-    async function loadHandler(text) {
-      if (text.includes('..')) throw runtimeError('MalformedHandlerName', `'${text}' is not a valid handler name: it contains '..'`);
-      const match = /^([^.]+)\.(.+)$/.exec(path.basename(text));
-      if (!match) throw runtimeError('MalformedHandlerName', 'Bad handler');
-      let loaded;
-      try {
-        loaded = await loadModule(path.dirname(text), match[1]);
-      } catch (error) {
-        const isMissing = error?.code === 'MODULE_NOT_FOUND' || error?.code === 'ERR_MODULE_NOT_FOUND';
-        if (!isMissing && !(error instanceof SyntaxError)) throw error;
-        const wrapped = runtimeError(isMissing ? 'ImportModuleError' : 'UserCodeSyntaxError', String(error));
-        wrapped.stack = `${wrapped.name}: ${error.stack}`;
-        throw wrapped;
-      }
-      const handler = match[2].split('.').reduce((value, key) => value?.[key], loaded);
-      if (handler === undefined || handler === null) throw runtimeError('HandlerNotFound', `${text} is undefined or not exported`);
-      if (typeof handler !== 'function') throw runtimeError('HandlerNotFound', `${text} is not a function`);
-      return handler;
-    }
     """#
 
   private static let invocationLoop: String = #"""
@@ -153,6 +99,7 @@ enum NodeBootstrap {
     const usesReturnValue = Number(/nodejs(\d+)/.exec(env.AWS_EXECUTION_ENV)?.[1]) >= 24;
     let current;
     let isExiting = false;
+    let startedCalls = 0;
 
     // One call. `resolve` gets the response to the request that delivers its result.
     class Invocation {
@@ -161,6 +108,9 @@ enum NodeBootstrap {
         this.resolve = resolve;
         this.isDone = false;
         this.stream = undefined;
+        // Set while a streaming handler runs, which it may do after the end of its stream. Calling it allows the next call.
+        this.release = undefined;
+        this.released = undefined;
         // What to do if the event loop runs empty before the call has ended.
         this.whenIdle = () => this.succeed(null);
       }
@@ -168,11 +118,12 @@ enum NodeBootstrap {
       finish(send) {
         if (this.isDone) return;
         this.isDone = true;
-        this.resolve((this.sent = send()));
+        this.sent = send();
+        this.resolve(this.release ? this.released.then(() => this.sent) : this.sent);
       }
 
       post(kind, body) {
-        return client.post(`invocation/${this.id}/${kind}`, body, isExiting ? '' : 'Tidegate-Next: 1\r\n');
+        return client.post(`invocation/${this.id}/${kind}`, body, isExiting || this.release ? '' : 'Tidegate-Next: 1\r\n');
       }
 
       succeed(result) {
@@ -218,8 +169,26 @@ enum NodeBootstrap {
 
     function callStreaming(handler, event, context, invocation) {
       const stream = (invocation.stream = new ResponseStream(invocation));
-      invocation.whenIdle = () => (stream.writableEnded || stream.destroyed ? invocation.fail('The stream was destroyed') : stream.end());
-      Promise.resolve(handler(event, stream, context)).catch((error) => invocation.fail(error));
+      invocation.released = new Promise((resolve) => (invocation.release = resolve));
+      const settled = () => {
+        invocation.release?.();
+        invocation.release = undefined;
+      };
+      const failed = (error) => {
+        settled();
+        if (invocation.isDone || stream.writableEnded) logError('Invoke Error', error);
+        else invocation.fail(error);
+      };
+      invocation.whenIdle = () => {
+        if (invocation.release) failed(neverSettled());
+        else if (stream.writableEnded || stream.destroyed) invocation.fail('The stream was destroyed');
+        else stream.end();
+      };
+      new Promise((resolve) => resolve(handler(event, stream, context))).then(settled, failed);
+    }
+
+    function neverSettled() {
+      return runtimeError('NodeJsExit', 'The handler returned a Promise that was never settled, and the event loop has no more work');
     }
 
     function callBuffered(handler, event, context, invocation) {
@@ -232,6 +201,7 @@ enum NodeBootstrap {
       };
       const returned = handler(event, context, callback);
       if (typeof returned?.then === 'function') {
+        if (!hasCalledBack) invocation.whenIdle = () => invocation.fail(neverSettled());
         returned.then(
           (result) => (hasCalledBack ? invocation.whenIdle() : invocation.succeed(result)),
           (error) => invocation.fail(error),
@@ -245,6 +215,7 @@ enum NodeBootstrap {
       return new Promise((resolve) => {
         const invocation = (current = new Invocation(head, resolve));
         requestId = invocation.id;
+        startedCalls++;
         process.env._X_AMZN_TRACE_ID = field(head, 'Lambda-Runtime-Trace-Id');
         try {
           const call = handler[STREAMING] ? callStreaming : callBuffered;
@@ -265,11 +236,15 @@ enum NodeBootstrap {
       } else if (current && !current.isDone) {
         current.fail(error);
         await current.sent;
+      } else {
+        // The last result may still be on its way.
+        await new Promise((resolve) => client.socket.write('', resolve));
       }
       process.exit(status);
     }
 
     async function main() {
+      if (env._TIDEGATE_DEBUG_PORT) require('inspector').open(Number(env._TIDEGATE_DEBUG_PORT), '127.0.0.1', '_TIDEGATE_DEBUG_WAIT' in env);
       const handler = await loadHandler(env._HANDLER);
       let response;
       while (!isExiting) {
@@ -280,11 +255,18 @@ enum NodeBootstrap {
     process.on('uncaughtException', (error) => exitWith('Uncaught Exception', error, 129));
     process.on('unhandledRejection', (reason) => {
       const error = runtimeError('UnhandledPromiseRejection', util.format('%s', reason instanceof Error ? String(reason) : reason));
+      error.reason = reason;
       if (reason instanceof Error) error.stack = `${error.name}: ${reason.stack}`;
       exitWith('Unhandled Promise Rejection', error, 128);
     });
     // The immediate keeps the loop alive, so that this event fires again for a later call.
-    process.on('beforeExit', () => current && !current.isDone && setImmediate(current.whenIdle));
+    process.on('beforeExit', () => current && (!current.isDone || current.release) && setImmediate(current.whenIdle));
+    process.on('exit', (status) => {
+      const idleStatus = \#(idleExitStatus(afterCalls: 0));
+      if (current?.isDone && !isExiting) log('ERROR', [`The process exits with status ${status} between calls`]);
+      if (current?.isDone) process.exitCode = idleStatus + (startedCalls % 2);
+      else if ((status & 0xfe) === idleStatus) process.exitCode = 1;
+    });
     main().catch((error) => exitWith('Uncaught Exception', error, 129));
     """#
 }

@@ -5,6 +5,12 @@ import Runtime
 
 /// The descendants of a guardian.
 struct ProcessTree {
+  struct Socket {
+    let pid: pid_t
+    let descriptor: Int32
+    let inode: Int64
+  }
+
   /// Bounds the work of one listing.
   private static let membersMax: Int = 4096
   private static let pageBytes: Int = sysconf(Int32(_SC_PAGESIZE))
@@ -34,16 +40,23 @@ struct ProcessTree {
     return Array(members.dropFirst())
   }
 
-  /// Whether one of the processes holds the client's end of a connection on this machine.
-  func ownsConnection(from client: SocketAddress, to server: SocketAddress) -> Bool {
+  /// The process that holds the client's end of a connection on this machine, if it is one of these.
+  func owner(from client: SocketAddress, to server: SocketAddress) -> pid_t? {
     var inode: Int64 = tg_socket_inode(client.ipv4, client.port, server.port)
     if inode < 0 { inode = ProcessTree.listedInode(from: client, to: server) ?? 0 }
-    guard inode > 0 else { return false }
-    let link: String = "socket:[\(inode)]"
+    guard inode > 0 else { return nil }
     // A listing can miss a process while another one exits, so a miss is checked once more.
-    return (0..<2).contains { _ in
-      descendants().reversed().contains { pid in
-        Files.names(in: "/proc/\(pid)/fd").contains { Files.linkTarget("/proc/\(pid)/fd/\($0)") == link }
+    return (sockets().first { $0.inode == inode } ?? sockets().first { $0.inode == inode })?.pid
+  }
+
+  /// The sockets that the processes hold, those of children first. /proc is read as far as the sequence is.
+  func sockets() -> some Sequence<Socket> {
+    descendants().reversed().lazy.flatMap { (pid: pid_t) -> [Socket] in
+      Files.names(in: "/proc/\(pid)/fd").compactMap { name in
+        guard let link = Files.linkTarget("/proc/\(pid)/fd/\(name)"), link.hasPrefix("socket:["),
+          let inode = Int64(link.dropFirst("socket:[".count).dropLast()), let descriptor = Int32(name)
+        else { return nil }
+        return Socket(pid: pid, descriptor: descriptor, inode: inode)
       }
     }
   }

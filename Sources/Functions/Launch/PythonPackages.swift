@@ -4,7 +4,9 @@ import Runtime
 
 /// Installs with `pip --target` into a folder of the node, which changes no Python installation and is allowed under PEP 668.
 struct PythonPackages: Sendable {
-  private static let requirements: [String: String] = ["awslambdaric": "awslambdaric>=2,<5", "boto3": "boto3>=1.26,<2"]
+  private static let requirements: [String: String] = [
+    "awslambdaric": "awslambdaric>=2,<5", "boto3": "boto3>=1.26,<2", "debugpy": "debugpy>=1.6,<2",
+  ]
   private static let installSeconds: Int = 300
   /// A failed installation is not repeated for each function of a deployment.
   private static let retryDelay: Duration = .seconds(30)
@@ -17,9 +19,9 @@ struct PythonPackages: Sendable {
   init(toolsFolder: String, warn: @escaping @Sendable (String) -> Void) { (self.toolsFolder, self.warn) = (toolsFolder, warn) }
 
   /// The installed folders that `python` needs on its module path. Functions can run without boto3, so that failure is a warning.
-  mutating func folders(for python: Interpreter) throws(FunctionError) -> [String] {
+  mutating func folders(for python: Interpreter, packages: [String] = ["awslambdaric", "boto3"]) throws(FunctionError) -> [String] {
     var folders: [String] = []
-    for package in ["awslambdaric", "boto3"] where python.packageFolders[package] == nil {
+    for package in packages where python.packageFolders[package] == nil {
       let folder: String = "\(try Files.makeFolder(toolsFolder))/\(package)-\(python.abi)"
       let mayTry: Bool = failures[folder].map { SystemTime().monotonic() - $0.time >= PythonPackages.retryDelay } ?? true
       do {

@@ -60,6 +60,8 @@ public final class FunctionHandle: FunctionInvoker {
     (self.target, self.registry, self.pinned, self.qualifier, self.fallback) = (target, registry, pinned, qualifier, fallback)
   }
 
+  public var isDebugged: Bool { (try? target.ready(target.version(for: qualifier))?.get())?.isDebugged ?? false }
+
   public func invoke(_ request: FunctionRequest, on worker: Worker, handler: @escaping (FunctionEvent) -> Void) -> any FunctionCall {
     if let fallback, target.state.withLock({ $0.function == nil }) { return fallback.invoke(request, on: worker, handler: handler) }
     let version: String = target.version(for: request.qualifier ?? qualifier)

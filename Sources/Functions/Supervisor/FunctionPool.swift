@@ -4,17 +4,16 @@ import AWSWire
 import Foundation
 import Runtime
 
-/// SAFETY: (@unchecked Sendable) other threads read only `deployment` and `publishedStatus`. The rest belongs to the supervisor's thread.
+/// SAFETY: (@unchecked Sendable) other threads read only its constants. The rest belongs to the supervisor's thread.
 final class FunctionPool: @unchecked Sendable {
   /// How often scaling is evaluated while calls wait, in nanoseconds.
   private static let queueInterval: UInt64 = 20_000_000
-  /// How long a process that has responded is expected to request the next event, in nanoseconds.
-  private static let finishingGrace: UInt64 = 1_000_000_000
   /// Starting a process blocks the thread briefly, so larger numbers are spread over several ticks.
   private static let startsPerTick: Int = 8
 
   let deployment: FunctionDeployment
   let publishedStatus: Locked<FunctionStatus>
+  let isDebugged: Bool
   let name: String
   let arn: String
   /// In nanoseconds.
@@ -25,6 +24,8 @@ final class FunctionPool: @unchecked Sendable {
   /// Whether the supervisor will publish the status at the end of this turn.
   var isChanged: Bool = false
   private(set) var isActive: Bool = false
+  /// Whether every process listens on the same port, so that only one can run. Nil until a web server has shown whether it reads `PORT`.
+  var hasFixedPort: Bool?
 
   private let limits: FunctionLimits
   private let observer: (any FunctionObserver)?
@@ -40,7 +41,9 @@ final class FunctionPool: @unchecked Sendable {
   /// Delays the replacement of minimum processes that keep exiting.
   private var minimumBackoff: RestartBackoff = RestartBackoff()
   private var lastError: String?
+  private var warnings: Set<String> = []
 
+  var holdsFixedPort: Bool { hasFixedPort == true && !processes.isEmpty }
   var isUnused: Bool { !isActive && processes.isEmpty && queue.count == 0 }
   private var now: UInt64 { supervisor.worker.now }
   private var hasRunningProcess: Bool { processes.contains { $0.isRunning } }
@@ -57,7 +60,11 @@ final class FunctionPool: @unchecked Sendable {
     publishedStatus = Locked(FunctionStatus(name: definition.name, runtime: definition.runtime ?? "command"))
     limits = options.limits
     observer = options.observer
+    isDebugged = options.debugger(for: definition) != nil
+    hasFixedPort = isDebugged ? true : plan.web == nil ? false : nil
   }
+
+  func warnOnce(_ text: String) { if warnings.insert(text).inserted { supervisor.options.warn("function \(name): \(text)") } }
 
   // MARK: commands
 
@@ -103,7 +110,7 @@ final class FunctionPool: @unchecked Sendable {
 
   /// Enforces all deadlines, and requests the next tick.
   func tick() {
-    expire(\.oldestSynchronous, after: limits.queueWaitMilliseconds)
+    expire(\.oldestSynchronous, after: isDebugged ? FunctionDebugger.timeoutMilliseconds : limits.queueWaitMilliseconds)
     expire(\.oldestEvent, after: limits.eventWaitMilliseconds)
     for process in processes { process.tick() }
     expireIdleProcesses()
@@ -120,6 +127,7 @@ final class FunctionPool: @unchecked Sendable {
   func processInitialized() {
     initBackoff.succeeded()
     initFailure = nil
+    if plan.web != nil { supervisor.wake(by: now) }
   }
 
   /// The process waits for an event.
@@ -144,6 +152,18 @@ final class FunctionPool: @unchecked Sendable {
     scaling.callEnded(duration: duration, wasFirst: wasFirst)
     if let failure { lastError = failure.summary } else { minimumBackoff.succeeded() }
     observer?.invocationEnded(function: name, durationNanoseconds: duration, failed: failure != nil)
+  }
+
+  /// The process exited before it read the call's event, so another one gets it.
+  func callReturned(_ call: LocalCall) {
+    busyCount -= 1
+    supervisor.noteChange(of: self)
+    observer?.invocationEnded(function: name, durationNanoseconds: 0, failed: false)
+    guard call.wantsEvents || call.mode == .event else { return call.pool = nil }
+    if let process = takeIdleProcess() { return dispatch(call, to: process) }
+    queue.append(call, now: now)
+    supervisor.queuedBytes += call.request.payload.count
+    supervisor.wake(by: now)
   }
 
   /// Fails the calls that were waiting for this process. If another process runs, they wait for that one instead.
@@ -252,20 +272,22 @@ final class FunctionPool: @unchecked Sendable {
       guard process.isRunning else { continue }
       load.running += 1
       // A caller's next call can arrive before the process has asked for it. That call needs no new process.
-      if process.state == .finishing && now - process.stateSince < FunctionPool.finishingGrace { load.queued = max(load.queued - 1, 0) }
+      if process.isAboutToBeIdle { load.queued = max(load.queued - 1, 0) }
       load.youngestCallAge = min(load.youngestCallAge, now - process.stateSince)
     }
     if load.running == 0 { load.youngestCallAge = 0 }
     var count: Int = scaling.processesToStart(load, now: now)
     if queue.count > 0 { supervisor.wake(by: now + FunctionPool.queueInterval) }
-    let belowMinimum: Int = isActive ? deployment.definition.concurrencyMin - load.running - load.starting : 0
+    let maximum: Int = min(deployment.definition.concurrencyMax, hasFixedPort == false ? .max : 1)
+    let belowMinimum: Int = isActive ? min(deployment.definition.concurrencyMin, maximum) - load.running - load.starting : 0
     if belowMinimum > 0 {
       if now >= minimumBackoff.notBefore { count = max(count, belowMinimum) }
       supervisor.wake(by: max(now + FunctionPool.queueInterval, minimumBackoff.notBefore, initBackoff.notBefore))
     }
     // After a failed initialization, one process at a time shows whether the function works again.
     if initFailure != nil { count = min(count, 1 - load.starting) }
-    count = min(count, deployment.definition.concurrencyMax - processes.count, FunctionPool.startsPerTick)
+    count = min(count, maximum - processes.count, FunctionPool.startsPerTick)
+    if count > 0 && hasFixedPort != false && supervisor.isPortHeld(against: self) { return }
     while count > 0 && now >= initBackoff.notBefore && startProcess() { count -= 1 }
   }
 

@@ -12,9 +12,9 @@ final class FunctionProcess {
     /// It waits for an event.
     case idle
     case busy
-    /// It has responded but has not requested the next event.
+    /// It has responded, but it or one of its extensions has not requested the next event.
     case finishing
-    /// It is being killed, or has exited.
+    /// It is shutting down or being killed, or has exited.
     case stopping
   }
 
@@ -22,6 +22,8 @@ final class FunctionProcess {
   private static let stopTimeout: UInt64 = 5_000_000_000
   /// The least time that a process has between its response and its request for the next event.
   private static let finishTimeout: UInt64 = 2_000_000_000
+  /// How long a process that has responded is expected to request the next event.
+  private static let finishingGrace: UInt64 = 1_000_000_000
   /// After a call of this length, reading /proc for its report costs little in comparison.
   private static let longCall: UInt64 = 100_000_000
 
@@ -31,10 +33,13 @@ final class FunctionProcess {
   private(set) var stateSince: UInt64
   private(set) var call: LocalCall?
   /// The response that is being received for `call`.
-  var upload: ResponseUpload?
+  var upload: (any ResponseSource)?
+  /// Nil for a function without extensions, unless it is a web server.
+  var extensions: Extensions?
 
   private let listener: RuntimeListener
   private let child: GuardedProcess
+  private var web: WebServer?
   private var memory: MemoryWatch
   private var logs: LogSplitter = LogSplitter()
   private var isReadingLogs: Bool = true
@@ -43,22 +48,35 @@ final class FunctionProcess {
   private var deadline: UInt64
   /// Set between the initialization and the end of the first call.
   private var initDuration: UInt64?
+  private var callCount: Int = 0
+  /// Whether the last call was a stream or has extensions, which may go on working after the response.
+  private var mayWorkOn: Bool = false
 
   var isRunning: Bool { state != .starting && state != .stopping }
-  var isConnected: Bool { waiting?.isOpen ?? false }
+  var isConnected: Bool { web?.isReady ?? waiting?.isOpen ?? false }
+  var isAboutToBeIdle: Bool {
+    state == .finishing && now - stateSince < (mayWorkOn ? ScalingPolicy.waitTarget : FunctionProcess.finishingGrace)
+  }
+  var tree: ProcessTree { ProcessTree(root: child.pid) }
   private var now: UInt64 { supervisor.worker.now }
 
   init(pool: FunctionPool) throws(SystemFault) {
     let supervisor: Supervisor = pool.supervisor
     let now: UInt64 = supervisor.worker.now
     let listener: RuntimeListener = try RuntimeListener()
-    child = try supervisor.launcher.launch(pool.plan, runtimeAPI: listener.address, at: supervisor.wallTime)
+    let runner: ExtensionRunner? = pool.plan.needsRunner ? try ExtensionRunner() : nil
+    // The listener is closed at once, which leaves its port free.
+    let webPort: UInt16? = pool.plan.web == nil ? nil : try RuntimeListener().address.port
+    child = try supervisor.launcher.launch(
+      pool.plan, runtimeAPI: listener.address, webPort: webPort, runner: runner, at: supervisor.wallTime)
     (self.pool, self.supervisor, self.listener, stateSince) = (pool, supervisor, listener, now)
     memory = MemoryWatch(root: child.pid, limit: pool.deployment.definition.memoryBytes, now: now)
     deadline = now + nanoseconds(milliseconds: supervisor.options.limits.initMilliseconds) + pool.timeout
     listener.serve(self, root: child.pid)
     supervisor.worker.watch(child.output, readable: true, writable: false) { [self] _ in readLogs(reads: 1) }
     supervisor.worker.watch(child.exitNotice, readable: true, writable: false) { [self] _ in exited() }
+    if let runner { extensions = Extensions(self, runner: runner) }
+    if let webPort, let settings = pool.plan.web { web = WebServer(self, settings: settings, port: webPort) }
     supervisor.wake(by: min(deadline, memory.due))
   }
 
@@ -66,38 +84,43 @@ final class FunctionProcess {
 
   /// Handles `GET invocation/next`.
   func requestEvent(_ reply: LocalReply) {
-    switch state {
-    case .stopping: reply.fail(.draining)
+    guard web == nil else { return reply.refuse(.invalidState) }
     // As at AWS, a runtime that has not responded gets the same event again.
-    case .busy: if let call { send(call, to: reply) }
-    case .idle:
-      waiting?.refuse(.invalidState)
-      waiting = reply
-    case .starting, .finishing:
-      if state == .starting {
-        initDuration = now - stateSince
-        pool.processInitialized()
-        guard memory.sample(now: now, rescan: true) else {
-          reply.fail(.draining)
-          return fail(.outOfMemory)
-        }
-      }
-      enter(.idle, deadline: .max)
-      waiting = reply
-      pool.processBecameIdle(self)
+    if let call { return send(call, to: reply) }
+    waiting?.refuse(.invalidState)
+    waiting = reply
+    becomeIdleIfReady()
+  }
+
+  /// A process is idle when its runtime and all of its extensions wait for an event.
+  func becomeIdleIfReady() {
+    guard state == .starting || state == .finishing, web?.isReady ?? (waiting != nil), extensions?.areWaiting ?? true else { return }
+    if state == .starting {
+      initDuration = now - stateSince
+      pool.processInitialized()
+      guard memory.sample(now: now, rescan: true) else { return fail(.outOfMemory) }
     }
+    enter(.idle, deadline: .max)
+    pool.processBecameIdle(self)
   }
 
   /// Hands a call to this idle process.
   func begin(_ call: LocalCall) {
-    guard let reply = waiting else { preconditionFailure("a call for a process that is not idle") }
-    (self.call, waiting) = (call, nil)
+    precondition(state == .idle, "a call for a process that is not idle")
+    self.call = call
+    callCount += 1
     enter(.busy, deadline: now + pool.timeout)
     memory.noteActivity()
     supervisor.wake(by: min(deadline, memory.due))
     logs.callBegan()
-    send(call, to: reply)
-    log(pool.platformLog.start(requestID: call.requestID, at: supervisor.wallTime))
+    send(call, to: waiting.take())
+    if pool.platformLog.logsEveryCall { log(pool.platformLog.start(requestID: call.requestID, at: supervisor.wallTime)) }
+    guard let extensions else { return }
+    let context: CallContext = CallContext(
+      requestID: call.requestID, arn: arn(of: call), traceID: supervisor.head.traceID,
+      deadline: supervisor.wallTime.advanced(byNanoseconds: pool.timeout))
+    extensions.announce(context)
+    web?.begin(call, context)
   }
 
   /// Ends the current call with a result, a failure, or the end of its stream.
@@ -111,6 +134,7 @@ final class FunctionProcess {
       supervisor.send(.completed(FunctionResult(payload: payload, isFunctionError: failure != nil, requestID: call.requestID)), to: call)
     }
     upload?.discard()
+    mayWorkOn = call.upload != nil || extensions != nil
     (call.upload, call.pool, call.request.payload) = (nil, nil, [])
     (self.call, upload) = (nil, nil)
     enter(.finishing, deadline: max(deadline, now + FunctionProcess.finishTimeout))
@@ -119,18 +143,21 @@ final class FunctionProcess {
     if let line = pool.platformLog.end(requestID: call.requestID) { log(line) }
     let report: PlatformLog.Report = PlatformLog.Report(
       requestID: call.requestID, duration: duration, initDuration: initDuration, usedBytes: memory.peakBytes, failure: failure)
-    log(pool.platformLog.report(report, at: supervisor.wallTime))
+    if pool.platformLog.logsEveryCall || failure != nil { log(pool.platformLog.report(report, at: supervisor.wallTime)) }
     pool.callEnded(duration: duration, wasFirst: initDuration != nil, failure: failure)
     initDuration = nil
   }
 
-  private func send(_ call: LocalCall, to reply: LocalReply) {
+  private func arn(of call: LocalCall) -> String { call.request.qualifier.map { "\(pool.arn):\($0)" } ?? pool.arn }
+
+  /// - Parameter reply: nil for a web server, which needs only the trace id of the head.
+  private func send(_ call: LocalCall, to reply: LocalReply?) {
     let wall: WallTime = supervisor.wallTime
     let context: [UInt8]? = call.request.clientContext.flatMap { Base64Text.decode($0) }
     supervisor.head.write(
-      requestID: call.requestID, arn: call.request.qualifier.map { "\(pool.arn):\($0)" } ?? pool.arn,
+      requestID: call.requestID, arn: arn(of: call),
       deadline: wall.advanced(byNanoseconds: max(deadline, now) - now), now: wall, traceID: call.request.traceID, clientContext: context)
-    reply.send(status: 200, head: supervisor.head.bytes, body: call.request.payload)
+    reply?.send(status: 200, head: supervisor.head.bytes, body: call.request.payload)
   }
 
   // MARK: ending
@@ -141,6 +168,7 @@ final class FunctionProcess {
         deadline = .max
         child.killGroup()
       } else {
+        for case let obstacle? in [extensions?.obstacle, web?.obstacle] { logNotice(obstacle) }
         let initLimit: Int = state == .starting ? supervisor.options.limits.initMilliseconds : 0
         fail(.timedOut(milliseconds: initLimit + pool.deployment.definition.timeoutMilliseconds))
       }
@@ -156,11 +184,12 @@ final class FunctionProcess {
     if state == .starting {
       flushLogs()
       log(pool.platformLog.failedInit(failure, duration: now - stateSince, at: supervisor.wallTime))
-      stop()
+      stop(after: failure)
       return pool.processFailedToInitialize(failure)
     }
+    if call == nil { logNotice("the process failed between calls: " + failure.summary) }
     endCall(failure: failure)
-    stop()
+    stop(after: failure)
     pool.processFailed(failure)
   }
 
@@ -171,19 +200,39 @@ final class FunctionProcess {
     stop()
   }
 
-  /// Kills a process that has no call.
-  func stop() {
+  /// Kills a process that has no call, after the shutdown phase if it has extensions.
+  func stop(after failure: InvocationFailure? = nil) {
     guard state != .stopping else { return }
     if state == .idle { pool.processLeftIdle(self) }
     enter(.stopping, deadline: now + FunctionProcess.stopTimeout)
-    child.cutLifeline()
+    web.take()?.stop()
+    // A process that is over its memory limit gets no time to grow further.
+    if let extensions, failure != .outOfMemory { extensions.shutDown(after: failure) } else { killAll() }
     supervisor.wake(by: deadline)
+  }
+
+  func killAll() { child.cutLifeline() }
+
+  /// Sends SIGTERM to a runtime that no `ExtensionRunner` has started.
+  func terminateRuntime() { if let pid = listener.firstClient, tree.descendants().contains(pid) { kill(pid, SIGTERM) } }
+
+  func runtimeExited(status: Int) {
+    func isIdleExit(afterCalls count: Int) -> Bool {
+      pool.plan.usesNodeBootstrap && count > 0 && status == NodeBootstrap.idleExitStatus(afterCalls: count)
+    }
+    if isIdleExit(afterCalls: callCount - 1), upload == nil, let unread = call.take() {
+      pool.callReturned(unread)
+    } else if !isIdleExit(afterCalls: callCount) {
+      return fail(.exited(status: status))
+    }
+    fail(.platform(type: "Runtime.ExitError", message: "Runtime exited after its response"))
   }
 
   private func exited() {
     supervisor.worker.unwatch(child.exitNotice)
     let status: Int = child.reap()
-    fail(child.collectMemoryKill() ? .outOfMemory : .exited(status: status))
+    extensions.take()?.close()
+    if child.collectMemoryKill() { fail(.outOfMemory) } else { runtimeExited(status: status) }
     flushLogs()
     supervisor.worker.unwatch(child.output)
     isReadingLogs = false
@@ -196,6 +245,11 @@ final class FunctionProcess {
   private func enter(_ state: State, deadline: UInt64) { (self.state, self.stateSince, self.deadline) = (state, now, deadline) }
 
   // MARK: logs
+
+  func logNotice(_ text: String) {
+    flushLogs()
+    log(pool.platformLog.notice(text, at: supervisor.wallTime))
+  }
 
   private func log(_ line: String) { supervisor.options.log(pool.name, line) }
 

@@ -16,7 +16,7 @@ final class LocalCall: FunctionCall, @unchecked Sendable {
   /// Set while the call is queued or running.
   var pool: FunctionPool?
   /// Set while the function streams its response to the caller.
-  var upload: ResponseUpload?
+  var upload: (any ResponseSource)?
   /// False after a cancellation, after the last event, and for an acknowledged `Event` call.
   var wantsEvents: Bool = true
   var isPaused: Bool = false
@@ -52,6 +52,14 @@ final class LocalCall: FunctionCall, @unchecked Sendable {
     handler(event)
     if case .streamData(let bytes) = event { inbox.post(.consumed(self, bytes.count)) }
   }
+}
+
+/// Receives a function's response: from its runtime, or from its web server.
+protocol ResponseSource: AnyObject {
+  /// Drops the rest of the response, because its call has ended.
+  func discard()
+  /// Reads from the function only while the caller keeps up.
+  func applyBackPressure()
 }
 
 extension FunctionEvent {

@@ -5,7 +5,7 @@ import Foundation
 import Proxy
 
 /// Lives on the supervisor's thread, as long as its request.
-final class ResponseUpload {
+final class ResponseUpload: ResponseSource {
   enum Kind: Equatable {
     case result, error, initError
     /// The body is read and dropped before the refusal is sent, so that the connection stays usable.
@@ -31,14 +31,18 @@ final class ResponseUpload {
 
   init(_ kind: Kind, _ request: RequestView, _ reply: LocalReply, _ process: FunctionProcess) {
     (self.kind, self.reply, self.process) = (kind, reply, process)
-    let isStreamed: Bool =
-      kind == .result && process.call?.mode == .streamed
-      && request.only("lambda-runtime-function-response-mode")?.text.lowercased() == "streaming"
+    let isStreamed: Bool = kind == .result && process.call?.mode == .streamed && ResponseUpload.isStream(request)
     streamedCall = isStreamed ? process.call : nil
     contentType = isStreamed ? request.only("content-type")?.text : nil
     errorType = kind == .result ? nil : request.only("lambda-runtime-function-error-type")?.text
     wantsNextEvent = request.only("tidegate-next") != nil
     limit = isStreamed ? process.supervisor.options.limits.streamBytesMax : process.supervisor.options.limits.responseBytesMax
+  }
+
+  /// Go's runtime client does not name the mode; it only sends its result in chunks.
+  private static func isStream(_ request: RequestView) -> Bool {
+    request.contentLength < 0 || request.only("content-type")?.text == WebResponse.streamType
+      || request.only("lambda-runtime-function-response-mode")?.text.lowercased() == "streaming"
   }
 
   func start(isWhole: Bool) {
@@ -57,7 +61,6 @@ final class ResponseUpload {
     }
   }
 
-  /// Drops the rest of the body, because its call has ended.
   func discard() {
     guard !isComplete else { return }
     if case .refused = kind {} else { kind = .refused(.invalidRequestID) }
@@ -65,10 +68,9 @@ final class ResponseUpload {
     reply.pauseBody(false)
   }
 
-  /// Reads from the function only while the caller keeps up.
   func applyBackPressure() {
     guard let call = streamedCall else { return }
-    reply.pauseBody(call.wantsEvents && (call.isPaused || call.unconsumedBytes >= process.supervisor.options.limits.streamWindowBytes))
+    reply.pauseBody(process.supervisor.isBehind(call))
   }
 
   private func receive(_ bytes: UnsafeRawBufferPointer) {
@@ -81,8 +83,7 @@ final class ResponseUpload {
     }
     guard let call = streamedCall else { return body.append(contentsOf: bytes) }
     guard call.wantsEvents else { return }
-    call.unconsumedBytes += bytes.count
-    process.supervisor.send(.streamData(Array(bytes)), to: call)
+    process.supervisor.stream(Array(bytes), to: call)
     applyBackPressure()
   }
 

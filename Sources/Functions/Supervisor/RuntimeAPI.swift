@@ -16,13 +16,13 @@ final class RuntimeAPI: Application, @unchecked Sendable {
   private var serial: UInt64 = 0
 
   /// Connections have no deadlines of their own, because each process has one.
-  var snapshot: Snapshot {
+  func snapshot(upstreams: [UpstreamOptions]) -> Snapshot {
     var limits: Limits = Limits()
     (limits.headTimeout, limits.bodyTimeout, limits.idleTimeout) = (0, 0, 0)
     // awslambdaric sends up to 1 MB of stack trace in a header. This is the most that the engine accepts.
     limits.headBytesMax = 256 << 10
     return Snapshot(
-      application: self, upstreams: [], listeners: [ListenerOptions(address: RuntimeAPI.listenerName, port: 0, http2: false)],
+      application: self, upstreams: upstreams, listeners: [ListenerOptions(address: RuntimeAPI.listenerName, port: 0, http2: false)],
       limits: limits, forwarding: ForwardingOptions(via: ""), revision: 1)
   }
 
@@ -43,6 +43,8 @@ final class RuntimeAPI: Application, @unchecked Sendable {
     let reply: LocalReply = request.hold()
     if request.knownMethod == .get && request.isWhole && path.elementsEqual(RuntimeAPI.nextPath) {
       process.requestEvent(reply)
+    } else if !path.starts(with: RuntimeAPI.invocationPrefix), let call = ExtensionRequest(request) {
+      call.receive(reply, isWhole: request.isWhole, for: process)
     } else {
       let kind: ResponseUpload.Kind = request.knownMethod == .post ? kind(of: path, for: process) : .refused(.unknownPath)
       ResponseUpload(kind, request, reply, process).start(isWhole: request.isWhole)
@@ -79,6 +81,11 @@ extension LocalReply {
       case .invalidState: (403, "InvalidStateTransition", "The request is not allowed in the runtime's current state")
       case .tooLarge: (413, "RequestEntityTooLarge", "Exceeded maximum allowed payload size")
       }
+    refuse(status: status, type, message)
+  }
+
+  /// `type` and `message` must need no escapes in JSON.
+  func refuse(status: Int = 403, _ type: String, _ message: String) {
     send(LocalResponse(status: status, json: #"{"errorMessage":"\#(message)","errorType":"\#(type)"}"#))
   }
 

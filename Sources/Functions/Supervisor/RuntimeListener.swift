@@ -12,6 +12,8 @@ final class RuntimeListener {
   private static let retryDelay: UInt64 = 100_000_000
 
   let address: SocketAddress
+  /// The process that connected first.
+  private(set) var firstClient: pid_t?
   private let descriptor: Int32
   /// Stands for the process in the engine. Nil unless the listener is serving.
   private var identity: SocketAddress?
@@ -68,7 +70,8 @@ final class RuntimeListener {
         worker.after(RuntimeListener.retryDelay) { [self] in watch(process, tree) }
         return
       }
-      if let identity, let peer = SocketAddress(storage), tree.ownsConnection(from: peer, to: address) {
+      if let identity, let peer = SocketAddress(storage), let client = tree.owner(from: peer, to: address) {
+        firstClient = firstClient ?? client
         worker.serve(connection, from: identity, listener: RuntimeAPI.listenerName)
         continue
       }

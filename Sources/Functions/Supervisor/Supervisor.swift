@@ -30,6 +30,7 @@ final class Supervisor: @unchecked Sendable {
   var readBuffer: [UInt8] = [UInt8](repeating: 0, count: 64 << 10)
   /// The size of the payloads in all queues.
   var queuedBytes: Int = 0
+  private(set) lazy var webUpstreams: WebUpstreams = WebUpstreams(worker: worker, api: api)
   private(set) var isStopping: Bool = false
 
   private let running: DispatchGroup = DispatchGroup()
@@ -58,7 +59,7 @@ final class Supervisor: @unchecked Sendable {
     let turnEnd: TurnEnd = TurnEnd()
     turnEnd.supervisor = self
     worker.observe(turnEnd)
-    worker.post { [api] in $0.adopt(api.snapshot, listings: []) }
+    worker.post { [api] in $0.adopt(api.snapshot(upstreams: []), listings: []) }
     let takeCommands: @Sendable (Worker) -> Void = { [self] _ in inbox.take().forEach(run) }
     inbox.open { [worker] in worker.post(takeCommands) }
     running.enter()
@@ -87,6 +88,22 @@ final class Supervisor: @unchecked Sendable {
     } else {
       outbox.append((call.worker, [delivery]))
     }
+  }
+
+  /// Sends a piece of a streamed response.
+  func stream(_ bytes: [UInt8], to call: LocalCall) {
+    call.unconsumedBytes += bytes.count
+    send(.streamData(bytes), to: call)
+  }
+
+  /// Whether the caller of a stream needs the function to wait.
+  func isBehind(_ call: LocalCall) -> Bool {
+    call.wantsEvents && (call.isPaused || call.unconsumedBytes >= options.limits.streamWindowBytes)
+  }
+
+  /// Whether a replaced version of the function still holds a port that the new one will need.
+  func isPortHeld(against pool: FunctionPool) -> Bool {
+    pools.values.contains { $0 !== pool && $0.name == pool.name && !$0.isActive && $0.holdsFixedPort }
   }
 
   /// Publishes the pool's status at the end of this turn.
@@ -127,7 +144,9 @@ final class Supervisor: @unchecked Sendable {
       guard !isStopping else { return }
       let identifiers: Set<ObjectIdentifier> = Set(active.map { ObjectIdentifier($0) })
       for pool in active { pools[ObjectIdentifier(pool)] = pool }
-      for (identifier, pool) in pools { pool.setActive(identifiers.contains(identifier)) }
+      // Replaced versions come first, so that their successors see which ports they still hold.
+      for (identifier, pool) in pools where !identifiers.contains(identifier) { pool.setActive(false) }
+      for pool in active { pool.setActive(true) }
     case .shutdown:
       isStopping = true
       inbox.close()

@@ -23,10 +23,16 @@ protocol AuthorizerSource: Sendable {
   var kind: String { get }
   /// Whether the identity is a bearer token, whose absence gets a `WWW-Authenticate` challenge.
   var takesBearerToken: Bool { get }
+  /// Whether a debugger may hold the call at a breakpoint.
+  var isDebugged: Bool { get }
   /// What a result depends on besides the identity sources.
   func keyParts(of request: RoutedRequest) -> [ArraySlice<UInt8>]
   /// Starts the call on the request's worker. `completion` is called once, on any thread, even if the client has left.
   func start(_ call: AuthorizerCall, completion: @escaping AuthorizerCall.Completion)
+}
+
+extension AuthorizerSource {
+  var isDebugged: Bool { false }
 }
 
 struct CallingAuthorizerPlan: CredentialPlan {
@@ -36,6 +42,8 @@ struct CallingAuthorizerPlan: CredentialPlan {
   fileprivate let source: any AuthorizerSource
   fileprivate let route: TokenRoute
   private let variant: String
+
+  fileprivate var timeout: Duration { source.isDebugged ? .seconds(86_400) : settings.timeout }
 
   /// - Parameter variant: plans that differ in it share no results.
   init(
@@ -87,7 +95,7 @@ private final class CallingAuthorizer: Authorizer {
     }
     let lookup: AuthorizerResults.Lookup = service.results.lookUp(plan.caches ? key(identity + plan.source.keyParts(of: request)) : nil) {
       let pending: PendingAuthorization = request.suspend(
-        timeoutNanoseconds: UInt64((plan.settings.timeout + .seconds(5)).wholeNanoseconds))
+        timeoutNanoseconds: UInt64((plan.timeout + .seconds(5)).wholeNanoseconds))
       return { result in pending.resume { self.decide(result, $0) } }
     }
     switch lookup {
@@ -96,7 +104,7 @@ private final class CallingAuthorizer: Authorizer {
     case .overloaded: return .deny(GatewayError(.overloaded))
     case .started(let call):
       service.add(.call)
-      let input = AuthorizerCall(request: request, identity: identity, timeout: plan.settings.timeout, scope: scope, service: service)
+      let input = AuthorizerCall(request: request, identity: identity, timeout: plan.timeout, scope: scope, service: service)
       plan.source.start(input) { [self] result, bytes in
         if case .failed(let reason) = result {
           service.add(.failure)

@@ -22,6 +22,8 @@ struct FunctionSource: AuthorizerSource {
     (self.settings, self.target, self.style, self.takesUsageKey) = (settings, target, style, takesUsageKey)
   }
 
+  var isDebugged: Bool { target?.invoker.isDebugged ?? false }
+
   /// A REQUEST event has the client's certificate, so the result may depend on it.
   func keyParts(of request: RoutedRequest) -> [ArraySlice<UInt8>] {
     guard settings.event != .token, let peer = request.view.clientCertificate else { return [] }

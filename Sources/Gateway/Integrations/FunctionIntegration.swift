@@ -39,7 +39,7 @@ final class FunctionIntegration: RouteIntegration {
     }
 
     func begin(_ request: FunctionRequest, _ invoker: any FunctionInvoker, timeoutNanoseconds: UInt64) {
-      alarm = worker.after(timeoutNanoseconds) { [self] in timeOut() }
+      alarm = worker.after(timeoutNanoseconds) { [self] in if !invoker.isDebugged { timeOut() } }
       call = invoker.invoke(request, on: worker) { [self] in handle($0) }
     }
 

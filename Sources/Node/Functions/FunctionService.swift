@@ -20,6 +20,7 @@ public final class FunctionService {
     var environment: [String: String] = [:]
     /// Whether an ARN that names no local function is called at AWS.
     var callsAWS: Bool = false
+    public var debugger: FunctionDebugger?
 
     public init(environment: [String: String] = [:], callsAWS: Bool = false) {
       (self.environment, self.callsAWS) = (environment, callsAWS)
@@ -98,6 +99,7 @@ public final class FunctionService {
     var options: FunctionHostOptions = options
     options.environment = development?.environment ?? [:]
     if isDevelopment { options.toolsFolder = FunctionService.userCacheFolder }
+    (options.showsLambdaPaths, options.debugger) = (isDevelopment, development?.debugger)
     (options.warn, options.observer) = (warn, observer)
     (self.options, self.warn, directories) = (options, warn, [:])
     registry = FunctionRegistry(

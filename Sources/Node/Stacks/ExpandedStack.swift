@@ -32,6 +32,9 @@ public struct ExpandedStack {
     inputs.checkLogFormat = CompilerChecks.gateway.logFormat
     var definition = StackDefinition(template: template, inputs: inputs)
     for index in definition.functions.indices {
+      if settings.functions[definition.functions[index].logicalID]?.isWebServer == true {
+        definition.functions[index].definition.isWebServer = true
+      }
       guard let concurrency = settings.functions[definition.functions[index].logicalID]?.concurrency else { continue }
       definition.functions[index].definition.apply(concurrency)
     }

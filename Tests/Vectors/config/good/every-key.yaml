@@ -264,7 +264,7 @@ functions:
     concurrency: { min: 1, max: 4, queue: 9 }
     idle: 1m
     log_format: json
-  tiny: { command: [ruby, runtime.rb], runtime: python3.11, inline: "pass" }
+  tiny: { web: true, command: [ruby, runtime.rb], runtime: python3.11, inline: "pass" }
   legacy: { remote: "arn:aws:lambda:eu-west-1:123456789012:function:legacy" }
 authorizers:
   users:
@@ -288,7 +288,7 @@ stacks:
     name: shop
     parameters: { Env: prod }
     values: { OrdersTable: orders }
-    functions: { Checkout: { code: checkout.zip, command: [java, -jar, runtime.jar], concurrency: { min: 20 } } }
+    functions: { Checkout: { code: checkout.zip, web: true, command: [java, -jar, runtime.jar], concurrency: { min: 20 } } }
     apis: { Api: { name: orders, hosts: [Orders.example.com] },
             Feed: { websocket: { binary: true, compression: true, max_message: 1MiB, max_frame: 1MiB, idle_timeout: 0, max_duration: 0, queue: 2MiB } } }
 cache: { ram: 256MiB, disk: 4GB, disk_key: AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=, replicas: 2, hot_copies: false, fills: 64 }
