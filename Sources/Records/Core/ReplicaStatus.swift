@@ -6,7 +6,7 @@ enum ClusterRecord {
   static let changed: RecordKey = "cluster/changed"
   /// Exists until enough nodes have joined a new cluster, and holds their number. The cluster takes no changes until then.
   static let founding: RecordKey = "cluster/founding"
-  /// The last write of each node of release 0.2.0 that the cluster was founded with.
+  /// For each record of release 0.2.0 that the cluster was founded with, the hash of its key and the time of its last write.
   static let imported: RecordKey = "cluster/imported"
   /// A `ClusterOrigin`.
   static let origin: RecordKey = "cluster/origin"

@@ -34,7 +34,8 @@ struct LegacyHeader: Equatable, Sendable {
 
   var stamp: LegacyStamp { stamps[0] }
   var fingerprint: UInt64 { StableHash.hash("\(key)\n\(stamp.writer)", seed: stamp.milliseconds) }
-  var bucket: Int { Int(StableHash.hash(key.description) % UInt64(LegacyHeader.bucketCount)) }
+  var keyHash: UInt64 { StableHash.hash(key.description) }
+  var bucket: Int { Int(keyHash % UInt64(LegacyHeader.bucketCount)) }
   /// Where the value is stored for the operator if it loses.
   var conflictKey: String { "\(RecordConflict.prefix)\(String(fingerprint, radix: 36))/\(key)" }
 

@@ -10,8 +10,9 @@ enum LegacyImport {
     for header in headers where LegacyRecords.piece(key: header.key.description) == nil {
       if let value = try legacy.stampedValue(header.key.description) { writes[header.key] = value.encoded }
     }
-    let history: [LegacyStamp] = Dictionary(headers.flatMap(\.stamps).map { ($0.writer, $0) }, uniquingKeysWith: max).values.sorted()
-    writes[ClusterRecord.imported] = WireList.encode(history) { $0.encode(into: &$1) }
+    let newestFirst: [LegacyHeader] = headers.sorted { $0.stamp > $1.stamp }
+    writes[ClusterRecord.imported] = WireList.encode(
+      newestFirst.prefix(Change.valueBytesMax / 16).flatMap { [$0.keyHash, $0.stamp.milliseconds] })
     writes[ClusterRecord.changed] = StampedValue(stamp: newest.converted, content: Array(String(legacy.digests.reduce(0, ^)).utf8)).encoded
     return writes
   }
@@ -20,14 +21,16 @@ enum LegacyImport {
   static func retire(in replica: RecordReplica, log: RecordLog) throws {
     let (records, legacy): (LocalRecords, LegacyRecords) = (replica.records, replica.records.legacy)
     guard records.status.isEstablished, !legacy.isEmpty else { return }
-    let history: [LegacyStamp] =
-      try records.view.record(ClusterRecord.imported).flatMap { WireList.decode($0.value, LegacyStamp.read) } ?? []
+    let list: [UInt8] = try records.view.record(ClusterRecord.imported)?.value ?? []
+    let imported: [UInt64: UInt64] = Dictionary(
+      WireList.decode(list) { (try $0.readUInt64(), try $0.readUInt64()) } ?? [], uniquingKeysWith: max)
     for header in legacy.headers {
       let key: String = header.key.description
       if let piece = LegacyRecords.piece(key: key), header.byteCount != nil, try records.manifest(piece.digest) != nil {
         _ = try replica.uploads.inventory.store(piece) { try legacy.content(of: piece) }
       }
-      guard !key.hasPrefix(UploadManifest.prefix), !header.isKnown(to: history), records.summary(header.conflictKey) == nil,
+      guard !key.hasPrefix(UploadManifest.prefix), imported[header.keyHash] ?? 0 < header.stamp.milliseconds,
+        records.summary(header.conflictKey) == nil,
         case let content = try legacy.stampedValue(key)?.content, try content != records.value(key)?.content
       else { continue }
       let draft: RecordDraft = try replica.draft()

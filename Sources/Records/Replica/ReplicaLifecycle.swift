@@ -49,14 +49,16 @@ public final class ReplicaLifecycle: Sendable {
       survey = directory.survey
       return survey.silent.isEmpty || survey.hasCluster
     }
-    guard survey.hasCluster else {
-      legacy.pull(in: survey)
-      return
+    Waiting.until(within: ReplicaLifecycle.leaderTimeout, every: .milliseconds(100)) {
+      survey = directory.survey
+      return survey.hasCluster || legacy.pull(in: survey) || isCancelled()
     }
+    guard survey.hasCluster else { return }
     guard waitForRecords(isCancelled) else {
       if !isCancelled() { log(.warning, "cannot get the cluster's current records; serving the stored ones until that is possible") }
       return
     }
+    uploads.resumeAll()
     if !uploads.isComplete { log(.info, "fetching uploads from the other nodes before serving", "\(uploads.missingCount) missing") }
     while !uploads.isComplete && uploads.failure == nil && !isCancelled() { Waiting.pause(.milliseconds(20)) }
     Waiting.until(within: .seconds(5), every: .milliseconds(50)) {
@@ -69,14 +71,14 @@ public final class ReplicaLifecycle: Sendable {
     _ = Waiting.result(within: .seconds(1)) { driver.request(nil, $0) }
   }
 
-  /// A large snapshot may take long, so only the time without a leader counts.
+  /// A large snapshot may take long, so only the time without anything new from a leader counts.
   private func waitForRecords(_ isCancelled: () -> Bool) -> Bool {
     let outcome: Locked<RequestOutcome?> = Locked(.unknown)
     var end: MonotonicTime = Waiting.now + ReplicaLifecycle.leaderTimeout
     while Waiting.now < end, !isCancelled() {
       let survey: ReplicaSurvey = directory.survey
       if survey.own.isFailing { return false }
-      if survey.own.leader != 0 { end = Waiting.now + ReplicaLifecycle.leaderTimeout }
+      if survey.own.leader != 0 { end = max(end, driver.summary.lastWriteTime + ReplicaLifecycle.leaderTimeout) }
       if let result = outcome.withLock({ $0.take() }) {
         if case .done = result, survey.betterCluster == nil {
           records.observers.flush()

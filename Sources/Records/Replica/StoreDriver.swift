@@ -11,6 +11,7 @@ final class StoreDriver: @unchecked Sendable {
     var status: ReplicatedStore.Status?
     var last: LogPosition = LogPosition()
     var hasPendingChanges: Bool = false
+    var lastWriteTime: MonotonicTime = .zero
     /// Why the store does not work.
     var failure: String?
   }
@@ -152,6 +153,7 @@ final class StoreDriver: @unchecked Sendable {
     var failure: String?
     do { try disk.write(batch) } catch { failure = "\(error)" }
     note(failure: failure)
+    published.withLock { $0.lastWriteTime = Waiting.now }
     store.didWrite(succeeded: failure == nil, now: Waiting.now)
     carryOutEffects(of: store, hasWritten: failure == nil)
   }

@@ -59,9 +59,13 @@ final class UploadInventory: Sendable {
     }
   }
 
+  /// Stops waiting for an upload, and tries it less often.
   func postpone(_ digest: SHA256Digest) {
     state.withLock { if $0.missing[digest] != nil { $0.missing[digest] = Waiting.now + .seconds(2) } }
   }
+
+  /// Waits for the postponed uploads again, because a node that has them may be back.
+  func resumeAll() { state.withLock { $0.missing = $0.missing.mapValues { _ in nil } } }
 
   // MARK: pieces
 

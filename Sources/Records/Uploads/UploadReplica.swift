@@ -8,6 +8,8 @@ public final class UploadReplica: Sendable {
   private let records: LocalRecords
   private let directory: ReplicaDirectory
   private let log: RecordLog
+  /// When fetching last made progress or had nothing to do.
+  private let progressTime: Locked<MonotonicTime> = Locked(Waiting.now)
   private let userPrefixes: Locked<[String]> = Locked([])
 
   init(_ inventory: UploadInventory, _ records: LocalRecords, _ directory: ReplicaDirectory, log: RecordLog) {
@@ -71,19 +73,26 @@ public final class UploadReplica: Sendable {
   func fetchMissing(isCancelled: () -> Bool) {
     var fetched: [SHA256Digest] = []
     defer { arrived(fetched) }
-    guard records.isReplicated else { return }
+    if inventory.missingCount == 0 || !records.isReplicated { return progressTime.withLock { $0 = Waiting.now } }
     for digest in inventory.dueToFetch {
       var last: RecordResponse = .failed
       let isWhole: Bool? = try? (records.manifest(digest)?.pieces ?? []).allSatisfy { piece in
-        try !isCancelled()
-          && inventory.store(piece) {
-            last = download(piece, from: sources)
-            return last.body
-          }
+        guard !isCancelled() else { return false }
+        return try inventory.store(piece) {
+          last = download(piece, from: sources)
+          if last.body != nil { noteProgress(with: digest) }
+          return last.body
+        }
       }
       guard let isWhole, !isCancelled() else { return }
-      if isWhole { fetched.append(digest) } else if last == .unsupported { inventory.postpone(digest) }
+      let isStuck: Bool = Waiting.now - progressTime.withLock { $0 } > UploadReplica.pieceTimeout * 2
+      if isWhole { fetched.append(digest) } else if last == .unsupported || isStuck { inventory.postpone(digest) }
     }
+  }
+
+  private func noteProgress(with digest: SHA256Digest) {
+    progressTime.withLock { $0 = Waiting.now }
+    if inventory.unavailable.contains(digest) { inventory.resumeAll() }
   }
 
   private func arrived(_ digests: [SHA256Digest]) {
