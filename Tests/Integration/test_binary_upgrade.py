@@ -242,6 +242,7 @@ class FromTheRelease(UpgradeCase):
         def assert_all_serve(host, target, body):
             wait_until(lambda: all(deployers.text(n, None, target, host=host) == body for n in nodes), f"all nodes serve {body}")
 
+        acknowledged = set()
         for upgraded in nodes:
             upgraded.install()
             self.assertEqual(upgraded.upgrade().returncode, 0)
@@ -253,4 +254,13 @@ class FromTheRelease(UpgradeCase):
                 write(source.folder, {"stack/src/index.js": returning(name)})
                 self.assertEqual(reload_with_token(source)[0], 200)
                 assert_all_serve(host, target, name)
-                assert_all_serve(f"{deployed_fixture.add_http_api(source, name)}.execute-api.localhost", "/", name)
+            # An old node still makes the changes that an old node orders.
+            for number in range(12):
+                try:
+                    acknowledged.add(deployers.client(nodes[-1]).create_rest_api(name=f"during-{number}")["id"])
+                except deployers.ClientError as error:
+                    self.assertEqual((error.response["Error"]["Code"], upgraded is nodes[-1]), ("ServiceUnavailableException", False))
+        for gateway in nodes:
+            self.assertEqual(deployed_fixture.losses(gateway, contents), [])
+            self.assertLessEqual(acknowledged, {api["id"] for api in deployers.client(gateway).get_rest_apis(limit=500)["items"]})
+        assert_all_serve(f"{deployed_fixture.add_http_api(nodes[0], 'after')}.execute-api.localhost", "/", "after")

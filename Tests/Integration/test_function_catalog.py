@@ -265,8 +265,7 @@ class Cluster(Case):
         uploads, deployed = {"before": self.upload(old, "before")}, self.deploy(old)
         new = self.join()
         self.assert_all_run(uploads, deployed)
-        uploads |= {"old": self.upload(old, "old"), "new": self.upload(new, "new")}
-        self.assertEqual(invoke(client(old, "lambda"), "new"), uploads["new"])
+        self.refused("ServiceUnavailableException", "upgraded", self.upload, new, "new")
         deployed = self.deploy(new)
         self.join(RELEASE)
         self.assert_all_run(uploads, deployed)

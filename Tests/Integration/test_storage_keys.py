@@ -138,7 +138,7 @@ class StorageKeys(unittest.TestCase):
             self.assertEqual(code, 1)
             self.assertRegex(output, r"storage_keys\[1\]: key \w+, still needed")
             gateway.stop()
-            under_old_key = {"record": get_record(data / "control-plane", b"vstack/shop")[5:37]}
+            under_old_key = {"record": get_record(data / "control-plane", b"r\0vstack/shop")[5:37]}
             gateway.start()
             code, output = run(gateway, "keys", "storage")
             self.assertEqual(code, 0, output)
@@ -152,7 +152,7 @@ class StorageKeys(unittest.TestCase):
             restart(gateway, [])
             self.assert_whole(gateway)
             gateway.stop()
-            self.assertEqual((get_record(data / "control-plane", b"format"), get_record(data / "definitions", b"ledger")[0]), (b"\1", 1))
+            self.assertEqual((get_record(data / "control-plane", b"format"), get_record(data / "definitions", b"ledger")[0]), (b"\3", 1))
             self.assertEqual((data / "secret-key").read_text(), f"format 1\nkey {markers['secret-key']}\n")
 
     def test_nodes_have_their_own_keys_and_a_backup_needs_the_key_of_its_node(self):
@@ -198,7 +198,8 @@ class StorageKeys(unittest.TestCase):
     def test_an_interrupted_conversion_continues_towards_another_key(self):
         gateway = self.from_fixture([OLD])
         gateway.start()
-        record = b"vapikey/" + deployers.client(gateway).get_api_keys()["items"][0]["id"].encode()
+        deployers.client(gateway).create_rest_api(name="converts the records")
+        record = b"r\0vapikey/" + deployers.client(gateway).get_api_keys()["items"][0]["id"].encode()
         gateway.stop()
         records = gateway.folder / "var/control-plane"
         marker, sealed = get_record(records, b"format"), get_record(records, record)
