@@ -242,11 +242,8 @@ public final class AdminApplication: Application, @unchecked Sendable {
       return .report { [self] in AdminViews.metrics(families($0), form) }
     case .members:
       return .now(ClusterViews.members(identity, source.cluster(), format))
-    case .records, .recover:
-      guard let records = controlPlane else { return .now(.message(503, "The node has no record store.")) }
-      return .later { [source] send in
-        source.offload { send(path == .recover ? records.recoverRecords() : AdminViews.response(records.recordReport(), format)) }
-      }
+    case .records: return .later { [source] send in source.offload { send(AdminViews.response(source.recordReport(), format)) } }
+    case .recover: return .later { [source] send in source.offload { send(source.recoverRecords()) } }
     case .ring:
       guard let key = AdminPath.value(of: "key", in: request.query) else {
         return .now(ClusterViews.shares(source.placement(of: []), source.cluster(), identity, format))

@@ -37,6 +37,10 @@ public protocol AdminSource: AnyObject, Sendable {
   func gatherDeployments(_ completion: @escaping @Sendable (DeploymentView) -> Void)
   func deploymentCounts() -> DeploymentCounts
 
+  /// For `GET /records` and `POST /records/recover`. Both block, so call them from `offload`.
+  func recordReport() -> JSONValue
+  func recoverRecords() -> LocalResponse
+
   /// The IAM users, roles and policies. Call it from `offload`.
   func identityListing() -> JSONValue
   /// Carries out one of the requests that `IdentityRequests` describes. It blocks, so call it from `offload`.

@@ -1,7 +1,6 @@
 // What the admin listener needs from AWS's management APIs, which share its port.
 import ControlPlane
 import Proxy
-import Runtime
 
 public protocol ManagementEndpoint: Sendable {
   var access: ControlDispatcher.Access { get }
@@ -12,10 +11,6 @@ public protocol ManagementEndpoint: Sendable {
   var strangerAudit: AuditLimiter { get }
   /// Warnings about the deployers' grants.
   var warnings: [String] { get }
-
-  /// For `GET /records` and `POST /records/recover`. Both block.
-  func recordReport() -> JSONValue
-  func recoverRecords() -> LocalResponse
 
   /// Takes a request whose body has not been read yet. False if it is not a call of a management API.
   func take(_ exchange: AdminExchange) -> Bool

@@ -35,7 +35,8 @@ import Testing
       try fenced.change("") { transaction in
         transaction.write("a", 2)
         lease.release()
-        #expect(try store.acquireLease("work") != nil)
+        let next = try store.acquireLease("work")
+        #expect(next != nil)
       }
     }
     #expect(try store.read("a") == 1 && store.read("journal") == 1)

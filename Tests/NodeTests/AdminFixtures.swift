@@ -58,6 +58,8 @@ final class ScriptedSource: AdminSource, @unchecked Sendable {
   func deployments() -> DeploymentView { deploymentView }
   func gatherDeployments(_ completion: @escaping @Sendable (DeploymentView) -> Void) { completion(deploymentView) }
   func deploymentCounts() -> DeploymentCounts { counts }
+  func recordReport() -> JSONValue { ["can_stop": true] }
+  func recoverRecords() -> LocalResponse { .message(409, "There is nothing to recover.") }
   func identityListing() -> JSONValue { IdentityService().listing }
   func changeIdentity(_ path: AdminPath, body: [UInt8]) -> LocalResponse {
     IdentityChanges.respond(to: path, body: body, service: IdentityService())

@@ -53,7 +53,8 @@ import Testing
     let disk = MemoryDisk()
     disk.write(batch)
     let stored: [String] = [
-      "61 01\(metadata)01", "6c0000000000000102 01\(entries[2])", "6e 0100000000000000030000000000000001000000000000000205",
+      "61 01\(metadata)01", "6c0000000000000102 01\(entries[2])",
+      "6e 010000000000000003000000000000000100000000000000000000000000000000000000000000000205",
       "72016862 010601", "72017662 07",
     ]
     #expect(disk.visible.pairs.map { "\(Self.hex($0.key)) \(Self.hex($0.value))" } == stored)

@@ -150,6 +150,7 @@ import Testing
     let new: SimulatedNode = cluster.addNode()
     #expect(cluster.perform(.put("a", "1"), on: new) == .refused(.noCluster))
     cluster.heal()
+    #expect(try cluster.read("a", on: 1) == nil)
     try cluster.commit(.put("a", "2"), on: 1)
     #expect(new.store?.status.cluster == cluster.nodes[0].store?.status.cluster)
   }

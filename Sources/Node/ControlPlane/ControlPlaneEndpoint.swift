@@ -45,14 +45,6 @@ struct ControlPlaneEndpoint: ManagementEndpoint {
 
   func isFromRoute(_ request: LocalRequest) -> Bool { deployers.isFromRoute(request) }
 
-  func recordReport() -> JSONValue { dispatcher.store.replica.lifecycle.report() }
-
-  func recoverRecords() -> LocalResponse {
-    do { return AdminViews.response(try ControlError.translating(dispatcher.store.replica.lifecycle.recover)) } catch {
-      return .message((error as? ControlError)?.status ?? 503, (error as? ControlError)?.message ?? "\(error)")
-    }
-  }
-
   func take(_ exchange: AdminExchange) -> Bool {
     let request: LocalRequest = exchange.head
     let claim: ClaimedCredential? = ClaimedCredential(authorization: request.field("authorization"))
