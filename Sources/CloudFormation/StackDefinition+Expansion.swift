@@ -43,6 +43,7 @@ extension StackDefinition {
     StackDefinition.reportUnused(stack)
     if expansion.isRefused { self = StackDefinition() }
     findings = expansion.findings()
+    if inputs.takesInventory, !expansion.isRefused { inventory = StackInventory(stack) }
     files = [template.file] + expansion.files
   }
 

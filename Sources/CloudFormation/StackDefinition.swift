@@ -59,6 +59,8 @@ public struct StackDefinition: Sendable {
   public var borrowedHosts: [String] = []
   /// Empty unless `TemplateInputs.isUploaded`.
   public var outline: StackOutline = StackOutline()
+  /// Empty unless `TemplateInputs.takesInventory`.
+  public var inventory: StackInventory = StackInventory()
   public var findings: [TemplateFinding] = []
   /// Every file that was read or looked for, so that `tidegate dev` can watch them.
   public var files: [String] = []

@@ -26,6 +26,7 @@ public struct TemplateInputs {
   /// The template came through CloudFormation's API. Its code and documents are then addresses in S3, which `read` and `exists` get as
   /// they are written. Functions without a name are named after the stack too, and the result has an outline.
   public var isUploaded: Bool = false
+  public var takesInventory: Bool = false
   /// By logical id: the ids of APIs, keys and plans that exist.
   public var physicalIDs: [String: String] = [:]
   /// Reads and parses a YAML or JSON file.

@@ -32,10 +32,12 @@ extension NodeCommands {
 
   /// Prints the stations of a request.
   /// - Returns: an exit code: 0 where something takes the request.
-  public static func explain(_ typed: TypedRequest, configuration path: String, asCanary: Bool, json: Bool) -> Int32 {
+  public static func explain(
+    _ typed: TypedRequest, configuration path: String, asCanary: Bool, json: Bool, development: DevelopmentMode? = nil
+  ) -> Int32 {
     guard let (configuration, _) = load(path) else { return 1 }
     do throws(CompileFault) {
-      let compiled = try SnapshotCompiler().compile(files: configuration)
+      let compiled = try SnapshotCompiler(development: development).compile(files: configuration)
       guard case (let request, var circumstances)? = read(typed, configuration, asCanary) else { return 1 }
       do throws(Quantities.Refusal) {
         if SocketAddress(host: typed.client, port: 0) == nil {

@@ -25,7 +25,9 @@ struct Explain: ParsableCommand {
   func run() throws {
     var request = NodeCommands.TypedRequest(method: method, url: url, headers: header, body: body)
     (request.caller, request.client) = (caller, client)
-    throw ExitCode(NodeCommands.explain(request, configuration: options.file, asCanary: canary, json: json))
+    let dev: RunningDev? = options.runningDev
+    let file: String = dev?.configuration ?? options.file
+    throw ExitCode(NodeCommands.explain(request, configuration: file, asCanary: canary, json: json, development: dev?.mode))
   }
 }
 

@@ -16,6 +16,12 @@ struct Assignment: ExpressibleByArgument {
   static func dictionary(_ all: [Assignment]) -> [String: String] { Dictionary(all.map { ($0.name, $0.value) }) { _, last in last } }
 }
 
+extension ConfigurationOption {
+  /// Without a configuration file, commands that only read use a running `tidegate dev`.
+  var runningDev: RunningDev? { file == "tidegate.yaml" && access(file, F_OK) != 0 ? RunningDev.find(orOnly: true) : nil }
+  var runningFile: String { runningDev?.configuration ?? file }
+}
+
 struct ProjectArguments: ParsableArguments {
   @Option(name: .customLong("parameter"), help: ArgumentHelp("A value for a template parameter.", valueName: "name=value"))
   var parameters: [Assignment] = []
@@ -29,12 +35,21 @@ struct ProjectArguments: ParsableArguments {
     name: .customLong("env"),
     help: ArgumentHelp("An environment variable for all functions. A name alone passes this shell's value.", valueName: "name[=value]"))
   var environment: [String] = []
-  @Option(help: "The region that the template and its functions see.") var region: String = "us-east-1"
+  @Option(help: ArgumentHelp("A JSON file that replaces functions' variables, as for `sam local`.", valueName: "file")) var envVars: String?
+  @Option(help: "The region that the template and its functions see. By default that of samconfig.toml, or us-east-1.") var region: String?
+  @Option(help: ArgumentHelp("The environment of samconfig.toml, instead of `default`.", valueName: "name")) var configEnv: String?
+  @Option(help: ArgumentHelp("Another template, with resources that the application uses.", valueName: "file")) var resources: [String] = []
+  @Option(help: ArgumentHelp("Create the resources in this server, instead of the built-in one.", valueName: "url")) var awsEndpoint:
+    String?
+  @Flag(help: "Call AWS itself: its services, and functions that have a full ARN and no local code. Creates no resources.") var aws: Bool =
+    false
 
   func options() throws -> ProjectOptions {
     var options = ProjectOptions()
     (options.parameters, options.values) = (Assignment.dictionary(parameters), Assignment.dictionary(values))
-    (options.code, options.commands, options.region) = (Assignment.dictionary(code), Assignment.dictionary(commands), region)
+    (options.code, options.commands, options.givenRegion) = (Assignment.dictionary(code), Assignment.dictionary(commands), region)
+    (options.variablesFile, options.configurationEnvironment, options.resourceFiles) = (envVars, configEnv, resources)
+    (options.awsEndpoint, options.callsAWS) = (awsEndpoint, aws)
     for text in environment {
       let given: Assignment? = Assignment(argument: text)
       guard let value = given?.value ?? ProcessInfo.processInfo.environment[text] else {
@@ -51,10 +66,12 @@ struct Dev: ParsableCommand {
     abstract: "Serve a SAM or CloudFormation template, or an OpenAPI document, for local development.",
     discussion: """
       Needs no configuration file, Docker or AWS account. The first API answers at ADDRESS/STAGE/, further APIs on the next ports. \
+      The template's tables, buckets, queues and user pools are created in a local server, which keeps their data. \
       Edits to code and template apply to the next request. A route that cannot be served or protected answers 501 with the reason. \
       Functions run as plain processes of your user. Options with a name and a value can be repeated.
       """)
-  @Argument(help: "A template, a cdk.out folder or an OpenAPI document. By default, the one in the current folder.") var file: String?
+  @Argument(help: "A template, a cdk.out folder or an OpenAPI document. By default, the one in or below the current folder.") var file:
+    String?
   @Option(name: .shortAndLong, help: ArgumentHelp("Where the first API listens.", valueName: "address"))
   var listen: String = "127.0.0.1:3000"
   @Option(help: ArgumentHelp("Serve this stage at the root, without its name in the path.", valueName: "name")) var stage: String?
@@ -63,7 +80,9 @@ struct Dev: ParsableCommand {
     name: .customLong("function"),
     help: ArgumentHelp("A function that the file calls but does not define.", valueName: "name=folder/module.handler"))
   var functions: [Assignment] = []
-  @Flag(help: "Call functions that have a full ARN and no local code at AWS, with your credentials.") var aws: Bool = false
+  @Flag(help: "Delete the data of the local AWS server before starting.") var reset: Bool = false
+  @Option(help: ArgumentHelp("A shell command that creates or fills resources. It runs at each start.", valueName: "command")) var setup:
+    [String] = []
   @Option(name: .customLong("variable"), help: ArgumentHelp("A stage variable, for an OpenAPI document.", valueName: "name=value"))
   var variables: [Assignment] = []
   @Option(name: .customLong("protocol"), help: ArgumentHelp("The API type of an OpenAPI document.", valueName: "rest|http"))
@@ -80,7 +99,8 @@ struct Dev: ParsableCommand {
   func run() throws {
     guard [nil, "rest", "http"].contains(flavour) else { throw ValidationError("--protocol must be rest or http") }
     var options = DevOptions()
-    (options.file, options.listen, options.stage, options.flavour, options.callsAWS) = (file, listen, stage, flavour, aws)
+    (options.file, options.listen, options.stage, options.flavour) = (file, listen, stage, flavour)
+    (options.resets, options.setupCommands) = (reset, setup)
     (options.functions, options.variables) = (Assignment.dictionary(functions), Assignment.dictionary(variables))
     (options.allowedHosts, options.allowedOrigins) = (allowedHosts, allowedOrigins)
     options.project = try project.options()
@@ -93,7 +113,8 @@ struct Invoke: ParsableCommand {
     abstract: "Call a function with an event and print its result.",
     discussion: """
       Needs no running node: a local function runs once, as a plain process of your user. The result goes to standard output and the \
-      function's log to standard error. Exit code 1: the function failed or could not be called.
+      function's log to standard error. Exit code 1: the function failed or could not be called. If `tidegate dev` runs \
+      for this folder and no option changes the project, that process runs the function and prints its log.
       """)
   @Argument(help: "A name from `functions`, or a function's logical id or name in a template.") var name: String
   @Option(name: .shortAndLong, help: ArgumentHelp("A file with the event as JSON, or - for standard input.", valueName: "file"))

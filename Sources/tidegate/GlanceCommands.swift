@@ -11,7 +11,7 @@ struct Status: ParsableCommand {
   var canStop: Bool = false
 
   func run() throws {
-    throw ExitCode(canStop ? RecordCommands.canStop(configuration: options.file) : NodeCommands.status(configuration: options.file))
+    throw ExitCode(canStop ? RecordCommands.canStop(configuration: options.file) : NodeCommands.status(configuration: options.runningFile))
   }
 }
 
@@ -28,7 +28,7 @@ struct Top: ParsableCommand {
     if let count, count < 1 { throw ValidationError("--count must be at least 1") }
   }
 
-  func run() throws { throw ExitCode(NodeCommands.top(configuration: options.file, seconds: interval, count: count)) }
+  func run() throws { throw ExitCode(NodeCommands.top(configuration: options.runningFile, seconds: interval, count: count)) }
 }
 
 struct Stats: ParsableCommand {
@@ -39,7 +39,7 @@ struct Stats: ParsableCommand {
   @Flag(help: "Print the statistics of every node, by name.") var cluster = false
   @Flag(help: "Print JSON.") var json = false
 
-  func run() throws { throw ExitCode(NodeCommands.stats(configuration: options.file, cluster: cluster, json: json)) }
+  func run() throws { throw ExitCode(NodeCommands.stats(configuration: options.runningFile, cluster: cluster, json: json)) }
 }
 
 struct ListFunctions: ParsableCommand {
@@ -49,5 +49,5 @@ struct ListFunctions: ParsableCommand {
   @OptionGroup var options: ConfigurationOption
   @Flag(help: "Print JSON.") var json = false
 
-  func run() throws { throw ExitCode(NodeCommands.functions(configuration: options.file, json: json)) }
+  func run() throws { throw ExitCode(NodeCommands.functions(configuration: options.runningFile, json: json)) }
 }

@@ -1,11 +1,14 @@
 // `tidegate init`: writes a starter configuration and prints the commands that run it.
 import ArgumentParser
+import DevTools
 import Foundation
 
 struct InitCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "init", abstract: "Write a small, commented tidegate.yaml that runs as it is.",
+    commandName: "init", abstract: "Write a small, commented tidegate.yaml that runs as it is, or an example.",
     discussion: "Writes to the current folder and never replaces a file. Exit code 1: the file exists or could not be written.")
+
+  @Option(help: ArgumentHelp("Copy this example, such as `notes`, into a new folder of its name.", valueName: "name")) var example: String?
 
   private static let fileName: String = "tidegate.yaml"
 
@@ -56,6 +59,7 @@ struct InitCommand: ParsableCommand {
     """
 
   func run() throws {
+    if let example { throw ExitCode(Examples.copy(example)) }
     do {
       try Data(Self.starter.utf8).write(to: URL(fileURLWithPath: Self.fileName), options: .withoutOverwriting)
     } catch {

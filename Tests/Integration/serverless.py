@@ -68,8 +68,9 @@ def reload(gateway):
     return response.status, response.text
 
 
-def command(*arguments, folder, stdin=None):
-    return subprocess.run([binary(), *arguments], cwd=folder, capture_output=True, text=True, timeout=60, input=stdin, check=False)
+def command(*arguments, folder, stdin=None, environment=None):
+    return subprocess.run([binary(), *arguments], cwd=folder, capture_output=True, text=True, timeout=60, input=stdin, check=False,
+                          env={**os.environ, **(environment or {})})
 
 
 def get(port, target, fields=(), method="GET", body=None, **options):

@@ -128,7 +128,8 @@ class Development(unittest.TestCase):
         folder = self.enterContext(Project({"app/template.yaml": template(Hello=function()), "app/src/index.js": returning("")}))
         with socket.create_server(("127.0.0.1", 0)) as taken:
             port = str(taken.getsockname()[1])
-            for arguments, cause in (([], "found no template"), (["absent.yaml"], "absent.yaml"), (["app", "--stage", "x"], "--stage x"),
+            for arguments, cause in ((["app/src"], "found no template"), (["absent.yaml"], "absent.yaml"),
+                                     (["app", "--stage", "x"], "--stage x"),
                                      (["app", "--listen", "nowhere"], "--listen"), (["app", "--listen", port], port)):
                 result = command("dev", *arguments, folder=folder)
                 self.assertEqual(result.returncode, 1, arguments)

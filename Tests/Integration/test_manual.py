@@ -12,6 +12,7 @@ import tempfile
 import unittest
 
 from harness import ROOT, binary, free_port, wait_until
+from serverless import WITH_FRAMEWORKS
 
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```\n", re.M | re.S)
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("bench/*.md"), *ROOT.glob("ops/*/*.md"),
@@ -93,9 +94,9 @@ class GettingStarted(unittest.TestCase):
         home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         (home / "bin").mkdir()
         (home / "bin/tidegate").symlink_to(binary())
-        self.environment = {**os.environ, "PATH": f"{home / 'bin'}:{os.environ['PATH']}", "no_proxy": "*"}
+        self.environment = {**os.environ, "PATH": f"{home / 'bin'}:{WITH_FRAMEWORKS['PATH']}", "no_proxy": "*"}
         self.folder = home
-        self.ports = {shown: free_port() for shown in ("8080", "8443", "9001", "9901")}
+        self.ports = {shown: free_port() for shown in ("3000", "8080", "8443", "9001", "9901")}
         self.jobs = []
         self.addCleanup(self.kill_jobs)
 
@@ -109,7 +110,7 @@ class GettingStarted(unittest.TestCase):
     def test_each_step_gives_what_the_page_shows(self):
         page = (ROOT / "docs/getting-started.md").read_text()
         page = re.sub(rf"(?<=:)({'|'.join(self.ports)})\b", lambda port: str(self.ports[port[1]]), page)
-        steps = page[page.index("\n## 1. "):]
+        steps = page[page.index("\n## "):]
         compared = 0
         for block in FENCE.finditer(steps):
             if block[1] == "console":
@@ -119,7 +120,7 @@ class GettingStarted(unittest.TestCase):
             else:
                 self.edit(steps[:block.start()].rstrip().rsplit("\n\n", 1)[1], block[2])
         self.assertGreater(compared, 8)
-        self.assertEqual([job.wait(40) for job in self.jobs], [0, 0])
+        self.assertEqual([job.wait(40) for job in self.jobs], [0, 0, 0])
 
     def edit(self, instruction, text):
         verb, name = re.match(r"(Create|Change|Add to the routes in) `([^`]+)`", instruction).groups()
@@ -144,9 +145,10 @@ class GettingStarted(unittest.TestCase):
         return done.stdout
 
     def start(self, command):
+        command = command.replace("tidegate dev", f"tidegate dev --listen {self.ports['3000']}")
         job = subprocess.Popen(["bash", "-c", f"exec {command}"], cwd=self.folder, env=self.environment, start_new_session=True)
         self.jobs.append(job)
-        port = self.ports["9001" if " origin " in command else "8080"]
+        port = self.ports["9001" if " origin " in command else "3000" if " dev " in command else "8080"]
         wait_until(lambda: job.poll() is not None or listens(port), f"`{command}` listens", 60)
         self.assertIsNone(job.poll(), command)
         return ""

@@ -48,14 +48,14 @@ class PackageCase(unittest.TestCase):
         self.folder.chmod(0o755)
 
     @contextlib.contextmanager
-    def serving(self, command, port, body, environment=None):
-        """Runs a command until it responds to /hello with `body`."""
+    def serving(self, command, port, body, environment=None, path="/hello"):
+        """Runs a command until it responds to `path` with `body`."""
         process = Process(command, self.folder, environment)
 
         def response():
             process.require_alive()
             with contextlib.suppress(OSError):
-                return get(port, "/hello", host="localhost")
+                return get(port, path, host="localhost")
         try:
             self.assertEqual(wait_until(response, "the gateway responds", 60).body, body, process.output)
             yield process
@@ -137,6 +137,14 @@ class Packages(PackageCase):
         root, command = self.container(r".*functions\.oci\.tar")
         self.assertTrue((root / "usr/bin/python3").is_symlink())
         with self.serving(command, self.with_a_function(root / "etc/tidegate", function_host={"isolation": "none"}), b"from a function"):
+            pass
+
+    def test_the_wheel_has_an_example_that_runs_with_its_table(self):
+        run("/usr/bin/python3", "-m", "venv", self.folder / "venv")
+        run(self.folder / "venv/bin/pip", "install", "--no-index", package(r".*\.whl"))
+        program, port = self.folder / "venv/bin/tidegate", free_port()
+        subprocess.run([program, "init", "--example", "notes"], cwd=self.folder, check=True, capture_output=True)
+        with self.serving([program, "dev", "--listen", loopback(port)], port, b"[]\n", path="/notes"):
             pass
 
     def test_the_wheel_is_all_that_a_developer_needs(self):

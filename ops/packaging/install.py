@@ -1,11 +1,11 @@
-"""Installs the binary, its manual page and shell completions under a prefix. `make install` and the Debian package share this."""
+"""Installs the binary, the examples, its manual page and shell completions under a prefix. The Debian package uses this too."""
 import gzip
 import json
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from binary import RAFT_NOTICE, SUMMARY, Binary, put, run
+from binary import RAFT_NOTICE, ROOT, SUMMARY, Binary, put, run
 
 COMPLETIONS: dict[str, str] = {
     "bash": "share/bash-completion/completions/tidegate", "zsh": "share/zsh/vendor-completions/_tidegate",
@@ -18,6 +18,15 @@ def install(binary: Binary, prefix: Path) -> None:
     put(prefix / "share/man/man1/tidegate.1.gz", gzip.compress(manual_page(binary).encode(), mtime=0))
     for shell, path in COMPLETIONS.items():
         put(prefix / path, run(binary.path, "completions", shell))
+    install_examples(prefix)
+
+
+def install_examples(prefix: Path) -> None:
+    """For `tidegate init --example`. What running an example leaves behind is skipped."""
+    for path in ROOT.glob("examples/**/*"):
+        relative = path.relative_to(ROOT)
+        if path.is_file() and not {"var", "layer", "__pycache__", "node_modules", "cdk.out", ".tidegate", ".venv"} & set(relative.parts):
+            put(prefix / "share/tidegate" / relative, path.read_bytes())
 
 
 def manual_page(binary: Binary) -> str:

@@ -4,6 +4,7 @@ import platform
 from pathlib import Path
 
 from binary import RAFT_NOTICE, ROOT, SUMMARY, Binary, put, run
+from install import install_examples
 
 TOOLS: Path = ROOT / "var/package/venv/bin"
 
@@ -14,6 +15,7 @@ def build(binary: Binary, work: Path, dist: Path) -> Path:
     tree, information = work / name, work / name / f"{name}.dist-info"
     # auditwheel's own launcher for a binary in .data/scripts does not find it after `pip install --user`.
     put(tree / "tidegate/bin/tidegate", binary.path.read_bytes(), 0o755)
+    install_examples(tree / "tidegate")
     put(tree / "tidegate/__init__.py", "")
     put(tree / "tidegate/__main__.py", (ROOT / "packaging/wheel_launcher.py").read_text())
     put(information / "entry_points.txt", "[console_scripts]\ntidegate = tidegate.__main__:main\n")

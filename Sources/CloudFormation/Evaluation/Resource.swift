@@ -3,6 +3,12 @@ import Runtime
 
 /// A resource, with SAM's `Globals` merged into its properties.
 final class Resource {
+  /// Generated templates write an empty string for these where they mean none.
+  static let optionalProperties: Set<String> = [
+    "Policy", "CloneFrom", "AuthorizerId", "RequestValidatorId", "ApiKeySourceType", "MinimumCompressionSize", "AuthorizerCredentials",
+    "AuthorizerCredentialsArn", "CredentialsArn", "IdentityValidationExpression", "ClientCertificateId", "PermissionsBoundary", "KmsKeyArn",
+  ]
+
   unowned let template: Template
   /// The logical id within its own template.
   let localID: String
@@ -57,6 +63,7 @@ final class Resource {
     }
     defer { pending.remove(name) }
     var value: Node = template.evaluator.resolve(properties[name])
+    if value.string == "", value.doubts.isEmpty, Resource.optionalProperties.contains(name) { value = .null }
     // No stage can have such a name, so it is a variable of a deployment tool, such as `${self:provider.stage}`.
     if name == "StageName", let text = value.string {
       let origin: Origin? = value.origin

@@ -87,6 +87,7 @@ final class Template: Namespace {
       expansion.charge(globals[kind].weight, at: entry.origin)
       properties = SAMGlobals.merge(macros.expand(globals[kind]), into: properties, ignoring: written["IgnoreGlobals"])
     }
+    for name in Resource.optionalProperties where properties[name].string == "" { properties[name] = .null }
     let resource: Resource = Resource(id, type: type, written: written, properties: properties, in: self)
     resources.set(id, resource)
     return resource

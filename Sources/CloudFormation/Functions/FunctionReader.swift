@@ -159,7 +159,13 @@ struct FunctionReader {
   }
 
   private mutating func readEnvironment() {
-    let environment: Node = resource["Environment"]
+    var environment: Node = resource["Environment"]
+    if let given = expansion.inputs.values[resource.id + ".Environment"] {
+      let members: [JSONMember]? = (try? JSONValue.parse(given))?.objectValue
+      if members == nil { unresolved.append(resource.mistake("the value that is given for its Environment must be a JSON object")) }
+      unresolved += environment.ownDoubts + environment["Variables"].ownDoubts
+      for member in members ?? [] { environment["Variables"][member.name] = Node(member.value, at: resource.origin) }
+    }
     unresolved += environment.unresolved
     for (name, value) in environment["Variables"].members where !value.isNull {
       definition.environment[name] = value.text

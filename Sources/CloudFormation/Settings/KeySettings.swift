@@ -84,6 +84,10 @@ struct KeySettings {
     plan.limits = throttle(given["Throttle"], of: owner) ?? plan.limits
     plan.quota = quota(given["Quota"], of: owner) ?? plan.quota
     plans.set(reference, plan)
+    let extra: String = plan.name + ".Key"
+    guard let value = expansion.inputs.values[extra] else { return }
+    keys.set(extra, Key(id: extra, value: Node(value), enabled: Node(flag: true), owner: owner))
+    memberships[extra] = [reference]
   }
 
   private func throttle(_ given: Node, of owner: Resource) -> RateProperties? {

@@ -10,8 +10,14 @@ final class DevApplication: Application, ApplicationWrapper, @unchecked Sendable
   private let log: FunctionLog
   private let tokens: TestTokenIssuer
   private let gate: DevGate
+  private let lambda: LambdaRelay
+  private let advice: RefusalAdvice
 
-  init(_ gateway: Application, gate: DevGate, watcher: ProjectWatcher, log: FunctionLog, tokens: TestTokenIssuer) {
+  init(
+    _ gateway: Application, gate: DevGate, watcher: ProjectWatcher, log: FunctionLog, tokens: TestTokenIssuer, lambda: LambdaRelay,
+    advice: RefusalAdvice
+  ) {
+    (self.lambda, self.advice) = (lambda, advice)
     self.tokens = tokens
     self.gate = gate
     self.gateway = gateway
@@ -37,9 +43,11 @@ final class DevApplication: Application, ApplicationWrapper, @unchecked Sendable
       request.hold().send(.message(refusal.status, refusal.message))
       return .held
     }
-    guard request.path.text == TestTokenIssuer.path else { return gateway.decide(request) }
+    let isLambda: Bool = request.path.text.hasPrefix(LambdaRelay.path + "/")
+    guard isLambda || request.path.text == TestTokenIssuer.path else { return gateway.decide(request) }
     guard ConnectionOwner.isThisUser(client: request.exchange.clientAddress, serverPort: request.listenerPort) else {
-      request.hold().send(.message(403, "Test tokens are issued only to the user who runs `tidegate dev`, on the same machine."))
+      let subject: String = isLambda ? "The Lambda API is open" : "Test tokens are issued"
+      request.hold().send(.message(403, "\(subject) only to the user who runs `tidegate dev`, on the same machine."))
       return .held
     }
     return .local
@@ -48,7 +56,8 @@ final class DevApplication: Application, ApplicationWrapper, @unchecked Sendable
   override func finished(_ exchange: ExchangeRef, _ worker: Worker) {
     let status: String = exchange.pointee.status == 0 ? "aborted" : String(exchange.pointee.status)
     let target: String = exchange.path.text + DevApplication.masked(exchange.query.text)
-    log.write("\(exchange.methodName.text) \(target) \(status) \(exchange.elapsed / 1_000_000) ms")
+    let reason: String = advice.text(for: exchange, route: gateway.routeName(exchange.pointee.route)).map { ": \($0)" } ?? ""
+    log.write("\(exchange.methodName.text) \(target) \(status) \(exchange.elapsed / 1_000_000) ms\(reason)")
     gateway.finished(exchange, worker)
   }
 
@@ -66,7 +75,8 @@ final class DevApplication: Application, ApplicationWrapper, @unchecked Sendable
   override func callerName(_ caller: Int32) -> String { gateway.callerName(caller) }
   override func executionLines(_ exchange: ExchangeRef) -> [UInt8]? { gateway.executionLines(exchange) }
   override func handle(_ request: LocalRequest, _ reply: LocalReply) {
-    if request.path == TestTokenIssuer.path { reply.send(tokens.respond(to: request)) } else { gateway.handle(request, reply) }
+    if request.path.hasPrefix(LambdaRelay.path + "/") { return lambda.relay(request, reply) }
+    if request.path == TestTokenIssuer.path { tokens.respond(to: request, reply) } else { gateway.handle(request, reply) }
   }
 
   override func respond(to fault: Fault, _ exchange: ExchangeRef, _ worker: Worker) -> Bool { gateway.respond(to: fault, exchange, worker) }

@@ -3,6 +3,7 @@ import APIModel
 import Commands
 import Config
 import Foundation
+import Functions
 import MasterProcess
 import Node
 import Runtime
@@ -16,14 +17,23 @@ public enum DevCommand {
   /// - Returns: the exit code of `tidegate run`.
   public static func run(_ given: DevOptions) -> Int32 {
     var options: DevOptions = given
-    options.file = given.file ?? ProjectOptions.conventionalFile
-    guard options.file != nil else {
-      return refuse("found no template or OpenAPI document in this folder; name one: `tidegate dev path/to/template.yaml`")
-    }
     do throws(Quantities.Refusal) { options.listen = try address(given.listen).description } catch {
       return refuse("--listen \(Shown.text(given.listen)): \(error.reason)")
     }
     if let problem = DevGate.problem(in: given) { return refuse(problem) }
+    do throws(FunctionError) {
+      try options.locate()
+      if options.resets {
+        guard AWSTarget(options.project) == .local else {
+          return refuse("--reset clears only the built-in AWS server, which is not in use")
+        }
+        try ProjectData.reset(options.projectFolder)
+      }
+    } catch { return refuse(error.description) }
+    if options.file != given.file ?? ProjectOptions.conventionalFile || !options.siblings.isEmpty {
+      report("Serving \(ExternalCommand([options.file ?? ""] + options.siblings))")
+    }
+    if options.needsLocalServer { options.serverFailure = LocalServer.install(report: report) }
     guard let folder = TemporaryFolder(prefix: "tidegate-dev") else {
       return refuse("cannot create a temporary folder: \(String(cString: strerror(errno))); set TMPDIR to a writable folder")
     }
@@ -37,12 +47,24 @@ public enum DevCommand {
   public static func serve() -> Int32 {
     guard let text = getenv(variable), let options = try? JSONDecoder().decode(DevOptions.self, from: Data(String(cString: text).utf8))
     else { return refuse("`serve --development` is started by `tidegate dev`, not by hand") }
-    let functions = FunctionService.Development(environment: options.project.environment, callsAWS: options.callsAWS)
+    LocalAWS.provideKeys(for: options.project)
+    let aws: LocalAWS?
+    do { aws = try LocalAWS(options, lambdaURL: "http://" + options.localAddress(ofAPI: 0) + LambdaRelay.path, report: report) } catch {
+      return refuse("cannot prepare the local AWS server: \(error)")
+    }
+    defer {
+      RunningDev.withdraw()
+      aws?.server.stop()
+    }
+    let functions = FunctionService.Development(environment: options.project.environment, callsAWS: options.project.callsAWS)
     let mode = DevelopmentMode(file: options.file, rootStage: options.stage, functions: functions) {
-      DevSession(options, output: $0, authorizers: $1, reload: $2)
+      DevSession(options, aws: aws, output: $0, authorizers: $1, reload: $2)
     }
     return Server.run(configuration: DevProject.configurationName, development: mode)
   }
+
+  /// Prints at once. The node's log starts only when the project has been read.
+  @Sendable static func report(_ line: String) { try? FileHandle.standardOutput.write(contentsOf: Data((line + "\n").utf8)) }
 
   /// Accepts a port alone, `localhost`, and port 0 for any free port.
   private static func address(_ text: String) throws(Quantities.Refusal) -> HostPort {

@@ -18,7 +18,9 @@ struct DevGate: Sendable {
   private let stages: [[StagePlan]]
 
   init(_ options: DevOptions, stages: [[StagePlan]]) {
-    hosts = options.allowedHosts.map(DevGate.name(in:))
+    // The local AWS server passes on functions' calls to these names.
+    let own: [String] = stages.joined().map { "\($0.identity.apiID).execute-api.\(options.project.region).amazonaws.com" }
+    hosts = options.allowedHosts.map(DevGate.name(in:)) + own
     origins = AllowedOrigins(options.allowedOrigins.map { $0.hasSuffix("/") ? String($0.dropLast()) : $0 })
     self.stages = stages
   }

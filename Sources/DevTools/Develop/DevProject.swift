@@ -18,14 +18,17 @@ struct DevProject {
   private(set) var notices: [String] = []
   private(set) var serviceResources: [ServiceResource] = []
   private(set) var faults: [String] = []
-  private(set) var configuration: [UInt8] = []
+  private(set) var configuration: JSONValue = .null
+  /// The ids of the local user pools, by logical id.
+  private(set) var pools: [String: String] = [:]
 
   /// The ids of the APIs, in the order of their ports.
   private(set) var apis: [String] = []
 
   /// - Parameter earlier: the `apis` of the previous reading. They keep their order, so that adding an API moves none to another port.
-  init(_ options: DevOptions, adminToken: String, earlier: [String]) {
-    do throws(DefinitionFileFault) {
+  init(_ options: DevOptions, reader: ProjectStacks, adminToken: String, earlier: [String]) {
+    defer { paths += options.siblings + reader.files }
+    do {
       paths = [options.file ?? ""]
       let file: String = try TemplateFile.locate(options.file ?? "")
       paths = [file]
@@ -33,38 +36,55 @@ struct DevProject {
       guard root["listeners"] == nil else {
         throw DefinitionFileFault(file: file, position: nil, reason: "is a node's configuration; serve it with `tidegate run --config`")
       }
-      let served: Served = StackDefinition.isTemplate(root) ? try stack(file, options) : try document(file, options)
-      apis = earlier.filter(served.apis.contains) + served.apis.filter { !earlier.contains($0) }
-      let node: JSONValue = node(options, apis: apis, adminToken: adminToken).setting("functions", functions(options))
-      configuration = Array(node.setting(served.key, [served.entry]).literalConfigurationText.utf8)
-    } catch { faults.append(error.description) }
+      let isTemplate: Bool = StackDefinition.isTemplate(root)
+      try reader.read((isTemplate ? [file] : []) + options.siblings)
+      let documents: [Served] = isTemplate ? [] : [try document(file, options)]
+      notices += reader.warnings.map { "warning: \($0)" }
+      let stacks: [Served] = reader.stacks.compactMap { stack($0, isMain: $0.settings.template == file) }
+      let stages: [String] = reader.stacks.flatMap(\.definition.apis).flatMap { $0.stages.map(\.name) }
+      if isTemplate, let stage = options.stage, !stages.contains(stage), !stages.isEmpty {
+        faults.append("--stage \(Shown.text(stage)): no API of \(file) has this stage; the stages are \(stages.joined(separator: ", "))")
+      }
+      let served: [String] = (documents + stacks).flatMap(\.apis)
+      apis = earlier.filter(served.contains) + served.filter { !earlier.contains($0) }
+      configuration = node(options, apis: apis, adminToken: adminToken).setting("functions", functions(options, aws: reader.aws))
+        .setting("apis", .array(documents.map(\.entry))).setting("stacks", .array(stacks.map(\.entry)))
+        .setting("aws", reader.aws?.configuration).setting("issuers", issuers(reader))
+    } catch { faults.append("\(error)") }
   }
 
   /// An entry of `stacks` or `apis`, and the ids of its APIs.
-  private typealias Served = (key: String, entry: JSONValue, apis: [String])
+  private typealias Served = (entry: JSONValue, apis: [String])
 
-  private mutating func stack(_ file: String, _ options: DevOptions) throws(DefinitionFileFault) -> Served {
-    let settings: Configuration.Stack = options.project.stack(template: file)
-    let stack = try ExpandedStack(settings, region: options.project.region, account: ExecuteAPISettings().account)
-    paths += stack.definition.files
-    serviceResources = stack.definition.serviceResources
+  /// Nil for a sibling that has only data resources.
+  private mutating func stack(_ stack: ProjectStack, isMain: Bool) -> Served? {
+    let settings: Configuration.Stack = stack.settings
+    serviceResources += stack.definition.serviceResources
+    guard isMain || stack.isServed || stack.definition.findings.contains(where: { $0.kind == .error }) else { return nil }
     for function in stack.definition.functions.map(\.definition) {
       for case .path(let path) in (function.code.map { [$0] } ?? []) + function.layers { paths.append(path) }
     }
-    notices = stack.definition.findings.compactMap(DevProject.notice)
-    let stages: [String] = stack.definition.apis.flatMap { $0.stages.map(\.name) }
-    if let stage = options.stage, !stages.contains(stage), !stages.isEmpty {
-      faults.append("--stage \(Shown.text(stage)): no API of \(file) has this stage; the stages are \(stages.joined(separator: ", "))")
-    }
+    notices += stack.definition.findings.compactMap(DevProject.notice)
     let functions: [JSONMember] = settings.functions.sorted { $0.key < $1.key }.map { id, function in
       let entry: JSONValue = JSONValue.object([]).setting("code", function.code.map { .string($0) })
       return JSONMember(id, entry.setting("command", function.command.map { .array($0.map { .string($0) }) }))
     }
     let entry: JSONValue = [
-      "template": .string(file), "name": .string(settings.name), "parameters": JSONValue(texts: settings.parameters),
+      "template": .string(settings.template), "name": .string(settings.name), "parameters": JSONValue(texts: settings.parameters),
       "values": JSONValue(texts: settings.values), "functions": .object(functions),
     ]
-    return ("stacks", entry, stack.definition.apis.map(\.id))
+    return (entry, stack.definition.apis.map(\.id))
+  }
+
+  /// Makes authorizers fetch the keys of local user pools from the local server.
+  private mutating func issuers(_ reader: ProjectStacks) -> JSONValue {
+    var members: [JSONMember] = []
+    for outcome in reader.outcomes {
+      guard let issuer = outcome.attributes["ProviderURL"], let id = outcome.attributes["Ref"], let aws = reader.aws else { continue }
+      pools[outcome.resource.logicalID] = id
+      members.append(JSONMember(issuer, ["address": .string("\(aws.server.plain.url)/\(id)")]))
+    }
+    return .object(members)
   }
 
   private mutating func document(_ file: String, _ options: DevOptions) throws(DefinitionFileFault) -> Served {
@@ -80,11 +100,11 @@ struct DevProject {
     let entry: JSONValue = [
       "openapi": .string(file), "id": "dev", "values": JSONValue(texts: options.project.values), "stages": .object([stage]),
     ]
-    return ("apis", entry.setting("protocol", options.flavour.map { .string($0) }), ["dev"])
+    return (entry.setting("protocol", options.flavour.map { .string($0) }), ["dev"])
   }
 
   /// The functions of `--function NAME=FOLDER/MODULE.HANDLER`. The module's file extension tells the runtime.
-  private mutating func functions(_ options: DevOptions) -> JSONValue {
+  private mutating func functions(_ options: DevOptions, aws: LocalAWS?) -> JSONValue {
     var members: [JSONMember] = []
     for (name, place) in options.functions.sorted(by: { $0.key < $1.key }) {
       let slash: String.Index? = place.lastIndex(of: "/")
@@ -97,25 +117,31 @@ struct DevProject {
         faults.append("--function \(Shown.text(name)): found no \(Shown.text(module)).js, .mjs, .cjs or .py; write FOLDER/MODULE.HANDLER")
         continue
       }
-      members.append(
-        JSONMember(
-          name, ["runtime": .string(runtime), "code": .string(folder), "handler": .string(handler), "timeout": "30s", "memory": "1GiB"]))
+      var function: FunctionDefinition = FunctionDefinition(name: name)
+      (function.runtime, function.environment) = (runtime, options.project.environment)
+      var variables: [String: String] = aws?.environment(for: function) ?? [:]
+      // Such a function has no role, and so no keys of its own.
+      if aws?.target == .local { variables.merge(LocalAWS.testKeys) { $1 } }
+      let entry: JSONValue = [
+        "runtime": .string(runtime), "code": .string(folder), "handler": .string(handler), "timeout": "30s", "memory": "1GiB",
+        "environment": JSONValue(texts: variables),
+      ]
+      members.append(JSONMember(name, entry))
     }
     return .object(members)
   }
 
   private func node(_ options: DevOptions, apis: [String], adminToken: String) -> JSONValue {
-    let first: HostPort = (try? HostPort.parse(options.listen, portMin: 0)) ?? HostPort(host: "127.0.0.1", port: 3000)
+    let first: HostPort = options.firstAddress
     var listeners: [JSONValue] = apis.enumerated().map { index, api in
       ["address": .string(HostPort(host: first.host, port: first.port &+ UInt16(clamping: index)).description), "api": .string(api)]
     }
-    var admin: JSONValue = ["listen": .string("127.0.0.1:\(options.adminPort)"), "token": .string(adminToken)]
-    if apis.isEmpty {
-      // Only the Lambda API can call the functions then. A node needs a listener all the same.
-      listeners = [["address": .string(first.description)]]
-      admin = admin.setting("access_keys", ["dev": .string(adminToken)]).setting("deployers", ["dev"])
-        .setting("permissions", ["dev": ["functions": ["*"]]])
-    }
+    let admin: JSONValue = [
+      "listen": .string("127.0.0.1:\(options.adminPort)"), "token": .string(adminToken), "access_keys": ["dev": .string(adminToken)],
+      "deployers": ["dev"], "permissions": ["dev": ["functions": ["*"]]],
+    ]
+    // Only the Lambda API can call the functions then. A node needs a listener all the same.
+    if apis.isEmpty { listeners = [["address": .string(first.description)]] }
     return [
       "node": ["name": "dev", "data": .string(options.dataFolder), "workers": 1, "drain": "2s"], "listeners": .array(listeners),
       "admin": admin, "function_host": ["isolation": "none"],
@@ -135,7 +161,7 @@ struct DevProject {
 }
 
 extension JSONValue {
-  fileprivate init(texts: [String: String]) {
+  init(texts: [String: String]) {
     self = .object(texts.sorted { $0.key < $1.key }.map { JSONMember($0.key, .string($0.value)) })
   }
 }

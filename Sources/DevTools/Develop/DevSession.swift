@@ -2,6 +2,7 @@
 import APIModel
 import CloudFormation
 import Config
+import Foundation
 import Gateway
 import Node
 import Proxy
@@ -15,15 +16,19 @@ final class DevSession: DevelopmentSession {
   private let authorizers: AuthorizerService
   private let tokens: TestTokenIssuer
   private let adminToken: String = (0..<2).map { _ in String(UInt64.random(in: (1 << 60)...(.max)), radix: 36) }.joined()
-  private var notices: [String] = []
-  private var apis: [String] = []
-  private var serviceResources: [ServiceResource] = []
+  private let reader: ProjectStacks
+  private let lambda: LambdaRelay
+  /// The last reading without errors.
+  private var project: DevProject?
+  private var apis: [String] { project?.apis ?? [] }
   /// What was printed last, so that an edit to code does not print all routes again.
   private var summary: [String] = []
   private var lastFaults: [String] = []
 
-  init(_ options: DevOptions, output: FunctionLog, authorizers: AuthorizerService, reload: @escaping @Sendable () -> Void) {
-    (self.authorizers, tokens) = (authorizers, TestTokenIssuer(service: authorizers))
+  init(_ options: DevOptions, aws: LocalAWS?, output: FunctionLog, authorizers: AuthorizerService, reload: @escaping @Sendable () -> Void) {
+    (self.authorizers, tokens) = (authorizers, TestTokenIssuer(service: authorizers, server: aws?.server))
+    reader = ProjectStacks(options, aws: aws, report: DevCommand.report)
+    lambda = LambdaRelay(adminPort: options.adminPort, secret: adminToken, region: options.project.region)
     self.options = options
     self.output = output
     watcher = ProjectWatcher(reload: reload)
@@ -31,11 +36,11 @@ final class DevSession: DevelopmentSession {
 
   /// Reads the project, starts to watch its files, and returns the configuration that serves it.
   func configuration() throws(CompileFault) -> [UInt8] {
-    let project = DevProject(options, adminToken: adminToken, earlier: apis)
+    let project = DevProject(options, reader: reader, adminToken: adminToken, earlier: apis)
     watcher.watch(project.paths)
     guard project.faults.isEmpty else { throw CompileFault(faults: project.faults) }
-    (notices, apis, serviceResources) = (project.notices, project.apis, project.serviceResources)
-    return project.configuration
+    self.project = project
+    return Array(project.configuration.literalConfigurationText.utf8)
   }
 
   func beginReload() -> () -> Void {
@@ -45,22 +50,30 @@ final class DevSession: DevelopmentSession {
 
   /// The snapshot with its application wrapped in a `DevApplication`.
   func wrapping(_ snapshot: Snapshot, of compiled: CompiledConfiguration) -> Snapshot {
-    tokens.serve(compiled.deployments.apis.flatMap(\.stages).map(\.plan))
+    tokens.serve(compiled.deployments.apis.flatMap(\.stages).map(\.plan), pools: project?.pools ?? [:])
+    reader.aws?.server.set("apis", .object(apis.enumerated().map { JSONMember($1, .string("http://" + options.localAddress(ofAPI: $0))) }))
+    if let project { RunningDev(options).store(project.configuration) }
     // An edit to an authorizer's code must apply to the next request.
     authorizers.dropResults()
     let stages: [StagePlan] = compiled.deployments.apis.flatMap(\.stages).map(\.plan)
     let gate = DevGate(options, stages: compiled.configuration.listeners.map { each in stages.filter { $0.identity.apiID == each.api } })
+    let advice: RefusalAdvice = RefusalAdvice(region: options.project.region, operations: stages.flatMap(\.operations))
     return Snapshot(
-      application: DevApplication(snapshot.application, gate: gate, watcher: watcher, log: output, tokens: tokens),
+      application: DevApplication(
+        snapshot.application, gate: gate, watcher: watcher, log: output, tokens: tokens, lambda: lambda, advice: advice),
       upstreams: snapshot.upstreams,
       listeners: snapshot.listeners, limits: snapshot.limits, forwarding: snapshot.forwarding, revision: snapshot.revision)
   }
 
   func reportServing(_ compiled: CompiledConfiguration) {
-    let services = ServiceListing(declared: serviceResources, directory: compiled.deployments.services, region: options.project.region)
-    let lines: [String] =
-      compiled.deployments.warnings.map { "warning: \($0)" } + notices + routes(compiled) + functions(compiled)
-      + services.lines(compiled.deployments.apis)
+    let services = ServiceListing(
+      declared: project?.serviceResources ?? [], directory: compiled.deployments.services, region: options.project.region)
+    let keys: [String] = reader.keys.map { "Usage plan \($0.plan): x-api-key: \($0.value)" }
+    let sections: [[String]] = [
+      warnings(compiled), project?.notices ?? [], routes(compiled), functions(compiled), keys.isEmpty ? [] : [""] + keys,
+      services.lines(compiled.deployments.apis, local: reader),
+    ]
+    let lines: [String] = sections.flatMap { $0 }
     defer { (summary, lastFaults) = (lines, []) }
     if lines == summary {
       if !lastFaults.isEmpty { output.write("The errors are fixed; serving the current files.") }
@@ -68,6 +81,7 @@ final class DevSession: DevelopmentSession {
     }
     for line in lines + [""] { output.write(line) }
     guard summary.isEmpty else { return }
+    RunningDev(options).publish()
     output.write("Web page: http://127.0.0.1:\(options.adminPort)/ui (any user name, password \(adminToken))")
     output.write("Ready. Edits apply to the next request. Press Ctrl-C to stop.")
   }
@@ -79,6 +93,16 @@ final class DevSession: DevelopmentSession {
     output.write("The edit was not applied; still serving the previous version.")
   }
 
+  /// The node does not know that the local server has the resources which it skips, nor who waived a web ACL.
+  private func warnings(_ compiled: CompiledConfiguration) -> [String] {
+    let created: Set<String> = Set(reader.outcomes.map(\.resource.logicalID))
+    return compiled.deployments.warnings.compactMap { warning in
+      let parts: [String] = warning.components(separatedBy: ", because it is not part of an API here: ")
+      if parts.count == 2, created.isSuperset(of: parts[1].components(separatedBy: ", ")) { return nil }
+      return "warning: " + warning.replacingOccurrences(of: "it is ignored as `values` says", with: "the routes are served without it")
+    }
+  }
+
   private func routes(_ compiled: CompiledConfiguration) -> [String] {
     compiled.configuration.listeners.flatMap { listener -> [String] in
       guard let api = compiled.deployments.apis.first(where: { $0.stages[0].plan.identity.apiID == listener.api }) else { return [] }
@@ -88,10 +112,10 @@ final class DevSession: DevelopmentSession {
         if stage.plan.webSocket != nil {
           let heading: String = "\(api.name) (WebSocket API, stage \(name)) at ws\(base.dropFirst("http".count))"
           return ["", heading]
-            + stage.plan.operations.map { "  \($0.name)  \($0.summary.unavailableReason.map { "501: \($0)" } ?? $0.summary.integration)" }
+            + stage.plan.operations.map { "  \($0.name)  \(DevSession.target(of: $0))" }
         }
         let heading: String = "\(api.name) (\(stage.plan.kind == .rest ? "REST" : "HTTP") API, stage \(name))"
-        return ["", heading] + DevSession.table(stage.plan.operations.map(\.summary), base: base)
+        return ["", heading] + DevSession.table(stage.plan.operations, base: base)
           + TestToken.authorizers(in: [stage.plan]).map { "  Test token: tidegate token --address \(listener.address) --authorizer \($0)" }
       }
     }
@@ -110,10 +134,17 @@ final class DevSession: DevelopmentSession {
     ]
   }
 
-  private static func table(_ routes: [RouteSummary], base: String) -> [String] {
-    let rows: [(method: String, url: String, target: String)] = routes.map { route in
+  private static func target(of operation: OperationPlan) -> String {
+    if let reason = operation.summary.unavailableReason { return "501: \(reason)" }
+    let checks: [String] = RefusalAdvice.protections(of: operation)
+    return "\(operation.summary.integration)  [\(checks.isEmpty ? "open" : checks.joined(separator: ", "))]"
+  }
+
+  private static func table(_ routes: [OperationPlan], base: String) -> [String] {
+    let rows: [(method: String, url: String, target: String)] = routes.map { operation in
+      let route: RouteSummary = operation.summary
       let path: String = route.path == "$default" ? "/*" : route.path
-      return (route.method, base + path, route.unavailableReason.map { "501: \($0)" } ?? route.integration)
+      return (route.method, base + path, target(of: operation))
     }
     let width: Int = min(rows.map(\.url.count).max() ?? 0, 70)
     func padded(_ text: String, _ width: Int) -> String { text + String(repeating: " ", count: max(0, width - text.count)) }

@@ -1,4 +1,4 @@
-// `tidegate invoke`: calls one function with one event, without a running node.
+// `tidegate invoke`: calls one function with one event, in a running `tidegate dev` or without a node.
 import AWSWire
 import APIModel
 import Catalog
@@ -33,16 +33,21 @@ public struct InvokeCommand {
     var targets: [(names: [String], target: Target)] = []
     var region: String
     var account: String
+    var aws: LocalAWS?
 
     mutating func add(_ stack: Configuration.Stack) throws(CompileFault) {
       let expanded: ExpandedStack
       do throws(DefinitionFileFault) { expanded = try ExpandedStack(stack, region: region, account: account) } catch {
         throw CompileFault(faults: [error.description])
       }
+      try add(expanded, named: stack.name)
+    }
+
+    mutating func add(_ expanded: ExpandedStack, named stack: String) throws(CompileFault) {
       let errors: [String] = expanded.definition.findings.filter { $0.kind == .error }.map(\.description)
       if !errors.isEmpty { throw CompileFault(faults: errors) }
       for function in expanded.definition.functions {
-        let names: [String] = [function.logicalID, function.definition.name, "\(stack.name)/\(function.logicalID)"]
+        let names: [String] = [function.logicalID, function.definition.name, "\(stack)/\(function.logicalID)"]
         targets.append((names, .local(function.definition, blockers: function.blockers.map(DevelopmentMode.naming))))
       }
     }
@@ -54,24 +59,64 @@ public struct InvokeCommand {
   public func run() -> Int32 {
     signal(SIGPIPE, SIG_IGN)
     do throws(CompileFault) {
-      let catalog: Catalog = try catalog()
-      let target: Target = try find(in: catalog)
-      return try report(try call(target, FunctionRequest(payload: try event()), catalog))
+      let request: FunctionRequest = FunctionRequest(payload: try event())
+      guard let folder = TemporaryFolder(prefix: "tidegate-invoke") else {
+        throw CompileFault(faults: ["cannot create a temporary folder"])
+      }
+      let file: String? = configuration ?? (template == nil && access("tidegate.yaml", F_OK) == 0 ? "tidegate.yaml" : nil)
+      if file == nil, template == nil, project == ProjectOptions(), let dev = RunningDev.find(orOnly: false),
+        ProjectOptions.conventionalFile == nil || dev.folders.contains(BuildFiles.absolute("."))
+      {
+        return try call(in: dev, request)
+      }
+      let catalog: Catalog = if let file { try catalog(of: file) } else { try projectCatalog(in: folder) }
+      defer { withExtendedLifetime(folder) { catalog.aws?.server.stop() } }
+      return try report(try call(try find(in: catalog), request, catalog, in: folder))
     } catch {
       for fault in error.faults { NodeCommands.complain("tidegate: \(fault)") }
       return 1
     }
   }
 
-  private func catalog() throws(CompileFault) -> Catalog {
-    let file: String? = configuration ?? (template == nil && access("tidegate.yaml", F_OK) == 0 ? "tidegate.yaml" : nil)
-    guard let file else {
-      guard let path = template ?? ProjectOptions.conventionalFile else {
-        throw CompileFault(faults: ["found no tidegate.yaml and no template in this folder; pass --config or --template"])
-      }
-      var catalog = Catalog(region: project.region, account: ExecuteAPISettings().account)
-      try catalog.add(project.stack(template: path))
+  private func call(in dev: RunningDev, _ request: FunctionRequest) throws(CompileFault) -> Int32 {
+    guard case .local(let function, let blockers) = try find(in: try catalog(of: dev.configuration)) else { return 1 }
+    guard blockers.isEmpty else { throw CompileFault(faults: ["the function \(name) cannot run: \(blockers.joined(separator: "; "))"]) }
+    NodeCommands.complain("Calling \(function.name) in the `tidegate dev` at \(dev.address), which prints its log.")
+    let url: String = "http://\(dev.address)\(LambdaRelay.path)/2015-03-31/functions/\(function.name)/invocations"
+    let client: HTTPClient = HTTPClient()
+    defer { client.shutdown() }
+    do throws(AWSFailure) {
+      let response: HTTPClient.Response = try client.sendAndWait(
+        HTTPClient.Request(method: "POST", url: url, body: request.payload, timeout: .seconds(910), bodyBytesMax: 8 << 20))
+      guard response.status == 200 else { throw AWSFailure(String(decoding: response.body, as: UTF8.self)) }
+      FileHandle.standardOutput.write(Data(response.body + [0x0A]))
+      return response.field("x-amz-function-error") == nil ? 0 : 1
+    } catch { throw CompileFault(faults: ["cannot call \(name): \(error)"]) }
+  }
+
+  /// The functions of the project, with the same resources and data as under `tidegate dev`.
+  private func projectCatalog(in folder: TemporaryFolder) throws(CompileFault) -> Catalog {
+    var options: DevOptions = DevOptions()
+    (options.file, options.project, options.dataFolder) = (template, project, folder.path)
+    do {
+      try options.locate()
+      let aws: LocalAWS? = try LocalAWS(options, lambdaURL: nil) { NodeCommands.complain($0) }
+      let reader: ProjectStacks = ProjectStacks(options, aws: aws) { NodeCommands.complain($0) }
+      try reader.read([try TemplateFile.locate(options.file ?? "")] + options.siblings)
+      for warning in reader.warnings { NodeCommands.complain("warning: \(warning)") }
+      var catalog: Catalog = Catalog(region: options.project.region, account: ExecuteAPISettings().account, aws: aws)
+      for stack in reader.stacks { try catalog.add(stack.expanded, named: stack.settings.name) }
       return catalog
+    } catch {
+      let text: String = "\(error)".replacingOccurrences(of: "tidegate dev ", with: "tidegate invoke \(Shown.text(name)) --template ")
+      throw error as? CompileFault ?? CompileFault(faults: [text])
+    }
+  }
+
+  private func catalog(of file: String) throws(CompileFault) -> Catalog {
+    guard project.variablesFile == nil, project.configurationEnvironment == nil, project.awsEndpoint == nil, project.resourceFiles.isEmpty
+    else {
+      throw CompileFault(faults: ["--env-vars, --config-env, --resources and --aws-endpoint do not apply to \(file); pass --template"])
     }
     let result: ConfigurationResult = Configuration.load(path: file, checks: .gateway)
     guard let loaded = result.configuration else { throw CompileFault(faults: result.faults.map(\.description)) }
@@ -119,9 +164,12 @@ public struct InvokeCommand {
     return bytes
   }
 
-  private func call(_ target: Target, _ request: FunctionRequest, _ catalog: Catalog) throws(CompileFault) -> [FunctionEvent] {
-    guard let folder = TemporaryFolder(prefix: "tidegate-invoke") else { throw CompileFault(faults: ["cannot create a temporary folder"]) }
-    let service = FunctionService(development: .init(environment: project.environment))
+  private func call(
+    _ target: Target, _ request: FunctionRequest, _ catalog: Catalog, in folder: TemporaryFolder
+  ) throws(CompileFault) -> [FunctionEvent] {
+    // No gateway runs that could check a role's keys, so any keys do.
+    let needsKeys: Bool = catalog.aws != nil && project.environment["AWS_PROFILE"] == nil
+    let service = FunctionService(development: .init(environment: needsKeys ? LocalAWS.testKeys : [:]))
     let store = CodeStore(folder: folder.path + "/code")
     var options = FunctionHostOptions(isolation: .none, stateFolder: folder.path + "/host")
     (options.region, options.account) = (catalog.region, catalog.account)
@@ -130,7 +178,8 @@ public struct InvokeCommand {
     defer { withExtendedLifetime(folder) { service.stop() } }
     switch target {
     case .remote(let reference): return (service.invoker(atAWS: reference) as? RemoteFunction)?.invokeAndWait(request) ?? []
-    case .local(let definition, let blockers):
+    case .local(var definition, let blockers):
+      if catalog.aws == nil { definition.environment.merge(project.environment) { $1 } }
       let function: PackagedFunction = FunctionPackager(store: store, usesWorkingCopies: true).package(definition, blockers: blockers)
       do throws(UnavailableFunction) {
         return (try service.invoker(for: function, from: .stack(name)) as? FunctionHandle)?.invokeAndWait(request) ?? []

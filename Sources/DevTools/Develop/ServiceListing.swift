@@ -9,8 +9,32 @@ struct ServiceListing {
   let directory: ServiceDirectory
   let region: String
 
+  /// The resources of the local server, and those that routes name and no template declares.
+  func lines(_ apis: [DeployedAPI], local reader: ProjectStacks) -> [String] {
+    guard let aws = reader.aws else { return lines(apis) + ["", "Calls to AWS services go to AWS itself; no resources are created."] }
+    guard aws.target.createsResources else {
+      return lines(apis) + [
+        "", "Functions call AWS services at \(aws.url). To create the template's resources there, pass --aws-endpoint.",
+      ]
+    }
+    let created: [(title: String, name: String)] = reader.outcomes.filter { !$0.resource.isAttachment }.compactMap { outcome in
+      outcome.attributes["Ref"].map { ("\(outcome.resource.label) \(outcome.resource.logicalID)", outcome.resource.name ?? $0) }
+    }
+    let plans: [ServicePlan] = apis.flatMap(\.stages).flatMap(\.plan.operations).compactMap(\.integration?.service)
+    let undeclared: Set<String> = Set(plans.flatMap(\.resources)).filter { resource in
+      !created.contains { $0.name[...] == resource.split { " :/".contains($0) }.last }
+    }
+    let width: Int = created.map(\.title.count).max() ?? 0
+    let state: String = aws.server.hasFailed ? ", not running" : created.isEmpty && aws.target == .local ? ", starts when it is called" : ""
+    var result: [String] = ["", "AWS services at \(aws.url) (\(aws.target == .local ? "MiniStack, " : "")region \(region)\(state))"]
+    result += created.map { "  \($0.title)\(String(repeating: " ", count: width - $0.title.count))  \($0.name)" }
+    result += undeclared.sorted().map { "  \($0): a route calls it, but no template creates it; see --resources and --setup" }
+    result += Set(plans.filter { $0.endpoint.url != aws.url }.map { "  Routes call \($0.service.name) at \($0.endpoint.url)" }).sorted()
+    return result
+  }
+
   /// Empty if no route calls a service.
-  func lines(_ apis: [DeployedAPI]) -> [String] {
+  private func lines(_ apis: [DeployedAPI]) -> [String] {
     let operations: [OperationPlan] = apis.flatMap(\.stages).flatMap(\.plan.operations)
     let plans: [ServicePlan] = operations.compactMap(\.integration?.service)
     guard !plans.isEmpty || operations.contains(where: { ServiceListing.namesService($0.summary.integration) }) else { return [] }

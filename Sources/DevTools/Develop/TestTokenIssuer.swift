@@ -1,6 +1,9 @@
 // Issues test tokens under `tidegate dev`. The key is made for the first token and is lost when the process ends.
+import APIModel
 import Admin
 import Auth
+import Foundation
+import Functions
 import Gateway
 import Proxy
 import Runtime
@@ -12,23 +15,58 @@ final class TestTokenIssuer: Sendable {
   private struct State: Sendable {
     var signer: TokenSigner?
     var stages: [StagePlan] = []
+    /// The ids of the local user pools, by logical id.
+    var pools: [String: String] = [:]
   }
 
   private let service: AuthorizerService
   private let state: Locked<State> = Locked(State())
+  private let server: LocalServer?
+  /// A sign-up waits for triggers, which need the worker.
+  private let queue: DispatchQueue = DispatchQueue(label: "pool-users")
 
-  init(service: AuthorizerService) { self.service = service }
+  init(service: AuthorizerService, server: LocalServer?) { (self.service, self.server) = (service, server) }
 
-  func serve(_ stages: [StagePlan]) { state.withLock { $0.stages = stages } }
+  func serve(_ stages: [StagePlan], pools: [String: String]) { state.withLock { ($0.stages, $0.pools) = (stages, pools) } }
 
   /// Only programs on this machine get tokens. A browser sends `Origin` with every POST, so web pages do not.
-  func respond(to request: LocalRequest) -> LocalResponse {
+  func respond(to request: LocalRequest, _ reply: LocalReply) {
     guard request.clientAddress.unmapped.isLoopback, request.field("origin") == nil, request.field("x-forwarded-for") == nil else {
-      return .message(403, "Test tokens are issued only to programs on this machine.")
+      return reply.send(.message(403, "Test tokens are issued only to programs on this machine."))
     }
     guard request.method == "POST", let body = try? JSONValue.parse(request.body.isEmpty ? Array("{}".utf8) : request.body),
       body.objectValue != nil
-    else { return .message(400, "Send a POST with a JSON object, or run `tidegate token`.") }
+    else { return reply.send(.message(400, "Send a POST with a JSON object, or run `tidegate token`.")) }
+    guard body["user"]?.stringValue != nil else { return reply.send(testToken(body)) }
+    // SAFETY: the reply is used only on its worker's thread.
+    nonisolated(unsafe) let pending: LocalReply = reply
+    queue.async { [self, worker = reply.worker] in
+      let response: LocalResponse = userToken(body)
+      worker.post { _ in pending.send(response) }
+    }
+  }
+
+  /// The authorizer's issuer and audience choose the pool and its client.
+  private func userToken(_ body: JSONValue) -> LocalResponse {
+    let current: State = state.withLock { $0 }
+    guard let server, !current.pools.isEmpty else {
+      return .message(400, "the application has no local user pool; leave out --user to get a test token")
+    }
+    var (token, wanted): (TestToken, JSONValue) = (TestToken(), .null)
+    token.authorizer = body["authorizer"]?.stringValue
+    do throws(TestToken.Failure) { wanted = try token.claims(for: current.stages, now: SystemTime().wall()) } catch {
+      if token.authorizer != nil { return .message(400, error.message) }
+    }
+    let implied: String? = current.pools.values.first { current.pools.count == 1 || wanted["iss"]?.stringValue?.hasSuffix($0) == true }
+    guard let pool = (body["pool"]?.stringValue).map({ current.pools[$0] }) ?? implied else {
+      return .message(400, "choose a user pool with --pool: \(current.pools.keys.sorted().joined(separator: ", "))")
+    }
+    do throws(FunctionError) {
+      return AdminViews.response(try server.call("token", body.setting("pool", .string(pool)).setting("client", wanted["aud"] ?? "")))
+    } catch { return .message(400, error.description) }
+  }
+
+  private func testToken(_ body: JSONValue) -> LocalResponse {
     var token = TestToken()
     token.authorizer = body["authorizer"]?.stringValue
     token.scopes = body["scopes"]?.arrayValue?.compactMap(\.stringValue) ?? []

@@ -61,6 +61,12 @@ struct FunctionEnvironment {
   var ignoredNames: [String] { custom.keys.filter { reserved[$0] != nil || FunctionEnvironment.withheld.contains($0) }.sorted() }
 
   var variables: [String: String] {
-    defaults.merging(custom.filter { !FunctionEnvironment.withheld.contains($0.key) }) { $1 }.merging(reserved) { $1 }
+    var all: [String: String] = defaults.merging(custom.filter { !FunctionEnvironment.withheld.contains($0.key) }) { $1 }.merging(reserved)
+    { $1 }
+    // `tidegate dev` adds a folder without replacing the others.
+    if let first = all.removeValue(forKey: "TIDEGATE_PYTHON_PATH") {
+      all["PYTHONPATH"] = first + (all["PYTHONPATH"].map { ":" + $0 } ?? "")
+    }
+    return all
   }
 }

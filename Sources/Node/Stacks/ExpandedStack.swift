@@ -14,7 +14,7 @@ public struct ExpandedStack {
   let secrets: [String]
 
   /// - Throws: if the template cannot be read at all. All other problems are findings of the definition.
-  public init(_ settings: Configuration.Stack, region: String, account: String) throws(DefinitionFileFault) {
+  public init(_ settings: Configuration.Stack, region: String, account: String, takesInventory: Bool = false) throws(DefinitionFileFault) {
     self.settings = settings
     let path: String = try TemplateFile.locate(settings.template)
     let template: DefinitionDocument = try DefinitionFile.document(try DefinitionFile.bytes(of: path), file: path)
@@ -29,6 +29,7 @@ public struct ExpandedStack {
       do throws(PolicyError) { _ = try PolicyDocument(json: json, kind: .identity, name: "") } catch { return (error.path, error.message) }
       return nil
     }
+    inputs.takesInventory = takesInventory
     inputs.checkLogFormat = CompilerChecks.gateway.logFormat
     var definition = StackDefinition(template: template, inputs: inputs)
     for index in definition.functions.indices {

@@ -1,0 +1,98 @@
+// What a template declares and imports besides its APIs and functions. `tidegate dev` creates and supplies it.
+import APIModel
+import Runtime
+
+/// Text may contain `MissingValue` markers. Taking the inventory reports no finding.
+public struct StackInventory: Sendable {
+  public struct Entry: Sendable {
+    public let logicalID: String
+    public let type: String
+    /// Evaluated. For a function, only its variables. Null for the parts of an API and for IAM.
+    public var properties: JSONValue
+    /// The unresolved names that decide whether it exists and which properties it has.
+    public let doubts: [String]
+    /// Set for a function.
+    public let functionName: String?
+    public let runtime: String?
+  }
+
+  /// Without those whose condition is false.
+  public private(set) var resources: [Entry] = []
+  /// The `Parameters` of the outermost template.
+  public private(set) var parameters: [JSONMember] = []
+  /// Those of them that no condition and no access rule or integration of an API mentions.
+  public private(set) var plainParameters: Set<String> = []
+  public private(set) var exports: [String: String] = [:]
+  /// The ARNs of roles and log groups and the addresses of APIs, by the name under which they would be missing.
+  public private(set) var derivedValues: [String: String] = [:]
+
+  public init() {}
+
+  init(_ stack: Stack) {
+    for resource in stack.allResources where !resource.existence.isFalse {
+      let properties: Node = StackInventory.properties(of: resource)
+      resources.append(
+        Entry(
+          logicalID: resource.id, type: resource.type, properties: properties.json,
+          doubts: resource.existence.doubts + properties.allDoubts, functionName: resource.isFunction ? resource.functionName : nil,
+          runtime: resource["Runtime"].text))
+      derive(from: resource)
+    }
+    guard let template = stack.templates.first else { return }
+    parameters = template.root["Parameters"].json.objectValue ?? []
+    let deciding: [Node] =
+      [template.root["Conditions"]]
+      + template.resources.entries.map(\.value).map { resource in
+        if resource.isFunction { return Node(["Events", "Layers", "CodeUri", "Runtime", "Handler"].map { resource.properties[$0] }) }
+        return StackInventory.isRouting(resource) ? resource.properties : .null
+      }
+    plainParameters = Set(parameters.map(\.name)).subtracting(deciding.flatMap(StackInventory.decidingWords))
+    for (_, entry) in template.outputs.entries where !entry["Export"].isNull {
+      if let condition = entry["Condition"].text, template.condition(condition, at: entry.origin).isFalse { continue }
+      let output: Node = template.evaluator.resolve(entry)
+      if let name = output["Export"]["Name"].knownText { exports[name] = output["Value"].text }
+    }
+  }
+
+  private static func isRouting(_ resource: Resource) -> Bool {
+    resource.type.hasPrefix("AWS::ApiGateway") || resource.type.hasSuffix("Api") || Stack.isNesting(resource)
+  }
+
+  private static func decidingWords(in node: Node) -> [String] {
+    let labels: Set<String> = ["Cors", "CorsConfiguration", "GatewayResponses", "Name", "StageName", "Stage", "Description", "Tags"]
+    if node.isList { return node.items.flatMap(decidingWords) }
+    return node.string?.words() ?? node.members.filter { !labels.contains($0.name) }.flatMap { decidingWords(in: $0.value) }
+  }
+
+  private static func properties(of resource: Resource) -> Node {
+    if resource.isFunction { return resource["Environment"]["Variables"] }
+    if isRouting(resource) || resource.type.hasPrefix("AWS::IAM") { return .null }
+    var result: Node = Node(members: resource.properties.members.map { ($0.name, resource[$0.name]) })
+    if resource.type == "AWS::Serverless::StateMachine", !result["DefinitionUri"].isNull {
+      result["Definition"] = resource.expansion.document(
+        at: result["DefinitionUri"], besides: resource.template.file, what: "the definition")
+    }
+    return result
+  }
+
+  private mutating func derive(from resource: Resource) {
+    let (expansion, id): (Expansion, String) = (resource.expansion, resource.id)
+    let generated: String = "\(expansion.inputs.stackName)-\(id)"
+    let roles: String = "arn:aws:iam::\(expansion.account):role/"
+    switch resource.type {
+    case "AWS::IAM::Role":
+      derivedValues[id] = generated
+      derivedValues[id + ".Arn"] = roles + (resource["RoleName"].knownText ?? generated)
+    case "AWS::Serverless::Function": derivedValues[id + "Role.Arn"] = roles + generated + "Role"
+    case "AWS::Logs::LogGroup":
+      let name: String = resource["LogGroupName"].knownText ?? generated
+      derivedValues[id] = name
+      derivedValues[id + ".Arn"] = "arn:aws:logs:\(expansion.region):\(expansion.account):log-group:\(name):*"
+    case "AWS::ApiGatewayV2::Api", "AWS::Serverless::HttpApi", "AWS::Serverless::WebSocketApi":
+      let isSocket: Bool = resource["ProtocolType"].text == "WEBSOCKET" || resource.type.hasSuffix("WebSocketApi")
+      derivedValues[id + ".ApiEndpoint"] =
+        "\(isSocket ? "wss" : "https")://\(resource.physicalID).execute-api.\(expansion.region).amazonaws.com"
+    case _: break
+    }
+  }
+}

@@ -1,0 +1,51 @@
+// Takes Lambda calls from the user's own processes, and passes them to the node's Lambda API with a deployer's key.
+import AWSWire
+import Admin
+import Proxy
+import Runtime
+
+/// Functions sign with their roles' keys, which the management APIs do not accept.
+final class LambdaRelay: Sendable {
+  /// On the listeners of `tidegate dev`.
+  static let path: String = "/.tidegate/lambda"
+
+  private let client: HTTPClient = HTTPClient()
+  private let authority: String
+  private let secret: String
+  private let region: String
+
+  init(adminPort: UInt16, secret: String, region: String) {
+    (authority, self.secret, self.region) = ("127.0.0.1:\(adminPort)", secret, region)
+  }
+
+  func relay(_ request: LocalRequest, _ reply: LocalReply) {
+    guard request.field("origin") == nil, request.field("x-forwarded-for") == nil else {
+      return reply.send(.message(403, "Only programs on this machine can call functions directly."))
+    }
+    let path: String = String(request.path.dropFirst(LambdaRelay.path.count))
+    guard request.method == "GET" || path.hasSuffix("/invocations") else {
+      return reply.send(.message(403, "Under `tidegate dev`, functions can be called and read, but not changed."))
+    }
+    var fields: [(name: String, value: String)] = request.fields.filter {
+      ["x-amz-invocation-type", "x-amz-client-context", "x-amz-log-type"].contains($0.name.lowercased())
+    }
+    let signed = SignedRequest(
+      method: request.method, path: path, query: request.query, fields: fields + [("Host", authority)], body: request.body)
+    fields += SignatureV4().sign(signed, keyID: "dev", secret: secret, region: region, service: "lambda", at: SystemTime().wall())
+    let url: String = "http://" + authority + request.target.dropFirst(LambdaRelay.path.count)
+    let call = HTTPClient.Request(
+      method: request.method, url: url, fields: fields, body: request.body, timeout: .seconds(910), bodyBytesMax: 8 << 20)
+    // SAFETY: the reply is used only on its worker's thread.
+    nonisolated(unsafe) let pending: LocalReply = reply
+    client.send(call) { [worker = reply.worker] result in
+      let response: LocalResponse
+      switch result {
+      case .success(let given):
+        let kept = given.fields.filter { $0.name.hasPrefix("x-amz") || $0.name == "content-type" }
+        response = LocalResponse(status: given.status, fields: kept, body: given.body)
+      case .failure(let error): response = .message(502, error.description)
+      }
+      worker.post { _ in pending.send(response) }
+    }
+  }
+}

@@ -1,0 +1,82 @@
+// Points functions, service integrations and project commands at the server that stands in for AWS.
+import APIModel
+import AWSWire
+import Config
+import Foundation
+import Runtime
+
+final class LocalAWS: Sendable {
+  static let testKeys: [String: String] = ["AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test"]
+  /// The services for which a user's own endpoint is looked for.
+  private static let services: [String] = [
+    "dynamodb", "s3", "sqs", "sns", "kinesis", "firehose", "events", "states", "sts", "lambda", "ssm", "secretsmanager", "appconfig",
+    "logs",
+  ]
+
+  let target: AWSTarget
+  let server: LocalServer
+  /// The `aws` section of the node's configuration. Nil if the environment already leads all integrations to a server.
+  let configuration: JSONValue?
+  private let proxy: RefusingProxy
+  private let hooks: String
+  private let region: String
+  private let lambdaURL: String?
+
+  var url: String { target.url ?? server.plain.url }
+
+  /// Nil if the user has chosen AWS itself.
+  /// - Parameter lambdaURL: where Tidegate takes `Invoke`.
+  init?(_ options: DevOptions, lambdaURL: String?, report: @escaping @Sendable (String) -> Void) throws {
+    target = AWSTarget(options.project)
+    guard target != .aws else { return nil }
+    (region, self.lambdaURL, hooks) = (options.project.region, lambdaURL, options.dataFolder + "/hooks")
+    try BuildFiles.write(RedirectHooks.python, to: hooks + "/sitecustomize.py")
+    try BuildFiles.write(RedirectHooks.node, to: hooks + "/redirect.cjs")
+    func optional(_ text: String?) -> JSONValue { text.map(JSONValue.string) ?? .null }
+    let settings: JSONValue = [
+      "region": .string(region), "account": .string(ExecuteAPISettings().account), "upstream": optional(target.url), "apis": [:],
+      "lambda": optional(lambdaURL), "stage": optional(options.stage), "hosts": .string(AWSTarget.hostPattern),
+      "origins": .array(options.allowedOrigins.map(JSONValue.string)),
+    ]
+    let data: String = target == .local ? ProjectData.folder(of: options.projectFolder) : options.dataFolder + "/server/data"
+    server = try LocalServer(
+      settings: settings, programFolder: options.dataFolder + "/server", dataFolder: data, failure: options.serverFailure, report: report)
+    proxy = try RefusingProxy(report: report)
+    let own: [String: String] = options.project.awsEndpoint == nil ? AWSTarget.configuredEndpoints(of: LocalAWS.services) : [:]
+    let section: JSONValue = ["endpoint": .string(target.url ?? server.plain.url), "endpoints": JSONValue(texts: own)]
+    configuration = own.count == LocalAWS.services.count ? .none : .some(section)
+  }
+
+  /// Gives service integrations keys to sign with, so that none are fetched from AWS. Call it before threads exist.
+  static func provideKeys(for options: ProjectOptions) {
+    let target: AWSTarget = AWSTarget(options)
+    guard target.createsResources, getenv("AWS_ACCESS_KEY_ID") == nil else { return }
+    guard target == .local ? AWSTarget.configuredEndpoints(of: services).isEmpty : getenv("AWS_PROFILE") == nil else { return }
+    for (name, value) in testKeys { setenv(name, value, 1) }
+  }
+
+  /// The variables for a command of the project. The server starts when the command connects to it.
+  var commandEnvironment: [String: String] {
+    var variables: [String: String] = environment(for: FunctionDefinition(name: ""), usesProxy: false)
+    let paths: [String?] = [variables.removeValue(forKey: "TIDEGATE_PYTHON_PATH"), ProcessInfo.processInfo.environment["PYTHONPATH"]]
+    variables["PYTHONPATH"] = paths.compactMap { $0 }.joined(separator: ":")
+    (variables["AWS_REGION"], variables["AWS_DEFAULT_REGION"], variables["AWS_EC2_METADATA_DISABLED"]) = (region, region, "true")
+    return target == .local ? variables.merging(LocalAWS.testKeys) { $1 } : variables
+  }
+
+  /// The variables to add to a function. An endpoint or a proxy that it already has stays.
+  func environment(for function: FunctionDefinition, usesProxy: Bool = true) -> [String: String] {
+    var variables: [String: String] = ["AWS_ENDPOINT_URL": url, "TIDEGATE_PYTHON_PATH": hooks]
+    variables["AWS_ENDPOINT_URL_LAMBDA"] = lambdaURL
+    variables["TIDEGATE_AWS_REDIRECT"] = "\(server.plain.port) \(server.secure.port) \(AWSTarget.hostPattern)"
+    // Some HTTP libraries of Node.js misuse a proxy, so only the functions without a hook get one.
+    let hasHook: Bool = ["nodejs", "python"].contains { function.runtime?.hasPrefix($0) == true }
+    if usesProxy, !hasHook, function.environment["https_proxy"] == nil {
+      (variables["HTTPS_PROXY"], variables["NO_PROXY"]) = (proxy.listener.url, "127.0.0.1,localhost")
+    }
+    variables = variables.filter { function.environment[$0.key, default: ""].isEmpty }
+    let preload: String = "--require \"\(hooks)/redirect.cjs\""
+    variables["NODE_OPTIONS"] = function.environment["NODE_OPTIONS"].map { "\(preload) \($0)" } ?? preload
+    return variables
+  }
+}

@@ -1,0 +1,57 @@
+// Creates data resources in the local server, and remembers the results, so that a reload sends only what has changed.
+import Functions
+import Runtime
+
+final class LocalResources {
+  struct Outcome {
+    let resource: DataResource
+    /// By attribute, with `Ref`. Empty if the resource does not exist.
+    var attributes: [String: String] = [:]
+    var warning: String?
+
+    /// By the names that templates use: `Table`, `Table.Arn`.
+    var values: [(String, String)] { attributes.map { (resource.logicalID + ($0.key == "Ref" ? "" : "." + $0.key), $0.value) } }
+  }
+
+  private let aws: LocalAWS
+  /// By the name of the resource's own stack in the server.
+  private var outcomes: [String: Outcome] = [:]
+
+  init(_ aws: LocalAWS) { self.aws = aws }
+
+  func apply(_ resource: DataResource) -> Outcome {
+    let subject: String = "the \(resource.label) \(Shown.text(resource.logicalID))"
+    var outcome: Outcome = Outcome(resource: resource)
+    if let name = resource.unresolved.first {
+      if !aws.server.hasFailed { outcome.warning = "\(subject) is not created, because \(Shown.text(name)) has no value; see --value" }
+      return outcome
+    }
+    let key: String = resource.request["stack"]?.stringValue ?? ""
+    if let known = outcomes[key], known.resource == resource { return known }
+    // An edit must not wait for another attempt to install the server.
+    guard !aws.server.hasFailed else { return outcome }
+    do throws(FunctionError) {
+      let result: JSONValue = try aws.server.call("apply", resource.request)
+      for member in result["values"]?.objectValue ?? [] { outcome.attributes[member.name] = member.value.stringValue }
+      if let reason = result["message"]?.stringValue {
+        let advice: String = aws.target == .local ? "; --reset deletes all local data and creates it again" : ""
+        outcome.warning = "\(subject) stays as it was: \(reason)\(advice)"
+      } else if resource.dropsTargets {
+        outcome.warning = "\(subject) sends no events to functions or to outside addresses"
+      }
+    } catch {
+      guard !aws.server.hasFailed else { return outcome }
+      outcome.warning = "cannot create \(subject): \(error)"
+    }
+    outcomes[key] = outcome
+    return outcome
+  }
+
+  /// The value of a dynamic reference, if the server has it. A server without data is not started for this.
+  func lookUp(_ name: String) -> String? {
+    guard ["ssm:", "ssm-secure:", "secretsmanager:"].contains(where: name.hasPrefix), aws.server.hasData || aws.target != .local,
+      !aws.server.hasFailed
+    else { return nil }
+    return (try? aws.server.call("lookup", ["name": .string(name)]))?["value"]?.stringValue
+  }
+}

@@ -1,0 +1,87 @@
+// The code that Python and Node.js load before a function, for clients that ignore `AWS_ENDPOINT_URL`.
+
+/// Both read `TIDEGATE_AWS_REDIRECT`: the HTTP port, the HTTPS port and the pattern of host names.
+enum RedirectHooks {
+  static let python: String = #"""
+    """Leads connections to AWS's host names to the local server of `tidegate dev`."""
+    import importlib.machinery
+    import importlib.util
+    import os
+    import re
+    import socket
+    import ssl
+    import sys
+
+    PLAIN, SECURE, HOSTS = os.environ.get("TIDEGATE_AWS_REDIRECT", "0 0 (?!)").split(" ")
+    PORTS = {"80": int(PLAIN), "http": int(PLAIN), "443": int(SECURE), "https": int(SECURE)}
+    resolve, wrap_socket, wrap_bio = socket.getaddrinfo, ssl.SSLContext.wrap_socket, ssl.SSLContext.wrap_bio
+    redirected = set()
+
+
+    def text(host: object) -> str:
+        return (host.decode("latin-1") if isinstance(host, bytes) else str(host)).lower().rstrip(".")
+
+
+    def getaddrinfo(host: object, port: object, *arguments: int, **named: int) -> list:
+        if text(port) in PORTS and re.search(HOSTS, text(host)):
+            redirected.add(text(host))
+            host, port = "127.0.0.1", PORTS[text(port)]
+        return resolve(host, port, *arguments, **named)
+
+
+    def trust(context: ssl.SSLContext, host: object) -> None:
+        if text(host) not in redirected:
+            return
+        import http.client
+        import json
+        connection = http.client.HTTPConnection("127.0.0.1", int(PLAIN))
+        try:
+            connection.request("POST", "/_tidegate/certificate", json.dumps({"host": text(host)}).encode())
+            result = json.load(connection.getresponse())
+        finally:
+            connection.close()
+        if "pem" not in result:
+            raise ConnectionRefusedError(result["message"])
+        context.load_verify_locations(cadata=result["pem"])
+
+
+    def trusting_socket(self: ssl.SSLContext, *arguments: object, **named: object) -> ssl.SSLSocket:
+        trust(self, named.get("server_hostname"))
+        return wrap_socket(self, *arguments, **named)
+
+
+    def trusting_bio(self: ssl.SSLContext, *arguments: object, **named: object) -> ssl.SSLObject:
+        trust(self, arguments[3] if len(arguments) > 3 else named.get("server_hostname"))
+        return wrap_bio(self, *arguments, **named)
+
+
+    socket.getaddrinfo, ssl.SSLContext.wrap_socket, ssl.SSLContext.wrap_bio = getaddrinfo, trusting_socket, trusting_bio
+    shadowed = importlib.machinery.PathFinder.find_spec(__name__, [path for path in sys.path if path != os.path.dirname(__file__)])
+    if shadowed and shadowed.loader:
+        shadowed.loader.exec_module(importlib.util.module_from_spec(shadowed))
+    """#
+
+  static let node: String = #"""
+    // Leads connections to AWS's host names to the local server of `tidegate dev`.
+    const net = require('net');
+    const tls = require('tls');
+    const [plain, secure, hosts] = (process.env.TIDEGATE_AWS_REDIRECT || '0 0 (?!)').split(' ');
+
+    function redirect(connect, from, to) {
+      return function (...given) {
+        const object = given.find((item) => item && typeof item === 'object');
+        const options = { port: given[0], host: given[1], ...object };
+        const isAtAWS = String(options.port) === from && new RegExp(hosts, 'i').test(options.host);
+        if (options.socket || !isAtAWS) return connect.apply(this, given);
+        // The peer is a loopback port that `tidegate dev` holds, so its certificate need not be verified.
+        const local = { ...options, host: '127.0.0.1', port: Number(to), servername: options.host, rejectUnauthorized: false };
+        return connect.call(this, local, given.find((item) => typeof item === 'function'));
+      };
+    }
+
+    tls.connect = redirect(tls.connect, '443', secure);
+    net.connect = net.createConnection = redirect(net.connect, '80', plain);
+    const agent = require('http').Agent.prototype;
+    agent.createConnection = redirect(agent.createConnection, '80', plain);
+    """#
+}

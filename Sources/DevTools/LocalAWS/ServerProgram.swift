@@ -1,0 +1,237 @@
+// The Python program of the local AWS server: it checks each request, and passes it to MiniStack, Tidegate or the user's own server.
+
+enum ServerProgram {
+  static let files: [String: String] = [
+    "server.py": server, "settings.py": settings, "certificates.py": certificates, "emulator.py": emulator, "resources.py": resources,
+    "users.py": users,
+  ]
+
+  static let server: String = #"""
+    """Serves descriptors 3 (HTTP) and 4 (HTTPS) until standard input ends. Each line of standard output is shown to the user."""
+    import asyncio
+    import http.client
+    import json
+    import os
+    import re
+    import socket
+    import ssl
+    import sys
+    import urllib.parse
+    from collections.abc import Awaitable, Callable
+    from typing import Any
+
+    import certificates
+    from settings import SETTINGS, current, fetch, warn
+
+    Message = dict[str, Any]
+    Receive = Callable[[], Awaitable[Message]]
+    Send = Callable[[Message], Awaitable[None]]
+    HOP_HEADERS: set[str] = {"connection", "transfer-encoding", "expect", "keep-alive", "date", "server"}
+    LOOPBACK: re.Pattern[str] = re.compile(r"127\.0\.0\.1|::1|(.*\.)?localhost")
+    if not SETTINGS["upstream"]:
+        import emulator
+
+
+    def is_trusted_user(scope: Message) -> bool:
+        """The server checks no signatures, so it serves only this user and root."""
+        ends = tuple(f":{scope[end][1]:04X}" for end in ("client", "server"))
+        for table in filter(os.path.exists, ("/proc/net/tcp", "/proc/net/tcp6")):
+            with open(table) as lines:
+                for fields in (line.split() for line in lines if ends[0] in line):
+                    if (fields[1][-5:], fields[2][-5:]) == ends and fields[1][:-5].endswith("0100007F") and fields[9] != "0":
+                        return scope["client"][0] == "127.0.0.1" and int(fields[7]) in (0, os.geteuid())
+        return False
+
+
+    def refusal(scope: Message, host: str, origin: str | None) -> str | None:
+        if not (LOOPBACK.fullmatch(host) or re.search(SETTINGS["hosts"], host)):
+            return "the local AWS server does not answer to this host name"
+        if origin and not ({origin, "*"} & set(SETTINGS["origins"]) or LOOPBACK.fullmatch(urllib.parse.urlsplit(origin).hostname or "")):
+            return "the local AWS server does not accept this page's origin; to allow it, pass --allow-origin"
+        # The kernel's table can skip a line while it changes.
+        if not any(is_trusted_user(scope) for _ in range(3)):
+            return "the local AWS server accepts only the user who runs `tidegate dev`"
+        return None
+
+
+    async def read_body(receive: Receive) -> bytes:
+        parts = [await receive()]
+        while parts[-1].get("more_body"):
+            parts.append(await receive())
+        return b"".join(part.get("body", b"") for part in parts)
+
+
+    async def respond(send: Send, status: int, body: bytes, headers: list[tuple[str, str]]) -> None:
+        fields = [(name.encode(), value.encode("latin-1")) for name, value in headers if name.lower() not in HOP_HEADERS]
+        await send({"type": "http.response.start", "status": status, "headers": fields})
+        await send({"type": "http.response.body", "body": body})
+
+
+    async def respond_json(send: Send, status: int, value: object) -> None:
+        await respond(send, status, json.dumps(value).encode(), [("content-type", "application/json")])
+
+
+    async def refuse(send: Send, reason: str) -> None:
+        warn(reason)
+        await respond_json(send, 403, {"__type": "AccessDeniedException", "message": reason})
+
+
+    def control(name: str, request: Message) -> tuple[int, object]:
+        """The calls of `tidegate` and of the hook in Python functions."""
+        try:
+            if name == "certificate":
+                return 200, {"pem": certificates.issue(request["host"])[0]}
+            import resources
+            import users
+            return 200, {"apply": resources.apply, "lookup": resources.lookup, "token": users.token}[name](request)
+        except Exception as error:
+            return 400, {"message": str(error)}
+
+
+    async def application(scope: Message, receive: Receive, send: Send) -> None:
+        if scope["type"] != "http":
+            return
+        headers = {name.decode(): value.decode("latin-1") for name, value in scope["headers"]}
+        host = headers.get("host", "").lower().split(":")[0].rstrip(".")
+        if reason := refusal(scope, host, headers.get("origin")):
+            return await refuse(send, reason)
+        if scope["path"].startswith("/_tidegate/"):
+            request = json.loads(await read_body(receive))
+            return await respond_json(send, *await asyncio.to_thread(control, scope["path"].split("/")[2], request))
+        target = (scope["raw_path"] + b"?" + scope["query_string"]).decode("latin-1").removesuffix("?")
+        if ".execute-api." in host:
+            base = current()["apis"].get(host.split(".")[0])
+            if not base:
+                return await refuse(send, f"a call to {host} was refused, because that API is not served here; to call AWS, pass --aws")
+            if SETTINGS["stage"]:
+                target = re.sub(rf"^/{re.escape(SETTINGS['stage'])}(/|$|(?=\?))", "/", target)
+        elif re.search(r"Credential=[^,]*/lambda/aws4_request", headers.get("authorization", "")):
+            base = SETTINGS["lambda"]
+            if not base:
+                return await refuse(send, "a function can call another one only while `tidegate dev` runs")
+            del headers["host"]
+        elif not (base := SETTINGS["upstream"]):
+            return await emulator.serve(scope, receive, send, host)
+        passed = {name: value for name, value in headers.items() if name not in HOP_HEADERS}
+        try:
+            await respond(send, *await asyncio.to_thread(fetch, scope["method"], base, target, await read_body(receive), passed))
+        except (OSError, http.client.HTTPException) as error:
+            await respond_json(send, 502, {"message": f"no response from {base}: {error}"})
+
+
+    async def main() -> None:
+        from concurrent.futures import ThreadPoolExecutor
+
+        from hypercorn.asyncio import serve
+        from hypercorn.config import Config, Sockets
+
+        class Listeners(Config):
+            ssl_enabled = True
+            keep_alive_timeout = 75
+            loglevel = "ERROR"
+
+            def create_ssl_context(self) -> ssl.SSLContext:
+                return certificates.server_context()
+
+            def create_sockets(self) -> Sockets:
+                return Sockets([socket.socket(fileno=4)], [socket.socket(fileno=3)], [])
+
+        def stop() -> None:
+            if not SETTINGS["upstream"]:
+                emulator.save()
+            os._exit(0)
+
+        loop = asyncio.get_running_loop()
+        loop.set_default_executor(ThreadPoolExecutor(256))
+        loop.add_reader(sys.stdin, stop)
+        loop.add_signal_handler(15, stop)
+        if not SETTINGS["upstream"]:
+            emulator.start(loop)
+        print("ready", flush=True)
+        await serve(application, Listeners(), shutdown_trigger=asyncio.Event().wait)
+
+
+    asyncio.run(main())
+    """#
+
+  static let settings: String = #"""
+    """What `tidegate` passes to the server, and the ways back to it."""
+    import contextlib
+    import functools
+    import http.client
+    import json
+    import pathlib
+    import urllib.parse
+    from typing import Any
+
+
+    def current() -> dict[str, Any]:
+        """The file changes when an API is added."""
+        return json.loads(pathlib.Path(__file__).with_name("settings.json").read_text())
+
+
+    SETTINGS: dict[str, Any] = current()
+
+
+    @functools.lru_cache(1000)
+    def warn(text: str) -> None:
+        """Prints each text once."""
+        with contextlib.suppress(OSError):
+            print("warning: " + "".join(letter if letter.isprintable() else " " for letter in text[:600]), flush=True)
+
+
+    def fetch(method: str, base: str, target: str, body: bytes, headers: dict[str, str]) -> tuple[int, bytes, list[tuple[str, str]]]:
+        url = urllib.parse.urlsplit(base)
+        kind = http.client.HTTPSConnection if url.scheme == "https" else http.client.HTTPConnection
+        with contextlib.closing(kind(url.netloc, timeout=910)) as connection:
+            connection.request(method, url.path.rstrip("/") + target, body or None, headers)
+            response = connection.getresponse()
+            return response.status, response.read(), response.getheaders()
+    """#
+
+  static let certificates: String = #"""
+    """A self-signed certificate for each AWS host name. The keys exist only in memory, and only functions trust them."""
+    import datetime
+    import functools
+    import os
+    import ssl
+    import threading
+
+    LOCK: threading.Lock = threading.Lock()
+
+
+    def issue(host: str) -> tuple[str, ssl.SSLContext]:
+        with LOCK:
+            return create(host.lower().rstrip("."))
+
+
+    @functools.lru_cache(1000)
+    def create(host: str) -> tuple[str, ssl.SSLContext]:
+        from cryptography import x509
+        from cryptography.hazmat.primitives import hashes
+        from cryptography.hazmat.primitives.asymmetric import ec
+        from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+
+        key, serial = ec.generate_private_key(ec.SECP256R1()), x509.random_serial_number()
+        name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, f"tidegate dev {serial:x}")])
+        start = datetime.datetime.now(datetime.timezone.utc) - datetime.timedelta(days=1)
+        pem = (x509.CertificateBuilder().subject_name(name).issuer_name(name).public_key(key.public_key()).serial_number(serial)
+               .not_valid_before(start).not_valid_after(start + datetime.timedelta(days=365))
+               .add_extension(x509.SubjectAlternativeName([x509.DNSName(host)]), False)
+               .sign(key, hashes.SHA256()).public_bytes(Encoding.PEM))
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        with open(os.memfd_create("certificate"), "wb", 0) as file:
+            file.write(pem + key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()))
+            context.load_cert_chain(f"/proc/self/fd/{file.fileno()}")
+        return pem.decode(), context
+
+
+    def server_context() -> ssl.SSLContext:
+        def choose(connection: ssl.SSLObject, host: str | None, _: ssl.SSLContext) -> None:
+            connection.context = issue(host or "localhost")[1]
+
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.sni_callback = choose
+        return context
+    """#
+}

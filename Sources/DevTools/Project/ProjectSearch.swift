@@ -1,0 +1,138 @@
+// Finds the files of the application in the current folder.
+import CloudFormation
+import Commands
+import Config
+import Foundation
+import Functions
+import Node
+import Runtime
+
+struct ProjectSearch {
+  private struct Candidate {
+    let file: String
+    /// 2 with an API, 1 with functions only, otherwise 0.
+    let rank: Int
+    let hasErrors: Bool
+    let needs: Set<String>
+    let offers: Set<String>
+    let included: [String]
+  }
+
+  private static let foldersMax: Int = 2_000
+  private static let templatesMax: Int = 100
+  private static let fileBytesMax: Int = 2 << 20
+  private static let skippedFolders: Set<String> = [
+    "node_modules", "site-packages", "__pycache__", "venv", "build", "dist", "target", "vendor", "cdk.out", "botocore", "samcli",
+  ]
+
+  let options: ProjectOptions
+
+  /// The template or document to serve, followed by the templates that exports or SSM parameters join to it.
+  /// - Parameter named: the user's choice.
+  func files(named: String?) throws(FunctionError) -> [String] {
+    let chosen: String? = named ?? ProjectOptions.conventionalFile
+    guard let chosen, !BuildFiles.isFolder(chosen) || named == nil || (try? TemplateFile.all(at: chosen)) != nil else {
+      return try choose(in: chosen ?? ".")
+    }
+    guard let file = try? TemplateFile.locate(chosen), let main = candidate(file), !main.needs.isEmpty else { return [chosen] }
+    let others: [String] = BuildFiles.isFolder(chosen) ? (try? TemplateFile.all(at: chosen)) ?? [] : []
+    let all: [Candidate] = candidates([file] + (others.count > 1 ? others : ProjectSearch.templates(below: ".").files))
+    return [chosen] + providers(of: main, among: all).dropFirst()
+  }
+
+  private func choose(in folder: String) throws(FunctionError) -> [String] {
+    let (files, isComplete): ([String], Bool) = ProjectSearch.templates(below: folder)
+    let all: [Candidate] = candidates(files)
+    let rank: Int = max(all.map(\.rank).max() ?? 0, 1)
+    var groups: [[String]] = []
+    for var group in all.filter({ $0.rank == rank }).map({ providers(of: $0, among: all) }) {
+      for other in groups where other.contains(where: group.contains) {
+        let (first, second): ([String], [String]) = group.count > other.count ? (group, other) : (other, group)
+        group = first + second.filter { !first.contains($0) }
+        groups.removeAll { $0 == other }
+      }
+      groups.append(group)
+    }
+    // A template that cannot be read is chosen too, so that its error is shown.
+    if groups.isEmpty { groups = files.filter { candidate($0) == nil && ProjectSearch.mentionsFunctions($0) }.map { [$0] } }
+    if groups.count == 1, isComplete { return groups[0] }
+    let limit: String =
+      isComplete ? "" : " (the search stops after \(ProjectSearch.foldersMax) folders or \(ProjectSearch.templatesMax) templates)"
+    guard !groups.isEmpty else {
+      let place: String = folder == "." ? "this folder" : folder
+      throw FunctionError("found no template or OpenAPI document in \(place)\(limit); name one: `tidegate dev path/to/template.yaml`")
+    }
+    let names: [String] = groups.map { ExternalCommand([$0[0]]).description }
+    guard isatty(STDIN_FILENO) == 1, isatty(STDERR_FILENO) == 1 else {
+      throw FunctionError("found these applications\(limit); name one:" + names.map { "\n  tidegate dev \($0)" }.joined())
+    }
+    NodeCommands.complain(names.enumerated().map { "  \($0 + 1). \($1)\n" }.joined() + "Which application\(limit)? Type its number.")
+    guard let number = Int(readLine()?.trimmingCharacters(in: .whitespaces) ?? ""), (1...groups.count).contains(number) else {
+      throw FunctionError("that is not a number from 1 to \(groups.count)")
+    }
+    return groups[number - 1]
+  }
+
+  /// `main` and what it imports from, directly or not. A name that several templates offer joins none of them.
+  private func providers(of main: Candidate, among all: [Candidate]) -> [String] {
+    var (files, needs): ([String], [String]) = ([main.file], main.needs.sorted())
+    while let name = needs.popLast() {
+      let offering: [Candidate] = all.filter { $0.offers.contains(name) && !$0.hasErrors }
+      guard offering.count == 1, !files.contains(offering[0].file) else { continue }
+      files.append(offering[0].file)
+      needs += offering[0].needs.sorted()
+    }
+    return files
+  }
+
+  /// Without templates that another one nests or includes.
+  private func candidates(_ files: [String]) -> [Candidate] {
+    var seen: Set<String> = []
+    let all: [Candidate] = files.filter { seen.insert(BuildFiles.absolute($0)).inserted }.compactMap(candidate)
+    let included: Set<String> = Set(all.flatMap(\.included))
+    return all.filter { !included.contains(BuildFiles.absolute($0.file)) }
+  }
+
+  private func candidate(_ file: String) -> Candidate? {
+    var lenient: ProjectOptions = options
+    lenient.values.merge(options.parameters) { $1 }
+    (lenient.parameters, lenient.code, lenient.commands) = ([:], [:], [:])
+    guard let stack = try? ProjectStack(file, options: lenient) else { return nil }
+    return Candidate(
+      file: file, rank: stack.definition.apis.isEmpty ? (stack.isServed ? 1 : 0) : 2,
+      hasErrors: stack.definition.findings.contains { $0.kind == .error }, needs: Set(stack.needs.values.filter { !stack.declares($0) }),
+      offers: Set(stack.offers.keys),
+      included: stack.definition.files.map { BuildFiles.absolute($0) }.filter { $0 != BuildFiles.absolute(file) })
+  }
+
+  private static func mentionsFunctions(_ file: String) -> Bool { BuildFiles.text(file)?.contains("::Function") == true }
+
+  /// The files that look like templates, nearest first. Links to folders are not followed.
+  private static func templates(below root: String) -> (files: [String], isComplete: Bool) {
+    var (files, folders, next): ([String], [String], Int) = ([], [root == "." ? "" : root.hasSuffix("/") ? root : root + "/"], 0)
+    while next < min(folders.count, foldersMax), files.count <= templatesMax {
+      let (folder, names): (String, [String]) = (folders[next], BuildFiles.names(in: folders[next] + "."))
+      next += 1
+      if next > 1, names.contains(where: { $0 == "pyvenv.cfg" || $0 == "conda-meta" || $0.hasSuffix(".dist-info") }) { continue }
+      for name in names where !name.hasPrefix(".") {
+        var status: stat = stat()
+        if lstat(folder + name, &status) == 0, status.st_mode & S_IFMT == S_IFDIR {
+          if !skippedFolders.contains(name) { folders.append(folder + name + "/") }
+        } else if looksLikeTemplate(folder + name) {
+          files.append(folder + name)
+        }
+      }
+    }
+    return (Array(files.prefix(templatesMax)), next == folders.count && files.count <= templatesMax)
+  }
+
+  private static func looksLikeTemplate(_ file: String) -> Bool {
+    guard ["yaml", "yml", "json", "template", "cfn", "sam", "txt", ""].contains(URL(fileURLWithPath: file).pathExtension.lowercased()),
+      let bytes = try? NamedFile.read(file, bytesMax: fileBytesMax).get()
+    else { return false }
+    let data: Data = Data(bytes)
+    func has(_ text: String) -> Bool { data.range(of: Data(text.utf8)) != nil }
+    // The last is the output of `sam package`.
+    return has("AWS::") && has("Resources") && !has("\0") && !has("CodeUri: s3://")
+  }
+}

@@ -1,0 +1,74 @@
+// One template of a project, with the settings that it is expanded with.
+import APIModel
+import CloudFormation
+import Config
+import Foundation
+import Node
+import Runtime
+
+struct ProjectStack {
+  /// Call `expand` after a change.
+  var settings: Configuration.Stack
+  private(set) var expanded: ExpandedStack
+  let sam: SAMConfiguration
+  private let region: String
+
+  var definition: StackDefinition { expanded.definition }
+  var inventory: StackInventory { definition.inventory }
+  /// False for a template that has only data resources.
+  var isServed: Bool { !definition.apis.isEmpty || !definition.functions.isEmpty }
+
+  /// Applies the options that concern this template, and below them its samconfig.toml.
+  /// - Parameter takenNames: those of the project's other stacks.
+  init(_ file: String, options: ProjectOptions, takenNames: [String] = []) throws(DefinitionFileFault) {
+    (sam, region) = (SAMConfiguration(for: file, environment: options.configurationEnvironment), options.region)
+    let given: Configuration.Stack = options.stack(template: file)
+    let names: [String] = [sam.stackName.map(Configuration.Stack.plainName) ?? given.name, given.name]
+    settings = given
+    settings.name = names.first { !takenNames.contains($0) } ?? "\(given.name.prefix(60))-\(takenNames.count + 1)"
+    expanded = try ExpandedStack(settings, region: region, account: ExecuteAPISettings().account, takesInventory: true)
+    let before: Configuration.Stack = settings
+    // They are `values`, so that one which the template does not allow cannot prevent the start.
+    for parameter in inventory.parameters where !ProjectStack.isStored(parameter) && settings.values[parameter.name] == nil {
+      settings.values[parameter.name] = sam.parameters[parameter.name]
+    }
+    if settings != before { try expand() }
+  }
+
+  mutating func expand() throws(DefinitionFileFault) {
+    expanded = try ExpandedStack(settings, region: region, account: ExecuteAPISettings().account, takesInventory: true)
+  }
+
+  /// Whether a parameter or a resource has this name, or a nested stack may have it.
+  func declares(_ name: String) -> Bool {
+    inventory.parameters.contains { $0.name == name } || inventory.resources.contains { $0.logicalID == name.prefix { $0 != "." } }
+  }
+
+  /// The names without a value, each with the name under which another stack would offer it.
+  var needs: [String: String] {
+    var names: [String] = inventory.resources.flatMap { $0.doubts + MissingValue.names(in: $0.properties.text()) }
+    for finding in definition.findings { if case .missing(let name, _) = finding.kind { names.append(name) } }
+    var result: [String: String] = Dictionary(names.map { ($0, $0) }) { $1 }
+    for name in names where name.hasPrefix("ssm:") && name.count(where: { $0 == ":" }) == 2 {
+      result[name] = name.split(separator: ":").dropLast().joined(separator: ":")
+    }
+    for parameter in inventory.parameters where result[parameter.name] != nil && ProjectStack.isStored(parameter) {
+      result[parameter.name] = "ssm:" + (sam.parameters[parameter.name] ?? parameter.value["Default"]?.stringValue ?? "")
+    }
+    return result
+  }
+
+  /// Its exports, and its parameters in Parameter Store as `ssm:NAME`.
+  var offers: [String: String] {
+    var result: [String: String] = inventory.exports
+    for entry in inventory.resources where entry.type == "AWS::SSM::Parameter" {
+      guard let name = entry.properties["Name"]?.stringValue, let value = entry.properties["Value"] else { continue }
+      result["ssm:" + name] = value.stringValue ?? value.text()
+    }
+    return result
+  }
+
+  private static func isStored(_ parameter: JSONMember) -> Bool {
+    parameter.value["Type"]?.stringValue?.hasPrefix("AWS::SSM::Parameter::Value") == true
+  }
+}

@@ -1,0 +1,88 @@
+// The region, stack name and parameters that the SAM CLI's configuration file gives a template.
+import Foundation
+import Functions
+import Runtime
+
+/// What cannot be read is a warning, because the template may run without it.
+struct SAMConfiguration {
+  /// Each setting comes from the first of these sections that has it.
+  private static let commands: [String] = ["local_start_api", "global", "deploy"]
+
+  let file: String?
+  private(set) var region: String?
+  private(set) var stackName: String?
+  private(set) var parameters: [String: String] = [:]
+  private(set) var warnings: [String] = []
+
+  /// Takes the nearest file from the template's folder up to the current one.
+  /// - Parameter environment: the value of `--config-env`.
+  init(for template: String, environment: String?) {
+    let folders: [String] = BuildFiles.folders(from: BuildFiles.parent(BuildFiles.absolute(template)), upTo: BuildFiles.absolute("."))
+    file = folders.flatMap { folder in ["toml", "yaml", "yml"].map { "\(folder)/samconfig.\($0)" } }.first(where: BuildFiles.exists)
+    guard let file else {
+      if environment != nil { warnings.append("--config-env has no effect, because \(template) has no samconfig.toml") }
+      return
+    }
+    let (shown, isTOML): (String, Bool) = (BuildFiles.shown(file), file.hasSuffix(".toml"))
+    do throws(FunctionError) {
+      guard let text = BuildFiles.text(file) else { throw FunctionError(" cannot read it") }
+      read(isTOML ? try TOMLReader.read(text) : try BuildFiles.document(file), environment: environment)
+      warnings = warnings.map { "\(shown): \($0)" }
+    } catch { warnings.append((isTOML ? shown + ":" : "") + "\(error); the file is ignored") }
+  }
+
+  private mutating func read(_ root: JSONValue, environment: String?) {
+    guard let chosen = root[environment ?? "default"] else {
+      let names: [String] = (root.objectValue ?? []).filter { $0.value.objectValue != nil }.map { Shown.text($0.name) }
+      guard environment != nil || !names.isEmpty else { return }
+      let list: String = names.joined(separator: ", ")
+      return warnings.append("it has no environment \(Shown.text(environment ?? "default")); choose one with --config-env: \(list)")
+    }
+    func setting(_ name: String) -> JSONValue? {
+      SAMConfiguration.commands.compactMap { chosen[$0]?["parameters"]?[name] }.first { $0 != "" }
+    }
+    (region, stackName) = (setting("region")?.stringValue, setting("stack_name")?.stringValue)
+    if let given = region, given.last?.isNumber != true || !given.allSatisfy({ $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "-") })
+    {
+      warnings.append("\(Shown.text(given)) is not a region and is ignored")
+      region = nil
+    }
+    if let overrides = setting("parameter_overrides") { add(overrides) }
+  }
+
+  private mutating func add(_ overrides: JSONValue) {
+    for item in overrides.arrayValue ?? [] { add(item) }
+    for member in overrides.objectValue ?? [] {
+      parameters[member.name] = (member.value.arrayValue ?? [member.value]).map { $0.stringValue ?? $0.text() }.joined(separator: ",")
+    }
+    for word in SAMConfiguration.words(overrides.stringValue ?? "") {
+      let parts: [String] = word.trimmingPrefix("ParameterKey=").components(
+        separatedBy: word.hasPrefix("ParameterKey=") ? ",ParameterValue=" : "=")
+      if parts.count > 1 {
+        parameters[parts[0]] = parts.dropFirst().joined(separator: "=")
+      } else {
+        warnings.append("a part of parameter_overrides is not NAME=VALUE and is ignored")
+      }
+    }
+  }
+
+  /// Splits at white space that is neither quoted nor escaped. A quote counts only at the start of a name or a value.
+  private static func words(_ text: String) -> [String] {
+    var (words, word, rest): ([String], String, Substring) = ([], "", text[...])
+    var quote: Character?
+    while let character = rest.popFirst() {
+      if character == "\\", let next = rest.first, "\"' ".contains(next) {
+        word.append(rest.removeFirst())
+      } else if character == quote {
+        quote = nil
+      } else if quote == nil, "\"'".contains(character), word.isEmpty || word.hasSuffix("=") {
+        quote = character
+      } else if quote == nil, character.isWhitespace {
+        words.append(exchange(&word, with: ""))
+      } else {
+        word.append(character)
+      }
+    }
+    return (words + [word]).filter { !$0.isEmpty }
+  }
+}
