@@ -52,7 +52,7 @@ public final class ControlCall {
   /// The decoded query parameters, in order.
   public let query: [(name: String, value: String)]
   /// The region that the client has configured, and prints in addresses.
-  public private(set) var clientRegion: String
+  public internal(set) var clientRegion: String
   /// Such as `CreateDeployment`. Set it, so that the audit line has it.
   public var operation: String = ""
   /// What the call changes, for the audit line. `change` sets it; set it yourself for a change that writes no record.

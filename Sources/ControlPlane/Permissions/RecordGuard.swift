@@ -23,7 +23,7 @@ public final class RecordGuard: Sendable {
 
   private static let namedPrefixes: [String] = [
     FunctionRecord.prefix, LayerCalls.prefix, IAMService.prefix, "events/", StackRecord.prefix, StackRecord.templatePrefix,
-    ChangeSetCalls.prefix, S3Service.bucketPrefix, S3Service.objectPrefix,
+    StackOrder.prefix, UndoStep.prefix, ChangeSetCalls.prefix, S3Service.bucketPrefix, S3Service.objectPrefix,
   ]
   private static let apiPrefixes: [String] = [
     RecordKey.apis, RecordKey.stages, "deployment/", RecordKey.documents, "gateway/documentation/",

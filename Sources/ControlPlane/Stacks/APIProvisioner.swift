@@ -30,9 +30,14 @@ struct APIProvisioner {
         var body: JSONValue = ["name": .string(name(of: api))]
         if api.kind != .rest { body[text: "protocolType"] = api.kind.rawValue.uppercased() }
         if api.kind == .websocket { body[text: "routeSelectionExpression"] = "$request.body.action" }
-        let created: JSONValue = try client.gateway("POST", collection(api), body)
-        id = created[text: "id"] ?? created[text: "apiId"] ?? ""
-        operation.stack.physicalIDs[api.logicalID] = id
+        try operation.journal.create(under: RecordKey.apis) {
+          try client.gateway("POST", collection(api), body)
+        } note: { [logicalID = api.logicalID, collection = collection(api)] stack, record in
+          let id: String = record[text: "id"] ?? record.string("apiId")
+          stack.physicalIDs[logicalID] = id
+          stack.add(OwnedResource(.gateway, "\(collection)/\(id)"))
+        }
+        id = operation.stack.physicalIDs[api.logicalID] ?? ""
       }
       try operation.own(OwnedResource(.gateway, "\(collection(api))/\(id)"))
     }
@@ -46,17 +51,19 @@ struct APIProvisioner {
       guard begin(api, plan), api.document.root != earlier?.definition.apis.first(where: { $0.id == api.id })?.document.root else {
         continue
       }
-      if let old = operation.previous[at: "documents"][text: api.logicalID].flatMap({ try? JSONValue.parse($0) }) {
-        operation.onFailure { try put(old, api) }
+      let target: String = "\(path(api))?\(api.kind == .rest ? "mode=overwrite&" : "")basepath=\(api.basePath.rawValue)"
+      let old: JSONValue? = operation.previous[at: "documents"][text: api.logicalID].flatMap { try? JSONValue.parse($0) }
+      try operation.journal.change(undo: old.map { UndoStep(.document, target, old: completed($0, api)) }) {
+        operation.importWarnings[api.logicalID] = try client.put(target, document: completed(api.document.root, api))[at: "warnings"]
+          .strings
       }
-      try put(api.document.root, api)
     }
   }
 
   /// SAM names an API after its stack.
   private func name(of api: StackDefinition.API) -> String { api.name == api.logicalID ? operation.stack.name : api.name }
 
-  private func put(_ given: JSONValue, _ api: StackDefinition.API) throws {
+  private func completed(_ given: JSONValue, _ api: StackDefinition.API) -> JSONValue {
     var document: JSONValue = given
     if [nil, api.logicalID].contains(document[at: "info"][text: "title"]) || api.name != api.logicalID {
       document[at: "info"][text: "title"] = name(of: api)
@@ -66,26 +73,26 @@ struct APIProvisioner {
       let endpoint: JSONValue = document[at: UploadedDocument.endpointExtension]
       document[at: UploadedDocument.endpointExtension] = endpoint.filled(with: ["disableExecuteApiEndpoint": false])
     }
-    let query: String = (api.kind == .rest ? "mode=overwrite&" : "") + "basepath=\(api.basePath.rawValue)"
-    let response: JSONValue = try client.put("\(path(api))?\(query)", document: document)
-    operation.importWarnings[api.logicalID] = response[at: "warnings"].strings
+    return document
   }
 
   /// Stages that the template does not declare, such as Zappa's, are left alone.
   func deployStages(_ plan: StackPlan) throws {
     for api in plan.definition.apis {
       let hasChanged: Bool = begin(api, plan)
-      var deployment: String?
       for stage in api.stages where plan.definition.outline.stages[api.logicalID]?.isEmpty == false {
         let stagePath: String = "\(path(api))/stages/\(StackClient.segment(stage.name))"
-        let old: JSONValue? = try client.find(stagePath)
-        if hasChanged || old == nil {
-          let id: String = try deployment ?? createDeployment(api)
-          deployment = id
-          try store(stage, deployment: id, at: stagePath, isNew: old == nil, api)
-          // An API has a limited number of deployments.
-          if let replaced = old?[text: "deploymentId"] {
-            operation.onSuccess { try client.gateway("DELETE", "\(path(api))/deployments/\(replaced)") }
+        if let old = try client.call.store.read(RecordKey.stage(api.id, stage.name)) {
+          if hasChanged {
+            let id: String = try deployment(of: api)
+            try operation.journal.change(undo: UndoStep(.stage, stagePath, old: old)) {
+              try store(stage, deployment: id, at: stagePath, isNew: false, api)
+            }
+          }
+        } else {
+          let id: String = try deployment(of: api)
+          try operation.journal.create(OwnedResource(.gateway, stagePath)) {
+            try store(stage, deployment: id, at: stagePath, isNew: true, api)
           }
         }
         try operation.own(OwnedResource(.gateway, stagePath))
@@ -93,19 +100,21 @@ struct APIProvisioner {
     }
   }
 
-  private func createDeployment(_ api: StackDefinition.API) throws -> String {
-    let created: JSONValue = try client.gateway(
-      "POST", path(api) + "/deployments", ["description": .string("Stack \(operation.stack.name)")])
-    return created[text: "id"] ?? created[text: "deploymentId"] ?? ""
+  /// An operation creates one deployment of an API, for all its stages and attempts.
+  private func deployment(of api: StackDefinition.API) throws -> String {
+    if let id = operation.stack.steps[at: "deployments"][text: api.id], try client.find("\(path(api))/deployments/\(id)") != nil {
+      return id
+    }
+    try operation.journal.create(under: RecordKey.deployment(api.id, "")) {
+      try client.gateway("POST", path(api) + "/deployments", ["description": .string("Stack \(operation.stack.name)")])
+    } note: { [id = api.id] stack, record in
+      stack.steps[at: "deployments"][text: id] = record[text: "id"] ?? record[text: "deploymentId"]
+    }
+    return operation.stack.steps[at: "deployments"].string(api.id)
   }
 
   /// The deployment and all settings change in one write, so that no request is served without them.
   private func store(_ stage: StageProperties, deployment: String, at stagePath: String, isNew: Bool, _ api: StackDefinition.API) throws {
-    if !isNew, let old = try client.call.store.read(RecordKey.stage(api.id, stage.name)) {
-      operation.onFailure { [client] in
-        try client.gateway("PATCH", stagePath) { try $0.store(stage: old.merging($0.stage(stage.name).picking(["_flushed"]))) }
-      }
-    }
     try client.gateway(isNew ? "POST" : "PATCH", isNew ? path(api) + "/stages" : stagePath) { request in
       try request.requireAPI()
       var record: JSONValue = request.isV2 ? V2StageOperations.newStage(stage.name, request) : StageOperations.newStage(stage.name)

@@ -18,50 +18,51 @@ struct AccountProvisioner {
 
   /// Returns the stored resource, and creates it first if the stack has none that `fits`.
   private func ensure(
-    _ name: String, in collection: String, _ body: JSONValue, fits: (JSONValue) -> Bool = { _ in true }
+    _ name: String, in collection: String, storedUnder prefix: String, _ body: JSONValue, fits: (JSONValue) -> Bool = { _ in true }
   ) throws -> JSONValue {
     let known: JSONValue? = try operation.stack.physicalIDs[name].flatMap { try client.find("\(collection)/\($0)?includeValue=true") }
-    let stored: JSONValue = if let known, fits(known) { known } else { try client.gateway("POST", collection, body) }
-    operation.stack.physicalIDs[name] = stored[text: "id"]
-    try operation.own(OwnedResource(.gateway, "\(collection)/\(stored[text: "id"] ?? "")"))
-    return stored
+    if known.map(fits) != true {
+      try operation.journal.create(under: prefix) {
+        try client.gateway("POST", collection, body)
+      } note: { stack, record in
+        stack.physicalIDs[name] = record.string("id")
+        stack.add(OwnedResource(.gateway, "\(collection)/\(record.string("id"))"))
+      }
+    }
+    let path: String = "\(collection)/\(operation.stack.physicalIDs[name] ?? "")"
+    try operation.own(OwnedResource(.gateway, path))
+    return try client.gateway("GET", path)
   }
 
   private func usagePlan(_ entry: PlanProperties, _ plan: StackPlan) throws -> String {
     operation.current = plan.resources.first { $0.logicalID == entry.name }
     let name: String = plan.definition.displayNames[entry.name] ?? "\(operation.stack.name)-\(entry.name)"
-    let old: JSONValue = try ensure(entry.name, in: "/usageplans", ["name": .string(name)])
+    let old: JSONValue = try ensure(entry.name, in: "/usageplans", storedUnder: RecordKey.plans, ["name": .string(name)])
     let id: String = old.string("id")
-    operation.onFailure { try replaceSettings(ofPlan: id, with: old) }
-    try replaceSettings(ofPlan: id, with: entry.record.merging(["name": .string(name)]))
-    return id
-  }
-
-  private func replaceSettings(ofPlan id: String, with wanted: JSONValue) throws {
-    let names: [String] = ["name", "throttle", "quota", "apiStages"]
-    try client.gateway("PATCH", "/usageplans/\(id)") { request in
-      _ = try UsagePlanOperations.store(UsagePlanOperations.plan(id, request).omitting(names).merging(wanted.picking(names)), request)
+    try operation.journal.change(undo: UndoStep(.usagePlan, "/usageplans/\(id)", old: old)) {
+      try client.replaceSettings(ofPlan: "/usageplans/\(id)", with: entry.record.merging(["name": .string(name)]))
     }
+    return id
   }
 
   private func key(_ entry: StackDefinition.Key, planIDs: [String: String], _ plan: StackPlan) throws {
     operation.current = plan.resources.first { $0.logicalID == entry.name }
     let name: String = plan.definition.displayNames[entry.name] ?? "\(operation.stack.name)-\(entry.name)"
     let body: JSONValue = ["value": .string(entry.value), "enabled": .bool(entry.isEnabled), "name": .string(name)]
-    let stored: JSONValue = try ensure(entry.name, in: "/apikeys", body) { $0["value"] == body["value"] }
+    let stored: JSONValue = try ensure(entry.name, in: "/apikeys", storedUnder: RecordKey.keys, body) { $0["value"] == body["value"] }
     let id: String = stored[text: "id"] ?? ""
-    for member in ["enabled", "name"] where stored[member] != body[member] {
-      let take: (JSONValue) throws -> Void = { [client] key in
-        let value: String = key[member]?.boolValue.map { String($0) } ?? key.string(member)
-        try client.patch("/apikeys/\(id)", [StackClient.patch("replace", "/\(member)", value)])
-      }
-      operation.onFailure { try take(stored) }
-      try take(body)
+    let changed: [String] = ["enabled", "name"].filter { stored[$0] != body[$0] }
+    func patches(_ key: JSONValue) -> [JSONValue] { changed.map { StackClient.patch("replace", "/\($0)", key[at: $0].scalarText ?? "") } }
+    try operation.journal.change(undo: UndoStep(.patch, "/apikeys/\(id)", old: ["patchOperations": .array(patches(stored))])) {
+      try client.patch("/apikeys/\(id)", patches(body))
     }
     let plans: [String] = entry.plans.compactMap { planIDs[$0] } + entry.foreignPlans.map(StackClient.segment)
     for members in plans.map({ "/usageplans/\($0)/keys" }) {
-      if try client.find("\(members)/\(id)") == nil { try client.gateway("POST", members, ["keyId": .string(id), "keyType": "API_KEY"]) }
-      try operation.own(OwnedResource(.gateway, "\(members)/\(id)"))
+      let membership = OwnedResource(.gateway, "\(members)/\(id)")
+      if try client.find(membership.name) == nil {
+        try operation.journal.create(membership) { try client.gateway("POST", members, ["keyId": .string(id), "keyType": "API_KEY"]) }
+      }
+      try operation.own(membership)
     }
   }
 
@@ -73,7 +74,7 @@ struct AccountProvisioner {
     var isOwn: Bool = stored == nil || operation.stack.owned.contains(resource)
     var settings: JSONValue = ["domainName": .string(domain.name)]
     settings[at: "mutualTlsAuthentication"][text: "truststoreUri"] = domain.trustStore
-    if stored == nil { try client.gateway("POST", "/v2/domainnames", settings) }
+    if stored == nil { try operation.journal.create(resource) { try client.gateway("POST", "/v2/domainnames", settings) } }
     if let stored, let wanted = domain.trustStore {
       let owners: Int = try resource.ownerCount(client)
       guard isOwn || owners == 0 || stored[at: "mutualTlsAuthentication"][text: "truststoreUri"] ?? wanted == wanted else {
@@ -89,11 +90,19 @@ struct AccountProvisioner {
       let body: JSONValue = ["apiId": .string(target.api), "stage": .string(target.stage ?? ""), "apiMappingKey": .string(key)]
       let owned: (JSONValue) -> OwnedResource = { OwnedResource(.gateway, "\(path)/apimappings/\($0[text: "apiMappingId"] ?? "")") }
       guard let old = present.first(where: { $0[text: "apiMappingKey"] ?? "" == key && operation.stack.owned.contains(owned($0)) }) else {
-        try operation.own(owned(client.gateway("POST", path + "/apimappings", body)))
+        var created: JSONValue = .null
+        try operation.journal.create(under: RecordKey.domains) {
+          created = try client.gateway("POST", path + "/apimappings", body)
+        } note: { stack, record in
+          // A new mapping is appended.
+          if let added = record[at: "_mappings"].members.last { stack.add(OwnedResource(.gateway, "\(path)/apimappings/\(added.name)")) }
+        }
+        try operation.own(owned(created))
         continue
       }
-      operation.onFailure { try client.gateway("PATCH", owned(old).name, old.picking(["apiId", "stage"])) }
-      try client.gateway("PATCH", owned(old).name, body)
+      try operation.journal.change(undo: UndoStep(.patch, owned(old).name, old: old.picking(["apiId", "stage"]))) {
+        try client.gateway("PATCH", owned(old).name, body)
+      }
       try operation.own(owned(old))
     }
   }

@@ -4,11 +4,15 @@ import Runtime
 
 public struct CloudFormationService: ControlService {
   private let environment: StackEnvironment
+  private let runner: StackRunner
 
-  public init(_ environment: StackEnvironment) { self.environment = environment }
+  public init(_ environment: StackEnvironment) { (self.environment, runner) = (environment, StackRunner(environment)) }
+
+  /// From now on, this node continues the operations that were interrupted, here or on another node.
+  public func resumeOperations(in store: RecordStore) { runner.watch(store) }
 
   public func handle(_ call: ControlCall) throws -> LocalResponse {
-    let calls = StackCalls(environment: environment, call: call, query: QueryCall(call))
+    let calls = StackCalls(environment: environment, runner: runner, call: call, query: QueryCall(call))
     guard (calls.query["NextToken"] ?? "").isEmpty else {
       throw ControlError.validation("The NextToken is not valid. Every listing of stacks has a single page here.")
     }
@@ -20,6 +24,7 @@ struct StackCalls {
   static let noUpdates: String = "No updates are to be performed."
 
   let environment: StackEnvironment
+  let runner: StackRunner
   let call: ControlCall
   let query: QueryCall
 
@@ -118,7 +123,7 @@ struct StackCalls {
   ///   - also: runs in the same transaction.
   func begin(_ request: StackRequest?, on seen: StackRecord, also: (RecordTransaction) throws -> Void = { _ in }) throws {
     let shown: JSONValue = seen.isInReview ? try request?.view(environment) ?? [:] : [:]
-    let started: StackRecord = try call.change(seen.key) { transaction in
+    try call.change(seen.key) { transaction in
       var stack: StackRecord = try StackRecord(seen.name, in: transaction) ?? seen
       guard stack.id == seen.id, stack.json["last_event"] == seen.json["last_event"], !stack.isBusy else {
         throw ControlError.validation("Stack:\(stack.id) is in \(stack.status) state and can not be updated.")
@@ -128,11 +133,12 @@ struct StackCalls {
       // After an operation that stopped halfway, the fingerprints do not tell what is deployed.
       if stack.status.hasSuffix("_FAILED") { stack.json[at: "is_uncertain"] = true }
       stack.setStatus((request == nil ? "DELETE" : stack.isInReview ? "CREATE" : "UPDATE") + "_IN_PROGRESS", reason: "User Initiated")
+      stack.attempts = 0
       try also(transaction)
       transaction.write(stack.key, stack.json)
-      return stack
+      transaction.write(StackOrder.prefix + stack.name, StackOrder(request, on: stack, call).json)
     }
-    StackOperation.start(request, on: started, environment, call)
+    runner.start(seen.name, in: call.store.unguarded)
   }
 
   private static func requireUpdatable(_ stack: StackRecord) throws {

@@ -22,17 +22,23 @@ struct FunctionProvisioner {
   func createSupport(_ plan: StackPlan) throws {
     for bucket in plan.resources(ofType: "AWS::S3::Bucket") {
       operation.current = bucket
-      try S3Service.createBucket(bucket.physicalID, call)
-      try operation.own(OwnedResource(.bucket, bucket.physicalID))
+      let owned = OwnedResource(.bucket, bucket.physicalID)
+      try operation.journal.create(owned) { try S3Service.createBucket(bucket.physicalID, call) }
+      try operation.own(owned)
     }
     for layer in plan.resources(ofType: "AWS::Lambda::LayerVersion") {
       operation.current = layer
-      if operation.hasChanged(layer, in: plan) {
+      let id: String = layer.logicalID
+      if operation.hasChanged(layer, in: plan), !operation.stack.steps[at: "layers"].isTrue(id) {
         let content: JSONValue = try source(layer.properties[at: "ContentUri"].or(layer.properties[at: "Content"]))
         let name: String = layer.properties[text: "LayerName"] ?? layer.logicalID.replacing(".", with: "-")
-        let version: JSONValue = try LayerCalls(call: call).publish(name, layer.properties.merging(["Content": content]))
-        for key in [layer.logicalID, layer.logicalID + ".LayerVersionArn"] {
-          operation.stack.values[key] = version[text: "LayerVersionArn"]
+        try operation.journal.create(under: LayerCalls.prefix) {
+          _ = try LayerCalls(call: call).publish(name, layer.properties.merging(["Content": content]))
+        } note: { stack, record in
+          let arn: String = record[at: "versions"][at: "\(record["published"]?.intValue ?? 0)"].string("LayerVersionArn")
+          for key in [id, id + ".LayerVersionArn"] { stack.values[key] = arn }
+          stack.steps[at: "layers"][at: id] = true
+          stack.add(OwnedResource(.layerVersion, arn))
         }
       }
       try operation.own(OwnedResource(.layerVersion, operation.stack.values[layer.logicalID] ?? ""))
@@ -49,7 +55,6 @@ struct FunctionProvisioner {
       let changes: JSONValue = try settings.changes(request(definition, resource)).merging(settings.code(code(of: definition)))
       let version: JSONValue = settings.apply(changes, to: settings.defaults(name: definition.name))
       try operation.client.environment.lambda.check(version)
-      try operation.save()
       return Checked(resource: resource, name: definition.name, version: version)
     }
   }
@@ -61,16 +66,14 @@ struct FunctionProvisioner {
         ["logGroupName": .string(group.physicalID)], OwnedResource(.logGroup, group.physicalID)
       )
       // A function's first log line creates its group too.
-      do { try operation.client.logs("CreateLogGroup", name) } catch let error as ControlError where error.code.contains("AlreadyExists") {}
+      do {
+        try operation.journal.create(owned) { try operation.client.logs("CreateLogGroup", name) }
+      } catch let error as ControlError where error.code.contains("AlreadyExists") {}
       try operation.own(owned)
     }
     for role in plan.resources(ofType: "AWS::IAM::Role") { try write(role, plan) }
     for function in functions {
       operation.current = function.resource
-      if let old = try FunctionRecord(function.name, in: call.store)?.currentProgram {
-        // A rollback needs the replaced code.
-        for digest in old.archives { try BlobStore(call.store).postponeCollection(of: digest.description) }
-      }
       try operation.write(FunctionRecord.prefix + function.name) { stored in
         if stored == nil { try LambdaService.requireRoom(call.store) }
         var record = FunctionRecord(json: stored ?? [:])
@@ -83,7 +86,7 @@ struct FunctionProvisioner {
         return record.json
       }
     }
-    for version in plan.resources(ofType: "AWS::Lambda::Version") where operation.before.values[version.logicalID] == nil {
+    for version in plan.resources(ofType: "AWS::Lambda::Version") where operation.stack.values[version.logicalID] == nil {
       try change(functionOf: version) { record in
         let published: JSONValue = try record.publish(description: version.properties[text: "Description"])
         operation.stack.values[version.logicalID] = published[text: "FunctionArn"]

@@ -94,6 +94,14 @@ struct StackClient {
     try patch(path, names.map { StackClient.patch("remove", "/apiStages", $0) })
   }
 
+  func replaceSettings(ofPlan path: String, with wanted: JSONValue) throws {
+    let names: [String] = ["name", "throttle", "quota", "apiStages"]
+    try gateway("PATCH", path) { request in
+      let stored: JSONValue = try UsagePlanOperations.plan(request["plan"], request)
+      _ = try UsagePlanOperations.store(stored.omitting(names).merging(wanted.picking(names)), request)
+    }
+  }
+
   func logs(_ operation: String, _ body: JSONValue) throws {
     _ = try send(.logs, call.nested("POST", "/", body: body.serialized(), fields: [("X-Amz-Target", "Logs_20140328.\(operation)")]))
   }

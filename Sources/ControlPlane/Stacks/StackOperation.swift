@@ -1,15 +1,16 @@
-// Creates, updates or deletes one stack in the background. If a step fails, the earlier ones are undone.
+// One attempt to create, update or delete a stack. If a step fails, the earlier ones are undone.
 import APIModel
 import CloudFormation
-import Dispatch
 import Runtime
 
-/// Confined to its own thread. The stack's `IN_PROGRESS` status keeps other operations away.
+/// Confined to its own thread. An attempt repeats the steps of the stored phase, so each step must recognize what it has done before.
 final class StackOperation {
   private static let warningsMax: Int = 10
+  /// Of one phase. Only attempts that could be stored count, so an operation outlasts any time without a leader.
+  private static let attemptsMax: Int = 12
 
   let client: StackClient
-  var stack: StackRecord
+  let journal: StackJournal
   /// The stack and its template record before the operation.
   let before: StackRecord
   let previous: JSONValue
@@ -17,56 +18,51 @@ final class StackOperation {
   var current: StackPlan.Resource?
   /// The warnings of each API's document, by logical id.
   var importWarnings: [String: [String]] = [:]
+  private let request: StackRequest?
   /// What the new template needs. The rest of what the stack owns is deleted at the end.
   private var needed: Set<OwnedResource> = []
-  private var undoSteps: [() throws -> Void] = []
-  private var cleanupSteps: [() throws -> Void] = []
 
-  private init(_ stack: StackRecord, _ client: StackClient) throws {
-    (self.stack, before, self.client) = (stack, stack, client)
-    previous = try client.call.store.read(StackRecord.templatePrefix + stack.name) ?? .null
+  var stack: StackRecord {
+    get { journal.stack }
+    set { journal.stack = newValue }
   }
 
-  /// - Parameter request: nil deletes the stack.
-  static func start(_ request: StackRequest?, on stack: StackRecord, _ environment: StackEnvironment, _ call: ControlCall) {
-    let (json, signed, keyID, scope, store) = (stack.json, call.request, call.keyID, call.scope, call.store)
-    DispatchQueue(label: "stack").async(group: environment.operations) {
-      let client = StackClient(environment: environment, call: ControlCall(signed, keyID: keyID, scope: scope, store: store))
-      // If the store fails, nothing can be recorded. The stack then shows as stalled.
-      guard let operation = try? StackOperation(StackRecord(json: json), client) else { return }
-      if let request { try? operation.deploy(request) } else { try? operation.delete() }
+  private var verb: String { stack.status.hasPrefix("UPDATE") ? "UPDATE" : "CREATE" }
+
+  init(_ order: StackOrder, _ journal: StackJournal, _ environment: StackEnvironment) throws {
+    (self.journal, before, request) = (journal, order.before, order.request)
+    client = StackClient(environment: environment, call: order.call(on: journal.deployerRecords))
+    previous = try journal.records.read(StackRecord.templatePrefix + journal.stack.name) ?? .null
+  }
+
+  /// - Throws: if the operation has not ended, and needs another attempt.
+  func run() throws {
+    stack.attempts += 1
+    try journal.save()
+    let (isRollingBack, isDeployed): (Bool, Bool) = (stack.status.contains("ROLLBACK"), stack.steps["obsolete"] != nil)
+    guard stack.attempts <= StackOperation.attemptsMax else {
+      let cause: String = stack.steps[text: "interruption"] ?? "Its node stopped."
+      let reason: String = "The operation was interrupted \(StackOperation.attemptsMax) times: \(cause)"
+      if request == nil || isRollingBack || isDeployed { return try journal.finish(stack.failedStatus, reason: reason) }
+      return try fail(reason)
     }
+    guard let request else { return try delete() }
+    if isRollingBack { try rollBack() } else if isDeployed { try cleanUp() } else { try deploy(request) }
   }
 
   // MARK: for the steps
 
-  /// Records that the template needs something. Call it right after creating that.
+  /// Records that the template needs something. Create that through the `journal`.
   func own(_ resource: OwnedResource) throws {
     needed.insert(resource)
-    guard !stack.owned.contains(resource) else { return }
-    stack.owned.append(resource)
-    try save()
+    stack.add(resource)
+    try journal.save()
   }
-
-  func onFailure(_ undo: @escaping () throws -> Void) { undoSteps.append(undo) }
-
-  /// `cleanup` may fail without harm.
-  func onSuccess(_ cleanup: @escaping () throws -> Void) { cleanupSteps.append(cleanup) }
 
   /// Creates or changes a record that belongs to the stack.
   func write(_ key: String, _ change: (JSONValue?) throws -> JSONValue) throws {
-    let (store, isOwned): (RecordStore, Bool) = (client.call.store, stack.owned.contains(OwnedResource(.record, key)))
-    let (old, new): (JSONValue?, JSONValue) = try store.change(key) { transaction in
-      let old: JSONValue? = try transaction.read(key)
-      guard isOwned || old == nil else {
-        throw ControlError.conflict("The \(key.replacing("/", with: " ")) exists already, outside this stack.")
-      }
-      let new: JSONValue = try change(old)
-      if new != old { transaction.write(key, new) }
-      return (old, new)
-    }
-    if let old, old != new { onFailure { try store.change(key) { $0.write(key, old) } } }
-    try own(OwnedResource(.record, key))
+    try journal.write(key, change)
+    needed.insert(OwnedResource(.record, key))
   }
 
   func hasChanged(_ resource: StackPlan.Resource, in plan: StackPlan) -> Bool {
@@ -81,27 +77,17 @@ final class StackOperation {
     let plan = try StackPlan(request, template: template, for: stack, client.environment, client.call)
     stack.values = plan.values
     let secrets: [String] = StackSecrets.values(of: template.root, given: request.parameters)
-    if secrets != stack.json[at: StackSecrets.member].strings {
-      stack.json[at: StackSecrets.member] = JSONValue(strings: secrets)
-      try save()
-    }
+    stack.json[at: StackSecrets.member] = JSONValue(strings: secrets).unlessEmpty
+    try journal.save()
     try plan.requireDeployable()
     return plan
-  }
-
-  func save() throws {
-    stack.json[at: "progress"] = JSONValue(SystemTime().wall().secondsSinceEpoch)
-    try client.call.store.change(stack.key) { $0.write(stack.key, stack.json) }
   }
 
   // MARK: deploying
 
   /// Everything that can be refused comes before the steps that clients notice. Each new id or ARN needs another expansion.
   private func deploy(_ request: StackRequest) throws {
-    let verb: String = stack.status.hasPrefix("CREATE") ? "CREATE" : "UPDATE"
     let (functions, apis): (FunctionProvisioner, APIProvisioner) = (FunctionProvisioner(operation: self), APIProvisioner(operation: self))
-    // The steps refer to this operation.
-    defer { (undoSteps, cleanupSteps) = ([], []) }
     var plan: StackPlan
     let template: DefinitionDocument
     do {
@@ -120,12 +106,13 @@ final class StackOperation {
       try apis.deployStages(plan)
       try AccountProvisioner(operation: self).apply(plan)
       plan = try self.plan(request, template, after: plan)
-    } catch { return try rollBack(verb, after: error) }
-    for cleanup in cleanupSteps { try? cleanup() }
-    try complete(verb, plan, request, template)
+    } catch { return try fail(permanentReason(error)) }
+    try commit(plan, request, template)
+    try cleanUp()
   }
 
-  private func complete(_ verb: String, _ plan: StackPlan, _ request: StackRequest, _ template: DefinitionDocument) throws {
+  /// After this, the operation is no longer rolled back.
+  private func commit(_ plan: StackPlan, _ request: StackRequest, _ template: DefinitionDocument) throws {
     var resources: [JSONMember] = []
     for resource in plan.resources {
       var entry: JSONValue = before.json[at: "resources"][at: resource.logicalID]
@@ -146,16 +133,22 @@ final class StackOperation {
       stack.values = stack.values.filter { $0.key != old.name && !$0.key.hasPrefix(old.name + ".") }
     }
     reportWarnings(of: plan, status: verb + "_IN_PROGRESS")
-    let leftovers: String? = deleteOwned { !needed.contains($0) }
+    stack.steps = ["obsolete": JSONValue(strings: stack.owned.filter { !needed.contains($0) }.map(\.text))]
     stack.json = stack.json.omitting(["Description"]).merging(request.view(of: template)).merging([
       "Outputs": plan.outputs(client.call.scope)
     ])
-    stack.setStatus(verb + "_COMPLETE", reason: leftovers.map { "Some removed resources could not be deleted: \($0)" })
     let documents: JSONValue = .object(plan.definition.apis.map { JSONMember($0.logicalID, .string($0.document.root.text())) })
-    try client.call.store.change(stack.key) { transaction in
-      transaction.write(stack.key, stack.json)
-      transaction.write(StackRecord.templatePrefix + stack.name, request.json.merging(["documents": documents]))
+    try journal.save { $0.write(StackRecord.templatePrefix + stack.name, request.json.merging(["documents": documents])) }
+  }
+
+  private func cleanUp() throws {
+    for step in try UndoStep.all(ofStack: stack.name, in: journal.records) {
+      // Another stage may still use the deployment.
+      do { try step.deleteReplacedDeployment(client) } catch { _ = try permanentReason(error) }
     }
+    let obsolete: Set<String> = Set(stack.steps[at: "obsolete"].strings)
+    let leftovers: String? = try deleteOwned { obsolete.contains($0.text) }
+    try journal.finish(verb + "_COMPLETE", reason: leftovers.map { "Some removed resources could not be deleted: \($0)" })
   }
 
   /// Events are what deployment tools print. A skipped resource is bound or provided, and has an event of its own.
@@ -170,35 +163,43 @@ final class StackOperation {
     }
   }
 
-  private func rollBack(_ verb: String, after error: any Error) throws {
-    let reason: String = (current.map { "\($0.logicalID): " } ?? "") + StackOperation.message(error)
+  // MARK: rolling back
+
+  private var rollbackStatus: String { verb == "CREATE" ? "ROLLBACK" : "UPDATE_ROLLBACK" }
+
+  private func fail(_ cause: String) throws {
+    let reason: String = (current.map { "\($0.logicalID): " } ?? "") + cause
     if let current {
       let isNew: Bool = before.json[at: "resources"][current.logicalID] == nil
       stack.addEvent(
         current.logicalID, type: current.type, physicalID: current.physicalID, status: isNew ? "CREATE_FAILED" : "UPDATE_FAILED",
         reason: reason)
     }
-    let status: String = verb == "CREATE" ? "ROLLBACK" : "UPDATE_ROLLBACK"
-    stack.setStatus(status + "_IN_PROGRESS", reason: reason)
-    try? save()
-    var failure: String?
-    for undo in undoSteps.reversed() { do { try undo() } catch { failure = StackOperation.message(error) } }
+    stack.setStatus(rollbackStatus + "_IN_PROGRESS", reason: reason)
+    stack.steps = [:]
+    try journal.save()
+    try rollBack()
+  }
+
+  private func rollBack() throws {
+    for step in try UndoStep.all(ofStack: stack.name, in: journal.records) {
+      do { try step.take(client) } catch { stack.steps[text: "failure"] = try permanentReason(error) }
+      // A later attempt must not restore what is deleted below.
+      try journal.save { $0.delete(step.key(inStack: stack.name)) }
+    }
     let earlier: Set<OwnedResource> = Set(before.owned)
-    failure = deleteOwned { !earlier.contains($0) } ?? failure
-    (stack.values, stack.physicalIDs) = (before.values, before.physicalIDs)
-    stack.setStatus(
-      status + (failure == nil ? "_COMPLETE" : "_FAILED"), reason: reason + (failure.map { "; the rollback failed too: \($0)" } ?? ""))
-    try save()
+    let failure: String? = try deleteOwned { !earlier.contains($0) } ?? stack.steps[text: "failure"]
+    stack.values = before.values
+    stack.physicalIDs = before.physicalIDs
+    let reason: String = stack.json.string("StackStatusReason") + (failure.map { "; the rollback failed too: \($0)" } ?? "")
+    try journal.finish(rollbackStatus + (failure == nil ? "_COMPLETE" : "_FAILED"), reason: reason)
   }
 
   // MARK: deleting
 
   private func delete() throws {
-    if let failure = deleteOwned(where: { _ in true }) {
-      stack.setStatus("DELETE_FAILED", reason: failure)
-      return try save()
-    }
-    try client.call.store.change(stack.key) { transaction in
+    if let failure = try deleteOwned(where: { _ in true }) { return try journal.finish("DELETE_FAILED", reason: failure) }
+    try journal.finish("DELETE_COMPLETE", reason: nil) { transaction in
       for key in [stack.key, StackRecord.templatePrefix + stack.name] + transaction.keys(prefix: ChangeSetCalls.prefix + stack.name + "/") {
         transaction.delete(key)
       }
@@ -207,17 +208,19 @@ final class StackOperation {
   }
 
   /// Deletes the newest first. What cannot be deleted stays with the stack, and the last reason is returned.
-  private func deleteOwned(where isDoomed: (OwnedResource) -> Bool) -> String? {
-    var (failure, remaining): (String?, [OwnedResource]) = (nil, [])
-    for resource in stack.owned.reversed() {
-      do { if isDoomed(resource) { try resource.delete(client) } else { remaining.append(resource) } } catch {
-        failure = "\(resource.name): \(StackOperation.message(error))"
-        remaining.append(resource)
-      }
+  private func deleteOwned(where isDoomed: (OwnedResource) -> Bool) throws -> String? {
+    var failure: String?
+    for resource in stack.owned.reversed() where isDoomed(resource) {
+      do { try journal.delete(resource, client) } catch { failure = "\(resource.name): \(try permanentReason(error))" }
     }
-    stack.owned = remaining.reversed()
     return failure
   }
 
-  private static func message(_ error: any Error) -> String { (error as? ControlError)?.message ?? "\(error)" }
+  /// Throws the error again if another attempt may succeed. On a stopping node, any error may be due to the stop.
+  private func permanentReason(_ error: any Error) throws -> String {
+    if (error as? ControlError)?.isTransient == true || journal.records.isLeaving { throw error }
+    return StackOperation.message(error)
+  }
+
+  static func message(_ error: any Error) -> String { (error as? ControlError)?.message ?? "\(error)" }
 }

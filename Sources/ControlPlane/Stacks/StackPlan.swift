@@ -12,6 +12,8 @@ public struct StackEnvironment: Sendable {
   let operations: DispatchGroup
   /// Returns why the gateway cannot write an access log format.
   public var checkLogFormat: @Sendable (String) -> String? = { _ in nil }
+  /// Gives an operation the permissions of the key that began it. Set it wherever the service is a `GuardedService`.
+  public var deployers: (any DeployerHost)?
 
   /// - Parameters:
   ///   - operations: each stack operation is in this group while it runs.
@@ -62,7 +64,8 @@ struct StackPlan {
   init(
     _ request: StackRequest, template: DefinitionDocument, for stack: StackRecord, _ environment: StackEnvironment, _ call: ControlCall
   ) throws {
-    var inputs: TemplateInputs = StackPlan.inputs(stack, environment, call)
+    let interruption: Locked<ControlError?> = Locked(nil)
+    var inputs: TemplateInputs = StackPlan.inputs(stack, environment, call) { error in interruption.withLock { $0 = error } }
     inputs.parameters = request.parameters
     var bindings: [String: String] = [:]
     for (key, value) in request.tags where key.hasPrefix(StackPlan.bindingPrefix) {
@@ -78,6 +81,7 @@ struct StackPlan {
     inputs.values = values.merging(given) { $1 }
     definition = values == stack.values ? first : StackDefinition(template: template, inputs: inputs)
     physicalIDs = stack.physicalIDs
+    if let error = interruption.withLock({ $0 }) { throw error }
     let extraTypes: Set<String> = Set(
       (stack.name == StackPlan.artifactStack ? ["AWS::S3::Bucket", "AWS::S3::BucketPolicy"] : [])
         + (environment.dispatcher.service(.logs) == nil ? [] : ["AWS::Logs::LogGroup"]))
@@ -162,7 +166,10 @@ struct StackPlan {
   }
 
   /// The template engine reads includes, documents and nested templates only from this cluster's S3 store.
-  private static func inputs(_ stack: StackRecord, _ environment: StackEnvironment, _ call: ControlCall) -> TemplateInputs {
+  /// - Parameter onInterruption: receives a transient error, which the engine would blame on the template.
+  private static func inputs(
+    _ stack: StackRecord, _ environment: StackEnvironment, _ call: ControlCall, onInterruption: @escaping @Sendable (ControlError) -> Void
+  ) -> TemplateInputs {
     let store: RecordStore = call.store
     var inputs = TemplateInputs(
       stackName: stack.name,
@@ -170,7 +177,10 @@ struct StackPlan {
         do {
           guard let bytes = try StackRequest.download(address, from: store) else { return .absent }
           return .document(try environment.parse(bytes, address))
-        } catch { return .invalid(reason: (error as? ControlError)?.message ?? "\(error)") }
+        } catch {
+          if let error = error as? ControlError, error.isTransient { onInterruption(error) }
+          return .invalid(reason: StackOperation.message(error))
+        }
       },
       exists: { address in S3Service.location(address).flatMap { try? S3Service.object(bucket: $0.bucket, key: $0.key, in: store) } != nil }
     )

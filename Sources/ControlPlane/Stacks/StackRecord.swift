@@ -9,7 +9,7 @@ struct StackRecord {
   static let templatePrefix: String = "stack-template/"
   static let countMax: Int = 2_000
   private static let eventsMax: Int = 1_000
-  /// An operation stores its progress. After this long without any, its node is taken to have stopped.
+  /// An operation of release 0.2.0 cannot be continued. After this long without progress, its node is taken to have stopped.
   private static let stallSeconds: Int64 = 300
 
   var json: JSONValue
@@ -33,9 +33,10 @@ struct StackRecord {
       !reference.hasPrefix("arn:") || json[text: "StackId"] == reference
     else { return nil }
     self.json = json
-    guard isBusy, (json["progress"]?.intValue ?? 0) + StackRecord.stallSeconds < SystemTime().wall().secondsSinceEpoch else { return }
-    let operation: Substring = status.prefix { $0 != "_" }
-    self.json[text: "StackStatus"] = operation == "UPDATE" ? "UPDATE_FAILED" : operation == "DELETE" ? "DELETE_FAILED" : "CREATE_FAILED"
+    guard isBusy, steps.isNull, (json["progress"]?.intValue ?? 0) + StackRecord.stallSeconds < SystemTime().wall().secondsSinceEpoch else {
+      return
+    }
+    self.json[text: "StackStatus"] = failedStatus
     self.json[text: "StackStatusReason"] = "The node that carried out the operation has stopped. Deploy or delete the stack again."
   }
 
@@ -58,6 +59,8 @@ struct StackRecord {
   var status: String { json[text: "StackStatus"] ?? "" }
   var isInReview: Bool { status == "REVIEW_IN_PROGRESS" }
   var isBusy: Bool { status.hasSuffix("_IN_PROGRESS") && !isInReview }
+  /// For an operation that stops halfway. The stack can then be deployed or deleted again.
+  var failedStatus: String { (["UPDATE", "DELETE"].first { status.hasPrefix($0) } ?? "CREATE") + "_FAILED" }
   var view: JSONValue { .object(json.members.filter { $0.name.first?.isUppercase == true }) }
 
   /// What `Ref` and `Fn::GetAtt` give for things that exist.
@@ -73,9 +76,27 @@ struct StackRecord {
   }
 
   /// What goes when the stack is deleted, in the order of creation.
-  var owned: [OwnedResource] {
-    get { json[at: "owned"].strings.compactMap(OwnedResource.init) }
-    set { json[at: "owned"] = JSONValue(strings: newValue.map(\.text)) }
+  var owned: [OwnedResource] { json[at: "owned"].strings.compactMap(OwnedResource.init) }
+
+  /// What the current phase of an operation has done, for its next attempt. Null unless the stack has a `StackOrder`.
+  var steps: JSONValue {
+    get { json[at: "steps"] }
+    set { json[at: "steps"] = newValue }
+  }
+
+  var attempts: Int {
+    get { Int(steps["attempts"]?.intValue ?? 1) }
+    set { steps[at: "attempts"] = JSONValue(newValue) }
+  }
+
+  mutating func add(_ resource: OwnedResource) {
+    let (all, added): ([JSONValue], JSONValue) = (json[at: "owned"].elements, .string(resource.text))
+    if !all.contains(added) { json[at: "owned"] = .array(all + [added]) }
+  }
+
+  mutating func remove(_ resource: OwnedResource) {
+    let removed: JSONValue = .string(resource.text)
+    json[at: "owned"] = .array(json[at: "owned"].elements.filter { $0 != removed })
   }
 
   mutating func setStatus(_ status: String, reason: String? = nil) {

@@ -9,7 +9,9 @@ public struct BlobStore: Sendable {
   static let totalBytesMax: Int = 8 << 30
   static let pieceBytes: Int = CodePiece.bytesMax
   /// The records that can refer to a blob, each with a member called `blob`.
-  static let ownerPrefixes: [String] = [FunctionRecord.prefix, LayerCalls.prefix, S3Service.objectPrefix, S3Service.uploadPrefix]
+  static let ownerPrefixes: [String] = [
+    FunctionRecord.prefix, LayerCalls.prefix, S3Service.objectPrefix, S3Service.uploadPrefix, UndoStep.prefix,
+  ]
   /// A blob is stored before the record that refers to it, so a new one is left alone. An upload or a stack operation may take longer.
   private static let graceSeconds: (usual: Int64, inProgress: Int64) = (60, 600)
 
@@ -42,12 +44,6 @@ public struct BlobStore: Sendable {
       if !exchange(&manifest.isComplete, with: true) { BlobStore.renew(manifest, in: transaction) }
     }
     return new.digest.description
-  }
-
-  /// Treats the blob as new, so that it outlasts a short time without references.
-  func postponeCollection(of digest: String) throws {
-    let key: String = UploadManifest.prefix + digest
-    try store.change(key) { if let manifest = try BlobStore.manifest(key, in: $0) { BlobStore.renew(manifest, in: $0) } }
   }
 
   /// Rewrites the manifest of each blob that the transaction starts to refer to. So either the change or a concurrent collection fails.

@@ -15,8 +15,11 @@ extension ControlPlaneNode {
       try DefinitionFile.document(bytes, file: name)
     }
     environment.checkLogFormat = CompilerChecks.gateway.logFormat
+    environment.deployers = gatewayHost.deployers
+    let stacks = CloudFormationService(environment)
+    stacks.resumeOperations(in: store)
     register(lambda, as: .lambda)
-    register(CloudFormationService(environment), as: .cloudformation)
+    register(stacks, as: .cloudformation)
     register(S3Service(), as: .s3)
     register(IAMService(), as: .iam)
     register(STSService(), as: .sts)

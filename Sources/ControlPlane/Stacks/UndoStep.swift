@@ -1,0 +1,64 @@
+// How a rollback restores one resource that a stack's operation has changed.
+import Runtime
+
+/// It is stored in the transaction of the change. Taking it twice does no harm.
+struct UndoStep: Sendable {
+  enum Kind: String {
+    /// `target` is a record's key, and `old` its value.
+    case record
+    /// `target` is the path and query of an import, and `old` the document.
+    case document
+    /// `target` is the resource's path, and `old` its record.
+    case stage, usagePlan
+    /// `target` is the resource's path, and `old` the body of a PATCH.
+    case patch
+  }
+
+  static let prefix: String = "stack-undo/"
+
+  let kind: Kind
+  let target: String
+  let old: JSONValue
+
+  init(_ kind: Kind, _ target: String, old: JSONValue) { (self.kind, self.target, self.old) = (kind, target, old) }
+
+  static func prefix(ofStack name: String) -> String { "\(prefix)\(name)/" }
+
+  /// The newest comes first.
+  static func all(ofStack name: String, in store: RecordStore) throws -> [UndoStep] {
+    let stored: [JSONValue] = try store.readAll(prefix: prefix(ofStack: name))
+    return try stored.sorted { ($0["number"]?.intValue ?? 0) > ($1["number"]?.intValue ?? 0) }.compactMap { json in
+      let old: JSONValue = try json[text: "old"].map { try RecordGuard.parse(Array($0.utf8)) } ?? json[at: "old"]
+      return Kind(rawValue: json.string("kind")).map { UndoStep($0, json.string("target"), old: old) }
+    }
+  }
+
+  func key(inStack name: String) -> String { UndoStep.prefix(ofStack: name) + target }
+
+  /// The first step for a target stays, because a later one would restore what the operation itself has written.
+  func store(forStack name: String, in transaction: RecordTransaction) throws {
+    guard try transaction.bytes(key(inStack: name)) == nil else { return }
+    let number: Int = transaction.keys(prefix: UndoStep.prefix(ofStack: name)).count
+    // Only a function refers to uploads. In a document, a member called `blob` must not be taken for a reference.
+    let value: JSONValue = target.hasPrefix(FunctionRecord.prefix) ? old : .string(old.text())
+    transaction.write(
+      key(inStack: name), ["number": JSONValue(number), "kind": .string(kind.rawValue), "target": .string(target), "old": value])
+  }
+
+  func take(_ client: StackClient) throws {
+    switch kind {
+    case .record: try client.call.store.change(target) { $0.write(target, old) }
+    case .document: _ = try client.put(target, document: old)
+    case .stage: try client.gateway("PATCH", target) { try $0.store(stage: old.merging($0.stage($0["stage"]).picking(["_flushed"]))) }
+    case .usagePlan: try client.replaceSettings(ofPlan: target, with: old)
+    case .patch: try client.gateway("PATCH", target, old)
+    }
+  }
+
+  /// After a success. An API has a limited number of deployments.
+  func deleteReplacedDeployment(_ client: StackClient) throws {
+    guard kind == .stage, let id = old[text: "deploymentId"] else { return }
+    let api: String = target.split(separator: "/").dropLast(2).joined(separator: "/")
+    try client.gateway("DELETE", "/\(api)/deployments/\(id)")
+  }
+}
