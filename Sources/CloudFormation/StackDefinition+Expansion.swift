@@ -3,10 +3,10 @@ import APIModel
 import Runtime
 
 extension StackDefinition {
-  /// Whether a file is a template rather than an OpenAPI document or a configuration.
+  /// Whether a file is a template or a `serverless.yml`, rather than an OpenAPI document or a configuration.
   public static func isTemplate(_ root: JSONValue) -> Bool {
     guard root["openapi"] == nil, root["swagger"] == nil else { return false }
-    return ["Resources", "AWSTemplateFormatVersion", "Transform"].contains { root[$0] != nil }
+    return ["Resources", "AWSTemplateFormatVersion", "Transform"].contains { root[$0] != nil } || ServerlessSummary.isService(root)
   }
 
   /// Expands a template. Problems are findings. Relative paths, also those in `inputs`, are resolved against the template's folder.
@@ -41,6 +41,7 @@ extension StackDefinition {
     serviceResources = stack.allResources.compactMap(ServiceResource.init)
     if inputs.isUploaded { outline = StackOutline(catalog) }
     StackDefinition.reportUnused(stack)
+    recipes = expansion.recipes
     if expansion.isRefused { self = StackDefinition() }
     findings = expansion.findings()
     if inputs.takesInventory, !expansion.isRefused { inventory = StackInventory(stack) }

@@ -21,6 +21,8 @@ public struct TemplateInputs {
   public var values: [String: String] = [:]
   /// By a function's logical id: the folder or zip file that replaces the code location in the template.
   public var code: [String: String] = [:]
+  /// By a function's logical id.
+  public var built: [String: BuiltFunction] = [:]
   /// By a function's logical id: the command that starts a function whose runtime is not built in.
   public var commands: [String: [String]] = [:]
   /// The template came through CloudFormation's API. Its code and documents are then addresses in S3, which `read` and `exists` get as
@@ -31,6 +33,10 @@ public struct TemplateInputs {
   public var physicalIDs: [String: String] = [:]
   /// Reads and parses a YAML or JSON file.
   public var read: (_ path: String) -> File
+  /// Reads a file as text. Nil if it cannot be read.
+  public var readText: (_ path: String) -> String? = { _ in nil }
+  /// For `${env:NAME}` in a `serverless.yml`. A node leaves it empty, because its own variables are no business of an application.
+  public var environment: [String: String] = [:]
   /// Whether a file or folder exists.
   public var exists: (_ path: String) -> Bool
   /// Why the policy of a role cannot be enforced, with the path to the cause. Nil if it can.

@@ -17,7 +17,7 @@ struct Tidegate: ParsableCommand {
     version: Version.text,
     subcommands: [
       InitCommand.self, Demo.self,
-      Run.self, Dev.self, Import.self, Invoke.self, Token.self, Serve.self, Validate.self, Explain.self, Test.self, Reload.self,
+      Run.self, Dev.self, Import.self, Invoke.self, Build.self, Token.self, Serve.self, Validate.self, Explain.self, Test.self, Reload.self,
       Healthcheck.self,
       Status.self, Top.self, Stats.self, ListFunctions.self, Members.self, Leave.self, Keys.self, Upgrade.self, CheckUpgrade.self,
       Backup.self, Restore.self, Recover.self,

@@ -64,6 +64,9 @@ class ExitCodes(unittest.TestCase):
         runs("validate", "--config", "/nonexistent")
         runs("keys generate")
         runs("version")
+        with tempfile.TemporaryDirectory() as output:
+            for template in (ROOT / "examples/node-hello/template.yaml", "/nonexistent"):
+                runs("build", template, "--output", output)
         runs("test", ROOT / "examples/petstore/petstore.test.yaml")
         for command in ("import", "definition describe", "definition export"):
             runs(command, ROOT / "examples/petstore/petstore.yaml")

@@ -99,9 +99,9 @@ class Report(Case):
         self.assertEqual([route[:2] for route in routes(report)], [("GET", "/a")])
 
     def test_a_file_of_another_kind_is_an_error_that_says_why(self):
-        self.write("serverless.yml", "service: a\nprovider: {name: aws}")
+        self.write("serverless.yml", "service: a\nprovider: {name: azure}")
         self.write("other/list.yaml", "- a")
-        cases = {"absent.yaml": "No such file", "serverless.yml": "serverless package", "other/list.yaml": "neither", "other": "folder"}
+        cases = {"absent.yaml": "No such file", "serverless.yml": "only aws", "other/list.yaml": "neither", "other": "folder"}
         for name, words in cases.items():
             self.assert_each(self.report(name, code=1)["errors"], words)
 

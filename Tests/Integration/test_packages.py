@@ -57,7 +57,7 @@ class PackageCase(unittest.TestCase):
             with contextlib.suppress(OSError):
                 return get(port, path, host="localhost")
         try:
-            self.assertEqual(wait_until(response, "the gateway responds", 60).body, body, process.output)
+            self.assertEqual(wait_until(response, "the gateway responds", 300).body, body, process.output)
             yield process
         finally:
             process.kill()
@@ -143,9 +143,11 @@ class Packages(PackageCase):
         run("/usr/bin/python3", "-m", "venv", self.folder / "venv")
         run(self.folder / "venv/bin/pip", "install", "--no-index", package(r".*\.whl"))
         program, port = self.folder / "venv/bin/tidegate", free_port()
-        subprocess.run([program, "init", "--example", "notes"], cwd=self.folder, check=True, capture_output=True)
-        with self.serving([program, "dev", "--listen", loopback(port)], port, b"[]\n", path="/notes"):
-            pass
+        for name in ("notes", "notes-serverless", "notes-cdk"):
+            subprocess.run([program, "init", "--example", name], cwd=self.folder, check=True, capture_output=True)
+            with self.serving([program, "dev", "--listen", loopback(port)], port, b"[]\n", path="/notes"):
+                pass
+            shutil.rmtree(self.folder / name)
 
     def test_the_wheel_is_all_that_a_developer_needs(self):
         run("/usr/bin/python3", "-m", "venv", self.folder / "venv")

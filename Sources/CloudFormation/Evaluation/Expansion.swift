@@ -16,6 +16,7 @@ final class Expansion {
   let inputs: TemplateInputs
   let source: DefinitionDocument
   private(set) var files: [String] = []
+  var recipes: [BuildRecipe] = []
   private var reports: [Report] = []
   private var causes: [String: Report] = [:]
   private var reported: Set<String> = []
@@ -187,6 +188,13 @@ final class Expansion {
       trees[path] = tree
     }
     return trees[path]
+  }
+
+  func readText(_ path: String) -> String? {
+    if !files.contains(path) { files.append(path) }
+    if files.count > Limits.files { refuse("the template refers to more than \(Limits.files) files", at: nil) }
+    guard !isRefused, let text = inputs.readText(path), charge(text.utf8.count, at: nil) else { return nil }
+    return text
   }
 
   func tree(of document: DefinitionDocument) -> Node {

@@ -14,7 +14,9 @@ final class Stack {
 
   init(_ expansion: Expansion) {
     self.expansion = expansion
-    load(expansion.tree(of: expansion.source), file: expansion.source.file, owner: nil, depth: 0)
+    let isService: Bool = !expansion.inputs.isUploaded && ServerlessSummary.isService(expansion.source.root)
+    let root: Node = isService ? ServerlessService(expansion).template() : expansion.tree(of: expansion.source)
+    load(root, file: expansion.source.file, owner: nil, depth: 0)
     exports = nil
     for resource in allResources where !resource.existence.isFalse {
       byType[resource.type, default: []].append(resource)

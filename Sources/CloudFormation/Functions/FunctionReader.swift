@@ -9,6 +9,8 @@ struct FunctionReader {
   /// The unresolved names that keep the function from running.
   private(set) var unresolved: [String]
   private(set) var warnings: [(node: Node, message: String)] = []
+  private(set) var recipe: BuildRecipe
+  let built: BuiltFunction?
 
   private var expansion: Expansion { resource.expansion }
 
@@ -17,10 +19,12 @@ struct FunctionReader {
     self.resource = resource
     definition = FunctionDefinition(name: resource.functionName)
     unresolved = resource.existence.doubts + resource.properties.doubts
+    (recipe, built) = (BuildRecipe(logicalID: resource.id, file: resource.template.file), resource.expansion.inputs.built[resource.id])
     definition.command = resource.expansion.inputs.commands[resource.id] ?? []
     readProgram()
     readLayers(layers)
     readEnvironment()
+    applyBuild()
     if let seconds = integer(resource["Timeout"], "Timeout", 1...900) { definition.timeoutMilliseconds = seconds * 1_000 }
     if let megabytes = integer(resource["MemorySize"], "MemorySize", 128...32_768) { definition.memoryBytes = megabytes << 20 }
     if let megabytes = integer(resource["EphemeralStorage"]["Size"], "EphemeralStorage", 512...10_240) {
@@ -43,6 +47,16 @@ struct FunctionReader {
     if definition.logFormat == .json, let level = node.knownText, levels.contains(level) { return level }
     warnings.append((node, "\(name) is ignored; it needs `LogFormat: JSON` and one of \(levels.joined(separator: ", "))"))
     return nil
+  }
+
+  private mutating func applyBuild() {
+    (recipe.runtime, recipe.handler, recipe.hasCommand) = (definition.runtime ?? "", definition.handler ?? "", !definition.command.isEmpty)
+    if case .inline(let text)? = definition.code { recipe.inlineCode = text }
+    guard let built else { return }
+    if built.signature != recipe.signature {
+      unresolved.append(resource.mistake("its runtime or handler has changed since it was built; run `tidegate build` again"))
+    }
+    built.complete(&definition)
   }
 
   private mutating func integer(_ node: Node, _ name: String, _ range: ClosedRange<Int>) -> Int? {
@@ -71,7 +85,7 @@ struct FunctionReader {
       let isBuiltIn: Bool = ["nodejs", "python3", "provided"].contains { definition.runtime?.hasPrefix($0) == true }
       if !isImage, !runtime.unresolved.isEmpty {
         unresolved += runtime.unresolved
-      } else if !isBuiltIn {
+      } else if !isBuiltIn, definition.runtime != "go1.x" || built == nil {
         let reason: String =
           isImage ? "container images are not run here" : "the runtime \(Shown.text(runtime.text ?? "(none)")) is not built in"
         missing("command", of: resource, example: "[PROGRAM, ARGUMENT]", at: runtime, reason)
@@ -98,18 +112,8 @@ struct FunctionReader {
     let file: String = owner.template.file
     let written: String? = location.knownText.flatMap { $0.includes("://") ? nil : $0 }
     var path: String? = expansion.inputs.code[owner.id].map { Expansion.path($0, besides: expansion.source.file) }
-    if path == nil, written != nil, let method = owner.metadata("BuildMethod").text {
-      let built: String = Expansion.path(".aws-sam/build/" + owner.id.replacingAll(".", with: "/"), besides: expansion.source.file)
-      if expansion.exists(built) {
-        path = built
-        warnings.append((location, "\(Shown.text(owner.id)) runs from \(Shown.text(built)); edits to its source apply after `sam build`"))
-      } else {
-        warnings.append(
-          (location, "\(Shown.text(owner.id)) is not built here (\(Shown.text(method))); if it needs a build, run `sam build`"))
-      }
-    }
     if path == nil, let relative = written ?? owner.metadata("aws:asset:path").knownText ?? CDKAssets.path(for: location, of: owner) {
-      path = Expansion.path(relative, besides: file)
+      path = buildOutput(for: Expansion.path(relative, besides: file), of: owner, at: location)
     }
     if path == nil, location.string != nil, !location.unresolved.isEmpty, location.text?.includes("://") == false {
       unresolved += location.unresolved
@@ -119,6 +123,23 @@ struct FunctionReader {
       missing("code", of: owner, example: "PATH", at: location, reason)
     }
     return path.map(FunctionDefinition.Code.path)
+  }
+
+  /// Adds a source to the recipe.
+  /// - Returns: what `tidegate build` or `sam build` has made of it, or else the source itself.
+  private mutating func buildOutput(for path: String, of owner: Resource, at location: Node) -> String {
+    var source: BuildRecipe.Source = BuildRecipe.Source(owner, path: path)
+    let method: String? = location.knownText == nil ? nil : source.method
+    let samOutput: String = Expansion.path(".aws-sam/build/" + owner.id.replacingAll(".", with: "/"), besides: expansion.source.file)
+    if method != nil, expansion.exists(samOutput) { source.samOutput = samOutput }
+    if owner === resource { recipe.code = source } else { recipe.layers.append(source) }
+    if let built { return (owner === resource ? built.code : built.layers[source.id]) ?? path }
+    guard let method else { return path }
+    let state: String =
+      source.samOutput.map { "runs from \(Shown.text($0)); edits to its source apply after `sam build`" }
+      ?? "is not built here (\(Shown.text(method))); if it needs a build, run `tidegate build` or `sam build`"
+    warnings.append((location, "\(Shown.text(owner.id)) \(state)"))
+    return source.samOutput ?? path
   }
 
   private mutating func uploadedCode(of owner: Resource, at location: Node) -> FunctionDefinition.Code {
@@ -138,6 +159,10 @@ struct FunctionReader {
       if layers[arn] == nil, FunctionDefinition.isWebAdapter(layer: arn) {
         definition.isWebServer = true
         if !expansion.inputs.isUploaded { continue }
+      }
+      if layers[arn] == nil, expansion.inputs.values[arn] == nil, arn.hasPrefix("arn:") || !item.unresolved.isEmpty {
+        recipe.remoteLayers.append(arn)
+        if built?.replacedLayers.contains(BuildRecipe.layerName(arn)) == true { continue }
       }
       if let layer = layers[arn] {
         if let code = code(of: layer, at: layer["ContentUri"].or(layer["Content"])) { definition.layers.append(code) }

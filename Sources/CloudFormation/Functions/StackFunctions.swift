@@ -16,6 +16,7 @@ enum StackFunctions {
     let readers: [FunctionReader] = stack.take("AWS::Serverless::Function", "AWS::Lambda::Function").map {
       FunctionReader($0, layers: layers)
     }
+    expansion.recipes = readers.map(\.recipe)
     let needed: Set<String> = mentions.isEmpty ? Set(readers.map(\.definition.name)) : neededNames(readers, mentions, variables)
     var owners: [String: String] = [:]
     var functions: [StackDefinition.Function] = []
@@ -36,8 +37,8 @@ enum StackFunctions {
       let (role, mistakes): (ExecutionRole, [String]) = roles.role(of: resource)
       definition.role = role
       expansion.demand(mistakes)
-      functions.append(
-        .init(logicalID: resource.id, definition: definition, blockers: (reader.unresolved + mistakes).map(expansion.explanation)))
+      let blockers: [String] = (reader.unresolved + mistakes).map(expansion.explanation) + [reader.built?.failure].compactMap { $0 }
+      functions.append(.init(logicalID: resource.id, definition: definition, blockers: blockers))
     }
     for url in stack.take("AWS::Lambda::Url") { reportURL(url.id, of: url) }
     return functions

@@ -22,6 +22,7 @@ extension ConfigurationBuilder {
 
   public func stack(_ section: ConfigurationSection) -> Configuration.Stack {
     var stack = Configuration.Stack(name: section.stackName(besides: file), template: section.needText("template"))
+    stack.build = section.text("build")
     (stack.parameters, stack.values) = (section.textMap("parameters"), section.textMap("values"))
     for member in section["functions"]?.map ?? [] {
       let function: ConfigurationSection = member.value.mustBeSection

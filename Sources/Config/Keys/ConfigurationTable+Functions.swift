@@ -44,7 +44,8 @@ extension ConfigurationTable {
   public static let stack = SectionTable(
     name: "stacks[]", doc: "A SAM or CloudFormation template. A reload deploys its APIs and functions on all nodes of the cluster.",
     keys: [
-      .required("template", .text(.path), "The template, in YAML or JSON, or a `cdk.out` folder with one stack."),
+      .required("template", .text(.path), "The template, in YAML or JSON, a `serverless.yml`, or a `cdk.out` folder with one stack."),
+      .optional("build", .text(.path), "The folder in which `tidegate build` has put the dependencies and compiled code of the functions."),
       .optional("name", .text(.name), "`AWS::StackName`, from which API ids are derived. By default it comes from the template's path."),
       .init("parameters", .map(keys: .nonEmpty, .text(.any)), "{}", secret: true, "Values for the template's `Parameters`."),
       .init("values", .map(keys: .nonEmpty, .text(.any)), "{}", secret: true, "The values that `tidegate import` lists as missing."),

@@ -46,6 +46,8 @@ extension Configuration {
 
     public var name: String
     public var template: String
+    /// The folder that `tidegate build` wrote.
+    public var build: String?
     public var parameters: [String: String] = [:]
     public var values: [String: String] = [:]
     /// By logical id.

@@ -16,9 +16,9 @@ struct BuildCache {
   }
 
   /// Where the entry for these inputs is, whether or not it exists.
-  func path(_ kind: String, key: [String]) -> String {
-    "\(folder)/\(kind)/" + SHA256Hasher().digest(key.joined(separator: "\0")).description.prefix(24)
-  }
+  func path(_ kind: String, key: [String]) -> String { "\(folder)/\(kind)/\(digest(key))" }
+
+  func digest(_ key: [String]) -> String { String(SHA256Hasher().digest(key.joined(separator: "\0")).description.prefix(24)) }
 
   /// The folder of an entry. `fill` runs in an empty folder, unless it has succeeded for this key before.
   ///

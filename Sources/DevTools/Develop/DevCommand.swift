@@ -10,7 +10,7 @@ import Runtime
 
 public enum DevCommand {
   /// The serving process reads its options from this variable, because a command line is visible to other users.
-  private static let variable: String = "TIDEGATE_DEV_OPTIONS"
+  static let variable: String = "TIDEGATE_DEV_OPTIONS"
 
   /// Serves until a signal arrives. Call it on the main thread before other threads exist.
   ///
@@ -30,7 +30,7 @@ public enum DevCommand {
         try ProjectData.reset(options.projectFolder)
       }
     } catch { return refuse(error.description) }
-    if options.file != given.file ?? ProjectOptions.conventionalFile || !options.siblings.isEmpty {
+    if options.framework == nil, options.file != given.file ?? ProjectOptions.conventionalFile || !options.siblings.isEmpty {
       report("Serving \(ExternalCommand([options.file ?? ""] + options.siblings))")
     }
     if options.needsLocalServer { options.serverFailure = LocalServer.install(report: report) }
@@ -38,6 +38,12 @@ public enum DevCommand {
       return refuse("cannot create a temporary folder: \(String(cString: strerror(errno))); set TMPDIR to a writable folder")
     }
     (options.dataFolder, options.adminPort) = (folder.path, freePort(on: "127.0.0.1"))
+    // The first build runs here, where Ctrl-C ends it at once. The serving process finds its results.
+    let builder: ProjectBuilder = ProjectBuilder(sessionFolder: folder.path, progress: report)
+    builder.extendSearchPath()
+    for stack in ([options.file ?? ""] + options.siblings).compactMap({ try? ProjectStack($0, options: options.project) }) {
+      _ = builder.build(stack.definition.recipes, stack: stack.settings.name)
+    }
     guard let encoded = try? JSONEncoder().encode(options) else { return refuse("the options are not valid text") }
     setenv(variable, String(decoding: encoded, as: UTF8.self), 1)
     return withExtendedLifetime(folder) { Master.run(arguments: ["--development"]) }
@@ -56,6 +62,7 @@ public enum DevCommand {
       RunningDev.withdraw()
       aws?.server.stop()
     }
+    if options.onlyGenerates { return options.generate(aws: aws) }
     let functions = FunctionService.Development(environment: options.project.environment, callsAWS: options.project.callsAWS)
     let mode = DevelopmentMode(file: options.file, rootStage: options.stage, functions: functions) {
       DevSession(options, aws: aws, output: $0, authorizers: $1, reload: $2)

@@ -32,10 +32,11 @@ public struct ProjectOptions: Codable, Equatable, Sendable {
   public init() {}
 
   /// The files that are looked for in the current folder when none is named.
-  static let conventionalFiles: [String] = [
-    "template.yaml", "template.yml", "template.json", "cdk.out", ".serverless/cloudformation-template-update-stack.json", "openapi.yaml",
-    "openapi.yml", "openapi.json", "swagger.yaml", "swagger.json",
-  ]
+  static let conventionalFiles: [String] =
+    [
+      "template.yaml", "template.yml", "template.json", "cdk.out", ".serverless/cloudformation-template-update-stack.json", "openapi.yaml",
+      "openapi.yml", "openapi.json", "swagger.yaml", "swagger.json", "serverless.yml", "serverless.yaml", "serverless.json",
+    ] + FrameworkProject.markers.map(\.name)
 
   static var conventionalFile: String? { conventionalFiles.first { access($0, F_OK) == 0 } }
 
@@ -43,6 +44,10 @@ public struct ProjectOptions: Codable, Equatable, Sendable {
     let absolute: String = URL(fileURLWithPath: template).standardizedFileURL.path
     var stack = Configuration.Stack(name: Configuration.Stack.defaultName(forTemplate: absolute), template: template)
     (stack.parameters, stack.values) = (parameters, values)
+    if let service = service(in: template) {
+      stack.name = Configuration.Stack.plainName(service.stackName)
+      stack.values.merge(service.values) { given, _ in given }
+    }
     for (id, path) in code { stack.functions[id, default: .init()].code = path }
     for (id, command) in commands { stack.functions[id, default: .init()].command = ["/bin/sh", "-c", command] }
     return stack
@@ -78,6 +83,9 @@ public struct DevOptions: Codable, Sendable {
   var projectFolder: String = ""
   /// Why the local AWS server could not be installed.
   var serverFailure: String?
+  /// The project that generates `file` and `siblings`.
+  var framework: FrameworkProject?
+  var onlyGenerates: Bool = false
   private var keySeed: UInt64 = .random(in: 0...(.max))
 
   public init() {}
@@ -96,6 +104,8 @@ public struct DevOptions: Codable, Sendable {
     (file, siblings) = (found[0], (found + project.resourceFiles).filter { seen.insert(BuildFiles.absolute($0)).inserted })
     let main: String = (try? TemplateFile.locate(found[0])) ?? found[0]
     projectFolder = BuildFiles.parent(BuildFiles.absolute(main))
+    try resolveFramework()
+    resolveService()
     project.givenRegion = project.givenRegion ?? SAMConfiguration(for: main, environment: project.configurationEnvironment).region
   }
 

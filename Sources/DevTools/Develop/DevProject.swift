@@ -26,9 +26,15 @@ struct DevProject {
   private(set) var apis: [String] = []
 
   /// - Parameter earlier: the `apis` of the previous reading. They keep their order, so that adding an API moves none to another port.
-  init(_ options: DevOptions, reader: ProjectStacks, adminToken: String, earlier: [String]) {
-    defer { paths += options.siblings + reader.files }
+  init(_ given: DevOptions, reader: ProjectStacks, adminToken: String, earlier: [String]) {
+    var options: DevOptions = given
+    let context: BuildContext = options.frameworkContext
+    defer { paths += options.siblings + reader.files + reader.builds.flatMap(\.inputs) + context.watchedPaths }
     do {
+      if let generated = try options.framework?.generate(in: context, aws: reader.aws?.commandEnvironment ?? [:]) {
+        options.use(generated)
+        notices = generated.notices
+      }
       paths = [options.file ?? ""]
       let file: String = try TemplateFile.locate(options.file ?? "")
       paths = [file]
@@ -39,7 +45,7 @@ struct DevProject {
       let isTemplate: Bool = StackDefinition.isTemplate(root)
       try reader.read((isTemplate ? [file] : []) + options.siblings)
       let documents: [Served] = isTemplate ? [] : [try document(file, options)]
-      notices += reader.warnings.map { "warning: \($0)" }
+      notices += reader.warnings.map { "warning: \($0)" } + reader.builds.flatMap(\.notices)
       let stacks: [Served] = reader.stacks.compactMap { stack($0, isMain: $0.settings.template == file) }
       let stages: [String] = reader.stacks.flatMap(\.definition.apis).flatMap { $0.stages.map(\.name) }
       if isTemplate, let stage = options.stage, !stages.contains(stage), !stages.isEmpty {
@@ -73,7 +79,7 @@ struct DevProject {
       "template": .string(settings.template), "name": .string(settings.name), "parameters": JSONValue(texts: settings.parameters),
       "values": JSONValue(texts: settings.values), "functions": .object(functions),
     ]
-    return (entry, stack.definition.apis.map(\.id))
+    return (entry.setting("build", settings.build.map { .string($0) }), stack.definition.apis.map(\.id))
   }
 
   /// Makes authorizers fetch the keys of local user pools from the local server.

@@ -2,6 +2,7 @@
 import AWSWire
 import APIModel
 import Catalog
+import CloudFormation
 import Commands
 import Config
 import Foundation
@@ -100,9 +101,11 @@ public struct InvokeCommand {
     (options.file, options.project, options.dataFolder) = (template, project, folder.path)
     do {
       try options.locate()
+      ProjectBuilder(sessionFolder: folder.path) { _ in }.extendSearchPath()
       let aws: LocalAWS? = try LocalAWS(options, lambdaURL: nil) { NodeCommands.complain($0) }
       let reader: ProjectStacks = ProjectStacks(options, aws: aws) { NodeCommands.complain($0) }
       try reader.read([try TemplateFile.locate(options.file ?? "")] + options.siblings)
+      for notice in reader.builds.flatMap(\.notices) { NodeCommands.complain(notice) }
       for warning in reader.warnings { NodeCommands.complain("warning: \(warning)") }
       var catalog: Catalog = Catalog(region: options.project.region, account: ExecuteAPISettings().account, aws: aws)
       for stack in reader.stacks { try catalog.add(stack.expanded, named: stack.settings.name) }
@@ -134,7 +137,8 @@ public struct InvokeCommand {
   }
 
   private func find(in catalog: Catalog) throws(CompileFault) -> Target {
-    let matches = catalog.targets.filter { $0.names.contains(name) }
+    var matches = catalog.targets.filter { $0.names.contains(name) }
+    if matches.isEmpty { matches = catalog.targets.filter { $0.names[0] == ServerlessSummary.logicalID(ofFunction: name) } }
     if matches.count == 1 { return matches[0].target }
     if matches.count > 1 {
       let choices: String = matches.compactMap(\.names.last).joined(separator: " or ")

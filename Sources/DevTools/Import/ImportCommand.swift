@@ -46,7 +46,8 @@ public struct ImportCommand {
     let source = try DefinitionFile.document(try DefinitionFile.bytes(of: file), file: file)
     if StackDefinition.isTemplate(source.root) { return inspect(template: source, inputs, &report, &starter) }
     guard source.root["openapi"] != nil || source.root["swagger"] != nil || source.root["paths"] != nil else {
-      throw DefinitionFileFault(file: file, position: nil, reason: Self.whyUnknown(source.root))
+      let reason: String = "is neither an OpenAPI document (it has no `openapi` or `swagger`) nor a template (it has no `Resources`)"
+      throw DefinitionFileFault(file: file, position: nil, reason: reason)
     }
     let loaded = try DefinitionFile.load(file, inputs: inputs)
     let api = APIInspection(loaded.document, flavour.flatMap { APISettings.Flavour(rawValue: $0) })
@@ -84,12 +85,5 @@ public struct ImportCommand {
     // A type that is missing or unknown is not shown as open.
     operation.authorization.kind = APIDefinition.Authorization.Kind(rawValue: route.authorization) ?? .custom
     return ImportReport.Route(method: RouteMethod.any.text, path: route.key, operation: operation)
-  }
-
-  private static func whyUnknown(_ root: JSONValue) -> String {
-    guard root["service"] == nil || root["provider"] == nil else {
-      return "is a Serverless Framework configuration; run `serverless package` and import the folder .serverless"
-    }
-    return "is neither an OpenAPI document (it has no `openapi` or `swagger`) nor a template (it has no `Resources`)"
   }
 }

@@ -94,6 +94,10 @@ struct ProjectSearch {
   }
 
   private func candidate(_ file: String) -> Candidate? {
+    // Its code runs only once it is chosen, so nothing is known about it.
+    if FrameworkProject(marker: file, options: options) != nil {
+      return Candidate(file: file, rank: 2, hasErrors: false, needs: [], offers: [], included: [])
+    }
     var lenient: ProjectOptions = options
     lenient.values.merge(options.parameters) { $1 }
     (lenient.parameters, lenient.code, lenient.commands) = ([:], [:], [:])
@@ -105,7 +109,12 @@ struct ProjectSearch {
       included: stack.definition.files.map { BuildFiles.absolute($0) }.filter { $0 != BuildFiles.absolute(file) })
   }
 
-  private static func mentionsFunctions(_ file: String) -> Bool { BuildFiles.text(file)?.contains("::Function") == true }
+  private static func mentionsFunctions(_ file: String) -> Bool {
+    BuildFiles.name(file).hasPrefix("serverless.") || BuildFiles.text(file)?.contains("::Function") == true
+  }
+
+  /// A configuration of the Serverless Framework that would have to be run.
+  static func isProgram(_ file: String) -> Bool { ["ts", "js", "cjs", "mjs"].contains { BuildFiles.name(file) == "serverless." + $0 } }
 
   /// The files that look like templates, nearest first. Links to folders are not followed.
   private static func templates(below root: String) -> (files: [String], isComplete: Bool) {
@@ -114,6 +123,7 @@ struct ProjectSearch {
       let (folder, names): (String, [String]) = (folders[next], BuildFiles.names(in: folders[next] + "."))
       next += 1
       if next > 1, names.contains(where: { $0 == "pyvenv.cfg" || $0 == "conda-meta" || $0.hasSuffix(".dist-info") }) { continue }
+      files += FrameworkProject.markers.map { folder + $0.name }.filter(BuildFiles.exists)
       for name in names where !name.hasPrefix(".") {
         var status: stat = stat()
         if lstat(folder + name, &status) == 0, status.st_mode & S_IFMT == S_IFDIR {
@@ -127,6 +137,7 @@ struct ProjectSearch {
   }
 
   private static func looksLikeTemplate(_ file: String) -> Bool {
+    if ["serverless.yml", "serverless.yaml", "serverless.json"].contains(BuildFiles.name(file)) || isProgram(file) { return true }
     guard ["yaml", "yml", "json", "template", "cfn", "sam", "txt", ""].contains(URL(fileURLWithPath: file).pathExtension.lowercased()),
       let bytes = try? NamedFile.read(file, bytesMax: fileBytesMax).get()
     else { return false }

@@ -16,9 +16,11 @@ final class ProjectStacks {
   private(set) var stacks: [ProjectStack] = []
   private(set) var outcomes: [LocalResources.Outcome] = []
   private(set) var warnings: [String] = []
+  private(set) var builds: [ProjectBuilder.Outcome] = []
   private let options: DevOptions
   private let resources: LocalResources?
   private let report: (String) -> Void
+  private var builtRecipes: [BuildRecipe] = []
   private var hasRunSetup: Bool = false
   /// Of the files from which `stacks` got their settings.
   private var fingerprints: [String] = []
@@ -40,10 +42,7 @@ final class ProjectStacks {
   /// Reads the templates again. The server is called only if one of `files` has changed.
   func read(_ templates: [String]) throws {
     var current: [String] { templates + [String(aws?.server.hasFailed == true)] + files.map { BuildFiles.fingerprint($0) } }
-    guard current != fingerprints else {
-      for index in stacks.indices { try stacks[index].expand() }
-      return
-    }
+    guard current != fingerprints else { return try build() }
     (stacks, outcomes, warnings, fingerprints) = ([], [], [], [])
     var overrides: VariableOverrides = try VariableOverrides(file: options.project.variablesFile)
     for file in templates { stacks.append(try ProjectStack(file, options: options.project, takenNames: stacks.map(\.settings.name))) }
@@ -51,17 +50,29 @@ final class ProjectStacks {
     try distributeOptions()
     // The node refuses such an edit, so it must not change any resource.
     guard !stacks.contains(where: { $0.definition.findings.contains { $0.kind == .error } }) else { return }
+    try build()
     try resolve()
     if !hasRunSetup, !options.setupCommands.isEmpty {
       runSetup()
       try resolve()
     }
+    if stacks.flatMap(\.definition.recipes) != builtRecipes { try build() }
     for index in stacks.indices { try setEnvironments(of: &stacks[index], overrides: &overrides) }
     var seen: Set<String> = []
     warnings = (stacks.flatMap(\.sam.warnings) + warnings + outcomes.compactMap(\.warning) + overrides.warnings).filter {
       seen.insert($0).inserted
     }
     fingerprints = before
+  }
+
+  private func build() throws(DefinitionFileFault) {
+    let builder: ProjectBuilder = ProjectBuilder(sessionFolder: options.dataFolder, progress: report)
+    builtRecipes = stacks.flatMap(\.definition.recipes)
+    builds = stacks.map { builder.build($0.definition.recipes, stack: $0.settings.name) }
+    for index in stacks.indices {
+      stacks[index].settings.build = builds[index].folder
+      try stacks[index].expand()
+    }
   }
 
   /// An option goes to the stacks that declare its name. If none does, the first reports it.

@@ -16,7 +16,7 @@ public struct CodeFolder {
   }
 
   /// Version control data, credentials and what tools write next to the code. They are never part of a function.
-  private static let ignoredNames: Set<String> = [".git", ".aws", ".aws-sam", "__pycache__"]
+  private static let ignoredNames: Set<String> = [".git", ".aws", ".aws-sam", ".tidegate", "__pycache__"]
 
   public let root: String
   public private(set) var entries: [Entry] = []

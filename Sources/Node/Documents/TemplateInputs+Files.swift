@@ -7,6 +7,9 @@ extension TemplateInputs {
   /// Inputs that read local files. Only regular files are read, each up to the size limit of a definition.
   public init(stackName: String) {
     self.init(stackName: stackName, read: TemplateInputs.readFile, exists: TemplateInputs.fileExists)
+    readText = { path in
+      TemplateInputs.fileExists(path) ? try? String(decoding: SourceText.utf8(DefinitionFile.bytes(of: path)), as: UTF8.self) : nil
+    }
   }
 
   private static func fileExists(_ path: String) -> Bool { !path.utf8.contains(0) && access(path, F_OK) == 0 }

@@ -25,6 +25,7 @@ public struct ExpandedStack {
     (inputs.region, inputs.account, inputs.parameters, inputs.values) = (region, account, settings.parameters, settings.values)
     inputs.code = settings.functions.compactMapValues { $0.code.map { URL(fileURLWithPath: $0).path } }
     inputs.commands = settings.functions.compactMapValues(\.command)
+    if let folder = settings.build { inputs.built = try BuildManifest(folder: folder).functions }
     inputs.checkPolicy = { json in
       do throws(PolicyError) { _ = try PolicyDocument(json: json, kind: .identity, name: "") } catch { return (error.path, error.message) }
       return nil

@@ -1,0 +1,159 @@
+// Translates the functions of a `serverless.yml`, with their layers, their roles and the resources that their events create.
+import Runtime
+
+struct ServerlessFunctions {
+  private static let sharedRole: String = "IamRoleLambdaExecution"
+  /// The options of `custom.esbuild` and `build.esbuild` that are passed on.
+  private static let bundlerOptions: [String] = [
+    "minify", "sourcemap", "target", "format", "external", "exclude", "packages", "loader", "banner", "mainFields", "keepNames", "tsconfig",
+    "alias", "define", "inject",
+  ]
+
+  let service: ServerlessService
+
+  private var expansion: Expansion { service.expansion }
+  private var provider: Node { service.provider }
+  private var custom: Node { service.root["custom"] }
+
+  func add(events: [ServerlessService.Event]) {
+    for (name, layer) in service.root["layers"].members {
+      let content: Node = layer["package"]["artifact"].or(layer["path"])
+      service.add(ServerlessNames.normalized(name) + "LambdaLayer", "Lambda::LayerVersion", at: layer, ["Content": content])
+    }
+    var statements: [Node] = provider["iam"]["role"]["statements"].or(provider["iamRoleStatements"]).items
+    if events.contains(where: { $0.type == "websocket" }) {
+      let connections: Node = Node("arn:\(expansion.partition):execute-api:*:*:*/@connections/*")
+      statements.append(["Effect": "Allow", "Action": "execute-api:ManageConnections", "Resource": connections])
+    }
+    for (name, function) in service.functions.entries where function.isMap && !expansion.isRefused {
+      add(name, function, role: role(of: name, function, shared: statements))
+    }
+    for event in events where !["http", "httpApi", "websocket"].contains(event.type) { addSource(of: event) }
+    let packages: [Node] = [service.root["package"]] + service.functions.entries.map { $0.value["package"] }
+    if let patterns = packages.map({ $0["patterns"].or($0["exclude"]).or($0["include"]) }).first(where: { !$0.isNull }) {
+      expansion.warn(at: patterns.origin, "the patterns of `package` are not applied; a function that is not bundled gets the whole folder")
+    }
+  }
+
+  private func add(_ name: String, _ function: Node, role: Node) {
+    func setting(_ key: String) -> Node { function[key].or(provider[key]) }
+    let id: String = ServerlessSummary.logicalID(ofFunction: name)
+    let runtime: Node = setting("runtime").or("nodejs20.x")
+    let artifact: Node = function["package"]["artifact"].or(service.root["package"]["artifact"])
+    // The packages of that layer are installed for the function itself.
+    let layers: [Node] = setting("layers").items.filter { $0["Ref"].text != "PythonRequirementsLambdaLayer" }
+    var properties: Node = [
+      "FunctionName": function["name"].or(Node("\(service.name)-\(service.stage)-\(name)")), "Handler": function["handler"],
+      "Runtime": runtime, "Code": artifact.or(function["module"]).or(Node(".", at: function.origin)), "Role": role, "Layers": Node(layers),
+      "MemorySize": setting("memorySize").or("1024"), "Timeout": setting("timeout").or("6"),
+      "ReservedConcurrentExecutions": function["reservedConcurrency"], "Environment": ["Variables": environment(of: function)],
+    ]
+    if !function["image"].isNull { properties["PackageType"] = "Image" }
+    properties["EphemeralStorage"]["Size"] = function["ephemeralStorageSize"]
+    for key in ["logFormat", "applicationLogLevel", "systemLogLevel"] {
+      properties["LoggingConfig"][ServerlessNames.capitalized(key)] = function["logs"][key].or(provider["logs"]["lambda"][key])
+    }
+    let metadata: Node = artifact.isNull ? build(function, runtime: runtime.text ?? "") : .null
+    let reference: Node = service.add(id, "Lambda::Function", at: function, properties, metadata: metadata)
+    if !ProtectionSigns.isOff(function["url"]) {
+      service.add(id + "Url", "Lambda::Url", at: function["url"], ["TargetFunctionArn": reference])
+    }
+    for key in ["condition", "provisionedConcurrency"] where !function[key].isNull {
+      expansion.warn(at: function[key].origin, "`\(key)` of the function \(Shown.text(name)) has no effect here")
+    }
+  }
+
+  private func environment(of function: Node) -> Node {
+    var all: OrderedMap<Node> = OrderedMap()
+    let (include, exclude): (Node, Node) = (custom["dotenv"]["include"], custom["dotenv"]["exclude"])
+    for (name, _) in service.plugins.has("dotenv-plugin") ? service.variables.dotEnv.entries : [] {
+      // Lambda reserves the names of AWS's credentials, and a `.env` file often has them for the deployment.
+      guard !["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_PROFILE"].contains(name),
+        include.isList ? include.items.contains(where: { $0.text == name }) : !exclude.items.contains(where: { $0.text == name })
+      else { continue }
+      all.set(name, Node(service.variables.environment(name) ?? ""))
+    }
+    let sections: [Node] = [provider["environment"], function["environment"]]
+    for (name, value) in sections.flatMap(\.members) { all.set(name, value) }
+    var variables: Node = Node(members: all.entries)
+    variables.doubts = sections.filter { !$0.isMap && $0.text != "" }.flatMap { service.keys.check($0, as: .empty) }
+    return variables
+  }
+
+  /// What the plug-ins would build, as the `Metadata` that the builders read.
+  private func build(_ function: Node, runtime: String) -> Node {
+    if runtime.hasPrefix("python") {
+      let isWSGI: Bool = service.plugins.has("wsgi") && ["wsgi_handler.handler", "wsgi.handler"].contains(function["handler"].text)
+      let application: Node = custom["wsgi"]["app"]
+      if isWSGI, application.knownText == nil {
+        service.reject(application.or(function["handler"]), "serverless-wsgi needs `custom.wsgi.app`")
+      }
+      let inModule: Node = function["module"].text.flatMap { application.text?.after($0 + "/") }.map { Node($0) } ?? application
+      let properties: Node = [
+        "WSGIApplication": isWSGI ? inModule : .null, "TextMimeTypes": custom["wsgi"]["textMimeTypes"],
+        "RequirementsFile": custom["pythonRequirements"]["fileName"], "PackageFolders": Node(custom["pythonRequirements"]["vendor"].items),
+      ]
+      return ["BuildMethod": isWSGI || service.plugins.has("python-requirements") ? Node(runtime) : .null, "BuildProperties": properties]
+    }
+    let options: Node = service.root["build"]["esbuild"].isMap ? service.root["build"]["esbuild"] : custom["esbuild"]
+    guard runtime.hasPrefix("nodejs"), service.plugins.bundles || service.root["build"]["esbuild"].isMap else { return .null }
+    for key in ["plugins", "config", "configFile"] where !options[key].isNull {
+      expansion.warn(at: options[key].origin, "esbuild's `\(key)` is a program, which is not run")
+    }
+    var properties: Node = Node(members: ServerlessFunctions.bundlerOptions.map { (ServerlessNames.capitalized($0), options[$0]) })
+    if options["sourcemap"].isMap { properties["Sourcemap"] = options["sourcemap"]["type"] }
+    // These ship `node_modules` beside the compiled code.
+    if service.plugins.has("plugin-typescript") || !ProtectionSigns.isOff(custom["webpack"]["includeModules"])
+      || options["bundle"].flag == false
+    {
+      properties["Packages"] = "external"
+    }
+    return ["BuildMethod": "esbuild", "BuildProperties": properties]
+  }
+
+  private func role(of name: String, _ function: Node, shared: [Node]) -> Node {
+    let settings: Node = provider["iam"]["role"]
+    let given: Node = function["role"].or(settings.isMap && Evaluator.call(in: settings) == nil ? .null : settings).or(provider["role"])
+    if !given.isNull { return given.text?.isWord() == true ? ["Fn::GetAtt": [given, "Arn"]] : given }
+    let isOwn: Bool = !function["iamRoleStatements"].isNull
+    let inherits: Bool = function["iamRoleStatementsInherit"].or(custom["serverless-iam-roles-per-function"]["defaultInherit"]).flag == true
+    let statements: [Node] = (isOwn && !inherits ? [] : shared) + function["iamRoleStatements"].items
+    let id: String = (isOwn ? ServerlessNames.normalized(name) : "") + ServerlessFunctions.sharedRole
+    let usualName: Node = Node("\(service.name)-\(service.stage)-\(isOwn ? name + "-" : "")\(expansion.region)-lambdaRole")
+    service.add(
+      id, "IAM::Role", at: provider,
+      [
+        "RoleName": (isOwn ? function["iamRoleStatementsName"] : settings["name"]).or(usualName),
+        "Policies": [["PolicyName": "lambda", "PolicyDocument": ["Version": "2012-10-17", "Statement": Node(statements)]]],
+        "ManagedPolicyArns": isOwn ? .null : settings["managedPolicies"].or(provider["iamManagedPolicies"]),
+        "PermissionsBoundary": settings["permissionsBoundary"].or(provider["rolePermissionsBoundary"]),
+      ])
+    return ["Fn::GetAtt": [Node(id), "Arn"]]
+  }
+
+  /// Some events create their bucket, topic, bus or user pool, which the code and other resources then use.
+  private func addSource(of event: ServerlessService.Event) {
+    let settings: Node = event.settings
+    let given: Node = settings["bucket"].or(settings["topicName"]).or(settings["pool"]).or(settings["eventBus"]).or(settings)
+    if let name = given.knownText, !name.hasPrefix("arn:"), name != "default", settings["arn"].isNull, settings["existing"].flag != true {
+      let id: String = ServerlessNames.alphanumeric(name)
+      switch event.type {
+      case "s3":
+        var properties: Node = Node(members: provider["s3"][name].members.map { (ServerlessNames.capitalized($0.name), $0.value) })
+        (properties["BucketName"], properties["Name"]) = (properties["Name"].or(properties["BucketName"]).or(given), .null)
+        service.add("S3Bucket" + id, "S3::Bucket", at: settings, properties)
+      case "sns": service.add("SNSTopic" + id, "SNS::Topic", at: settings, ["TopicName": given])
+      case "eventBridge":
+        service.add(ServerlessNames.normalized(name) + "EventBridgeEventBus", "Events::EventBus", at: settings, ["Name": given])
+      case "cognitoUserPool":
+        let triggers: Node = Node(members: settings["trigger"].text.map { [($0, service.arn(ofFunction: event.function))] } ?? [])
+        service.add("CognitoUserPool" + id, "Cognito::UserPool", at: settings, ["UserPoolName": given, "LambdaConfig": triggers])
+        return
+      default: break
+      }
+    }
+    expansion.warn(
+      at: settings.origin,
+      "the `\(Shown.text(event.type))` event of \(Shown.text(event.function)) is skipped; only APIs invoke functions here")
+  }
+}

@@ -1,0 +1,165 @@
+// Translates a `serverless.yml` into CloudFormation resources, with the logical ids that the Serverless Framework gives them.
+import Runtime
+
+/// The file's own `resources` refer to those ids and override those resources, so both must meet in one template.
+final class ServerlessService {
+  /// An entry of a function's `events`.
+  struct Event {
+    let function: String
+    let type: String
+    let settings: Node
+    /// What is unresolved or unknown around it, and could be meant to protect it.
+    let doubts: [String]
+  }
+
+  /// The ids of resources that the framework generates and that mean nothing here. Overrides of them are dropped.
+  private static let omittedIDs: [String] = [
+    "LogGroup", "ServerlessDeploymentBucket", "LambdaPermission", "EventSourceMapping", "EventsRule",
+  ]
+
+  let expansion: Expansion
+  let variables: ServerlessVariables
+  let root: Node
+  let plugins: ServerlessPlugins
+  let keys: ServerlessKeys
+  let name: String
+  let stage: String
+  private(set) var functions: OrderedMap<Node> = OrderedMap()
+  private var resources: OrderedMap<Node> = OrderedMap()
+  /// What keeps every route from being served.
+  private var doubts: [String] = []
+
+  var provider: Node { root["provider"] }
+
+  init(_ expansion: Expansion) {
+    (self.expansion, variables) = (expansion, ServerlessVariables(expansion))
+    plugins = ServerlessPlugins(variables.plugins, in: expansion)
+    root = plugins.replacingPseudoParameters(in: variables[])
+    keys = ServerlessKeys(expansion: expansion, hasUnknownPlugins: plugins.hasUnknown)
+    (name, stage) = (variables.service, variables.stage)
+  }
+
+  func template() -> Node {
+    guard provider["name"].or(provider).text.map({ $0 == "aws" || !provider.ownDoubts.isEmpty }) != false else {
+      expansion.refuse(
+        "the provider \(Shown.text(provider["name"].or(provider).text ?? "")) is not supported, only aws", at: provider.origin)
+      return .null
+    }
+    doubts = keys.check(root, as: .service) + (provider.text == "aws" ? [] : keys.check(provider, as: .provider))
+    if expansion.inputs.parameters["stage"] == nil { expansion.demand(provider["stage"].unresolved) }
+    if let region = variables.declaredRegion, region != expansion.region {
+      expansion.warn(at: provider["region"].origin, "the service is served in \(expansion.region), not in \(Shown.text(region))")
+    }
+    functions = OrderedMap(section("functions").members)
+    if functions.entries.count > Limits.resources { expansion.refuse("the file has more than \(Limits.resources) functions", at: nil) }
+    let events: [Event] = functions.entries.flatMap { self.events(of: $0.name, $0.value) }
+    ServerlessFunctions(service: self).add(events: events)
+    ServerlessREST(service: self).add(events.filter { $0.type == "http" })
+    ServerlessHTTP(service: self).add(events.filter { $0.type == "httpApi" })
+    ServerlessWebSocket(service: self).add(events.filter { $0.type == "websocket" })
+    return withOwnResources()
+  }
+
+  /// Adds a resource, or merges the properties into the one that has this id.
+  /// - Returns: a `Ref` to it.
+  @discardableResult
+  func add(_ id: String, _ type: String, at source: Node, doubts: [String] = [], _ properties: Node, metadata: Node = .null) -> Node {
+    var entry: Node = ["Type": Node("AWS::" + type), "Properties": Node(properties.content, at: source.origin), "Metadata": metadata]
+    (entry.origin, entry.doubts) = (source.origin, doubts)
+    if resources.entries.count > Limits.resources {
+      expansion.refuse("the stack has more than \(Limits.resources) resources", at: source.origin)
+    }
+    if expansion.charge(entry.weight, at: source.origin) { resources.set(id, merge(entry, into: resources[id] ?? .null)) }
+    return ["Ref": Node(id)]
+  }
+
+  /// The id, or a variant of it if it is taken. Paths that differ only in punctuation have the same id.
+  func unusedID(_ id: String) -> String { resources[id] == nil ? id : "\(id)Number\(resources.entries.count)" }
+
+  func arn(ofFunction name: String, at source: Node = .null) -> Node {
+    guard Node(name).unresolved.isEmpty else { return Node(name) }
+    guard functions[name] != nil else { return expansion.invalid(at: source.origin, "\(Shown.text(name)) is not one of the `functions`") }
+    return ["Fn::GetAtt": [Node(ServerlessSummary.logicalID(ofFunction: name)), "Arn"]]
+  }
+
+  func invocationURI(_ arn: Node, streams: Bool = false) -> Node {
+    ["Fn::Sub": [Node(expansion.invocationURI(of: "${arn}", streams: streams)), ["arn": arn]]]
+  }
+
+  /// Reports a value that cannot be used: what it lacks, or else the mistake. No route is served then, because a wider one may match.
+  func reject(_ node: Node, _ message: String) {
+    doubts += node.unresolved.isEmpty ? [expansion.mistake(at: node.origin, message)] : node.unresolved
+  }
+
+  /// A section that is a map, or a list of maps from several files.
+  private func section(_ name: String) -> Node {
+    root[name].items.reduce([:]) { all, part in
+      if !part.isMap, !part.isNull, part.text != "" { reject(part, "`\(name)` must be a map, or a list of maps") }
+      doubts += keys.duplicates(in: part) + keys.duplicates(in: part["Resources"])
+      return part.isMap ? merge(part, into: all) : all
+    }
+  }
+
+  private func events(of function: String, _ settings: Node) -> [Event] {
+    guard settings.isMap, !expansion.isRefused else {
+      reject(settings, "the function \(Shown.text(function)) must be a map with a `handler`")
+      return []
+    }
+    let shared: [String] = keys.check(settings, as: .function)
+    return settings["events"].items.compactMap { entry in
+      let route: Node.Member? = entry.members.first { ["http", "httpApi", "websocket"].contains($0.name) }
+      guard let (type, value) = route ?? entry.members.first ?? entry.knownText.map({ ($0, entry) }) else {
+        if !entry.isNull { reject(entry, "an event must be a map, such as `httpApi: GET /orders`") }
+        return nil
+      }
+      let others: Node = Node(.map(entry.members.filter { $0.name != type }))
+      if route == nil, type != "alb" { doubts += keys.strayProtections(in: entry) }
+      return Event(function: function, type: type, settings: value, doubts: route == nil ? [] : shared + keys.check(others, as: .empty))
+    }
+  }
+
+  private func withOwnResources() -> Node {
+    var template: Node = section("resources")
+    for part in ["Resources", "extensions"] where !template[part].isNull && !template[part].isMap {
+      reject(template[part], "`resources.\(part)` must be a map")
+    }
+    func isOmitted(_ id: String) -> Bool { resources[id] == nil && ServerlessService.omittedIDs.contains(where: id.includes) }
+    for (id, entry) in template["Resources"].members where !entry.isNull && !(entry["Type"].isNull && isOmitted(id)) {
+      if entry.isMap { resources.set(id, merge(entry, into: resources[id] ?? .null)) } else { reject(entry, "a resource must be a map") }
+    }
+    for (id, entry) in template["extensions"].members where !isOmitted(id) {
+      guard var resource = resources[id], entry.isMap, entry["Properties"].text == nil else {
+        reject(entry, "`resources.extensions` must name a resource and give a map for it, which \(Shown.text(id)) does not")
+        continue
+      }
+      for (name, value) in entry.members where name != "Properties" { resource[name] = merge(value, into: resource[name]) }
+      for (name, value) in entry["Properties"].members { resource["Properties"][name] = value }
+      resources.set(id, resource)
+    }
+    (template["extensions"], template["Resources"]) = (.null, Node(.map(resources.entries)))
+    for name in expansion.inputs.parameters.keys where variables.parameterNames.contains(name) && template["Parameters"][name].isNull {
+      template["Parameters"][name] = ["Type": "String"]
+    }
+    for parameter in provider["stackParameters"].items {
+      if let name = parameter["ParameterKey"].text { template["Parameters"][name]["Default"] = parameter["ParameterValue"] }
+    }
+    (template.origin, template.doubts) = (root.origin, doubts.distinct)
+    return template
+  }
+
+  /// Maps are merged by name and lists by position, as the framework does.
+  private func merge(_ new: Node, into old: Node) -> Node {
+    var result: Node = new
+    guard expansion.charge(old.members.count * Limits.nodeWeight, at: new.origin) else { return new }
+    if new.isList, old.isList {
+      result.content = .list(
+        zip(new.items, old.items).map(merge) + new.items.dropFirst(old.items.count) + old.items.dropFirst(new.items.count))
+    } else if new.isMap, old.isMap, Evaluator.call(in: new) == nil, Evaluator.call(in: old) == nil {
+      var members: OrderedMap<Node> = OrderedMap(old.members)
+      for (name, value) in new.members { members.set(name, merge(value, into: members[name] ?? .null)) }
+      result.content = .map(members.entries)
+    }
+    result.doubts = (new.doubts + old.doubts).distinct
+    return result
+  }
+}

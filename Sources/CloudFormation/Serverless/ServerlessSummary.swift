@@ -1,0 +1,23 @@
+// What a command must know about a `serverless.yml` before it expands it.
+import APIModel
+import Runtime
+
+public struct ServerlessSummary {
+  public let stackName: String
+  public let region: String?
+  /// The variables of `TemplateInputs.environment` that the file uses, as entries for `values`.
+  public private(set) var values: [String: String] = [:]
+
+  public static func isService(_ root: JSONValue) -> Bool { root["service"] != nil && root["provider"] != nil && root["Resources"] == nil }
+
+  public static func logicalID(ofFunction key: String) -> String { ServerlessNames.normalized(key) + "LambdaFunction" }
+
+  /// Nil for any other kind of file.
+  public init?(_ document: DefinitionDocument, inputs: TemplateInputs) {
+    guard ServerlessSummary.isService(document.root) else { return nil }
+    let variables: ServerlessVariables = ServerlessVariables(Expansion(source: document, inputs: inputs))
+    stackName = variables[]["provider"]["stackName"].knownText ?? "\(variables.service)-\(variables.stage)"
+    region = variables.declaredRegion
+    for name in variables.environmentNames.union(variables.dotEnv.entries.map(\.name)) { values["env:" + name] = inputs.environment[name] }
+  }
+}

@@ -1,0 +1,110 @@
+// `tidegate build`: builds the functions of a template into a folder that a node can deploy.
+import APIModel
+import CloudFormation
+import Commands
+import Config
+import Foundation
+import Functions
+import Gateway
+import Node
+import Runtime
+
+public struct BuildCommand {
+  private static let partPrefix: String = "part-"
+
+  public var template: String?
+  /// By default `.tidegate/build` beside the template.
+  public var output: String?
+  public var project: ProjectOptions = ProjectOptions()
+
+  public init() {}
+
+  /// - Returns: 0 if everything was built. Otherwise 1, and an earlier build stays as it was.
+  public func run() -> Int32 {
+    do {
+      try build()
+      return 0
+    } catch {
+      NodeCommands.complain("tidegate: \(error)")
+      return 1
+    }
+  }
+
+  private func build() throws {
+    guard let file = template ?? ProjectOptions.conventionalFile
+    else {
+      throw FunctionError("found no template in this folder; name one: `tidegate build path/to/template.yaml`")
+    }
+    guard FrameworkProject(marker: file, options: project) == nil else {
+      throw FunctionError(
+        "\(file): for production, package the project with its own tool: `cdk synth`, `chalice package` or `zappa package`")
+    }
+    let stack: StackDefinition = try ExpandedStack(
+      project.stack(template: file), region: project.region, account: ExecuteAPISettings().account
+    )
+    .definition
+    let errors: [String] = stack.findings.filter { $0.kind == .error }.map(\.description)
+    guard errors.isEmpty else { throw FunctionError(errors.joined(separator: "\n")) }
+    let folder: String = BuildFiles.absolute(output ?? BuildFiles.parent(BuildFiles.absolute(file)) + "/.tidegate/build")
+    if let other = BuildFiles.names(in: folder).first(where: { !BuildCommand.isOwn($0) }) {
+      throw FunctionError("\(BuildFiles.shown(folder)) holds \(Shown.text(other)), which no build wrote; pass another folder with --output")
+    }
+    let context: BuildContext = BuildContext(root: ProjectBuilder.root(of: stack.recipes), sessionFolder: nil) { NodeCommands.complain($0) }
+    var manifest: BuildManifest = BuildManifest()
+    for recipe in stack.recipes {
+      if let absent = ([recipe.code].compactMap { $0 } + recipe.layers).first(where: { !BuildFiles.exists($0.path) }) {
+        throw FunctionError("cannot build \(Shown.text(absent.id)): its code \(Shown.text(absent.path)) does not exist")
+      }
+      if let built = try FunctionBuilder(recipe, context: context).build() {
+        manifest.functions[recipe.logicalID] = try export(built, to: folder, context)
+      } else {
+        context.note("warning: \(Shown.text(recipe.logicalID)) is not built: \(BuildCommand.manualStep(for: recipe.runtime))")
+      }
+    }
+    let text: String = manifest.text
+    try BuildFiles.write("*\n", to: folder + "/.gitignore")
+    try BuildFiles.write(text, to: folder + "/" + BuildManifest.fileName)
+    for name in BuildFiles.names(in: folder) where name.hasPrefix(BuildCommand.partPrefix) && !text.contains(name) {
+      BuildFiles.remove("\(folder)/\(name)")
+    }
+    for notice in context.notices { NodeCommands.complain(notice) }
+    print("Built \(manifest.functions.count) of \(stack.recipes.count) functions. Name the result in tidegate.yaml:\n")
+    print("stacks:\n  - template: \(JSONValue.string(file).text())\n    build: \(JSONValue.string(BuildFiles.shown(folder)).text())")
+  }
+
+  private static func isOwn(_ name: String) -> Bool {
+    name == ".gitignore" || name == BuildManifest.fileName || name.hasPrefix(partPrefix) && name.prefix { $0 != "." }.count == 29
+  }
+
+  /// Copies a function's folders out of the cache. Each folder of packages becomes a layer, so that functions share it.
+  private func export(_ built: BuiltFunction, to folder: String, _ context: BuildContext) throws -> BuiltFunction {
+    func part(_ source: String, inner: (String) -> String = { _ in "" }) throws -> String {
+      let state: String = source.hasPrefix(context.cache.folder + "/") ? "" : BuildFiles.fingerprint(source)
+      let name: String = BuildCommand.partPrefix + context.cache.digest([source, state])
+      return try context.once(["export", name]) {
+        let (target, draft): (String, String) = ("\(folder)/\(name)", "\(folder)/\(name).new")
+        BuildFiles.remove(draft)
+        try BuildFiles.copy(source, to: draft + inner(name))
+        BuildFiles.remove(target)
+        try BuildFiles.attempt("write \(target)") { try FileManager.default.moveItem(atPath: draft, toPath: target) }
+        return name
+      }
+    }
+    var result: BuiltFunction = try built.mapFolders { try part($0) }
+    for (index, source) in built.packages.enumerated() {
+      let inner: (String) -> String = { "/packages/\($0)" + (BuildFiles.name(source) == "node_modules" ? "/node_modules" : "") }
+      let name: String = try part(source, inner: inner)
+      result.packageLayers.append(name)
+      result.packages[index] = "/opt" + inner(name)
+    }
+    return result
+  }
+
+  private static func manualStep(for runtime: String) -> String {
+    let steps: [(String, String)] = [
+      ("java", "`mvn package` or `gradle build`"), ("dotnet", "`dotnet publish`"), ("ruby", "`bundle install`"),
+    ]
+    let step: String = steps.first { runtime.hasPrefix($0.0) }.map { "run \($0.1)" } ?? "build its program for this machine"
+    return "\(step), then set its `code` and `command` under the stack's `functions`"
+  }
+}

@@ -1,0 +1,148 @@
+// What the builders of all languages share during one pass over a stack.
+import Foundation
+import Functions
+
+final class BuildContext {
+  /// Installed packages and the output of other tools. Edits in them start no build.
+  static let generatedNames: Set<String> = ["node_modules", "cdk.out", ".serverless"]
+  /// Marks an input that is an environment variable.
+  static let variablePrefix: String = "env:"
+
+  let cache: BuildCache = BuildCache()
+  /// The absolute path of the project. Manifests are not looked for above it.
+  let root: String
+  /// A folder that lasts as long as `dev` or `invoke` runs. Nil for a production build.
+  let sessionFolder: String?
+  let progress: (String) -> Void
+  private(set) var notices: [String] = []
+  /// The files and folders whose edits call for another pass.
+  var inputs: Set<String> = []
+  /// Functions often share their code, so each answer is computed once in a pass.
+  private var answers: [[String]: Any] = [:]
+
+  /// Each stores the current fingerprints for a result of this pass.
+  private var refreshers: [() -> Void] = []
+
+  var watchedPaths: [String] { inputs.filter { !$0.hasPrefix(BuildContext.variablePrefix) }.sorted() }
+  var isProduction: Bool { sessionFolder == nil }
+
+  init(root: String, sessionFolder: String?, progress: @escaping (String) -> Void) {
+    (self.root, self.sessionFolder, self.progress) = (root, sessionFolder, progress)
+  }
+
+  func note(_ message: String) { if !notices.contains(message) { notices.append(message) } }
+
+  func once<Value>(_ key: [String], _ compute: () throws -> Value) rethrows -> Value {
+    if let known = answers[key] as? [Value] { return known[0] }
+    let value: Value = try compute()
+    answers[key] = [value]
+    return value
+  }
+
+  /// Runs a step without which the function may still work. Its failure stops only a production build.
+  func tolerating<Value>(_ step: () throws -> Value) throws -> Value? {
+    do { return try step() } catch {
+      if isProduction { throw error }
+      note("warning: \(error)")
+      return nil
+    }
+  }
+
+  /// Prints a command, and runs it with its output shown.
+  @discardableResult
+  func run(_ command: ExternalCommand, shows: (String) -> Bool = { _ in true }) throws -> String {
+    let program: String = command.arguments[0]
+    guard program.contains("/") || !ExternalCommand.locate(program).isEmpty else {
+      throw FunctionError("`\(program)` is not on PATH; install it")
+    }
+    progress("$ \(command)")
+    return try command.run { if shows($0) { progress("  " + $0) } }
+  }
+
+  /// An entry of the cache that needs the network. A failure is not repeated at each edit.
+  /// - Parameter title: completes "cannot install".
+  func install(_ title: String, kind: String, key: [String], fill: (String) throws -> Void) throws -> String {
+    let failure: String? = sessionFolder.map { "\($0)/failures/\(cache.digest(key))" }
+    if let message = failure.flatMap(BuildFiles.text) { throw FunctionError(message) }
+    do {
+      return try cache.entry(kind, key: key) {
+        progress("Installing \(title)")
+        try fill($0)
+      }
+    } catch {
+      let message: String = "cannot install \(title): \(error)"
+      if let failure { try? BuildFiles.write(message, to: failure) }
+      throw FunctionError(message)
+    }
+  }
+
+  // MARK: Build results
+
+  private struct Record: Codable {
+    var folder: String
+    var inputs: [String]
+    var fingerprints: [String]
+
+    func save(in slot: String) throws {
+      try BuildFiles.write(String(decoding: JSONEncoder().encode(self), as: UTF8.self), to: slot + "/last.json")
+    }
+  }
+
+  private func remember(_ record: Record, in slot: String, skipping skipped: Set<String>) {
+    refreshers.append {
+      let current: [String] = record.inputs.map { BuildFiles.fingerprint($0, skipping: skipped.union(BuildContext.generatedNames)) }
+      try? Record(folder: record.folder, inputs: record.inputs, fingerprints: current).save(in: slot)
+    }
+  }
+
+  /// For a build that writes into the project. Without this, its own output would count as an edit, and it would run forever.
+  func acceptOwnEdits() {
+    answers = answers.filter { $0.key.first != "fingerprint" }
+    for refresh in refreshers { refresh() }
+  }
+
+  /// The output folder of a build, which runs again only if one of its inputs has changed. A production build always runs.
+  /// - Parameter identity: what is built, and with which options.
+  /// - Parameter build: fills a new folder, and returns the inputs that it has found besides `known`.
+  func result(
+    of identity: [String], inputs known: [String], skipping skipped: Set<String> = [], build: (String) throws -> [String]
+  ) throws -> String {
+    let slot: String = cache.path("results", key: identity + [String(isProduction)])
+    func fingerprint(_ path: String) -> String {
+      if path.hasPrefix(BuildContext.variablePrefix) {
+        return getenv(String(path.dropFirst(BuildContext.variablePrefix.count))).map { cache.digest([String(cString: $0)]) } ?? ""
+      }
+      return once(["fingerprint", path] + skipped.sorted()) {
+        BuildFiles.fingerprint(path, skipping: skipped.union(BuildContext.generatedNames))
+      }
+    }
+    let last: Record? = BuildFiles.text(slot + "/last.json").flatMap { try? JSONDecoder().decode(Record.self, from: Data($0.utf8)) }
+    inputs.formUnion(known + (last?.inputs ?? []))
+    // Fingerprints are taken before the build, so that an edit during the build leads to another one.
+    for path in known { _ = fingerprint(path) }
+    if let last, last.inputs.map(fingerprint) == last.fingerprints, Set(known).isSubset(of: last.inputs), BuildFiles.isFolder(last.folder),
+      !isProduction || answers[[slot]] != nil
+    {
+      remember(last, in: slot, skipping: skipped)
+      return last.folder
+    }
+    let folder: String = "\(slot)/\(String(UInt64.random(in: .min ... .max), radix: 36))"
+    do {
+      try BuildFiles.makeFolder(folder)
+      let all: [String] = Set(known + (try build(folder))).sorted()
+      inputs.formUnion(all)
+      let record: Record = Record(folder: folder, inputs: all, fingerprints: all.map(fingerprint))
+      try record.save(in: slot)
+      remember(record, in: slot, skipping: skipped)
+    } catch {
+      BuildFiles.remove(folder)
+      throw error
+    }
+    answers[[slot]] = true
+    // The result before this one stays, because a process may still be running in it.
+    for name in BuildFiles.names(in: slot) where name != "last.json" && ![folder, last?.folder].contains("\(slot)/\(name)") {
+      BuildFiles.remove("\(slot)/\(name)")
+    }
+    return folder
+  }
+}

@@ -1,0 +1,111 @@
+// Bundles a TypeScript or JavaScript function with esbuild.
+import CloudFormation
+import Foundation
+import Functions
+import Runtime
+
+/// Reads SAM's `BuildProperties`. Those without a meaning of their own become the esbuild option of the same name.
+struct Bundler {
+  private static let typeScript: [String] = [".ts", ".mts", ".cts", ".tsx"]
+  private static let javaScript: [String] = [".js", ".mjs", ".cjs"]
+  private static let ownProperties: Set<String> = ["EntryPoints", "External", "Exclude", "Format", "OutExtension", "UseNpmCi"]
+  private static let sdk: [String] = ["@aws-sdk/*", "aws-sdk"]
+  /// CommonJS packages inside an ES module bundle need `require`.
+  private static let requireBanner: String =
+    "import{createRequire as __require_}from'module';globalThis.require=__require_(import.meta.url);"
+
+  /// The absolute path of the handler's source.
+  let entry: String
+  private let otherEntries: [String]
+  private let source: BuildRecipe.Source
+  private let handler: NodeHandler
+  private let context: BuildContext
+
+  /// Nil if the function runs without a bundle: it does not ask for one, and its handler is not TypeScript alone.
+  init?(source: BuildRecipe.Source, handler: NodeHandler, context: BuildContext) throws {
+    func file(_ stem: String, _ suffixes: [String]) -> String? {
+      suffixes.map { BuildFiles.absolute(stem + $0, in: source.path) }.first { BuildFiles.exists($0) && !BuildFiles.isFolder($0) }
+    }
+    let all: [String] = Bundler.typeScript + Bundler.javaScript
+    guard source.method == "esbuild" || file(handler.module, Bundler.javaScript) == nil && file(handler.module, all) != nil else {
+      return nil
+    }
+    let listed: [String] = try Bundler.texts(source.property("EntryPoints")).map { name in
+      guard let path = file(name, [""] + all) else { throw FunctionError("its entry point \(Shown.text(name)) does not exist") }
+      return path
+    }
+    let named: String? = file(handler.module, all)
+    let match: String? = listed.first { $0 == named } ?? listed.first { Bundler.stem($0) == BuildFiles.name(handler.module) }
+    guard let entry = match ?? listed.first ?? named else {
+      throw FunctionError("found no \(Shown.text(handler.module)).ts or .js in \(BuildFiles.shown(source.path)); correct its handler")
+    }
+    (self.entry, self.source, self.handler, self.context) = (entry, source, handler, context)
+    otherEntries = listed.filter { Bundler.stem($0) != Bundler.stem(entry) }
+  }
+
+  /// A production bundle contains the AWS SDK, because a node has none.
+  private var externals: [String] {
+    (Bundler.texts(source.property("External")) + Bundler.texts(source.property("Exclude"))).filter {
+      $0 != "aws-sdk" && !$0.hasPrefix("@aws-sdk")
+    }
+  }
+
+  var leavesPackagesOut: Bool { !externals.isEmpty || source.property("Packages") == "external" }
+
+  /// - Parameter modules: `node_modules` folders outside the source.
+  func build(with esbuild: String, modules: [String]) throws -> BuildProduct {
+    let arguments: [String] = [esbuild] + ([entry] + otherEntries).map { "\(Bundler.stem($0))=\($0)" } + options
+    let settings: [String] = BuildFiles.folders(from: BuildFiles.parent(entry), upTo: context.root).flatMap { folder in
+      ["tsconfig.json", "package.json", "package-lock.json", "yarn.lock", "pnpm-lock.yaml"].map { "\(folder)/\($0)" }
+    }
+    let folder: String = try context.result(of: arguments + modules, inputs: [entry] + settings) { output in
+      context.progress("Bundling \(BuildFiles.shown(entry)) with esbuild")
+      let report: String = output + "/esbuild-report.json"
+      defer { BuildFiles.remove(report) }
+      try ExternalCommand(
+        arguments + ["--outdir=" + output, "--metafile=" + report], in: source.path, adding: ["NODE_PATH": modules.joined(separator: ":")]
+      ).run { context.progress("  " + $0) }
+      let parsed: JSONValue = try JSONValue.parse(
+        Array((BuildFiles.text(report) ?? "").utf8), limits: JSONLimits(bytesMax: 64 << 20, valuesMax: 16 << 20))
+      let base: String = URL(fileURLWithPath: source.path).resolvingSymlinksInPath().path
+      return (parsed["inputs"]?.objectValue ?? []).filter { !$0.name.contains("node_modules/") }.map {
+        BuildFiles.absolute($0.name, in: base)
+      }
+    }
+    return BuildProduct(folder: folder, handler: Bundler.stem(entry) + handler.export)
+  }
+
+  private var options: [String] {
+    let isModule: Bool = source.property("Format").map { $0 == "esm" } ?? (entry.hasSuffix(".mts") || entry.hasSuffix(".mjs"))
+    var options: [String] = ["--bundle", "--platform=node", "--log-level=error", "--log-limit=1", "--color=false"]
+    options += isModule ? ["--format=esm", "--out-extension:.js=.mjs", "--banner:js=" + Bundler.requireBanner] : ["--format=cjs"]
+    options += (externals + ["/opt/*"] + (context.isProduction ? [] : Bundler.sdk)).map {
+      $0 == "*" ? "--packages=external" : "--external:" + $0
+    }
+    for property in source.metadata["BuildProperties"]?.objectValue ?? [] where !Bundler.ownProperties.contains(property.name) {
+      let option: String = "-" + property.name.map { $0.isUppercase ? "-" + $0.lowercased() : String($0) }.joined()
+      let values: [String] = Bundler.texts(property.value)
+      // Stack traces stay readable under `dev`.
+      if values.isEmpty || values == ["false"] || property.name == "Minify" && !context.isProduction { continue }
+      if ["Loader", "Banner", "Footer", "Define", "Alias", "Inject", "Drop", "Pure", "Supported"].contains(property.name) {
+        options += values.map { "\(option):\($0)" }
+      } else {
+        options.append(values == ["true"] ? option : "\(option)=\(values.joined(separator: ","))")
+      }
+    }
+    return options
+  }
+
+  private static func stem(_ path: String) -> String { String(BuildFiles.name(path).prefix { $0 != "." }) }
+
+  private static func texts(_ value: JSONValue?) -> [String] {
+    guard let value else { return [] }
+    switch value {
+    case .null: return []
+    case .bool(let flag): return [String(flag)]
+    case .string(let text), .number(let text): return [text]
+    case .array(let items): return items.flatMap { texts($0) }
+    case .object(let members): return members.map { "\($0.name)=\(texts($0.value).first ?? "undefined")" }
+    }
+  }
+}

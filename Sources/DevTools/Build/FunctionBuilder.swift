@@ -1,0 +1,119 @@
+// Decides how a function and its layers are built, and combines the results.
+import CloudFormation
+import Foundation
+import Functions
+import Runtime
+
+/// What building one folder gives.
+struct BuildProduct {
+  /// Nil if the source is used as it is.
+  var folder: String?
+  var handler: String?
+  /// Folders for the module search path.
+  var packages: [String] = []
+}
+
+struct FunctionBuilder {
+  private let recipe: BuildRecipe
+  private let context: BuildContext
+
+  private var isPython: Bool { recipe.runtime.hasPrefix("python3") }
+  private var isNode: Bool { recipe.runtime.hasPrefix("nodejs") }
+  private var python: PythonBuilder { PythonBuilder(runtime: recipe.runtime, context: context) }
+  private var node: NodeBuilder { NodeBuilder(recipe: recipe, context: context) }
+
+  init(_ given: BuildRecipe, context: BuildContext) {
+    var recipe: BuildRecipe = given
+    recipe.code?.path = BuildFiles.absolute(given.code?.path ?? "")
+    for index in recipe.layers.indices { recipe.layers[index].path = BuildFiles.absolute(given.layers[index].path) }
+    (self.recipe, self.context) = (recipe, context)
+  }
+
+  /// Nil for a function that Tidegate has no builder for, such as one in Java.
+  func build() throws -> BuiltFunction? {
+    let isProgram: Bool = !recipe.hasCommand && (recipe.runtime == "go1.x" || recipe.runtime.hasPrefix("provided"))
+    guard isPython || isNode || isProgram || recipe.code?.method == "makefile" else { return nil }
+    var built: BuiltFunction = BuiltFunction(signature: recipe.signature)
+    for layer in recipe.layers {
+      let product: BuildProduct = try product(of: layer, runsUnbuilt: true) { try buildLayer(layer) }
+      built.layers[layer.id] = product.folder
+      // A later layer overwrites an earlier one, and the function's own packages come before both.
+      built.packages = product.packages + built.packages
+    }
+    if let code = recipe.code {
+      let hasPackages: Bool = !built.packages.isEmpty
+      let product: BuildProduct = try product(of: code, runsUnbuilt: hasHandler(in: code.path)) {
+        if isPython { return try python.function(code, searchesParents: !hasPackages) }
+        return isNode ? try node.function(code) : try ProgramBuilder(source: code, handler: recipe.handler, context: context).build()
+      }
+      (built.code, built.handler, built.packages) = (product.folder, product.handler, product.packages + built.packages)
+    }
+    try replacePublicLayers(in: &built)
+    if isNode, built.handler == nil { built.packages += try node.sdk(besides: built.packages) }
+    if isPython { try python.selectInterpreter(hasPackages: !built.packages.isEmpty) }
+    let edited: [String] = built.packages.filter {
+      !$0.hasPrefix(context.cache.folder + "/") && !["node_modules", "site-packages"].contains(BuildFiles.name($0))
+    }
+    context.inputs.formUnion(edited)
+    if !edited.isEmpty, !context.isProduction { built.revision = edited.map { BuildFiles.fingerprint($0) }.joined() }
+    return built
+  }
+
+  /// - Parameter runsUnbuilt: whether `dev` can use the source as it is if the build fails.
+  private func product(of source: BuildRecipe.Source, runsUnbuilt: Bool, _ build: () throws -> BuildProduct) throws -> BuildProduct {
+    let samOutput: String? = context.isProduction ? nil : source.samOutput.map { BuildFiles.absolute($0) }
+    context.inputs.insert(source.path)
+    if let samOutput, BuildFiles.lastEdit(in: samOutput) >= BuildFiles.lastEdit(in: source.path) {
+      context.note(
+        "\(Shown.text(source.id)) runs from \(BuildFiles.shown(samOutput)), the output of `sam build`, until its source is edited")
+      return BuildProduct(folder: samOutput)
+    }
+    guard BuildFiles.isFolder(source.path), source.metadata["SkipBuild"] != true else { return BuildProduct() }
+    do {
+      guard source.method == "makefile" else { return try build() }
+      return try MakefileBuilder(source: source, template: recipe.file, context: context).build(python: isPython ? python.interpreter : nil)
+    } catch {
+      let message: String = "cannot build \(Shown.text(source.id)): \(error)"
+      guard !context.isProduction, runsUnbuilt || samOutput != nil else { throw FunctionError(message) }
+      context.note("warning: \(message); it runs from \(BuildFiles.shown(samOutput ?? source.path)) without this build")
+      return BuildProduct(folder: samOutput)
+    }
+  }
+
+  private func hasHandler(in folder: String) -> Bool {
+    if isPython || recipe.hasCommand { return true }
+    let files: [String] =
+      isNode
+      ? [".js", ".mjs", ".cjs"].map { NodeHandler(recipe.handler).module + $0 } : [recipe.runtime == "go1.x" ? recipe.handler : "bootstrap"]
+    return files.contains { BuildFiles.exists("\(folder)/\($0)") && !BuildFiles.isFolder("\(folder)/\($0)") }
+  }
+
+  /// With a `BuildMethod`, the layer's own files belong in `python` or `nodejs`, where `sam build` puts them.
+  private func buildLayer(_ layer: BuildRecipe.Source) throws -> BuildProduct {
+    let home: String = isPython ? "python" : "nodejs"
+    guard isPython || isNode, layer.method?.hasPrefix(home) != false else {
+      if let method = layer.method { throw FunctionError("the BuildMethod \(Shown.text(method)) is not supported here; run `sam build`") }
+      return BuildProduct()
+    }
+    let folders: [String] = [layer.path, layer.path + "/" + home]
+    var product: BuildProduct = BuildProduct(packages: isPython ? try python.packages(in: folders) : try node.packages(in: folders))
+    if layer.method != nil, !BuildFiles.isFolder(folders[1]) {
+      product.folder = try context.result(of: ["layer", layer.path, home], inputs: [layer.path]) {
+        try BuildFiles.copySource(layer.path, to: $0 + "/" + home, skipping: product.packages.isEmpty ? [] : ["node_modules"])
+        return []
+      }
+    }
+    return product
+  }
+
+  private func replacePublicLayers(in built: inout BuiltFunction) throws {
+    for arn in recipe.remoteLayers.reversed() {
+      let names: [String] = isPython ? PublicLayers.pythonPackages(for: arn) : isNode ? PublicLayers.nodePackages(for: arn) : []
+      guard !names.isEmpty, let folder = try context.tolerating({ isPython ? try python.install(names) : try node.install(names) })
+      else { continue }
+      built.packages.append(folder)
+      built.replacedLayers.append(BuildRecipe.layerName(arn))
+      context.note("The layer \(Shown.text(BuildRecipe.layerName(arn))) is replaced with \(names.joined(separator: " "))")
+    }
+  }
+}

@@ -1,0 +1,38 @@
+// Runs the target `build-LOGICALID` for a function or a layer with `BuildMethod: makefile`.
+import CloudFormation
+import Foundation
+import Functions
+
+struct MakefileBuilder {
+  let source: BuildRecipe.Source
+  let template: String
+  let context: BuildContext
+
+  /// Like `sam build`, it runs make in a copy of the source, unless the template sets `WorkingDirectory`.
+  /// - Parameter python: comes first on PATH, so that the recipe's pip installs for the interpreter that runs the function.
+  func build(python: PythonInterpreter?) throws -> BuildProduct {
+    let project: String = folder("ProjectRootDirectory") ?? source.path
+    let home: String = folder("ContextPath") ?? source.path
+    guard let makefile = ["Makefile", "makefile", "GNUmakefile"].map({ "\(home)/\($0)" }).first(where: BuildFiles.exists) else {
+      throw FunctionError("\(BuildFiles.shown(home)) has no Makefile")
+    }
+    let working: String? = folder("WorkingDirectory")
+    let identity: [String] = ["make", makefile, project, working ?? "", source.id, python?.abi ?? ""]
+    let output: String = try context.result(of: identity, inputs: [project, makefile], skipping: ["target"]) { output in
+      guard let scratch = TemporaryFolder(prefix: "tidegate-build") else { throw FunctionError("cannot create a temporary folder") }
+      if working == nil { try BuildFiles.copySource(project, to: scratch.path) }
+      var command: ExternalCommand = ExternalCommand(
+        ["make", "-f", makefile, "build-" + source.id], in: working ?? scratch.path, adding: ["ARTIFACTS_DIR": output])
+      if let python { command.environment["PATH"] = BuildFiles.parent(python.executable) + ":" + (command.environment["PATH"] ?? "") }
+      try withExtendedLifetime(scratch) { _ = try context.run(command) }
+      if working != nil { context.acceptOwnEdits() }
+      guard !BuildFiles.names(in: output).isEmpty else { throw FunctionError("its target has put no file into $(ARTIFACTS_DIR)") }
+      return []
+    }
+    return BuildProduct(folder: output)
+  }
+
+  private func folder(_ name: String) -> String? {
+    source.metadata[name]?.stringValue.map { BuildFiles.absolute($0, in: BuildFiles.parent(BuildFiles.absolute(template))) }
+  }
+}

@@ -1,0 +1,103 @@
+// Builds Node.js functions: their dependencies, the AWS SDK of their runtime, and a bundle where one is needed.
+import CloudFormation
+import Foundation
+import Functions
+import Runtime
+
+/// A handler such as `src/app.handler`, split at the first dot of its last part.
+struct NodeHandler {
+  let module: String
+  /// With its leading dot.
+  let export: String
+
+  init(_ text: String) {
+    export = String(BuildFiles.name(text).drop { $0 != "." })
+    module = String(text.dropLast(export.count))
+  }
+}
+
+struct NodeBuilder {
+  private static let sourceSuffixes: [String] = [".js", ".mjs", ".cjs", ".ts", ".mts", ".cts", ".tsx"]
+
+  let recipe: BuildRecipe
+  let context: BuildContext
+
+  func function(_ source: BuildRecipe.Source) throws -> BuildProduct {
+    let handler: NodeHandler = NodeHandler(recipe.handler)
+    guard !recipe.hasCommand, let bundler = try Bundler(source: source, handler: handler, context: context) else {
+      return BuildProduct(packages: try packages(in: folders(above: BuildFiles.absolute(handler.module, in: source.path), of: source)))
+    }
+    let folders: [String] = folders(above: bundler.entry, of: source)
+    var modules: [String] = try packages(in: folders, withDevelopment: true)
+    modules += try sdk(besides: modules)
+    let own: [String] = NodePackage.searchPath(from: folders[0])
+    let installed: String? =
+      (modules + own).map { $0 + "/.bin/esbuild" }.first(where: BuildFiles.exists) ?? ExternalCommand.locate("esbuild").first
+    var product: BuildProduct = try bundler.build(with: try installed ?? install(["esbuild@0"]) + "/.bin/esbuild", modules: modules)
+    if !context.isProduction {
+      product.packages = modules + own.filter { !modules.contains($0) }
+    } else if bundler.leavesPackagesOut || !recipe.layers.isEmpty {
+      product.packages = try packages(in: folders)
+      product.packages += try sdk(besides: product.packages)
+    }
+    return product
+  }
+
+  private func folders(above file: String, of source: BuildRecipe.Source) -> [String] {
+    let start: String = file.hasPrefix(source.path + "/") ? BuildFiles.parent(file) : source.path
+    return BuildFiles.folders(from: start, upTo: source.path.hasPrefix(context.root + "/") ? context.root : source.path)
+  }
+
+  /// The `node_modules` folders for the first `package.json` in `folders`.
+  func packages(in folders: [String], withDevelopment: Bool = false) throws -> [String] {
+    try context.once(["node", String(withDevelopment)] + folders) {
+      try context.tolerating { try NodePackage(firstOf: folders, context: context)?.modules(withDevelopment: withDevelopment) ?? [] } ?? []
+    }
+  }
+
+  /// - Returns: a `node_modules` folder.
+  func install(_ names: [String]) throws -> String {
+    try context.install(names.joined(separator: " "), kind: "node", key: [NodePackage.nodeIdentity] + names) {
+      try BuildFiles.write("{}", to: $0 + "/package.json")
+      try context.run(ExternalCommand(["npm", "install"] + NodePackage.npmOptions + names, in: $0))
+    } + "/node_modules"
+  }
+
+  /// Lambda has version 2 of the SDK up to Node.js 16, and version 3 after that. Only the packages that the code names are installed.
+  /// - Parameter modules: the folders in which the function finds packages already.
+  func sdk(besides modules: [String]) throws -> [String] {
+    let hasVersion2: Bool = Int(recipe.runtime.dropFirst("nodejs".count).prefix(while: \.isNumber)).map { $0 <= 16 } ?? false
+    let code: [String] = [recipe.code?.path].compactMap { $0 }
+    let searched: [String] =
+      modules + recipe.layers.map { $0.path + "/nodejs/node_modules" }
+      + code.flatMap { context.isProduction ? [$0 + "/node_modules"] : NodePackage.searchPath(from: $0) }
+    let named: [String] =
+      (code + recipe.layers.map(\.path)).flatMap(sdkPackages(below:)) + NodeBuilder.sdkPackages(in: recipe.inlineCode ?? "")
+    let absent: [String] = Set(named).sorted().filter { name in
+      (name == "aws-sdk") == hasVersion2 && !searched.contains { BuildFiles.exists("\($0)/\(name)") }
+    }
+    return absent.isEmpty ? [] : try context.tolerating { [try install(absent.map { $0 + (hasVersion2 ? "@2" : "@3") })] } ?? []
+  }
+
+  private func sdkPackages(below folder: String) -> [String] {
+    context.once(["sdk", folder]) {
+      let files: [String] = ((try? BuildFiles.list(folder, skipping: BuildContext.generatedNames))?.entries ?? []).map(\.path)
+      return files.filter { NodeBuilder.sourceSuffixes.contains(where: $0.hasSuffix) }.flatMap {
+        NodeBuilder.sdkPackages(in: BuildFiles.text("\(folder)/\($0)") ?? "")
+      }
+    }
+  }
+
+  /// The packages of the SDK that follow `require(`, `import(` or `from` in a source text.
+  static func sdkPackages(in text: String) -> [String] {
+    guard text.withCString({ strstr($0, "aws-sdk") != nil }) else { return [] }
+    let pieces: [Substring] = text.utf8.split { $0 == 0x22 || $0 == 0x27 }.map { Substring($0) }
+    return zip(pieces, pieces.dropFirst()).compactMap { before, name in
+      guard name == "aws-sdk" || name.hasPrefix("aws-sdk/") || name.hasPrefix("@aws-sdk/"),
+        name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "@/-_.".contains($0)) }),
+        ["require(", "import(", "from"].contains(where: before.suffix(40).trimmingCharacters(in: .whitespacesAndNewlines).hasSuffix)
+      else { return nil }
+      return name.split(separator: "/").prefix(name.hasPrefix("@") ? 2 : 1).joined(separator: "/")
+    }
+  }
+}

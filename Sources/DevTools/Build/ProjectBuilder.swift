@@ -1,0 +1,49 @@
+// Builds the functions of a stack for `tidegate dev` and `tidegate invoke`.
+import CloudFormation
+import Foundation
+import Functions
+import Node
+
+/// Holds no state but its folder, so the master process and the serving process can each have one.
+struct ProjectBuilder {
+  struct Outcome {
+    /// The value for the stack's `build` key.
+    var folder: String?
+    var notices: [String]
+    /// Files and folders to watch.
+    var inputs: [String]
+  }
+
+  /// Lasts as long as the command runs.
+  let sessionFolder: String
+  let progress: (String) -> Void
+
+  /// Lets the function host find the interpreters that builds choose. Call it before the host starts and before threads exist.
+  func extendSearchPath() {
+    let inherited: String = ProcessInfo.processInfo.environment["PATH"] ?? "/usr/local/bin:/usr/bin:/bin"
+    setenv("PATH", "\(sessionFolder)/\(PythonInterpreter.launcherFolderName):\(inherited)", 1)
+  }
+
+  /// Does only the work that edits have made necessary. A function that cannot be built carries the reason.
+  func build(_ recipes: [BuildRecipe], stack: String) -> Outcome {
+    let context: BuildContext = BuildContext(root: ProjectBuilder.root(of: recipes), sessionFolder: sessionFolder, progress: progress)
+    var manifest: BuildManifest = BuildManifest()
+    for recipe in recipes {
+      do { manifest.functions[recipe.logicalID] = try FunctionBuilder(recipe, context: context).build() } catch {
+        manifest.functions[recipe.logicalID, default: BuiltFunction(signature: recipe.signature)].failure = "\(error)"
+      }
+    }
+    let folder: String? = try? context.tolerating {
+      try BuildFiles.write(manifest.text, to: "\(sessionFolder)/builds/\(stack)/\(BuildManifest.fileName)")
+      return "\(sessionFolder)/builds/\(stack)"
+    }
+    return Outcome(folder: folder, notices: context.notices, inputs: context.watchedPaths)
+  }
+
+  /// The current folder if the template is inside it or was generated, and otherwise the template's folder.
+  static func root(of recipes: [BuildRecipe]) -> String {
+    let current: String = FileManager.default.currentDirectoryPath
+    let template: String = BuildFiles.absolute(recipes.first?.file ?? "template")
+    return [current, BuildCache().folder].contains { template.hasPrefix($0 + "/") } ? current : BuildFiles.parent(template)
+  }
+}

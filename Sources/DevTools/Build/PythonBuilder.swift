@@ -1,0 +1,115 @@
+// Installs the dependencies of Python functions and layers, for the interpreter that will run them.
+import CloudFormation
+import Foundation
+import Functions
+import Runtime
+
+struct PythonBuilder {
+  let runtime: String
+  let context: BuildContext
+
+  /// Nil for the runtime `python3`.
+  private var minor: Int? { Int(runtime.dropFirst("python3.".count)).flatMap { (0..<100).contains($0) ? $0 : nil } }
+
+  /// A production build chooses as a node does: `python3.X` on PATH, or else `python3`.
+  var interpreter: PythonInterpreter? {
+    context.once(["interpreter", runtime]) { () -> PythonInterpreter? in
+      guard let session = context.sessionFolder else { return PythonInterpreter.first(of: ExternalCommand.locate(runtime)) ?? .standard }
+      let file: String = "\(session)/python-\(minor ?? 0).json"
+      if let text = BuildFiles.text(file) { return try? JSONDecoder().decode(PythonInterpreter.self, from: Data(text.utf8)) }
+      // Lambda's runtime client needs Python 3.7 or newer.
+      let found: PythonInterpreter? = minor.flatMap { .nearest(minor: max($0, 7), progress: context.progress) } ?? .standard
+      try? BuildFiles.write(String(decoding: JSONEncoder().encode(found), as: UTF8.self), to: file)
+      return found
+    }
+  }
+
+  /// Makes the function host use `interpreter`. An active virtual environment is left in charge if nothing was installed.
+  func selectInterpreter(hasPackages: Bool) throws {
+    let standard: String = ExternalCommand.locate("python3").first ?? "/"
+    let isActive: Bool = BuildFiles.exists(BuildFiles.parent(BuildFiles.parent(standard)) + "/pyvenv.cfg")
+    guard let minor, hasPackages || !isActive, let python = interpreter else { return }
+    guard let session = context.sessionFolder else {
+      guard hasPackages, python.minor != minor else { return }
+      return context.note(
+        "warning: \(runtime) is not on PATH; the packages are for Python \(python.version), which the nodes must then use")
+    }
+    let launcher: String = "\(session)/\(PythonInterpreter.launcherFolderName)/python3.\(minor)"
+    try BuildFiles.write("#!/bin/sh\nexec \(ExternalCommand.quoted(python.executable)) \"$@\"\n", to: launcher)
+    chmod(launcher, 0o755)
+  }
+
+  /// - Parameter searchesParents: whether a manifest above the code counts. Many projects export it into the code folder when they deploy.
+  func function(_ source: BuildRecipe.Source, searchesParents: Bool) throws -> BuildProduct {
+    var product: BuildProduct = BuildProduct()
+    let folders: [String] = searchesParents ? BuildFiles.folders(from: source.path, upTo: context.root) : [source.path]
+    let extra: [String] = (source.property("PackageFolders")?.arrayValue ?? []).compactMap(\.stringValue)
+    product.packages = extra.map { BuildFiles.absolute($0, in: source.path) }.filter(BuildFiles.isFolder)
+    guard source.property("SkipManifest") != true else { return product }
+    product.packages += try packages(in: folders, fileName: source.property("RequirementsFile")?.stringValue)
+    if let application = source.property("WSGIApplication")?.stringValue {
+      let adapter: String = PythonBuilder.wsgiModule(application, textTypes: source.property("TextMimeTypes") ?? [])
+      let module: String = try context.cache.entry("python", key: [adapter]) { try BuildFiles.write(adapter, to: $0 + "/tidegate_wsgi.py") }
+      product.packages += [module] + (try context.tolerating { [try install(["serverless-wsgi>=3,<4"])] } ?? [])
+      product.handler = "tidegate_wsgi.handler"
+    }
+    return product
+  }
+
+  /// The folders with the packages of the first manifest in `folders`.
+  func packages(in folders: [String], fileName: String? = nil) throws -> [String] {
+    try context.once(["python", runtime, fileName ?? ""] + folders) { try context.tolerating { try find(in: folders, fileName) } ?? [] }
+  }
+
+  func install(_ names: [String]) throws -> String {
+    let installer: PythonInstaller = try installer()
+    let title: String = "\(names.joined(separator: " ")) for Python \(installer.python.version)"
+    return try context.install(title, kind: "python", key: [installer.python.abi] + names) {
+      try installer.install(["--"] + names, into: $0, from: "/")
+    }
+  }
+
+  func installer() throws -> PythonInstaller {
+    guard let interpreter else { throw FunctionError("found no Python; install it (apt-get install python3 python3-pip)") }
+    return PythonInstaller(python: interpreter, progress: context.progress)
+  }
+
+  private func find(in folders: [String], _ fileName: String?) throws -> [String] {
+    for folder in folders {
+      guard var list = try PythonRequirements(in: folder, fileName: fileName, builder: self) else { continue }
+      if folders[0].hasPrefix(folder + "/") || BuildFiles.exists(folder + "/cdk.json") { list.removeDevelopmentTools() }
+      if list.isSatisfied(in: folder) { return [] }
+      let installer: PythonInstaller = try installer()
+      let sources: [String] = context.isProduction ? list.localFolders.map { BuildFiles.fingerprint($0) } : []
+      let title: String = "\(BuildFiles.shown(list.file)) for Python \(installer.python.version)"
+      let installed: String = try context.install(title, kind: "python", key: [installer.python.abi] + list.key + sources) { target in
+        try list.withFile { try installer.install(["-r", $0], into: target, from: folder) }
+      }
+      // Under `dev`, the project's own packages are imported from their source, so that edits apply.
+      let own: [String] = context.isProduction ? [] : list.sourceFolders
+      return own + [installed]
+    }
+    return []
+  }
+
+  /// - Parameter application: `FOLDER/MODULE.VARIABLE`, where the folder is optional.
+  private static func wsgiModule(_ application: String, textTypes: JSONValue) -> String {
+    """
+    import importlib, json, os, sys
+    import serverless_wsgi
+
+    path, text_types = json.loads(\(JSONValue.string(JSONValue.array([.string(application), textTypes]).text()).text()))
+    folder, _, name = path.rpartition("/")
+    if folder:
+        sys.path.insert(0, os.path.join(os.environ["LAMBDA_TASK_ROOT"], folder))
+    module, _, variable = name.rpartition(".")
+    application = getattr(importlib.import_module(module), variable)
+    serverless_wsgi.TEXT_MIME_TYPES.extend(text_types)
+
+
+    def handler(event, context):
+        return serverless_wsgi.handle_request(application, event, context)
+
+    """
+  }
+}

@@ -1,0 +1,104 @@
+// Synthesizes a CDK application as the `cdk` command would, without that command and without Docker.
+import APIModel
+import Config
+import Foundation
+import Functions
+import Runtime
+
+struct CDKGenerator {
+  /// The context that makes assets stay where they are, unbundled, and the templates name them.
+  private static let fixedContext: JSONValue = [
+    "aws:cdk:bundling-stacks": [], "aws:cdk:disable-asset-staging": true, "aws:cdk:enable-asset-metadata": true,
+    "aws:cdk:disable-stack-trace": true,
+  ]
+
+  let project: FrameworkProject
+  let output: String
+
+  func run(_ tools: inout FrameworkTools) throws -> GeneratedProject {
+    let settings: JSONValue = try BuildFiles.document(project.file)
+    guard let written = settings["app"]?.stringValue else { throw FunctionError("\(BuildFiles.shown(project.file)) has no `app` command") }
+    guard !ExternalCommand.locate("node").isEmpty else { throw FunctionError("the CDK needs Node.js; install it (apt-get install nodejs)") }
+    let app: String = try prepare(written, &tools)
+    if let build = settings["build"]?.stringValue { try tools.run(["/bin/sh", "-c", build]) }
+    try configure(&tools, context: try context(settings))
+    var read: [String] { Set((BuildFiles.text(output + "/files-read") ?? "").split(separator: "\n").map(String.init)).sorted() }
+    do { try tools.run(["/bin/sh", "-c", app]) } catch {
+      tools.context.inputs.insert(project.folder)
+      throw error
+    }
+    var result: GeneratedProject = try CDKAssembly(folder: output).project(choice: project.settings["cdk:stack"])
+    // The hooks cannot see what these languages compile.
+    let compiled: [String] = try BuildFiles.list(project.folder, skipping: BuildContext.generatedNames.union(["obj", "target"])).entries
+      .map { "\(project.folder)/\($0.path)" }.filter { path in
+        [("mvn", ".java"), ("gradle", ".java"), ("dotnet", ".cs"), ("go run", ".go")].contains { app.contains($0) && path.hasSuffix($1) }
+      }
+    let sources: [String] = read.filter { !$0.hasPrefix(tools.context.cache.folder + "/") } + compiled
+    result.inputs = sources + FrameworkTools.variables(in: sources) + [project.folder + "/cdk.context.json", project.folder + "/.env"]
+    return result
+  }
+
+  /// Installs what the application imports.
+  /// - Returns: its command without the launchers that would install those packages again, inside the project.
+  private func prepare(_ app: String, _ tools: inout FrameworkTools) throws -> String {
+    guard app.contains("python") || app.contains(".py") else {
+      let folders: [String] = BuildFiles.folders(from: project.folder, upTo: tools.context.root)
+      let modules: [String] = try NodePackage(firstOf: folders, context: tools.context)?.modules(withDevelopment: true) ?? []
+      tools.prepend(modules, to: "NODE_PATH")
+      tools.prepend(modules.map { $0 + "/.bin" }, to: "PATH")
+      // TypeScript's checker does not look in NODE_PATH.
+      tools.environment["TS_NODE_TRANSPILE_ONLY"] = "1"
+      let command: String = modules.flatMap { BuildFiles.names(in: $0 + "/.bin") }.reduce(app) {
+        $0.replacingOccurrences(of: "npx \($1) ", with: $1 + " ")
+      }
+      return command.hasPrefix("tsc && tsx ") ? String(command.dropFirst("tsc && ".count)) : command
+    }
+    try tools.usePython(with: "aws_cdk", from: "aws-cdk-lib")
+    var words: [String] = app.components(separatedBy: " ")
+    if words.count > 2, words[1] == "run",
+      let start = words.firstIndex(where: { $0.hasPrefix("python") || $0.hasSuffix(".py") || $0 == "-m" })
+    {
+      words.removeFirst(start)
+    }
+    if words[0].hasSuffix(".py") || words[0] == "-m" {
+      words.insert("python", at: 0)
+    } else if words[0] == "py" || words[0].contains("python") && words[0] != "python3" && !words[0].contains("=") {
+      words[0] = "python"
+    }
+    return words.joined(separator: " ")
+  }
+
+  private func context(_ settings: JSONValue) throws -> JSONValue {
+    let stored: String = project.folder + "/cdk.context.json"
+    let given: [JSONMember] = project.settings.filter { $0.key.hasPrefix("context:") }.map {
+      JSONMember(String($0.dropFirst("context:".count)), .string($1))
+    }
+    let layers: [JSONValue?] = [
+      BuildFiles.exists(stored) ? try BuildFiles.document(stored) : .none, settings["context"], .object(given), CDKGenerator.fixedContext,
+    ]
+    // Of members with the same name, JavaScript takes the last.
+    return .object(layers.flatMap { $0?.objectValue ?? [] })
+  }
+
+  private func configure(_ tools: inout FrameworkTools, context: JSONValue) throws {
+    try BuildFiles.write(CDKHooks.node, to: output + "/hooks/cdk.cjs")
+    try BuildFiles.write(CDKHooks.python, to: output + "/hooks/sitecustomize.py")
+    try BuildFiles.write(context.text(), to: output + "/context.json")
+    tools.prepend([output + "/hooks"], to: "PYTHONPATH")
+    let repository: String? = sequence(first: project.folder) { $0 == "/" ? nil : BuildFiles.parent($0) }.first {
+      BuildFiles.exists($0 + "/.git")
+    }
+    let variables: [String: String] = [
+      "CDK_OUTDIR": output, "CDK_DEFAULT_ACCOUNT": ExecuteAPISettings().account, "CDK_DEFAULT_REGION": project.defaultRegion,
+      // Linux limits one variable to 128 KiB.
+      "CDK_CONTEXT_JSON": context.text().utf8.count < 100_000 ? context.text() : "{}",
+      "CONTEXT_OVERFLOW_LOCATION_ENV": output + "/context.json",
+      // Some constructs build their bundling image although bundling is off.
+      "CDK_DOCKER": "true", "JSII_SILENCE_WARNING_DEPRECATED_NODE_VERSION": "1", "JSII_SILENCE_WARNING_UNTESTED_NODE_VERSION": "1",
+      "JSII_SILENCE_WARNING_END_OF_LIFE_NODE_VERSION": "1", "JSII_DEPRECATED": "quiet",
+      "TIDEGATE_PROJECT": repository ?? (project.folder.hasPrefix(tools.context.root + "/") ? tools.context.root : project.folder),
+      "NODE_OPTIONS": "--require \(JSONValue.string(output + "/hooks/cdk.cjs").text()) " + (tools.environment["NODE_OPTIONS"] ?? ""),
+    ]
+    tools.environment.merge(variables) { $1 }
+  }
+}

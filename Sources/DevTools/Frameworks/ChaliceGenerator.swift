@@ -1,0 +1,37 @@
+// Gets the SAM template of a Chalice application from `chalice package`.
+import APIModel
+import Config
+import Foundation
+import Functions
+import Runtime
+
+struct ChaliceGenerator {
+  let project: FrameworkProject
+  let output: String
+
+  /// Chalice packages a copy without dependencies, because it would download them for Lambda's platform. The functions run from the source.
+  func run(_ tools: inout FrameworkTools) throws -> GeneratedProject {
+    tools.context.inputs.formUnion(["app.py", "chalicelib", ".chalice"].map { "\(project.folder)/\($0)" })
+    let name: String = Configuration.Stack.plainName(try BuildFiles.document(project.file)["app_name"]?.stringValue ?? "app")
+    try tools.usePython(with: "chalice", from: "chalice")
+    tools.prepend([project.folder + "/vendor"], to: "PYTHONPATH")
+    let (copy, template): (String, String) = (output + "/source", name + ".template.json")
+    defer { BuildFiles.remove(copy) }
+    try BuildFiles.copySource(project.folder, to: copy, skipping: BuildContext.generatedNames)
+    for name in ["requirements.txt", "vendor", ".chalice/deployments"] { BuildFiles.remove("\(copy)/\(name)") }
+    try tools.run(["chalice", "package", "--stage=" + (project.settings["chalice:stage"] ?? "dev"), ".packaged"], in: copy)
+    try BuildFiles.copy(copy + "/.packaged/sam.json", to: "\(output)/\(template)")
+    // Chalice adds the part of itself that a function needs to the zip file.
+    let extract: String =
+      "import sys, zipfile; z = zipfile.ZipFile(sys.argv[1]); z.extractall('.', [n for n in z.namelist() if n[:8] == 'chalice/'])"
+    try BuildFiles.makeFolder(output + "/runtime")
+    try ExternalCommand(["python", "-c", extract, copy + "/.packaged/deployment.zip"], in: output + "/runtime", adding: tools.environment)
+      .run()
+    try FrameworkProject.editResources(of: "\(output)/\(template)") { _, resource in
+      guard resource["Type"] == "AWS::Serverless::Function" else { return resource }
+      return resource.setting("Properties", resource["Properties"]?.setting("CodeUri", .string(project.folder)))
+        .setting("Metadata", ["BuildProperties": ["PackageFolders": [.string(output + "/runtime"), "vendor"]]])
+    }
+    return GeneratedProject(templates: [template], inputs: FrameworkTools.variables(in: [project.folder + "/app.py"]))
+  }
+}

@@ -1,0 +1,78 @@
+// What `dev` and `invoke` do for a framework's project before they read its templates.
+import CloudFormation
+import Commands
+import Config
+import Foundation
+import Functions
+import Node
+
+extension DevOptions {
+  /// Replaces the marker of a CDK, Chalice or Zappa project with its templates.
+  ///
+  /// The tool runs in a child process: it needs the local AWS server, which has threads, and the master process must have none.
+  mutating func resolveFramework() throws(FunctionError) {
+    if let file, ProjectSearch.isProgram(file) {
+      throw FunctionError(
+        "\(file): a configuration that is a program is not supported; save the output of `serverless print` as serverless.yml")
+    }
+    guard let found = FrameworkProject(marker: file ?? "", options: project) else { return }
+    (framework, projectFolder) = (found, found.folder)
+    guard let folder = TemporaryFolder(prefix: "tidegate-generate") else { throw FunctionError("cannot create a temporary folder") }
+    defer { withExtendedLifetime(folder) {} }
+    try BuildFiles.attempt("read what was generated for \(BuildFiles.shown(found.file))") {
+      var child: DevOptions = self
+      (child.dataFolder, child.onlyGenerates) = (folder.path, true)
+      if !found.isCurrent(in: child.frameworkContext) {
+        let encoded: String = String(decoding: try JSONEncoder().encode(child), as: UTF8.self)
+        let program: String = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
+        let command: ExternalCommand = ExternalCommand([program, "serve", "--development"], adding: [DevCommand.variable: encoded])
+        do { try command.run { NodeCommands.complain($0) } } catch { throw FunctionError(BuildFiles.text(child.failureFile) ?? "\(error)") }
+      }
+      let generated: GeneratedProject = try found.lastResult()
+      use(generated)
+      project.givenRegion = project.givenRegion ?? generated.region
+    }
+  }
+
+  /// The work of that child process.
+  /// - Returns: its exit code.
+  func generate(aws: LocalAWS?) -> Int32 {
+    do { _ = try framework?.generate(in: frameworkContext, aws: aws?.commandEnvironment ?? [:]) } catch {
+      try? BuildFiles.write("\(error)", to: failureFile)
+      return 1
+    }
+    return 0
+  }
+
+  mutating func use(_ generated: GeneratedProject) {
+    (file, siblings) = (generated.templates.first, generated.templates.dropFirst() + project.resourceFiles)
+  }
+
+  var frameworkContext: BuildContext {
+    BuildContext(root: BuildFiles.absolute("."), sessionFolder: dataFolder, progress: DevCommand.report)
+  }
+
+  private var failureFile: String { dataFolder + "/failure" }
+
+  /// Takes the region of a `serverless.yml`, and lets `--stage` choose its stage as the framework's option does.
+  mutating func resolveService() {
+    guard let file, project.service(in: file) != nil else { return }
+    project.parameters["stage"] = project.parameters["stage"] ?? stage
+    project.givenRegion = project.givenRegion ?? project.service(in: file)?.region
+    // An HTTP API has no stage in its paths.
+    if stage != nil, (try? ProjectStack(file, options: project))?.definition.apis.allSatisfy({ $0.kind == .http }) == true { stage = nil }
+  }
+}
+
+extension ProjectOptions {
+  /// Nil unless the file is a `serverless.yml`. Its `${env:NAME}` reads this shell's variables and those of `--env`.
+  func service(in file: String) -> ServerlessSummary? {
+    guard let bytes = try? DefinitionFile.bytes(of: file), Data(bytes).range(of: Data("provider".utf8)) != nil,
+      let document = try? DefinitionFile.document(bytes, file: file)
+    else { return nil }
+    var inputs: TemplateInputs = TemplateInputs(stackName: "service")
+    (inputs.region, inputs.parameters, inputs.values) = (region, parameters, values)
+    inputs.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
+    return ServerlessSummary(document, inputs: inputs)
+  }
+}

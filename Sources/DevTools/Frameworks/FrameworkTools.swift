@@ -1,0 +1,95 @@
+// The environment in which a framework's commands run: the project's packages, and the way to the local AWS server.
+import Foundation
+import Functions
+
+struct FrameworkTools {
+  let project: FrameworkProject
+  let context: BuildContext
+  var environment: [String: String] = ProcessInfo.processInfo.environment
+
+  init(project: FrameworkProject, context: BuildContext, aws: [String: String]) {
+    (self.project, self.context) = (project, context)
+    environment.merge(aws) { $1 }
+    for name in ["AWS_REGION", "AWS_DEFAULT_REGION"] { environment[name] = project.defaultRegion }
+    environment["PYTHONDONTWRITEBYTECODE"] = "1"
+  }
+
+  mutating func prepend(_ folders: [String], to variable: String) {
+    environment[variable] = (folders + [environment[variable] ?? ""]).filter { !$0.isEmpty }.joined(separator: ":")
+  }
+
+  /// - Parameter title: printed in place of the command.
+  func run(_ arguments: [String], in folder: String? = nil, title: String? = nil) throws {
+    var command: ExternalCommand = ExternalCommand(arguments, in: folder ?? project.folder)
+    command.environment = environment
+    context.progress(title ?? "$ \(command)")
+    do { try command.run { context.progress("  " + $0) } } catch {
+      throw FunctionError("\(BuildFiles.shown(project.file)): \(title == nil ? "`\(command)`" : "its tool") failed: \(error)")
+    }
+  }
+
+  /// Activates a virtual environment that has `module`: the project's, the active one, or one in the cache with the project's packages.
+  /// - Parameter package: provides the module, and is added if no manifest lists it.
+  mutating func usePython(with module: String, from package: String) throws {
+    let folders: [String] = BuildFiles.folders(from: project.folder, upTo: context.root)
+    let known: [String] =
+      folders.flatMap { folder in [".venv", "venv", ".env", "env"].map { "\(folder)/\($0)" } }
+      + [environment["VIRTUAL_ENV"]].compactMap { $0 }
+    let own: String? = known.first { folder in
+      BuildFiles.exists(folder + "/bin/python")
+        && BuildFiles.names(in: folder + "/lib").contains { BuildFiles.isFolder("\(folder)/lib/\($0)/site-packages/\(module)") }
+    }
+    let chosen: String = try own ?? install(package, from: folders)
+    environment["VIRTUAL_ENV"] = chosen
+    prepend([chosen + "/bin"], to: "PATH")
+  }
+
+  private mutating func install(_ package: String, from folders: [String]) throws -> String {
+    let builder: PythonBuilder = PythonBuilder(runtime: runtime(in: folders), context: context)
+    var lists: [PythonRequirements] = []
+    func hasPackage(_ list: PythonRequirements) -> Bool {
+      list.names.contains { $0 == package || $0.hasPrefix("aws-cdk") && project.kind == .cdk }
+    }
+    for folder in folders where lists.isEmpty {
+      let main: PythonRequirements? = try PythonRequirements(in: folder, builder: builder)
+      lists = [main.map(hasPackage) == true ? main : try PythonRequirements(in: folder, withGroups: true, builder: builder)].compactMap {
+        $0
+      }
+      for name in ["requirements-dev.txt", "dev-requirements.txt"]
+      where BuildFiles.exists("\(folder)/\(name)") && !lists.contains(where: hasPackage) {
+        if let list = try PythonRequirements(in: folder, fileName: name, builder: builder), hasPackage(list) { lists.append(list) }
+      }
+    }
+    let extra: [String] = lists.contains(where: hasPackage) ? [] : [package]
+    let list: PythonRequirements? = lists.dropFirst().reduce(lists.first) { $0?.adding($1) }
+    let installer: PythonInstaller = try builder.installer()
+    let title: String = (lists.map { BuildFiles.shown($0.file) } + extra).joined(separator: " and ")
+    prepend(list?.sourceFolders ?? [], to: "PYTHONPATH")
+    return try context.install(
+      title, kind: "environments", key: [installer.python.executable, installer.python.abi] + extra + (list?.key ?? [])
+    ) { target in
+      guard let list else { return try installer.makeEnvironment(target, installing: extra, from: "/") }
+      try list.withFile { try installer.makeEnvironment(target, installing: ["-r", $0] + extra, from: BuildFiles.parent(list.file)) }
+    }
+  }
+
+  /// The version in `.python-version` or in the framework's settings, or else the least that `pyproject.toml` allows if `python3` is older.
+  private func runtime(in folders: [String]) -> String {
+    func minor(in file: String, after key: String) -> Int? {
+      let line: Substring? = BuildFiles.text(file)?.split(whereSeparator: \.isNewline).first { $0.contains(key) }
+      return line?.components(separatedBy: "3.").dropFirst().first.flatMap { Int($0.prefix(while: \.isNumber)) }
+    }
+    let exact: Int? =
+      folders.compactMap { minor(in: $0 + "/.python-version", after: "3.") }.first ?? minor(in: project.file, after: "python3.")
+    let least: Int? = folders.compactMap { minor(in: $0 + "/pyproject.toml", after: "requires-python") }.first
+    return (exact ?? least.flatMap { $0 > PythonInterpreter.standard?.minor ?? 0 ? $0 : nil }).map { "python3.\($0)" } ?? "python3"
+  }
+
+  /// The environment variables that these source files seem to read, as inputs of a build.
+  static func variables(in files: [String]) -> [String] {
+    let lines: [Substring] = files.flatMap { (BuildFiles.text($0) ?? "").split(whereSeparator: \.isNewline) }
+    let words: [Substring] = lines.filter { line in ["environ", "getenv", "process.env"].contains { line.lowercased().contains($0) } }
+      .flatMap { $0.split { !$0.isLetter && !$0.isNumber && $0 != "_" } }
+    return Set(words).subtracting(["PATH", "_"]).filter { $0.count < 100 && !$0.hasPrefix("AWS_") }.map { BuildContext.variablePrefix + $0 }
+  }
+}
