@@ -20,7 +20,7 @@ public struct StackInventory: Sendable {
   public private(set) var resources: [Entry] = []
   /// The `Parameters` of the outermost template.
   public private(set) var parameters: [JSONMember] = []
-  /// Those of them that no condition and no access rule or integration of an API mentions.
+  /// Those of them that no condition, no included file and no access rule or integration of an API mentions.
   public private(set) var plainParameters: Set<String> = []
   public private(set) var exports: [String: String] = [:]
   /// The ARNs of roles and log groups and the addresses of APIs, by the name under which they would be missing.
@@ -40,13 +40,14 @@ public struct StackInventory: Sendable {
     }
     guard let template = stack.templates.first else { return }
     parameters = template.root["Parameters"].json.objectValue ?? []
+    let included: [Node] = stack.expansion.files.compactMap { stack.expansion.read($0, at: nil) }
     let deciding: [Node] =
       [template.root["Conditions"]]
       + template.resources.entries.map(\.value).map { resource in
         if resource.isFunction { return Node(["Events", "Layers", "CodeUri", "Runtime", "Handler"].map { resource.properties[$0] }) }
         return StackInventory.isRouting(resource) ? resource.properties : .null
       }
-    plainParameters = Set(parameters.map(\.name)).subtracting(deciding.flatMap(StackInventory.decidingWords))
+    plainParameters = Set(parameters.map(\.name)).subtracting((deciding + included).flatMap(StackInventory.decidingWords))
     for (_, entry) in template.outputs.entries where !entry["Export"].isNull {
       if let condition = entry["Condition"].text, template.condition(condition, at: entry.origin).isFalse { continue }
       let output: Node = template.evaluator.resolve(entry)

@@ -3,6 +3,7 @@ import json
 import os
 import pty
 import re
+import signal
 import subprocess
 import unittest
 
@@ -114,6 +115,20 @@ class Settings(unittest.TestCase):
             dev.wait_for("GET /Prod/hello 501")
             self.assertRegex(dev.process.output, r"501 \d+ ms: .*Address")
 
+    def test_a_parameter_in_an_included_file_gets_no_placeholder(self):
+        include = {"Fn::Transform": {"Name": "AWS::Include", "Parameters": {"Location": "auth.json"}}}
+        body = application("Address")
+        body["Resources"]["Hello"] = function(kind="Api", InlineCode=CODE, event={"Auth": include})
+        files = {"template.yaml": body, "auth.json": {"ResourcePolicy": {"SourceVpcBlacklist": [{"Fn::Sub": "vpc-${Address}"}]}}}
+        with Project(files) as folder, Dev(folder) as dev:
+            self.assertEqual(dev.get("/Prod/hello").status, 501)
+
+    def test_a_placeholder_that_the_template_refuses_does_not_prevent_the_start(self):
+        body = {**application(), "Parameters": {"Memory": {"Type": "Number"}}}
+        body["Resources"]["Sized"] = function("/sized", InlineCode=CODE, MemorySize={"Ref": "Memory"})
+        with Project({"template.yaml": body}) as folder, Dev(folder) as dev:
+            self.assertEqual((dev.get("/hello").status, dev.get("/sized").status), (200, 501))
+
 
 class Reports(unittest.TestCase):
     def test_protections_keys_and_refusals_are_printed(self):
@@ -128,9 +143,16 @@ class Reports(unittest.TestCase):
             self.assertRegex(dev.process.output, r"(?s)warning: [^\n]*web ACL.*Keyed +\[API key\].*Signed +\[IAM\]")
             self.assertEqual(dev.get("/s/keyed", [("x-api-key", re.search(r"x-api-key: (\w+)", dev.process.output)[1])]).status, 200)
             for path, advice in (("/s/keyed", "in x-api-key"), ("/s/signed", "--aws-sigv4"), ("/s/x", "no route has"),
-                                 ("/s/a/b", "no route has")):
+                                 ("/keyed", "--stage")):
                 self.assertEqual(dev.get(path).status, 403)
                 dev.wait_for(advice)
+
+    def test_ctrl_c_ends_a_set_up_command(self):
+        dev = Dev(self.enterContext(Project({"template.yaml": application()})), "--setup", "sleep 600")
+        self.addCleanup(dev.process.kill)
+        dev.wait_for("$ sleep")
+        os.killpg(dev.process.pid, signal.SIGINT)
+        self.assertEqual(dev.process.wait(), 0)
 
     def test_other_commands_find_the_running_process(self):
         body = application(A="template")

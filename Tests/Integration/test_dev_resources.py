@@ -146,10 +146,12 @@ class Resources(Case):
     def test_a_service_integration_and_invoke_use_the_same_table(self):
         request = sub('{"TableName": "${Table}", "Item": {"id": {"S": "direct"}}}')
         integration = {"type": "aws", "httpMethod": "POST", "uri": "arn:aws:apigateway:us-east-1:dynamodb:action/PutItem",
+                       "credentials": sub("${Role.Arn}"),
                        "requestTemplates": {"application/json": request}, "responses": {"default": {"statusCode": "200"}}}
         operation = {"responses": {"200": {"description": "ok"}}, "x-amazon-apigateway-integration": integration}
         body = {"openapi": "3.0.1", "info": {"title": "t", "version": "1"}, "paths": {"/put": {"get": operation}}}
-        self.folder = self.enterContext(Project(project(Table=TABLE, Api=resource("Serverless::Api", StageName="s", DefinitionBody=body))))
+        api = resource("Serverless::Api", StageName="s", DefinitionBody=body)
+        self.folder = self.enterContext(Project(project(Table=TABLE, Api=api, Role=resource("IAM::Role"))))
 
         def invoked():
             done = command("invoke", "Probe", "--payload", json.dumps({"body": IDS}), folder=self.folder, environment=WITH_FRAMEWORKS)
@@ -222,6 +224,14 @@ class Redirection(Case):
         self.assertEqual(json.loads(dev.get("/node").body), ["hi", 200, 200])
         call = "aws('lambda', endpoint_url='https://lambda.us-east-1.amazonaws.com').invoke(FunctionName='Echo', Payload='1')"
         self.assertEqual(self.probe(f"json.load({call}['Payload'])"), {"got": 1})
+        s3 = "aws('s3', endpoint_url='https://s3.us-east-1.amazonaws.com', config=Config(s3={'addressing_style': 'virtual'}))"
+        self.probe(f"{s3}.create_bucket(Bucket='files')")
+        form, url = self.probe(f"{s3}.generate_presigned_post('files', 'k'),"
+                               f"{s3}.generate_presigned_url('get_object', dict(Bucket='files', Key='k'))")
+        curl = ["curl", "-fsS", "--noproxy", "*"]
+        fields = [word for name, value in form["fields"].items() for word in ("--form-string", f"{name}={value}")]
+        subprocess.run([*curl, *fields, "-F", "file=@-", form["url"]], input=b"upload", check=True, timeout=30)
+        self.assertEqual(subprocess.check_output([*curl, url], timeout=30), b"upload")
         self.assertIn("403", self.probe("fetch('https://other.execute-api.us-east-1.amazonaws.com/')", 500))
 
     def test_a_function_invokes_another_without_the_server(self):

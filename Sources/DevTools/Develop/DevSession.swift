@@ -57,7 +57,9 @@ final class DevSession: DevelopmentSession {
     authorizers.dropResults()
     let stages: [StagePlan] = compiled.deployments.apis.flatMap(\.stages).map(\.plan)
     let gate = DevGate(options, stages: compiled.configuration.listeners.map { each in stages.filter { $0.identity.apiID == each.api } })
-    let advice: RefusalAdvice = RefusalAdvice(region: options.project.region, operations: stages.flatMap(\.operations))
+    let advice: RefusalAdvice = RefusalAdvice(
+      region: options.project.region, operations: stages.flatMap(\.operations),
+      stages: stages.filter { $0.kind == .rest }.map(\.identity.stage).filter { $0 != options.stage })
     return Snapshot(
       application: DevApplication(
         snapshot.application, gate: gate, watcher: watcher, log: output, tokens: tokens, lambda: lambda, advice: advice),

@@ -7,6 +7,8 @@ import Proxy
 struct RefusalAdvice: Sendable {
   let region: String
   let operations: [OperationPlan]
+  /// The stages of REST APIs that are not served at the root.
+  let stages: [String]
 
   /// The checks of a route, such as `cognito Users` and `API key`.
   static func protections(of operation: OperationPlan) -> [String] {
@@ -19,8 +21,9 @@ struct RefusalAdvice: Sendable {
   func text(for exchange: ExchangeRef, route: String) -> String? {
     guard [401, 403, 501].contains(exchange.pointee.status) else { return nil }
     guard let (error, reason) = exchange.gatewayError else {
-      let isUnrouted: Bool = exchange.pointee.route >= 0 && !operations.contains { route.hasSuffix($0.name) }
-      return isUnrouted ? "the path must begin with the name of a stage, unless you pass --stage" : nil
+      let first: String = String(exchange.path.text.dropFirst().prefix { $0 != "/" })
+      let isUnrouted: Bool = exchange.pointee.route < 0 && !stages.isEmpty && !(stages + [".tidegate"]).contains(first)
+      return isUnrouted ? "a path of a REST API begins with its stage, such as /\(stages[0])/, unless you pass --stage" : nil
     }
     if exchange.pointee.status == 501 { return DevelopmentMode.naming(optionIn: reason) }
     if error.type.rawValue == "INVALID_API_KEY" { return "the API key is missing or not valid here; send a usage plan's key in x-api-key" }

@@ -17,6 +17,8 @@ final class LocalAWS: Sendable {
   let server: LocalServer
   /// The `aws` section of the node's configuration. Nil if the environment already leads all integrations to a server.
   let configuration: JSONValue?
+  /// Whether all integrations call MiniStack, whose STS issues keys for a role that does not exist.
+  let assumesAnyRole: Bool
   private let proxy: RefusingProxy
   private let hooks: String
   private let region: String
@@ -43,6 +45,7 @@ final class LocalAWS: Sendable {
       settings: settings, programFolder: options.dataFolder + "/server", dataFolder: data, failure: options.serverFailure, report: report)
     proxy = try RefusingProxy(report: report)
     let own: [String: String] = options.project.awsEndpoint == nil ? AWSTarget.configuredEndpoints(of: LocalAWS.services) : [:]
+    assumesAnyRole = target == .local && own.isEmpty
     let section: JSONValue = ["endpoint": .string(target.url ?? server.plain.url), "endpoints": JSONValue(texts: own)]
     configuration = own.count == LocalAWS.services.count ? .none : .some(section)
   }

@@ -55,6 +55,38 @@ enum RedirectHooks {
         return wrap_bio(self, *arguments, **named)
 
 
+    def local_url(url: str) -> str:
+        """A presigned URL is used outside the function, where nothing redirects it."""
+        parts = re.fullmatch(r"https?://((?:([^/]+)[.])?s3[.-][^/:]+)(?::443)?(/.*)?", url)
+        if not parts or not re.search(HOSTS, parts[1]):
+            return url
+        return "http://127.0.0.1:" + PLAIN + ("/" + parts[2] if parts[2] else "") + (parts[3] or "")
+
+
+    class SignerFinder:
+        """Changes botocore's signers when the function imports them."""
+
+        def find_spec(self, name: str, path: list = None, target: object = None) -> object:
+            spec = importlib.machinery.PathFinder.find_spec(name, path) if name == "botocore.signers" else None
+            if spec and isinstance(spec.loader, importlib.machinery.SourceFileLoader):
+                spec.loader = SignerLoader(name, spec.origin)
+            return spec
+
+
+    class SignerLoader(importlib.machinery.SourceFileLoader):
+        def exec_module(self, module: object) -> None:
+            super().exec_module(module)
+            url, post = module.RequestSigner.generate_presigned_url, module.S3PostPresigner.generate_presigned_post
+
+            def local_post(*arguments: object, **named: object) -> dict:
+                form = post(*arguments, **named)
+                return dict(form, url=local_url(form["url"]))
+
+            module.RequestSigner.generate_presigned_url = lambda *arguments, **named: local_url(url(*arguments, **named))
+            module.S3PostPresigner.generate_presigned_post = local_post
+
+
+    sys.meta_path.insert(0, SignerFinder())
     socket.getaddrinfo, ssl.SSLContext.wrap_socket, ssl.SSLContext.wrap_bio = getaddrinfo, trusting_socket, trusting_bio
     shadowed = importlib.machinery.PathFinder.find_spec(__name__, [path for path in sys.path if path != os.path.dirname(__file__)])
     if shadowed and shadowed.loader:

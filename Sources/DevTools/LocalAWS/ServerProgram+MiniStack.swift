@@ -31,7 +31,7 @@ extension ServerProgram {
     SAVE_SECONDS: int = 5
     # What a response says if a resource does not exist, the resource's kind, and the request's member that names it.
     ABSENCES: list[tuple[bytes, str, str]] = [
-        (b"ResourceNotFound", "table", 'TableName|RequestItems'), (b"NonExistentQueue|QueueDoesNotExist", "queue", "QueueUrl|QueueName"),
+        (b"ResourceNotFound", "table", "TableName|RequestItems"), (b"NonExistentQueue|QueueDoesNotExist", "queue", "QueueUrl|QueueName"),
         (b"NotFound", "topic", "TopicArn"), (b"ParameterNotFound", "parameter", "Name"), (b"ResourceNotFound", "secret", "SecretId")]
     is_changed: bool = False
 

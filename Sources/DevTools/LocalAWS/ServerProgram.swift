@@ -58,6 +58,8 @@ enum ServerProgram {
         parts = [await receive()]
         while parts[-1].get("more_body"):
             parts.append(await receive())
+        if parts[-1]["type"] == "http.disconnect":
+            raise ConnectionResetError("the client left before its request was complete")
         return b"".join(part.get("body", b"") for part in parts)
 
 

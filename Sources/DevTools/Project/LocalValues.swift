@@ -4,7 +4,7 @@ import CloudFormation
 import Foundation
 import Runtime
 
-/// None of them reaches an API's authorizers, policies or conditions.
+/// They are for functions' variables and for data resources, not for an API's access rules.
 struct LocalValues {
   private let inventory: StackInventory
   /// The logical ids of resources that exist neither in the gateway nor in the local server.

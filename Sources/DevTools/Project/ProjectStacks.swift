@@ -21,6 +21,7 @@ final class ProjectStacks {
   private let resources: LocalResources?
   private let report: (String) -> Void
   private var builtRecipes: [BuildRecipe] = []
+  private var fillsParameters: Bool = false
   private var hasRunSetup: Bool = false
   /// Of the files from which `stacks` got their settings.
   private var fingerprints: [String] = []
@@ -49,9 +50,16 @@ final class ProjectStacks {
     let before: [String] = current
     try distributeOptions()
     // The node refuses such an edit, so it must not change any resource.
-    guard !stacks.contains(where: { $0.definition.findings.contains { $0.kind == .error } }) else { return }
+    guard !hasErrors else { return }
     try build()
+    let unresolved: [ProjectStack] = stacks
+    fillsParameters = options.isLoopback && resources != nil
     try resolve()
+    if hasErrors {
+      // The template may not accept a placeholder. Without it, only the routes that need the parameter fail.
+      (stacks, warnings, fillsParameters) = (unresolved, [], false)
+      try resolve()
+    }
     if !hasRunSetup, !options.setupCommands.isEmpty {
       runSetup()
       try resolve()
@@ -74,6 +82,8 @@ final class ProjectStacks {
       try stacks[index].expand()
     }
   }
+
+  private var hasErrors: Bool { stacks.contains { $0.definition.findings.contains { $0.kind == .error } } }
 
   /// An option goes to the stacks that declare its name. If none does, the first reports it.
   private func distributeOptions() throws(DefinitionFileFault) {
@@ -136,7 +146,9 @@ final class ProjectStacks {
         if !MissingValue.occurs(in: offer) { values.append((name, offer)) }
       } else if isAPIKey(name, of: stack) {
         values.append((name, options.apiKey(named: "\(stack.settings.name) \(name)")))
-      } else if options.isLoopback, resources != nil, let value = local.value(ofParameter: name) {
+      } else if aws?.assumesAnyRole == true, let value = stack.inventory.derivedValues[name] {
+        values.append((name, value))
+      } else if fillsParameters, let value = local.value(ofParameter: name) {
         warnings.append("the parameter \(Shown.text(name)) has no value, so it is \"\(Shown.text(value))\"; set it with --parameter")
         values.append((name, value))
       } else if asksServer, let value = resources?.lookUp(source) {
@@ -183,6 +195,9 @@ final class ProjectStacks {
   /// The commands also get the functions' variables, which hold the names of the resources.
   private func runSetup() {
     hasRunSetup = true
+    // The serving process leaves Ctrl-C to the master, whose request to stop it would read only after the commands.
+    signal(SIGINT) { _ in _exit(0) }
+    defer { signal(SIGINT, SIG_IGN) }
     let declared: [(String, String)] = stacks.flatMap(\.definition.functions).flatMap(\.definition.environment).map { ($0.key, $0.value) }
     let variables: [String: String] = Dictionary(declared.filter { getenv($0.0) == nil && !MissingValue.occurs(in: $0.1) }) { first, _ in
       first

@@ -13,7 +13,7 @@ struct TOMLReader {
 
   /// - Throws: `LINE: REASON`.
   static func read(_ text: String) throws(FunctionError) -> JSONValue {
-    let bytes: [UInt8] = text.utf8.filter { $0 != 0x0D }
+    let bytes: [UInt8] = Array(String(text.map { $0 == "\r\n" || $0 == "\r" ? "\n" : $0 }).utf8)
     var reader: TOMLReader = TOMLReader(text: bytes, rest: bytes[...])
     guard bytes.count <= bytesMax else { throw reader.error("the file is larger than \(bytesMax >> 10) KiB") }
     return try reader.document()

@@ -137,7 +137,8 @@ struct LaunchPlanner: Sendable {
       let python: Interpreter = try choosePython(runtime, packages: ["boto3"], &draft)
       exposePythonModules(python, &draft)
       // Many hosts have no `python`, and scripts replace PYTHONPATH with folders that have these packages only at AWS.
-      let modules: String = Launcher.quoted(draft.environment.defaults["PYTHONPATH"] ?? "")
+      let folders: [String?] = [draft.definition.environment["TIDEGATE_PYTHON_PATH"], draft.environment.defaults["PYTHONPATH"]]
+      let modules: String = Launcher.quoted(folders.compactMap { $0 }.joined(separator: ":"))
       let script: String =
         "#!/bin/sh\nexport PYTHONPATH=\"$PYTHONPATH\":\(modules)\nexec \(Launcher.quoted(python.executable)) -B -s \"$@\"\n"
       let scripts: [String: String] = Dictionary(["python", "python3", Files.name(runtime)].map { ($0, script) }) { $1 }
