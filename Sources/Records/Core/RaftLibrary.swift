@@ -39,6 +39,8 @@ final class RaftLibrary {
     raft_seed(state, UInt32(truncatingIfNeeded: seed))
     raft_set_election_timeout(state, UInt32(settings.electionTimeout))
     raft_set_heartbeat_timeout(state, UInt32(settings.heartbeatInterval))
+    // An offer may be lost, and repeating it does not disturb a download. By default a follower would wait 30 s for the next one.
+    raft_set_install_snapshot_timeout(state, UInt32(settings.electionTimeout))
     raft_set_pre_vote(state, true)
     // Every event reports a capacity of 0, so any other threshold makes all disks look full.
     raft_set_capacity_threshold(state, settings.uses(.noCapacityThreshold) ? 0 : 1)
