@@ -95,7 +95,7 @@ public final class ReplicaDatabase: RecordDisk, @unchecked Sendable {
     try access.sync {
       try writableFormat.withLock { format in
         guard let database, let stored = format.take() else { throw DiskFault(.io, "another write has just failed") }
-        let needed: UInt8 = max(stored, batch.storesLog ? ReplicaDatabase.logFormat : 1)
+        let needed: UInt8 = stored == ReplicaDatabase.logFormat || batch.storesLog ? ReplicaDatabase.logFormat : 1
         let marker: [StorageBatch.Operation] = needed == stored ? [] : [.put(key: store.markerKey, value: [needed])]
         try database.write(marker + batch.operations, isSynced: batch.needsSync)
         format = needed

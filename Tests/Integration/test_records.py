@@ -114,6 +114,11 @@ class Founding(RecordsCase):
         self.assertEqual(run(a, "recover")[0], 0)
         self.assertEqual(text(a, deploy(a, "alone")), "alone")
 
+    def test_a_node_whose_seeds_are_mostly_gone_founds_with_a_peer_that_reaches_its_own(self):
+        a, b, *_ = self.plan("abcd")
+        create(self.start([a, self.seed(b, [a])])[0], "x")
+        self.assertEqual(names(b), ["x"])
+
     def test_a_seed_may_be_a_name(self):
         nodes = self.plan("ab")
         for node in nodes:
@@ -243,6 +248,17 @@ class Recovering(RecordsCase):
         wait_until(lambda: "recovered without this node" in voter.admin("/readyz").text, "the lost node is not ready")
         self.assertEqual(names(follower), ["first"])
 
+    def test_a_wiped_voter_serves_the_survivors_records_until_the_recovery(self):
+        voter, follower = self.start(self.plan("ab"))
+        api = deploy(voter, "first")
+        voter.process.kill()
+        shutil.rmtree(voter.data)
+        self.assertEqual(text(voter.start(), api), "first")
+        self.assertIn("b has newer records", run(voter, "recover")[1])
+        self.assertEqual(run(follower, "recover")[0], 0)
+        client(voter).delete_rest_api(restApiId=api)
+        wait_until(lambda: [text(node, api) for node in (voter, follower)] == [404, 404], "the API is no longer served")
+
     def test_a_node_that_waits_for_a_leader_can_be_stopped(self):
         voter, follower = self.start(self.plan("ab"))
         create(voter, "first")
@@ -251,6 +267,20 @@ class Recovering(RecordsCase):
         follower.launch()
         wait_until(lambda: '"gossip"' in follower.process.output, "the node has looked for its seeds")
         self.stop(follower)
+
+
+class Links(RecordsCase):
+    def test_a_node_that_only_gossip_reaches_is_not_ready_once_it_lacks_a_change(self):
+        machine = Machine(self)
+        voter, follower = self.start(self.plan("ab", machine))
+        rules = [f"pref 1 ipproto tcp dport {gossip_address(node).split(':')[1]} blackhole" for node in (voter, follower)]
+        with machine.network():
+            api = deploy(voter, "first")
+            machine.run("ip rule add pref 2 lookup local; ip rule del pref 0;" + "".join(f"ip rule add {rule};" for rule in rules))
+            client(voter).delete_rest_api(restApiId=api)
+            wait_until(lambda: not follower.is_ready() and "no_leader" in problems(follower), "the follower is not ready", 60)
+            machine.run("".join(f"ip rule del {rule};" for rule in rules))
+            wait_until(lambda: follower.is_ready() and text(follower, api) == 404, "the follower has caught up", 90)
 
 
 class Disks(RecordsCase):
@@ -262,7 +292,7 @@ class Disks(RecordsCase):
         with machine.network():
             api = deploy(a, "first")
             machine.run(f"cat /dev/zero > {full.data}/filler 2> /dev/null || true")
-            wait_until(lambda: mock_api(client(a), "x" * 200_000) and "write_failed" in problems(full), "the reserved space is used", 120)
+            wait_until(lambda: mock_api(client(a), "x" * 200_000) and not full.is_ready(), "the reserved space is used", 120)
             client(b).delete_rest_api(restApiId=api)
             self.assertEqual(full.admin("/readyz").status, 503)
             machine.run(f"rm {full.data}/filler")

@@ -45,7 +45,9 @@ import Testing
   }
 
   @Test func aLostNodeJoinsTheRecoveredClusterUnlessItMayHaveLaterChanges() {
-    let recovered = status(3, cluster: 2) { $0.origin = ClusterOrigin(cluster: 1, appliedIndex: 10, last: $0.last) }
+    let recovered = status(3, cluster: 2) {
+      $0.origins = [ClusterOrigin(cluster: 1, appliedIndex: 10, last: $0.last), ClusterOrigin(cluster: 9, appliedIndex: 20, last: $0.last)]
+    }
     #expect(survey(status(1, cluster: 1) { $0.last.index = 12 }, recovered).betterCluster != nil)
     let changes: [(inout ReplicaStatus) -> Void] = [{ $0.hasPendingChanges = true }, { $0.lastChange = 11 }]
     for change in changes {
@@ -68,8 +70,19 @@ import Testing
     #expect(survey(own, lacking[0], status(3, cluster: 1)).reasonsNotToStop(since: own).isEmpty)
   }
 
+  @Test func aVoterThatCannotReachTheLeaderDoesNotCountWhenAnotherStops() {
+    let own = status(1, cluster: 1)
+    #expect(survey(own, status(2, cluster: 1), status(3, cluster: 1) { $0.leader = 0 }).reasonsNotToStop(since: own).count == 1)
+  }
+
+  @Test func aVoterWithAFullDiskPassesOnItsVoteOnlyIfAnotherNodeCanTakeIt() {
+    let (full, others) = (status(1, cluster: 1) { $0.isLowOnSpace = true }, [2, 3, 4].map { status($0, cluster: 1) { $0.canVote = true } })
+    #expect(survey(full, others[0], others[1], others[2]).members.filter(\.isLeaving).map(\.id) == [1])
+    #expect(survey(full, others[0], others[1]).members.filter(\.isLeaving).isEmpty)
+  }
+
   @Test func aStatusIsReadBackAndATruncatedOneIsRefused() throws {
-    let sent = status(1, cluster: 7) { ($0.canVote, $0.origin) = (true, ClusterOrigin(cluster: 1, appliedIndex: 3, last: $0.last)) }
+    let sent = status(1, cluster: 7) { ($0.canVote, $0.origins) = (true, [ClusterOrigin(cluster: 1, appliedIndex: 3, last: $0.last)]) }
     #expect(try ReplicaStatus.decode(sent.encoded + [9]) == sent)
     for count in 0..<sent.encoded.count { #expect((try? ReplicaStatus.decode(Array(sent.encoded.prefix(count)))) == nil) }
   }

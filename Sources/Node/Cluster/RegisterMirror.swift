@@ -1,4 +1,4 @@
-// A copy of the register's entries for certificates and DNS, which any thread can read without waiting for the gossip thread.
+// A copy of the register's entries for certificates, DNS and records, which any thread can read without waiting for the gossip thread.
 import Dispatch
 import Gossip
 import Runtime

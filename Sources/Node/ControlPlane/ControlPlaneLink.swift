@@ -7,11 +7,19 @@ import Runtime
 final class ControlPlaneLink: RecordLink {
   private static let responseBytesMax: Int = 64 << 20
 
+  private let mirror: RegisterMirror
   private let own: Locked<RecordNode>
   /// Nil on a standalone node, and after the node has stopped.
   private let services: Locked<(cluster: ClusterService, cache: CacheService)?> = Locked(nil)
 
-  init(node: String) { own = Locked(RecordNode(id: 0, name: node)) }
+  init(node: String, mirror: RegisterMirror) {
+    own = Locked(RecordNode(id: 0, name: node))
+    self.mirror = mirror
+  }
+
+  var notice: [UInt8]? { mirror["records"] }
+
+  func publish(notice: [UInt8]) { mirror.write("records", notice) }
 
   func connect(_ cluster: ClusterService, _ cache: CacheService) {
     own.withLock { ($0.id, $0.generation) = (StableHash.avalanche(cluster.identity.id.value), cluster.identity.generation) }
@@ -39,6 +47,7 @@ final class ControlPlaneLink: RecordLink {
     let seeds: ClusterSeeds.Answers = cluster.otherSeeds
     membership.answeredSeeds = seeds.addresses.filter(addresses.contains).map(\.description)
     membership.silentSeeds = seeds.addresses.filter { !addresses.contains($0) }.map(\.description) + seeds.unresolved
+    membership.departedSeeds = status.members.filter { $0.state == .left }.map(\.record.peer.description)
     membership.missing = cluster.missingPeers(status)
     membership.exclusion = membership.exclusion ?? cluster.exclusion(status)
     if membership.exclusion != nil { membership.peers = [] }

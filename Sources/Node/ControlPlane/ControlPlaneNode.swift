@@ -22,7 +22,7 @@ final class ControlPlaneNode: Sendable {
   private let collector: BlobCollector
 
   init(_ configuration: Configuration, server: ServerState, log: NodeLog) throws(CompileFault) {
-    link = ControlPlaneLink(node: configuration.node.name)
+    link = ControlPlaneLink(node: configuration.node.name, mirror: server.mirror)
     let (data, stores): (String, [SealedDatabase.Store]) = (configuration.node.data, [.controlPlane, .uploads])
     func reading<Result>(_ store: SealedDatabase.Store, _ open: () throws -> Result) throws(CompileFault) -> Result {
       do { return try open() } catch {

@@ -5,6 +5,7 @@ import Catalog
 import Config
 import ControlPlane
 import Functions
+import Records
 import Runtime
 
 /// Any thread may use it.
@@ -39,6 +40,11 @@ final class UploadedFunctions: FunctionRunner {
         self.refresh(keys + (keys.contains { $0.hasPrefix(adminRoles) } ? records.keys(prefix: FunctionRecord.prefix) : []))
         done()
       }
+    }
+    // Replaced code stays unpacked while its processes end. They have ended when its upload is collected.
+    records.observe(prefixes: [UploadManifest.prefix]) { keys, done in
+      if keys.contains(where: { records.header($0) == nil }) { registry.uploaded.queue.async { registry.pruneUploaded() } }
+      done()
     }
     for key in records.keys(prefix: FunctionRecord.prefix) { registry.adopt(load(key, from: records)) }
     refreshAll(started)

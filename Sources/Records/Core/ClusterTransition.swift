@@ -11,6 +11,8 @@ public enum ClusterTransition: Sendable {
   case leave
   /// Keeps the cluster and the log under a new ID, which has no vote. For a storage that is a copy, or that has lost entries.
   case renewID
+  /// Gives a node without a cluster or records something to serve, as if it had left a cluster that had these.
+  case borrow([VersionedRecord])
 
   /// - Parameter owner: as in `ReplicatedStore.init`.
   public func batch(for storage: any StorageView, owner: UInt64, seed: UInt64) throws -> StorageBatch {
@@ -37,6 +39,7 @@ public enum ClusterTransition: Sendable {
       batch.deleteEntries(0..<log.lastIndex + 1)
       batch.deleteRecords(generation: !records.applied.generation)
       batch.put(AppliedState(generation: records.applied.generation))
+    case .borrow(let borrowed): for record in borrowed { batch.put(record, generation: records.applied.generation) }
     case .renewID:
       guard let old else { break }
       (node.cluster, node.formerID) = (old.cluster, log.configuration.contains(old.id) ? old.id : old.formerID)

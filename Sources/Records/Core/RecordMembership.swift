@@ -22,6 +22,8 @@ public struct RecordMembership: Sendable {
   /// The seeds, other than this node, at whose address a live node is and is not.
   public var answeredSeeds: [String] = []
   public var silentSeeds: [String] = []
+  /// The addresses of members that have left on purpose, in the form of `silentSeeds`.
+  public var departedSeeds: [String] = []
   /// Why this node must take no part at all, such as that it has left its cluster.
   public var exclusion: String?
 

@@ -27,8 +27,12 @@ public struct StorageBatch: Equatable, Sendable {
   /// This batch and all before it must be on the device before the write is reported.
   public internal(set) var needsSync: Bool = false
 
-  /// Whether the storage holds a replicated log after this batch. Release 0.2.0 must not open it then.
-  public var storesLog: Bool { operations.contains { if case .put(let key, _) = $0 { key == StorageLayout.nodeKey } else { false } } }
+  /// Whether the storage holds a log or replicated records after this batch. Release 0.2.0 must not open it then.
+  public var storesLog: Bool {
+    operations.contains {
+      if case .put(let key, _) = $0 { key == StorageLayout.nodeKey || key.first == StorageLayout.generationKey(false)[0] } else { false }
+    }
+  }
 }
 
 /// Stored data that this release cannot use.

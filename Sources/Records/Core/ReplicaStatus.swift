@@ -8,11 +8,11 @@ enum ClusterRecord {
   static let founding: RecordKey = "cluster/founding"
   /// For each record of release 0.2.0 that the cluster was founded with, the hash of its key and the time of its last write.
   static let imported: RecordKey = "cluster/imported"
-  /// A `ClusterOrigin`.
+  /// A `ClusterOrigin` for each of the last recoveries.
   static let origin: RecordKey = "cluster/origin"
 }
 
-/// The cluster from which this one was recovered, and how much of it the survivor had.
+/// A cluster from which this one was recovered, and how much of it the survivor had.
 struct ClusterOrigin: Equatable, Sendable {
   let cluster: UInt64
   let appliedIndex: UInt64
@@ -41,9 +41,12 @@ struct ReplicaStatus: Equatable, Sendable {
   var checkedIndex: UInt64 = 0
   /// In a leader's response: `ReplicatedStore.confirmedIndex` of the node that sent the request.
   var confirmedIndex: UInt64 = 0
-  var origin: ClusterOrigin?
+  /// Of the records of release 0.2.0; 0 without any.
+  var legacyDigest: UInt64 = 0
+  var origins: [ClusterOrigin] = []
+  /// Whether the live nodes are a majority by this node's seeds and members.
+  var seesMajority: Bool = false
   var hasPendingChanges: Bool = false
-  var hasLegacyRecords: Bool = false
   var hasSettledVoters: Bool = false
   var canVote: Bool = false
   var isFounding: Bool = false
@@ -57,6 +60,11 @@ struct ReplicaStatus: Equatable, Sendable {
   var isEstablished: Bool { appliedIndex > 0 && !isFounding }
   /// Also true between leaving one cluster and joining the next.
   var hasCluster: Bool { cluster != 0 || lastChange > 0 }
+  var hasLegacyRecords: Bool { legacyDigest != 0 }
+  var hasRecords: Bool { lastChange > 0 || appliedIndex > 0 || hasLegacyRecords }
+
+  /// Nil unless this node's cluster was recovered from that one.
+  func origin(in cluster: UInt64) -> ClusterOrigin? { origins.first { $0.cluster == cluster } }
 }
 
 extension LogPosition: Comparable {
@@ -80,14 +88,14 @@ extension ReplicaStatus: BinaryFormat {
   private static var numbers: [WritableKeyPath<ReplicaStatus, UInt64>] {
     [
       \.member, \.generation, \.sequence, \.id, \.formerID, \.cluster, \.leader, \.serverCount, \.appliedIndex, \.lastChange, \.fingerprint,
-      \.missingUploads, \.checkedIndex, \.confirmedIndex,
+      \.missingUploads, \.checkedIndex, \.confirmedIndex, \.legacyDigest,
     ]
   }
 
   private static var flags: [WritableKeyPath<ReplicaStatus, Bool>] {
     [
-      \.hasPendingChanges, \.hasLegacyRecords, \.hasSettledVoters, \.canVote, \.isFounding, \.isImported, \.isLeaving, \.isFailing,
-      \.isLowOnSpace,
+      \.hasPendingChanges, \.hasSettledVoters, \.canVote, \.isFounding, \.isImported, \.isLeaving, \.isFailing,
+      \.isLowOnSpace, \.seesMajority,
     ]
   }
 
@@ -95,14 +103,14 @@ extension ReplicaStatus: BinaryFormat {
     for number in ReplicaStatus.numbers { writer.writeVarint(self[keyPath: number]) }
     for flag in ReplicaStatus.flags { writer.write(flag: self[keyPath: flag]) }
     last.encode(into: &writer)
-    writer.write(optional: origin)
+    writer.write(list: origins)
   }
 
   init(from reader: inout ByteReader) throws(ByteReadError) {
     self.init()
     for number in ReplicaStatus.numbers { self[keyPath: number] = try reader.readVarint() }
     for flag in ReplicaStatus.flags { self[keyPath: flag] = try reader.readFlag() }
-    (last, origin) = (try LogPosition(from: &reader), try reader.readOptional())
+    (last, origins) = (try LogPosition(from: &reader), try reader.readList())
     // Later releases may append fields.
     try reader.skip(reader.remaining)
   }

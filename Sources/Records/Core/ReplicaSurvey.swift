@@ -23,15 +23,28 @@ struct ReplicaSurvey: Sendable {
   var hasCluster: Bool { own.hasCluster || peers.contains { $0.status.hasCluster } }
   var leader: ReplicaStatus? { own.isLeader ? own : relatives.first { $0.status.isLeader }?.status }
 
+  /// Nil if any live node sees a majority. This node's own seeds may all have been replaced.
+  var minorityReason: String? { peers.contains { $0.status.seesMajority } ? nil : membership.minorityReason }
+
+  /// The peer whose records this node should serve, because it has none and no leader to get them from.
+  var lender: Peer? {
+    guard own.cluster == 0, !own.hasRecords, leader == nil else { return nil }
+    return peers.filter { $0.status.isEstablished && $0.status.lastChange > 0 }.max { $0.status.lastChange < $1.status.lastChange }
+  }
+
   func name(of id: ReplicaID) -> String? { id == own.id ? membership.own.name : peers.first { $0.status.id == id }?.node.name }
 
   /// For `ReplicatedStore.setMembers`. A side that refuses calls adds no new nodes, so that they join the other side.
   var members: [ReplicaMember] {
     let admitsNew: Bool = !isOutnumbered
-    return (relatives + [Peer(node: membership.own, status: own)]).filter { admitsNew || $0.status.cluster == own.cluster }.map { peer in
+    let all: [Peer] = relatives + [Peer(node: membership.own, status: own)]
+    let hasSpareVoters: Bool = all.count(where: { $0.status.canVote && !$0.status.isLowOnSpace }) >= voters.count
+    return all.filter { admitsNew || $0.status.cluster == own.cluster }.map { peer in
       var member: ReplicaMember = ReplicaMember(
         id: peer.status.id, zone: peer.node.zone, isLeaving: peer.status.isLeaving, isLowOnSpace: peer.status.isLowOnSpace)
-      member.canVote = peer.status.canVote
+      member.canVote = peer.status.canVote && !member.isLowOnSpace
+      // A voter with a full disk passes on its vote.
+      if member.isLowOnSpace && hasSpareVoters && voters.contains(member.id) { member.isLeaving = true }
       return member
     }
   }
@@ -54,12 +67,12 @@ struct ReplicaSurvey: Sendable {
 
   /// Whether this node's side of two clusters must refuse management calls. If neither was recovered from the other, the larger goes on.
   var isOutnumbered: Bool {
-    let others: [Peer] = rivals.filter { $0.status.cluster != own.origin?.cluster }
+    let others: [Peer] = rivals.filter { own.origin(in: $0.status.cluster) == nil }
     return isSuperseded || others.count > peers.count { $0.status.cluster == own.cluster }
   }
 
   /// Whether the cluster was recovered without changes that this node has.
-  var isSuperseded: Bool { rivals.contains { $0.status.origin?.cluster == own.cluster } }
+  var isSuperseded: Bool { rivals.contains { $0.status.origin(in: own.cluster) != nil } }
 
   /// The leader of another cluster that this node can join without losing an acknowledged change.
   var betterCluster: Peer? {
@@ -69,11 +82,11 @@ struct ReplicaSurvey: Sendable {
   private static func canJoin(_ node: ReplicaStatus, _ other: ReplicaStatus) -> Bool {
     guard node.cluster != 0, other.appliedIndex > 0 else { return false }
     if node.appliedIndex == 0 { return node.leader == 0 }
-    if let origin = other.origin, origin.cluster == node.cluster {
+    if let origin = other.origin(in: node.cluster) {
       return node.last <= origin.last || !node.hasPendingChanges && node.lastChange <= origin.appliedIndex
     }
     if node.isFounding { return !node.hasPendingChanges && (!other.isFounding || other.cluster < node.cluster) }
-    guard node.serverCount == 1, !other.isFounding, node.origin?.cluster != other.cluster else { return false }
+    guard node.serverCount == 1, !other.isFounding, node.origin(in: other.cluster) == nil else { return false }
     guard node.fingerprint == other.fingerprint else { return node.lastChange == 0 }
     return other.serverCount > 1 || other.cluster < node.cluster
   }
@@ -89,7 +102,7 @@ struct ReplicaSurvey: Sendable {
   /// Whether the data folders of all voters are here, but so many have moved and taken new IDs that they cannot elect a leader.
   /// A recovery loses nothing then. It is true on one node only.
   var recoversAfterMove: Bool {
-    guard own.appliedIndex > 0, leader == nil, silent.isEmpty, membership.missing.isEmpty, membership.minorityReason == nil else {
+    guard own.appliedIndex > 0, leader == nil, silent.isEmpty, membership.missing.isEmpty, minorityReason == nil else {
       return false
     }
     let all: [ReplicaStatus] = followers.map(\.status) + [own]
@@ -106,14 +119,17 @@ struct ReplicaSurvey: Sendable {
   /// Whether one of the peers has all that this node had at the time of `status`.
   func hasCopy(of status: ReplicaStatus, among candidates: [Peer]) -> Bool {
     guard status.appliedIndex > 0 else {
-      return !status.hasLegacyRecords || !outdated.isEmpty || candidates.contains { $0.status.hasLegacyRecords || $0.status.isImported }
+      return !status.hasLegacyRecords || !outdated.isEmpty
+        || candidates.contains { $0.status.legacyDigest == status.legacyDigest || $0.status.isImported }
     }
     return status.lastChange == 0
       || candidates.contains { $0.status.checkedIndex >= status.lastChange && $0.status.missingUploads <= status.missingUploads }
   }
 
   /// Whether the other voters are a majority without this node.
-  var hasMajorityWithoutThisNode: Bool { 2 * successors.count(where: { voters.contains($0.status.id) }) > voters.count }
+  var hasMajorityWithoutThisNode: Bool {
+    2 * successors.count(where: { voters.contains($0.status.id) && $0.status.leader != 0 }) > voters.count
+  }
 
   /// Why stopping this node now would endanger records or changes.
   /// - Parameter earlier: this node's status before the others reported theirs.

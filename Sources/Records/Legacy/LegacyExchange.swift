@@ -29,7 +29,7 @@ struct LegacyExchange: Sendable {
         record.header.encode(into: &writer)
         writer.write(bytes: record.value)
       }
-    case .raft, .status, .promise, .served, .hold: return nil
+    case .raft, .status, .promise, .served, .hold, .borrow: return nil
     }
   }
 

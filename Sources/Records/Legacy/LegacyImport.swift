@@ -13,7 +13,7 @@ enum LegacyImport {
     let newestFirst: [LegacyHeader] = headers.sorted { $0.stamp > $1.stamp }
     writes[ClusterRecord.imported] = WireList.encode(
       newestFirst.prefix(Change.valueBytesMax / 16).flatMap { [$0.keyHash, $0.stamp.milliseconds] })
-    writes[ClusterRecord.changed] = StampedValue(stamp: newest.converted, content: Array(String(legacy.digests.reduce(0, ^)).utf8)).encoded
+    writes[ClusterRecord.changed] = StampedValue(stamp: newest.converted, content: Array(String(legacy.digest).utf8)).encoded
     return writes
   }
 

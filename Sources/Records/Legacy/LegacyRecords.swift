@@ -44,6 +44,7 @@ final class LegacyRecords: Sendable {
 
   var isEmpty: Bool { state.withLock { $0.headers.isEmpty } }
   var headers: [LegacyHeader] { state.withLock { Array($0.headers.values) } }
+  var digest: UInt64 { isEmpty ? 0 : digests.reduce(0, ^) }
   var digests: [UInt64] { state.withLock { $0.digests } }
 
   func withTable<Result: Sendable>(_ read: (RecordTable) -> Result) -> Result { state.withLock { read($0.table) } }

@@ -59,7 +59,7 @@ final class ClusterFormation: Sendable {
 
   /// Why the absence of a cluster on the live nodes proves nothing. Nil if no cluster exists.
   func obstacle(in survey: ReplicaSurvey) -> String? {
-    if let reason = survey.membership.minorityReason {
+    if let reason = survey.minorityReason {
       return "This node has not joined a cluster, because \(reason). Start those nodes, or correct `cluster.seeds`. "
         + "If they are gone for good, run `tidegate recover` on this node."
     }
@@ -105,10 +105,11 @@ final class ClusterFormation: Sendable {
   private func found(quorum: Int, ifStillAt seen: ReplicaStatus? = nil) throws {
     var writes: [RecordKey: [UInt8]?] = records.isReplicated ? [:] : try LegacyImport.writes(records.legacy)
     let isImport: Bool = !writes.isEmpty
-    let origin: ClusterOrigin? = seen.flatMap {
-      $0.appliedIndex == 0 ? nil : ClusterOrigin(cluster: $0.cluster, appliedIndex: $0.appliedIndex, last: $0.last)
+    var origins: [ClusterOrigin] = []
+    if let seen, seen.appliedIndex > 0 {
+      origins = seen.origins.suffix(15) + [ClusterOrigin(cluster: seen.cluster, appliedIndex: seen.appliedIndex, last: seen.last)]
     }
-    writes.updateValue(origin?.encoded, forKey: ClusterRecord.origin)
+    writes.updateValue(origins.isEmpty ? nil : WireList.encode(origins) { $0.encode(into: &$1) }, forKey: ClusterRecord.origin)
     writes.updateValue(quorum > 1 ? WireList.encode([UInt64(quorum)]) : nil, forKey: ClusterRecord.founding)
     try apply(.found(writes: writes), ifStillAt: seen)
     state.withLock { $0.foundingTime = Waiting.now }
@@ -156,6 +157,10 @@ final class ClusterFormation: Sendable {
     } else if let other = survey.betterCluster {
       try transition.withLock { _ in try apply(.leave, ifStillAt: survey.own) }
       log(.info, "joining the record store of another node, which has every change that this node has", other.node.name)
+    } else if let lender = survey.lender, Waiting.now - state.withLock({ $0.startTime }) > ClusterFormation.discoveryTime {
+      guard let borrowed = BorrowedRecords.download(from: lender, over: directory.link) else { return }
+      try transition.withLock { _ in try apply(.borrow(borrowed), ifStillAt: survey.own) }
+      log(.warning, "the cluster has no leader; serving a copy of another node's records", lender.node.name)
     } else if survey.own.isFounding && survey.own.isLeader {
       try completeFounding()
     } else if survey.recoversAfterMove, obstacle(in: survey) == nil, case let current = directory.currentSurvey(), current.recoversAfterMove
@@ -202,7 +207,7 @@ final class ClusterFormation: Sendable {
       return "\(other.node.name) leads a cluster that takes changes. To join it, start this node with an empty data folder."
     }
     if let better = survey.betterSurvivor { return "\(better.node.name) has newer records than this node. Run the command there." }
-    return survey.hasCluster || survey.membership.minorityReason != nil ? nil : "The cluster takes changes, so there is nothing to recover."
+    return survey.hasCluster || survey.minorityReason != nil ? nil : "The cluster takes changes, so there is nothing to recover."
   }
 }
 

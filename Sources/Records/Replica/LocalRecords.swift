@@ -83,7 +83,7 @@ public final class LocalRecords: Sendable {
     }
     status.isFounding = try view.summary(ClusterRecord.founding) != nil
     status.isImported = try view.summary(ClusterRecord.imported) != nil
-    status.origin = try view.record(ClusterRecord.origin).map { try ClusterOrigin.decode($0.value) }
+    status.origins = WireList.decode(try view.record(ClusterRecord.origin)?.value ?? []) { try ClusterOrigin(from: &$0) } ?? []
     return status
   }
 }

@@ -23,6 +23,8 @@ public enum RecordRequest: String, Sendable {
   case served
   /// Names a piece of an upload. The response is sent when the node has fetched and stored it.
   case hold
+  /// See `BorrowedRecords`.
+  case borrow
   /// The requests of release 0.2.0; see `LegacyExchange`.
   case commit, put, compare, list, get
 }
@@ -39,6 +41,9 @@ public enum RecordResponse: Equatable, Sendable {
 /// Each completion is called at most once, on any thread.
 public protocol RecordLink: Sendable {
   var membership: RecordMembership { get }
+  /// A short value that gossip spreads, so that it also reaches a node whose peer link is broken.
+  var notice: [UInt8]? { get }
+  func publish(notice: [UInt8])
   /// Has another node run `RecordReplica.respond`.
   func send(
     _ request: RecordRequest, _ body: [UInt8], to node: UInt64, timeout: Duration, completion: @escaping @Sendable (RecordResponse) -> Void)

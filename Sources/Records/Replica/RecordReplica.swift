@@ -21,6 +21,8 @@ public final class RecordReplica: Sendable {
   private let legacy: LegacyExchange
   private let leases: LeaseKeeper
   private let log: RecordLog
+  /// The last change that a live node did not confirm. Gossip tells that node, which then stops being ready.
+  private let undelivered: Locked<[UInt8]?> = Locked(nil)
   private let phase: Locked<Phase> = Locked(.new)
 
   /// Loads the stored records. It writes nothing and contacts no node.
@@ -62,6 +64,7 @@ public final class RecordReplica: Sendable {
       replica.directory.exchange(isLowOnSpace: replica.records.isReplicated && replica.disk.freeBytes < RecordReplica.freeBytesMin)
       replica.lifecycle.update()
     }
+    repeatedly(every: .seconds(1)) { if let change = $0.undelivered.withLock({ $0.take() }) { $0.link.publish(notice: change) } }
     repeatedly(every: .seconds(1)) { if !$0.records.isReplicated { $0.legacy.pull(in: $0.directory.survey) } }
   }
 
@@ -115,7 +118,9 @@ public final class RecordReplica: Sendable {
     let nodes: [UInt64] = (survey.relatives.map(\.node) + survey.silent).map(\.id)
     _ = Waiting.result(within: RecordObservers.timeout) { (completion: @escaping @Sendable (Bool) -> Void) in
       records.observers.whenServed(index) { completion(true) }
-      _ = link.ask(nodes, .served, WireList.encode([survey.own.cluster, index]), timeout: RecordObservers.timeout)
+      let change: [UInt8] = WireList.encode([survey.own.cluster, index])
+      let responses: [UInt64: RecordResponse] = link.ask(nodes, .served, change, timeout: RecordObservers.timeout)
+      if nodes.contains(where: { responses[$0]?.body == nil }) { undelivered.withLock { $0 = change } }
     }
   }
 
@@ -149,7 +154,7 @@ public final class RecordReplica: Sendable {
         }
         if founding { try formation.foundIfFirst(survey) }
       }
-      let isHopeless: Bool = !survey.hasCluster && survey.membership.minorityReason != nil
+      let isHopeless: Bool = !survey.hasCluster && survey.minorityReason != nil
       guard Waiting.now - start < (isHopeless ? .seconds(1) : RecordReplica.joinTimeout), !isClosed else {
         throw RecordError.unavailable(obstacle ?? "The nodes are still setting up their record store. Nothing was changed. Try again.")
       }
@@ -167,7 +172,7 @@ public final class RecordReplica: Sendable {
       throw .unavailable((failure ?? "No majority of the nodes responded in time.") + " The change may or may not have been made.")
     case .refused(.noCluster), .refused(.noLeader): throw .unavailable(lifecycle.noLeaderMessage)
     case .refused(.nodeFailing): throw .unavailable((failure ?? "This node's record store is not running.") + " Nothing was changed.")
-    case .refused(.lowOnSpace): throw .unavailable("The disks of most nodes are full. Nothing was changed. Deletions still work.")
+    case .refused(.lowOnSpace): throw .unavailable("The disks of too many voters are full. Nothing was changed. Deletions still work.")
     case .refused(.tooLarge): throw .overLimit("A change has at most \(Change.bytesMax >> 20) MiB, and a name at most 2,048 bytes.")
     case .refused(.quotaExceeded):
       throw .overLimit(
@@ -196,6 +201,8 @@ public final class RecordReplica: Sendable {
     // The number of these requests is bounded by the calls that the other nodes admit.
     case .promise: DispatchQueue(label: "records-peer").async { [self] in completion(formation.promise(body)) }
     case .hold: DispatchQueue(label: "records-peer").async { [self] in completion(uploads.hold(body) ? [1] : [0]) }
+    case .borrow:
+      DispatchQueue(label: "records-peer").async { [self] in completion(try? BorrowedRecords.response(to: body, from: records)) }
     case .commit, .put, .compare, .list, .get:
       DispatchQueue(label: "records-peer").async { [self] in completion(try? legacy.response(to: request, body)) }
     }

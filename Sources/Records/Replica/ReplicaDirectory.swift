@@ -42,7 +42,10 @@ final class ReplicaDirectory: Sendable {
 
   /// From the latest reports, which may be a second old.
   var survey: ReplicaSurvey {
-    let (membership, sequence): (RecordMembership, UInt64) = (link.membership, Waiting.now.nanoseconds)
+    let sequence: UInt64 = Waiting.now.nanoseconds
+    var membership: RecordMembership = link.membership
+    // In an upgrade by replacement, the seeds that have handed over their records do not come back.
+    if !records.legacy.isEmpty { membership.silentSeeds.removeAll(where: membership.departedSeeds.contains) }
     let (summary, current): (StoreDriver.Summary, State) = (driver.summary, state.withLock { $0 })
     var own: ReplicaStatus = records.status
     (own.member, own.generation, own.sequence) = (membership.own.id, membership.own.generation, sequence)
@@ -54,7 +57,8 @@ final class ReplicaDirectory: Sendable {
     (own.cluster, own.last, own.hasPendingChanges) = (summary.node?.cluster ?? 0, summary.last, summary.hasPendingChanges)
     own.checkedIndex = min(own.appliedIndex, records.observers.notifiedIndex)
     (own.missingUploads, own.canVote) = (UInt64(uploads.missingCount), own.checkedIndex > 0 && uploads.isComplete)
-    (own.isLeaving, own.isLowOnSpace, own.hasLegacyRecords) = (current.isLeaving, current.isLowOnSpace, !records.legacy.isEmpty)
+    (own.isLeaving, own.isLowOnSpace, own.legacyDigest) = (current.isLeaving, current.isLowOnSpace, records.legacy.digest)
+    own.seesMajority = membership.minorityReason == nil
     own.isFailing = summary.failure != nil || summary.status?.isFailing == true
     var survey: ReplicaSurvey = ReplicaSurvey(membership: membership, own: own, voters: summary.status?.latestConfiguration.voters ?? [])
     for node in membership.peers {

@@ -23,15 +23,18 @@ extension ReplicaLifecycle {
 
   var noLeaderMessage: String {
     let survey: ReplicaSurvey = directory.survey
-    guard survey.leader == nil else { return "This node is still catching up with its cluster. Nothing was changed. Try again." }
+    guard survey.leader == nil else { return "This node cannot reach the leader, or is still catching up. Nothing was changed. Try again." }
     return "This node cannot read or change the cluster's records: \(ReplicaLifecycle.leaderlessness(survey)). Nothing was changed."
   }
 
   private static func leaderlessness(_ survey: ReplicaSurvey) -> String {
     let present: Int = survey.voters.count { survey.name(of: $0) != nil }
     let missing: String = survey.membership.missing.isEmpty ? "" : " (no contact with \(survey.membership.missing.joined(separator: ", ")))"
-    return "the cluster has no leader" + (survey.voters.isEmpty ? "" : ", and \(present) of \(survey.voters.count) voters are reachable")
-      + "\(missing); start the missing nodes or, if they are gone for good, run `tidegate recover` on a survivor"
+    // If most voters seem to be here, this node's list of them is out of date.
+    let count: String =
+      2 * present > survey.voters.count || survey.voters.isEmpty ? "" : ", and \(present) of \(survey.voters.count) voters are reachable"
+    return "the cluster has no leader\(count)\(missing); start the missing nodes, above all the one that was stopped last; "
+      + "only if they are gone for good, run `tidegate recover` on a survivor"
   }
 
   /// It does not block.
@@ -42,18 +45,25 @@ extension ReplicaLifecycle {
     if let failure = driver.summary.failure ?? uploads.failure {
       add(.writeFailed, "changes through the management APIs cannot be stored or served on this node: \(failure)")
     } else if survey.own.isFailing {
-      add(.writeFailed, "replication has stopped on this node; see its log, and restart it")
+      add(.writeFailed, "replication has stopped on this node; restart it, and if that does not help, back it up and empty its data folder")
+    } else if survey.own.isLowOnSpace {
+      add(.writeFailed, "the disk is full, so this node will soon be unable to store changes of the management APIs")
     } else if let reason = unreadiness {
       add(.incomplete, reason)
     }
     if case let lost = uploads.unavailable, let first = lost.first {
       add(.incomplete, "no running node has \(lost.count) of the uploads, such as \(first); start the missing nodes, or upload them again")
     }
-    guard survey.own.member != 0, survey.hasCluster else { return found }
+    if !survey.hasCluster, survey.own.hasLegacyRecords, let reason = survey.minorityReason {
+      add(.noLeader, "the management APIs are unavailable on this node, because \(reason)")
+    }
+    guard survey.own.member != 0, survey.hasCluster, survey.membership.exclusion == nil else { return found }
     if !survey.rivals.isEmpty {
       add(.separateCluster, ReplicaLifecycle.separation(survey))
     } else if survey.own.leader == 0 && survey.leader == nil {
       add(.noLeader, "the management APIs are unavailable: " + ReplicaLifecycle.leaderlessness(survey))
+    } else if hasLostLeader {
+      add(.noLeader, "this node cannot reach the leader; allow TCP between all nodes on the port of cluster.listen")
     }
     if !survey.outdated.isEmpty {
       add(.outdatedPeer, "changes through the management APIs do not reach \(survey.outdated.names); upgrade them")
@@ -64,7 +74,12 @@ extension ReplicaLifecycle {
   /// For `GET /records`. It blocks while it asks the other nodes.
   public func report() -> JSONValue {
     let earlier: ReplicaStatus = directory.survey.own
-    let survey: ReplicaSurvey = directory.currentSurvey()
+    var survey: ReplicaSurvey = directory.survey
+    // The other nodes may be just about to apply the latest change.
+    Waiting.until(within: .seconds(1)) {
+      survey = directory.currentSurvey()
+      return survey.successors.isEmpty || survey.hasCopy(of: earlier, among: survey.successors)
+    }
     let reasons: [String] = survey.reasonsNotToStop(since: earlier)
     func names(_ ids: [ReplicaID]) -> JSONValue { .array(ids.compactMap(survey.name).sorted().map(JSONValue.string)) }
     let isStandalone: Bool = survey.own.member == 0

@@ -9,9 +9,11 @@ public final class ReplicaLifecycle: Sendable {
     var newestChange: (cluster: UInt64, index: UInt64) = (0, 0)
     /// Acknowledgements do not wait for the node meanwhile.
     var isCatchingUp: Bool = false
+    var isStarting: Bool = false
     var isSuperseded: Bool = false
     var rivals: String = ""
     var leader: ReplicaID = 0
+    var leaderTime: MonotonicTime = Waiting.now
   }
 
   /// How long a start waits for a leader. With the wait for the seeds before it, that is under ten seconds.
@@ -42,13 +44,18 @@ public final class ReplicaLifecycle: Sendable {
   /// gives up, and the node serves what it has stored.
   /// - Parameter isCancelled: checked several times a second.
   public func catchUp(isCancelled: () -> Bool) {
-    defer { records.observers.flush() }
+    defer {
+      records.observers.flush()
+      update()
+      state.withLock { $0.isStarting = false }
+    }
     var survey: ReplicaSurvey = directory.survey
     // One response is enough to learn that there are records.
     Waiting.until(within: .seconds(2)) {
       survey = directory.survey
       return survey.silent.isEmpty || survey.hasCluster
     }
+    state.withLock { $0.isStarting = true }
     Waiting.until(within: ReplicaLifecycle.leaderTimeout, every: .milliseconds(100)) {
       survey = directory.survey
       return survey.hasCluster || legacy.pull(in: survey) || isCancelled()
@@ -98,9 +105,12 @@ public final class ReplicaLifecycle: Sendable {
     let current: State = state.withLock { $0 }
     if current.isSuperseded { return "the cluster was recovered without this node; start it with an empty data folder" }
     if let failure = uploads.failure { return "this node cannot store the cluster's uploads: \(failure)" }
-    guard current.isCatchingUp else { return nil }
+    guard current.isCatchingUp || current.isStarting else { return nil }
     return driver.summary.failure.map { "this node lacks changes that it cannot store: \($0)" } ?? "catching up with the cluster's records"
   }
+
+  /// Whether this node has heard from no leader for longer than an election takes.
+  var hasLostLeader: Bool { Waiting.now - state.withLock { $0.leaderTime } > Self.lagMax }
 
   /// Calls `completion` when this node serves a committed change, or has stopped being ready.
   func whenServed(_ index: UInt64, of cluster: UInt64, _ completion: @escaping @Sendable () -> Void) {
@@ -118,14 +128,18 @@ public final class ReplicaLifecycle: Sendable {
     let (survey, now): (ReplicaSurvey, MonotonicTime) = (directory.survey, Waiting.now)
     let (own, rivals): (ReplicaStatus, String) = (survey.own, survey.rivals.map(\.node).names)
     let reported: UInt64 = survey.relatives.filter { $0.status.isEstablished }.map(\.status.lastChange).max() ?? 0
-    let isEmpty: Bool = own.lastChange == 0 && own.appliedIndex == 0 && !own.hasLegacyRecords
+    let notice: [UInt64] = directory.link.notice.flatMap(WireList.numbers) ?? []
+    let gossiped: UInt64 = notice.count == 2 && notice[0] == own.cluster ? notice[1] : 0
+    let lacksUploads: Bool = own.appliedIndex > 0 ? !own.canVote : own.lastChange > 0 && !uploads.isComplete
     let before: State = state.withLock { state in
       let before: State = state
-      let newest: UInt64 = max(reported, state.newestChange.cluster == own.cluster ? state.newestChange.index : 0)
+      let newest: UInt64 = max(reported, gossiped, state.newestChange.cluster == own.cluster ? state.newestChange.index : 0)
       if min(newest, state.lag?.index ?? 0) <= own.appliedIndex { state.lag = newest > own.appliedIndex ? (newest, now) : nil }
       // Without a leader a node cannot catch up, and serves what it has.
-      let isBehind: Bool = state.lag.map { own.isFailing || survey.leader != nil && (isEmpty || now - $0.since > Self.lagMax) } ?? false
-      state.isCatchingUp = isBehind || state.isCatchingUp && own.appliedIndex > 0 && !own.canVote
+      let isBehind: Bool =
+        state.lag.map { own.isFailing || !own.hasRecords || survey.leader != nil && now - $0.since > Self.lagMax } ?? false
+      state.isCatchingUp = isBehind || state.isCatchingUp && lacksUploads
+      if own.leader != 0 || !survey.hasCluster { state.leaderTime = now }
       (state.isSuperseded, state.rivals, state.leader) = (survey.isSuperseded, rivals, own.leader)
       return before
     }
