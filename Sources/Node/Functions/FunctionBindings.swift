@@ -43,6 +43,8 @@ final class FunctionSlot: FunctionInvoker {
 
   init(_ target: any FunctionInvoker) { self.target = Locked(target) }
 
+  var isDebugged: Bool { target.withLock { $0 }.isDebugged }
+
   func invoke(_ request: FunctionRequest, on worker: Worker, handler: @escaping (FunctionEvent) -> Void) -> any FunctionCall {
     target.withLock { $0 }.invoke(request, on: worker, handler: handler)
   }
