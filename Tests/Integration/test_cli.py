@@ -37,7 +37,8 @@ class ExitCodes(unittest.TestCase):
         seen = {command: set() for command in told}
         # What ends with the process's life is test_lifecycle's; a shell is not needed for the last.
         # The others have test modules of their own.
-        for command in ("run", "origin", "completions", "dev", "invoke", "init", "demo", "token", "upgrade", "backup", "restore"):
+        for command in ("run", "origin", "completions", "dev", "invoke", "init", "demo", "token", "upgrade", "backup", "restore",
+                        "recover"):
             del seen[command]
 
         def runs(command, *arguments):

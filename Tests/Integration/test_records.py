@@ -1,10 +1,12 @@
 """The replicated records: founding, voters, readiness, stopping, copies of data folders, recovery, and the space of uploads."""
 import concurrent.futures
 import http.client
+import io
 import os
 import shutil
 import signal
 import unittest
+import zipfile
 
 import deployers
 from deployers import ClientError, admin, alive, client, mock_api, text
@@ -266,6 +268,7 @@ class Recovering(RecordsCase):
             node.process.kill()
         follower.launch()
         wait_until(lambda: '"gossip"' in follower.process.output, "the node has looked for its seeds")
+        self.assertTrue("not_served" in problems(follower) or follower.is_ready())
         self.stop(follower)
 
 
@@ -297,6 +300,33 @@ class Disks(RecordsCase):
             self.assertEqual(full.admin("/readyz").status, 503)
             machine.run(f"rm {full.data}/filler")
             wait_until(lambda: full.is_ready() and text(full, api) == 404, "the node has caught up", 60)
+
+    def test_a_node_that_cannot_unpack_a_function_is_not_ready_until_it_can(self):
+        machine, code = Machine(self), io.BytesIO()
+        a, small = self.plan("ab", machine)
+        for node in (a, small):
+            node.write(node.config | {"function_host": {"isolation": "none"}})
+        machine.run(f"mkdir {small.data}; mount -t tmpfs -o size=120m tmpfs {small.data}")
+        with zipfile.ZipFile(code, "w", zipfile.ZIP_DEFLATED) as archive:
+            archive.writestr("index.js", "exports.handler = async () => 7")
+            archive.writestr("padding", b"x" * (121 << 20))
+        self.start([a, small])
+        with machine.network():
+            client(a, "lambda").create_function(FunctionName="large", Runtime="nodejs20.x", Handler="index.handler", Timeout=30,
+                                                Role="arn:aws:iam::000000000000:role/r", Code={"ZipFile": code.getvalue()})
+            wait_until(lambda: "the function large" in small.admin("/readyz").text, "the node is not ready", 60)
+            machine.run(f"mount -o remount,size=400m {small.data}")
+            wait_until(small.is_ready, "the node is ready again", 60)
+            self.assertEqual(client(small, "lambda").invoke(FunctionName="large")["Payload"].read(), b"7")
+
+    def test_a_damaged_upload_is_fetched_again(self):
+        (a, b), content = self.start(self.plan("ab")), os.urandom(1 << 20)
+        client(a, "s3").create_bucket(Bucket="code")
+        client(a, "s3").put_object(Bucket="code", Key="a.zip", Body=content)
+        self.stop(b)
+        [file] = (b.data / "uploads").glob("*.blob")
+        file.write_bytes(file.read_bytes().replace(content[500:600], bytes(100)))
+        self.assertEqual(client(b.start(), "s3").get_object(Bucket="code", Key="a.zip")["Body"].read(), content)
 
     @full_only
     def test_the_space_of_replaced_uploads_comes_back(self):

@@ -17,6 +17,7 @@ final class ControlPlaneNode: Sendable {
   let gatewayHost: NodeGatewayHost
   let testInvoker: TestInvoker = TestInvoker()
   let stackOperations: DispatchGroup = DispatchGroup()
+  private let retries: Locked<UnpackRetries?> = Locked(nil)
   private let link: ControlPlaneLink
   private let disks: [ReplicaDatabase]
   private let collector: BlobCollector
@@ -60,6 +61,7 @@ final class ControlPlaneNode: Sendable {
     managed.follow(process.state)
     keys.follow(process.state)
     registerServices(process)
+    retries.withLock { [own = process.compiler.functions.uploaded.retries] in $0 = own }
   }
 
   /// Call it after `start`, when the node has its identity and before gossip starts.
@@ -70,6 +72,10 @@ final class ControlPlaneNode: Sendable {
   }
 
   var lifecycle: ReplicaLifecycle { store.replica.lifecycle }
+  var codeProblem: String? { retries.withLock { $0 }?.problem }
+
+  /// Why this node should get no traffic. Without another node, it is better to serve the other routes.
+  var unreadiness: String? { lifecycle.unreadiness ?? codeProblem.flatMap { link.membership.peers.isEmpty ? nil : $0 } }
 
   func close() {
     logs.close()

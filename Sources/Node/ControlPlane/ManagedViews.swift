@@ -55,6 +55,7 @@ extension ControlPlaneNode {
         }
       return NodeProblem(kind: kind, message: problem.message)
     }
+    if let codeProblem { failures.append(NodeProblem(kind: .writeFailed, message: codeProblem)) }
     let stalled: [String] = managed.progress.failure.map { ["changes through the management APIs are not applied: \($0)"] } ?? []
     let unserved: [String] = stalled + gatewayHost.refusedStages + (keys.review?.problems ?? [])
     failures += ControlPlaneNode.shortened(unserved).map { NodeProblem(kind: .notServed, message: $0) }

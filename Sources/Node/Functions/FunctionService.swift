@@ -107,7 +107,11 @@ public final class FunctionService {
       usesWorkingCopies: isDevelopment,
       makeClient: { [endpoints, region = options.region] in
         LambdaClient(environment: ProcessInfo.processInfo.environment, defaultRegion: region, endpoints: endpoints, warn: warn)
-      }, onFailure: onFailure)
+      },
+      onFailure: { [weak uploaded] id, version, error in
+        uploaded?.noteFailure(of: id, error)
+        onFailure(id, version, error)
+      })
   }
 
   /// Whether the Lambda API may provide this function, now or later.

@@ -17,6 +17,7 @@ final class UploadedFunctions: FunctionRunner {
   }
 
   let roles: UploadedRoles
+  let retries: UnpackRetries = UnpackRetries()
   private let catalog: SharedCatalog
   private let identities: IdentityService
   private let environment: Locked<Environment?> = Locked(nil)
@@ -61,6 +62,11 @@ final class UploadedFunctions: FunctionRunner {
         || before.functions.codeDiskBytes != configuration.functions.codeDiskBytes
     else { return }
     refreshAll(environment)
+  }
+
+  func noteFailure(of id: FunctionID, _ error: UnavailableFunction) {
+    guard id.origin == .awsAPI, let queue = try? current().registry.uploaded.queue else { return }
+    retries.note(error, of: id.name, on: queue) { [weak self] in self?.refresh([FunctionRecord.prefix + id.name]) }
   }
 
   func stop() {

@@ -59,9 +59,11 @@ public final class RecordReplica: Sendable {
     }
     repeatedly(every: .seconds(1)) { try LegacyImport.retire(in: $0, log: $0.log) }
     guard !isStandalone else { return }
+    lifecycle.beginStarting()
     repeatedly(every: .milliseconds(100)) { try $0.formation.advance() }
     repeatedly(every: .milliseconds(100)) { replica in
-      replica.directory.exchange(isLowOnSpace: replica.records.isReplicated && replica.disk.freeBytes < RecordReplica.freeBytesMin)
+      let isFull: Bool = replica.records.isReplicated && replica.disk.freeBytes < RecordReplica.freeBytesMin
+      replica.directory.exchange(isLowOnSpace: isFull || replica.uploads.inventory.failure != nil)
       replica.lifecycle.update()
     }
     repeatedly(every: .seconds(1)) { if let change = $0.undelivered.withLock({ $0.take() }) { $0.link.publish(notice: change) } }

@@ -40,6 +40,9 @@ public final class ReplicaLifecycle: Sendable {
 
   // MARK: starting
 
+  /// The node reports that it is catching up until `catchUp` returns.
+  func beginStarting() { state.withLock { $0.isStarting = true } }
+
   /// Blocks until this node has the cluster's records and uploads, and has replaced a dead voter if there is one. Without a leader it
   /// gives up, and the node serves what it has stored.
   /// - Parameter isCancelled: checked several times a second.
@@ -55,14 +58,19 @@ public final class ReplicaLifecycle: Sendable {
       survey = directory.survey
       return survey.silent.isEmpty || survey.hasCluster
     }
-    state.withLock { $0.isStarting = true }
-    Waiting.until(within: ReplicaLifecycle.leaderTimeout, every: .milliseconds(100)) {
-      survey = directory.survey
-      return survey.hasCluster || legacy.pull(in: survey) || isCancelled()
+    // Records of release 0.2.0 are fetched again for as long as an attempt brings some.
+    var digest: UInt64?
+    while exchange(&digest, with: records.legacy.digest) != records.legacy.digest {
+      Waiting.until(within: ReplicaLifecycle.leaderTimeout, every: .milliseconds(100)) {
+        survey = directory.survey
+        return survey.hasCluster || legacy.pull(in: survey) || isCancelled()
+      }
     }
     guard survey.hasCluster else { return }
     guard waitForRecords(isCancelled) else {
       if !isCancelled() { log(.warning, "cannot get the cluster's current records; serving the stored ones until that is possible") }
+      // A node without records is about to borrow some, which must be compiled before it listens.
+      Waiting.until(within: .seconds(30)) { directory.survey.lender == nil || driver.summary.failure != nil || isCancelled() }
       return
     }
     uploads.resumeAll()

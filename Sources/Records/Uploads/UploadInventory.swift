@@ -82,9 +82,9 @@ final class UploadInventory: Sendable {
 
   /// Syncs a piece to the disk, unless it is there.
   /// - Returns: false if `load` returned nil.
-  func store(_ piece: CodePiece, _ load: () throws -> [UInt8]?) throws -> Bool {
+  func store(_ piece: CodePiece, replacing: Bool = false, _ load: () throws -> [UInt8]?) throws -> Bool {
     try locks.withLock(piece.digest.description) {
-      if isStored(piece) { return true }
+      if !replacing && isStored(piece) { return true }
       do {
         guard disk.freeBytes >= UploadInventory.reservedBytes else { throw RecordError.unavailable("the disk has under 16 MiB free") }
         guard let content = try load() else { return false }

@@ -24,10 +24,14 @@ public final class UploadReplica: Sendable {
   /// For another node. Nil if the piece is not stored here.
   public func storedPiece(_ piece: CodePiece) throws -> [UInt8]? { try inventory.content(of: piece) }
 
-  /// Fetches the piece if it is not stored here. Nil if no running node has it.
+  /// Fetches the piece if it is missing or damaged here. Nil if no running node has it.
   public func read(_ piece: CodePiece) throws -> [UInt8]? {
-    if let content = try storedPiece(piece) { return content }
-    guard let isStored = try? inventory.store(piece, { download(piece, from: sources).body }) else {
+    var isDamaged: Bool = false
+    do { if let content = try storedPiece(piece) { return content } } catch {
+      log(.error, "cannot read a piece of an upload; fetching it from another node", "\(error)")
+      isDamaged = true
+    }
+    guard let isStored = try? inventory.store(piece, replacing: isDamaged, { download(piece, from: sources).body }) else {
       return download(piece, from: sources).body
     }
     return isStored ? try storedPiece(piece) : nil
