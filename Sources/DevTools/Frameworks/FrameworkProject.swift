@@ -84,6 +84,8 @@ struct FrameworkProject: Codable, Sendable {
     let resources: [JSONMember] = (template["Resources"]?.objectValue ?? []).compactMap { member in
       transform(member.name, member.value).map { JSONMember(member.name, $0) }
     }
-    try BuildFiles.write(template.setting("Resources", .object(resources)).text(.pretty), to: file)
+    // The CDK's `Rules` check the bootstrap stack at AWS.
+    let others: [JSONMember] = (template.objectValue ?? []).filter { $0.name != "Rules" }
+    try BuildFiles.write(JSONValue.object(others).setting("Resources", .object(resources)).text(.pretty), to: file)
   }
 }
