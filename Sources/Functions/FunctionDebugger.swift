@@ -1,18 +1,21 @@
 // The settings of `--debug`: one function opens a debugger port and does not time out.
 import APIModel
+import Runtime
 
-public struct FunctionDebugger: Codable, Sendable {
+public final class FunctionDebugger: Sendable {
   /// Takes the place of the function's timeout, and of the time that a call may wait for it.
   static let timeoutMilliseconds: Int = 86_400_000
 
-  /// The function's name.
-  public var function: String
   /// Nil means the usual port of the function's language.
-  public var port: UInt16?
+  let port: UInt16?
   /// Whether the function's code is loaded only after a debugger has attached.
-  public var waits: Bool
+  let waits: Bool
+  fileprivate let function: Locked<String?> = Locked(nil)
 
-  public init(function: String, port: UInt16?, waits: Bool) { (self.function, self.port, self.waits) = (function, port, waits) }
+  public init(port: UInt16?, waits: Bool) { (self.port, self.waits) = (port, waits) }
+
+  /// Call it before the function is prepared.
+  public func select(function name: String) { function.withLock { $0 = name } }
 
   /// One process holds the port. It starts in advance, so that a debugger can attach before the first call.
   func adjust(_ definition: inout FunctionDefinition) {
@@ -24,5 +27,7 @@ public struct FunctionDebugger: Codable, Sendable {
 }
 
 extension FunctionHostOptions {
-  func debugger(for definition: FunctionDefinition) -> FunctionDebugger? { debugger?.function == definition.name ? debugger : nil }
+  func debugger(for definition: FunctionDefinition) -> FunctionDebugger? {
+    debugger?.function.withLock({ $0 }) == definition.name ? debugger : nil
+  }
 }

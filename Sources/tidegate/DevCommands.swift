@@ -61,6 +61,18 @@ struct ProjectArguments: ParsableArguments {
   }
 }
 
+struct DebugPortArgument: ParsableArguments {
+  @Option(help: ArgumentHelp("The debugger's port. By default 9229 for Node.js and 5678 for Python.", valueName: "port"))
+  var debugPort: UInt16?
+
+  func port(isDebugging: Bool) throws -> UInt16? {
+    guard debugPort == nil || (isDebugging && debugPort != 0) else {
+      throw ValidationError("--debug-port needs --debug and a port above 0")
+    }
+    return debugPort
+  }
+}
+
 struct Dev: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Serve a SAM or CloudFormation template, or an OpenAPI document, for local development.",
@@ -95,6 +107,8 @@ struct Dev: ParsableCommand {
     name: .customLong("allow-origin"),
     help: ArgumentHelp("A web page that may send requests although the API's CORS settings do not name it.", valueName: "origin"))
   var allowedOrigins: [String] = []
+  @Option(help: ArgumentHelp("Open a debugger port for this function, and suspend its timeout.", valueName: "function")) var debug: String?
+  @OptionGroup var debugger: DebugPortArgument
 
   func run() throws {
     guard [nil, "rest", "http"].contains(flavour) else { throw ValidationError("--protocol must be rest or http") }
@@ -102,6 +116,7 @@ struct Dev: ParsableCommand {
     (options.file, options.listen, options.stage, options.flavour) = (file, listen, stage, flavour)
     (options.resets, options.setupCommands) = (reset, setup)
     (options.functions, options.variables) = (Assignment.dictionary(functions), Assignment.dictionary(variables))
+    (options.debugged, options.debugPort) = (debug, try debugger.port(isDebugging: debug != nil))
     (options.allowedHosts, options.allowedOrigins) = (allowedHosts, allowedOrigins)
     options.project = try project.options()
     throw ExitCode(DevCommand.run(options))
@@ -120,6 +135,8 @@ struct Invoke: ParsableCommand {
   @Option(name: .shortAndLong, help: ArgumentHelp("A file with the event as JSON, or - for standard input.", valueName: "file"))
   var event: String?
   @Option(help: ArgumentHelp("The event itself. The default is {}.", valueName: "json")) var payload: String?
+  @Flag(help: "Wait for a debugger to attach, and suspend the timeout.") var debug: Bool = false
+  @OptionGroup var debugger: DebugPortArgument
   @Option(name: .shortAndLong, help: ArgumentHelp("The configuration file. By default tidegate.yaml, if it exists.", valueName: "file"))
   var config: String?
   @Option(name: .shortAndLong, help: ArgumentHelp("A template, instead of a configuration file.", valueName: "file")) var template: String?
@@ -130,6 +147,7 @@ struct Invoke: ParsableCommand {
     guard event == nil || payload == nil else { throw ValidationError("pass either --event or --payload, not both") }
     var command = InvokeCommand(name: name)
     (command.configuration, command.template, command.eventFile, command.payload) = (config, template, event, payload)
+    (command.debugs, command.debugPort) = (debug, try debugger.port(isDebugging: debug))
     command.project = try project.options()
     throw ExitCode(command.run())
   }

@@ -108,11 +108,18 @@ class Ports(unittest.TestCase):
             self.assertNotIn("EADDRINUSE", node.process.output)
             self.assertEqual(node.call("/rival/x").status, 500, "it must not be served by the other function's server")
 
+    def test_a_server_on_an_undeclared_port_is_named_when_its_start_times_out(self) -> None:
+        port = str(free_port())
+        with FunctionNode({"f": {**web(FIXED=port), "timeout": "100ms"}}, FILES) as node:
+            self.assertEqual(node.call().status, 500)
+            node.wait_for(f"but on {port}; make it read PORT")
+
     def test_gunicorn_on_all_addresses_is_restricted_to_loopback(self) -> None:
         source = """import flask, shared, socket
 app = flask.Flask("app")
 app.get("/f/x")(lambda: [flask.request.environ["gunicorn.socket"].getsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, 16).decode()])"""
-        files = {"src/app.py": source, "src/run.sh": "#!/bin/sh\nPYTHONPATH=/nowhere exec python -m gunicorn -b :$PORT app:app",
+        files = {"src/app.py": source,
+                 "src/run.sh": "#!/bin/sh\nHOME=${TMPDIR:-/tmp} PYTHONPATH=/nowhere exec python -m gunicorn -b :$PORT app:app",
                  "layer/python/shared.py": "", "layer/extensions/lambda-adapter": "#!/bin/sh\nexit 1"}
         adapted = {**PYTHON, "handler": "run.sh", "layers": ["layer"], "environment": {"AWS_LAMBDA_EXEC_WRAPPER": "/opt/bootstrap"}}
         for isolation in ISOLATIONS:

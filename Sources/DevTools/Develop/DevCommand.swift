@@ -63,9 +63,11 @@ public enum DevCommand {
       aws?.server.stop()
     }
     if options.onlyGenerates { return options.generate(aws: aws) }
-    let functions = FunctionService.Development(environment: options.project.environment, callsAWS: options.project.callsAWS)
+    let debugger: FunctionDebugger = FunctionDebugger(port: options.debugPort, waits: false)
+    let functions = FunctionService.Development(
+      environment: options.project.environment, callsAWS: options.project.callsAWS, debugger: debugger)
     let mode = DevelopmentMode(file: options.file, rootStage: options.stage, functions: functions) {
-      DevSession(options, aws: aws, output: $0, authorizers: $1, reload: $2)
+      DevSession(options, aws: aws, debugger: debugger, output: $0, authorizers: $1, reload: $2)
     }
     return Server.run(configuration: DevProject.configurationName, development: mode)
   }

@@ -72,6 +72,9 @@ public struct DevOptions: Codable, Sendable {
   public var allowedHosts: [String] = []
   /// Origins of web pages that may send requests, besides those on loopback and in the API's CORS settings.
   public var allowedOrigins: [String] = []
+  /// The logical id or the name of the function to debug.
+  public var debugged: String?
+  public var debugPort: UInt16?
   public var project: ProjectOptions = ProjectOptions()
 
   // The command fills these in before it starts the serving process.

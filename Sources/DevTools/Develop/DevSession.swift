@@ -3,6 +3,7 @@ import APIModel
 import CloudFormation
 import Config
 import Foundation
+import Functions
 import Gateway
 import Node
 import Proxy
@@ -18,6 +19,7 @@ final class DevSession: DevelopmentSession {
   private let adminToken: String = (0..<2).map { _ in String(UInt64.random(in: (1 << 60)...(.max)), radix: 36) }.joined()
   private let reader: ProjectStacks
   private let lambda: LambdaRelay
+  private let debugger: FunctionDebugger
   /// The last reading without errors.
   private var project: DevProject?
   private var apis: [String] { project?.apis ?? [] }
@@ -25,12 +27,16 @@ final class DevSession: DevelopmentSession {
   private var summary: [String] = []
   private var lastFaults: [String] = []
 
-  init(_ options: DevOptions, aws: LocalAWS?, output: FunctionLog, authorizers: AuthorizerService, reload: @escaping @Sendable () -> Void) {
+  init(
+    _ options: DevOptions, aws: LocalAWS?, debugger: FunctionDebugger, output: FunctionLog, authorizers: AuthorizerService,
+    reload: @escaping @Sendable () -> Void
+  ) {
     (self.authorizers, tokens) = (authorizers, TestTokenIssuer(service: authorizers, server: aws?.server))
     reader = ProjectStacks(options, aws: aws, report: DevCommand.report)
     lambda = LambdaRelay(adminPort: options.adminPort, secret: adminToken, region: options.project.region)
     self.options = options
     self.output = output
+    self.debugger = debugger
     watcher = ProjectWatcher(reload: reload)
   }
 
@@ -39,8 +45,19 @@ final class DevSession: DevelopmentSession {
     let project = DevProject(options, reader: reader, adminToken: adminToken, earlier: apis)
     watcher.watch(project.paths)
     guard project.faults.isEmpty else { throw CompileFault(faults: project.faults) }
+    if let wanted = options.debugged { debugger.select(function: try name(ofDebugged: wanted)) }
     self.project = project
     return Array(project.configuration.literalConfigurationText.utf8)
+  }
+
+  private func name(ofDebugged wanted: String) throws(CompileFault) -> String {
+    if options.functions[wanted] != nil { return wanted }
+    let functions: [StackDefinition.Function] = reader.stacks.flatMap(\.definition.functions)
+    if let match = functions.first(where: { $0.definition.name == wanted }) ?? functions.first(where: { $0.logicalID == wanted }) {
+      return match.definition.name
+    }
+    let known: String = (functions.map(\.logicalID) + options.functions.keys).sorted().joined(separator: ", ")
+    throw CompileFault(faults: ["--debug: there is no function \(Shown.text(wanted))" + (known.isEmpty ? "" : "; choose one of \(known)")])
   }
 
   func beginReload() -> () -> Void {

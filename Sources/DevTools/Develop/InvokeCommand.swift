@@ -20,6 +20,8 @@ public struct InvokeCommand {
   /// The event as JSON, or the file that holds it (`-` for standard input). Without either, the event is `{}`.
   public var payload: String?
   public var eventFile: String?
+  public var debugs: Bool = false
+  public var debugPort: UInt16?
   public var project: ProjectOptions = ProjectOptions()
 
   public init(name: String) { self.name = name }
@@ -65,7 +67,7 @@ public struct InvokeCommand {
         throw CompileFault(faults: ["cannot create a temporary folder"])
       }
       let file: String? = configuration ?? (template == nil && access("tidegate.yaml", F_OK) == 0 ? "tidegate.yaml" : nil)
-      if file == nil, template == nil, project == ProjectOptions(), let dev = RunningDev.find(orOnly: false),
+      if !debugs, file == nil, template == nil, project == ProjectOptions(), let dev = RunningDev.find(orOnly: false),
         ProjectOptions.conventionalFile == nil || dev.folders.contains(BuildFiles.absolute("."))
       {
         return try call(in: dev, request)
@@ -173,7 +175,8 @@ public struct InvokeCommand {
   ) throws(CompileFault) -> [FunctionEvent] {
     // No gateway runs that could check a role's keys, so any keys do.
     let needsKeys: Bool = catalog.aws != nil && project.environment["AWS_PROFILE"] == nil
-    let service = FunctionService(development: .init(environment: needsKeys ? LocalAWS.testKeys : [:]))
+    let debugger: FunctionDebugger? = debugs ? FunctionDebugger(port: debugPort, waits: true) : nil
+    let service = FunctionService(development: .init(environment: needsKeys ? LocalAWS.testKeys : [:], debugger: debugger))
     let store = CodeStore(folder: folder.path + "/code")
     var options = FunctionHostOptions(isolation: .none, stateFolder: folder.path + "/host")
     (options.region, options.account) = (catalog.region, catalog.account)
@@ -181,9 +184,11 @@ public struct InvokeCommand {
     service.start(options, store: store, uploads: folder.path + "/uploads") { NodeCommands.complain("warning: \($0)") }
     defer { withExtendedLifetime(folder) { service.stop() } }
     switch target {
+    case .remote where debugs: throw CompileFault(faults: ["--debug: the function \(name) runs at AWS"])
     case .remote(let reference): return (service.invoker(atAWS: reference) as? RemoteFunction)?.invokeAndWait(request) ?? []
     case .local(var definition, let blockers):
       if catalog.aws == nil { definition.environment.merge(project.environment) { $1 } }
+      debugger?.select(function: definition.name)
       let function: PackagedFunction = FunctionPackager(store: store, usesWorkingCopies: true).package(definition, blockers: blockers)
       do throws(UnavailableFunction) {
         return (try service.invoker(for: function, from: .stack(name)) as? FunctionHandle)?.invokeAndWait(request) ?? []

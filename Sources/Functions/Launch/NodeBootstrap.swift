@@ -243,8 +243,17 @@ enum NodeBootstrap {
       process.exit(status);
     }
 
+    function openInspector(port) {
+      const inspector = require('inspector');
+      inspector.open(port, '127.0.0.1');
+      if (!inspector.url()) throw runtimeError('DebuggerError', `cannot listen on port ${port}; choose another one with --debug-port`);
+      // Node.js would not exit before the debugger has disconnected.
+      process.on('exit', () => inspector.close());
+      if (env._TIDEGATE_DEBUG_WAIT) inspector.waitForDebugger();
+    }
+
     async function main() {
-      if (env._TIDEGATE_DEBUG_PORT) require('inspector').open(Number(env._TIDEGATE_DEBUG_PORT), '127.0.0.1', '_TIDEGATE_DEBUG_WAIT' in env);
+      if (env._TIDEGATE_DEBUG_PORT) openInspector(Number(env._TIDEGATE_DEBUG_PORT));
       const handler = await loadHandler(env._HANDLER);
       let response;
       while (!isExiting) {

@@ -23,7 +23,10 @@ enum PythonBootstrap {
     if "_TIDEGATE_DEBUG_PORT" in os.environ:
         import debugpy
 
-        debugpy.listen(("127.0.0.1", int(os.environ.pop("_TIDEGATE_DEBUG_PORT"))))
+        try:
+            debugpy.listen(("127.0.0.1", int(os.environ.pop("_TIDEGATE_DEBUG_PORT"))))
+        except RuntimeError as error:
+            sys.exit(f"debugpy: {error}; choose another port with --debug-port")
         if os.environ.pop("_TIDEGATE_DEBUG_WAIT", ""):
             debugpy.wait_for_client()
 

@@ -66,7 +66,7 @@ struct PythonPackages: Sendable {
     guard outcome.succeeded, rename("\(work)/packages", folder) == 0 || Files.isFolder(folder) else {
       throw FunctionError(
         "pip could not install \(package) for \(python.executable) (\(outcome.lastLines)); give the node access to PyPI, "
-          + "or put a Python that has awslambdaric and boto3 first on PATH")
+          + "or put a Python that has \(package == "debugpy" ? "debugpy, " : "")awslambdaric and boto3 first on PATH")
     }
   }
 }

@@ -20,10 +20,10 @@ public final class FunctionService {
     var environment: [String: String] = [:]
     /// Whether an ARN that names no local function is called at AWS.
     var callsAWS: Bool = false
-    public var debugger: FunctionDebugger?
+    var debugger: FunctionDebugger?
 
-    public init(environment: [String: String] = [:], callsAWS: Bool = false) {
-      (self.environment, self.callsAWS) = (environment, callsAWS)
+    public init(environment: [String: String] = [:], callsAWS: Bool = false, debugger: FunctionDebugger? = nil) {
+      (self.environment, self.callsAWS, self.debugger) = (environment, callsAWS, debugger)
     }
   }
 
@@ -75,6 +75,8 @@ public final class FunctionService {
   /// Makes the service run functions. The isolation, the region and the data folder of this configuration hold until a restart.
   func start(_ configuration: Configuration, store: CodeStore, log nodeLog: NodeLog, warn: @escaping @Sendable (String) -> Void) {
     endpoints = configuration.executeAPI.endpoints
+    // `tidegate dev` prints warnings through this log, and the first ones precede `activate`.
+    if isDevelopment { openLog(configuration.functions.log) }
     let data: String = URL(fileURLWithPath: configuration.node.data).standardizedFileURL.path
     var options = FunctionHostOptions(
       isolation: configuration.functions.isolation == .none ? .none : .bubblewrap, stateFolder: data + "/functions/host")
@@ -224,12 +226,8 @@ public final class FunctionService {
 
   /// Applies a published configuration: its functions get their minimum processes, and replaced ones stop when their calls have ended.
   func activate(_ compiled: CompiledConfiguration) {
-    let place: String? = compiled.configuration.functions.log
-    if place != logPlace && (registry?.hasHost == true || isDevelopment || !compiled.configuration.admin.deployers.isEmpty) {
-      do throws(AccessLogFault) {
-        log.use(try place.map { place throws(AccessLogFault) in try AccessLog.sink(place, .function) })
-        logPlace = place
-      } catch { warn("\(error); function logs are not written to it") }
+    if registry?.hasHost == true || isDevelopment || !compiled.configuration.admin.deployers.isEmpty {
+      openLog(compiled.configuration.functions.log)
     }
     let (node, roles): (CompiledNode, [ExecutionRole]) = (compiled.node, compiled.deployments.resources.roles)
     let served: Set<String> = Set(roles.map(\.name))
@@ -244,6 +242,14 @@ public final class FunctionService {
       node.functions.entries + node.stacks.functions,
       calledThrough: compiled.deployments.localFunctions.compactMap { $0 as? FunctionHandle }, context: context)
     uploaded.use(compiled)
+  }
+
+  private func openLog(_ place: String?) {
+    guard place != logPlace else { return }
+    do throws(AccessLogFault) {
+      log.use(try place.map { place throws(AccessLogFault) in try AccessLog.sink(place, .function) })
+      logPlace = place
+    } catch { warn("\(error); function logs are not written to it") }
   }
 
   /// Stops all function processes. Call it when no worker serves any more.
