@@ -1,4 +1,4 @@
-"""`--debug`: real debuggers stop a function at a breakpoint, and it does not time out."""
+"""`--debug`: real debuggers stop a function at a breakpoint, and nothing times out."""
 import concurrent.futures
 import json
 import os
@@ -76,11 +76,19 @@ class Node(Case):
         self.assertEqual(process.wait(), 0)
         self.assertIn('"body":"changed"', process.output)
 
-    def test_only_the_debugged_function_loses_its_timeout(self) -> None:
-        quick = {"Timeout": 1, "InlineCode": SLOW.format(1500, 1)}
+    def test_only_the_debugged_function_and_its_route_lose_their_timeouts(self) -> None:
+        quick = {"Timeout": 1, "InlineCode": SLOW.format(1500, 1), "event": {"TimeoutInMillis": 100}}
         folder = self.enterContext(Project({"template.json": template(Orders=function(**quick), Other=function("/other", **quick))}))
         dev = self.dev(folder)
-        self.assertEqual([dev.get("/hello").status, dev.get("/other").status], [200, 500])
+        self.assertEqual([dev.get("/hello").status, dev.get("/other").status], [200, 503])
+
+    @unittest.skipUnless(os.environ.get("TIDEGATE_FULL") == "1", "outlasts an authorizer's timeout; runs in make test-full")
+    def test_an_authorizer_does_not_time_out(self) -> None:
+        guard = {"FunctionArn": {"Fn::GetAtt": ["Guard", "Arn"]}, "AuthorizerPayloadFormatVersion": "2.0", "EnableSimpleResponses": True}
+        app = template(Orders=function(InlineCode=returning("ok")),
+                       Guard=function(InlineCode=SLOW.format(16000, "{ isAuthorized: true }"), Events={}, Timeout=1))
+        app["Globals"] = {"HttpApi": {"Auth": {"DefaultAuthorizer": "Guard", "Authorizers": {"Guard": guard}}}}
+        self.assertEqual(self.dev(self.enterContext(Project({"template.json": app})), "Guard").get("/hello").body, b"ok")
 
     def test_an_unknown_function_and_a_port_in_use_are_refused(self) -> None:
         folder = self.project({"src/index.js": STOPS})
