@@ -58,6 +58,9 @@ extension NodeCommands {
         let width = explanation.stations.reduce(12) { max($0, $1.name.count) }
         for station in explanation.stations { print(station.name.padding(toLength: width, withPad: " ", startingAt: 0), station.text) }
       }
+      if !explanation.isRouted && !configuration.admin.deployers.isEmpty {
+        complain("note: `explain` reads only the configuration and its stacks; `tidegate deployments` also lists what was uploaded")
+      }
       return explanation.isRouted ? 0 : 1
     } catch {
       for fault in error.lines(path) { complain(fault) }
