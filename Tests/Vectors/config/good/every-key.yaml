@@ -286,6 +286,7 @@ function_host: { isolation: none, code_disk: 5GiB }
 stacks:
   - template: orders/template.yaml
     name: shop
+    build: orders/built
     parameters: { Env: prod }
     values: { OrdersTable: orders }
     functions: { Checkout: { code: checkout.zip, web: true, command: [java, -jar, runtime.jar], concurrency: { min: 20 } } }
