@@ -79,6 +79,9 @@ import Testing
     let (full, others) = (status(1, cluster: 1) { $0.isLowOnSpace = true }, [2, 3, 4].map { status($0, cluster: 1) { $0.canVote = true } })
     #expect(survey(full, others[0], others[1], others[2]).members.filter(\.isLeaving).map(\.id) == [1])
     #expect(survey(full, others[0], others[1]).members.filter(\.isLeaving).isEmpty)
+    var midway = survey(full, others[0])
+    midway.voters = [1, 2]
+    #expect(midway.members.filter(\.isLeaving).map(\.id) == [1])
   }
 
   @Test func aStatusIsReadBackAndATruncatedOneIsRefused() throws {

@@ -38,7 +38,8 @@ struct ReplicaSurvey: Sendable {
   var members: [ReplicaMember] {
     let admitsNew: Bool = !isOutnumbered
     let all: [Peer] = relatives + [Peer(node: membership.own, status: own)]
-    let hasSpareVoters: Bool = all.count(where: { $0.status.canVote && !$0.status.isLowOnSpace }) >= voters.count
+    // While a vote is passed on, there is one voter more.
+    let hasSpareVoters: Bool = all.count(where: { $0.status.canVote && !$0.status.isLowOnSpace }) >= (voters.count - 1) | 1
     return all.filter { admitsNew || $0.status.cluster == own.cluster }.map { peer in
       var member: ReplicaMember = ReplicaMember(
         id: peer.status.id, zone: peer.node.zone, isLeaving: peer.status.isLeaving, isLowOnSpace: peer.status.isLowOnSpace)

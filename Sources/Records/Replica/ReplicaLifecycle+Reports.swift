@@ -62,7 +62,7 @@ extension ReplicaLifecycle {
       add(.separateCluster, ReplicaLifecycle.separation(survey))
     } else if survey.own.leader == 0 && survey.leader == nil {
       add(.noLeader, "the management APIs are unavailable: " + ReplicaLifecycle.leaderlessness(survey))
-    } else if hasLostLeader {
+    } else if hasLostLeader && !survey.own.isFailing {
       add(.noLeader, "this node cannot reach the leader; allow TCP between all nodes on the port of cluster.listen")
     }
     if !survey.outdated.isEmpty {
