@@ -336,8 +336,8 @@ class Disks(RecordsCase):
         for _ in range(6):
             content = os.urandom(20 << 20)
             s3.put_object(Bucket="code", Key="a.zip", Body=content)
-        wait_until(lambda: all(sum(file.stat().st_size for file in (node.data / "uploads").iterdir()) < 25 << 20 for node in nodes),
-                   "one upload is left", 180)
+        # Each piece of 4 MiB has its own file.
+        wait_until(lambda: all(len(list((node.data / "uploads").glob("*.blob"))) == 5 for node in nodes), "one upload is left", 180)
         self.assertEqual(s3.get_object(Bucket="code", Key="a.zip")["Body"].read(), content)
 
 
