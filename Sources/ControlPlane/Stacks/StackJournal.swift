@@ -83,7 +83,7 @@ final class StackJournal {
     }
   }
 
-  /// The stack gives up the name at once, or a later attempt could delete what somebody else has created under it.
+  /// The stack gives up the name at once, or a later attempt could delete what another call has created under it.
   func delete(_ resource: OwnedResource, _ client: StackClient) throws {
     try edit(during: { try resource.delete(client) }) { stack, transaction in
       // A usage plan is edited before it is deleted.

@@ -4,7 +4,7 @@ import Dispatch
 import Records
 import Runtime
 
-/// Each attempt takes the stack's lease anew. That fences a change of the previous attempt whose outcome is still open.
+/// Each attempt takes the stack's lease again. That fences a change of the previous attempt whose outcome is still open.
 final class StackRunner: Sendable {
   /// How long a node that refuses the deployer's key leaves the operation to nodes with another configuration.
   private static let refusalDelay: Duration = .seconds(15)

@@ -118,7 +118,7 @@ extension ServerProgram {
 
 
     def apply(request: dict[str, Any]) -> dict[str, Any]:
-        """A resource whose update fails stays in use. One that somebody has deleted is created again."""
+        """A resource whose update fails stays in use. One that was deleted is created again."""
         problem = None
         for is_lost in (False, True):
             try:

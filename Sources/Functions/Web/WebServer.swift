@@ -62,7 +62,7 @@ final class WebServer {
     checkReadiness()
   }
 
-  /// Servers commonly listen on all addresses. At AWS nobody can reach those; here, clients could bypass the API's authorizers.
+  /// Servers commonly listen on all addresses. At AWS those are unreachable; here, clients could bypass the API's authorizers.
   private func restrictToLoopback(_ socket: ListeningSocket) {
     if socket.address.isUnspecified && tg_restrict_to_loopback(socket.holder.pid, socket.holder.descriptor) == 0 { return }
     process.pool.warnOnce(
