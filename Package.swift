@@ -70,6 +70,8 @@ let package = Package(
     .systemLibrary(name: "CZip", providers: [.apt(["libzip-dev"])]),
     .systemLibrary(name: "CLDNS", pkgConfig: "ldns", providers: [.apt(["libldns-dev"])]),
     .systemLibrary(name: "CRaft", providers: [.apt(["libraft-dev"])]),
+    .systemLibrary(name: "CInjection", providers: [.apt(["libmodsecurity-dev"])]),
+    .systemLibrary(name: "CMaxMind", providers: [.apt(["libmaxminddb-dev"])]),
     .systemLibrary(name: "CCares", pkgConfig: "libcares", providers: [.apt(["libc-ares-dev"])]),
 
     .target(name: "Runtime", dependencies: ["CEpoll"], swiftSettings: forSpeed),
@@ -82,6 +84,9 @@ let package = Package(
     .target(name: "APIModel", dependencies: ["Runtime", "VTL", "JSONSchema"], swiftSettings: forSpeed),
     .target(name: "AWSWire", dependencies: ["Runtime", "Proxy", "COpenSSL", "CZlib"], swiftSettings: forSpeed),
     .target(name: "Auth", dependencies: ["Runtime", "Proxy", "AWSWire", "APIModel", "COpenSSL"], swiftSettings: forSpeed),
+    .target(
+      name: "WAF", dependencies: ["Runtime", "Proxy", "VTL", "APIModel", "CPCRE2", "CVector", "COpenSSL", "CInjection", "CMaxMind"],
+      swiftSettings: forSpeed),
     .target(name: "CloudFormation", dependencies: ["Runtime", "APIModel"], swiftSettings: forSize),
     .target(name: "Catalog", dependencies: ["Runtime", "APIModel"], swiftSettings: forSize),
     .target(
@@ -90,13 +95,13 @@ let package = Package(
     ),
     .target(
       name: "Gateway",
-      dependencies: ["Runtime", "Proxy", "Cache", "VTL", "JSONSchema", "APIModel", "AWSWire", "Auth", "CPCRE2", "CZlib", "CBrotli"],
+      dependencies: ["Runtime", "Proxy", "Cache", "VTL", "JSONSchema", "APIModel", "AWSWire", "Auth", "WAF", "CPCRE2", "CZlib", "CBrotli"],
       swiftSettings: forSpeed),
     .target(name: "Events", dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "Records"], swiftSettings: forSize),
     .target(name: "Telemetry", dependencies: ["Runtime", "Proxy", "APIModel"], swiftSettings: forSize),
     .target(
       name: "ControlPlane",
-      dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "Auth", "Catalog", "CloudFormation", "Events", "Records"],
+      dependencies: ["Runtime", "Proxy", "APIModel", "AWSWire", "Auth", "Catalog", "CloudFormation", "Events", "Records", "WAF"],
       swiftSettings: unoptimized),
     .target(name: "ACME", dependencies: ["Runtime", "Proxy", "AWSWire", "COpenSSL"], swiftSettings: unoptimized),
     .target(name: "DNS", dependencies: ["Runtime", "CEpoll", "CLDNS"], swiftSettings: forSize),
@@ -106,8 +111,11 @@ let package = Package(
     .target(
       name: "Config",
       dependencies: [
-        "Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "Yams", "CIDN2",
+        "Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "WAF", "Yams", "CIDN2",
       ],
+      swiftSettings: forSize),
+    .target(
+      name: "Kubernetes", dependencies: ["Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "Catalog", "Config"],
       swiftSettings: forSize),
     .target(
       name: "Observability", dependencies: ["CEpoll", "Config", "Gateway", "Proxy", "Runtime", "Telemetry"], swiftSettings: forSpeed),
@@ -126,7 +134,7 @@ let package = Package(
       dependencies: [
         "ACME", "APIModel", "AWSWire", "Admin", "Auth", "Cache", "Catalog", "CloudFormation", "Config", "ControlPlane", "DNS", "Functions",
         "Events", "Gateway", "Gossip", "MasterProcess", "Observability", "Proxy", "Records", "Runtime", "Storage", "Telemetry", "VTL",
-        "Yams",
+        "Kubernetes", "WAF", "Yams",
       ],
       swiftSettings: forSize),
     .target(
@@ -139,7 +147,7 @@ let package = Package(
       name: "DevTools",
       dependencies: [
         "APIModel", "AWSWire", "Admin", "Auth", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Functions", "Gateway",
-        "Events", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
+        "Events", "Kubernetes", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
       ], swiftSettings: forSize),
     .executableTarget(
       name: "tidegate",
@@ -175,6 +183,8 @@ let package = Package(
     .testTarget(name: "CatalogTests", dependencies: ["Catalog", "APIModel", "Runtime"]),
     .testTarget(name: "EventsTests", dependencies: ["Events", "RecordSimulation"]),
     .testTarget(name: "AuthTests", dependencies: ["Auth", "Runtime"]),
+    .testTarget(name: "WAFTests", dependencies: ["WAF"]),
+    .testTarget(name: "KubernetesTests", dependencies: ["Kubernetes"]),
     .testTarget(name: "ACMETests", dependencies: ["ACME", "Runtime"]),
     .testTarget(name: "DNSTests", dependencies: ["DNS", "Runtime"]),
     .testTarget(name: "ControlPlaneTests", dependencies: ["ControlPlane", "RecordSimulation", "Runtime"]),

@@ -19,16 +19,20 @@ enum House {
     "APIModel": ["Runtime", "VTL", "JSONSchema"],
     "AWSWire": ["Runtime", "Proxy", "CEpoll", "COpenSSL", "CZlib", "Dispatch"],
     "Auth": ["Runtime", "Proxy", "AWSWire", "APIModel", "COpenSSL"],
+    "WAF": ["Runtime", "Proxy", "VTL", "APIModel", "CPCRE2", "CVector", "COpenSSL", "CInjection", "CMaxMind"],
+    "Kubernetes": ["Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "Catalog", "Config", "Dispatch"],
     "Catalog": ["Runtime", "APIModel"],
     "CloudFormation": ["Runtime", "APIModel"],
     "Functions": ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CEpoll", "COpenSSL", "CZip", "CProcess", "Foundation"],
-    "Gateway": ["Runtime", "Proxy", "Cache", "VTL", "JSONSchema", "APIModel", "AWSWire", "CPCRE2", "CZlib", "CBrotli", "Auth"],
+    "Gateway": ["Runtime", "Proxy", "Cache", "VTL", "JSONSchema", "APIModel", "AWSWire", "CPCRE2", "CZlib", "CBrotli", "Auth", "WAF"],
     "Events": ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "Records", "Dispatch"],
     "Telemetry": ["Runtime", "Proxy", "APIModel"],
-    "ControlPlane": ["Runtime", "Proxy", "APIModel", "AWSWire", "Auth", "Catalog", "CloudFormation", "Dispatch", "Events", "Records"],
+    "ControlPlane": [
+      "Runtime", "Proxy", "APIModel", "AWSWire", "Auth", "Catalog", "CloudFormation", "Dispatch", "Events", "Records", "WAF",
+    ],
     "MasterProcess": ["CEpoll", "Foundation", "Runtime"],
     "Config": [
-      "Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "Yams", "CYaml", "CIDN2",
+      "Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "WAF", "Yams", "CYaml", "CIDN2",
       "Foundation",
     ],
     "Observability": ["CEpoll", "Config", "Dispatch", "Gateway", "Proxy", "Runtime", "Telemetry"],
@@ -40,7 +44,7 @@ enum House {
     "Node": [
       "ACME", "APIModel", "AWSWire", "Admin", "Auth", "CEpoll", "COpenSSL", "Cache", "Catalog", "CloudFormation", "Config", "ControlPlane",
       "DNS", "Dispatch", "Foundation", "Functions", "Gateway", "Gossip", "JSONSchema", "MasterProcess", "Observability", "Proxy", "Runtime",
-      "Events", "Records", "Storage", "Telemetry", "VTL", "Yams",
+      "Events", "Kubernetes", "Records", "Storage", "Telemetry", "VTL", "WAF", "Yams",
     ],
     "Commands": [
       "APIModel", "AWSWire", "Admin", "CZip", "Cache", "Config", "Dispatch", "Foundation", "Functions", "Gateway", "MasterProcess", "Node",
@@ -48,7 +52,7 @@ enum House {
     ],
     "DevTools": [
       "APIModel", "AWSWire", "Admin", "Auth", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Foundation", "Functions",
-      "Events", "Gateway", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
+      "Events", "Gateway", "Kubernetes", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
     ],
     "tidegate": ["DevTools", "Commands", "Node", "Config", "Runtime", "CBuildInfo", "ArgumentParser", "Foundation"],
   ]
