@@ -44,12 +44,13 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   ///   - meters: count the requests of each API.
   ///   - services: what authorizers, integrations and handlers need from the node.
   ///   - previous: the application that this one replaces. The routes of APIs that have not changed are taken from it.
+  ///   - groups: how the route groups differ from those of `previous`.
   public init(
     _ set: HTTPAPISet, sites: DeployedSites = DeployedSites(apis: []), upstreams: [String], observer: ExchangeObserver,
     cache: CacheService? = nil, peerListener: Int = -1,
     definitions: UInt64 = 0, answering: (any NodePeer)? = nil, limiters: RateLimiters? = nil,
     limits: [RateLimit] = [], keys: KeyTable = KeyTable(), meters: TrafficMeters? = nil,
-    services: GatewayServices = GatewayServices(), previous: GatewayApplication? = nil
+    services: GatewayServices = GatewayServices(), previous: GatewayApplication? = nil, groups: RouteGroupChanges = RouteGroupChanges()
   ) {
     self.keys = keys
     redirectsToHTTPS = !sites.redirects.isEmpty
@@ -92,6 +93,9 @@ public final class GatewayApplication: Application, @unchecked Sendable {
 
   /// The number of APIs whose routes were compiled for this application, and not taken from the previous one.
   public var compiledAPICount: Int { routes.compiledCount }
+
+  /// The errors of each route group that was compiled for this application, by name. The list is empty for a valid group.
+  public var groupErrors: [String: [String]] { [:] }
 
   /// - Parameter number: that of a plan of this application.
   @inline(__always)

@@ -43,7 +43,7 @@ extension ConfigurationBuilder {
     route.needsKey = section["api_key_required"]?.flag
     route.options = sharedOptions(section, inheriting: shared)
     route.options.condition = section.condition
-    route.options.mirror = mirror(section)
+    route.options.mirrors = mirror(section).map { [$0] } ?? []
     route.addresses = section.addressFilter
     route.rewrite = section.text("rewrite")
     return route

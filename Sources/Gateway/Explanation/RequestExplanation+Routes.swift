@@ -31,7 +31,7 @@ extension RequestExplanation {
     add("when", options.condition?.maskedSummary)
     add("rewrite", options.rewrite.map(expanded))
     self.add(headerRulesOf: options)
-    add("mirror", options.mirror.map { "upstream \($0.upstream), \(RequestExplanation.number($0.percent).text()) %" })
+    for mirror in options.mirrors { add("mirror", "upstream \(mirror.upstream), \(RequestExplanation.number(mirror.percent).text()) %") }
     switch api.integrations[entries.lowerBound] {
     case .mock(let status, _, _): self.add("answer", .object([JSONMember("status", JSONValue(status))]), "\(status), by the gateway itself")
     case .redirect(let target, let status):

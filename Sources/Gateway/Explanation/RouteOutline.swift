@@ -117,7 +117,8 @@ extension RouteOptions {
     return [
       .routeRules: rules.compactMap { $0 }.joined(separator: " · "),
       .cors: cors?.allowOrigins.joined(separator: ", ") ?? "preflights only",
-      .setHeaders: requestHeaders.computed.map(\.name).joined(separator: ", "), .mirror: mirror.map { "upstream \($0.upstream)" } ?? "",
+      .setHeaders: requestHeaders.computed.map(\.name).joined(separator: ", "),
+      .mirror: mirrors.map { "upstream \($0.upstream)" }.joined(separator: ", "),
     ]
   }
 }

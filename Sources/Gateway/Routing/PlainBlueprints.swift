@@ -74,7 +74,7 @@ struct PlainBlueprints {
     if policies[entry] != nil || key.method == .any || key.method == .options {
       blueprint.cors = preflights.map { RouteCORS(policies[entry], preflights: $0) }
     }
-    if let mirror = options.mirror, let upstream = upstreamIndex(mirror.upstream) {
+    if let mirror = options.mirrors.first, let upstream = upstreamIndex(mirror.upstream) {
       // The headers of a function route have all been changed before the mirror step.
       let isForwarded = blueprint.operation?.integration == nil
       blueprint.mirror = RequestMirror(mirror, upstream: upstream, editor: isForwarded ? editor : nil)

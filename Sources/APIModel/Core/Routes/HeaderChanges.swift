@@ -67,6 +67,9 @@ public struct HeaderValue: Hashable, Sendable {
     (self.text, self.pieces) = (text, pieces)
   }
 
+  /// A value without variables, whatever it contains.
+  public init(literal text: String) { (self.text, pieces) = (text, [.text(Array(text.utf8))]) }
+
   private static func isNameByte(_ byte: UInt8) -> Bool {
     MappingSource.isVariable(String(UnicodeScalar(byte))) || ".-".utf8.contains(byte)
   }

@@ -13,6 +13,9 @@ public struct PlainRoute: Hashable, Sendable {
     case function(String)
     case aggregate(AggregateDefinition)
     case mock(Mock)
+    case relocation(Relocation)
+    /// A backend or a policy is invalid. Requests get 500, and gRPC calls `UNAVAILABLE`. Only operators see the reason.
+    case unavailable(reason: String)
   }
 
   public struct SplitTarget: Hashable, Sendable {
@@ -36,7 +39,7 @@ public struct PlainRoute: Hashable, Sendable {
   /// `GET /pets/{id}`, `ANY /files/{proxy+}` or `$default`.
   public var key: String
   public var target: Target
-  /// For the whole request; nil for the upstream's own.
+  /// For the whole request; nil for the upstream's own. In a route group, zero is no limit.
   public var timeout: Duration?
   /// The `Host` that the upstream receives; nil leaves it to the upstream's settings.
   public var host: String?
@@ -44,6 +47,10 @@ public struct PlainRoute: Hashable, Sendable {
   public var cache: HTTPCacheSettings?
   /// Nil inherits the API's.
   public var throttles: [Throttle]?
+  /// Further limits with scopes of their own, which routes of different groups can share.
+  public var limits: [RateLimit] = []
+  /// The API name under which usage plans cover the route. Nil for its API's.
+  public var keyScope: String?
   /// What a request counts for in limits.
   public var cost: UInt32 = 1
   /// Nil inherits the API's.

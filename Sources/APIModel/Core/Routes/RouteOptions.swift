@@ -13,7 +13,12 @@ public struct RouteOptions: Hashable, Sendable {
   public var responseHeaders: HeaderChanges = HeaderChanges()
   public var cors: APIDefinition.CORS?
   public var compression: Compression?
-  public var mirror: Mirror?
+  public var mirrors: [Mirror] = []
+  /// For a route without `rewrite`.
+  public var pathRewrite: PathRewrite?
+  public var forwarding: RouteForwarding = RouteForwarding()
+  /// Larger request bodies get 413. The node's own limit applies too. Zero is no limit.
+  public var bodyBytesMax: Int = 0
 
   public init() {}
 
@@ -63,7 +68,7 @@ public struct RouteOptions: Hashable, Sendable {
     /// Requests with larger bodies are not mirrored.
     public var bodyBytesMax: Int
 
-    public init(upstream: String, percent: Double, bodyBytesMax: Int) {
+    public init(upstream: String, percent: Double, bodyBytesMax: Int = 1 << 20) {
       (self.upstream, self.percent, self.bodyBytesMax) = (upstream, percent, bodyBytesMax)
     }
   }

@@ -126,6 +126,7 @@ extension APICompiler {
       do throws(AggregateError) {
         return [entry(.aggregate(try AggregatePlan(definition, route: key, functions: functions, services: services)), options)]
       } catch { throw RouteError(["aggregate.\(error.place.joined(separator: ".")): \(error.message)"]) }
+    case .relocation, .unavailable: throw RouteError(["this target needs a route group"])
     case .mock(let mock):
       guard mock.faults.isEmpty else { throw RouteError(mock.faults) }
       return [entry(.mock(status: mock.status, fields: mock.headers.map { ($0.name, $0.value) }, body: Array(mock.body.utf8)), options)]
