@@ -91,6 +91,7 @@ struct Connection {
   /// Of an inner connection: who gets the response, and whether the client it stands for spoke TLS.
   var sink: Unmanaged<ResponseSink>?
   var isSecure = false
+  var tlsGroup: TLSGroup?
   /// Inner: the exchange is counted and logged like a client's request.
   var isAccounted: Bool = false
   /// Set when the application has taken the connection over. The wire is then `tunnel`, without an exchange.

@@ -21,6 +21,7 @@ public struct EngineMetrics: Sendable {
   public let ejections: CounterHandle
   public let readmissions: CounterHandle
   public let http2Nuisances: CounterHandle
+  let keyExchanges: TLSGroupCounters
   public let faults: FaultCounters
 
   public init(_ registry: MetricRegistry) {
@@ -50,6 +51,9 @@ public struct EngineMetrics: Sendable {
     ejections = counter("tidegate_upstream_ejections_total", "Endpoints ejected for failing requests.")
     readmissions = counter("tidegate_upstream_readmissions_total", "Endpoints returned to rotation after an ejection.")
     http2Nuisances = counter("tidegate_http2_nuisances_total", "HTTP/2 connections closed for floods of control frames or resets.")
+    keyExchanges = TLSGroupCounters {
+      counter("tidegate_tls_key_exchanges_total", "Completed TLS handshakes, by the other party and the key exchange group.", $0)
+    }
     faults = FaultCounters(registry)
   }
 }

@@ -94,6 +94,9 @@ extension Worker {
     if r == 1 {
       c.pointee.isPeerLink = TLSSession.isPeerLink(c.pointee.tls!)
       if c.pointee.isPeerLink && c.pointee.role == .downstream { peerLinkCount &+= 1 }
+      c.pointee.tlsGroup = TLSGroup(session: c.pointee.tls!)
+      let party: TLSGroupCounters.Party = c.pointee.isPeerLink ? .peer : c.pointee.role == .downstream ? .client : .upstream
+      if let group = c.pointee.tlsGroup { cells.add(metrics.keyExchanges[party, group], 1) }
       return TLSSession.isAcceptable(c.pointee.tls!) ? 1 : -1
     }
     return reason == SSL_ERROR_WANT_READ || reason == SSL_ERROR_WANT_WRITE ? 0 : -1

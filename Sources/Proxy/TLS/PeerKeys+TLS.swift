@@ -18,7 +18,7 @@ extension PeerKeys {
     // A resumed session would let a connection begin under a key that was removed since.
     _ = tg_ssl_ctx_set_session_cache_mode(made, Int(SSL_SESS_CACHE_OFF))
     if SSL_CTX_set_num_tickets(made, 0) != 1 || SSL_CTX_set_ciphersuites(made, PeerKeys.suite) != 1
-      || tg_ssl_ctx_set_groups(made, "X25519:P-256") != 1  // nodes need none of the slower groups that other servers do
+      || tg_ssl_ctx_set_groups(made, TLSGroup.withPostQuantum("X25519:P-256")) != 1  // nodes need none of the slower groups
       || SSL_CTX_set_ex_data(made, keysIndex, Unmanaged.passUnretained(self).toOpaque()) != 1
     {
       SSL_CTX_free(made)

@@ -40,7 +40,7 @@ enum TLSContext {
     let furnished =
       tg_ssl_ctx_set_min_version(context, minVersion.rawValue) == 1 && tg_ssl_ctx_set_max_version(context, TLSVersion.tls13.rawValue) == 1
       && SSL_CTX_set_cipher_list(context, tls12Ciphers) == 1 && SSL_CTX_set_ciphersuites(context, tls13Ciphers) == 1
-      && tg_ssl_ctx_set_groups(context, groups) == 1
+      && tg_ssl_ctx_set_groups(context, TLSGroup.withPostQuantum(groups)) == 1
     if !furnished {
       SSL_CTX_free(context)
       throw .queued(.configuration, "OpenSSL refuses the TLS settings")

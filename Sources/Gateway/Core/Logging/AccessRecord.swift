@@ -21,9 +21,10 @@ public struct AccessRecord {
     case upstreamDuration = "upstream_us"
     case retries, fault
     case connectError = "connect_error"
+    case tlsGroup = "tls_group"
 
     /// Whether the default line leaves it out when it has no value. Others are `null` then.
-    var isOptional: Bool { self == .extendedRequestID || self == .query || self == .apiKey || self == .connectError }
+    var isOptional: Bool { self == .extendedRequestID || self == .query || self == .apiKey || self == .connectError || self == .tlsGroup }
   }
 
   /// The most bytes of a path or a query. Longer texts are cut and end in an ellipsis.
@@ -56,6 +57,7 @@ public struct AccessRecord {
   public var isOfStage: Bool = false
   /// Why the last attempt got no connection to the upstream.
   public var connectFailure: ConnectFailure?
+  public var tlsGroup: TLSGroup?
 
   @inline(__always)
   func has(_ field: Field) -> Bool {
@@ -67,6 +69,7 @@ public struct AccessRecord {
     case .upstreamDuration: upstreamMicroseconds != nil
     case .fault: fault != nil
     case .connectError: connectFailure != nil
+    case .tlsGroup: tlsGroup != nil
     case .time, .requestID, .traceID, .client, .method, .host, .path, .route, .protocolName, .status, .bytesIn, .bytesOut, .duration,
       .retries:
       true
@@ -98,6 +101,7 @@ public struct AccessRecord {
     case .apiKey: line.append(logged: apiKey, bytesMax: 64, in: syntax)
     case .protocolName: line.append(logged: ByteView(protocolText), bytesMax: .max, in: syntax)
     case .fault: line.append(logged: ByteView(fault ?? ""), bytesMax: .max, in: syntax)
+    case .tlsGroup: line.append(logged: ByteView(tlsGroup?.name ?? ""), bytesMax: .max, in: syntax)
     case .connectError:
       Array((connectFailure?.description ?? "").utf8)[...].withByteView { line.append(logged: $0, bytesMax: 160, in: syntax) }
     case .status: line.append(decimal: UInt64(status))
@@ -123,6 +127,6 @@ extension AccessRecord {
       bytesOut: exchange.pointee.bytesSent, durationMicroseconds: (exchange.pointee.ended &- exchange.pointee.started) / 1000,
       upstream: exchange.upstreamAddress, upstreamMicroseconds: exchange.firstByteElapsed.map { $0 / 1000 },
       retries: max(Int(exchange.pointee.attempts) - 1, 0), fault: exchange.pointee.fault?.label ?? (exchange.isComplete ? nil : "aborted"),
-      isOfStage: exchange.pointee.isSelfNamed, connectFailure: exchange.pointee.connectFailure)
+      isOfStage: exchange.pointee.isSelfNamed, connectFailure: exchange.pointee.connectFailure, tlsGroup: exchange.tlsGroup)
   }
 }
