@@ -133,10 +133,12 @@ final class LocalServer: Sendable {
     for name in ["PATH", "LD_LIBRARY_PATH"] + (isRemote ? Array(LocalAWS.testKeys.keys) + ["AWS_SESSION_TOKEN", "AWS_CA_BUNDLE"] : []) {
       environment[name] = inherited[name] ?? environment[name]
     }
+    // Where `pip install --user` puts the wheel's extra. A virtual environment ignores it.
+    environment["PYTHONUSERBASE"] = inherited["PYTHONUSERBASE"] ?? inherited["HOME"].map { $0 + "/.local" }
     running.enter()
     defer { running.leave() }
     let process: ServiceProcess = try ServiceProcess(
-      [python, "-s", programFolder + "/server.py"], environment: environment,
+      [python, programFolder + "/server.py"], environment: environment,
       descriptors: [log, plain.descriptor, secure.descriptor, data.lock])
     state.withLock { state in
       (state.process, state.failure) = (process, nil)

@@ -15,6 +15,10 @@ struct PythonPackages: Sendable {
   let warn: @Sendable (String) -> Void
   /// The last failure, by folder.
   private var failures: [String: (error: FunctionError, time: MonotonicTime)] = [:]
+  /// The Python into which the wheel is installed. It has the packages if the wheel's extra `dev` was chosen.
+  private lazy var wheelPython: Interpreter? = ChildProcess.inheritedEnvironment["TIDEGATE_WHEEL_PYTHON"].flatMap {
+    Interpreter(probing: $0, .python)
+  }
 
   init(toolsFolder: String, warn: @escaping @Sendable (String) -> Void) { (self.toolsFolder, self.warn) = (toolsFolder, warn) }
 
@@ -22,6 +26,10 @@ struct PythonPackages: Sendable {
   mutating func folders(for python: Interpreter, packages: [String] = ["awslambdaric", "boto3"]) throws(FunctionError) -> [String] {
     var folders: [String] = []
     for package in packages where python.packageFolders[package] == nil {
+      if wheelPython?.abi == python.abi, let folder = wheelPython?.packageFolders[package] {
+        if !folders.contains(folder) { folders.append(folder) }
+        continue
+      }
       let folder: String = "\(try Files.makeFolder(toolsFolder))/\(package)-\(python.abi)"
       let mayTry: Bool = failures[folder].map { SystemTime().monotonic() - $0.time >= PythonPackages.retryDelay } ?? true
       do {
