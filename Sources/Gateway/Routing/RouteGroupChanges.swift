@@ -10,6 +10,8 @@ public struct RouteGroupChanges {
   public var listeners: [Int: ListenerRouting]?
   /// Provides authorizers and functions. Groups whose authorizers differ in it are compiled again. Nil keeps the previous one.
   public var compiler: APICompiler?
+  /// The index of each upstream that a group names. It does not change while a served group names that upstream.
+  public var upstreamIndex: ((String) -> Int32?)?
 
   public init() {}
 }

@@ -17,6 +17,8 @@ public final class UpstreamRegistry {
       tellPeers()
     }
   }
+  /// The keepers that resolve names for pushed upstreams, by upstream.
+  private var followed: [String: UpstreamKeeper] = [:]
   private let worker: Worker
   private let resolver: NameResolver
 
@@ -61,6 +63,17 @@ public final class UpstreamRegistry {
     return keepers.map(\.listing)
   }
 
+  /// Resolves the names among `endpoints`, and pushes all addresses to the upstream whenever they change, until `unfollow`.
+  public func follow(_ endpoints: [EndpointOptions], for upstream: PushedUpstream) {
+    let keeper: UpstreamKeeper = make(UpstreamOptions(name: upstream.name, endpoints: endpoints), predecessor: followed[upstream.name])
+    followed.updateValue(keeper, forKey: upstream.name)?.stop()
+    keeper.onChange = { upstream.push(PushedUpstream.Endpoint.all(in: $0.listing)) }
+    keeper.onChange(keeper)
+    keeper.start()
+  }
+
+  public func unfollow(_ name: String) { followed.removeValue(forKey: name)?.stop() }
+
   private func tellPeers() { peers?.watch(keepers.flatMap(\.sharedEndpoints)) }
 
   /// What the nodes have agreed on has changed: who checks which endpoints, and what they find.
@@ -73,6 +86,7 @@ public final class UpstreamRegistry {
   /// Ends all checks and questions. Call before the worker ends.
   public func stop() {
     for keeper in keepers { keeper.stop() }
+    for name in followed.keys { unfollow(name) }
     resolver.stop()
   }
 

@@ -160,6 +160,7 @@ open class ExchangeObserver: @unchecked Sendable {
 public final class Snapshot: Sendable {
   public let application: Application
   public let upstreams: [UpstreamOptions]
+  public let pushed: PushedUpstreams
   public let listeners: [ListenerOptions]
   public let limits: Limits
   public let forwarding: ForwardingOptions
@@ -168,8 +169,9 @@ public final class Snapshot: Sendable {
 
   public init(
     application: Application, upstreams: [UpstreamOptions], listeners: [ListenerOptions], limits: Limits,
-    forwarding: ForwardingOptions, revision: UInt64
+    forwarding: ForwardingOptions, revision: UInt64, pushed: PushedUpstreams = PushedUpstreams()
   ) {
+    self.pushed = pushed
     self.application = application
     self.upstreams = upstreams
     self.listeners = listeners

@@ -9,7 +9,7 @@ extension Worker {
   @inline(__always)
   func beginForward(_ x: ExchangeRef, _ p: Bytes, _ available: Int) -> Int {
     let plan = x.pointee.plan!
-    let pool = x.pointee.snapshot!.pointee.pools[Int(plan.pointee.upstream)]
+    let pool = x.pointee.snapshot!.pointee.pool(plan.pointee.upstream, on: self)
     x.pointee.pool = pool
     pool.pointee.users &+= 1
     pool.pointee.budget.deposit(now: now)

@@ -16,9 +16,7 @@ extension Worker {
     _ head: [UInt8], body: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0), by plan: UnsafePointer<ForwardPlan>,
     named name: String? = nil, pinned: UInt64 = 0, isAwaited: Bool = true, origin: FetchOrigin? = nil, _ sink: ResponseSink
   ) -> Fetch? {
-    let index = Int(plan.pointee.upstream)
-    guard let live, index < live.pointee.poolCount else { return nil }
-    if let name, live.pointee.snapshot._withUnsafeGuaranteedRef({ $0.upstreams[index].name }) != name { return nil }
+    guard let live, let found = live.pointee.upstreamName(plan.pointee.upstream), name ?? found == found else { return nil }
     var head = head
     return head.withUnsafeMutableBufferPointer { text in
       let p = text.baseAddress!

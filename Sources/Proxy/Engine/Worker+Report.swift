@@ -103,6 +103,7 @@ public struct WorkerReport: Sendable, Equatable {
   /// endpoints (by id) keep the order in which they first occur.
   public static func merged(_ reports: [WorkerReport]) -> WorkerReport {
     var sum = WorkerReport(workers: 0)
+    var indexes: [String: Int] = [:]
     for report in reports {
       sum.workers += report.workers
       sum.connections += report.connections
@@ -111,9 +112,10 @@ public struct WorkerReport: Sendable, Equatable {
       sum.revision = max(sum.revision, report.revision)
       sum.loads += report.loads
       for upstream in report.upstreams {
-        if let known = sum.upstreams.firstIndex(where: { $0.name == upstream.name }) {
+        if let known = indexes[upstream.name] {
           sum.upstreams[known].add(upstream)
         } else {
+          indexes[upstream.name] = sum.upstreams.count
           sum.upstreams.append(upstream)
         }
       }
@@ -172,6 +174,7 @@ extension Worker {
     for i in 0..<live.pointee.poolCount where !live.pointee.pools[i].pointee.options.isOfPeers {
       report.upstreams.append(live.pointee.pools[i].report(now: now))
     }
+    report.upstreams += pushedPools.map { $0.report(now: now) }.sorted { $0.name < $1.name }
     return report
   }
 }

@@ -9,12 +9,13 @@ extension Worker {
   /// Makes `snapshot` the one for requests that begin from now on.
   ///
   /// - Parameter listings: the endpoints of each of its upstreams, in order. Nil if it has the upstreams of the current snapshot.
-  public func adopt(_ snapshot: Snapshot, listings: [UpstreamListing]?) {
+  /// - Parameter keepsListeners: it has the listeners of the current snapshot, so no connection needs to be visited.
+  public func adopt(_ snapshot: Snapshot, listings: [UpstreamListing]?, keepsListeners: Bool = false) {
     let fresh = UnsafeMutablePointer<LiveSnapshot>.allocate(capacity: 1)
     let pools = UnsafeMutablePointer<UpstreamPoolRef>.allocate(capacity: max(snapshot.upstreams.count, 1))
     for i in snapshot.upstreams.indices {
       let pool =
-        listings.map { reusablePool(snapshot.upstreams[i], $0[i], near: i) ?? makePool(snapshot.upstreams[i], $0[i]) }
+        listings.map { reusablePool(snapshot.upstreams[i], $0[i], near: i) ?? .make(snapshot.upstreams[i], $0[i], on: self) }
         ?? live!.pointee.pools[i]
       pool.pointee.holders &+= 1
       pools[i] = pool
@@ -30,9 +31,9 @@ extension Worker {
     if live == nil { keepDate() }
     let old = live
     // While the old snapshot is the current one: what is still queued on a listener that goes was meant for that listener.
-    if let old { closeListeners(of: old.pointee.snapshot._withUnsafeGuaranteedRef { $0 }, without: snapshot) }
+    if let old, !keepsListeners { closeListeners(of: old.pointee.snapshot._withUnsafeGuaranteedRef { $0 }, without: snapshot) }
     live = fresh
-    if let old { rebind(old.pointee.snapshot._withUnsafeGuaranteedRef { $0 }, snapshot) }
+    if let old, !keepsListeners { rebind(old.pointee.snapshot._withUnsafeGuaranteedRef { $0 }, snapshot) }
     if let old {
       old.pointee.isCurrent = false
       retired.append(old)
@@ -84,6 +85,7 @@ extension Worker {
         readmit(live.pointee.pools[i])
       }
     }
+    for pool in pushedPools { readmit(pool) }
     let wall = tg_now(CLOCK_REALTIME)
     forwarding.date.update(wall / 1_000_000_000)
     after(1_000_000_000 - wall % 1_000_000_000 + 1_000_000) { [unowned self] in keepDate() }
@@ -94,16 +96,7 @@ extension Worker {
     guard let live, live.pointee.snapshot._withUnsafeGuaranteedRef({ $0.revision }) == revision, index < live.pointee.poolCount else {
       return
     }
-    take(listing, into: live.pointee.pools[index])
-  }
-
-  private func closeIdle(_ endpoint: EndpointRef) {
-    while let u = endpoint.pointee.idle { closeUpstream(u) }
-    var next = endpoint.pointee.multiplexed
-    while let u = next {
-      next = u.pointee.nextIdle
-      if u.pointee.http2?.pointee.streams == 0 { closeUpstream(u) }
-    }
+    live.pointee.pools[index].take(listing, on: self)
   }
 
   /// The pool of the same settings, with the endpoints of the listing: what was told of them meanwhile may have been for neither snapshot.
@@ -113,24 +106,10 @@ extension Worker {
     for step in 0..<live.pointee.poolCount {
       let i = (index + step) % live.pointee.poolCount
       guard live.pointee.pools[i].pointee.options.isSame(as: options) else { continue }
-      take(listing, into: live.pointee.pools[i])
+      live.pointee.pools[i].take(listing, on: self)
       return live.pointee.pools[i]
     }
     return nil
-  }
-
-  private func take(_ listing: UpstreamListing, into pool: UpstreamPoolRef) {
-    let changes = pool.pointee.balancer.update(to: listing.listing, now: now)
-    pool.place(listing)
-    for slot in changes.retired { closeIdle(pool.endpoint(slot)) }
-  }
-
-  private func makePool(_ options: UpstreamOptions, _ listing: UpstreamListing) -> UpstreamPoolRef {
-    let pool = UpstreamPoolRef.allocate(capacity: 1)
-    let part = options.limits.part(worker: index, of: workerCount)
-    pool.initialize(to: UpstreamPool(options, listing, limits: part, seed: random.next(), now: now))
-    pool.place(listing)
-    return pool
   }
 
   /// Lets go of the retired snapshots that no request uses any more. Never while an exchange is being ended: closing a pool's
@@ -145,28 +124,12 @@ extension Worker {
     for i in 0..<old.pointee.poolCount {
       let pool = old.pointee.pools[i]
       pool.pointee.holders &-= 1
-      if pool.pointee.holders == 0 { retire(pool) }
+      if pool.pointee.holders == 0 { pool.retire(on: self) }
     }
     old.pointee.snapshot.release()
     old.pointee.pools.deallocate()
     old.deinitialize(count: 1)
     old.deallocate()
-  }
-
-  /// No snapshot names the pool any more, so that no request uses it either: it had left the pool before its snapshot was let go.
-  private func retire(_ pool: UpstreamPoolRef) {
-    precondition(pool.pointee.users == 0, "\(pool.pointee.users) requests use a pool that no snapshot names")
-    pool.pointee.isRetired = true
-    for case let endpoint? in pool.pointee.slots { closeIdle(endpoint) }
-    destroyPool(pool)
-  }
-
-  private func destroyPool(_ pool: UpstreamPoolRef) {
-    // Connections that no exchange uses (connecting, multiplexed) may still name the pool.
-    connections.forEach { c in
-      if c.pointee.role == .upstream, let endpoint = c.pointee.endpoint, endpoint.pointee.pool == pool { closeUpstream(c) }
-    }
-    pool.destroy()
   }
 
   // MARK: draining and stopping
@@ -238,6 +201,7 @@ extension Worker {
       live = nil
       releaseSnapshot(old)
     }
+    for pool in Swift.exchange(&pushedPools, with: []) { pool.retire(on: self) }
     mailbox.close()
   }
 

@@ -88,6 +88,8 @@ public final class Worker: @unchecked Sendable {
   private var wallOffset: UInt64 = 0
   private var wallUntil: UInt64 = 0
   var live: UnsafeMutablePointer<LiveSnapshot>?
+  /// The pools that this worker has made for pushed upstreams.
+  var pushedPools: Set<UpstreamPoolRef> = []
   var retired: [UnsafeMutablePointer<LiveSnapshot>] = []
   /// A retired snapshot has lost its last request: released at the end of the turn, when nobody up the stack uses it, its pools or their
   /// connections any more.

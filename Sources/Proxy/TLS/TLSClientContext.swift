@@ -16,6 +16,10 @@ public struct TLSClientOptions: Sendable {
   public var alpn: [String]
   /// PEM text. If set, the server must present one of these certificates; authorities, names and dates are not checked.
   public var pinnedCertificates: String?
+  /// The authorities as text, instead of `trustPath`.
+  public var trustPEM: String?
+  /// Verified instead of the server name.
+  public var acceptedNames: TLSAcceptedNames?
 
   public init(
     verify: Bool = true, trustPath: String? = nil, certificate: TLSCertificateFiles? = nil, minVersion: TLSVersion = .tls12,
@@ -35,19 +39,23 @@ public struct TLSClientOptions: Sendable {
 /// any thread.
 public final class TLSClientContext: @unchecked Sendable {
   private let context: OpaquePointer
+  /// Whether the server name is verified.
   private let verify: Bool
   /// Distinguishes this context from every other of the process, so that a session verified under other rules is never resumed.
   private let identity: UInt64
   /// Of a context for the peer link.
   private let peers: PeerKeys?
   private let pinnedCertificates: String?
+  private let acceptedNames: TLSAcceptedNames?
 
   /// - Throws: ``TLSFault`` with the file and OpenSSL's reason.
   public init(_ options: TLSClientOptions) throws(TLSFault) {
     let alpn = try TLSContext.wireALPN(options.alpn)
     let made = try TLSContext.make(server: false, minVersion: options.minVersion)
     do {
-      if let trust = options.trustPath {
+      if let pem = options.trustPEM {
+        try TLSAuthorities.forEach(in: pem) { X509_STORE_add_cert(SSL_CTX_get_cert_store(made), $0) }
+      } else if let trust = options.trustPath {
         try TLSContext.trust(trust, in: made)
       } else if options.verify {
         try TLSContext.trustSystem(in: made)
@@ -62,10 +70,12 @@ public final class TLSClientContext: @unchecked Sendable {
     _ = tg_ssl_ctx_set_session_cache_mode(made, Int(SSL_SESS_CACHE_CLIENT | SSL_SESS_CACHE_NO_INTERNAL))
     SSL_CTX_sess_set_new_cb(made, keepSession)
     context = made
-    verify = options.verify
+    verify = options.verify && options.acceptedNames == nil
     identity = nextIdentity.wrappingAdd(1, ordering: .relaxed).newValue
     peers = nil
     pinnedCertificates = options.pinnedCertificates
+    acceptedNames = options.acceptedNames
+    if acceptedNames != nil { requireAcceptedName() }
     if pinnedCertificates != nil { requirePinnedCertificate() }
   }
 
@@ -80,7 +90,7 @@ public final class TLSClientContext: @unchecked Sendable {
     verify = true
     identity = nextIdentity.wrappingAdd(1, ordering: .relaxed).newValue
     self.peers = peers
-    pinnedCertificates = nil
+    (pinnedCertificates, acceptedNames) = (nil, nil)
   }
 
   deinit { SSL_CTX_free(context) }
@@ -95,6 +105,18 @@ public final class TLSClientContext: @unchecked Sendable {
         let presented: String = X509_STORE_CTX_get0_cert(store).map { TLSCertificate($0).pem } ?? ""
         if !presented.isEmpty && strstr(pinned, String(presented.dropLast())) != nil { return 1 }
         X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_UNTRUSTED)
+        return 0
+      }, Unmanaged.passUnretained(self).toOpaque())
+  }
+
+  // SAFETY: as above.
+  private func requireAcceptedName() {
+    SSL_CTX_set_cert_verify_callback(
+      context,
+      { store, owner in
+        guard X509_verify_cert(store) == 1, let leaf = X509_STORE_CTX_get0_cert(store) else { return 0 }
+        if Unmanaged<TLSClientContext>.fromOpaque(owner!).takeUnretainedValue().acceptedNames?.match(leaf) == true { return 1 }
+        X509_STORE_CTX_set_error(store, X509_V_ERR_HOSTNAME_MISMATCH)
         return 0
       }, Unmanaged.passUnretained(self).toOpaque())
   }

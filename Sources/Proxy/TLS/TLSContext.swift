@@ -71,10 +71,10 @@ enum TLSContext {
     let isLoaded: Bool = pem.withCString { text in
       guard let chain = BIO_new_mem_buf(text, -1) else { return false }
       defer { BIO_free(chain) }
-      guard let leaf = PEM_read_bio_X509(chain, nil, nil, nil) else { return false }
+      guard let leaf = PEM_read_bio_X509(chain, nil, { _, _, _, _ in 0 }, nil) else { return false }
       defer { X509_free(leaf) }
       guard SSL_CTX_use_certificate(context, leaf) == 1 else { return false }
-      while let issuer = PEM_read_bio_X509(chain, nil, nil, nil) {
+      while let issuer = PEM_read_bio_X509(chain, nil, { _, _, _, _ in 0 }, nil) {
         defer { X509_free(issuer) }
         guard SSL_CTX_ctrl(context, SSL_CTRL_CHAIN_CERT, 1, UnsafeMutableRawPointer(issuer)) == 1 else { return false }
       }

@@ -17,6 +17,10 @@ public struct TLSServerOptions: Sendable {
   public var clientMode: ClientMode
   /// PEM file of the authorities that may sign client certificates; needed unless ``clientMode`` is off.
   public var clientTrustPath: String?
+  /// The same as text.
+  public var clientTrustPEM: String?
+  /// Admits a client whose certificate is invalid, as if it had shown none.
+  public var admitsInvalidClients: Bool = false
   public var minVersion: TLSVersion
   /// Protocols in order of preference; empty: ALPN is not answered.
   public var alpn: [String]
@@ -72,6 +76,16 @@ public final class TLSServerContext: @unchecked Sendable {
     clientTrust = trust.scope
     primary = compiled.primary
     certificates = compiled.certificates
+  }
+
+  /// A context that takes its certificates from `hosts` instead of the options.
+  public init(_ options: TLSServerOptions, hosts: TLSHostCertificates, tickets: TLSTicketKeyRing) throws(TLSFault) {
+    let (trust, alpn): (TLSClientTrust, [UInt8]) = (try TLSClientTrust(options), try TLSContext.wireALPN(options.alpn))
+    (self.tickets, certificates, clientTrust) = (tickets, [], trust.scope)
+    primary = try TLSContext.make(server: true, minVersion: options.minVersion)
+    try trust.apply(to: primary)
+    Self.configureTickets(primary, count: options.ticketCount)
+    TLSServerState(names: TLSNameTable([]), primary: primary, secondary: [], tickets: tickets, alpn: alpn, hosts: hosts).attach()
   }
 
   /// A context for a listener of the peer link: who holds one of `peers` gets in, by TLS 1.3 and HTTP/2; nobody else does, and no
@@ -162,15 +176,22 @@ public final class TLSServerContext: @unchecked Sendable {
 private final class TLSClientTrust {
   private let mode: TLSServerOptions.ClientMode
   private let path: String?
+  private let pem: String?
+  private let admitsInvalid: Bool
   private let store: OpaquePointer?
   let scope: [UInt8]
 
   init(_ options: TLSServerOptions) throws(TLSFault) {
     mode = options.clientMode
     path = options.clientTrustPath
+    (pem, admitsInvalid) = (mode == .off ? nil : options.clientTrustPEM, options.admitsInvalidClients)
     if mode == .off {
       store = nil
       scope = TLSContext.digest([Array("off".utf8)])
+      return
+    }
+    if let pem {
+      (store, scope) = (nil, TLSContext.digest([Array("\(mode) \(admitsInvalid)".utf8), Array(pem.utf8)]))
       return
     }
     guard let path else { throw TLSFault(.configuration, "client certificates are requested, but no trusted CA is configured") }
@@ -204,12 +225,20 @@ private final class TLSClientTrust {
   /// The settings must be equal on every context of a listener: `SSL_set_SSL_CTX` takes some from the old and some from the new one.
   func apply(to context: OpaquePointer) throws(TLSFault) {
     SSL_CTX_set_session_id_context(context, scope, UInt32(scope.count))
+    if mode == .off { return }
+    let admitAll: SSL_verify_cb = { _, _ in 1 }
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (mode == .required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), admitsInvalid ? admitAll : nil)
+    if let pem {
+      try TLSAuthorities.forEach(in: pem) { authority in
+        X509_STORE_add_cert(SSL_CTX_get_cert_store(context), authority)
+        SSL_CTX_add_client_CA(context, authority)
+      }
+    }
     guard let store, let path else { return }
     SSL_CTX_set1_cert_store(context, store)
     guard let names = SSL_load_client_CA_file(path) else {
       throw .queued(.configuration, "cannot load trusted certificates \(path)")
     }
     SSL_CTX_set_client_CA_list(context, names)
-    SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (mode == .required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0), nil)
   }
 }

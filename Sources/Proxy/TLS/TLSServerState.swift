@@ -11,13 +11,15 @@ final class TLSServerState: @unchecked Sendable {
   private let secondary: [OpaquePointer]
   private let tickets: TLSTicketKeyRing
   private let clientRequirements: TLSClientRequirements?
+  private let hosts: TLSHostCertificates?
   /// Protocol names as they go over the wire, in order of preference.
   private let alpn: UnsafeMutableBufferPointer<UInt8>
 
   init(
     names: TLSNameTable, primary: OpaquePointer, secondary: [OpaquePointer], tickets: TLSTicketKeyRing, alpn: [UInt8],
-    clientRequirements: TLSClientRequirements? = nil
+    clientRequirements: TLSClientRequirements? = nil, hosts: TLSHostCertificates? = nil
   ) {
+    self.hosts = hosts
     self.clientRequirements = clientRequirements
     self.names = names
     self.primary = primary
@@ -57,6 +59,7 @@ final class TLSServerState: @unchecked Sendable {
   fileprivate func selectCertificate(_ session: OpaquePointer) -> Int32 {
     // Last, because switching the context resets the session's trust store.
     defer { clientRequirements?.apply(to: session) }
+    if let hosts { return hosts.apply(to: session) ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_ALERT_FATAL }
     guard let asked = SSL_get_servername(session, TLSEXT_NAMETYPE_host_name) else { return SSL_TLSEXT_ERR_NOACK }
     guard let index = names.index(of: String(cString: asked)) else { return SSL_TLSEXT_ERR_NOACK }
     if index > 0 && SSL_set_SSL_CTX(session, secondary[index - 1]) == nil { return SSL_TLSEXT_ERR_ALERT_FATAL }

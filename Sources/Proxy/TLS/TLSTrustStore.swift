@@ -100,7 +100,7 @@ public final class TLSClientRequirements: Sendable {
     let hosts: [String: TLSTrustStore?] = stores.withLock { $0 }
     guard !hosts.isEmpty else { return }
     let name: String = TLSSession.serverName(session)?.lowercased() ?? ""
-    let patterns: [String] = [name] + name.indices.filter { name[$0] == "." }.map { "*" + name[$0...] } + ["*"]
+    let patterns: [String] = TLSHostCertificates.patterns(matching: name)
     if let pattern = patterns.first(where: { hosts[$0] != nil }), case let store?? = hosts[pattern] { store.require(in: session) }
   }
 }

@@ -72,6 +72,12 @@ public struct UpstreamDefinition: Sendable, Hashable {
     /// PEM file path; nil for the system's authorities.
     public var trust: String?
     public var clientCertificate: CertificateFiles?
+    /// Instead of `trust` and `clientCertificate`, for material that is held in memory.
+    public var trustPEM: String?
+    public var clientPEM: PEMCertificate?
+    /// If either has entries, the certificate must have one of them as a subject alternative name, and `serverName` is only sent.
+    public var acceptedHosts: [String] = []
+    public var acceptedURIs: [String] = []
 
     public init(verify: Bool, serverName: String? = nil, trust: String? = nil, clientCertificate: CertificateFiles? = nil) {
       (self.verify, self.serverName, self.trust, self.clientCertificate) = (verify, serverName, trust, clientCertificate)

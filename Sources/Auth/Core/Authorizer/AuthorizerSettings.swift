@@ -16,6 +16,8 @@ public struct AuthorizerSettings: Hashable, Sendable {
     public var leeway: Duration?
     /// Cognito's rules: a route with scopes takes access tokens, and any other route takes ID tokens.
     public var isCognito: Bool = false
+    /// Issuer settings for this authorizer alone. They come before those of the node.
+    public var sources: [IssuerSettings] = []
 
     public init(issuers: [TokenIssuer]) { self.issuers = issuers }
   }
@@ -69,6 +71,8 @@ public struct AuthorizerSettings: Hashable, Sendable {
     public var url: String
     /// A PEM file of certificate authorities, instead of the system's.
     public var trustPath: String?
+    /// The same as text.
+    public var trustPEM: String?
 
     public init(url: String, trustPath: String? = nil) { (self.url, self.trustPath) = (url, trustPath) }
   }
@@ -125,6 +129,10 @@ public struct IssuerSettings: Hashable, Sendable {
   public var address: String?
   public var keySetURL: String?
   public var trustPath: String?
+  /// Certificate authorities as text, instead of `trustPath`.
+  public var trustPEM: String?
+  /// A JWK Set. If it is given, nothing is fetched.
+  public var keySet: String?
   public var refresh: Duration = .seconds(300)
   public var leeway: Duration = .zero
 
