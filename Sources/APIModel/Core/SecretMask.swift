@@ -139,6 +139,7 @@ extension RouteCondition {
   /// `summary` without the values that have secret names.
   public var maskedSummary: String {
     func shown(_ test: Test) -> String { SecretMask().value(test.pattern.text, named: test.name) }
-    return (headers.map { "\($0.name): \(shown($0))" } + query.map { "?\($0.name)=\(shown($0))" }).joined(separator: " and ")
+    let tests: [String] = headers.map { "\($0.name): \(shown($0))" } + query.map { "?\($0.name)=\(shown($0))" }
+    return (tests + cookies.map { "cookie \($0.name)=\(shown($0))" }).joined(separator: " and ")
   }
 }

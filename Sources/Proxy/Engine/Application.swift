@@ -20,6 +20,8 @@ public struct ForwardPlan {
   public var priority = RequestPriority.normal
   /// Edits the request head before each attempt. It must live as long as the snapshot.
   public var editor: Unmanaged<MessageEditor>?
+  /// They must live as long as the snapshot.
+  public var rules: UnsafePointer<AttemptRules>?
 
   public init(upstream: Int32, requestTimeout: UInt64 = 0, host: UnsafePointer<UInt8>? = nil, hostCount: Int = 0) {
     self.upstream = upstream

@@ -100,8 +100,7 @@ public struct Exchange {
 
   // Retries.
   public internal(set) var attempts: UInt8 = 0
-  /// Times that it was sent again without counting as an attempt.
-  var resends: UInt8 = 0
+  var attempt: AttemptState = AttemptState()
   /// Why the last attempt got no connection.
   public internal(set) var connectFailure: ConnectFailure?
   /// A copy of the request body sent so far. Empty if the body is too large or cannot be needed again.

@@ -327,24 +327,7 @@ extension Worker {
         return StableHash.hash(p + Int(request.pointee.fields[k].value), count: Int(request.pointee.fields[k].valueCount))
       }
     case .cookie(let name):
-      return cookieKey(p, name) ?? random.next()
+      return x.requestHead.cookie(named: name).map { StableHash.hash($0.start, count: $0.count) } ?? random.next()
     }
-  }
-
-  private func cookieKey(_ p: Bytes, _ name: [UInt8]) -> UInt64? {
-    for k in 0..<request.pointee.count where request.pointee.fields[k].id == FieldID.cookie {
-      var i = Int(request.pointee.fields[k].value)
-      let e = i + Int(request.pointee.fields[k].valueCount)
-      while i < e {
-        while i < e && (p[i] == 0x20 || p[i] == 0x3b) { i += 1 }
-        var t = i
-        while t < e && p[t] != 0x3b { t += 1 }
-        if t - i > name.count && p[i + name.count] == 0x3d && memcmp(p + i, name, name.count) == 0 {
-          return StableHash.hash(p + i + name.count + 1, count: t - i - name.count - 1)
-        }
-        i = t
-      }
-    }
-    return nil
   }
 }

@@ -49,6 +49,9 @@ struct ExchangeEdits {
   var lines: ByteQueue = ByteQueue()
   /// The head that `RequestView.mapHead` has set, without its blank line.
   var requestHead: ByteQueue = ByteQueue()
+  /// What the route's limit still allows of the request body.
+  var bodyBytesLeft: Int = .max
+  var allowsGRPCErrors: Bool = false
   /// The filter transforms the response body.
   var transformsBody: Bool = false
   /// `Worker.request` describes the exchange's own copy of the head, no longer the bytes that were received.

@@ -147,7 +147,8 @@ extension Worker {
 
   /// Hands decoded body bytes to whoever takes them.
   func deliverRequestBody(_ x: ExchangeRef, _ p: Bytes, _ n: Int, end: Bool, inPlace: Bool) {
-    if limits.bodyBytesMax > 0 && x.pointee.bytesReceived > limits.bodyBytesMax &+ x.pointee.head.count {
+    x.pointee.edits.bodyBytesLeft &-= n
+    if x.pointee.edits.bodyBytesLeft < 0 || limits.bodyBytesMax > 0 && x.pointee.bytesReceived > limits.bodyBytesMax &+ x.pointee.head.count {
       return fail(x, .bodyTooLarge)
     }
     x.pointee.edits.filter?._withUnsafeGuaranteedRef { $0.requestBody(ByteView(p, n), isLast: end) }
@@ -362,9 +363,5 @@ extension Worker {
     exchanges.give(x)
     snapshot.pointee.exchanges &-= 1
     if snapshot.pointee.exchanges == 0 && !snapshot.pointee.isCurrent { releasesRetired = true }
-  }
-
-  func exchangeTimedOut(_ x: ExchangeRef) {
-    fail(x, x.pointee.isWaiting ? .pendingTimeout : .requestTimeout)
   }
 }

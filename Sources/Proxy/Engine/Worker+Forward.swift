@@ -22,6 +22,7 @@ extension Worker {
     if pool.pointee.options.balance.policy == .hash { x.pointee.hashKey = hashKey(x, p, pool) }
     let bound = plan.pointee.requestTimeout != 0 ? plan.pointee.requestTimeout : pool.pointee.options.timeouts.request
     if x.pointee.edits.isMapped { MappedExchange.restartTimeout(x, self) } else if bound != 0 { setDeadline(x, bound) }
+    if let rules = plan.pointee.rules { AttemptState.begin(x, rules, requestTimeout: bound, on: self) }
     return attempt(x, p, available)
   }
 
@@ -31,6 +32,7 @@ extension Worker {
     let pool = x.pointee.pool!
     x.pointee.attempts &+= 1
     if x.pointee.pinned != 0 { return attemptPinned(x, p, available, pool) }
+    if let endpoint = x.preferredEndpoint(now: now) { return attempt(x, p, available, at: endpoint, pool) }
     var slot = pool.pointee.balancer.pick(now: now, random: random.next(), key: x.pointee.hashKey, excluding: x.pointee.tried)
     // All were tried: what was refused or reset may pass at the second try.
     if slot < 0 && !x.pointee.tried.isEmpty { slot = pool.pointee.balancer.pick(now: now, random: random.next(), key: x.pointee.hashKey) }
@@ -154,7 +156,7 @@ extension Worker {
       cells.add(metrics.upstreamConnectFailures, 1)
       return attemptFailed(x, .connectFailed)
     }
-    setDeadline(u, pool.pointee.options.timeouts.connect)
+    setDeadline(u, x.pointee.attempt.rules?.pointee.connectTimeout ?? pool.pointee.options.timeouts.connect)
     loop.add(fd, events: EventLoop.stream, token: u.token)
   }
 

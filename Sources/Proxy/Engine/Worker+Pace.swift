@@ -50,6 +50,6 @@ extension ExchangeRef {
   @inline(__always)
   func firstByteTimeout(at u: ConnectionRef) -> UInt64 {
     if let plan = pointee.plan, plan.pointee.isPatient { return 0 }
-    return u.pointee.endpoint!.pointee.pool.pointee.options.timeouts.firstByte
+    return pointee.attempt.rules?.pointee.readTimeout ?? u.pointee.endpoint!.pointee.pool.pointee.options.timeouts.firstByte
   }
 }

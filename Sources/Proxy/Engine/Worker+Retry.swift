@@ -14,11 +14,11 @@ extension Worker {
   /// Copies body bytes that are about to be sent, unless no retry could use them.
   func copyForReplay(_ x: ExchangeRef, _ p: Bytes, _ n: Int) {
     if x.pointee.replay.isEmpty {
-      guard !x.pointee.requestBodyStarted, x.pointee.firstByte == 0, let upstream = x.pointee.pool else { return }
+      guard !x.pointee.requestBodyStarted, x.pointee.firstByte == 0, x.pointee.pool != nil else { return }
       // HTTP/1 has no way to report that a request it has received was not processed.
       let isRepeatable =
-        x.pointee.upstreamID != 0 || x.pointee.method.isIdempotent || upstream.pointee.options.retry.conditions.contains(.unsafeMethods)
-      guard isRepeatable, upstream.pointee.options.retry.attemptsMax > 1 else { return }
+        x.pointee.upstreamID != 0 || x.pointee.method.isIdempotent || x.retryPolicy.conditions.contains(.unsafeMethods)
+      guard isRepeatable, x.retryPolicy.attemptsMax > 1 else { return }
     }
     if x.pointee.replay.count &+ n > Worker.replayBytesMax { return x.pointee.replay.release(pool) }
     x.pointee.replay.append(p, n, pool)
@@ -52,19 +52,18 @@ extension Worker {
     // A request that was postponed on a kept connection has not been sent, so any method can be repeated.
     let isUnsent = stale && x.pointee.upstream?.pointee.wire == .http1 && !x.pointee.requestHeadSent
     dropUpstream(x)
-    guard pool.pointee.options.retry.mayRetry(isUnsent ? .connectFailed : kind, retrySituation(x)) && pool.pointee.budget.withdraw(now: now)
-    else {
-      return fail(x, fault(of: kind))
+    guard AttemptState.allowsRetry(x, after: isUnsent ? .connectFailed : kind, on: self) else {
+      return fail(x, AttemptState.fault(of: x, after: kind))
     }
     if let endpoint { x.pointee.tried.insert(endpoint.pointee.slot) }
     if stale { x.pointee.avoidsKept = true }
     x.pointee.connectFailure = nil
     cells.add(metrics.retries, 1)
-    if let alternative {
+    if let alternative, x.pointee.attempt.rules == nil {
       x.pointee.attempts &+= 1
       _ = attempt(x, nil, 0, at: alternative, pool)
     } else {
-      attempt(x, nil, 0)
+      AttemptState.retry(x, on: self)
     }
   }
 
@@ -74,10 +73,10 @@ extension Worker {
     var situation = retrySituation(x)
     situation.attempts = 1
     dropUpstream(x)
-    guard x.pointee.resends < Worker.resendsMax, x.pointee.pool!.pointee.options.retry.mayRetry(.refusedStream, situation) else {
+    guard x.pointee.attempt.resends < Worker.resendsMax, x.pointee.pool!.pointee.options.retry.mayRetry(.refusedStream, situation) else {
       return fail(x, .upstreamReset)
     }
-    x.pointee.resends &+= 1
+    x.pointee.attempt.resends &+= 1
     x.pointee.attempts &-= 1
     cells.add(metrics.retries, 1)
     attempt(x, nil, 0)
@@ -99,15 +98,5 @@ extension Worker {
       if random.next() % candidates == 0 { chosen = endpoint }
     }
     return chosen
-  }
-
-  private func fault(of kind: FailureKind) -> Fault {
-    switch kind {
-    case .connectFailed: .upstreamUnreachable
-    case .connectTimeout: .connectTimeout
-    case .resetBeforeResponse, .refusedStream, .resetMidResponse: .upstreamReset
-    case .firstByteTimeout: .firstByteTimeout
-    case .responseStatus: .upstreamReset
-    }
   }
 }

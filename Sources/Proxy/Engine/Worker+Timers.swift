@@ -96,7 +96,7 @@ extension Worker {
         let c = node.pointee.owner!.assumingMemoryBound(to: Connection.self)
         if c.pointee.role == .downstream { downstreamTimedOut(c) } else if c.pointee.role == .upstream { upstreamTimedOut(c) }
       case TimerKind.exchange:
-        exchangeTimedOut(node.pointee.owner!.assumingMemoryBound(to: Exchange.self))
+        AttemptState.timerFired(node.pointee.owner!.assumingMemoryBound(to: Exchange.self), on: self)
       default:
         let id = UInt64(UInt(bitPattern: node.pointee.owner))
         alarms.alarms.removeValue(forKey: id)?.action()

@@ -182,7 +182,6 @@ extension Worker {
   @inline(__always)
   private func beginResponse(_ u: ConnectionRef, _ x: ExchangeRef, _ p: Bytes, _ k: Int, _ available: Int) -> Int {
     let status = UInt16(truncatingIfNeeded: response.pointee.status)
-    let options = u.pointee.endpoint!.pointee.pool
     if status >= 400 && retryStatus(x, status) { return -1 }
     record(x, status: status)
     noteFirstByte(x, status: status)
@@ -198,7 +197,7 @@ extension Worker {
     }
     x.pointee.responseBody.begin(
       response.pointee.responseFraming(toHead: x.pointee.method == .head), length: response.pointee.contentLength, acceptsBareLF: true)
-    setDeadline(u, options.pointee.options.timeouts.idle)
+    setDeadline(u, x.idleTimeout(at: u))
     let framing = x.pointee.responseBody.framing
     let body = p + k
     var got = Decoded()
@@ -218,17 +217,13 @@ extension Worker {
   /// Whether the pool wants the status retried: true when another attempt has begun.
   @inline(never)
   func retryStatus(_ x: ExchangeRef, _ status: UInt16) -> Bool {
-    let pool = x.pointee.pool!
-    let situation = retrySituation(x)
-    guard pool.pointee.options.retry.mayRetry(.responseStatus(status), situation), pool.pointee.budget.withdraw(now: now) else {
-      return false
-    }
+    guard AttemptState.allowsRetry(x, after: .responseStatus(status), on: self) else { return false }
     record(x, Worker.outcome(of: status))
     if let endpoint = x.pointee.endpoint { x.pointee.tried.insert(endpoint.pointee.slot) }
     dropUpstream(x)
     x.pointee.responseIsComplete = false
     cells.add(metrics.retries, 1)
-    attempt(x, nil, 0)
+    AttemptState.retry(x, on: self)
     return true
   }
 
@@ -240,7 +235,7 @@ extension Worker {
     }
     let got = x.pointee.responseBody.read(p, n)
     if x.pointee.responseBody.isFailed { return n }
-    if let u = x.pointee.upstream { setDeadline(u, u.pointee.endpoint!.pointee.pool.pointee.options.timeouts.idle) }
+    if let u = x.pointee.upstream { setDeadline(u, x.idleTimeout(at: u)) }
     deliverResponseBody(x, p, got.payload, end: x.pointee.responseBody.isDone, inPlace: true)
     return got.consumed
   }
@@ -267,7 +262,7 @@ extension Worker {
     if u.pointee.wire == .tunnel { return endTunnel(x) }
     // Nobody can be blamed for silence while the other side does not take, or does not send.
     if responseIsBlocked(x) || !x.pointee.requestIsComplete && u.pointee.output.isEmpty {
-      return setDeadline(u, u.pointee.endpoint!.pointee.pool.pointee.options.timeouts.idle)
+      return setDeadline(u, x.idleTimeout(at: u))
     }
     if u.pointee.reading == .head { return attemptFailed(x, .firstByteTimeout) }
     record(x, .failure)

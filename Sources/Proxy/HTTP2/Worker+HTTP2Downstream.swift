@@ -173,14 +173,7 @@ extension Worker {
 
   /// Whether it is a gRPC call of open length that is being forwarded over HTTP/2.
   private func isGRPCStream(_ x: ExchangeRef) -> Bool {
-    guard x.pointee.upstreamID != 0, x.pointee.requestBody.framing == .untilClose else { return false }
-    let p = parseAgain(x)
-    let name: StaticString = "content-type"
-    let k = request.pointee.index(named: name.utf8Start, name.utf8CodeUnitCount, in: p)
-    guard k >= 0 else { return false }
-    let (type, count) = (p + Int(request.pointee.fields[k].value), Int(request.pointee.fields[k].valueCount))
-    guard count >= 16, equalsIgnoringCase(type, 16, "application/grpc") else { return false }
-    return count == 16 || type[16] == UInt8(ascii: "+") || type[16] == UInt8(ascii: ";")
+    x.pointee.upstreamID != 0 && x.pointee.requestBody.framing == .untilClose && x.isGRPC
   }
 
   /// The client reset the stream, or both sides have ended it.

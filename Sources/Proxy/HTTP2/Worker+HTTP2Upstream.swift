@@ -118,7 +118,7 @@ extension Worker {
       x = y.pointee.upstreamNext
       // Nobody can be blamed for silence while the other side does not take, or does not send.
       if responseIsBlocked(y) || !y.pointee.requestIsComplete && y.pointee.upstreamOutput.isEmpty { y.pointee.upstreamProgress = now }
-      let bound = y.pointee.responseHeadSent ? timeouts.idle : y.firstByteTimeout(at: u)
+      let bound = y.pointee.responseHeadSent ? y.idleTimeout(at: u) : y.firstByteTimeout(at: u)
       if bound == 0 { continue }
       let due = y.pointee.upstreamProgress &+ bound
       if due <= now { late.append((y, y.pointee.serial)) } else { next = min(next, due) }
@@ -201,7 +201,7 @@ extension Worker {
     h.pointee.streams &+= 1
     enqueueFlush(u)
     let pool = u.pointee.endpoint!.pointee.pool
-    hasten(u, pool.pointee.options.isOfPeers ? Worker.peerSilenceMax : pool.pointee.options.timeouts.firstByte)
+    hasten(u, pool.pointee.options.isOfPeers ? Worker.peerSilenceMax : x.firstByteTimeout(at: u))
     resumeRequest(x)
     return 0
   }
@@ -312,7 +312,7 @@ extension Worker {
     // An end that came with the head stays there for an HTTP/2 client: gRPC tells a response of trailers only by that.
     let framing: BodyFraming = bodyless || ended && x.pointee.downstreamID > 0 ? .none : sized ? .length : .untilClose
     x.pointee.upstreamProgress = now
-    hasten(u, u.pointee.endpoint!.pointee.pool.pointee.options.timeouts.idle)
+    hasten(u, x.idleTimeout(at: u))
     sendResponseHead(x, headText, framing: framing)
     // Behind that: a response to the gateway's own request may have become a client's.
     if x.pointee.downstreamID == 0 && !ended { gather(x.pointee.downstream!) }

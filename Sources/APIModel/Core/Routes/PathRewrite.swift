@@ -20,6 +20,8 @@ public struct Relocation: Hashable, Sendable {
   public var path: PathRewrite?
   /// 301, 302, 303, 307 or 308.
   public var status: Int
+  /// A whole URL or path to use instead, with nginx's `$scheme`, `$host`, `$request_uri`, `$uri`, `$is_args` and `$args`.
+  public var location: String?
 
   public init(scheme: String? = nil, host: String? = nil, port: Int? = nil, path: PathRewrite? = nil, status: Int = 302) {
     (self.scheme, self.host, self.port, self.path, self.status) = (scheme, host, port, path, status)

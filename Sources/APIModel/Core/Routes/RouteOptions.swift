@@ -19,6 +19,8 @@ public struct RouteOptions: Hashable, Sendable {
   public var forwarding: RouteForwarding = RouteForwarding()
   /// Larger request bodies get 413. The node's own limit applies too. Zero is no limit.
   public var bodyBytesMax: Int = 0
+  /// Redirects clients that have not used TLS, before any check. ACME challenges are exempt.
+  public var httpsRedirect: HTTPSRedirect?
 
   public init() {}
 

@@ -47,10 +47,10 @@ extension GatewayError {
     case .keyRefused: self.init(.invalidAPIKey)
     case .connectTimeout, .firstByteTimeout, .idleTimeout, .requestTimeout, .pendingTimeout: self.init(.integrationTimeout)
     // What sheds load is this gateway, which API Gateway never does.
-    case .overloaded: self.init(.default5XX, message: "Service Unavailable", status: 503)
+    case .overloaded, .retriesExhausted: self.init(.default5XX, message: "Service Unavailable", status: 503)
     case .upstreamUnreachable, .upstreamReset, .upstreamMalformed, .upstreamHeadTooLarge, .noHealthyEndpoint, .circuitOpen:
       self.init(.integrationFailure, message: "Network error communicating with endpoint")
-    case .draining, .internalError: self.init(.default5XX, status: 500)
+    case .draining, .internalError, .invalidBackend: self.init(.default5XX, status: 500)
     }
   }
 }

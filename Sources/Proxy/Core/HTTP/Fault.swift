@@ -41,6 +41,10 @@ public enum Fault: UInt8, CaseIterable, Sendable {
   case pendingTimeout
   case draining
   case internalError
+  /// The route names a backend or a policy that cannot be used.
+  case invalidBackend
+  /// The last of a route's own retries ended in a connection error.
+  case retriesExhausted
 
   /// HTTP status and reason phrase (RFC 9110 §15).
   public var status: (code: Int, reason: StaticString) {
@@ -60,8 +64,8 @@ public enum Fault: UInt8, CaseIterable, Sendable {
     case .keyRefused: (403, "Forbidden")
     case .upstreamUnreachable, .upstreamReset, .upstreamMalformed, .upstreamHeadTooLarge: (502, "Bad Gateway")
     case .connectTimeout, .firstByteTimeout, .idleTimeout, .requestTimeout, .onlyIfCached: (504, "Gateway Timeout")
-    case .noHealthyEndpoint, .circuitOpen, .overloaded, .pendingTimeout, .draining: (503, "Service Unavailable")
-    case .internalError: (500, "Internal Server Error")
+    case .noHealthyEndpoint, .circuitOpen, .overloaded, .pendingTimeout, .draining, .retriesExhausted: (503, "Service Unavailable")
+    case .internalError, .invalidBackend: (500, "Internal Server Error")
     }
   }
 
@@ -109,6 +113,8 @@ public enum Fault: UInt8, CaseIterable, Sendable {
     case .pendingTimeout: "pending_timeout"
     case .draining: "draining"
     case .internalError: "internal_error"
+    case .invalidBackend: "invalid_backend"
+    case .retriesExhausted: "retries_exhausted"
     }
   }
 
@@ -120,7 +126,7 @@ public enum Fault: UInt8, CaseIterable, Sendable {
       true
     case .routeNotFound, .misdirected, .onlyIfCached, .throttled, .quotaExceeded, .keyRefused, .upstreamUnreachable, .upstreamReset,
       .upstreamMalformed, .upstreamHeadTooLarge, .connectTimeout, .firstByteTimeout, .idleTimeout, .requestTimeout, .noHealthyEndpoint,
-      .circuitOpen, .overloaded, .pendingTimeout, .draining, .internalError:
+      .circuitOpen, .overloaded, .pendingTimeout, .draining, .internalError, .invalidBackend, .retriesExhausted:
       false
     }
   }
