@@ -26,7 +26,7 @@ public struct ConfigurationBuilder {
       functions: functions(root), stacks: root.sections("stacks").map(stack),
       domains: root.sections("domains").map(domain),
       executeAPI: executeAPI(root.child("execute_api"), endpoints: root.awsEndpoints),
-      acme: acme(root.child("acme")), dns: root.section("dns").map(dns),
+      acme: acme(root.child("acme")), dns: root.section("dns").map(dns), kubernetes: root.section("kubernetes").map(KubernetesSettings.init),
       cache: cache(root.child("cache")),
       throttles: throttles(root) ?? [],
       apiKeys: apiKeys(root), usagePlans: (root["usage_plans"]?.map ?? []).map { usagePlan($0.key, $0.value.mustBeSection) },

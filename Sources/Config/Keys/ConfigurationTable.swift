@@ -11,6 +11,7 @@ public enum ConfigurationTable {
       .required("listeners", .list(.section(listener), atLeast: 1), "The addresses on which clients connect."),
       .init("acme", .section(acme), "{}", "The certificate authority for automatic certificates."),
       .optional("dns", .section(dns), "A DNS name that resolves to the ready nodes."),
+      .optional("kubernetes", .section(kubernetes), "Serves the Gateways and Ingresses of a Kubernetes cluster."),
       .init("admin", .section(admin), "{}", "The admin listener."),
       .init(
         "upstreams", .map(keys: .name, .either(.text(.endpoint), upstream)), "{}",

@@ -97,7 +97,7 @@ extension ConfigurationRules {
 }
 
 extension ConfigurationChecker {
-  fileprivate mutating func refuse(_ value: CheckedValue?, _ reason: String) { if let value { fault(value.mark, value.path, reason) } }
+  mutating func refuse(_ value: CheckedValue?, _ reason: String) { if let value { fault(value.mark, value.path, reason) } }
 
   fileprivate mutating func require(_ value: CheckedValue?, in range: ClosedRange<Duration>, _ reason: String) {
     if let duration = value?.duration, !range.contains(duration) { refuse(value, reason) }

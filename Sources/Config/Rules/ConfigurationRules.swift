@@ -13,6 +13,7 @@ public struct ConfigurationRules {
     listeners(&checker)
     admin(&checker)
     edge(&checker)
+    kubernetes(&checker)
     for member in root["upstreams"]?.map ?? [] { if let upstream = member.value.section { self.upstream(upstream, &checker) } }
     keyRing(root.section("cluster")?["keys"], &checker)
     keyRing(root.section("node")?["storage_keys"], &checker)

@@ -22,6 +22,7 @@ public struct Configuration: Sendable, Equatable {
   public let executeAPI: ExecuteAPISettings
   public let acme: ACMESettings
   public let dns: DNSSettings?
+  public let kubernetes: KubernetesSettings?
   public let cache: CacheSizes
   /// Of all APIs together.
   public let throttles: [Throttle]

@@ -53,6 +53,20 @@ dns:
   ttl: 10s
   rate_limit: 50
   update: { server: "127.0.0.1:5354", zone: example.test, key_name: edge, key: c2VjcmV0, algorithm: hmac-sha512, propagation: 1s }
+kubernetes:
+  kubeconfig: kubeconfig.yaml
+  context: staging
+  controller_name: example.test/edge
+  name: edge
+  namespace: gateways
+  service: edge
+  addresses: [192.0.2.10]
+  service_type: NodePort
+  bind: 192.0.2.10
+  ports: { first: 21000, last: 21999 }
+  lease: 30s
+  watch_timeout: 2m
+  ingress: { http_port: 8000, https_port: 8001, default_certificate: gateways/wildcard, ssl_redirect: false, without_class: true }
 admin:
   listen: 10.0.0.1:9901
   token: a-token-that-nobody-guesses

@@ -1,0 +1,24 @@
+// The interface between the source of Kubernetes objects and the code that translates and serves them.
+
+/// All methods are called on the source's serial queue.
+public protocol ObjectConsumer: AnyObject, Sendable {
+  /// Records changes. A change of nothing but `status` is reported only for Services.
+  func update(_ changes: [ObjectChange])
+
+  /// Translates what has changed. The first call comes after every kind has been listed.
+  func translate() -> SourceRequests
+
+  /// Serves the results of all translations since the last call. The Secrets and ConfigMaps that they name have been requested by then.
+  func publish()
+}
+
+/// What one translation needs from the source.
+public struct SourceRequests: Sendable {
+  public var writes: [DesiredWrite] = []
+  /// Secrets and ConfigMaps to read and watch from now on.
+  public var named: [ObjectKey] = []
+  /// Secrets and ConfigMaps that nothing names any more. The consumer has dropped their contents.
+  public var released: [ObjectKey] = []
+
+  public init() {}
+}
