@@ -1,20 +1,23 @@
-// Runs a profile's `credential_process` and collects its output.
+// Runs a profile's `credential_process` or a kubeconfig's exec plugin, and collects its output.
 import Glibc
 import Runtime
 
-enum CredentialProcess {
+public enum CredentialProcess {
   private static let timeout: Duration = .seconds(30)
   private static let outputBytesMax: Int = 1 << 20
 
   /// Blocks until the command has ended. Its standard error is discarded, because it may contain secrets.
-  static func output(of command: String, named name: String, environment: [String: String]) throws(AWSFailure) -> [UInt8] {
+  /// - Parameter arguments: `$0`, `$1` and so on of the shell that runs `command`.
+  public static func output(
+    of command: String, arguments: [String] = [], named name: String, environment: [String: String]
+  ) throws(AWSFailure) -> [UInt8] {
     let deadline: MonotonicTime = SystemTime().monotonic() + timeout
     var ends: [Int32] = [-1, -1]
     guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &ends) == 0 else {
       throw AWSFailure("\(SystemFault(call: "cannot start \(name)"))")
     }
     defer { close(ends[0]) }
-    let started: Result<pid_t, SystemFault> = spawn(command, environment: environment, output: ends[1])
+    let started: Result<pid_t, SystemFault> = spawn([command] + arguments, environment: environment, output: ends[1])
     close(ends[1])
     let child: pid_t = try started.mapError { AWSFailure("cannot start \(name): \($0)") }.get()
     let output: Result<[UInt8], AWSFailure> = Result { () throws(AWSFailure) -> [UInt8] in
@@ -40,12 +43,12 @@ enum CredentialProcess {
     return status
   }
 
-  private static func spawn(_ command: String, environment: [String: String], output: Int32) -> Result<pid_t, SystemFault> {
+  private static func spawn(_ command: [String], environment: [String: String], output: Int32) -> Result<pid_t, SystemFault> {
     var actions = posix_spawn_file_actions_t()
     var attributes = posix_spawnattr_t()
     posix_spawn_file_actions_init(&actions)
     posix_spawnattr_init(&attributes)
-    let arguments: [UnsafeMutablePointer<CChar>?] = ["sh", "-c", command].map { (text: String) in strdup(text) } + [nil]
+    let arguments: [UnsafeMutablePointer<CChar>?] = (["sh", "-c"] + command).map { (text: String) in strdup(text) } + [nil]
     let variables: [UnsafeMutablePointer<CChar>?] = environment.map { strdup("\($0.key)=\($0.value)") } + [nil]
     defer {
       posix_spawn_file_actions_destroy(&actions)

@@ -1,4 +1,4 @@
-// An HTTP client for URLs from the configuration, such as token issuers. Responses are small and arrive in one piece.
+// An HTTP client for URLs from the configuration, such as token issuers. Responses arrive in one piece, or as a stream.
 import Proxy
 import Runtime
 
@@ -14,6 +14,8 @@ public final class HTTPClient: Sendable {
     public var timeout: Duration
     /// A larger response body fails the request.
     public var bodyBytesMax: Int
+    /// For `send`: gets the body of a 200 response as it arrives, beginning with an empty piece. Returning false fails the request.
+    public var stream: (@Sendable ([UInt8]) -> Bool)?
 
     public init(
       method: String = "GET", url: String, fields: [(name: String, value: String)] = [], body: [UInt8] = [],
@@ -43,7 +45,8 @@ public final class HTTPClient: Sendable {
   /// - Parameter trustPath: a PEM file of certificate authorities to use instead of the system's.
   public convenience init(trustPath: String? = nil) { self.init(tls: TLSClientOptions(trustPath: trustPath)) }
 
-  public init(tls: TLSClientOptions) { client = ServiceClient(tls: tls) }
+  /// - Parameter serverName: the name to send and verify instead of each URL's host.
+  public init(tls: TLSClientOptions, serverName: String? = nil) { client = ServiceClient(tls: tls, serverName: serverName) }
 
   init(sharing client: ServiceClient) { self.client = client }
 
@@ -88,9 +91,18 @@ private final class CollectingOperation: ServiceOperation, @unchecked Sendable {
 
   func makeRequest() throws(AWSFailure) -> ServiceRequest { try ServiceRequest(request) }
 
-  func receive(head: ServiceResponse) { response = head }
+  func receive(head: ServiceResponse) {
+    response = head
+    if head.status == 200 { _ = request.stream?([]) }
+  }
 
-  func receive(body: UnsafeRawBufferPointer) throws(AWSFailure) { try response?.append(body, limit: request.bodyBytesMax) }
+  func receive(body: UnsafeRawBufferPointer) throws(AWSFailure) {
+    if let stream = request.stream, response?.status == 200 {
+      guard stream(Array(body)) else { throw AWSFailure("the reader closed the stream") }
+    } else {
+      try response?.append(body, limit: request.bodyBytesMax)
+    }
+  }
 
   func finish(_ failure: AWSFailure?) {
     guard failure == nil, let response else { return completion(.failure(failure ?? AWSFailure("the server sent no response"))) }

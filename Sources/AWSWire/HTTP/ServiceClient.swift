@@ -27,9 +27,10 @@ final class ServiceClient: Sendable {
   static let shutDown: AWSFailure = AWSFailure("the node is shutting down")
 
   private let tls: TLSClientOptions
+  private let serverName: String?
   private let state: Locked<State> = Locked(State())
 
-  init(tls: TLSClientOptions) { self.tls = tls }
+  init(tls: TLSClientOptions, serverName: String? = nil) { (self.tls, self.serverName) = (tls, serverName) }
 
   func start(_ operation: any ServiceOperation) {
     // Posting under the lock puts the request ahead of a concurrent shutdown, which then fails it.
@@ -71,7 +72,7 @@ final class ServiceClient: Sendable {
 
   // SAFETY: the reference that is passed to the thread is released by the thread, or here if there is none.
   private func startThread() throws -> (pools: ServicePools, thread: pthread_t) {
-    let pools = try ServicePools(tls: tls)
+    let pools = try ServicePools(tls: tls, serverName: serverName)
     let reference: Unmanaged<ServicePools> = .passRetained(pools)
     var thread = pthread_t()
     let result: Int32 = pthread_create(

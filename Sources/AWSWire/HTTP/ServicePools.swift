@@ -11,6 +11,7 @@ final class ServicePools: @unchecked Sendable {
   private let worker: Worker
   private let registry: UpstreamRegistry
   private let tlsOptions: TLSClientOptions
+  private let serverName: String?
   private var tls: TLSClientContext?
   private var upstreams: [UpstreamOptions] = []
   private var revision: UInt64 = 0
@@ -18,12 +19,12 @@ final class ServicePools: @unchecked Sendable {
   /// Exchanges that wait for the first resolution of their host name.
   private var unresolved: [(exchange: ServiceExchange, upstream: Int)] = []
 
-  init(tls: TLSClientOptions) throws {
+  init(tls: TLSClientOptions, serverName: String?) throws {
     var random: SeededRandom = SeededRandom.fromSystem()
     worker = try Worker(
       WorkerOptions(index: 0, count: 1, seed: random.next(), cells: MetricCells(), metrics: EngineMetrics(MetricRegistry())))
     registry = UpstreamRegistry(worker: worker)
-    tlsOptions = tls
+    (tlsOptions, self.serverName) = (tls, serverName)
   }
 
   func post(_ work: @escaping @Sendable (ServicePools) -> Void) { worker.post { [self] _ in work(self) } }
@@ -85,7 +86,7 @@ final class ServicePools: @unchecked Sendable {
       throw AWSFailure("cannot call \(origin): \(ServicePools.originsMax) other AWS endpoints are in use; check the regions in your ARNs")
     }
     var options = UpstreamOptions(name: origin, endpoints: [EndpointOptions(host: endpoint.host, port: endpoint.port)])
-    if endpoint.isSecure { options.tls = try tlsContext() }
+    if endpoint.isSecure { (options.tls, options.serverName) = (try tlsContext(), serverName) }
     // Each request has its own deadline, and an error from one function says nothing about the endpoint.
     (options.timeouts.firstByte, options.timeouts.idle, options.ejection.consecutiveFailures) = (0, 0, 0)
     // The engine repeats a POST only if none of it was sent.
