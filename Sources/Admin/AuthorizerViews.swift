@@ -34,6 +34,11 @@ enum AuthorizerViews {
         case .failure: ("authorizer_failures", "Authorizer calls that failed, timed out or returned an invalid result.")
         case .keyFetch: ("issuer_key_fetches", "Attempts to fetch the keys of a token issuer.")
         case .keyFetchFailure: ("issuer_key_fetch_failures", "Failed attempts to fetch the keys of a token issuer.")
+        case .login: ("logins", "OpenID Connect logins that created a session.")
+        case .loginFailure: ("login_failures", "OpenID Connect logins that failed or were refused.")
+        case .logout: ("logouts", "Sessions that were ended by a logout.")
+        case .sessionRefresh: ("session_refreshes", "Attempts to refresh a session at its OpenID provider.")
+        case .sessionRefreshFailure: ("session_refresh_failures", "Refreshes that the provider refused or was unavailable for.")
         }
       let series = MetricSeries(labels: [:], value: .counter(service.count(of: counter)))
       return MetricFamily(name: "tidegate_\(name)_total", help: help, kind: .counter, series: [series])

@@ -22,6 +22,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   let definitions: UInt64
   let answering: (any NodePeer)?
   private let redirectsToHTTPS: Bool
+  private let hasLogins: Bool
   /// By route number.
   private let records: UnsafeMutableBufferPointer<UnsafePointer<RouteRecord>?>
   #if DEBUG
@@ -72,6 +73,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
       limitSecret: limiters?.secret, limits: limits, meters: meters, services: services)
     routes = ServedRoutes(set.apis.map { .plain($0) } + sites.apis.map { .deployed($0) }, in: environment, after: previous?.routes)
     records = routes.records
+    hasLogins = routes.apis.contains { !$0.compiler.logins.isEmpty }
     router = .passRetained(Router(set, sites, apis: routes.apis, access: services.access))
     super.init()
   }
@@ -87,6 +89,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
     let plain: [APIRoutes.Source] = previous.routes.apis.prefix(old.plainCount).map(\.source)
     routes = ServedRoutes(plain + apis.map { .deployed($0) }, in: previous.routes.environment, after: previous.routes)
     records = routes.records
+    hasLogins = routes.apis.contains { !$0.compiler.logins.isEmpty }
     router = .passRetained(Router(old, deployed: apis, apis: routes.apis))
     super.init()
   }
@@ -151,6 +154,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
 
   @inline(__always)
   private func start(_ view: RequestView, _ routes: RouteSet, _ prefix: PathPrefix) -> Step {
+    if hasLogins, !LoginRoutes.screen(view, for: routes) { return .fault(.fieldsTooLarge) }
     if view.knownMethod == .other, let step = startPurge(view, routes, prefix) { return step }
     let method = routes.allowsMethodOverride ? view.overriddenMethod : view.method
     let path = prefix.removed(from: view.path)

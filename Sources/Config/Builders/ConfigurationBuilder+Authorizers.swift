@@ -19,14 +19,14 @@ extension ConfigurationBuilder {
   private func authorizer(_ name: String, _ section: ConfigurationSection) -> AuthorizerSettings {
     let type: String = section.needText("type")
     let texts: [String] = section["identity"] != nil || type == "http" ? section.texts("identity") : ["header:authorization"]
-    var settings = AuthorizerSettings(name: name, kind: kind(type, section), identity: texts.compactMap(IdentitySource.init))
+    var settings = AuthorizerSettings(name: name, kind: kind(type, section, name: name), identity: texts.compactMap(IdentitySource.init))
     settings.validation = section.text("validation")
     settings.ttl = section["ttl"]?.duration ?? .seconds(type == "lambda" ? 300 : type == "introspection" ? 30 : 0)
     if let timeout = section["timeout"]?.duration { settings.timeout = timeout }
     return settings
   }
 
-  private func kind(_ type: String, _ section: ConfigurationSection) -> AuthorizerSettings.Kind {
+  private func kind(_ type: String, _ section: ConfigurationSection, name: String) -> AuthorizerSettings.Kind {
     let issuers: [String] = section.text("issuer").map { [$0] } ?? section.texts("issuers")
     let claims: [ClaimRule] = (section["claims"]?.map ?? []).map {
       ClaimRule(name: $0.key, values: $0.value.list?.compactMap(\.text) ?? [])
@@ -39,6 +39,7 @@ extension ConfigurationBuilder {
       (settings.issuers, settings.audiences, settings.claims) = (issuers, section.texts("audience"), claims)
       settings.leeway = section["leeway"]?.duration ?? .zero
       return .introspection(settings)
+    case "oidc": return .login(LoginSettings(name: name, section, claims: claims))
     case "lambda":
       let payload: String? = section.text("payload")
       var function = AuthorizerSettings.Function(

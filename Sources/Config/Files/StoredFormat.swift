@@ -36,6 +36,7 @@ public struct StoredFormat: Sendable {
     StoredFormat(name: "secret-key", version: 2, marker: .line),
     StoredFormat(name: "cluster-peers", version: 1, marker: .line),
     StoredFormat(name: "issuer-keys", version: 1, marker: .line),
+    StoredFormat(name: "logouts", version: 1, marker: .line),
     StoredFormat(name: "iam-names", version: 1, marker: .line),
     StoredFormat(name: "aws-stacks", version: 1, marker: .magic("TGSTACKS")),
     StoredFormat(name: "node-name", version: 1, marker: .line),

@@ -6,33 +6,36 @@ extension ConfigurationTable {
     name: "authorizers", doc: "Decides who may call a route (docs/guides/authorization.md). Each key names the types that it applies to.",
     keys: [
       .required(
-        "type", .choice(["jwt", "cognito", "introspection", "lambda", "http"]),
-        "How callers are checked: a signed token, a user pool's token, an RFC 7662 endpoint, a function, or any HTTP endpoint."),
+        "type", .choice(["jwt", "cognito", "introspection", "lambda", "http", "oidc"]),
+        "How callers are checked: a signed token, a user pool's token, an RFC 7662 endpoint, a function, any HTTP endpoint, "
+          + "or a browser login with OpenID Connect."),
       .optional(
         "identity", .list(.text(.nonEmpty), atLeast: 0),
         "Where the credentials are: `header:NAME`, `query:NAME`, `cookie:NAME` or `$context.NAME`. A request without all of them gets "
           + "401. Their values are the key of cached results. Defaults to `header:Authorization`, and to none for `http`."),
-      .optional("issuer", .text(.nonEmpty), "`jwt`, `introspection`: the exact value of the `iss` claim. For `jwt`, keys come from there."),
+      .optional(
+        "issuer", .text(.nonEmpty), "`jwt`, `oidc`, `introspection`: the exact value of the `iss` claim. Signing keys come from there."),
       .optional("issuers", .list(.text(.nonEmpty), atLeast: 1), "`jwt`, `introspection`: several issuers, instead of `issuer`."),
       .optional("user_pools", .list(.text(.nonEmpty), atLeast: 1), "`cognito`: the ids or ARNs of the user pools."),
       .optional(
         "audience", .list(.text(.nonEmpty), atLeast: 1),
         "`jwt` (required), `cognito`, `introspection`: `aud` must contain one of these. Without `aud`, `client_id` must. "
-          + "`cognito` always accepts an access token's `client_id`."),
+          + "`cognito` always accepts an access token's `client_id`. `oidc`: also accept bearer tokens for these audiences."),
       .optional(
         "algorithms", .list(.choice(TokenAlgorithm.allCases.map(\.rawValue)), atLeast: 1),
-        "`jwt`: the accepted signature algorithms. By default all of these."),
+        "`jwt`, `oidc`: the accepted signature algorithms. By default all of these."),
       .optional(
         "claims", .map(keys: .nonEmpty, .list(.text(.any), atLeast: 0)),
-        "`jwt`, `cognito`, `introspection`: required claims, each with its accepted values, or `[]` for any. Dots lead into objects."),
+        "`jwt`, `cognito`, `oidc`, `introspection`: required claims, each with its accepted values, or `[]` for any. "
+          + "Dots lead into objects."),
       .optional(
         "leeway", .duration(zero: "none"),
-        "`jwt`, `cognito`, `introspection`: how far the issuer's clock may be off. `nbf` and `iat` always get at least 5s."),
+        "`jwt`, `cognito`, `oidc`, `introspection`: how far the issuer's clock may be off. `nbf` and `iat` always get at least 5s."),
       .optional("url", .text(.nonEmpty), secret: true, "`introspection`, `http`: the endpoint."),
       .optional(
         "trust", .text(.certificate), "`introspection`, `http`: certificate authorities for the endpoint, instead of the system's."),
-      .optional("client_id", .text(.nonEmpty), "`introspection`: the gateway's client id, sent with HTTP Basic authentication."),
-      .optional("client_secret", .text(.nonEmpty), secret: true, "`introspection`: the secret for `client_id`."),
+      .optional("client_id", .text(.nonEmpty), "`oidc`, `introspection`: the gateway's client id at the provider."),
+      .optional("client_secret", .text(.nonEmpty), secret: true, "`oidc`, `introspection`: the secret for `client_id`."),
       .optional(
         "context_headers", .list(.text(.fieldName), atLeast: 0),
         "`http`: headers of an allowing response that become `$context.authorizer.NAME`, with the name in lower case."),
@@ -48,8 +51,8 @@ extension ConfigurationTable {
       .optional(
         "ttl", .duration(zero: "do not cache"),
         "`lambda`, `introspection`, `http`: how long results are cached, at most 1h. Defaults to 5m, 30s and 0, in this order."),
-      .optional("timeout", .duration(zero: nil), "`lambda`, `introspection`, `http`: how long a call may take. Defaults to 10s."),
-    ])
+      .optional("timeout", .duration(zero: nil), "`lambda`, `introspection`, `http`, `oidc`: how long a call may take. Defaults to 10s."),
+    ] + loginKeys)
 
   public static let issuer: SectionTable = SectionTable(
     name: "issuers", doc: "How this node gets the keys of a token issuer, for all JWT and Cognito authorizers, also those in documents.",

@@ -8,10 +8,13 @@ import VTL
 extension ConfigurationRules {
   private static let tokenKeys: [String] = ["audience", "claims", "leeway"]
   private static let callKeys: [String] = ["ttl", "timeout"]
+  private static let loginKeys: [String] =
+    ["issuer", "algorithms", "client_id", "client_secret", "timeout"] + ConfigurationTable.loginKeys.map(\.name)
   /// By type: the keys that apply besides `type` and `identity`, and those of them that must be set.
   private static let authorizerTypes: [String: (keys: [String], required: [String])] = [
     "jwt": (tokenKeys + ["issuer", "issuers", "algorithms"], ["audience"]), "cognito": (tokenKeys + ["user_pools"], ["user_pools"]),
     "introspection": (tokenKeys + callKeys + ["issuer", "issuers", "url", "trust", "client_id", "client_secret"], ["url"]),
+    "oidc": (tokenKeys + loginKeys, ["issuer", "client_id"]),
     "lambda": (callKeys + ["function", "payload", "simple_responses", "validation"], ["function"]),
     "http": (callKeys + ["url", "trust", "context_headers", "pass_cookies", "cache_by"], ["url"]),
   ]
@@ -34,6 +37,8 @@ extension ConfigurationRules {
       identity(ofAuthorizer: section, type: type, &checker)
       addresses(ofAuthorizer: section, type: type, catalog, &checker)
       function(ofAuthorizer: section, &checker)
+      if type == "oidc" { LoginRules(name: member.key, section).check(in: root, &checker) }
+      keyRing(section.section("session")?["keys"], &checker)
     }
     for api in root.sections("apis") {
       choice(api, in: nil, &checker)
@@ -95,10 +100,12 @@ extension ConfigurationRules {
   private func addresses(
     ofAuthorizer section: ConfigurationSection, type: String, _ catalog: AuthorizerCatalog, _ checker: inout ConfigurationChecker
   ) {
-    for value in [section["issuer"]].compactMap({ $0 }) + (section["issuers"]?.list ?? []) where type == "jwt" {
+    for value in [section["issuer"]].compactMap({ $0 }) + (section["issuers"]?.list ?? []) where type == "jwt" || type == "oidc" {
       guard let url = value.text else { continue }
       let settings: IssuerSettings = catalog.settings(ofIssuer: url)
-      guard settings.address == nil, settings.keySetURL == nil, let reason = KeyLocation.refusal(of: url) else { continue }
+      guard settings.address == nil, settings.keySetURL == nil || type == "oidc", let reason = KeyLocation.refusal(of: url) else {
+        continue
+      }
       checker.fault(value.mark, value.path, reason)
     }
     for value in section["user_pools"]?.list ?? [] where value.text.map({ TokenIssuer(userPool: $0) == nil }) == true {
@@ -134,7 +141,10 @@ extension ConfigurationRules {
     }
     guard let scopes = section["scopes"], scopes.list?.isEmpty == false else { return }
     let name: String? = section.authorizerChoice(in: api)?.name
-    guard !["jwt", "cognito", "introspection"].contains(defined.first { $0.key == name }?.value.section?.text("type")) else { return }
-    checker.fault(scopes.mark, scopes.path, "would not be checked; it needs an `authorizer` of type `jwt`, `cognito` or `introspection`")
+    guard !["jwt", "cognito", "oidc", "introspection"].contains(defined.first { $0.key == name }?.value.section?.text("type")) else {
+      return
+    }
+    checker.fault(
+      scopes.mark, scopes.path, "would not be checked; it needs an `authorizer` of type `jwt`, `cognito`, `oidc` or `introspection`")
   }
 }

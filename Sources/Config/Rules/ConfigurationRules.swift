@@ -37,7 +37,7 @@ public struct ConfigurationRules {
   // MARK: Cluster
 
   /// Keys that are keys by their form may still be none to rely on, or stand there twice.
-  private func keyRing(_ keys: CheckedValue?, _ checker: inout ConfigurationChecker) {
+  func keyRing(_ keys: CheckedValue?, _ checker: inout ConfigurationChecker) {
     var ring: KeyRing?
     for key in keys?.list ?? [] {
       guard let text = key.text else { continue }

@@ -17,6 +17,7 @@ public final class AuthorizerService: Sendable {
   /// Counts since the start of the process.
   public enum Counter: String, CaseIterable, Sendable {
     case call, failure, keyFetch, keyFetchFailure
+    case login, loginFailure, logout, sessionRefresh, sessionRefreshFailure
   }
 
   private struct Weak<Object: AnyObject & Sendable>: Sendable {
@@ -38,6 +39,7 @@ public final class AuthorizerService: Sendable {
   private static let warningSubjectsMax: Int = 1024
   private static let recentFlushesMax: Int = 64
 
+  public let logins: LoginService = LoginService()
   let results: AuthorizerResults = AuthorizerResults()
   /// Goes up when any issuer's keys change. Tokens that were verified before are then verified again.
   let keyGeneration: Atomic<UInt64> = Atomic(0)

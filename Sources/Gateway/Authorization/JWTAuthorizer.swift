@@ -26,13 +26,17 @@ struct JWTAuthorizerPlan: CredentialPlan {
   }
 }
 
-private final class JWTAuthorizer: Authorizer {
+final class JWTAuthorizer: Authorizer {
+  /// Has the last word on a request whose token was accepted.
+  typealias Admission = @Sendable (RoutedRequest, _ token: [UInt8]) -> Authorization
+
+  private let admit: Admission?
   private let reader: IdentityReader
   private let checker: TokenChecker
   private let route: TokenRoute
 
-  init(reader: IdentityReader, checker: TokenChecker, route: TokenRoute) {
-    (self.reader, self.checker, self.route) = (reader, checker, route)
+  init(reader: IdentityReader, checker: TokenChecker, route: TokenRoute, admit: Admission? = nil) {
+    (self.reader, self.checker, self.route, self.admit) = (reader, checker, route, admit)
   }
 
   func authorize(_ request: RoutedRequest) -> Authorization { authorize(request, mayWait: true) }
@@ -43,6 +47,7 @@ private final class JWTAuthorizer: Authorizer {
         return handle(error, request, mayWait: mayWait)
       }
     }
+    if let admit, case .allow? = decision { return admit(request, reader.withToken(in: request) { Array($0) } ?? []) }
     return decision ?? .deny(route.missing)
   }
 

@@ -60,6 +60,7 @@ extension RequestExplanation {
       isRouted = true
       return add("cors", .string("preflight"), "a preflight: the gateway responds from `cors` in the configuration, regardless of routes")
     }
+    if add(loginPath: match.path, of: match.plan) { return }
     guard let operation = invocation.operation, let integration = operation.integration else {
       add(whyNot: request, match.path, match.plan.routes)
       if case .answer(let answer) = step { add(answer) }

@@ -24,6 +24,8 @@ public enum NodeMessage: String, Sendable {
   case change = "TIDEGATE-CHANGE"
   /// The other node is to drop its cached authorizer results. It is about the flush's id.
   case flushAuthorizers = "TIDEGATE-FLUSH-AUTHORIZERS"
+  /// The other node is to refresh the session whose cookie is the body. It is about the authorizer's name.
+  case refreshSession = "TIDEGATE-REFRESH-SESSION"
   /// A request between the record stores of the management APIs.
   case records = "TIDEGATE-RECORDS"
   /// The other node is to start or stop a capture of requests. It is about the operator's request, in Base64.
@@ -33,7 +35,9 @@ public enum NodeMessage: String, Sendable {
   /// A `SocketPeerMessage`, in the body.
   case webSocket = "TIDEGATE-WEBSOCKET"
 
-  var hasBody: Bool { self == .logs || self == .webSocket || self == .lastTraffic || self == .change || self == .records }
+  var hasBody: Bool {
+    self == .logs || self == .webSocket || self == .lastTraffic || self == .change || self == .records || self == .refreshSession
+  }
 
   /// What is asked about.
   static let aboutField: StaticString = "tidegate-about"

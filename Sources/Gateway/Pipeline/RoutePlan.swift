@@ -104,6 +104,8 @@ struct RouteSet {
   let allowsMethodOverride: Bool
   /// Nil if all routes are protected alike.
   let guards: Unmanaged<RouteGuards>?
+  /// Nil unless a route has an `oidc` authorizer.
+  var login: Unmanaged<LoginRoutes>?
 
   @inline(__always)
   func plan(method: ByteView, path: ByteView) -> RoutePlanRef {

@@ -13,6 +13,7 @@ final class RoutePlanCompiler: @unchecked Sendable {
   /// Whether a route has a rate limit or needs an API key.
   private(set) var usesLimits: Bool = false
   var webSocketStages: [StageKey: WebSocketStage] = [:]
+  var logins: [LoginRoutes] = []
   private let admissions: AdmissionCompiler
   private var routes: [RouteParts] = []
   private var routeGuards: [RouteGuards] = []

@@ -27,6 +27,7 @@ struct PlainRouteCompiler {
       let selection = RouteBlueprint(name: api.name, stage: api.stage, operation: nil, target: .select(EntrySelector(plans)), isPlain: true)
       return compiler.add(selection, meter: meter)
     }
-    return compiler.routeSet(api.routes, plans: plans, unmatched: unmatched, guards: RouteGuards(api))
+    let routes = compiler.routeSet(api.routes, plans: plans, unmatched: unmatched, guards: RouteGuards(api))
+    return compiler.addingLogin(to: routes, unmatched: blueprints.unmatched, series: PlainRouteCompiler.series(of: api))
   }
 }

@@ -9,6 +9,8 @@ final class RouteExchangeFilter: ExchangeFilter {
   var trace: RequestTrace?
   /// Header lines from an authorizer. They are added here, after every cache, so that only this client gets them.
   var authorizerLines: [UInt8] = []
+  /// The cookies of `oidc` authorizers, which have been removed from the request.
+  var loginCookies: [(name: String, value: String)] = []
   /// Whether CORS exposes all headers of the response by name.
   var exposesHeaders: Bool = false
 

@@ -123,6 +123,7 @@ extension RouteSet {
   /// The plan of a request, after any choice among the plans of one route key.
   @inline(__always)
   func plan(for request: RequestView, method: ByteView, path: ByteView) -> RoutePlanRef {
+    if let own = login?._withUnsafeGuaranteedRef({ $0.plan(for: path) }) { return own }
     let plan = plan(method: method, path: path)
     guard case .select = plan.pointee.target else { return plan }
     return plan.pointee.withRoute { $0.selector?.select(request) } ?? unmatched

@@ -30,9 +30,13 @@ struct StageRouteCompiler {
     if let plan = stage.webSocket {
       let socket = WebSocketStage(stage, plan, compiler) { [seriesNames] in seriesNames.series(of: stage, operation: $0) }
       // A canary's plan comes second, and WebSocket connections do not use it.
-      if let main = compiler.webSocketStages[socket.sessions.key] { return main.routeSet(compiler) }
+      if let main = compiler.webSocketStages[socket.sessions.key] {
+        return compiler.addingLogin(
+          to: main.routeSet(compiler), unmatched: RouteBlueprint(stage, nil), series: seriesNames.series(of: stage))
+      }
       compiler.webSocketStages[socket.sessions.key] = socket
-      return socket.routeSet(compiler)
+      return compiler.addingLogin(
+        to: socket.routeSet(compiler), unmatched: RouteBlueprint(stage, nil), series: seriesNames.series(of: stage))
     }
     let unmatched = compiler.add(RouteBlueprint(stage, nil), meter: compiler.meters.place(seriesNames.series(of: stage)))
     let plans = stage.operations.map { operation in
@@ -41,8 +45,9 @@ struct StageRouteCompiler {
       let series = seriesNames.series(of: stage, operation: operation.name)
       return compiler.add(blueprint, meter: compiler.meters.place(series, isDetailed: operation.isDetailed))
     }
-    let routes = compiler.routeSet(
+    var routes = compiler.routeSet(
       stage.routes, plans: plans, unmatched: unmatched, guards: RouteGuards(stage), allowsMethodOverride: stage.kind == .rest)
+    routes = compiler.addingLogin(to: routes, unmatched: RouteBlueprint(stage, nil), series: seriesNames.series(of: stage))
     compiled[ObjectIdentifier(stage)] = routes
     return routes
   }

@@ -279,6 +279,7 @@ final class ServingProcess {
     }
     let keys: KeyTable = publishCatalog(compiled)
     state.controlPlane.logs.use(compiled.configuration)
+    state.logins.use(compiled.configuration, on: state)
     compiler.functions.activate(compiled)
     compiler.clientRequirements.replace(compiled.clientRequirements)
     var services: GatewayServices = GatewayServices()

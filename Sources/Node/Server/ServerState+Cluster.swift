@@ -103,6 +103,7 @@ final class NodeAnswers: NodePeer {
     case .logs: state.controlPlane.logs.respond(to: body, completion)
     case .records: state.controlPlane.respond(to: about, body, completion)
     case .flushAuthorizers: completion(state.flushAuthorizers(id: about))
+    case .refreshSession: state.authorizers.logins.refresh(cookie: body, authorizer: about, completion: completion)
     case .webSocket: completion(LocalResponse(status: 421))
     case .change: state.receiveChange(body, completion)
     }

@@ -80,6 +80,8 @@ final class ServerState: AdminSource, @unchecked Sendable {
   var controlPlane: ControlPlaneNode!
   var identities: IdentityService?
   let authorizers: AuthorizerService = AuthorizerService()
+  /// Used on the main thread only.
+  var logins: NodeLogins = NodeLogins()
   let recentErrors: RecentErrors
   private let secrets: ServedSecrets
   private let audit: OperatorAudit

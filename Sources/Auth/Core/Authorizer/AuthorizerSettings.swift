@@ -7,6 +7,7 @@ public struct AuthorizerSettings: Hashable, Sendable {
     case introspection(Introspection)
     case function(Function)
     case forward(Forward)
+    case login(LoginSettings)
   }
 
   public struct JWT: Hashable, Sendable {

@@ -42,7 +42,7 @@ public struct KeyLocation: Hashable, Sendable {
     return "uses plain HTTP, which is accepted on loopback only; use https"
   }
 
-  private static func isSecure(_ url: String) -> Bool { url.lowercased().hasPrefix("https://") }
+  static func isSecure(_ url: String) -> Bool { url.lowercased().hasPrefix("https://") }
 
   public static func withoutSlash(_ url: String) -> String { url.hasSuffix("/") ? String(url.dropLast()) : url }
 }

@@ -42,7 +42,7 @@ public struct TokenRules: Sendable {
     return TokenValidity(start: start - max(leeway, TokenRules.earlyLeewayMin), end: (expiry ?? .distantFuture) + leeway)
   }
 
-  private static func holds(_ rule: ClaimRule, for token: TokenClaims) -> Bool {
+  static func holds(_ rule: ClaimRule, for token: TokenClaims) -> Bool {
     guard let value = token[rule.name], !value.isNull else { return !rule.isRequired }
     if rule.isSingleString && value.stringValue == nil { return false }
     if rule.values.isEmpty { return true }

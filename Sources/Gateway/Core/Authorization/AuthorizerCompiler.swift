@@ -45,7 +45,7 @@ public struct AuthorizerCompiler {
       throw AuthorizerError(member: "", message: "there is no authorizer \"\(Shown.text(choice.name))\"; add it under `authorizers`")
     }
     switch settings.kind {
-    case .jwt, .introspection: break
+    case .jwt, .login, .introspection: break
     case .function, .forward:
       if choice.scopes.isEmpty { break }
       throw AuthorizerError(member: "", message: "the authorizer \"\(Shown.text(choice.name))\" cannot check scopes; remove them")
@@ -80,6 +80,7 @@ public struct AuthorizerCompiler {
         throw AuthorizerError(member: "jwtConfiguration", message: "the issuer \"\(Shown.text(location.issuer))\" \(reason)")
       }
       return JWTAuthorizerPlan(name: settings.name, reader: reader, policy: policy, route: route)
+    case .login(let login): return LoginPlan(login, timeout: settings.timeout, route: route, style: claims, catalog: catalog)
     case .introspection(let endpoint):
       let source = IntrospectionSource(endpoint, style: claims)
       return CallingAuthorizerPlan(settings, reader: reader, pattern: nil, source: source, route: route, variant: "\(revision) \(claims)")

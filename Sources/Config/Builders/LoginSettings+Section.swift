@@ -1,0 +1,31 @@
+// Builds the settings of an `oidc` authorizer from its section of the configuration.
+import APIModel
+import Auth
+
+extension LoginSettings {
+  init(name: String, _ section: ConfigurationSection, claims: [ClaimRule]) {
+    func map(_ key: String) -> [String: String]? {
+      section[key]?.map.map { Dictionary($0.map { ($0.key, $0.value.text ?? "") }) { first, _ in first } }
+    }
+    self.init(name: name, issuer: section.text("issuer") ?? "", clientID: section.text("client_id") ?? "")
+    (clientSecret, self.claims, leeway) = (section.text("client_secret"), claims, section["leeway"]?.duration)
+    clientAuthentication = section.text("client_authentication").flatMap(ClientAuthentication.init)
+    for endpoint in LoginProvider.Endpoint.allCases { endpoints[endpoint] = section.section("endpoints")?.text(endpoint.rawValue) }
+    if section["scopes"] != nil { scopes = ["openid"] + section.texts("scopes").filter { $0 != "openid" } }
+    if section["algorithms"] != nil { algorithms = section.texts("algorithms").compactMap(TokenAlgorithm.init) }
+    (parameters, headers) = (map("parameters") ?? [:], map("headers") ?? headers)
+    (fetchesUserinfo, endsProviderSession) = (section["userinfo"]?.flag ?? false, section["provider_logout"]?.flag ?? true)
+    (emailDomains, bearerAudiences) = (section.texts("email_domains").map { $0.lowercased() }, section.texts("audience"))
+    (accessTokenHeader, idTokenHeader) = (section.text("access_token_header"), section.text("id_token_header"))
+    publicOrigin = section.text("public_url").map(BrowserRequest.normalized)
+    trustedOrigins = section.texts("trusted_origins").map(BrowserRequest.normalized)
+    for path in Path.allCases { paths[path] = section.text(path.configurationKey) }
+    afterLogout = section.text("after_logout")
+    guard let given = section.section("session") else { return }
+    func seconds(_ key: String) -> Int64? { given[key]?.duration?.components.seconds }
+    (session.lifetimeSeconds, session.idleSeconds) = (seconds("lifetime") ?? session.lifetimeSeconds, seconds("idle"))
+    (session.refreshSeconds, session.graceSeconds) = (seconds("refresh"), seconds("grace") ?? session.graceSeconds)
+    (session.domain, session.isCrossSite) = (given.text("domain")?.lowercased(), given.text("same_site") == "none")
+    session.keys = given.texts("keys")
+  }
+}

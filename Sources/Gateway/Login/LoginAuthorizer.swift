@@ -1,0 +1,54 @@
+// The `oidc` authorizer of a route. It admits a session or a bearer token, redirects browsers to the provider, and gives others 401.
+import Auth
+import Proxy
+import Runtime
+
+final class LoginAuthorizer: Authorizer {
+  private let client: LoginClient
+  private let style: ClaimStyle
+  private let route: TokenRoute
+  private let headers: IdentityHeaders
+  private let bearer: JWTAuthorizer?
+
+  init(_ plan: LoginPlan, client: LoginClient, bearerTokens: TokenChecker?) {
+    let (headers, style): (IdentityHeaders, ClaimStyle) = (IdentityHeaders(plan.settings.headerNames), plan.style)
+    (self.client, self.style, route, self.headers) = (client, style, plan.route, headers)
+    bearer = bearerTokens.map { checker in
+      JWTAuthorizer(reader: IdentityReader([.header("authorization")]), checker: checker, route: plan.route) { request, token in
+        guard let caller = client.vault.caller(verifiedBearer: token, style: style), caller.isAdmitted else {
+          return .deny(GatewayError(.accessDenied, authorizerError: TokenRejection.claim.description))
+        }
+        return headers.admit(caller, request)
+      }
+    }
+  }
+
+  func authorize(_ request: RoutedRequest) -> Authorization {
+    let hasBearer: Bool = request.view.last("authorization")?.hasPrefix(ignoringCase: ByteView("bearer ")) ?? false
+    if hasBearer, let bearer { return bearer.authorize(request) }
+    return LoginVisit(request, client).withSession(style: style) { [self] visit, state in
+      let view: RequestView = visit.request.view
+      switch state {
+      case .active(let caller): return admit(caller, visit)
+      case .unavailable: return visit.refuseOverdue()
+      case .absent(let reason):
+        guard visit.browser.isNavigation, !hasBearer, view.knownMethod == .get || view.knownMethod == .head else {
+          return visit.refuse(.required, reason: reason, link: visit.address(of: .login))
+        }
+        return visit.beginLogin(returningTo: Array(view.path.bytes) + view.query.bytes)
+      }
+    }
+  }
+
+  private func admit(_ caller: LoginCaller, _ visit: LoginVisit) -> Authorization {
+    let view: RequestView = visit.request.view
+    // `SameSite` does not separate the hosts of one domain, and CORS does not apply to WebSockets.
+    if visit.browser.isForeign, !view.knownMethod.isSafe || view.wantsUpgrade {
+      return visit.refuse(.foreign, reason: "the request comes from an origin that is not in `trusted_origins`", link: visit.root)
+    }
+    guard caller.isAdmitted else { return visit.refuseUser() }
+    let decision: Authorization = route.decide(caller.token, at: view.wallTime)
+    guard case .allow = decision else { return decision }
+    return headers.admit(caller, visit.request)
+  }
+}

@@ -1,0 +1,151 @@
+// One request as an `oidc` authorizer sees it: its session, and the responses that a browser gets.
+import Auth
+import Proxy
+import Runtime
+
+/// Valid only as long as its `RoutedRequest`.
+struct LoginVisit {
+  enum SessionState {
+    case active(LoginCaller)
+    /// With the reason.
+    case absent(String)
+    /// The refresh is overdue, and the provider is unavailable.
+    case unavailable
+  }
+
+  let request: RoutedRequest
+  let client: LoginClient
+  let browser: BrowserRequest
+  let cookies: LoginCookies
+
+  init(_ request: RoutedRequest, _ client: LoginClient) {
+    let view: RequestView = request.view
+    (self.request, self.client) = (request, client)
+    browser = BrowserRequest(client.settings, host: view.authority.text, isSecure: view.exchange.isSecure) { view.last($0)?.text }
+    cookies = LoginCookies(client.settings, isSecure: browser.isSecure, sent: (view.filter as? RouteExchangeFilter)?.loginCookies ?? [])
+  }
+
+  var settings: LoginSettings { client.settings }
+
+  /// The API's root, with its stage or base path and a final slash.
+  var root: String { browser.returnAddress(Array(request.view.path.bytes.prefix(request.progress.prefix.length)) + [0x2F]) ?? "/" }
+
+  func address(of path: LoginSettings.Path) -> String { root.dropLast() + settings.path(path) }
+
+  /// Nil unless the query has it exactly once.
+  func parameter(_ name: String) -> String? {
+    let found: [MessageField] = request.invocation.query.filter { $0.name.elementsEqual(name.utf8) }
+    return found.count == 1 ? String(decoding: found[0].value, as: UTF8.self) : nil
+  }
+
+  /// Suspends the request until `start` has delivered a value.
+  func wait<Value: Sendable>(
+    for start: (@escaping @Sendable (Value) -> Void) -> Void, then decide: @escaping @Sendable (LoginVisit, Value) -> Authorization
+  ) -> Authorization {
+    let pending: PendingAuthorization = request.suspend(timeoutNanoseconds: UInt64((client.totalTimeout * 2).wholeNanoseconds))
+    start { [client] value in pending.resume { decide(LoginVisit($0, client), value) } }
+    return .wait
+  }
+
+  // MARK: the session
+
+  /// Finds the session, refreshes it if that is due, and renews its cookie.
+  func withSession(style: ClaimStyle, _ decide: @escaping @Sendable (LoginVisit, SessionState) -> Authorization) -> Authorization {
+    guard let text = cookies.session else { return decide(self, .absent("the request has no session")) }
+    guard let caller = client.vault.caller(cookie: text, style: style), let session = caller.session else {
+      return decide(self, .absent("the session cookie is damaged, or is from another authorizer or key"))
+    }
+    let (logins, now): (LoginService, Int64) = (client.service.logins, LoginService.now)
+    guard logins.host?.hasLoggedOut(session.id) == false else { return decide(self, .absent("the session has logged out")) }
+    switch session.status(settings, now: now) {
+    case .ended: return decide(self, .absent("the session has expired"))
+    case .valid:
+      return decide(self, caller.hasOldKey || session.needsTouch(settings, now: now) ? store(session, style: style) : .active(caller))
+    case .due, .overdue:
+      return wait(for: { logins.refresh(session, client, completion: $0) }) { (visit, newest: LoginSession?) in
+        decide(visit, newest.map { visit.store($0, style: style) } ?? .absent("the provider has ended the session"))
+      }
+    }
+  }
+
+  /// Writes the session into the response's cookies.
+  func store(_ session: LoginSession, style: ClaimStyle) -> SessionState {
+    var session: LoginSession = session
+    session.active = LoginService.now
+    guard let text = client.vault.seal(session), let caller = client.vault.caller(cookie: text, style: style) else { return .unavailable }
+    guard let lines = cookies.setting(session: text, seconds: session.expires - session.active) else {
+      let limit: Int = LoginCookies.pieceBytes * LoginCookies.piecesMax
+      return .absent("the session takes \(text.utf8.count) bytes, and cookies hold \(limit); have the provider send fewer claims")
+    }
+    set(cookies: lines)
+    switch session.status(settings, now: session.active) {
+    case .valid, .due: return .active(caller)
+    case .overdue: return .unavailable
+    case .ended: return .absent("the session has expired")
+    }
+  }
+
+  /// The cookies are added after the gateway's caches. `private` keeps them out of caches in front of it.
+  func set(cookies lines: [String]) {
+    guard !lines.isEmpty else { return }
+    let filter: RouteExchangeFilter = RouteExchangeFilter.of(request.view)
+    if filter.authorizerLines.isEmpty { filter.authorizerLines += "Cache-Control: private\r\n".utf8 }
+    for line in lines { filter.authorizerLines += "Set-Cookie: \(line)\r\n".utf8 }
+  }
+
+  // MARK: responses
+
+  /// Sends the browser to the provider.
+  func beginLogin(returningTo target: some Collection<UInt8>) -> Authorization {
+    var generator: SystemRandomNumberGenerator = SystemRandomNumberGenerator()
+    let login: PendingLogin = PendingLogin(
+      redirectURI: browser.origin + address(of: .callback), returnAddress: browser.returnAddress(target) ?? root, now: LoginService.now,
+      using: &generator)
+    return wait(for: client.withProvider) { visit, provider in
+      do throws(LoginFailure) {
+        guard let text = visit.client.vault.seal(login) else { throw .unavailable("the node has no key for sessions") }
+        let url: String = try provider.get().authorizationURL(for: login)
+        visit.set(cookies: visit.cookies.setting(pending: text, state: login.state))
+        return visit.redirect(to: url)
+      } catch { return visit.fail(error, retry: login.returnAddress) }
+    }
+  }
+
+  /// Ends a login that did not succeed. It never redirects, because that could loop.
+  func fail(_ failure: LoginFailure, retry address: String) -> Authorization {
+    client.service.add(.loginFailure)
+    client.service.warn("a login failed", subject: settings.name, reason: failure.reason)
+    if case .refused = failure { return refuse(.failed, reason: failure.reason, link: address) }
+    return refuse(.unavailable, reason: failure.reason, link: address)
+  }
+
+  /// A browser gets a page, and any other client the API's usual error. The reason is for operators.
+  func refuse(_ page: LoginPage, reason: String, link: String) -> Authorization {
+    var error: GatewayError =
+      switch page.status {
+      case 401: GatewayError(.unauthorized, headers: [MessageField("WWW-Authenticate", "Bearer")])
+      case 403: GatewayError(.accessDenied)
+      case 503: GatewayError(.overloaded)
+      default: GatewayError(.default4XX, message: "Bad Request", status: page.status)
+      }
+    error.authorizerError = reason
+    guard browser.isNavigation, !request.invocation.stage.responses.declares(error.type) else { return .deny(error) }
+    request.invocation.error = error
+    return respond(page.status, LoginPage.fields + error.headers, page.html(link: link))
+  }
+
+  func refuseUser() -> Authorization { refuse(.denied, reason: "the user does not have the required claims", link: address(of: .logout)) }
+
+  func refuseOverdue() -> Authorization { refuse(.unavailable, reason: "the provider is unavailable to refresh the session", link: root) }
+
+  func show(_ page: LoginPage, link: String) -> Authorization { respond(page.status, LoginPage.fields, page.html(link: link)) }
+
+  func redirect(to address: String) -> Authorization {
+    respond(request.view.knownMethod.isSafe ? 302 : 303, [MessageField("Location", address)], [])
+  }
+
+  func respond(_ status: Int, _ fields: [MessageField], _ body: [UInt8]) -> Authorization {
+    let all: [MessageField] = fields + [MessageField("Cache-Control", "no-store"), MessageField("X-Content-Type-Options", "nosniff")]
+    return .respond(request.invocation.named(StageAnswer(status: status, fields: all, body: body[...])))
+  }
+}
