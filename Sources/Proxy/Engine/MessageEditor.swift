@@ -45,6 +45,8 @@ struct ExchangeEdits {
   var editor: Unmanaged<MessageEditor>?
   /// Retained.
   var filter: Unmanaged<ExchangeFilter>?
+  /// Retained.
+  var preview: Unmanaged<BodyPreview>?
   /// Header lines that are added after `editor` has run.
   var lines: ByteQueue = ByteQueue()
   /// The head that `RequestView.mapHead` has set, without its blank line.
@@ -66,6 +68,7 @@ struct ExchangeEdits {
     lines.release(pool)
     requestHead.release(pool)
     filter?.release()
+    preview?.release()
   }
 
   /// Shows the filter a piece of the response body; returns whether the filter transforms it.

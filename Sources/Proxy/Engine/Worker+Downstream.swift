@@ -198,7 +198,7 @@ extension Worker {
       return
     }
     if c.pointee.wire == .http1 && !c.pointee.input.isEmpty && c.pointee.reading != .complete {
-      if c.pointee.reading == .body, let x = c.pointee.exchange, requestIsBlocked(x) { return }
+      if c.pointee.reading == .body, let x = c.pointee.exchange, requestIsBlocked(x) { return BodyPreview.advance(x, self) }
       let n = c.pointee.input.count
       if c.pointee.reading == .body || c.pointee.reading == .head || c.pointee.reading == .linger {
         memcpy(receive, c.pointee.input.start, n)
@@ -221,7 +221,7 @@ extension Worker {
     while true {
       if c.pointee.reading == .complete || headIsBlocked(c) || (c.pointee.reading == .body && requestIsBlocked(c.pointee.exchange!)) {
         c.pointee.readPending = true
-        return watchHalfClosed(c)
+        return c.pointee.reading == .body ? BodyPreview.advance(c.pointee.exchange!, self) : watchHalfClosed(c)
       }
       if turns == Worker.readsPerTurn {
         c.pointee.readPending = true
@@ -249,7 +249,7 @@ extension Worker {
   }
 
   /// The client closed its side, or the connection broke.
-  private func downstreamEnded(_ c: ConnectionRef, _ result: Int) {
+  func downstreamEnded(_ c: ConnectionRef, _ result: Int) {
     guard let x = c.pointee.exchange else { return closeDownstream(c) }
     // A client may close its sending side and still wait for the response; a broken connection, or a body cut short, ends the exchange.
     if result == ReadResult.end && c.pointee.reading == .complete { return }

@@ -97,7 +97,7 @@ extension Worker {
       // Held until the next hop takes it; the window keeps it bounded.
       x.pointee.collected.append(p, n, pool)
       x.pointee.downstreamHeld &+= n
-      return
+      return BodyPreview.advance(x, self)
     }
     deliverRequestBody(x, p, n, end: false, inPlace: false)
     if x.pointee.serial != serial || x.pointee.upstream.map({ $0.pointee.output.isEmpty }) ?? true {
@@ -110,7 +110,11 @@ extension Worker {
   func http2RequestEnded(_ x: ExchangeRef) {
     if x.pointee.requestEnded { return }
     x.pointee.requestEnded = true
-    if x.pointee.isLocal || (!requestIsBlocked(x) && x.pointee.collected.isEmpty) { endHTTP2Request(x) }
+    if x.pointee.isLocal || (!requestIsBlocked(x) && x.pointee.collected.isEmpty) {
+      endHTTP2Request(x)
+    } else {
+      BodyPreview.advance(x, self)
+    }
   }
 
   private func endHTTP2Request(_ x: ExchangeRef) {
@@ -151,7 +155,7 @@ extension Worker {
     while let y = x {
       x = y.pointee.listNext
       let takes = !y.pointee.responseIsComplete && y.pointee.downstreamOutput.isEmpty
-      let sends = y.pointee.requestEnded || y.pointee.responseHeadSent || requestIsBlocked(y)
+      let sends = y.pointee.requestEnded || y.pointee.responseHeadSent || requestIsBlocked(y) && y.pointee.edits.preview == nil
       if takes && sends {
         y.pointee.downstreamProgress = now
       } else if now &- y.pointee.downstreamProgress >= limits.bodyTimeout {

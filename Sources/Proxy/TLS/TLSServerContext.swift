@@ -108,6 +108,7 @@ public final class TLSServerContext: @unchecked Sendable {
   public func makeSession() -> OpaquePointer? {
     guard let session = SSL_new(primary) else { return nil }
     SSL_set_accept_state(session)
+    ClientHelloRecord.watch(session)
     return session
   }
 
