@@ -51,8 +51,8 @@ public struct StageDefinition: Hashable, Sendable {
   public var isDetailed: Bool?
   /// By operation, for example `GET /pets/{id}`.
   public var methodSettings: NamedValues<MethodSettings> = [:]
-  /// The id of its web ACL. Nil inherits the API's, and the empty id stands for none.
-  public var webACL: String?
+  /// Nil inherits the API's.
+  public var webACL: WebACLAttachment?
 
   public init(name: String) { self.name = name }
 

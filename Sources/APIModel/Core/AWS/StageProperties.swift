@@ -38,6 +38,8 @@ public struct StageProperties: Hashable, Sendable {
   public var accessLogFormat: String?
   /// The ARN of a log group.
   public var accessLogDestination: String?
+  /// As `WebACLAttachment` reads it.
+  public var webACL: String?
   public var hasCacheCluster: Bool = false
   /// For all operations.
   public var defaults: Method = Method()
@@ -79,6 +81,7 @@ public struct StageProperties: Hashable, Sendable {
     }
     var stage: StageDefinition = StageDefinition(name: name)
     (stage.variables, stage.accessLog) = (variables ?? [:], accessLogFormat)
+    stage.webACL = webACL.map(WebACLAttachment.init)
     if let canary {
       stage.canary = StageDefinition.Canary(percentTraffic: canary.percent.doubleValue ?? 0)
       stage.canary?.variableOverrides = canary.variables

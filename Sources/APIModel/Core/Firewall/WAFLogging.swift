@@ -45,3 +45,29 @@ public struct WAFDataProtection: Hashable, Sendable {
   public var excludesMatchDetails: Bool
   public var excludesRateDetails: Bool
 }
+
+extension WAFLogging {
+  init(_ node: WAFNode) throws(WAFError) {
+    let destinations: WAFNode = node["LogDestinationConfigs"]
+    let arn: String = destinations.items[0].text
+    guard destinations.items.count == 1, let start = arn.firstRange(of: "aws-waf-logs-")?.lowerBound,
+      case let name = arn[start...].prefix(while: { $0 != ":" }), name.utf8.count <= 512,
+      name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "_-/.#".contains($0)) })
+    else { throw destinations.error("needs the ARN of exactly one log group, whose name starts with aws-waf-logs-") }
+    if let scope = node["LogScope"].given, scope.text != "CUSTOMER" { throw scope.error("must be CUSTOMER") }
+    self.init(group: String(name))
+    for item in node["RedactedFields"].items {
+      guard ["Method", "QueryString", "SingleHeader", "UriPath"].contains(try item.only("part of the request").name) else {
+        throw item.error("only Method, QueryString, SingleHeader and UriPath can be redacted")
+      }
+      redacted.append(try WAFField(item))
+    }
+    keepsByDefault = node["LoggingFilter"]["DefaultBehavior"].text != "DROP"
+    filters = try node["LoggingFilter"]["Filters"].items.map { item throws(WAFError) in
+      let conditions: [WAFNode] = try item["Conditions"].items.map { condition throws(WAFError) in try condition.only("condition") }
+      return Filter(
+        keeps: item["Behavior"].text == "KEEP", needsAll: item["Requirement"].text == "MEETS_ALL",
+        actions: conditions.compactMap { $0["Action"].given?.text }, labels: conditions.compactMap { $0["LabelName"].given?.text })
+    }
+  }
+}

@@ -59,7 +59,9 @@ public struct WAFError: Error, Hashable, Sendable, CustomStringConvertible {
   public init(path: [String], reason: String) { (self.path, self.reason) = (path, reason) }
 
   /// For example `Rules[2].Statement`.
-  public var location: String { path.reduce("") { Int($1) != nil ? "\($0)[\($1)]" : $0.isEmpty ? $1 : "\($0).\($1)" } }
+  public var location: String {
+    path.map { Shown.text($0) }.reduce("") { Int($1) != nil ? "\($0)[\($1)]" : $0.isEmpty ? $1 : "\($0).\($1)" }
+  }
 
   public var description: String { path.isEmpty ? reason : "\(location): \(reason)" }
 }

@@ -57,8 +57,8 @@ public struct PlainRoute: Hashable, Sendable {
   public var needsKey: Bool?
   public var priority: RequestPriority = .normal
   public var addresses: AddressFilter?
-  /// The id of its web ACL. Nil inherits the API's, and the empty id stands for none.
-  public var webACL: String?
+  /// Nil inherits the API's.
+  public var webACL: WebACLAttachment?
   /// Its own, or the API's.
   public var authorizer: AuthorizerChoice?
   /// In the syntax of `PathTemplate`.

@@ -23,8 +23,8 @@ public struct AccessSettings: Hashable, Sendable {
   public var isPrivate: Bool = false
   /// The name of the trust store that clients' certificates are checked against.
   public var trustStore: String?
-  /// The id of the web ACL for stages and routes that name none, and for requests that match no route.
-  public var webACL: String?
+  /// For stages and routes that name none, and for requests that match no route.
+  public var webACL: WebACLAttachment?
 
   public init() {}
 }
