@@ -14,6 +14,7 @@ public struct StageRestrictions: Sendable {
 
   public var exposure: Exposure = .everywhere
   public var trustStore: String?
+  public var webACL: WebACLAttachment?
   var addresses: AddressFilter?
   var policy: PolicyDocument?
 
@@ -23,7 +24,7 @@ public struct StageRestrictions: Sendable {
 
   /// - Parameter document: the resource policy of the API's document.
   public init(_ settings: AccessSettings, document: JSONValue? = .none, identity: StageIdentity) throws(PolicyError) {
-    (addresses, trustStore) = (settings.addresses, settings.trustStore)
+    (addresses, trustStore, webACL) = (settings.addresses, settings.trustStore, settings.webACL)
     if let json = settings.policy.map(JSONValue.string) ?? document {
       policy = try PolicyDocument(json: json, kind: .resource, name: "the resource policy", apiARN: identity.apiARN)
     }

@@ -31,6 +31,7 @@ extension APICompiler {
           let checks: CallerChecks = try callers.checks(for: route.authorizer)
           access = AccessRules(authorizers: checks.plans)
           restrictions.apply(to: &access, checks.authentication, routeAddresses: route.addresses)
+          access.webACL = route.webACL
         } catch { faults.add(.authorizer(route.authorizer?.name ?? ""), error.message) }
         do throws(RouteError) { entries += try self.entries(of: route, key, in: api, access: access) } catch {
           for message in error.messages { faults.add(.route(index), "route \"\(key.text)\": \(message)") }

@@ -1,4 +1,5 @@
 // Who may call a route, as compiled from its definition.
+import APIModel
 
 /// One check of a route's callers. It becomes an `Authorizer` when a snapshot is published.
 public protocol AuthorizerPlan: Sendable {
@@ -29,6 +30,8 @@ public struct AccessRules: Sendable {
   public var authorizers: [any AuthorizerPlan]
   /// Whether the API key is the identity's `usageKey` instead of the `x-api-key` header.
   public var takesKeyFromAuthorizer: Bool
+  /// Nil inherits the stage's.
+  public var webACL: WebACLAttachment?
 
   public init(policies: [any AuthorizerPlan] = [], authorizers: [any AuthorizerPlan] = [], takesKeyFromAuthorizer: Bool = false) {
     self.policies = policies
