@@ -76,6 +76,21 @@ spec:
                       items: &text { type: string, minLength: 1, maxLength: 2048 }
                     issuer: { description: The exact value of the iss claim., type: string, minLength: 1, maxLength: 2048 }
                     issuers: &texts { type: array, minItems: 1, maxItems: 32, items: *text }
+                    jwksURI: { description: The URL of the issuer's keys., type: string, maxLength: 2048, pattern: "^https?://" }
+                    jwks: { description: The issuer's public keys as a JWK Set., type: string, minLength: 1, maxLength: 65536 }
+                    caCertificateRefs:
+                      description: Objects whose ca.crt is trusted for the issuer or the endpoint, instead of the system's authorities.
+                      type: array
+                      minItems: 1
+                      maxItems: 8
+                      items:
+                        type: object
+                        required: [name]
+                        properties:
+                          group: { type: string, enum: [""] }
+                          kind: { type: string, enum: [ConfigMap, Secret], default: ConfigMap }
+                          name: *name
+                          namespace: *name
                     userPools: *texts
                     audience: *texts
                     algorithms: *texts

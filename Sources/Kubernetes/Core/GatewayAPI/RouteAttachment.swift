@@ -1,0 +1,65 @@
+// Finds the listeners that one entry of a route's `parentRefs` attaches to.
+import APIModel
+import Runtime
+
+struct RouteAttachment {
+  let reference: JSONValue
+  /// A Gateway or a ListenerSet.
+  let parent: ObjectKey
+  let gateway: ObjectKey
+  /// Empty exactly if there is a refusal.
+  private(set) var listeners: [GatewayListener.Binding]
+  private(set) var refusal: Problem?
+
+  /// One for each parent that belongs to this controller.
+  static func all(of route: KubernetesObject, in context: TranslationContext) -> [RouteAttachment] {
+    var attachments: [RouteAttachment] = ignoringConflicts(of: route, in: context)
+    guard attachments.contains(where: { $0.refusal == nil }) else { return attachments }
+    // An HTTPRoute and a GRPCRoute cannot name the same host on a listener. The older one is accepted.
+    let otherKind: ObjectKind = route.key.kind == .httpRoute ? .grpcRoute : .httpRoute
+    for host in route.spec[at: "hostnames"].strings {
+      let conflict: Problem = Problem("HostnameConflict", "an older \(otherKind.rawValue) uses \(host) on the same listener")
+      for key in context.members(.routes(otherKind, host: host), olderThan: context.stored(route.key)) {
+        guard attachments.contains(where: { $0.refusal == nil }), let rival = context.object(key) else { break }
+        let taken: Set<String> = Set(ignoringConflicts(of: rival, in: context).flatMap(\.listeners).map(\.id))
+        for index in attachments.indices {
+          attachments[index].narrow(or: conflict) { !taken.contains($0.id) || !Hostname.intersect($0.hostname, host) }
+        }
+      }
+    }
+    return attachments
+  }
+
+  /// The route's own names are kept, because they decide its precedence.
+  static func hosts(of route: KubernetesObject, on listener: GatewayListener.Binding) -> [RouteGroup.Host] {
+    let names: [String] = route.spec[at: "hostnames"].strings
+    return (names.isEmpty ? ["*"] : names).filter { Hostname.intersect($0, listener.hostname) }.map {
+      RouteGroup.Host(listener: listener.id, name: $0)
+    }
+  }
+
+  private static func ignoringConflicts(of route: KubernetesObject, in context: TranslationContext) -> [RouteAttachment] {
+    route.spec[at: "parentRefs"].elements.compactMap { reference in
+      guard let key = ObjectKey(reference, from: route.key, kinds: [.gateway, .listenerSet]),
+        let parent = context.value(RouteParent.self, of: key)
+      else { return nil }
+      var result: RouteAttachment = RouteAttachment(reference: reference, parent: key, gateway: parent.gateway, listeners: parent.listeners)
+      result.narrow(or: Problem("NoMatchingParent", "\(key) is not attached to its Gateway")) { _ in true }
+      result.narrow(or: Problem("NoMatchingParent", "\(key) has no listener with this sectionName and port")) {
+        reference[text: "sectionName"] ?? $0.name == $0.name && reference.port("port") ?? $0.port == $0.port
+      }
+      result.narrow(or: Problem("NotAllowedByListeners", "`allowedRoutes` of \(key) excludes this kind or namespace")) {
+        $0.kinds.contains(route.key.kind) && $0.namespaces.admits(route.key.namespace, in: context)
+      }
+      result.narrow(or: Problem("NoMatchingListenerHostname", "no listener of \(key) matches the route's hostnames")) {
+        !hosts(of: route, on: $0).isEmpty
+      }
+      return result
+    }
+  }
+
+  private mutating func narrow(or problem: @autoclosure () -> Problem, _ isKept: (GatewayListener.Binding) -> Bool) {
+    listeners = listeners.filter(isKept)
+    if listeners.isEmpty, refusal == nil { refusal = problem() }
+  }
+}

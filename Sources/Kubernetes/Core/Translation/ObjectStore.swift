@@ -1,0 +1,126 @@
+// The Kubernetes objects that the translator knows, reduced to the fields that it reads.
+import APIModel
+import Runtime
+
+/// Holds JSON text, which takes a fraction of the memory of a tree.
+final class StoredObject {
+  let key: ObjectKey
+  /// The digits of the creation time, which sort as the times do.
+  let created: Int64
+  fileprivate let text: String
+
+  fileprivate init(_ object: KubernetesObject) {
+    (key, created, text) = (object.key, object.created, StoredObject.reduced(object).text())
+  }
+
+  fileprivate var parsed: KubernetesObject {
+    var json: JSONValue = (try? JSONValue.parse(text)) ?? JSONValue.null
+    json[at: "metadata"][text: "name"] = key.name
+    json[at: "metadata"][text: "namespace"] = key.namespace
+    return KubernetesObject(key.kind, json)
+  }
+
+  /// The Gateway API's order for conflicts: by age, then by `namespace/name`.
+  func precedes(_ other: StoredObject) -> Bool {
+    guard created == other.created else { return created < other.created }
+    return (key.qualifiedName, key.kind.rawValue) < (other.key.qualifiedName, other.key.kind.rawValue)
+  }
+
+  private static func reduced(_ object: KubernetesObject) -> JSONValue {
+    let identity: JSONValue = object.metadata.picking(["uid", "generation", "creationTimestamp"])
+    let annotations: JSONValue = object.metadata[at: "annotations"]
+    switch object.key.kind {
+    case .gatewayClass, .gateway, .listenerSet, .httpRoute, .grpcRoute, .referenceGrant, .backendTLSPolicy, .policy:
+      return ["metadata": identity, "spec": object.spec]
+    case .ingress, .ingressClass:
+      let own: JSONValue = annotations.omitting(["kubectl.kubernetes.io/last-applied-configuration"])
+      return ["metadata": identity.setting("annotations", own), "spec": object.spec]
+    case .namespace: return ["metadata": object.metadata.picking(["labels"])]
+    case .secret, .configMap: return object.json.picking(["data", "binaryData", "type"])
+    case .service:
+      var result: JSONValue = ["spec": object.spec.picking(["ports", "type", "clusterIP", "externalName", "externalIPs"])]
+      if !object.status[at: "loadBalancer"].members.isEmpty { result[at: "status"] = object.status.picking(["loadBalancer"]) }
+      if annotations[DesiredService.controllerAnnotation] != nil {
+        result[at: "metadata"] = ["annotations": annotations.picking([DesiredService.controllerAnnotation])]
+        result[at: "metadata"][at: "ownerReferences"] = object.metadata[at: "ownerReferences"]
+      }
+      return result
+    case .endpointSlice:
+      var result: JSONValue = object.json.picking(["addressType", "ports"])
+      result[at: "metadata"] = ["labels": object.metadata[at: "labels"].picking([ObjectStore.serviceLabel])]
+      result[at: "endpoints"] = .array(object.json[at: "endpoints"].elements.map { $0.picking(["addresses", "conditions", "zone"]) })
+      return result
+    }
+  }
+}
+
+struct ObjectStore {
+  static let serviceLabel: String = "kubernetes.io/service-name"
+
+  private var objects: [Fact: StoredObject] = [:]
+  private var indexes: FactSets<StoredObject> = FactSets()
+
+  var isEmpty: Bool { objects.isEmpty && indexes.isEmpty }
+
+  subscript(key: ObjectKey) -> KubernetesObject? { stored(key)?.parsed }
+
+  func stored(_ key: ObjectKey) -> StoredObject? { objects[.object(key)] }
+
+  func members(_ index: Fact) -> [StoredObject] { indexes[index] }
+
+  /// - Returns: the facts that have changed.
+  mutating func apply(_ change: ObjectChange) -> [Fact] {
+    let fact: Fact = .object(change.key)
+    let (old, new): (StoredObject?, StoredObject?) = (objects[fact], change.object.map(StoredObject.init))
+    guard old?.text != new?.text else { return [] }
+    objects[fact] = new
+    let left: [Fact] = old.map { ObjectStore.indexes(of: $0.parsed) } ?? []
+    let joined: [Fact] = change.object.map(ObjectStore.indexes) ?? []
+    if let old { for index in left { indexes.remove(old, index) } }
+    if let new { for index in joined { indexes.insert(new, index) } }
+    return [fact] + (left == joined && old?.created == new?.created ? [] : left + joined)
+  }
+
+  private static func indexes(of object: KubernetesObject) -> [Fact] {
+    let key: ObjectKey = object.key
+    switch key.kind {
+    case .endpointSlice:
+      return object.labels[serviceLabel].map { [.slices(of: ObjectKey(.service, namespace: key.namespace, name: $0))] } ?? []
+    case .referenceGrant: return [.grants(in: key.namespace)]
+    case .listenerSet: return ObjectKey(object.spec[at: "parentRef"], from: key, kinds: [.gateway]).map { [.listenerSets(of: $0)] } ?? []
+    case .backendTLSPolicy, .policy: return object.policyTargets.map { .policies(on: $0.key) }
+    case .httpRoute, .grpcRoute: return object.spec[at: "hostnames"].strings.map { .routes(key.kind, host: $0) }
+    case .ingress, .ingressClass: return []
+    case .gatewayClass, .gateway, .namespace, .service, .secret, .configMap: return []
+    }
+  }
+}
+
+/// An entry of a policy's `targetRefs`.
+struct PolicyTarget: Equatable {
+  let key: ObjectKey
+  let section: String?
+}
+
+extension KubernetesObject {
+  /// The digits of the creation time, which sort as the times do.
+  var created: Int64 { creationTimestamp.utf8.lazy.filter { $0 &- 0x30 < 10 }.prefix(14).reduce(0) { $0 * 10 + Int64($1 - 0x30) } }
+
+  /// The targets of the kinds that the policy supports. They are always in its own namespace.
+  var policyTargets: [PolicyTarget] {
+    let kinds: [ObjectKind] = key.kind == .policy ? [.gateway, .listenerSet, .httpRoute, .grpcRoute] : [.service]
+    return spec[at: "targetRefs"].elements.compactMap { target in
+      ObjectKey(target.omitting(["namespace"]), from: key, kinds: kinds).map { PolicyTarget(key: $0, section: target[text: "sectionName"]) }
+    }
+  }
+}
+
+extension ObjectKey {
+  /// The object that a reference names. Nil unless it has one of `kinds`, the first of which is the default.
+  init?(_ reference: JSONValue, from source: ObjectKey, kinds: [ObjectKind]) {
+    guard let kind = kinds.first(where: { reference[text: "kind"] ?? $0.rawValue == $0.rawValue }),
+      reference[text: "group"] ?? kind.group == kind.group
+    else { return nil }
+    self.init(kind, namespace: reference[text: "namespace"] ?? source.namespace, name: reference[text: "name"] ?? "")
+  }
+}

@@ -1,0 +1,73 @@
+// Follows references to other objects: ReferenceGrants, and the contents of Secrets and ConfigMaps.
+import APIModel
+import Proxy
+import Runtime
+
+extension TranslationContext {
+  /// The object that a reference names. It is not read, so a status never shows whether a forbidden object exists.
+  /// - Throws: `invalidKind` as the reason, or `RefNotPermitted`.
+  func follow(
+    _ reference: JSONValue, from source: ObjectKey, kinds: [ObjectKind], invalidKind: String = "InvalidKind"
+  ) throws(Problem) -> ObjectKey {
+    guard let key = ObjectKey(reference, from: source, kinds: kinds) else {
+      let kind: String = [reference[text: "kind"], reference[text: "group"]].compactMap { $0 }.filter { !$0.isEmpty }.joined(separator: ".")
+      throw Problem(invalidKind, "the kind \(kind) is not supported; use \(kinds.map(\.rawValue).joined(separator: " or "))")
+    }
+    if key.namespace == source.namespace { return key }
+    func hasKind(_ entry: JSONValue, _ kind: ObjectKind) -> Bool {
+      entry[text: "kind"] == kind.rawValue && entry[text: "group"] ?? "" == kind.group
+    }
+    for grant in members(.grants(in: key.namespace)) {
+      guard let spec = object(grant)?.spec,
+        spec[at: "from"].elements.contains(where: { hasKind($0, source.kind) && $0[text: "namespace"] == source.namespace })
+      else { continue }
+      if spec[at: "to"].elements.contains(where: { hasKind($0, key.kind) && $0[text: "name"] ?? key.name == key.name }) { return key }
+    }
+    throw Problem("RefNotPermitted", "no ReferenceGrant allows \(source.kind.rawValue) objects in \(source.namespace) to use \(key)")
+  }
+
+  /// The decoded entries of a Secret or a ConfigMap.
+  func entries(_ key: ObjectKey, reason: String) throws(Problem) -> [String: String] {
+    guard let json = object(key)?.json else { throw Problem(reason, "\(key) does not exist") }
+    var entries: [String: String] = [:]
+    for member in json[at: key.kind == .secret ? "data" : "binaryData"].members {
+      entries[member.name] = Base64Text.decode(member.value.stringValue ?? "").map { String(decoding: $0, as: UTF8.self) }
+    }
+    if key.kind == .configMap { for member in json[at: "data"].members { entries[member.name] = member.value.stringValue } }
+    return entries
+  }
+
+  func entry(_ name: String, of key: ObjectKey, reason: String) throws(Problem) -> String {
+    guard let text = try entries(key, reason: reason)[name], !text.isEmpty else { throw Problem(reason, "\(key) has no `\(name)`") }
+    return text
+  }
+
+  /// The checked `tls.crt` and `tls.key` of a Secret.
+  func certificate(_ key: ObjectKey, reason: String = "InvalidCertificateRef") throws(Problem) -> PEMCertificate {
+    if stored(key) != nil, let known = certificates[key] { return try known.mapError { $0.withReason(reason) }.get() }
+    let pair: PEMCertificate = PEMCertificate(
+      name: key.description, chain: try entry("tls.crt", of: key, reason: reason), key: try entry("tls.key", of: key, reason: reason))
+    var result: Result<PEMCertificate, Problem> = .success(pair)
+    do { _ = try TLSKeyPair(name: pair.name, pem: pair.pem) } catch { result = .failure(Problem(reason, "\(key) is invalid: \(error)")) }
+    certificates[key] = result
+    return try result.get()
+  }
+
+  /// The checked `ca.crt` of a ConfigMap or a Secret.
+  func authorities(_ key: ObjectKey) throws(Problem) -> String {
+    let pem: String = try entry("ca.crt", of: key, reason: "InvalidCACertificateRef")
+    do { try TLSAuthorities.check(pem: pem) } catch { throw Problem("InvalidCACertificateRef", "`ca.crt` of \(key) is invalid: \(error)") }
+    return pem
+  }
+
+  /// The valid entries of a `caCertificateRefs` as one text, which is nil if there is none, and what is wrong with the others.
+  func authorities(_ references: JSONValue, from source: ObjectKey, invalidKind: String) -> (pem: String?, problem: Problem?) {
+    var (texts, problems): ([String], [Problem]) = ([], [])
+    for reference in references.elements {
+      do {
+        texts.append(try authorities(follow(reference, from: source, kinds: [.configMap, .secret], invalidKind: invalidKind)))
+      } catch { problems.append(error) }
+    }
+    return (texts.isEmpty ? nil : texts.joined(separator: "\n"), Problem.joining(problems)?.at("caCertificateRefs"))
+  }
+}
