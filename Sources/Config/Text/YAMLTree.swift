@@ -76,6 +76,13 @@ public struct YAMLTree {
   public static func compose(
     _ bytes: some Collection<UInt8>, limits: YAMLLimits = YAMLLimits(), shortTags: Bool = false
   ) throws(YAMLFault) -> YAMLNode? {
+    try composeAll(bytes, limits: limits, shortTags: shortTags, allowsSeveral: false).first
+  }
+
+  /// The roots of all documents in `bytes`. The limits apply to their sum.
+  public static func composeAll(
+    _ bytes: some Collection<UInt8>, limits: YAMLLimits, shortTags: Bool = false, allowsSeveral: Bool = true
+  ) throws(YAMLFault) -> [YAMLNode] {
     guard bytes.count <= limits.bytesMax else {
       throw YAMLFault(mark: .none, reason: "is \(bytes.count) bytes long; at most \(limits.bytesMax) are read")
     }
@@ -87,28 +94,30 @@ public struct YAMLTree {
     guard yaml_parser_initialize(parser) == 1 else { throw YAMLFault(mark: .none, reason: "no memory to parse it") }
     defer { yaml_parser_delete(parser) }
     // SAFETY: the input array outlives every call on the parser: all of them happen inside this closure.
-    let result: Result<YAMLNode?, YAMLFault> = input.withUnsafeBufferPointer { buffer in
+    let result: Result<[YAMLNode], YAMLFault> = input.withUnsafeBufferPointer { buffer in
       yaml_parser_set_encoding(parser, YAML_UTF8_ENCODING)
       yaml_parser_set_input_string(parser, buffer.baseAddress, buffer.count)
       var tree = YAMLTree(parser, limits, shortTags: shortTags)
-      do throws(YAMLFault) { return .success(try tree.document(in: buffer)) } catch { return .failure(error) }
+      do throws(YAMLFault) { return .success(try tree.documents(in: buffer, allowsSeveral)) } catch { return .failure(error) }
     }
     return try result.get()
   }
 
-  private mutating func document(in input: UnsafeBufferPointer<UInt8>) throws(YAMLFault) -> YAMLNode? {
-    guard try next(input).kind == .streamStart else { return nil }
-    var root: YAMLNode?
+  private mutating func documents(in input: UnsafeBufferPointer<UInt8>, _ allowsSeveral: Bool) throws(YAMLFault) -> [YAMLNode] {
+    guard try next(input).kind == .streamStart else { return [] }
+    var roots: [YAMLNode] = []
     while case let start = try next(input), start.kind == .documentStart {
       let first = try next(input)
       // An empty document, as a stray `---` makes one, does not count.
       if first.kind != .scalar || !first.plain || !first.text.isEmpty {
-        guard root == nil else { throw YAMLFault(mark: start.mark, reason: "a second document starts here; a file may contain only one") }
-        root = try node(from: first, depth: 0, input)
+        guard roots.isEmpty || allowsSeveral else {
+          throw YAMLFault(mark: start.mark, reason: "a second document starts here; a file may contain only one")
+        }
+        roots.append(try node(from: first, depth: 0, input))
       }
       _ = try next(input)
     }
-    return root
+    return roots
   }
 
   private mutating func node(from event: Event, depth: Int, _ input: UnsafeBufferPointer<UInt8>) throws(YAMLFault) -> YAMLNode {

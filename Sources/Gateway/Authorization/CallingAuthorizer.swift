@@ -29,10 +29,14 @@ protocol AuthorizerSource: Sendable {
   func keyParts(of request: RoutedRequest) -> [ArraySlice<UInt8>]
   /// Starts the call on the request's worker. `completion` is called once, on any thread, even if the client has left.
   func start(_ call: AuthorizerCall, completion: @escaping AuthorizerCall.Completion)
+  /// What one request gets for a denying response, which other requests may share.
+  func response(_ denial: GatewayAnswer, to request: RoutedRequest) -> GatewayAnswer
 }
 
 extension AuthorizerSource {
   var isDebugged: Bool { false }
+
+  func response(_ denial: GatewayAnswer, to request: RoutedRequest) -> GatewayAnswer { denial }
 }
 
 struct CallingAuthorizerPlan: CredentialPlan {
@@ -116,6 +120,11 @@ private final class CallingAuthorizer: Authorizer {
     }
   }
 
+  private func response(_ denial: GatewayAnswer, to request: RoutedRequest) -> StageAnswer {
+    let answer: GatewayAnswer = plan.source.response(denial, to: request)
+    return StageAnswer(status: answer.status, fields: answer.fields, body: answer.body[...])
+  }
+
   /// Each part has its length in front, so different values never give the same key.
   private func key(_ parts: [ArraySlice<UInt8>]) -> [UInt8] {
     var key: [UInt8] = []
@@ -138,8 +147,7 @@ private final class CallingAuthorizer: Authorizer {
     case .refreshed(let identity, let lines): allow(identity, adding: lines, to: request)
     case .forbidden: .deny(GatewayError(.accessDenied, authorizerError: "the authorizer denied the request"))
     case .unauthorized: .deny(GatewayError(.unauthorized, authorizerError: "the authorizer returned Unauthorized"))
-    case .response(let answer):
-      .respond(request.invocation.named(StageAnswer(status: answer.status, fields: answer.fields, body: answer.body[...])))
+    case .response(let answer): .respond(request.invocation.named(response(answer, to: request)))
     case .failed(let reason): .deny(GatewayError(.authorizerConfigurationError, authorizerError: reason))
     }
   }

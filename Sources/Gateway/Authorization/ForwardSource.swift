@@ -1,4 +1,5 @@
 // Forward authentication: an HTTP endpoint gets the request's headers, and its status decides.
+import APIModel
 import AWSWire
 import Auth
 import Runtime
@@ -23,22 +24,32 @@ struct ForwardSource: AuthorizerSource {
   init(_ settings: AuthorizerSettings.Forward) { self.settings = settings }
 
   func keyParts(of request: RoutedRequest) -> [ArraySlice<UInt8>] {
-    settings.cachesByURL
+    if let subrequest = settings.subrequest {
+      return (subrequest.cacheKey?.values(in: request) ?? []) + subrequest.target.values(in: request)
+    }
+    return settings.cachesByURL
       ? [request.method, request.view.authority, request.view.path, request.view.query].map { ArraySlice($0.bytes) } : []
   }
 
   func start(_ call: AuthorizerCall, completion: @escaping AuthorizerCall.Completion) {
-    let request = HTTPClient.Request(
+    var request = HTTPClient.Request(
       url: settings.endpoint.url, fields: ForwardSource.headers(of: call.request), timeout: call.timeout,
       bodyBytesMax: ForwardSource.responseBytesMax)
+    settings.subrequest?.adapt(&request, to: call.request)
     call.service.client(trustPath: settings.endpoint.trustPath).send(request) { outcome in
       switch outcome {
       case .failure(let error): completion(.failed(error.description), nil)
       case .success(let response):
         let (result, bytes) = result(of: response)
-        completion(result, bytes)
+        completion(result, settings.subrequest?.cachedStatuses.contains(response.status) == false ? nil : bytes)
       }
     }
+  }
+
+  func response(_ denial: GatewayAnswer, to request: RoutedRequest) -> GatewayAnswer {
+    guard denial.status == 401, let location = settings.subrequest?.signIn?.url(for: request) else { return denial }
+    let cookies: [MessageField] = denial.fields.filter { $0.name.elementsEqual("set-cookie".utf8) }
+    return GatewayAnswer(status: 302, fields: [MessageField("location", location)] + cookies, body: [])
   }
 
   /// The client's headers, and a description of the request in the headers that Traefik, Caddy and nginx send. A client cannot forge those.
@@ -88,11 +99,26 @@ struct ForwardSource: AuthorizerSource {
       }
       let identity: CallerIdentity = ClaimStyle.identity(ofHeaders: context)
       return (cookies.isEmpty ? .allowed(identity) : .refreshed(identity, cookieLines: ForwardSource.lines(setting: cookies)), bytes)
-    case 300..<500:
+    case 401, 403,
+      300..<500 where settings.subrequest == nil:
       let fields = response.fields.filter { ForwardSource.relayedHeaders.contains($0.name) }.map { MessageField($0.name, $0.value) }
       let isCacheable: Bool = (response.status == 401 || response.status == 403) && response.field("set-cookie") == nil
       return (.response(GatewayAnswer(status: response.status, fields: fields, body: response.body)), isCacheable ? bytes : nil)
     default: return (.failed("the endpoint responded with status \(response.status)"), nil)
     }
+  }
+}
+
+extension AuthSubrequest {
+  /// Adds the target, the method and the further headers that ingress-nginx sends.
+  fileprivate func adapt(_ call: inout HTTPClient.Request, to request: RoutedRequest) {
+    (call.url, call.method) = (call.url + target.url(for: request), method)
+    var own: [String: String] = [
+      "x-original-uri": request.view.path.text + request.view.query.text, "x-real-ip": request.invocation.origin.client,
+      "x-scheme": request.invocation.origin.isSecure ? "https" : "http", "x-sent-from": "nginx-ingress-controller",
+    ]
+    for (name, value) in headers { own[name] = value.fieldValue(for: request) }
+    call.fields.removeAll { own[String($0.name.lowercased().map { $0 == "_" ? "-" : $0 })] != nil }
+    call.fields += own.filter { !$0.value.isEmpty }.map { ($0.key == "host" ? "Host" : $0.key, $0.value) }
   }
 }

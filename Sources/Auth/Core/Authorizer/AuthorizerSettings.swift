@@ -64,6 +64,8 @@ public struct AuthorizerSettings: Hashable, Sendable {
     public var cachesByURL: Bool = true
     /// Whether `Set-Cookie` of an allowing response goes to the client.
     public var passesCookies: Bool = true
+    /// Set for the `auth-url` of an Ingress.
+    public var subrequest: AuthSubrequest?
 
     public init(endpoint: Endpoint) { self.endpoint = endpoint }
   }
