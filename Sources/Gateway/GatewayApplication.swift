@@ -11,6 +11,9 @@ import Runtime
 public final class GatewayApplication: Application, @unchecked Sendable {
   let router: Unmanaged<Router>
   let routes: ServedRoutes
+  /// Those of `routes.groups`, without reference counting.
+  let groupIndex: Unmanaged<GroupIndex>
+  private let groupSockets: UnsafeBufferPointer<GroupSocket?>
   let services: GatewayServices
   let keys: KeyTable
   let limiters: RateLimiters?
@@ -71,24 +74,30 @@ public final class GatewayApplication: Application, @unchecked Sendable {
     let environment = RouteEnvironment(
       upstreams: upstreams, upstreamIndexes: indexes, cache: cache, definitions: definitions, limiters: limiters,
       limitSecret: limiters?.secret, limits: limits, meters: meters, services: services)
-    routes = ServedRoutes(set.apis.map { .plain($0) } + sites.apis.map { .deployed($0) }, in: environment, after: previous?.routes)
-    records = routes.records
+    routes = ServedRoutes(
+      set.apis.map { .plain($0) } + sites.apis.map { .deployed($0) }, in: environment, after: previous?.routes, groups: groups)
+    (records, groupIndex, groupSockets) = (routes.records, .passUnretained(routes.groups.index), routes.groups.sockets.all)
     hasLogins = routes.apis.contains { !$0.compiler.logins.isEmpty }
     router = .passRetained(Router(set, sites, apis: routes.apis, access: services.access))
     super.init()
   }
 
   /// The same application with other routes for some deployed APIs. Each API has the index, the hosts and the stages that it had.
-  public func replacing(apis: [DeployedAPI]) -> GatewayApplication { GatewayApplication(self, apis: apis) }
+  public func replacing(apis: [DeployedAPI]) -> GatewayApplication { GatewayApplication(self, apis: apis, groups: RouteGroupChanges()) }
 
-  private init(_ previous: GatewayApplication, apis: [DeployedAPI]) {
+  /// The same application with other route groups.
+  public func replacing(groups: RouteGroupChanges) -> GatewayApplication {
+    GatewayApplication(self, apis: router.takeUnretainedValue().sites.apis, groups: groups)
+  }
+
+  private init(_ previous: GatewayApplication, apis: [DeployedAPI], groups: RouteGroupChanges) {
     (keys, limiters, services, cache) = (previous.keys, previous.limiters, previous.services, previous.cache)
     (answering, definitions, peerListener) = (previous.answering, previous.definitions, previous.peerListener)
     (redirectsToHTTPS, observer, recorder) = (previous.redirectsToHTTPS, previous.observer.retain(), previous.recorder)
     let old: Router = previous.router.takeUnretainedValue()
     let plain: [APIRoutes.Source] = previous.routes.apis.prefix(old.plainCount).map(\.source)
-    routes = ServedRoutes(plain + apis.map { .deployed($0) }, in: previous.routes.environment, after: previous.routes)
-    records = routes.records
+    routes = ServedRoutes(plain + apis.map { .deployed($0) }, in: previous.routes.environment, after: previous.routes, groups: groups)
+    (records, groupIndex, groupSockets) = (routes.records, .passUnretained(routes.groups.index), routes.groups.sockets.all)
     hasLogins = routes.apis.contains { !$0.compiler.logins.isEmpty }
     router = .passRetained(Router(old, deployed: apis, apis: routes.apis))
     super.init()
@@ -96,9 +105,6 @@ public final class GatewayApplication: Application, @unchecked Sendable {
 
   /// The number of APIs whose routes were compiled for this application, and not taken from the previous one.
   public var compiledAPICount: Int { routes.compiledCount }
-
-  /// The errors of each route group that was compiled for this application, by name. The list is empty for a valid group.
-  public var groupErrors: [String: [String]] { [:] }
 
   /// - Parameter number: that of a plan of this application.
   @inline(__always)
@@ -114,6 +120,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
     #if DEBUG
       if trapsOnPoison && request.path.text == "/.poison" { fatalError("poisoned request") }
     #endif
+    if groupSockets.indices.contains(request.listener), let socket = groupSockets[request.listener] { return decide(request, at: socket) }
     if redirectsToHTTPS, let redirect = router._withUnsafeGuaranteedRef({ $0.sites.redirects[request.listener] }) {
       return redirect.respond(to: request)
     }
@@ -140,7 +147,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   var isRecording: Bool { recorder._withUnsafeGuaranteedRef { $0.isOn.load(ordering: .relaxed) } }
 
   @inline(never)
-  private func record(unrouted view: RequestView, _ reason: StaticString) {
+  func record(unrouted view: RequestView, _ reason: StaticString) {
     if isRecording { RequestTrace(view, nil, recorder: services.recorder)?.note(reason: "\(reason)") }
   }
 
@@ -155,7 +162,11 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   @inline(__always)
   private func start(_ view: RequestView, _ routes: RouteSet, _ prefix: PathPrefix) -> Step {
     if hasLogins, !LoginRoutes.screen(view, for: routes) { return .fault(.fieldsTooLarge) }
-    if view.knownMethod == .other, let step = startPurge(view, routes, prefix) { return step }
+    if view.knownMethod == .other, isPurge(view),
+      let step = startPurge(view, routes.plan(for: view, method: ByteView("GET"), path: prefix.removed(from: view.path)), prefix)
+    {
+      return step
+    }
     let method = routes.allowsMethodOverride ? view.overriddenMethod : view.method
     let path = prefix.removed(from: view.path)
     var request = routed(view, routes.plan(for: view, method: method, path: path), prefix)
@@ -182,13 +193,13 @@ public final class GatewayApplication: Application, @unchecked Sendable {
       view: view, progress: RequestProgress(application: .passUnretained(self), plan: plan, prefix: prefix, steps: plan.pointee.steps))
   }
 
+  func isPurge(_ view: RequestView) -> Bool { CacheService.isPurge(view.method) && view.isPlain && cache != nil }
+
   /// A `PURGE` belongs to the route of a GET of its URL, and has to pass that route's access checks.
   ///
-  /// - Returns: nil for another method, and if the route does not allow it.
+  /// - Returns: nil if the route does not allow it.
   @inline(never)
-  private func startPurge(_ view: RequestView, _ routes: RouteSet, _ prefix: PathPrefix) -> Step? {
-    guard CacheService.isPurge(view.method), view.isPlain, cache != nil else { return nil }
-    let plan = routes.plan(for: view, method: ByteView("GET"), path: prefix.removed(from: view.path))
+  func startPurge(_ view: RequestView, _ plan: RoutePlanRef, _ prefix: PathPrefix) -> Step? {
     guard plan.pointee.withRoute(\.caching)?.allowsPurgeMethod ?? false else { return nil }
     var request = routed(view, plan, prefix)
     if plan.pointee.logsContext { _ = request.invocation }
@@ -217,8 +228,9 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   func invocation(of exchange: ExchangeRef) -> Invocation? {
     if let invocation = exchange.invocation { return invocation }
     guard exchange.pointee.route >= 0 else { return nil }
+    let plan: RoutePlanRef = RoutePlanRef(record(exchange.pointee.route).pointee.plan)
     return Invocation.attach(
-      to: exchange, record(exchange.pointee.route).pointee.plan, router.takeUnretainedValue().prefix(of: exchange),
+      to: exchange, plan, plan.pointee.isPlain ? PathPrefix() : router.takeUnretainedValue().prefix(of: exchange),
       keys: .passUnretained(keys))
   }
 

@@ -1,6 +1,7 @@
 // What a route says of caching, compiled: which requests, under which key, on which rules.
 import Cache
 import Proxy
+import Runtime
 
 /// Caching on one route, as a definition states it.
 public struct RouteCaching: Sendable, Equatable {
@@ -37,10 +38,14 @@ final class CachePlan: Sendable {
   let gate: FillGate
   /// By what nodes know the operation whose backend it stands before; nil for a route.
   let operation: UInt64?
+  /// Names a route of a group to other nodes, which cannot find it by the request alone.
+  let route: UInt64?
   /// What a route tells its upstream as `Host`, where it has its own word on that.
   private let host: String?
 
-  init(_ caching: RouteCaching, definitions: UInt64, _ gate: FillGate, host: String? = nil, operation: UInt64? = nil) {
+  init(_ caching: RouteCaching, definitions: UInt64, _ gate: FillGate, host: String? = nil, operation: UInt64? = nil, isNamed: Bool = false)
+  {
+    route = isNamed ? StableHash.hash(caching.key.space) : nil
     self.host = host
     self.operation = operation
     self.gate = gate

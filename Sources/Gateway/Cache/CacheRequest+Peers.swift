@@ -49,7 +49,8 @@ extension CacheRequest {
   func question(to owner: CacheMember, _ request: ExchangeRef) -> PeerQuestion {
     var question = PeerQuestion(
       to: owner.node, definitions: plan.definitions, client: request.peerAddress, isSecure: request.isSecure,
-      listenerPort: request.listenerPort, subject: plan.operation.map { .backend(operation: $0, key: key) } ?? .client)
+      listenerPort: request.listenerPort,
+      subject: plan.operation.map { .backend(operation: $0, key: key) } ?? plan.route.map { .route($0) } ?? .client)
     question.credentials = credentialsForOwner
     return question
   }

@@ -27,6 +27,8 @@ extension GatewayApplication {
   /// A HEAD has the key of a GET, and may have another route: then it must neither see what is stored, nor renew or replace it.
   @inline(never)
   private func isRoutedAsGet(_ request: RequestView, _ plan: CachePlan) -> Bool {
+    // The keys of a route group name the rule.
+    if plan.route != nil { return true }
     let router = router.takeUnretainedValue()
     let site = router.site(listener: request.listener, authority: request.authority)
     return router.cachePlans(at: site, path: request.path).contains { $0.isAlike(plan) }

@@ -9,6 +9,10 @@ extension GatewayApplication {
     let (plan, router) = (record(exchange.pointee.route).pointee.plan.pointee, router.takeUnretainedValue())
     if exchange.pointee.method == .head { return plan.cache?._withUnsafeGuaranteedRef { cache.renew(exchange, response, $0) } ?? () }
     cache.makeStale(exchange, response, status: status, worker, definitions: definitions) { path in
+      if let socket = routes.groups.sockets[exchange.listener] {
+        let found: GroupSearch.Outcome? = path[...].withByteView { search(exchange, at: socket)?.route(method: ByteView("GET"), path: $0) }
+        return (found?.cachePlans ?? []).map { ($0.caching.key, $0.caching.key.headers.isEmpty) }
+      }
       if plan.isPlain {
         let site = router.site(listener: exchange.listener, authority: exchange.authority)
         return path[...].withByteView { router.cachePlans(at: site, path: $0) }.map { ($0.caching.key, $0.caching.key.headers.isEmpty) }
@@ -25,7 +29,9 @@ extension GatewayApplication {
   public func cacheRules(_ request: RequestText) -> CacheKeyRules? {
     let router = router.takeUnretainedValue()
     let site = request.host.withByteView { router.site(listener: -1, authority: $0) }
-    return request.path.withByteView { router.cachePlans(at: site, path: $0) }.first?.caching.key
+    let ofGroups: [CachePlan] = routes.groups.sockets.all.compactMap { $0.flatMap { routes.groups.route(request, at: $0) } }.flatMap(
+      \.cachePlans)
+    return (request.path.withByteView { router.cachePlans(at: site, path: $0) } + ofGroups).first?.caching.key
   }
 
   /// The keys under which the response cache would store what the backends of deployed APIs respond to a request.

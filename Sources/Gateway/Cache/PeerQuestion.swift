@@ -50,6 +50,8 @@ struct PeerQuestion: Equatable {
   /// Whose request the head is.
   enum Subject: Equatable {
     case client
+    /// A client's, for the route of a group with this `CachePlan.route`. It is written `r <route>`.
+    case route(UInt64)
     /// A client's, for a stage's own cache: with the hash of the key that the asking node has made, what it has drawn, and the hash of the
     /// API's identifier where its listener has chosen that, else 0. `identity` is the caller's, encoded; empty without one.
     /// `isRefresh`: that identity may replace the cached response, and asks to.
@@ -74,6 +76,9 @@ struct PeerQuestion: Equatable {
     PeerQuestion.put(UInt64(listenerPort), &text)
     switch subject {
     case .client: break
+    case .route(let route):
+      text += " r".utf8
+      PeerQuestion.put(route, &text)
     case .stage(let key, let isCanary, let api, let identity, let isRefresh):
       text += " s".utf8
       for number in [key, isCanary ? 1 : 0, api] { PeerQuestion.put(number, &text) }
@@ -150,6 +155,7 @@ struct PeerQuestion: Equatable {
     mutating func subject() -> Subject? {
       if rest.isEmpty { return .client }
       let word = next()
+      if word.elementsEqual("r".utf8) { return number().map { .route($0) } }
       if word.elementsEqual("s".utf8), let key = number(), let canary = number(), let api = number() {
         guard let identity = rest.isEmpty ? [] : Base64Text.decode(next()) else { return nil }
         let isRefresh = rest.elementsEqual("r".utf8) && !next().isEmpty

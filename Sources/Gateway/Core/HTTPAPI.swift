@@ -11,6 +11,8 @@ public enum Integration: Sendable {
   /// Calls a function, by its name or ARN, as an HTTP API does.
   case function(String, timeoutNanoseconds: UInt64?)
   case aggregate(AggregatePlan)
+  case relocation(RelocationHandler)
+  case unavailable(reason: String)
 }
 
 /// A compiled API.
@@ -28,6 +30,10 @@ public struct HTTPAPI: Sendable {
   /// What all routes share, and each entry's access checks, limits and function.
   let stage: StagePlan
 
+  func entry(_ index: Int) -> APICompiler.Entry {
+    APICompiler.Entry(integration: integrations[index], options: options[index], operation: stage.operations[index])
+  }
+
   /// The endpoints of the AWS services that its aggregates call.
   public var servers: [Backend.Server] {
     integrations.flatMap { target -> [Backend.Server] in if case .aggregate(let plan) = target { plan.servers } else { [] } }
@@ -38,7 +44,7 @@ public struct HTTPAPI: Sendable {
     integrations.contains {
       switch $0 {
       case .upstream(_, _, _, let caching): caching != nil
-      case .mock, .redirect, .function, .aggregate: false
+      case .mock, .redirect, .function, .aggregate, .relocation, .unavailable: false
       }
     }
   }

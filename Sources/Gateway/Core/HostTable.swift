@@ -1,5 +1,6 @@
 // Owns the choice of an API by the request's host, compiled flat. HostPattern owns the grammar of patterns; whether a request
 // without Host is acceptable at all (RFC 9112 section 3.2) is the engine's to say, here it can only match "*".
+import Proxy
 
 /// The hosts of all APIs: exact names before wildcards before "*".
 ///
@@ -89,6 +90,9 @@ public final class HostTable: @unchecked Sendable {
     let wildcard = find(host, from: dot, to: end)
     return wildcard >= 0 ? wildcard : anyAPI
   }
+
+  /// An authority without its port and without a trailing dot.
+  static func name(in authority: ByteView) -> ByteView { ByteView(authority.start, nameEnd(authority.start, authority.count)) }
 
   /// Where the name ends: before the port (RFC 3986 section 3.2), and before one trailing dot.
   @inline(__always)

@@ -20,35 +20,45 @@ extension RequestExplanation {
   }
 
   /// What answers the request, and the options that apply to it.
-  mutating func add(entries: Range<Int>, of api: HTTPAPI, _ request: RequestText) {
-    let options = api.options[entries.lowerBound]
-    func expanded(_ template: PathTemplate) -> String {
-      let query: [UInt8] = request.query.isEmpty ? [] : [UInt8(ascii: "?")] + request.query
-      let target = request.path.withByteView { path in query.withView { template.expanded(path: path, query: $0) } }
-      return String(decoding: target, as: UTF8.self)
-    }
+  mutating func add(entries: [APICompiler.Entry], _ request: RequestText, _ origin: RequestOrigin) {
+    let options = entries[0].options
+    func expanded(_ template: PathTemplate) -> String { String(decoding: request.withTarget(template.expanded), as: UTF8.self) }
     func add(_ name: String, _ text: String?) { if let text, !text.isEmpty { self.add(name, .string(text), text) } }
     add("when", options.condition?.maskedSummary)
     add("rewrite", options.rewrite.map(expanded))
+    add("rewrite", entries[0].rewriter.map { String(decoding: request.withTarget($0.target), as: UTF8.self) })
     self.add(headerRulesOf: options)
     for mirror in options.mirrors { add("mirror", "upstream \(mirror.upstream), \(RequestExplanation.number(mirror.percent).text()) %") }
-    switch api.integrations[entries.lowerBound] {
+    if options.share != nil { return self.add(split: entries) }
+    switch entries[0].integration {
+    case .unavailable(let reason): self.add("answer", ["status": JSONValue(500), "reason": .string(reason)], "500: \(reason)")
+    case .relocation(let handler):
+      let bytes: [UInt8] = request.host.withByteView { host in
+        request.withTarget {
+          handler.location(of: .init(isSecure: origin.isSecure, authority: host, port: Int(origin.port), path: $0, query: $1))
+        }
+      }
+      self.add(redirectTo: String(decoding: bytes, as: UTF8.self), status: handler.relocation.status)
     case .mock(let status, _, _): self.add("answer", .object([JSONMember("status", JSONValue(status))]), "\(status), by the gateway itself")
-    case .redirect(let target, let status):
-      let value: JSONValue = .object([JSONMember("status", JSONValue(status)), JSONMember("location", .string(expanded(target)))])
-      self.add("answer", value, "\(status), redirect to \(expanded(target))")
+    case .redirect(let target, let status): self.add(redirectTo: expanded(target), status: status)
     case .aggregate(let plan): self.add(plan)
     case .function(let name, _): self.add("backend", .object([JSONMember("function", .string(name))]), "function \(name)")
-    case .upstream(let name, _, _, _) where options.share == nil:
+    case .upstream(let name, _, _, _):
       self.add("backend", .object([JSONMember("upstream", .string(name))]), "upstream \(name)")
-    case .upstream:
-      let weights: [(name: String, weight: Int)] = entries.compactMap { entry in
-        guard case .upstream(let name, _, _, _) = api.integrations[entry] else { return nil }
-        return api.options[entry].share.map { (name, $0.range.count) }
-      }
-      let value: JSONValue = .object([JSONMember("split", .object(weights.map { JSONMember($0.name, JSONValue($0.weight)) }))])
-      self.add("backend", value, "split: " + weights.map { "\($0.name) \($0.weight)" }.joined(separator: ", "))
     }
+  }
+
+  private mutating func add(redirectTo location: String, status: Int) {
+    add("answer", ["status": JSONValue(status), "location": .string(location)], "\(status), redirect to \(location)")
+  }
+
+  private mutating func add(split entries: [APICompiler.Entry]) {
+    let weights: [(name: String, weight: Int)] = entries.map { entry in
+      let name: String = if case .upstream(let name, _, _, _) = entry.integration { name } else { "(no upstream)" }
+      return (name, entry.options.share?.range.count ?? 0)
+    }
+    let value: JSONValue = .object([JSONMember("split", .object(weights.map { JSONMember($0.name, JSONValue($0.weight)) }))])
+    add("backend", value, "split: " + weights.map { "\($0.name) \($0.weight)" }.joined(separator: ", "))
   }
 }
 

@@ -25,6 +25,9 @@ public struct RequestExplanation: Sendable {
     /// Whose key is in `x-api-key`, with its plans if it is enabled. Nil if the request has none.
     public var keyOwner: (value: JSONValue, text: String, plans: [UsagePlan])?
 
+    /// What a running node serves. Route groups are known only there.
+    public var application: GatewayApplication?
+
     public init(_ origin: RequestOrigin) { self.origin = origin }
   }
 
@@ -50,7 +53,9 @@ public struct RequestExplanation: Sendable {
       // SAFETY: without a host nothing is read, and the pointer is not kept.
       host.baseAddress.map { Int(apis.hosts.match($0, host.count)) } ?? -1
     }
-    if let site = sites.site(ofListener: circumstances.listener) {
+    if let groups = circumstances.application?.routes.groups, let socket = groups.sockets[circumstances.listener] {
+      explain(request, circumstances, groups, at: socket)
+    } else if let site = sites.site(ofListener: circumstances.listener) {
       add("listener", JSONValue(circumstances.listener), "listeners[\(circumstances.listener)], which is bound to an API")
       explain(request, circumstances, sites, site)
     } else if index < 0 {
@@ -130,7 +135,7 @@ public struct RequestExplanation: Sendable {
     add(parameters: found.parameters)
     let blueprint = blueprints.blueprint(of: entry, in: found.payload)
     add(planOf: blueprint, blueprint.stage.invocation(request, blueprint.operation, PathPrefix(), circumstances.origin))
-    add(entries: entries, of: api, request)
+    add(entries: entries.map(api.entry), request, circumstances.origin)
     if case .forward = blueprint.target { add(blueprint.guardedCaching, request, circumstances.origin) }
   }
 

@@ -53,13 +53,13 @@ extension GatewayApplication {
   /// The headers, parameters and cookies that any authorizer reads, in lower case.
   public var identityNames: Set<String> {
     Set(
-      routes.apis.flatMap(\.compiler.records).flatMap { $0.pointee.plan.pointee.withRoute(\.credentialFields) }.map { $0.name.lowercased() }
+      routes.orderedRecords.flatMap { $0.pointee.plan.pointee.withRoute(\.credentialFields) }.map { $0.name.lowercased() }
     )
   }
 
   /// In the order of their definitions. A route with several entries, or with a canary, has several.
   public var routeOutlines: [RouteOutline] {
-    routes.apis.flatMap(\.compiler.records).map(\.pointee.plan).compactMap { plan in
+    routes.orderedRecords.map(\.pointee.plan).compactMap { plan in
       if case .select = plan.pointee.target { return nil }
       guard plan.pointee.number >= 0, let series = plan.pointee.withRoute(\.listedSeries) else { return nil }
       return plan.pointee.withRoute { route in
@@ -110,7 +110,7 @@ extension RouteOptions {
 
   var stepDetails: [PipelineStep: String] {
     let rules = [
-      rewrite.map { "rewrite to \($0.text)" }, requestHeaders.isEmpty ? nil : "request: \(requestHeaders.summary)",
+      rewrite.map { "rewrite to \($0.text)" } ?? pathRewrite?.summary, requestHeaders.isEmpty ? nil : "request: \(requestHeaders.summary)",
       responseHeaders.isEmpty ? nil : "response: \(responseHeaders.summary)",
       compression == nil || compression == .off ? nil : "compression",
     ]

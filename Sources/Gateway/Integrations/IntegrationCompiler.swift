@@ -82,7 +82,7 @@ final class IntegrationCompiler {
   }
 
   /// The response cache of a forwarded route. Nil if the node has no cache.
-  func cachePlan(_ caching: RouteCaching, upstream: String, host: String?) -> CachePlan? {
-    cache.map { CachePlan(caching, definitions: definitions, $0.fillGates.gate(of: upstream), host: host) }
+  func cachePlan(_ caching: RouteCaching, upstream: String, host: String?, isNamed: Bool = false) -> CachePlan? {
+    cache.map { CachePlan(caching, definitions: definitions, $0.fillGates.gate(of: upstream), host: host, isNamed: isNamed) }
   }
 }

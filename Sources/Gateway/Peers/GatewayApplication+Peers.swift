@@ -21,7 +21,10 @@ extension GatewayApplication {
     let router = router.takeUnretainedValue()
     let site = router.site(listener: request.listener, authority: request.authority)
     switch question.subject {
-    case .client: return router.plainRoutes(at: site).map { decideForRoute(request, $0, question) } ?? .fault(.misdirected)
+    case .client:
+      let plan: RoutePlanRef? = router.plainRoutes(at: site)?.plan(for: request, method: request.method, path: request.path)
+      return plan.map { decideForRoute(request, $0, question) } ?? .fault(.misdirected)
+    case .route(let id): return routes.groups.cachedPlans[id].map { decideForRoute(request, $0, question) } ?? .fault(.misdirected)
     case .stage(_, let isCanary, let api, _, _):
       guard question.kind == .one, let site = api == 0 ? site : router.site(ofAPI: api) else { return .fault(.misdirected) }
       return decideForStage(request, at: site, isCanary: isCanary, question)
@@ -29,8 +32,8 @@ extension GatewayApplication {
     }
   }
 
-  private func decideForRoute(_ view: RequestView, _ routes: RouteSet, _ question: PeerQuestion) -> Step {
-    let plan = routed(view, routes.plan(for: view, method: view.method, path: view.path), PathPrefix()).plan
+  private func decideForRoute(_ view: RequestView, _ route: RoutePlanRef, _ question: PeerQuestion) -> Step {
+    let plan = routed(view, route, PathPrefix()).plan
     guard case .forward(let forward) = plan.target, let cache = plan.cache else { return .fault(.misdirected) }
     if view.hasDotSegment { return .fault(.malformed) }
     return cache._withUnsafeGuaranteedRef { decide(view, $0, forward, question) }

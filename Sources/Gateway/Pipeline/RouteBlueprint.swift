@@ -13,6 +13,7 @@ struct RouteBlueprint {
     var host: String?
     /// Edits the head of each request to the upstream.
     var editor: MessageEditor?
+    var rules: AttemptRules?
   }
 
   enum Target {
@@ -46,8 +47,9 @@ struct RouteBlueprint {
   var details: [PipelineStep: String] = [:]
   /// May respond to a preflight.
   var cors: (any RouteFilter)?
-  /// Sees each admitted request.
-  var mirror: (any RouteFilter)?
+  var mirrors: [RequestMirror] = []
+  /// Whether requests to the owner of a cache key name the route.
+  var isNamedToPeers: Bool = false
   /// Whether another route of the API has a response cache.
   var invalidatesCache: Bool = false
 
@@ -98,7 +100,7 @@ struct RouteBlueprint {
     steps.insert(.apiKey, if: admission.needsKey)
     steps.insert(.throttle, if: admission.needsKey || !admission.limits.isEmpty || hasSharedLimits)
     steps.insert(.setHeaders, if: requestHeaders != nil)
-    steps.insert(.mirror, if: mirror != nil)
+    steps.insert(.mirror, if: !mirrors.isEmpty)
     steps.insert(.cache, if: caching != nil)
     guard case .integration = target, let operation else { return steps }
     steps.insert(.readBody, if: !streamsBodies)

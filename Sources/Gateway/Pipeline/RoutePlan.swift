@@ -72,7 +72,7 @@ final class RouteParts: @unchecked Sendable {
   var details: () -> [PipelineStep: String] = { [:] }
   var rules: CompiledRouteRules?
   var requestHeaders: (any RouteFilter)?
-  var mirror: (any RouteFilter)?
+  var mirrors: [RequestMirror] = []
   var selector: (any RouteSelector)?
   var admission: Admission?
   var cache: CachePlan?

@@ -1,23 +1,18 @@
-// Builds the route plans of one API, and owns their memory.
+// Builds the route plans of one API or route group.
 import Proxy
 
 /// Turns blueprints into plans. `APIRoutes` keeps it for as long as a snapshot has the plans.
 ///
-/// SAFETY: (@unchecked Sendable) only the thread that compiles the snapshot changes it. Everything that it allocates is freed with it.
+/// SAFETY: (@unchecked Sendable) only the thread that compiles the snapshot changes it. `memory` owns the plans.
 final class RoutePlanCompiler: @unchecked Sendable {
   let integrations: IntegrationCompiler
   let meters: MeterTable
-  private(set) var records: [UnsafePointer<RouteRecord>] = []
-  /// By record.
-  private(set) var numbers: [Int32] = []
+  let memory: PlanMemory = PlanMemory()
   /// Whether a route has a rate limit or needs an API key.
   private(set) var usesLimits: Bool = false
   var webSocketStages: [StageKey: WebSocketStage] = [:]
   var logins: [LoginRoutes] = []
   private let admissions: AdmissionCompiler
-  private var routes: [RouteParts] = []
-  private var routeGuards: [RouteGuards] = []
-  private var allocations: [UnsafeMutableRawPointer] = []
 
   init(_ environment: RouteEnvironment) {
     integrations = IntegrationCompiler(environment)
@@ -25,19 +20,9 @@ final class RoutePlanCompiler: @unchecked Sendable {
     meters = MeterTable(environment.meters)
   }
 
-  deinit {
-    for allocation in allocations { allocation.deallocate() }
-  }
+  func store<Value>(_ values: [Value]) -> UnsafePointer<Value> { memory.store(values) }
 
-  /// Copies values that hold no counted references to memory that lives as long as the plans.
-  func store<Value>(_ values: [Value]) -> UnsafePointer<Value> {
-    let copy = UnsafeMutablePointer<Value>.allocate(capacity: max(values.count, 1))
-    copy.initialize(from: values, count: values.count)
-    allocations.append(copy)
-    return UnsafePointer(copy)
-  }
-
-  func store(text: [UInt8]) -> ByteView { ByteView(store(text), text.count) }
+  func store(text: [UInt8]) -> ByteView { memory.store(text: text) }
 
   /// - Parameter meter: the index of the meter that counts the route's requests.
   func add(_ blueprint: RouteBlueprint, meter: Int32) -> RoutePlanRef {
@@ -57,26 +42,15 @@ final class RoutePlanCompiler: @unchecked Sendable {
         cache: route.cache.map { .passUnretained($0) }, rules: route.rules.map { .passUnretained($0) }, route: .passUnretained(route))
     ])
     let (counter, name) = (meter < 0 ? TrafficMeter.discard : meters.meters[Int(meter)], store(text: Array(route.name.utf8)))
-    records.append(store([RouteRecord(meter: counter, name: name, plan: UnsafeMutablePointer(mutating: plan))]))
+    memory.records.append(store([RouteRecord(meter: counter, name: name, plan: UnsafeMutablePointer(mutating: plan))]))
     return plan
-  }
-
-  /// Gives each plan its number. Call it once, before a worker sees the plans.
-  func number(by next: (UnsafePointer<RouteRecord>) -> Int32) {
-    numbers = records.map { record in
-      let (number, plan) = (next(record), record.pointee.plan)
-      if plan.pointee.withRoute(\.series) != nil { plan.pointee.meter = number }
-      if case .unmatched = plan.pointee.target { return number }
-      plan.pointee.number = number
-      return number
-    }
   }
 
   /// - Parameter plans: by the payloads of the table.
   func routeSet(
     _ table: RouteTable, plans: [RoutePlanRef], unmatched: RoutePlanRef, guards: RouteGuards? = nil, allowsMethodOverride: Bool = false
   ) -> RouteSet {
-    if let guards { routeGuards.append(guards) }
+    if let guards { memory.keep(guards) }
     return RouteSet(
       table: .passUnretained(table), plans: store(plans), unmatched: unmatched, allowsMethodOverride: allowsMethodOverride,
       guards: guards.map { .passUnretained($0) })
@@ -84,13 +58,13 @@ final class RoutePlanCompiler: @unchecked Sendable {
 
   private func compile(_ blueprint: RouteBlueprint) -> RouteParts {
     let route = RouteParts(name: blueprint.name, stage: blueprint.stage, operation: blueprint.operation)
-    routes.append(route)
+    memory.keep(route)
     let site = RouteSite(stage: blueprint.stage, operation: blueprint.operation, integrations: integrations)
     route.policies = blueprint.access.policies.map { $0.makeAuthorizer(for: site) }
     route.authorizers = blueprint.access.authorizers.map { $0.makeAuthorizer(for: site) }
     route.access = blueprint.access
     route.cors = blueprint.cors
-    route.mirror = blueprint.mirror
+    route.mirrors = blueprint.mirrors
     route.condition = blueprint.stage.isCanary == true ? "canary" : blueprint.condition
     // Only the web page reads this.
     route.details = { blueprint.stepDetails }
@@ -98,7 +72,7 @@ final class RoutePlanCompiler: @unchecked Sendable {
     if let operation = blueprint.operation {
       let identity = blueprint.stage.identity
       route.admission = admissions.admission(
-        blueprint.admission, blueprint.isPlain ? [identity.apiName] : [identity.apiName, identity.apiID],
+        blueprint.admission, blueprint.isPlain ? [blueprint.admission.keyScope ?? identity.apiName] : [identity.apiName, identity.apiID],
         stage: blueprint.isPlain ? nil : identity.stage, route: operation.name)
     }
     return route
@@ -114,9 +88,12 @@ final class RoutePlanCompiler: @unchecked Sendable {
       var forward = ForwardPlan(
         upstream: upstream, requestTimeout: forwarding.timeoutNanoseconds, host: host?.start, hostCount: host?.count ?? 0)
       forward.priority = blueprint.admission.priority
+      forward.rules = forwarding.rules.map { store([$0]) }
       route.editor = forwarding.editor
       forward.editor = forwarding.editor.map { .passUnretained($0) }
-      route.cache = blueprint.guardedCaching.flatMap { integrations.cachePlan($0, upstream: forwarding.upstream, host: forwarding.host) }
+      route.cache = blueprint.guardedCaching.flatMap {
+        integrations.cachePlan($0, upstream: forwarding.upstream, host: forwarding.host, isNamed: blueprint.isNamedToPeers)
+      }
       return .forward(store([forward]))
     case .ready(let head, let body):
       return .ready(store([ReadyResponse(head: store(head), headCount: head.count, body: store(body), bodyCount: body.count)]))

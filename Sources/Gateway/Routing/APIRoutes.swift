@@ -7,7 +7,7 @@ import Runtime
 struct RouteEnvironment {
   /// The names of the snapshot's upstreams, in its order.
   let upstreams: [String]
-  let upstreamIndexes: [String: Int32]
+  var upstreamIndexes: [String: Int32]
   let cache: CacheService?
   /// A hash of everything that nodes must serve alike.
   let definitions: UInt64

@@ -42,45 +42,14 @@ struct PlainBlueprints {
 
   /// - Parameter route: the index of the entry's key.
   func blueprint(of entry: Int, in route: Int) -> RouteBlueprint {
-    let (key, options) = (api.routes.keys[route], api.options[entry])
+    let key = api.routes.keys[route]
     var blueprint = RouteBlueprint(
-      name: "\(api.name) \(key.text)", stage: api.stage, operation: api.stage.operations[entry], target: .unmatched, isPlain: true)
-    let editor = RouteEditor(options, locations: locations(of: entry, key: key))
-    switch api.integrations[entry] {
-    case .upstream(let upstream, let timeout, let host, let caching):
-      blueprint.target = .forward(
-        .init(upstream: upstream, timeoutNanoseconds: timeout ?? 0, host: host, editor: editor.editsRequests ? editor : nil))
-      blueprint.caching = caching
-      blueprint.caching?.key.space += options.cacheSpace
-      // A response cannot depend on a header that the upstream never gets.
-      blueprint.caching?.rules.credentialHeaders.removeAll { name in
-        options.requestHeaders.remove.contains { HeaderChanges.covers($0, name) }
-          && !options.requestHeaders.computed.contains { $0.name.lowercased() == name }
-      }
-      blueprint.requestHeaders = ComputedRequestHeaders(options.requestHeaders, isForwarded: true)
-    case .mock(let status, let fields, let body):
-      let head = "HTTP/1.1 \(status) \(ReasonPhrase.of(status))\r\n" + fields.map { "\($0): \($1)\r\n" }.joined()
-      blueprint.target = .ready(head: Array(head.utf8), body: body)
-    case .redirect(let target, let status): blueprint.target = .handler(RedirectHandler(to: target, status: status))
-    case .aggregate(let plan):
-      blueprint.target = .handler(plan)
-      // Function parts and placeholders read the request's headers, and may trust those that the API's rules set.
-      blueprint.requestHeaders = ComputedRequestHeaders(options.requestHeaders, isForwarded: false)
-    case .function:
-      blueprint.target = .integration
-      blueprint.requestHeaders = ComputedRequestHeaders(options.requestHeaders, isForwarded: false)
-    }
-    blueprint.rules = CompiledRouteRules(options, editor: editor)
+      name: "\(api.name) \(key.text)", api.entry(entry), stage: api.stage, locations: locations(of: entry, key: key),
+      upstreamIndex: upstreamIndex)
     if policies[entry] != nil || key.method == .any || key.method == .options {
       blueprint.cors = preflights.map { RouteCORS(policies[entry], preflights: $0) }
     }
-    if let mirror = options.mirrors.first, let upstream = upstreamIndex(mirror.upstream) {
-      // The headers of a function route have all been changed before the mirror step.
-      let isForwarded = blueprint.operation?.integration == nil
-      blueprint.mirror = RequestMirror(mirror, upstream: upstream, editor: isForwarded ? editor : nil)
-    }
     blueprint.invalidatesCache = hasCache
-    (blueprint.condition, blueprint.details) = (options.conditionSummary, options.stepDetails)
     return blueprint
   }
 

@@ -26,7 +26,7 @@ enum EmptyResponse {
 
 extension RequestView {
   /// - Parameter location: visible ASCII.
-  fileprivate func redirect(to location: [UInt8], status: Int) -> Step {
+  func redirect(to location: [UInt8], status: Int) -> Step {
     (Array("Location: ".utf8) + location + [13, 10]).withUnsafeBytes { add($0) }
     return .answer(EmptyResponse.withStatus(status))
   }
@@ -52,6 +52,9 @@ final class RedirectHandler: RouteHandler, RouteHandlerPlan {
 }
 
 extension HTTPSRedirect {
+  /// Whether a route redirects a path. A certificate authority fetches its challenges over HTTP (RFC 8555 §8.3).
+  static func applies(to path: ByteView) -> Bool { !path.bytes.starts(with: ByteView("/.well-known/acme-challenge/").bytes) }
+
   @inline(never)
   func respond(to request: RequestView) -> Step {
     let target = Array(request.path.bytes) + request.query.bytes

@@ -4,7 +4,7 @@ import Proxy
 import Synchronization
 
 /// SAFETY: (@unchecked Sendable) `plan` is written by `init` and only read afterwards. Each copy keeps this object alive.
-final class RequestMirror: RouteFilter, @unchecked Sendable {
+final class RequestMirror: @unchecked Sendable {
   /// For each route. Requests beyond these limits are not copied.
   static let copiesInFlightMax: Int = 256
   static let bytesInFlightMax: Int = 64 << 20
@@ -28,18 +28,17 @@ final class RequestMirror: RouteFilter, @unchecked Sendable {
 
   deinit { plan.deallocate() }
 
-  func apply(to request: RoutedRequest) -> Step? {
+  func copy(_ request: RoutedRequest) {
     let view = request.view
     guard Double(view.worker.draw() % 1_000_000) < settings.percent * 10_000, view.contentLength <= settings.bodyBytesMax,
       !view.hasDotSegment, view.only("upgrade") == nil, copiesInFlight.load(ordering: .relaxed) < RequestMirror.copiesInFlightMax
-    else { return nil }
+    else { return }
     let copy = MirroredRequest(self, view)
     if let body = request.body {
       body.withByteView { _ = copy.add($0, isLast: true) }
     } else {
-      RouteExchangeFilter.of(view).mirrored = copy
+      RouteExchangeFilter.of(view).mirrored.append(copy)
     }
-    return nil
   }
 }
 

@@ -10,11 +10,14 @@ final class RouteEditor: MessageEditor, @unchecked Sendable {
   private let rewrite: ByteView?
   private let rewriteParameters: Int
   private let locations: LocationMap?
+  let rewriter: PathRewriter?
+  let affinity: AffinityCookie?
 
-  var editsRequests: Bool { rewrite != nil || !request.isEmpty }
-  var editsResponses: Bool { !response.isEmpty }
+  var editsRequests: Bool { rewrite != nil || rewriter != nil || !request.isEmpty }
+  var editsResponses: Bool { !response.isEmpty || affinity != nil }
 
-  init(_ options: RouteOptions, locations: LocationMap?) {
+  init(_ options: RouteOptions, locations: LocationMap?, rewriter: PathRewriter? = nil, affinity: AffinityCookie? = nil) {
+    (self.rewriter, self.affinity) = (rewriter, affinity)
     let texts = ConstantTexts()
     let (requestChanges, responseChanges) = (options.requestHeaders, options.responseHeaders)
     // `ComputedRequestHeaders` has already put these into the request.
@@ -44,8 +47,11 @@ final class RouteEditor: MessageEditor, @unchecked Sendable {
       }
     }
     head.append(lines: request.lines)
-    guard let rewrite else { return }
     let (path, query) = (exchange.path, exchange.query)
+    if let rewriter {
+      head.replace(head.target, bytesMax: rewriter.bytesMax(path: path, query: query)) { rewriter.write(path: path, query: query, to: $0) }
+    }
+    guard let rewrite else { return }
     // `RouteRulesStep` has refused paths that would not fit.
     head.replace(head.target, bytesMax: PathTemplate.bytesMax(code: rewrite, parameterCount: rewriteParameters, path: path, query: query)) {
       PathTemplate.write(rewrite, path: path, query: query, to: $0)
@@ -65,6 +71,9 @@ final class RouteEditor: MessageEditor, @unchecked Sendable {
     }
     if let mapped { mapped.withView { _ = head.append(lines: $0) } }
     head.append(lines: response.lines)
+    if let affinity, let endpoint = exchange.substituteEndpoint {
+      affinity.line(endpoint: endpoint, isSecure: exchange.isSecure).withView { _ = head.append(lines: $0) }
+    }
   }
 
   /// - Returns: whether the line has a replacement.

@@ -5,7 +5,7 @@ import Proxy
 final class RouteExchangeFilter: ExchangeFilter {
   var compression: ResponseCompression?
   var computedHeaders: [HeaderChanges.Header] = []
-  var mirrored: MirroredRequest?
+  var mirrored: [MirroredRequest] = []
   var trace: RequestTrace?
   /// Header lines from an authorizer. They are added here, after every cache, so that only this client gets them.
   var authorizerLines: [UInt8] = []
@@ -24,7 +24,7 @@ final class RouteExchangeFilter: ExchangeFilter {
 
   override func requestBody(_ bytes: ByteView, isLast: Bool) {
     trace?.requestBody(bytes)
-    if mirrored?.add(bytes, isLast: isLast) == false { mirrored = nil }
+    if !mirrored.isEmpty { mirrored.removeAll { !$0.add(bytes, isLast: isLast) } }
   }
 
   override func transformsBody(of head: HeadText, status: Int, length: Int?) -> Bool {

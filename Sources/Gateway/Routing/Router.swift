@@ -114,8 +114,7 @@ final class Router: @unchecked Sendable {
 
   /// The response caches that a GET of a path could meet at an API of plain routes.
   func cachePlans(at site: Int, path: ByteView) -> [CachePlan] {
-    guard let plan = plainRoutes(at: site)?.plan(getting: path) else { return [] }
-    return (plan.pointee.withRoute { $0.selector?.plans } ?? [plan]).compactMap { $0.pointee.cache?.takeUnretainedValue() }
+    plainRoutes(at: site)?.plan(getting: path).cachePlans ?? []
   }
 }
 
@@ -124,9 +123,22 @@ extension RouteSet {
   @inline(__always)
   func plan(for request: RequestView, method: ByteView, path: ByteView) -> RoutePlanRef {
     if let own = login?._withUnsafeGuaranteedRef({ $0.plan(for: path) }) { return own }
-    let plan = plan(method: method, path: path)
-    guard case .select = plan.pointee.target else { return plan }
-    return plan.pointee.withRoute { $0.selector?.select(request) } ?? unmatched
+    return plan(method: method, path: path).selected(for: request) ?? unmatched
+  }
+}
+
+// SAFETY: a plan's route keeps its cache alive.
+extension RoutePlanRef {
+  /// The plan itself, or the one that it chooses for a request.
+  @inline(__always)
+  func selected(for request: RequestView) -> RoutePlanRef? {
+    guard case .select = pointee.target else { return self }
+    return pointee.withRoute { $0.selector?.select(request) }
+  }
+
+  /// The response caches of all plans that it may choose.
+  var cachePlans: [CachePlan] {
+    (pointee.withRoute { $0.selector?.plans } ?? [self]).compactMap { $0.pointee.cache?.takeUnretainedValue() }
   }
 }
 

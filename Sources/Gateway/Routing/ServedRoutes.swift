@@ -23,9 +23,10 @@ final class ServedRoutes: @unchecked Sendable {
   let records: UnsafeMutableBufferPointer<UnsafePointer<RouteRecord>?>
   private(set) var webSocketStages: [StageKey: WebSocketStage] = [:]
   private(set) var backendCaches: BackendCaches = BackendCaches()
+  let groups: ServedGroups
   private var freeNumbers: [Int32]
 
-  init(_ sources: [APIRoutes.Source], in environment: RouteEnvironment, after previous: ServedRoutes?) {
+  init(_ sources: [APIRoutes.Source], in environment: RouteEnvironment, after previous: ServedRoutes?, groups update: RouteGroupChanges) {
     var environment: RouteEnvironment = environment
     if let old = previous?.environment.services.access, old.checksAlike(environment.services.access) { environment.services.access = old }
     self.environment = environment
@@ -43,17 +44,22 @@ final class ServedRoutes: @unchecked Sendable {
     let apis: [APIRoutes] = sources.indices.map { reused[$0] ?? APIRoutes(sources[$0], in: environment, names: names) }
     (self.apis, compiledCount) = (apis, changed.count)
 
-    let freed: [Int32] = removed.flatMap(\.compiler.numbers)
+    var groups: ServedGroups = previous?.groups ?? ServedGroups()
+    let (addedGroups, removedGroups) = groups.apply(update, in: environment, after: changes)
+    self.groups = groups
+
+    let fresh: [PlanMemory] = changed.map { apis[$0].compiler.memory } + addedGroups.map(\.memory)
+    let freed: [Int32] = removed.flatMap(\.compiler.memory.numbers) + removedGroups.flatMap(\.memory.numbers)
     let known: Int = previous?.records.count ?? 0
     freeNumbers = (previous?.freeNumbers ?? []) + freed
-    let lacking: Int = max(0, changed.reduce(0) { $0 + apis[$1].compiler.records.count } - freeNumbers.count)
+    let lacking: Int = max(0, fresh.reduce(0) { $0 + $1.records.count } - freeNumbers.count)
     freeNumbers += (known..<known + lacking).reversed().map(Int32.init)
     records = .allocate(capacity: known + lacking)
     records.initialize(repeating: nil)
     if let previous { _ = records.update(fromContentsOf: previous.records) }
     for number in freed { records[Int(number)] = nil }
-    for index in changed {
-      apis[index].compiler.number { record in
+    for memory in fresh {
+      memory.number { record in
         let number: Int32 = freeNumbers.removeLast()
         records[Int(number)] = record
         return number
@@ -72,6 +78,9 @@ final class ServedRoutes: @unchecked Sendable {
   }
 
   deinit { records.deallocate() }
+
+  /// Those of the APIs in their order, then those of the route groups.
+  var orderedRecords: [UnsafePointer<RouteRecord>] { apis.flatMap(\.compiler.memory.records) + groups.all.flatMap(\.memory.records) }
 
   /// For each source, the routes that this snapshot has for it; and the routes of the APIs that are gone.
   private func match(_ sources: [APIRoutes.Source]) -> (matched: [APIRoutes?], removed: [APIRoutes]) {

@@ -28,10 +28,7 @@ extension APICompiler {
         let route: PlainRoute = api.routes[index]
         var access: AccessRules = AccessRules()
         do throws(AuthorizerError) {
-          let checks: CallerChecks = try callers.checks(for: route.authorizer)
-          access = AccessRules(authorizers: checks.plans)
-          restrictions.apply(to: &access, checks.authentication, routeAddresses: route.addresses)
-          access.webACL = route.webACL
+          access = try callers.access(of: route, under: restrictions)
         } catch { faults.add(.authorizer(route.authorizer?.name ?? ""), error.message) }
         do throws(RouteError) { entries += try self.entries(of: route, key, in: api, access: access) } catch {
           for message in error.messages { faults.add(.route(index), "route \"\(key.text)\": \(message)") }
@@ -56,13 +53,27 @@ extension APICompiler {
   }
 
   /// One target of a route. A split has one for each upstream.
-  private struct Entry {
+  struct Entry {
     let integration: Integration
-    let options: RouteOptions
+    var options: RouteOptions
     let operation: OperationPlan
+    var rewriter: PathRewriter?
+
+    var affinity: AffinityCookie? {
+      guard case .upstream(let name, _, _, _) = integration else { return nil }
+      return options.forwarding.affinity.map { AffinityCookie($0, upstream: name) }
+    }
+
+    /// What it demands of callers.
+    var requirements: Set<AccessRequirement> {
+      var checks: Set<AccessRequirement> = operation.access.requirements(needsKey: operation.admission.needsKey)
+      if let scope = operation.admission.keyScope { checks.insert(.check("API key of \(scope)")) }
+      if case .mock(let status, _, _) = integration, status >= 400 { checks.insert(.refusal) }
+      return checks
+    }
   }
 
-  private struct RouteError: Error {
+  struct RouteError: Error {
     let messages: [String]
 
     init(_ messages: [String]) { self.messages = messages }
@@ -87,7 +98,7 @@ extension APICompiler {
     }
   }
 
-  private func entries(of route: PlainRoute, _ key: RouteKey, in api: APISettings, access: AccessRules) throws(RouteError) -> [Entry] {
+  func entries(of route: PlainRoute, _ key: RouteKey, in api: APISettings, access: AccessRules) throws(RouteError) -> [Entry] {
     let timeout: UInt64? = route.timeout.map { UInt64(clamping: $0.wholeNanoseconds) }
     let admission: AdmissionRules = AdmissionRules(route, of: api)
     func template(_ text: String, allowsURL: Bool) throws(RouteError) -> PathTemplate {
@@ -95,9 +106,11 @@ extension APICompiler {
     }
     var options: RouteOptions = route.options
     if let rewrite = route.rewrite { options.rewrite = try template(rewrite, allowsURL: false) }
+    let rewriter: PathRewriter?
+    do { rewriter = try options.pathRewrite.map(PathRewriter.init) } catch { throw RouteError([error.message]) }
     func entry(_ integration: Integration, _ options: RouteOptions, function: IntegrationPlan? = nil) -> Entry {
       let operation: OperationPlan = OperationPlan(plainRoute: key, function: function, admission: admission, access: access)
-      return Entry(integration: integration, options: options, operation: operation)
+      return Entry(integration: integration, options: options, operation: operation, rewriter: rewriter)
     }
     func upstream(_ name: String, share: RouteOptions.Share?) throws(RouteError) -> Entry {
       if pools?.contains(name) == false { throw RouteError(["there is no upstream \"\(name)\""]) }
@@ -127,10 +140,23 @@ extension APICompiler {
       do throws(AggregateError) {
         return [entry(.aggregate(try AggregatePlan(definition, route: key, functions: functions, services: services)), options)]
       } catch { throw RouteError(["aggregate.\(error.place.joined(separator: ".")): \(error.message)"]) }
-    case .relocation, .unavailable: throw RouteError(["this target needs a route group"])
+    case .relocation(let relocation):
+      do { return [entry(.relocation(try RelocationHandler(relocation)), options)] } catch { throw RouteError([error.message]) }
+    case .unavailable(let reason): return [entry(.unavailable(reason: reason), options)]
     case .mock(let mock):
       guard mock.faults.isEmpty else { throw RouteError(mock.faults) }
       return [entry(.mock(status: mock.status, fields: mock.headers.map { ($0.name, $0.value) }, body: Array(mock.body.utf8)), options)]
     }
+  }
+}
+
+extension AuthorizerCompiler {
+  /// All access checks of a plain route.
+  func access(of route: PlainRoute, under restrictions: StageRestrictions) throws(AuthorizerError) -> AccessRules {
+    let checks: CallerChecks = try checks(for: route.authorizer)
+    var access: AccessRules = AccessRules(authorizers: checks.plans)
+    restrictions.apply(to: &access, checks.authentication, routeAddresses: route.addresses)
+    access.webACL = route.webACL
+    return access
   }
 }

@@ -37,7 +37,8 @@ extension AdmissionRules {
     let limits: [RateLimit] =
       route.throttles.map { RateLimit.all($0, scope: "\(api.name) \(route.key)", name: "route") }
       ?? RateLimit.all(api.throttles, scope: api.name, name: "api")
-    self.init(limits, cost: route.cost, needsKey: route.needsKey ?? api.needsKey, priority: route.priority)
+    self.init(limits + route.limits, cost: route.cost, needsKey: route.needsKey ?? api.needsKey, priority: route.priority)
+    keyScope = needsKey ? route.keyScope : nil
   }
 }
 

@@ -8,6 +8,8 @@ public struct AdmissionRules: Hashable, Sendable {
   public var limits: [RateLimit]
   public var cost: UInt32
   public var needsKey: Bool
+  /// As `PlainRoute.keyScope`.
+  public var keyScope: String?
   public var priority: RequestPriority
 
   public init(

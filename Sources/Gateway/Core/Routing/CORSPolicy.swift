@@ -14,6 +14,8 @@ final class CORSPolicy: @unchecked Sendable {
     /// For an HTTP API's own settings (API Gateway developer guide, "Configure CORS for HTTP APIs"). Names are in lower case, only a
     /// response that names its origin varies by it, and a preflight also lists the exposed headers.
     case aws
+    /// As `standard`, but a preflight also lists the exposed headers (Gateway API, `HTTPCORSFilter`).
+    case gatewayAPI
   }
 
   /// What a preflight announces.
@@ -53,7 +55,7 @@ final class CORSPolicy: @unchecked Sendable {
     echoesMethod = hasCredentials && cors.allowMethods.contains("*")
     listsExposedHeaders = hasCredentials && cors.exposeHeaders.contains("*")
     allowsAnyHeader = cors.allowHeaders.contains("*")
-    let vary: [UInt8] = line("Vary", style == .standard || namesOrigin ? ["Origin"] : [])
+    let vary: [UInt8] = line("Vary", style != .aws || namesOrigin ? ["Origin"] : [])
     let common: [UInt8] = [13, 10] + line("Access-Control-Allow-Credentials", hasCredentials ? ["true"] : []) + vary
     let exposed: [UInt8] = line("Access-Control-Expose-Headers", listsExposedHeaders ? [] : cors.exposeHeaders)
     let methods: [UInt8] = line("Access-Control-Allow-Methods", echoesMethod ? [] : cors.allowMethods)
@@ -63,9 +65,9 @@ final class CORSPolicy: @unchecked Sendable {
       texts.text(name("Access-Control-Allow-Headers"))
     )
     responseLines = texts.text(common + exposed)
-    preflightLines = texts.text([common, methods, age, style == .aws ? exposed : []].joined())
+    preflightLines = texts.text([common, methods, age, style != .standard ? exposed : []].joined())
     allowedHeadersLine = texts.text(line("Access-Control-Allow-Headers", cors.allowHeaders))
-    refusalLines = texts.text(style == .standard ? vary : [])
+    refusalLines = texts.text(style != .aws ? vary : [])
   }
 
   /// Writes a response's CORS headers in pieces that together form whole lines.

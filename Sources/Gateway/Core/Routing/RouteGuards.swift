@@ -48,13 +48,7 @@ final class RouteGuards: Sendable {
   }
 
   convenience init?(_ api: HTTPAPI) {
-    func requirements(of entry: Int) -> Set<AccessRequirement> {
-      let operation: OperationPlan = api.stage.operations[entry]
-      let checks: Set<AccessRequirement> = operation.access.requirements(needsKey: operation.admission.needsKey)
-      if case .mock(let status, _, _) = api.integrations[entry], status >= 400 { return checks.union([.refusal]) }
-      return checks
-    }
-    self.init(api.routes, entries: api.entries.map { $0.map(requirements) })
+    self.init(api.routes, entries: api.entries.map { $0.map { api.entry($0).requirements } })
   }
 
   /// The route of a request. Backends answer HEAD with their handler for GET, so it takes GET's route if that is better protected.

@@ -21,7 +21,7 @@ public struct RoutingRule: Sendable {
   func match(_ path: ByteView, head: UnsafeRawBufferPointer) -> Int? {
     guard let found = basePath.match(path.start, path.count), let start = head.baseAddress else { return nil }
     let text = HeadText(.init(mutating: start.assumingMemoryBound(to: UInt8.self)), count: head.count, capacity: head.count)
-    guard condition.holds(query: ByteView(path.start, 0), text.forEachField) else { return nil }
+    guard condition.holds(query: ByteView(path.start, 0), text) else { return nil }
     return stripsBasePath ? found.rest : 0
   }
 }

@@ -29,7 +29,8 @@ extension OperationPlan {
   convenience init(plainRoute key: RouteKey, function: IntegrationPlan?, admission: AdmissionRules, access: AccessRules) {
     self.init(
       name: key.text, summary: RouteSummary(name: key.text, integration: "", unavailableReason: nil),
-      resourcePath: String(key.text.drop { $0 != "/" }), resourceID: "", validator: nil, integration: function, admission: admission,
+      resourcePath: key.isDefault ? "" : String(key.text.drop { $0 != "/" }), resourceID: "", validator: nil, integration: function,
+      admission: admission,
       isDetailed: nil, execution: nil, caching: nil, backendCaching: nil, access: access)
   }
 }

@@ -19,6 +19,9 @@ final class CompiledRouteRules: @unchecked Sendable {
   private let rewrite: PathTemplate?
   private let checksRewrite: Bool
   private let needsFilter: Bool
+  private let bodyBytesMax: Int
+  private let httpsRedirect: HTTPSRedirect?
+  private let inspectsRequests: Bool
   private let computedHeaders: [HeaderChanges.Header]
   private let compression: (bytesMin: Int, types: [ValuePattern])?
 
@@ -29,17 +32,33 @@ final class CompiledRouteRules: @unchecked Sendable {
     pathBytesMax = options.rewrite?.pathBytesMax ?? .max
     (rewrite, checksRewrite) = (options.rewrite, options.rewrite?.mayMakeDotSegment ?? false)
     computedHeaders = options.responseHeaders.computed
-    compression = options.compression.flatMap { $0 == .off ? nil : ($0.bytesMin, $0.types.map(ValuePattern.init)) }
+    compression = options.compression.flatMap { $0 == .off ? nil : ($0.bytesMin, $0.types.map { ValuePattern($0) }) }
     needsFilter = compression != nil || !computedHeaders.isEmpty
-    guard needsFilter || editor.editsResponses || editor.editsRequests else { return nil }
+    (bodyBytesMax, httpsRedirect) = (options.bodyBytesMax, options.httpsRedirect)
+    inspectsRequests = editor.affinity != nil || editor.rewriter != nil
+    guard needsFilter || bodyBytesMax > 0 || httpsRedirect != nil || editor.editsResponses || editor.editsRequests else { return nil }
   }
 
   @inline(__always)
   fileprivate func apply(to request: RoutedRequest) -> Step? {
     if let responseEditor { request.view.editResponse(with: responseEditor) }
     if needsFilter { addFilter(to: request) }
+    if let httpsRedirect, !request.view.isClientSecure, HTTPSRedirect.applies(to: request.view.path) {
+      return httpsRedirect.respond(to: request.view)
+    }
+    if bodyBytesMax > 0 {
+      if request.view.contentLength > bodyBytesMax { return .fault(.bodyTooLarge) }
+      request.view.limitBody(toBytes: bodyBytesMax)
+    }
+    if inspectsRequests, let fault = inspect(request.view.exchange) { return .fault(fault) }
     if request.view.path.count > pathBytesMax { return .fault(.targetTooLong) }
     return checksRewrite && rewrite?.makesDotSegment(path: request.view.path) == true ? .fault(.malformed) : nil
+  }
+
+  @inline(never)
+  private func inspect(_ exchange: ExchangeRef) -> Fault? {
+    if let endpoint = editor.affinity?.endpoint(in: exchange.requestHead) { exchange.prefer(endpoint: endpoint) }
+    return editor.rewriter?.refusal(of: exchange.path)
   }
 
   @inline(never)
