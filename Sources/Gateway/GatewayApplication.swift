@@ -203,7 +203,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
     guard plan.pointee.withRoute(\.caching)?.allowsPurgeMethod ?? false else { return nil }
     var request = routed(view, plan, prefix)
     if plan.pointee.logsContext { _ = request.invocation }
-    request.progress.steps = StepList([.routeRules, .accessPolicy, .authorize, .integrate].filter(plan.pointee.steps.contains))
+    request.progress.steps = StepList([.routeRules, .firewall, .accessPolicy, .authorize, .integrate].filter(plan.pointee.steps.contains))
     request.progress.isPurge = true
     return isRecording && record(request) ? Pipeline.runRecorded(request) : Pipeline.run(&request)
   }

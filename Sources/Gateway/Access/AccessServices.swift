@@ -3,6 +3,7 @@ import APIModel
 import AWSWire
 import Auth
 import Proxy
+import WAF
 
 /// Snapshots share one until a listener or a trust store changes.
 ///
@@ -11,6 +12,7 @@ public final class AccessServices: @unchecked Sendable {
   /// What one worker reuses from request to request.
   final class WorkerState {
     let authenticator: IAMAuthenticator = IAMAuthenticator()
+    lazy var firewall: WAFEvaluator = WAFEvaluator()
     var fields: [RequestBytes.Field] = []
     /// The pipeline's form of recent callers. A new one replaces the one in its slot.
     var callers: [(identity: IAMIdentity, caller: CallerIdentity)?] = Array(repeating: nil, count: IAMAuthenticator.signersMax)

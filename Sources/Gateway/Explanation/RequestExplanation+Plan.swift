@@ -3,10 +3,13 @@ import Runtime
 
 extension RequestExplanation {
   mutating func add(planOf blueprint: RouteBlueprint, _ request: Invocation) {
+    var blueprint: RouteBlueprint = blueprint
+    blueprint.firewall = firewalls?.find(blueprint.stage, blueprint.operation)
     let steps = blueprint.steps(hasSharedLimits: !limits.isEmpty).all
     add("plan", .array(steps.map { .string($0.name) }), steps.map(\.name).joined(separator: ", "))
     for step in steps {
       switch step {
+      case .firewall: add(firewallOf: request)
       case .accessPolicy: add("policy", blueprint.access.policies, request)
       case .authorize: add("authorize", blueprint.access.authorizers, request)
       case .apiKey:

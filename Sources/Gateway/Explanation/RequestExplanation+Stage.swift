@@ -62,6 +62,7 @@ extension RequestExplanation {
     }
     if add(loginPath: match.path, of: match.plan) { return }
     guard let operation = invocation.operation, let integration = operation.integration else {
+      add(firewallOf: invocation)
       add(whyNot: request, match.path, match.plan.routes)
       if case .answer(let answer) = step { add(answer) }
       return

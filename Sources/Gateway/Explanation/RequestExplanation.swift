@@ -36,17 +36,21 @@ public struct RequestExplanation: Sendable {
   public internal(set) var isRouted = false
   /// Of all APIs together.
   let limits: [RateLimit]
+  let firewalls: FirewallTable?
+  let sentBody: [UInt8]
   var mask: SecretMask
   let keyOwner: (value: JSONValue, text: String, plans: [UsagePlan])?
   /// The stations that show only names and parts of the request.
   private static let unmasked: Set<String> = [
     "listener", "host", "domain", "api", "stage", "stages", "route", "parameters", "plan", "why", "methods", "nearest", "key owner",
+    "firewall",
   ]
 
   public init(
     _ request: RequestText, _ circumstances: Circumstances, _ apis: HTTPAPISet, _ sites: DeployedSites, limits: [RateLimit] = [],
-    mask: SecretMask = SecretMask()
+    mask: SecretMask = SecretMask(), firewalls: FirewallTable? = nil
   ) {
+    (self.firewalls, sentBody) = (firewalls, circumstances.body)
     (self.limits, self.mask, keyOwner) = (limits, mask, circumstances.keyOwner)
     let host = String(decoding: request.host, as: UTF8.self)
     let index = request.host.withUnsafeBufferPointer { host in
@@ -124,7 +128,10 @@ public struct RequestExplanation: Sendable {
     let blueprints = PlainBlueprints(api) { _ in 0 }
     let guards = RouteGuards(api)
     let method = guards?.method(routing: request.method, request.path) ?? request.method
-    guard let found = api.routes.find(method, request.path) else { return add(whyNot: request, request.path, api.routes) }
+    guard let found = api.routes.find(method, request.path) else {
+      add(firewallOf: api.stage.invocation(request, nil, PathPrefix(), circumstances.origin))
+      return add(whyNot: request, request.path, api.routes)
+    }
     add("route", .string(found.key.text), found.key.text)
     guard let entries = api.entries(of: found.payload, for: request) else {
       return add("why", .string("when"), "no `when` of the route matches the request")

@@ -26,7 +26,9 @@ public struct RouteOutline: Sendable {
   /// The checks that a caller has to pass, such as `cognito Users` and `API key`.
   public var protections: [String] {
     if let exposure { return exposure }
-    let checks: [Step] = steps.filter { [PipelineStep.accessPolicy.name, PipelineStep.authorize.name].contains($0.name) }
+    let checks: [Step] = steps.filter {
+      [PipelineStep.firewall.name, PipelineStep.accessPolicy.name, PipelineStep.authorize.name].contains($0.name)
+    }
     let names: [String] = checks.flatMap { $0.detail.split(separator: "; ").map(String.init) }
     return names.filter { !$0.hasPrefix("denials ") && !$0.hasPrefix("WebSocket ") }
       + (steps.contains { $0.name == PipelineStep.apiKey.name } ? ["API key"] : [])
@@ -79,7 +81,7 @@ extension RouteBlueprint {
   var stepDetails: [PipelineStep: String] {
     let limits = admission.limits.map { "\($0.units) per \(RequestExplanation.number(Double($0.period) / 1e9).text()) s (\($0.name))" }
     return details.merging([
-      .accessPolicy: access.policies.map(\.summary).joined(separator: "; "),
+      .firewall: firewall?.summary ?? "", .accessPolicy: access.policies.map(\.summary).joined(separator: "; "),
       .authorize: access.authorizers.map(\.summary).joined(separator: "; "), .throttle: limits.joined(separator: "; "),
       .integrate: targetSummary,
     ]) { own, _ in own }

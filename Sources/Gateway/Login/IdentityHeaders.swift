@@ -29,14 +29,18 @@ struct IdentityHeaders: Sendable {
   }
 
   func admit(_ caller: LoginCaller, _ request: RoutedRequest) -> Authorization {
-    guard !names.isEmpty else { return .allow(caller.token.identity) }
-    guard rewrite(request.view, adding: caller.headerLines) else { return .deny(GatewayError(.fieldsTooLarge)) }
+    names.isEmpty || replace(with: caller.headerLines, in: request) ? .allow(caller.token.identity) : .deny(GatewayError(.fieldsTooLarge))
+  }
+
+  /// Puts these lines in place of the client's headers of the reserved names. Web ACLs insert their headers this way too.
+  func replace(with lines: [UInt8], in request: RoutedRequest) -> Bool {
+    guard rewrite(request.view, adding: lines) else { return false }
     // A context has its own copy of the headers.
     if let old = request.view.exchange.invocation {
       let new: Invocation = Invocation.attach(to: request.view.exchange, request.progress.plan, request.progress.prefix, keys: request.keys)
       (new.body, new.socket, new.trace) = (old.body, old.socket, old.trace)
     }
-    return .allow(caller.token.identity)
+    return true
   }
 
   private func contains(_ name: ByteView) -> Bool {

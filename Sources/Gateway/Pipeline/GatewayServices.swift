@@ -7,6 +7,7 @@ public struct GatewayServices: Sendable {
   public var webSockets: WebSocketServices?
 
   public var authorizers: AuthorizerService = AuthorizerService()
+  public var firewalls: FirewallTable?
   public var recentErrors: RecentErrors?
   public var recorder: RequestRecorder = RequestRecorder()
 

@@ -34,6 +34,7 @@ enum Pipeline {
   private static func perform(_ step: PipelineStep, _ request: inout RoutedRequest) -> StepOutcome {
     switch step {
     case .routeRules: RouteRulesStep.run(request)
+    case .firewall: FirewallStep.run(request)
     case .accessPolicy: AccessPolicyStep.run(&request)
     case .cors: CORSStep.run(request)
     case .authorize: AuthorizeStep.run(&request)

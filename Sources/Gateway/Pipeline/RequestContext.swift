@@ -33,6 +33,9 @@ extension Invocation {
   ) -> Invocation {
     var origin = RequestOrigin(exchange, relayed?.question)
     origin.isNamedByEngine = plan.pointee.isPlain
+    if plan.pointee.steps.contains(.firewall), let route = plan.pointee.withRoute({ $0.firewall }) {
+      origin.firewall = exchange.invocation?.origin.firewall ?? FirewallContext(arn: route.firewall.arn)
+    }
     let invocation = plan.pointee.withRoute { $0.stage.invocation(relayed?.text ?? RequestText(exchange), $0.operation, prefix, origin) }
     invocation.principal.identity = exchange.identity
     if plan.pointee.steps.contains(.apiKey) { invocation.principal.apiKeyName = keys.name(of: exchange) }

@@ -36,6 +36,10 @@ struct RouteBlueprint {
   /// Whether it belongs to `routes:`.
   var isPlain: Bool
   var access: AccessRules
+  /// Set by the compiler, from the node's `FirewallTable`.
+  var firewall: Firewall?
+  /// False for WebSocket messages and `@connections`, which no web ACL inspects.
+  var takesClientRequests: Bool = true
   var admission: AdmissionRules
   /// The response cache of a forwarded route. The compiler adds what `access` requires.
   var caching: RouteCaching?
@@ -89,6 +93,7 @@ struct RouteBlueprint {
   func steps(hasSharedLimits: Bool) -> StepList {
     var steps = StepList([.integrate, .account])
     steps.insert(.routeRules, if: rules != nil)
+    steps.insert(.firewall, if: firewall != nil)
     steps.insert(.accessPolicy, if: !access.policies.isEmpty)
     steps.insert(.cors, if: cors != nil)
     if case .unmatched = target {

@@ -62,6 +62,7 @@ final class RouteParts: @unchecked Sendable {
   var series: TrafficSeries?
   /// The same, but also set for the routes of WebSocket messages, which count themselves.
   var listedSeries: TrafficSeries?
+  var firewall: RouteFirewall?
   var policies: [any Authorizer] = []
   var authorizers: [any Authorizer] = []
   /// What `policies` and `authorizers` were made from.

@@ -12,11 +12,13 @@ final class RoutePlanCompiler: @unchecked Sendable {
   private(set) var usesLimits: Bool = false
   var webSocketStages: [StageKey: WebSocketStage] = [:]
   var logins: [LoginRoutes] = []
+  private(set) var firewalls: RouteFirewallCompiler
   private let admissions: AdmissionCompiler
 
   init(_ environment: RouteEnvironment) {
     integrations = IntegrationCompiler(environment)
     admissions = AdmissionCompiler(environment.limiters, account: environment.limits)
+    firewalls = RouteFirewallCompiler(environment)
     meters = MeterTable(environment.meters)
   }
 
@@ -26,11 +28,14 @@ final class RoutePlanCompiler: @unchecked Sendable {
 
   /// - Parameter meter: the index of the meter that counts the route's requests.
   func add(_ blueprint: RouteBlueprint, meter: Int32) -> RoutePlanRef {
+    var blueprint: RouteBlueprint = blueprint
+    let firewall: RouteFirewall? = firewalls.assign(to: &blueprint)
     let route = compile(blueprint)
+    route.firewall = firewall
     let target = target(blueprint, route)
     route.series = meter < 0 ? nil : meters.series[Int(meter)]
     route.listedSeries = route.series
-    usesLimits = usesLimits || route.admission != nil
+    usesLimits = usesLimits || route.admission != nil || firewall != nil
     let (stage, operation) = (blueprint.stage, blueprint.operation)
     let plan = store([
       RoutePlan(

@@ -26,6 +26,7 @@ struct RouteEnvironment {
     var definitions: Bool = false
     var limits: Bool = false
     var services: Bool = false
+    var firewalls: Bool = false
   }
 
   func changes(since old: RouteEnvironment) -> Changes {
@@ -34,7 +35,8 @@ struct RouteEnvironment {
       upstreams: upstreams != old.upstreams, definitions: definitions != old.definitions,
       limits: limitSecret != old.limitSecret,
       services: services.access !== old.services.access || services.authorizers !== old.services.authorizers
-        || services.webSockets?.hub !== old.services.webSockets?.hub)
+        || services.webSockets?.hub !== old.services.webSockets?.hub,
+      firewalls: services.firewalls !== old.services.firewalls)
   }
 }
 
@@ -95,6 +97,7 @@ final class APIRoutes: @unchecked Sendable {
   func isCurrent(in environment: RouteEnvironment, after changes: RouteEnvironment.Changes, names: SeriesNames) -> Bool {
     let integrations: IntegrationCompiler = compiler.integrations
     if changes.all || changes.limits && compiler.usesLimits || hasReducedTitle && series != source.series(names) { return false }
+    if changes.firewalls && !compiler.firewalls.isCurrent(with: environment.services.firewalls) { return false }
     if changes.definitions && integrations.usesDefinitions || changes.services && integrations.usesServices { return false }
     if changes.upstreams && integrations.usedUpstreams.contains(where: { environment.upstreamIndexes[$0.key] != $0.value }) { return false }
     return compiler.webSocketStages.isEmpty || compiler.webSocketStages.values.allSatisfy { $0.hasCallback(of: environment.services) }

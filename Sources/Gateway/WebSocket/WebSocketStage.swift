@@ -56,12 +56,13 @@ final class WebSocketStage: RouteSelector, @unchecked Sendable {
     let name: String = "\(stage.identity.apiName)/\(stage.identity.stage) @connections"
     let api = ConnectionsHandler(stage.identity, sessions, services)
     var blueprint = RouteBlueprint(name: name, stage: stage, operation: nil, target: .handler(api), isPlain: false)
+    blueprint.takesClientRequests = false
     callbacks = compiler.add(blueprint, meter: -1)
     // Private listeners, client certificates and address lists restrict backends too. A resource policy is about the handshake.
     blueprint.access.policies = stage.unmatchedAccess.policies.filter { $0 is ConnectionCheck.Plan }
     connections = compiler.add(blueprint, meter: -1)
     blueprint = RouteBlueprint(stage, nil)
-    blueprint.access = AccessRules()
+    (blueprint.access, blueprint.takesClientRequests) = (AccessRules(), false)
     unrouted = Route(plan: compiler.add(blueprint, meter: -1), settings: nil, meter: sessions.meter, target: "/")
     for operation in stage.operations {
       blueprint = RouteBlueprint(stage, operation)
@@ -73,7 +74,7 @@ final class WebSocketStage: RouteSelector, @unchecked Sendable {
         continue
       }
       // The handshake has been authorized, and its result holds for the connection.
-      (blueprint.access, blueprint.admission.needsKey) = (AccessRules(), false)
+      (blueprint.access, blueprint.admission.needsKey, blueprint.takesClientRequests) = (AccessRules(), false, false)
       let target: String = "/" + operation.name.filter { $0.isASCII && ($0.isLetter || $0.isNumber || "$-_".contains($0)) }
       let route = Route(plan: compiler.add(blueprint, meter: -1), settings: plan.routes[operation.name], meter: handles, target: target)
       route.plan.pointee.withRoute { $0.listedSeries = series(operation.name) }

@@ -9,7 +9,9 @@ struct RuleCompiler {
   private(set) var missingWaivers: [String] = []
   private let acl: WebACL
 
-  init(_ resolved: ResolvedWebACL, _ environment: WAFEnvironment) { (statements, acl) = (StatementCompiler(resolved, environment), resolved.acl) }
+  init(_ resolved: ResolvedWebACL, _ environment: WAFEnvironment) {
+    (statements, acl) = (StatementCompiler(resolved, environment), resolved.acl)
+  }
 
   mutating func compile() throws(WAFError) {
     for rule in acl.rules {
@@ -24,7 +26,8 @@ struct RuleCompiler {
   mutating func add(_ rule: WAFRule) throws(WAFError) {
     (statements.namespace, statements.rulePath) = (acl.labelNamespace, rule.name)
     if case .ruleGroup(let reference, let overrides) = rule.statement {
-      let group: WAFRuleGroup = try statements.require(statements.resolved.ruleGroups[reference], "the rule group \(reference) does not exist")
+      let group: WAFRuleGroup = try statements.require(
+        statements.resolved.ruleGroups[reference], "the rule group \(reference) does not exist")
       if let name = overrides.names(notAmong: group.rules.map(\.name)).first {
         throw WAFError(path: [], reason: "the rule group \(group.name) has no rule \(name) to override")
       }
@@ -48,9 +51,13 @@ struct RuleCompiler {
     guard !isWaived, let group = builtIn ?? list.map({ ManagedGroups.group(reference, from: $0) }) else {
       return requireWaiver(of: reference.name, effect: "the rule is skipped")
     }
-    if builtIn != nil { warn("\(group.name) is approximated by Tidegate's own rules\(reference.version.map { ", whatever its version (\($0))" } ?? "")") }
+    if builtIn != nil {
+      warn("\(group.name) is approximated by Tidegate's own rules\(reference.version.map { ", whatever its version (\($0))" } ?? "")")
+    }
     // AWS ignores these too, and its groups gain rules over time.
-    for name in reference.overrides.names(notAmong: group.rules.map(\.name)) { warn("\(group.name) has no rule \(name); its override has no effect") }
+    for name in reference.overrides.names(notAmong: group.rules.map(\.name)) {
+      warn("\(group.name) has no rule \(name); its override has no effect")
+    }
     let scope: Condition? = try scopeDown.map { part throws(WAFError) in try statements.compile(part) }
     let parent: Int = beginGroup(rule, id: "\(reference.vendor)#\(reference.name)", type: "MANAGED_RULE_GROUP", scopeDown: scope)
     for member in group.rules {
@@ -70,14 +77,17 @@ struct RuleCompiler {
   private mutating func add(plain rule: WAFRule, parent: Int?, _ overrides: WAFStatement.Overrides) throws(WAFError) {
     var info: RuleInfo = RuleInfo(name: rule.name, visibility: rule.visibility, parent: parent, action: rule.action)
     if case .rate(let rate, _) = rule.statement { (info.type, info.rate) = ("RATE_BASED", rate) }
-    for case .size(let inspection, _, let bytes) in rule.statement.flattened where inspection.field == .body(.inspect) && bytes >= acl.bodyBytesMax {
+    for case .size(let inspection, _, let bytes) in rule.statement.flattened
+    where inspection.field == .body(.inspect) && bytes >= acl.bodyBytesMax {
       warn("only the first \(acl.bodyBytesMax) bytes of a body are measured; use OversizeHandling for larger bodies")
     }
     append(info, try statements.compile(rule.statement), labels: rule.labels.map { statements.namespace + $0 }, overrides)
   }
 
   private mutating func append(_ info: RuleInfo, _ condition: Condition, labels: [String], _ overrides: WAFStatement.Overrides) {
-    var (info, rule): (RuleInfo, CompiledRule) = (info, CompiledRule(condition: condition, labels: labels.map { statements.table.constant($0) }))
+    var (info, rule): (RuleInfo, CompiledRule) = (
+      info, CompiledRule(condition: condition, labels: labels.map { statements.table.constant($0) })
+    )
     info.isExcluded = overrides.excluded.contains(info.name) && overrides.actions[info.name] == nil
     if let action = info.isExcluded ? WAFAction(.count) : overrides.actions[info.name] {
       (info.overriddenAction, info.action) = (info.action?.kind, action)

@@ -78,7 +78,8 @@ struct StatementCompiler {
     }
     let scope: Condition? = try scopeDown.map { part throws(WAFError) in try compile(part) }
     let (units, period): (UInt32, UInt64) = (UInt32(clamping: rate.limit), UInt64(rate.windowSeconds) * 1_000_000_000)
-    rateLimits.append(RateLimit(scope: resolved.acl.arn, name: rulePath, units: units, period: period, burst: units, algorithm: .slidingWindow))
+    rateLimits.append(
+      RateLimit(scope: resolved.acl.arn, name: rulePath, units: units, period: period, burst: units, algorithm: .slidingWindow))
     // As at AWS, new settings start a new count.
     let seed: UInt64 = StableHash.hash("\(resolved.acl.arn) \(rulePath) \(rate.limit) \(rate.windowSeconds)")
     return .rate(Condition.Rate(index: rateLimits.count - 1, seed: seed, keys: keys, scopeDown: scope))

@@ -45,7 +45,9 @@ public final class WAFEvaluator {
       let index: Int = next
       next += 1
       if let gate = rules[index].gate, state.parts.extract(gate.source).traits & gate.traits == 0, !state.parts.needsBody { continue }
-      guard var truth = state.test(rule: rules[index].condition, secret, count) else { return state.parts.needsBody ? .needsBody : .needsRate }
+      guard var truth = state.test(rule: rules[index].condition, secret, count) else {
+        return state.parts.needsBody ? .needsBody : .needsRate
+      }
       if let end = rules[index].groupEnd {
         (groupEnd, scope) = (end, truth)
         if truth == .no { next = end }
@@ -61,7 +63,9 @@ public final class WAFEvaluator {
         WAFMatch(
           rule: index, action: action, ruleAction: rule.action, reachedMatchLimit: truth == .unknown, detail: state.matchDetail,
           rateKey: state.rateKey(of: rule.condition)))
-      if action != .count { return .decided(WAFVerdict(program: program, isBlocked: action == .block, terminatingRule: index, evaluator: self)) }
+      if action != .count {
+        return .decided(WAFVerdict(program: program, isBlocked: action == .block, terminatingRule: index, evaluator: self))
+      }
       // The override applies to the group's result, so its first terminating rule still ends the group.
       if rule.groupOnlyCounts && rule.action != .count && truth == .yes { next = groupEnd }
     }

@@ -39,7 +39,7 @@ struct StepTimeline {
         switch each.step {
         case .cache: cache == .hit ? "hit" : cache == .miss ? "miss; fetched the response" : "not cacheable"
         case _ where isLast: "responded with \(status)"
-        case .authorize, .accessPolicy: "allowed"
+        case .firewall, .authorize, .accessPolicy: "allowed"
         case .apiKey: "accepted the key \(apiKey ?? "")"
         case .throttle: "within the limits"
         case .validate: "valid"

@@ -3,6 +3,7 @@
 /// A step of the pipeline. Requests pass the steps in this order. Each is implemented by the file of its name in `Pipeline/Steps`.
 public enum PipelineStep: UInt8, CaseIterable, Sendable {
   case routeRules
+  case firewall
   case accessPolicy
   case cors
   case authorize
@@ -24,6 +25,7 @@ public enum PipelineStep: UInt8, CaseIterable, Sendable {
   public var name: String {
     switch self {
     case .routeRules: "route rules"
+    case .firewall: "firewall"
     case .accessPolicy: "access policy"
     case .cors: "cors"
     case .authorize: "authorize"

@@ -118,9 +118,10 @@ extension Invocation {
       .identityCognitoAuthenticationProvider, .identityCognitoAuthenticationType, .identityCognitoIdentityId,
       .identityCognitoIdentityPoolId, .identityPrincipalOrgId, .identityUser, .identityUserArn, .identityVpcId, .identityVpceId:
       principal.context(key)
-    // Of WebSocket messages, errors and firewalls, which no request has here.
+    case .wafResponseCode, .webaclArn: origin.firewall?.value(of: key) ?? .absent
+    // Of WebSocket messages and errors, which no request has here.
     case .connectedAt, .connectionId, .errorMessage, .errorMessageString, .errorResponseType, .errorValidationErrorString, .eventType,
-      .messageId, .wafResponseCode, .webaclArn:
+      .messageId:
       .absent
     }
   }
@@ -135,7 +136,7 @@ extension Invocation {
     if let reason = error?.authorizerError, variable.name == "authorizer.error" || variable.name == "authorize.error" {
       return ArraySlice(reason.utf8)
     }
-    return variable.key.map { text(of: $0) } ?? principal.context(nested: variable.name).text
+    return variable.key.map { text(of: $0) } ?? origin.firewall?.text(named: variable.name) ?? principal.context(nested: variable.name).text
   }
 
   /// The same of one that templates know.

@@ -28,6 +28,8 @@ public struct RequestOrigin: Sendable {
   var backendSpan: UInt64?
   /// Client and upstream know it by `X-Request-Id`, as on all routes that are no document's.
   var isNamedByEngine = false
+  /// Nil if the route has no web ACL.
+  var firewall: FirewallContext?
 
   public init(
     id: (UInt64, UInt64), trace: (UInt64, UInt64), time: WallTime, client: String, port: UInt16, isSecure: Bool,

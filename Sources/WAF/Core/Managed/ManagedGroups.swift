@@ -14,7 +14,9 @@ indirect enum ManagedCheck: Sendable {
     .statement(.regex(WAFInspection(field: .singleHeader(name)), pattern: "(?i)" + pattern))
   }
 
-  static func size(of field: WAFField, over bytes: Int) -> ManagedCheck { .statement(.size(WAFInspection(field: field), .greater, bytes: bytes)) }
+  static func size(of field: WAFField, over bytes: Int) -> ManagedCheck {
+    .statement(.size(WAFInspection(field: field), .greater, bytes: bytes))
+  }
 }
 
 public enum ManagedGroups {
@@ -98,7 +100,8 @@ public enum ManagedGroups {
     ])
 
   private static let adminProtection: Group = Group(
-    "AWSManagedRulesAdminProtectionRuleSet", capacity: 100, namespace: "aws:admin-protection", [rules("AdminProtection", .adminPath, [.path])])
+    "AWSManagedRulesAdminProtectionRuleSet", capacity: 100, namespace: "aws:admin-protection",
+    [rules("AdminProtection", .adminPath, [.path])])
 
   private static let propfind: WAFStatement = .byteMatch(WAFInspection(field: .method), search: Array("PROPFIND".utf8), position: .exactly)
 

@@ -46,7 +46,8 @@ enum ManagedPatterns {
     """#)
 
   /// libinjection runs only on values with a tag or an attribute. It would also report Markdown's backticks and Base64 padding.
-  static let markup: RulePattern = compile(#"< [a-z!?%/\x00] | ['"`\s/] [a-z:\x00]{4,40}+ \s*+ = \s*+ [^\s=] | ^on[a-z]++ \s*+ = [^(`]*+ [(`]"#)
+  static let markup: RulePattern = compile(
+    #"< [a-z!?%/\x00] | ['"`\s/] [a-z:\x00]{4,40}+ \s*+ = \s*+ [^\s=] | ^on[a-z]++ \s*+ = [^(`]*+ [(`]"#)
 
   /// Script without markup, which libinjection does not look for.
   static let script: RulePattern = compile(
@@ -80,7 +81,8 @@ enum ManagedPatterns {
 
   /// A JNDI lookup, or a nested lookup of the kind that can spell one.
   static let log4j: RulePattern = compile(
-    #"\$\{ \s*+ (?: jndi \s*+ : | ctx: | [jndi]{0,4}+ \$\{ (?: (?:lower|upper|date|base64): | [^}]{0,200}? :- | \$\{ ) | j(?:n(?:di?)?)? \$\{ )"#)
+    #"\$\{ \s*+ (?: jndi \s*+ : | ctx: | [jndi]{0,4}+ \$\{ (?: (?:lower|upper|date|base64): | [^}]{0,200}? :- | \$\{ ) | j(?:n(?:di?)?)? \$\{ )"#
+  )
 
   /// A reference of React's Flight protocol that walks the prototype chain.
   static let react: RulePattern = compile(#"\$ [@\w]{1,16}+ (?::\w++){0,8}? : (?:__proto__|constructor)\b"#)

@@ -70,7 +70,9 @@ struct JSONElements {
   }
 
   /// Without a byte order mark and leading white space.
-  static func withoutPreamble(_ text: ByteView) -> ByteView { text.from(text.starts(with: ByteView(literal: "\u{FEFF}")) ? 3 : 0).trimmedStart }
+  static func withoutPreamble(_ text: ByteView) -> ByteView {
+    text.from(text.starts(with: ByteView(literal: "\u{FEFF}")) ? 3 : 0).trimmedStart
+  }
 
   /// Decodes the string that `text` starts with. The length exceeds that of `text` if the closing quote is missing.
   @inline(__always)

@@ -41,7 +41,8 @@ final class RulePattern: @unchecked Sendable {
   func search(_ text: ByteView, _ workspace: PatternWorkspace) -> Truth {
     let result: Truth = workspace.run(code, on: text, steps: RulePattern.stepsPerPosition)
     guard result == .unknown, let wholeSearch else { return result }
-    return workspace.run(wholeSearch, on: text, steps: RulePattern.stepsMin + RulePattern.stepsPerPosition * UInt32(min(text.count, 65_536)))
+    return workspace.run(
+      wholeSearch, on: text, steps: RulePattern.stepsMin + RulePattern.stepsPerPosition * UInt32(min(text.count, 65_536)))
   }
 }
 

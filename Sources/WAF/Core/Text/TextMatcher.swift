@@ -25,7 +25,9 @@ enum TextMatcher {
   }
 
   // SAFETY: libinjection reads `count` bytes and writes a fingerprint of at most 8.
-  private static func characters(_ text: ByteView) -> UnsafePointer<CChar> { UnsafeRawPointer(text.start).assumingMemoryBound(to: CChar.self) }
+  private static func characters(_ text: ByteView) -> UnsafePointer<CChar> {
+    UnsafeRawPointer(text.start).assumingMemoryBound(to: CChar.self)
+  }
 
   private static func isSQLInjection(_ text: ByteView) -> Bool {
     withUnsafeTemporaryAllocation(of: CChar.self, capacity: 16) { libinjection_sqli(characters(text), text.count, $0.baseAddress) != 0 }
