@@ -18,7 +18,8 @@ enum ManagedPatterns {
 
   static let systemFile: RulePattern = compile(
     #"""
-    ^ [^\s`]*? (?<![\w-]) (?: etc/++(?:passwd|shadow|group|hosts|issue|sudoers|crontab|ssh/|security/) | proc/(?:self/|\d++/|version|cpuinfo)
+    ^ [^\s`]*? (?<![\w-]) (?: etc/++(?:passwd|shadow|group|hosts|issue|sudoers|crontab|ssh/|security/)
+      | proc/(?:self/|\d++/|version|cpuinfo)
       | \.ssh/(?:id_|authorized_keys) | \.aws/credentials | \.git/(?:config|head) | \.ht(?:access|passwd) | \.\w{1,8}_history
       | windows[/\\](?:system32|win\.ini) | boot\.ini )
     """#)
@@ -81,7 +82,10 @@ enum ManagedPatterns {
 
   /// A JNDI lookup, or a nested lookup of the kind that can spell one.
   static let log4j: RulePattern = compile(
-    #"\$\{ \s*+ (?: jndi \s*+ : | ctx: | [jndi]{0,4}+ \$\{ (?: (?:lower|upper|date|base64): | [^}]{0,200}? :- | \$\{ ) | j(?:n(?:di?)?)? \$\{ )"#
+    #"""
+    \$\{ \s*+ (?: jndi \s*+ : | ctx: | [jndi]{0,4}+ \$\{ (?: (?:lower|upper|date|base64): | [^}]{0,200}? :- | \$\{ )
+      | j(?:n(?:di?)?)? \$\{ )
+    """#
   )
 
   /// A reference of React's Flight protocol that walks the prototype chain.
