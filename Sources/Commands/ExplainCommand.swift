@@ -15,7 +15,7 @@ extension NodeCommands {
   ) -> Int32 {
     guard let (configuration, _) = load(path) else { return 1 }
     var served: JSONValue?
-    if isLive || !configuration.admin.deployers.isEmpty || typed.apiKey != nil || typed.caller != nil {
+    if isLive || configuration.kubernetes != nil || !configuration.admin.deployers.isEmpty || typed.apiKey != nil || typed.caller != nil {
       do throws(AdminClient.Failure) {
         served = try AdminClient(configuration, timeoutSeconds: isLive ? 10 : 3).json(AdminPath.explain.rawValue, posting: typed.json)
       } catch { if isLive { return fail(error.description) } }

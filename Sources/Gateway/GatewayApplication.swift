@@ -25,7 +25,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   let definitions: UInt64
   let answering: (any NodePeer)?
   private let redirectsToHTTPS: Bool
-  private let hasLogins: Bool
+  let hasLogins: Bool
   /// By route number.
   private let records: UnsafeMutableBufferPointer<UnsafePointer<RouteRecord>?>
   #if DEBUG

@@ -67,7 +67,8 @@ final class NodeInspector: Inspector {
       let request: TypedRequest = try TypedRequest(json: body)
       if path == .sendRequest { return try TrialRequest.send(request, to: compiled.configuration.listeners) }
       let explainer: RequestExplainer = RequestExplainer(
-        compiled: compiled, keys: server.keyCatalog(), identities: server.identities?.store.directory ?? .empty, mask: secrets.mask)
+        compiled: compiled, keys: server.keyCatalog(), identities: server.identities?.store.directory ?? .empty, mask: secrets.mask,
+        application: server.published.withLock { $0.application })
       return AdminViews.response(try explainer.explain(request))
     } catch { return .message(422, error.reason) }
   }

@@ -13,6 +13,8 @@ public struct RequestExplainer {
   let keys: KeyCatalog
   let identities: IdentityDirectory
   let mask: SecretMask
+  /// What a running node serves.
+  var application: GatewayApplication?
 
   /// The response to `/explain`.
   public func explain(_ typed: TypedRequest) throws(Quantities.Refusal) -> JSONValue {
@@ -25,17 +27,29 @@ public struct RequestExplainer {
     circumstances.origin.explained = try caller(typed.caller, listener: request.listener)
     let digest: SHA256Digest? = typed.apiKey.map { SHA256Hasher().digest($0) }
     circumstances.keyOwner = digest.map(owner)
-    let explanation: RequestExplanation = RequestExplanation(
-      request.text, circumstances, compiled.apis, compiled.deployments.served, limits: compiled.configuration.limitsOfAll, mask: mask)
+    circumstances.application = application
+    let sockets: [Int] = groupListeners(for: request.port)
+    let explanations: [RequestExplanation] = (sockets.isEmpty ? [request.listener] : sockets).map { listener in
+      circumstances.listener = listener
+      return RequestExplanation(
+        request.text, circumstances, compiled.apis, compiled.deployments.served, limits: compiled.configuration.limitsOfAll, mask: mask)
+    }
+    let explanation: RequestExplanation = explanations.first(where: \.isRouted) ?? explanations[0]
     let sites: SiteCatalog = compiled.deployments.catalog
     let host: String = AdminGate.split(request.host)?.0 ?? ""
     let api: String = explanation.stations.first { $0.name == "api" }?.value[text: "id"] ?? String(host.prefix { $0 != "." })
     let origins: [ResourceOrigin?] =
       [sites.apis[api]?.origin, sites.domains[host]?.origin] + (digest.map(keys.claims(to:)) ?? []).map(\.origin)
     return [
-      "routed": .bool(explanation.isRouted), "from_files": .bool(origins.allSatisfy { $0?.isConfigured ?? true }),
+      "routed": .bool(explanation.isRouted), "from_files": .bool(sockets.isEmpty && origins.allSatisfy { $0?.isConfigured ?? true }),
       "steps": .array(explanation.stations.map { ["name": .string($0.name), "value": $0.value, "text": .string($0.text)] }),
     ]
+  }
+
+  /// The Gateways and Ingress sockets that clients reach on a port, unless the configuration has a listener there.
+  private func groupListeners(for port: UInt16) -> [Int] {
+    if compiled.configuration.listeners.contains(where: { $0.address.port == port }) { return [] }
+    return application?.groupListeners.filter { $0.value.port == port }.keys.sorted() ?? []
   }
 
   /// - Parameter name: of a user or a role. Nil for an unsigned request.
@@ -48,7 +62,7 @@ public struct RequestExplainer {
     }
     let listeners: [Configuration.Listener] = compiled.configuration.listeners
     return ExplainedCaller(
-      identity: principal.map { IAMIdentity($0, accessKeyID: "") }, endpoint: listeners[listener].endpoint,
+      identity: principal.map { IAMIdentity($0, accessKeyID: "") }, endpoint: listeners.dropFirst(listener).first?.endpoint,
       hasPrivateListener: listeners.contains { $0.endpoint != nil })
   }
 

@@ -59,7 +59,7 @@ public struct TypedRequest: Sendable {
       throw .init("the gateway would reject this request: \"\(Shown.text(broken))\" has a line break")
     }
     let isSecure: Bool = url.hasPrefix("https://")
-    var (host, target): (String, String) = (listeners[0].address.description, url)
+    var (host, target): (String, String) = (listeners.first?.address.description ?? "localhost", url)
     if !url.hasPrefix("/") {
       guard isSecure || url.hasPrefix("http://") else {
         throw .init("\"\(Shown.text(url))\" is not a URL; write http://host/path, or a path for the first listener")

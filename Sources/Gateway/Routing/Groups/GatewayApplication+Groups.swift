@@ -13,6 +13,8 @@ extension GatewayApplication {
   @inline(never)
   func decide(_ view: RequestView, at socket: GroupSocket) -> Step {
     view.allowGRPCErrors()
+    // Browsers send the session cookies of the configuration's APIs to every port of a host.
+    if hasLogins, !IdentityHeaders([]).screen(view) { return .fault(.fieldsTooLarge) }
     guard let search = search(view.exchange, at: socket) else { return refuse(view, .routeNotFound, "no listener has this host") }
     // RFC 9110 §15.5.20: the client may have reused a connection whose certificate also covers this host.
     if let name = view.serverName, socket.listener(for: HostTable.name(in: name)) != search.listener {
