@@ -34,8 +34,8 @@ class Stream:
 class Client:
     """One connection. Prior knowledge, or TLS with ALPN when `tls` is an SSLContext."""
 
-    def __init__(self, port, tls=None, server_name="a.test", timeout=10, settings=None, checks=True):
-        sock = socket.create_connection(("127.0.0.1", port), timeout)
+    def __init__(self, port, tls=None, server_name="a.test", timeout=10, settings=None, checks=True, host="127.0.0.1"):
+        sock = socket.create_connection((host, port), timeout)
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         if tls:
             sock = tls.wrap_socket(sock, server_hostname=server_name)

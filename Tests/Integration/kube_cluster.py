@@ -81,11 +81,11 @@ class Cluster(API):
             machine.run(f"ip route add default via {self.pod_machine.ip}")
         return machine
 
-    def install_crds(self):
+    def install_crds(self, plurals=CRDS):
         """Installs the chart's CRDs, and those of the Gateway API that are missing."""
         form = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"
         present = {each["metadata"]["name"] for each in self.call("GET", self.path("CustomResourceDefinition"), accept=form)["items"] or []}
-        missing = [name for name in CRDS if f"{name}.gateway.networking.k8s.io" not in present]
+        missing = [name for name in plurals if f"{name}.gateway.networking.k8s.io" not in present]
         files = [*(DATA / f"gateway-api/crds/gateway.networking.k8s.io_{name}.yaml" for name in missing), *CHART.glob("crds/*.yaml")]
         definitions = [without_descriptions(each) for file in files for each in documents(file.read_text())]
         for definition in definitions:
@@ -128,6 +128,7 @@ class Cluster(API):
             "kubernetes": {"kubeconfig": str(self.kubeconfig), **(kubernetes or {})}, **sections}, machine).start()
 
     def traefik(self, *options):
+        self.install_crds(["tlsroutes"])
         process = Process(
             [PROGRAMS / "traefik", "--global.checknewversion=false", "--global.sendanonymoususage=false", *options], self.folder,
             {"KUBECONFIG": str(self.kubeconfig), "KUBE_FEATURE_WatchListClient": "false", "KUBERNETES_SERVICE_HOST": ""})
