@@ -106,8 +106,10 @@ class Request:
         return response
 
     def check_location(self, text, to, path):
-        url, ports = urllib.parse.urlsplit(text), {"http": 80, "https": 443}
-        scheme = self.location.get("scheme", "https" if self.sni else "http")
+        assert text, "the response has no Location"
+        used, ports = "https" if self.sni else "http", {"http": 80, "https": 443}
+        url = urllib.parse.urlsplit(urllib.parse.urljoin(f"{used}://{to.authority}{path}", text))
+        scheme = self.location.get("scheme", used)
         wanted = {"scheme": scheme, "host": (self.host or to.authority).split(":")[0], "port": ports[scheme], "path": path, **self.location}
         expect({"scheme": url.scheme, "host": url.hostname, "port": url.port or ports[scheme], "path": url.path}, wanted, "Location")
 

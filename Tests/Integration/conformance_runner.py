@@ -37,6 +37,7 @@ class Runner:
 
     def run(self, name):
         objects = [each for manifest in TESTS[name]["manifests"] for each in self._read(manifest)]
+        self._catch_up()
         try:
             self._apply(objects)
             for step in TESTS[name]["steps"]:
@@ -45,6 +46,16 @@ class Runner:
                 getattr(self, verb)(subject, **dict(options))
         finally:
             self.cluster.remove(objects)
+
+    def _catch_up(self):
+        """Waits until a new change is served, so that no request is answered by a route of the previous test."""
+        value, self._step = uuid.uuid4().hex, "the controller catches up"
+        header = {"type": "ResponseHeaderModifier", "responseHeaderModifier": {"set": [{"name": "marker", "value": value}]}}
+        rule = {"filters": [header], "backendRefs": [{"name": "infra-backend-v1", "port": 8080}]}
+        spec = {"parentRefs": [{"name": "all-namespaces"}], "hostnames": ["marker.test"], "rules": [rule]}
+        self.cluster.put({"kind": "HTTPRoute", "metadata": {"name": "marker"}, "spec": spec}, INFRA)
+        self.gateway("all-namespaces")
+        self.send("GET /", host="marker.test", response={"marker": value})
 
     def _read(self, manifest):
         text = (DATA / "gateway-api/conformance" / manifest).read_text()

@@ -180,7 +180,7 @@ class Cluster(API):
 
     def publish(self, service, namespace="default"):
         """Writes a Service's EndpointSlice again, after a change to `pods` or to a pod's `ready` or `terminating`."""
-        self._write_slice(self._selecting[namespace, service])
+        self._write_slice(self.get("Service", service, namespace))
 
     def endpoints(self, selector, namespace):
         return [

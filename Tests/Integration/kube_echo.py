@@ -5,6 +5,7 @@ Port 3000 speaks HTTP/1.1 and WebSocket (or gRPC), 3001 only h2c, and 8443 TLS w
 
   ?delay=1s                                  waits
   /status/503                                responds with that status
+  the gRPC method EchoThree                  is not implemented
   X-Echo-Set-Header: a:1,b:2                 sets response headers
   /retry/?uuid=U&succeedAfter=2              resets the first two attempts; `responseCode` and `delayRetry` change how they fail"""
 import base64
@@ -164,6 +165,8 @@ class EchoPod:
         status, fields, body = response
         if request["headers"].get("content-type", [""])[0].startswith("application/grpc"):
             peer.send_headers(stream, [(":status", "200"), *{**dict(fields), "content-type": "application/grpc"}.items()])
+            if request["path"].endswith("/EchoThree"):
+                return peer.send_headers(stream, [("grpc-status", "12")], end_stream=True)
             peer.send_data(stream, len(body).to_bytes(5, "big") + body)
             peer.send_headers(stream, [("grpc-status", "0")], end_stream=True)
         else:

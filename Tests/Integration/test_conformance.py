@@ -1,5 +1,6 @@
 """The Gateway API's HTTP and gRPC profiles and the Ingress scenarios. Traefik checks the runner itself."""
 import collections
+import contextlib
 import csv
 import os
 import unittest
@@ -22,7 +23,13 @@ SHORT = {
     "HTTPRouteRedirectPortAndScheme", "HTTPRouteRequestMirror", "HTTPRouteResponseHeaderModifier", "HTTPRouteRewritePath",
     "ListenerSetHTTPRouting"}
 TRAEFIK_REPORT = DATA / "gateway-api/reports/traefik-traefik_experimental-v3.7.10-default-report.yaml"
-TRAEFIK_FAILURES = {}
+# How Traefik 3.7.1 fails. Its report is for 3.7.10; docs/internals/conformance.md explains each difference.
+TRAEFIK_FAILURES = {
+    **{f"HTTPRoute{status}Redirect": "the response is <404" for status in (303, 307, 308)},
+    "GatewayInvalidParametersRef": "lacks one of .'Accepted False InvalidParameters",
+    "GatewayListenerUnsupportedProtocol": "PortUnavailable",
+    "HTTPRouteNoBackendRefs": "the response is <503", "HTTPRouteBackendRequestHeaderModifier": "X-Header-Set is 'header-set'",
+    "default_backend": "^1 failed.*response header Server", "path_rules": "^1 failed.*Exact is preferred"}
 
 
 def passed_by_traefik():
@@ -42,11 +49,17 @@ def default_class(cluster, controller):
     cluster.put({"kind": "IngressClass", "metadata": metadata, "spec": {"controller": controller}})
 
 
-def run_feature(test, name):
-    runner, (background, scenarios) = IngressRunner(test, test.cluster, DEADLINE), read_feature(name)
+def run_feature(test, name, deadline=DEADLINE):
+    runner, (background, scenarios) = IngressRunner(test, test.cluster, deadline), read_feature(name)
     test.assertEqual(len(scenarios), INGRESS_FEATURES[name])
-    for scenario in [background, *scenarios]:
-        runner.run(scenario)
+    runner.run(background)
+    failures = []
+    for scenario in scenarios:
+        try:
+            runner.run(scenario)
+        except AssertionError as error:
+            failures.append(str(error))
+    assert not failures, f"{len(failures)} failed: {failures}"
 
 
 @unittest.skipUnless(TRAEFIK_REPORT.exists(), "the official manifests are absent; set TIDEGATE_KUBERNETES_DATA")
@@ -102,10 +115,13 @@ class Traefik(ClusterTestCase):
         eventually(lambda: cls.cluster.gateway_address("same-namespace", "gateway-conformance-infra"), "Traefik writes status", 120)
 
     def check(self, name):
-        if name in INGRESS_FEATURES:
-            run_feature(self, name)
-        else:
-            self.runner.run(name)
+        failure = TRAEFIK_FAILURES.get(name)
+        self.runner.deadline = 15 if failure else DEADLINE
+        with self.assertRaisesRegex(AssertionError, failure) if failure else contextlib.nullcontext():
+            if name in INGRESS_FEATURES:
+                run_feature(self, name, self.runner.deadline)
+            else:
+                self.runner.run(name)
 
 
 def add_tests(case, names, mark=lambda test: test):

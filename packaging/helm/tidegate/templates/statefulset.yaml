@@ -1,0 +1,108 @@
+{{- $name := include "tidegate.name" . }}
+{{- $config := include "tidegate.config" . | fromYaml }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "tidegate.metadata" . | nindent 2 }}
+spec:
+  replicas: {{ .Values.replicaCount }}
+  serviceName: {{ $name }}-nodes
+  # After an outage a node may need the others to become ready. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  minReadySeconds: 5
+  selector:
+    matchLabels:
+      {{- include "tidegate.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- merge (include "tidegate.labels" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+      annotations:
+        {{- merge (dict "checksum/config" (toJson $config | sha256sum)) .Values.podAnnotations | toYaml | nindent 8 }}
+    spec:
+      serviceAccountName: {{ quote $name }}
+      enableServiceLinks: false
+      # Finishing requests, handing over records and handing over metrics can each take the drain time.
+      terminationGracePeriodSeconds: {{ add .Values.shutdown.delaySeconds (mul 3 .Values.shutdown.drainSeconds) 10 }}
+      securityContext:
+        {{- toYaml .Values.podSecurityContext | nindent 8 }}
+      {{- range $key := list "imagePullSecrets" "nodeSelector" "tolerations" "affinity" "priorityClassName" "topologySpreadConstraints" }}
+      {{- with get $.Values $key }}
+      {{ $key }}: {{ toJson . }}
+      {{- end }}
+      {{- end }}
+      {{- if not .Values.topologySpreadConstraints }}
+      topologySpreadConstraints:
+        {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
+        - topologyKey: {{ . }}
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              {{- include "tidegate.selector" $ | nindent 14 }}
+        {{- end }}
+      {{- end }}
+      containers:
+        - name: tidegate
+          image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          args: [run, --config, /etc/tidegate/tidegate.yaml]
+          env:
+            - { name: POD_NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
+            {{- range list "cluster-key" "admin-token" "read-token" }}
+            - name: {{ upper . | replace "-" "_" }}
+              valueFrom: { secretKeyRef: { name: {{ include "tidegate.secretName" $ }}, key: {{ . }} } }
+            {{- end }}
+            {{- range .Values.extraEnv }}
+            - {{ toJson . }}
+            {{- end }}
+          ports:
+            - { name: http, containerPort: {{ $config.kubernetes.ingress.http_port }} }
+            - { name: https, containerPort: {{ $config.kubernetes.ingress.https_port }} }
+            - { name: admin, containerPort: {{ include "tidegate.port" $config.admin }} }
+            - { name: gossip-tcp, containerPort: 7946, protocol: TCP }
+            - { name: gossip-udp, containerPort: 7946, protocol: UDP }
+          startupProbe:
+            httpGet: { path: /healthz, port: admin }
+            periodSeconds: 2
+            failureThreshold: 150
+          livenessProbe:
+            httpGet: { path: /healthz, port: admin }
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: admin }
+            periodSeconds: 3
+            timeoutSeconds: 3
+          terminationMessagePolicy: FallbackToLogsOnError
+          resources:
+            {{- toYaml .Values.resources | nindent 12 }}
+          securityContext:
+            {{- toYaml .Values.securityContext | nindent 12 }}
+          volumeMounts:
+            - { name: config, mountPath: /etc/tidegate, readOnly: true }
+            - { name: data, mountPath: /var/lib/tidegate }
+            {{- range .Values.extraVolumeMounts }}
+            - {{ toJson . }}
+            {{- end }}
+      volumes:
+        - { name: config, configMap: { name: {{ quote $name }} } }
+        {{- if not .Values.persistence.enabled }}
+        - { name: data, emptyDir: { sizeLimit: {{ quote .Values.persistence.size }} } }
+        {{- end }}
+        {{- range .Values.extraVolumes }}
+        - {{ toJson . }}
+        {{- end }}
+  {{- if .Values.persistence.enabled }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources: { requests: { storage: {{ quote .Values.persistence.size }} } }
+        {{- with .Values.persistence.storageClass }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+  {{- end }}
