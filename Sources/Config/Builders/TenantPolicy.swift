@@ -75,6 +75,9 @@ public struct TenantPolicy: Hashable, Sendable {
   private mutating func addKeySource(_ source: JSONValue, trustPEM: String?) throws(ConfigurationFault) {
     if source.members.count > 1 { throw TenantPolicy.fault("authorizer.jwks", "cannot be combined with `jwks_uri`") }
     if let reason = source[text: "jwks_uri"].flatMap(KeyLocation.refusal) { throw TenantPolicy.fault("authorizer.jwks_uri", reason) }
+    if let text = source[text: "jwks"], KeySet(json: Array(text.utf8))?.keys.isEmpty != false {
+      throw TenantPolicy.fault("authorizer.jwks", "is not a JWK Set with a public key for a supported algorithm")
+    }
     switch authorizer?.kind {
     case .jwt(let jwt)? where trustPEM != nil || !source.members.isEmpty:
       issuers = jwt.issuers.map { issuer in

@@ -19,8 +19,7 @@ public final class Translator {
   public func update(_ changes: [ObjectChange]) {
     for change in changes where context.apply(change) {
       guard let stage = Translator.firstStage(change.key.kind) else { continue }
-      let isNeeded: Bool = change.object.map { $0.key.kind != .service || $0.metadata["ownerReferences"] != nil } ?? false
-      context.graph.setPinned(.step(stage, change.key), isNeeded)
+      context.graph.setPinned(.step(stage, change.key), change.object != nil)
     }
   }
 
@@ -46,8 +45,7 @@ public final class Translator {
     switch kind {
     case .gatewayClass, .gateway, .policy, .backendTLSPolicy, .ingressClass: .resolve
     case .httpRoute, .grpcRoute, .ingress: .route
-    case .service: .status
-    case .listenerSet, .referenceGrant, .namespace, .endpointSlice, .secret, .configMap: nil
+    case .listenerSet, .referenceGrant, .namespace, .service, .endpointSlice, .secret, .configMap: nil
     }
   }
 
@@ -71,8 +69,7 @@ public final class Translator {
     case .backendTLSPolicy: BackendTLSPolicy.writeStatus(key, in: context)
     case .policy where stage == .resolve: TidegatePolicy.translate(key, in: context)
     case .policy: TidegatePolicy.writeStatus(key, in: context)
-    case .service: GatewayService.collect(key, in: context)
-    case .referenceGrant, .namespace, .endpointSlice, .secret, .configMap: preconditionFailure("\(key) has no task at \(stage)")
+    case .referenceGrant, .namespace, .service, .endpointSlice, .secret, .configMap: preconditionFailure("\(key) has no task at \(stage)")
     case .ingress, .ingressClass: break
     }
   }

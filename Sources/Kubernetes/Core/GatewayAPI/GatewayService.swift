@@ -23,13 +23,6 @@ struct GatewayService: Equatable {
     return context.stored(plain) == nil || context.ownService(plain) != nil ? plain : hashed
   }
 
-  /// Deletes a Service whose Gateway was deleted, or moved to another class, while no node was running.
-  static func collect(_ service: ObjectKey, in context: TranslationContext) {
-    let owners: [JSONValue] = context.ownService(service)?.metadata[at: "ownerReferences"].elements ?? []
-    guard let gateway = owners.compactMap({ ObjectKey($0, from: service, kinds: [.gateway]) }).first else { return }
-    if context.value(RouteParent.self, of: gateway) == nil { context.write(.service(service, nil)) }
-  }
-
   static func translate(_ key: ObjectKey, in context: TranslationContext, isOwnAddress: (String) -> Bool) {
     guard let gateway = context.value(ResolvedGateway.self, of: key) else { return }
     let allocation: PortAllocation = context.value(PortAllocation.self, of: gateway.service) ?? PortAllocation()

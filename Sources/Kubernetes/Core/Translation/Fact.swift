@@ -16,7 +16,7 @@ struct Fact: Hashable {
 
   // Indexes of objects.
   static func slices(of service: ObjectKey) -> Fact { Fact("slices", service) }
-  static func grants(in namespace: String) -> Fact { Fact("grants", namespace) }
+  static func grants(in namespace: String, from source: String) -> Fact { Fact("grants", [namespace, source]) }
   static func listenerSets(of gateway: ObjectKey) -> Fact { Fact("listener sets", gateway) }
   /// The BackendTLSPolicies of a Service, or the TidegatePolicies of another object.
   static func policies(on target: ObjectKey) -> Fact { Fact("policies", target) }

@@ -42,7 +42,6 @@ final class StoredObject {
       if !object.status[at: "loadBalancer"].members.isEmpty { result[at: "status"] = object.status.picking(["loadBalancer"]) }
       if annotations[DesiredService.controllerAnnotation] != nil {
         result[at: "metadata"] = ["annotations": annotations.picking([DesiredService.controllerAnnotation])]
-        result[at: "metadata"][at: "ownerReferences"] = object.metadata[at: "ownerReferences"]
       }
       return result
     case .endpointSlice:
@@ -86,7 +85,7 @@ struct ObjectStore {
     switch key.kind {
     case .endpointSlice:
       return object.labels[serviceLabel].map { [.slices(of: ObjectKey(.service, namespace: key.namespace, name: $0))] } ?? []
-    case .referenceGrant: return [.grants(in: key.namespace)]
+    case .referenceGrant: return object.spec[at: "from"].elements.map { .grants(in: key.namespace, from: $0[text: "namespace"] ?? "") }
     case .listenerSet: return ObjectKey(object.spec[at: "parentRef"], from: key, kinds: [.gateway]).map { [.listenerSets(of: $0)] } ?? []
     case .backendTLSPolicy, .policy: return object.policyTargets.map { .policies(on: $0.key) }
     case .httpRoute, .grpcRoute: return object.spec[at: "hostnames"].strings.map { .routes(key.kind, host: $0) }

@@ -17,7 +17,7 @@ extension TranslationContext {
     func hasKind(_ entry: JSONValue, _ kind: ObjectKind) -> Bool {
       entry[text: "kind"] == kind.rawValue && entry[text: "group"] ?? "" == kind.group
     }
-    for grant in members(.grants(in: key.namespace)) {
+    for grant in members(.grants(in: key.namespace, from: source.namespace)) {
       guard let spec = object(grant)?.spec,
         spec[at: "from"].elements.contains(where: { hasKind($0, source.kind) && $0[text: "namespace"] == source.namespace })
       else { continue }
