@@ -15,13 +15,16 @@ final class RequestMirror: @unchecked Sendable {
   fileprivate let copiesInFlight: Atomic<Int> = Atomic(0)
   fileprivate let bytesInFlight: Atomic<Int> = Atomic(0)
   private let editor: RouteEditor?
+  private let texts: ConstantTexts = ConstantTexts()
 
   /// - Parameters:
   ///   - upstream: the index of the mirror's upstream in the snapshot.
   ///   - editor: the route's, so that the copy has the same path and headers.
-  init(_ settings: RouteOptions.Mirror, upstream: Int32, editor: RouteEditor?) {
+  ///   - host: replaces the `Host` of the copy.
+  init(_ settings: RouteOptions.Mirror, upstream: Int32, editor: RouteEditor?, host: String? = nil) {
     (self.settings, self.editor) = (settings, editor)
     plan.initialize(to: ForwardPlan(upstream: upstream, requestTimeout: RequestMirror.timeoutNanoseconds))
+    if let host = host.map({ texts.text($0.utf8) }) { (plan.pointee.host, plan.pointee.hostCount) = (host.start, host.count) }
     plan.pointee.priority = .low
     if let editor, editor.editsRequests { plan.pointee.editor = .passUnretained(editor) }
   }

@@ -43,7 +43,7 @@ extension RouteBlueprint {
     // The headers of a function route have all been changed before the mirror step.
     let mirrorEditor: RouteEditor? = entry.operation.integration == nil ? editor : nil
     mirrors = options.mirrors.compactMap { mirror in
-      upstreamIndex(mirror.upstream).map { RequestMirror(mirror, upstream: $0, editor: mirrorEditor) }
+      upstreamIndex(mirror.upstream).map { RequestMirror(mirror, upstream: $0, editor: mirrorEditor, host: entry.mirrorHost) }
     }
     (condition, details) = (options.conditionSummary, options.stepDetails)
   }

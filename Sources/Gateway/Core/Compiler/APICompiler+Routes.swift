@@ -58,6 +58,8 @@ extension APICompiler {
     var options: RouteOptions
     let operation: OperationPlan
     var rewriter: PathRewriter?
+    /// The `Host` of mirrored copies. Nil leaves it to the mirror's upstream.
+    var mirrorHost: String?
 
     var affinity: AffinityCookie? {
       guard case .upstream(let name, _, _, _) = integration else { return nil }

@@ -41,6 +41,7 @@ struct GroupRule {
       ?? APICompiler.Entry(
         integration: .unavailable(reason: errors.joined(separator: "; ")), options: RouteOptions(),
         operation: OperationPlan(plainRoute: key, function: nil, admission: AdmissionRules(), access: AccessRules()))
+    entry.mirrorHost = route.host
     if backends.count > 1 {
       let start: Int = backends[..<backend].reduce(0) { $0 + $1.weight }
       entry.options.share = RouteOptions.Share(
