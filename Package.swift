@@ -115,7 +115,7 @@ let package = Package(
       ],
       swiftSettings: forSize),
     .target(
-      name: "Kubernetes", dependencies: ["Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "Catalog", "Config"],
+      name: "Kubernetes", dependencies: ["Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "Catalog", "Config", "CPCRE2"],
       swiftSettings: forSize),
     .target(
       name: "Observability", dependencies: ["CEpoll", "Config", "Gateway", "Proxy", "Runtime", "Telemetry"], swiftSettings: forSpeed),

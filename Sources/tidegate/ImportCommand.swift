@@ -19,12 +19,13 @@ struct NamedValue: ExpressibleByArgument {
 
 struct Import: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Report what an OpenAPI document or a SAM or CloudFormation template needs.",
+    abstract: "Report what an OpenAPI document, a SAM or CloudFormation template or a Kubernetes Ingress needs.",
     discussion: """
       Lists the routes, the values and files that you must supply, and the features that this build cannot serve. It needs no \
       configuration, no function code and no network. Exit code 1: the file has errors, or the configuration could not be written.
       """)
-  @Argument(help: ArgumentHelp("A document or a template in YAML or JSON, or a cdk.out folder.", valueName: "file")) var file: String
+  @Argument(help: ArgumentHelp("A document, a template or manifests in YAML or JSON, or a cdk.out folder.", valueName: "file")) var file:
+    String
   @Option(help: ArgumentHelp("A value that is reported as missing; may be repeated.", valueName: "name=value")) var value: [NamedValue] = []
   @Option(help: ArgumentHelp("A parameter of the template; may be repeated.", valueName: "name=value")) var parameter: [NamedValue] = []
   @Option(name: .customLong("protocol"), help: ArgumentHelp("rest or http; by default inferred from the document.", valueName: "protocol"))

@@ -20,7 +20,7 @@ enum House {
     "AWSWire": ["Runtime", "Proxy", "CEpoll", "COpenSSL", "CZlib", "Dispatch"],
     "Auth": ["Runtime", "Proxy", "AWSWire", "APIModel", "COpenSSL"],
     "WAF": ["Runtime", "Proxy", "VTL", "APIModel", "CPCRE2", "CVector", "COpenSSL", "CInjection", "CMaxMind"],
-    "Kubernetes": ["Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "Catalog", "Config", "Dispatch"],
+    "Kubernetes": ["Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "Catalog", "Config", "CPCRE2", "Dispatch"],
     "Catalog": ["Runtime", "APIModel"],
     "CloudFormation": ["Runtime", "APIModel"],
     "Functions": ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CEpoll", "COpenSSL", "CZip", "CProcess", "Foundation"],

@@ -41,6 +41,7 @@ public struct ImportCommand {
   }
 
   private func inspect(_ file: String, _ report: inout ImportReport, _ starter: inout StarterConfiguration) throws(DefinitionFileFault) {
+    if let manifests = try ManifestImport(file: file) { return manifests.inspect(&report) }
     var inputs = TemplateInputs(stackName: Configuration.Stack.defaultName(forTemplate: URL(fileURLWithPath: file).path))
     (inputs.values, inputs.parameters) = (values, parameters)
     let source = try DefinitionFile.document(try DefinitionFile.bytes(of: file), file: file)

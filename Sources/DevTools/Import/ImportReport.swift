@@ -12,8 +12,10 @@ struct ImportReport {
     /// `$default` for the default route of an HTTP API. For a WebSocket API, the route key.
     let path: String
     let operation: APIDefinition.Operation
+    /// Only for an Ingress.
+    var host: String?
 
-    var name: String { path.hasPrefix("/") ? "\(method) \(path)" : path }
+    var name: String { host.map { "\($0) \(path)" } ?? (path.hasPrefix("/") ? "\(method) \(path)" : path) }
     /// As AWS's control plane spells it, for example `AWS_PROXY`.
     var integration: String { operation.integration?.kind.rawValue.uppercased() ?? "NONE" }
   }
@@ -22,7 +24,7 @@ struct ImportReport {
     let name: String
     /// Nil for a stand-alone document.
     let logicalID: String?
-    /// `REST`, `HTTP` or `WEBSOCKET`.
+    /// `REST`, `HTTP`, `WEBSOCKET` or `INGRESS`.
     let kind: String
     let routes: [Route]
   }
@@ -59,7 +61,8 @@ struct ImportReport {
         JSONMember("uri", text(operation.integration?.uri)), JSONMember("function", text(operation.integration?.functionName)),
         JSONMember("authorizer", text(operation.authorization.authorizer)), JSONMember("api_key_required", .bool(operation.apiKeyRequired)),
       ]
-      return .object(members + (withDetails ? details : []))
+      let host: [JSONMember] = route.host.map { [JSONMember("host", .string($0))] } ?? []
+      return .object(host + members + (withDetails ? details : []))
     }
     let list = apis.map { api -> JSONValue in
       let names = [JSONMember("name", .string(api.name))] + (withDetails ? [JSONMember("logical_id", text(api.logicalID))] : [])

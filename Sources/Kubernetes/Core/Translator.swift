@@ -70,7 +70,7 @@ public final class Translator {
     case .policy where stage == .resolve: TidegatePolicy.translate(key, in: context)
     case .policy: TidegatePolicy.writeStatus(key, in: context)
     case .referenceGrant, .namespace, .service, .endpointSlice, .secret, .configMap: preconditionFailure("\(key) has no task at \(stage)")
-    case .ingress, .ingressClass: break
+    case .ingress, .ingressClass: IngressTasks.run(stage, key, in: context)
     }
   }
 }

@@ -89,7 +89,7 @@ struct ObjectStore {
     case .listenerSet: return ObjectKey(object.spec[at: "parentRef"], from: key, kinds: [.gateway]).map { [.listenerSets(of: $0)] } ?? []
     case .backendTLSPolicy, .policy: return object.policyTargets.map { .policies(on: $0.key) }
     case .httpRoute, .grpcRoute: return object.spec[at: "hostnames"].strings.map { .routes(key.kind, host: $0) }
-    case .ingress, .ingressClass: return []
+    case .ingress, .ingressClass: return IngressTasks.indexes(of: object)
     case .gatewayClass, .gateway, .namespace, .service, .secret, .configMap: return []
     }
   }

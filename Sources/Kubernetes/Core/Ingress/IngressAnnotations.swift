@@ -1,0 +1,150 @@
+// Reads the values of ingress-nginx annotations, and decides what to do about the annotations that nothing has read.
+import APIModel
+import Config
+import Runtime
+
+/// Something to report about an Ingress, in an event or by `tidegate import`.
+public struct IngressFinding: Hashable, Sendable {
+  public enum Kind: Sendable {
+    /// The Ingress is refused because it needs a feature that is missing.
+    case unsupported
+    /// The Ingress is refused because a value is wrong.
+    case invalid
+    /// The Ingress is served without the annotation.
+    case ignored
+  }
+
+  public let kind: Kind
+  /// The full name of an annotation, or the path of a field.
+  public let subject: String
+  public let reason: String
+
+  public var message: String { "\(subject) \(reason)" }
+}
+
+struct IngressAnnotations {
+  static let prefix: String = "nginx.ingress.kubernetes.io/"
+
+  /// An annotation with one of these in its name may restrict access.
+  private static let protectiveWords: [String] = [
+    "auth", "allow", "deny", "whitelist", "blacklist", "block", "source-range", "cidr", "limit", "security", "owasp", "waf", "firewall",
+    "jwt", "oidc", "saml", "login", "password", "api-key", "apikey", "token", "verify", "mtls", "client-cert", "client-ca", "ssl-ciphers",
+    "ssl-protocols", "protect", "restrict", "require", "csrf", "acl", "access-control", "middlewares", "plugins", "policies", "tls.options",
+  ]
+  /// Names that have a protective word but restrict no access.
+  private static let harmlessPrefixes: [String] = ["cors-", "limit-rate", "auth-keepalive", "proxy-ssl-", "modsecurity-transaction-id"]
+  /// The annotation domains of other Ingress controllers.
+  private static let controllerDomains: [String] = [
+    "ingress.kubernetes.io", "nginx.org", "nginx.com", "f5.com", "konghq.com", "haproxy.org", "haproxy.com", "haproxy-ingress.github.io",
+    "projectcontour.io", "apisix.apache.org", "ingress.pomerium.io", "tidegate.dev",
+  ]
+
+  private var unread: [String: String]
+  private(set) var findings: [IngressFinding] = []
+
+  init(_ annotations: [String: String]) { unread = annotations }
+
+  static func trimmed(_ text: some StringProtocol) -> String {
+    String(text.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
+  }
+
+  mutating func report(_ kind: IngressFinding.Kind, _ name: String, _ reason: String) {
+    findings.append(IngressFinding(kind: kind, subject: Self.prefix + name, reason: reason))
+  }
+
+  /// Nil if the annotation is absent. A value that `parse` rejects refuses the Ingress.
+  mutating func value<Value>(_ name: String, expecting form: String, _ parse: (String) -> Value?) -> Value? {
+    guard let text = unread.removeValue(forKey: Self.prefix + name).map(Self.trimmed) else { return nil }
+    if let value = parse(text) { return value }
+    // A URL may hold a password.
+    report(.invalid, name, "must be \(form)" + (text.contains("@") ? "" : ", not `\(Shown.text(text))`"))
+    return nil
+  }
+
+  /// Nil if the annotation is absent or empty.
+  mutating func text(_ name: String) -> String? {
+    let text: String? = value(name, expecting: "one line of at most 4096 bytes") {
+      $0.utf8.count <= 4096 && $0.utf8.allSatisfy { $0 >= 0x20 && $0 != 0x7F } ? $0 : nil
+    }
+    return text == "" ? nil : text
+  }
+
+  mutating func token(_ name: String) -> String? { value(name, expecting: "a header or cookie name", Self.token) }
+
+  mutating func flag(_ name: String) -> Bool? {
+    value(name, expecting: "`true` or `false`") {
+      ["true", "t", "1", "on"].contains($0.lowercased()) ? true : ["false", "f", "0", "off", ""].contains($0.lowercased()) ? false : nil
+    }
+  }
+
+  mutating func integer(_ name: String, _ range: ClosedRange<Int> = 0...Int(Int32.max)) -> Int? {
+    value(name, expecting: "a whole number from \(range.lowerBound) to \(range.upperBound)") {
+      Int($0).flatMap { range.contains($0) ? $0 : nil }
+    }
+  }
+
+  /// Compares without regard to case, and returns the spelling in `words`.
+  mutating func choice(_ name: String, _ words: [String]) -> String? {
+    value(name, expecting: "one of \(words.joined(separator: ", "))") { text in words.first { $0.lowercased() == text.lowercased() } }
+  }
+
+  /// Values separated by commas.
+  mutating func list<Value>(_ name: String, of form: String, _ parse: (String) -> Value?) -> [Value]? {
+    value(name, expecting: "a list of \(form), separated by commas") { text in
+      let items: [String] = text.split(separator: ",").map(Self.trimmed).filter { !$0.isEmpty }
+      let values: [Value] = items.compactMap(parse)
+      return values.count == items.count ? values : nil
+    }
+  }
+
+  mutating func ranges(_ name: String) -> [AddressRange]? { list(name, of: "IP addresses or CIDR ranges") { AddressRange($0) } }
+
+  mutating func size(_ name: String) -> Int? {
+    value(name, expecting: "a size such as `8m`") { Self.quantity($0.lowercased(), ["": 1, "k": 1 << 10, "m": 1 << 20, "g": 1 << 30]) }
+  }
+
+  mutating func seconds(_ name: String) -> Duration? { value(name, expecting: "a number of seconds", Self.duration) }
+
+  /// A Secret or a ConfigMap, as `name` or `namespace/name`.
+  mutating func reference(_ name: String, _ kind: ObjectKind, namespace: String) -> ObjectKey? {
+    value(name, expecting: "a \(kind.rawValue) in the namespace of the Ingress") { text in
+      let parts: [String] = text.split(separator: "/").map(String.init)
+      // A manifest may leave its namespace open.
+      guard parts.count == 1 || (parts.count == 2 && (parts[0] == namespace || namespace.isEmpty)) else { return nil }
+      return ObjectKey(kind, namespace: namespace, name: parts[parts.count - 1])
+    }
+  }
+
+  static func token(_ text: String) -> String? { TextForm.fieldName.refusal(of: text) == nil ? text : nil }
+
+  static func duration(_ text: String) -> Duration? {
+    quantity(text, ["": 1, "s": 1, "m": 60, "h": 3600, "d": 86_400]).map { .seconds(min($0, 365 * 86_400)) }
+  }
+
+  private static func quantity(_ text: String, _ units: [String: Int]) -> Int? {
+    let digits: Substring = text.prefix(while: \.isNumber)
+    guard let number = Int(digits), let unit = units[String(text[digits.endIndex...])], number <= Int.max / unit else { return nil }
+    return number * unit
+  }
+
+  /// Call it last. It refuses snippets and protections, and warns of all other annotations that are meant for an Ingress controller.
+  mutating func reportUnread() {
+    for (subject, value) in exchange(&unread, with: [:]).sorted(by: { $0.key < $1.key }) {
+      let parts: [Substring] = subject.lowercased().split(separator: "/")
+      guard parts.count == 2, Self.controllerDomains.contains(where: { ".\(parts[0])".hasSuffix("." + $0) }) else { continue }
+      let (kind, reason): (IngressFinding.Kind, String) = Self.verdict(on: parts[1], value: Self.trimmed(value).lowercased())
+      findings.append(IngressFinding(kind: kind, subject: subject, reason: reason))
+    }
+  }
+
+  private static func verdict(on name: Substring, value: String) -> (IngressFinding.Kind, String) {
+    if name.contains("snippet") && !value.isEmpty {
+      return (.unsupported, "is a snippet of proxy configuration, which Tidegate cannot run; replace it with annotations or an HTTPRoute")
+    }
+    let isOff: Bool = value.isEmpty || (name.hasPrefix("enable-") && value == "false")
+    if !isOff, protectiveWords.contains(where: { name.contains($0) }), !harmlessPrefixes.contains(where: { name.hasPrefix($0) }) {
+      return (.unsupported, "asks for a protection that Tidegate cannot enforce; replace it, for example with `auth-url`, or remove it")
+    }
+    return (.ignored, name.contains("buffer") ? "has no effect, because bodies are streamed" : "has no effect")
+  }
+}

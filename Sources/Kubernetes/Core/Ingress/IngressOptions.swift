@@ -1,0 +1,176 @@
+// What the annotations of an Ingress do to each of its paths.
+import APIModel
+import Config
+import Runtime
+
+struct IngressOptions {
+  /// Headers that ingress-nginx replaces, so backends trust them.
+  private static let requestHeaders: [HeaderChanges.Header] =
+    (try? [.init(name: "X-Real-IP", value: HeaderValue("$context.identity.sourceIp"))]) ?? []
+  private static let responseHeaders: [HeaderChanges.Header] = [.init(name: "Server", value: HeaderValue(literal: "tidegate"))]
+
+  /// The settings that depend neither on the path nor on other objects.
+  private(set) var route: PlainRoute = PlainRoute(key: "", target: .upstream(""))
+  private(set) var usesRegex: Bool = false
+  private(set) var rewriteTarget: String?
+  private(set) var redirect: Relocation?
+  private(set) var appRoot: String?
+  /// Nil for the node's setting.
+  private(set) var redirectsToHTTPS: Bool?
+  private(set) var forcesHTTPS: Bool = false
+  private(set) var usesPortInRedirects: Bool = false
+  private(set) var aliases: [String] = []
+  /// A ConfigMap of response headers.
+  let customHeaders: ObjectKey?
+  let backend: IngressBackendOptions
+  let authentication: IngressAuthentication?
+  let canary: IngressCanary?
+
+  init(_ annotations: inout IngressAnnotations, of key: ObjectKey) {
+    customHeaders = annotations.reference("custom-headers", .configMap, namespace: key.namespace)
+    backend = IngressBackendOptions(&annotations, of: key)
+    authentication = IngressAuthentication(&annotations, namespace: key.namespace)
+    canary = IngressCanary(&annotations)
+    (route.options.requestHeaders.set, route.options.responseHeaders.set) = (Self.requestHeaders, Self.responseHeaders)
+    readPaths(&annotations)
+    readRedirects(&annotations)
+    readForwarding(&annotations)
+    readAffinity(&annotations)
+    readCORS(&annotations)
+    readAddresses(&annotations)
+    readLimits(&annotations, scope: "ingress/" + key.qualifiedName)
+    for header in authentication?.responseHeaders ?? [] {
+      route.options.requestHeaders.set.append(header)
+      // Some frameworks read `_` as `-`, and nginx drops such headers.
+      if header.name.contains("-") { route.options.requestHeaders.remove.append(header.name.replacing("-", with: "_")) }
+    }
+  }
+
+  private mutating func readPaths(_ annotations: inout IngressAnnotations) {
+    usesRegex = annotations.flag("use-regex") == true
+    rewriteTarget = annotations.text("rewrite-target")
+    for group in 1...9 { rewriteTarget = rewriteTarget?.replacing("${\(group)}", with: "$\(group)") }
+    let variables: ArraySlice<Substring> = (rewriteTarget ?? "").split(separator: "$", omittingEmptySubsequences: false).dropFirst()
+    if !variables.allSatisfy({ "123456789".contains($0.first ?? " ") }) {
+      annotations.report(.unsupported, "rewrite-target", "has a variable other than $1 to $9")
+    }
+    if let target = rewriteTarget, let scheme = ["http", "https"].first(where: { target.hasPrefix($0 + "://") }) {
+      let rest: Substring = target.dropFirst(scheme.count + 3)
+      let authority: String = String(rest.prefix { !"/?".contains($0) })
+      if TextForm.authority.refusal(of: authority) != nil { annotations.report(.invalid, "rewrite-target", "has an invalid host") }
+      let address: HostPort? = try? HostPort.parse(authority)
+      redirect = Relocation(scheme: scheme, host: address?.host ?? authority, port: address.map { Int($0.port) })
+      rewriteTarget = "/" + rest.dropFirst(authority.count).trimmingPrefix("/")
+    }
+    if let prefix = annotations.text("x-forwarded-prefix") {
+      if prefix.contains("$") { annotations.report(.unsupported, "x-forwarded-prefix", "has a variable; write a fixed path") }
+      route.options.requestHeaders.set.append(.init(name: "X-Forwarded-Prefix", value: HeaderValue(literal: prefix)))
+    }
+    aliases = annotations.list("server-alias", of: "host names") { $0 != "*" && IngressPath.isHost($0) ? $0.lowercased() : nil } ?? []
+  }
+
+  private mutating func readRedirects(_ annotations: inout IngressAnnotations) {
+    (redirectsToHTTPS, forcesHTTPS) = (annotations.flag("ssl-redirect"), annotations.flag("force-ssl-redirect") == true)
+    usesPortInRedirects = annotations.flag("use-port-in-redirects") == true
+    appRoot = annotations.value("app-root", expecting: "a path") { TextForm.urlPath.refusal(of: $0) == nil && !$0.contains("$") ? $0 : nil }
+    for (name, usualStatus) in [("permanent-redirect", 301), ("temporal-redirect", 302)] {
+      guard let location = annotations.template(name) else { continue }
+      let status: Int? = annotations.choice(name + "-code", ["301", "302", "303", "307", "308"]).flatMap { Int($0) }
+      redirect = Relocation(status: status ?? usualStatus)
+      redirect?.location = location.text
+    }
+  }
+
+  private mutating func readForwarding(_ annotations: inout IngressAnnotations) {
+    route.options.bodyBytesMax = annotations.size("proxy-body-size") ?? 1 << 20
+    route.options.forwarding.connectTimeout = annotations.seconds("proxy-connect-timeout")
+    route.options.forwarding.readTimeout = annotations.seconds("proxy-read-timeout")
+    route.host = annotations.text("upstream-vhost").flatMap { ["$host", "$http_host"].contains($0) ? nil : $0 }
+    if let host = host(for: IngressBackend(service: ObjectKey(.service, namespace: "a", name: "a"), number: 80)),
+      TextForm.authority.refusal(of: host) != nil
+    {
+      annotations.report(.invalid, "upstream-vhost", "must be a host name, which may have $service_name, $namespace and $service_port")
+    }
+    if annotations.flag("ssl-passthrough") == true {
+      annotations.report(.unsupported, "ssl-passthrough", "is not supported: Tidegate always terminates TLS; use `backend-protocol: HTTPS`")
+    }
+  }
+
+  /// The `Host` for a backend; nil for the client's.
+  func host(for backend: IngressBackend) -> String? {
+    route.host?.replacing("$service_name", with: backend.service.name).replacing("$namespace", with: backend.service.namespace)
+      .replacing("$service_port", with: backend.port)
+  }
+
+  private mutating func readAffinity(_ annotations: inout IngressAnnotations) {
+    guard annotations.choice("affinity", ["cookie"]) != nil else { return }
+    var attributes: [String] = []
+    for name in ["Path", "Domain"] {
+      let value: String? = annotations.value("session-cookie-" + name.lowercased(), expecting: "visible ASCII without `;`") {
+        $0.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F } && !$0.contains(";") ? $0 : nil
+      }
+      if let value { attributes.append("\(name)=\(value)") }
+    }
+    let ages: [Int] = ["session-cookie-max-age", "session-cookie-expires"].compactMap { annotations.integer($0) }
+    if let age = ages.first { attributes.append("Max-Age=\(age)") }
+    if let site = annotations.choice("session-cookie-samesite", ["None", "Lax", "Strict"]) { attributes.append("SameSite=" + site) }
+    if annotations.flag("session-cookie-secure") == true { attributes.append("Secure") }
+    if annotations.choice("affinity-mode", ["balanced", "persistent"]) == "balanced" {
+      annotations.report(.ignored, "affinity-mode", "has no effect: a session stays on its endpoint for as long as that is ready")
+    }
+    let cookie: String = annotations.token("session-cookie-name") ?? "INGRESSCOOKIE"
+    route.options.forwarding.affinity = RouteForwarding.Affinity(cookie: cookie, attributes: attributes + ["HttpOnly"])
+  }
+
+  private mutating func readCORS(_ annotations: inout IngressAnnotations) {
+    guard annotations.flag("enable-cors") == true else { return }
+    func names(_ name: String) -> [String]? { annotations.list(name, of: "names", IngressAnnotations.token) }
+    var cors = APIDefinition.CORS()
+    cors.allowMethods = names("cors-allow-methods") ?? ["GET", "PUT", "POST", "DELETE", "PATCH", "OPTIONS"]
+    cors.allowHeaders =
+      names("cors-allow-headers")
+      ?? [
+        "DNT", "Keep-Alive", "User-Agent", "X-Requested-With", "If-Modified-Since", "Cache-Control", "Content-Type", "Range",
+        "Authorization",
+      ]
+    cors.exposeHeaders = names("cors-expose-headers") ?? []
+    let origins: [String]? = annotations.list("cors-allow-origin", of: "origins such as `https://*.example.com`") {
+      ($0 == "*" || $0 == "null" || $0.contains("://")) && !AllowedOrigins.hasMisplacedWildcard($0) ? $0 : nil
+    }
+    cors.allowOrigins = origins ?? ["*"]
+    // ingress-nginx responds with a literal `*`, with which browsers share no credentials. Echoing the origin would share them.
+    cors.allowCredentials = annotations.flag("cors-allow-credentials") != false && !cors.allowOrigins.contains("*")
+    cors.maxAgeSeconds = annotations.integer("cors-max-age") ?? 1_728_000
+    route.options.cors = cors
+  }
+
+  private mutating func readAddresses(_ annotations: inout IngressAnnotations) {
+    var allowed: [AddressRange]?
+    for name in ["allowlist-source-range", "whitelist-source-range"] {
+      guard let ranges = annotations.ranges(name) else { continue }
+      if ranges.isEmpty { annotations.report(.invalid, name, "is empty; list the allowed addresses, or remove it") }
+      if let allowed, Set(allowed) != Set(ranges) { annotations.report(.invalid, name, "differs from `allowlist-source-range`") }
+      allowed = ranges
+    }
+    let denied: [AddressRange] = annotations.ranges("denylist-source-range") ?? []
+    if allowed != nil || !denied.isEmpty { route.addresses = AddressFilter(allowed: allowed, denied: denied) }
+    if annotations.choice("satisfy", ["all", "any"]) == "any" {
+      annotations.report(.ignored, "satisfy", "has no effect: a request must pass both the address lists and `auth-url`")
+    }
+  }
+
+  private mutating func readLimits(_ annotations: inout IngressAnnotations, scope: String) {
+    let multiplier: Int = annotations.integer("limit-burst-multiplier", 0...1000).flatMap { $0 == 0 ? nil : $0 } ?? 5
+    let exempt: [AddressRange] = ["limit-allowlist", "limit-whitelist"].flatMap { annotations.ranges($0) ?? [] }
+    for (name, seconds) in [("connections", 1), ("rpm", 60), ("rps", 1)] as [(String, UInt64)] {
+      guard let units = annotations.integer("limit-" + name, 0...1_000_000_000), units > 0 else { continue }
+      let isRate: Bool = name != "connections"
+      // nginx admits one request, and `burst` more.
+      let burst: Int = isRate ? min(units * multiplier + 1, 1_000_000_000) : units
+      route.limits.append(
+        RateLimit(
+          scope: scope, name: name, units: UInt32(units), period: seconds * 1_000_000_000, burst: UInt32(burst),
+          algorithm: isRate ? .tokenBucket : .concurrent, subjects: [.client(ipv4Bits: 32, ipv6Bits: 64)], exempt: exempt))
+    }
+  }
+}
