@@ -47,6 +47,8 @@ public final class AdminApplication: Application, @unchecked Sendable {
   /// For a listener without management APIs, whose budget is used otherwise.
   private let ownBudget: TransferBudget = TransferBudget()
   public var authorizers: AuthorizerService = AuthorizerService()
+  /// Lists what is served from Kubernetes; nil without that source.
+  public var kubernetes: (@Sendable (_ search: String) -> JSONValue)?
 
   public init(
     _ options: AdminOptions, identity: AdminIdentity, statistics: NodeStatistics, source: any AdminSource,
@@ -294,8 +296,8 @@ public final class AdminApplication: Application, @unchecked Sendable {
         let change = try KeyViews.change(path, request)
         return .later { [source] tell in source.requestKeyChange(change) { tell(KeyViews.changed($0)) } }
       } catch { return .now(.message(400, error.reason)) }
-    case .purge:
-      return purge(request)
+    case .kubernetes: return kubernetesListing(format, request)
+    case .purge: return purge(request)
     case .deployments:
       return .later { [source] send in source.gatherDeployments { send(DeploymentViews.deployments($0, format)) } }
     case .apis:

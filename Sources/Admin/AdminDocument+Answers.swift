@@ -31,6 +31,7 @@ extension AdminPath {
     case .schedules: [("schedules", "array")]
     case .runSchedule: [("function", "string"), ("event", "string")]
     case .functions, .functionStates: [("functions", "array")]
+    case .kubernetes: [("enabled", "boolean"), ("listeners", "array?"), ("routes", "array?"), ("backends", "array?"), ("errors", "array?")]
     case .stacks: [("stacks", "array")]
     case .requests: [("recording", "object"), ("requests", "array")]
     case .startCapture, .stopCapture: [("recording", "object"), ("applied", "array"), ("unreached", "array")]

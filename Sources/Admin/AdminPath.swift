@@ -39,6 +39,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
   case functionStates = "/functions/state"
   case invokeFunction = "/functions/invoke"
   case stacks = "/stacks"
+  case kubernetes = "/kubernetes"
   case requests = "/requests"
   case startCapture = "/requests/capture"
   case stopCapture = "/requests/stop"
@@ -74,6 +75,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
     switch self {
     case .startCapture, .stopCapture, .sendRequest, .invokeFunction, .explain: true
     case .requests, .functionStates, .stacks, .stageDocument: false
+    case .kubernetes: false
     case .logLevel, .reload, .drain, .upgrade, .leave, .purge, .extendQuota, .createKey, .changeKey, .rotateKey, .deleteKey, .importKeys,
       .putIdentity, .deleteIdentity, .createAccessKey, .createSession, .flushAuthorizers, .retryEvents, .deleteEvents, .runSchedule,
       .recover:
@@ -143,6 +145,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
     case .functionStates: "The processes, cold starts and latest error of each function on this node."
     case .invokeFunction: "Calls a function on this node and returns its result: {\"name\":…, \"event\":{…}}."
     case .stacks: "The stacks of the configuration and of CloudFormation. With ?name=, also resources, outputs and events."
+    case .kubernetes: "The listeners, routes and backends from Kubernetes, and what cannot be served: /kubernetes?search=TEXT."
     case .requests:
       "Recorded requests, the latest first. With ?id=, one request with its steps and function calls. Not for read-only callers."
     case .startCapture:
@@ -193,7 +196,7 @@ extension AdminPath {
   /// Whether `?scope=cluster` has every node answer.
   var hasScope: Bool {
     switch self {
-    case .requests, .functionStates: true
+    case .requests, .functionStates, .kubernetes: true
     case .health, .readiness, .metrics, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits, .configuration,
       .stages, .functions, .certificates, .errors, .overview, .logLevel:
       true

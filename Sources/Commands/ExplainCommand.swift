@@ -28,7 +28,7 @@ extension NodeCommands {
     do throws(Quantities.Refusal) {
       let code: Int32 = show(explanation: try RequestExplainer(files: compiled).explain(typed), json: json)
       if code != 0, served?.isTrue("routed") == true { complain("note: the running node has a route for this request; see --live") }
-      if code != 0, served == nil, !configuration.admin.deployers.isEmpty {
+      if code != 0, served == nil, configuration.kubernetes != nil || !configuration.admin.deployers.isEmpty {
         complain("note: no running node responded, so `explain` reads only the configuration and its stacks; --live shows why")
       }
       return code

@@ -53,6 +53,11 @@ extension NodeCommands {
     show("/stats?\(cluster ? "scope=cluster&" : "")format=\(json ? "json" : "text")", path)
   }
 
+  /// Prints the response to `/kubernetes`.
+  public static func kubernetes(configuration path: String, search: String, json: Bool) -> Int32 {
+    show("/kubernetes?search=\(PercentEncoding.encoded(search.utf8))&format=\(json ? "json" : "text")", path)
+  }
+
   private static func glance(_ client: AdminClient) throws(AdminClient.Failure) -> Glance {
     let isColoured = isatty(STDOUT_FILENO) == 1 && ProcessInfo.processInfo.environment["NO_COLOR"] == nil
     return Glance(

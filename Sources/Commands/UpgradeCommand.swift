@@ -2,6 +2,7 @@
 import Config
 import Foundation
 import MasterProcess
+import Node
 import Runtime
 import Storage
 
@@ -17,6 +18,7 @@ public enum UpgradeCommand {
     if refusals.isEmpty, let refusal = StorageEncryption(folder: configuration.node.data).refusal(configuration.node.storage) {
       refusals = [refusal]
     }
+    if let refusal = KubernetesUpgrade.refusal(configuration) { refusals.append(refusal) }
     for refusal in refusals { NodeCommands.complain(refusal) }
     return refusals.isEmpty ? 0 : 1
   }

@@ -28,6 +28,8 @@ public final class SocketKeeper {
   static let offersMax: UInt16 = 32
   /// In front of an address, it asks for a UDP socket.
   public static let datagramPrefix: String = "udp:"
+  /// In front of the address of a Gateway or an Ingress, so that it collides with a configured listener instead of sharing its sockets.
+  public static let kubernetesPrefix: String = "kubernetes:"
 
   private var held: [Held] = []
 
@@ -66,7 +68,8 @@ public final class SocketKeeper {
       return held[index].descriptors
     }
     let isDatagram: Bool = text.hasPrefix(SocketKeeper.datagramPrefix)
-    guard let address = SocketAddress(String(text.trimmingPrefix(SocketKeeper.datagramPrefix))) else {
+    guard let address = SocketAddress(String(text.trimmingPrefix(isDatagram ? SocketKeeper.datagramPrefix : SocketKeeper.kubernetesPrefix)))
+    else {
       throw ControlFailure(kind: .malformed, message: "\"\(text)\" is not a listening address: write IPv4:port or [IPv6]:port")
     }
     guard held.count < ControlLimits.addressesMax, (1...ControlLimits.socketsPerAddressMax).contains(count) else {
@@ -103,6 +106,16 @@ public final class SocketKeeper {
   /// Closes what this life did not ask for.
   func releaseUnclaimed() {
     for text in held.filter({ !$0.claimed }).map(\.text) { unlisten(text) }
+  }
+
+  /// Whether this process could listen on a TCP address now.
+  public static func isFree(_ address: SocketAddress) -> Bool {
+    let descriptor: Int32 = tg_socket(address.domain, Int32(SOCK_STREAM.rawValue))
+    guard descriptor >= 0 else { return false }
+    defer { close(descriptor) }
+    var on: Int32 = 1
+    setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, socklen_t(MemoryLayout<Int32>.size))
+    return address.withSockaddr { bind(descriptor, $0, $1) } == 0
   }
 
   /// Whether two sockets cannot both listen: same port, and same host or one of both every host of the family.

@@ -20,7 +20,7 @@ struct Tidegate: ParsableCommand {
       Run.self, Dev.self, Import.self, Invoke.self, Build.self, Token.self, Serve.self, Validate.self, Explain.self, Test.self, Reload.self,
       Healthcheck.self, Tail.self,
       Status.self, Top.self, Stats.self, ListFunctions.self, Members.self, Leave.self, Keys.self, Upgrade.self, CheckUpgrade.self,
-      Backup.self, Restore.self, Recover.self, EventsCommand.self, SchedulesCommand.self,
+      Backup.self, Restore.self, Recover.self, EventsCommand.self, SchedulesCommand.self, ListKubernetes.self,
       Purge.self, CacheCommand.self, DeploymentsCommand.self, DefinitionCommand.self, TemplateCommand.self,
       OriginCommand.self, VersionCommand.self, Completions.self,
     ])

@@ -51,3 +51,15 @@ struct ListFunctions: ParsableCommand {
 
   func run() throws { throw ExitCode(NodeCommands.functions(configuration: options.runningFile, json: json)) }
 }
+
+struct ListKubernetes: ParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "kubernetes", abstract: "List the listeners, routes and backends that a running node serves from Kubernetes.",
+    discussion: "Connects to the admin address in the configuration file.")
+  @OptionGroup var options: ConfigurationOption
+  @Option(help: ArgumentHelp("List only routes and backends with this text in their name or host.", valueName: "text"))
+  var search: String = ""
+  @Flag(help: "Print JSON.") var json: Bool = false
+
+  func run() throws { throw ExitCode(NodeCommands.kubernetes(configuration: options.runningFile, search: search, json: json)) }
+}

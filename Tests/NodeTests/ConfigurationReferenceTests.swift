@@ -24,7 +24,7 @@ import Testing
     let parsed = try #require(JSONSerialization.jsonObject(with: Data(schema.utf8)) as? [String: Any])
     let properties = try #require(parsed["properties"] as? [String: Any])
     #expect(Set(properties.keys) == Set(ConfigurationTable.root.keys.map(\.name)))
-    #expect(parsed["required"] as? [String] == ["listeners"])
+    #expect(parsed["required"] == nil)
   }
 
   @Test func everySectionAndKeyIsExplainedOnce() {

@@ -19,7 +19,8 @@ extension AdminApplication {
       host: host.contains(":") ? "[\(host)]" : host)
     return .later { [self, query = request.query] send in
       source.gatherViews(AdminPath.overview.rawValue) { [self] views in
-        let header = PageHeader(identity: identity, cluster: source.cluster(), nodes: views.map { ($0.node, $0.json) })
+        let header = PageHeader(
+          identity: identity, cluster: source.cluster(), nodes: views.map { ($0.node, $0.json) }, hasKubernetes: kubernetes != nil)
         let finish: Finish = { title, content, status in
           let seconds: Int = address.refreshSeconds
           let name = [title, header.cluster?.name ?? "", "Tidegate"].filter { !$0.isEmpty }.joined(separator: " – ")
@@ -33,6 +34,10 @@ extension AdminApplication {
         case .stacks: source.offload { details.stacks() }
         case .functions: recentTraffic { [source] _, traffic in source.offload { details.functions(traffic: traffic) } }
         case .domains: finish(address.view.title, DomainsPage(address: address, stages: source.stages(), nodes: header.nodes).markup, 200)
+        case .kubernetes:
+          source.offload { [self] in
+            finish(address.view.title, KubernetesPage(listing: kubernetesListing(search: address.search)).markup, 200)
+          }
         case .overview: overviewPage(address, header, finish)
         case .apis: apiPage(address, viewer, finish)
         case .keys:

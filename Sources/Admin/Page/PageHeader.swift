@@ -7,6 +7,7 @@ struct PageHeader {
   let cluster: ClusterView?
   /// Each node's response to `/overview`, by its name; nil for one that does not respond.
   let nodes: [(name: String, view: JSONValue?)]
+  var hasKubernetes: Bool = false
 
   /// Without dead members whose name a living one has taken.
   var members: [MemberStatus] {
@@ -22,7 +23,9 @@ struct PageHeader {
       "<a href=\"\(target.url)\" aria-current=\"\(isCurrent ? "true" : "false")\">\(text)</a>"
     }
     let current: PageAddress.View = address.view == .operations ? .apis : address.view
-    let views = PageAddress.View.allCases.filter { $0 != .operations }.map { link(address.showing($0), $0.title, isCurrent: $0 == current) }
+    let views = PageAddress.View.allCases.filter { $0 != .operations && ($0 != .kubernetes || hasKubernetes) }.map {
+      link(address.showing($0), $0.title, isCurrent: $0 == current)
+    }
     let ranges = TimeRange.all.map { range -> Markup in
       var target = address
       target.range = range

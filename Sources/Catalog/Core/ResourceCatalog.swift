@@ -4,6 +4,7 @@ import APIModel
 public struct ResourceCatalog: Sendable {
   /// APIs, domains and upstreams. They are replaced together when a configuration is published.
   public var sites: SiteCatalog = SiteCatalog()
+  public var gateways: GatewayCatalog = GatewayCatalog()
   /// API keys and usage plans.
   public var access: KeyCatalog = KeyCatalog()
   /// By name.

@@ -8,6 +8,7 @@ public enum ResourceOrigin: Hashable, Comparable, Sendable {
   case stack(String)
   /// AWS's management APIs, CloudFormation included.
   case awsAPI
+  case kubernetes
   case adminAPI
 
   /// The value of `origin` in listings.
@@ -16,6 +17,7 @@ public enum ResourceOrigin: Hashable, Comparable, Sendable {
     case .file: "file"
     case .stack(let name): "stack:\(name)"
     case .awsAPI: "aws_api"
+    case .kubernetes: "kubernetes"
     case .adminAPI: "admin_api"
     }
   }
@@ -24,9 +26,12 @@ public enum ResourceOrigin: Hashable, Comparable, Sendable {
   public var isConfigured: Bool {
     switch self {
     case .file, .stack: true
-    case .awsAPI, .adminAPI: false
+    case .awsAPI, .kubernetes, .adminAPI: false
     }
   }
+
+  /// Whether the operator defines the resource, and not a deployer or a user of Kubernetes.
+  public var isOperator: Bool { isConfigured || self == .adminAPI }
 
   /// For messages, after "is defined by".
   public var source: String {
@@ -34,6 +39,7 @@ public enum ResourceOrigin: Hashable, Comparable, Sendable {
     case .file: "a configuration file"
     case .stack(let name): "the stack \(name) of a configuration file"
     case .awsAPI: "a deployer through the AWS API"
+    case .kubernetes: "an object in Kubernetes"
     case .adminAPI: "an operator through the admin API"
     }
   }

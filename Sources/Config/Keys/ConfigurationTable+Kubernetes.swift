@@ -18,7 +18,10 @@ extension ConfigurationTable {
         "addresses", .list(.text(.nonEmpty), atLeast: 1),
         "The IP addresses of all nodes. Defaults to the endpoints of `service`, or else to the address of the Lease's holder."),
       .init("service_type", .choice(["LoadBalancer", "NodePort", "ClusterIP"]), "LoadBalancer", "The type of each Gateway's Service."),
-      .init("bind", .text(.nonEmpty), "0.0.0.0", "The IP address on which Gateways and Ingresses listen."),
+      .init(
+        "bind", .text(.nonEmpty), "0.0.0.0",
+        "The IP address on which Gateways and Ingresses listen. `::` is all addresses of both families."),
+      .init("proxy_protocol", .flag, "false", "Every connection to a Gateway or an Ingress must begin with a PROXY protocol header."),
       .init("ports", .section(kubernetesPorts), "{}", "The ports for listeners whose own port is taken."),
       .init("lease", .duration(zero: nil), "15s", "How long after the Lease's last renewal another node takes it over, 2 s to 1 h."),
       .init(
@@ -29,7 +32,9 @@ extension ConfigurationTable {
 
   static let kubernetesPorts: SectionTable = SectionTable(
     name: "kubernetes.ports", doc: "A range of ports that is free on every node.",
-    keys: [.init("first", .integer(1...65_535), "20000", "The first port."), .init("last", .integer(1...65_535), "29999", "The last port.")]
+    keys: [
+      .init("first", .integer(1...65_535), "20000", "The first port."), .init("last", .integer(1...65_535), "29999", "The last port."),
+    ]
   )
 
   static let kubernetesIngress: SectionTable = SectionTable(

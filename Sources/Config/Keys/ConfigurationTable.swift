@@ -8,7 +8,8 @@ public enum ConfigurationTable {
     keys: [
       .init("node", .section(node), "{}", "The node's identity, storage, workers and shutdown."),
       .optional("cluster", .section(cluster), "Cluster membership. Without this section the node runs standalone."),
-      .required("listeners", .list(.section(listener), atLeast: 1), "The addresses on which clients connect."),
+      .optional(
+        "listeners", .list(.section(listener), atLeast: 1), "The addresses on which clients connect. Required without `kubernetes`."),
       .init("acme", .section(acme), "{}", "The certificate authority for automatic certificates."),
       .optional("dns", .section(dns), "A DNS name that resolves to the ready nodes."),
       .optional("kubernetes", .section(kubernetes), "Serves the Gateways and Ingresses of a Kubernetes cluster."),

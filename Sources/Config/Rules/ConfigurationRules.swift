@@ -103,6 +103,9 @@ public struct ConfigurationRules {
   // MARK: Listeners
 
   private func listeners(_ checker: inout ConfigurationChecker) {
+    if root["listeners"] == nil && (root["kubernetes"] == nil || !(root.sections("apis") + root.sections("stacks")).isEmpty) {
+      checker.fault(root.mark, "listeners", "is required: The addresses on which clients connect.")
+    }
     var taken: [String: String] = [:]
     var addresses: [CheckedValue] = root.sections("listeners").compactMap { $0["address"] }
     if let admin = root.section("admin")?["listen"] { addresses.append(admin) }

@@ -26,6 +26,7 @@ public struct KubernetesSettings: Sendable, Equatable {
   public var serviceType: String = "LoadBalancer"
   /// The IP address of the listeners.
   public var bind: String = "0.0.0.0"
+  public var proxyProtocol: Bool = false
   public var ports: ClosedRange<UInt16> = 20_000...29_999
   public var lease: Duration = .seconds(15)
   public var watchTimeout: Duration = .seconds(60)
@@ -38,6 +39,7 @@ public struct KubernetesSettings: Sendable, Equatable {
     (controllerName, name, namespace) = (section.needText("controller_name"), section.needText("name"), section.text("namespace"))
     (service, addresses, serviceType) = (section.text("service"), section.texts("addresses"), section.needText("service_type"))
     (bind, lease, watchTimeout) = (section.needText("bind"), section.needDuration("lease"), section.needDuration("watch_timeout"))
+    proxyProtocol = section.needFlag("proxy_protocol")
     ports = UInt16(section.child("ports").needInteger("first"))...UInt16(section.child("ports").needInteger("last"))
     let given: ConfigurationSection = section.child("ingress")
     ingress = Ingress(

@@ -1,6 +1,8 @@
 // The state that all authorizers of a node share, and that outlives snapshots: issuers' keys, cached results and HTTP clients.
 import AWSWire
 import Auth
+import Dispatch
+import Proxy
 import Runtime
 import Synchronization
 
@@ -27,6 +29,8 @@ public final class AuthorizerService: Sendable {
   private struct State: Sendable {
     var host: (any AuthorizerHost)?
     var clients: [String?: HTTPClient] = [:]
+    /// For CA bundles that are given as text, the most recently used last.
+    var bundleClients: [(pem: String, client: HTTPClient)] = []
     var issuers: [IssuerKeys.Source: Weak<IssuerKeys>] = [:]
     var checkers: [TokenPolicy: Weak<TokenChecker>] = [:]
     var counts: [Counter: UInt64] = [:]
@@ -37,6 +41,8 @@ public final class AuthorizerService: Sendable {
 
   private static let warningInterval: Duration = .seconds(10)
   private static let warningSubjectsMax: Int = 1024
+  /// Each client has a thread.
+  private static let bundleClientsMax: Int = 64
   private static let recentFlushesMax: Int = 64
 
   public let logins: LoginService = LoginService()
@@ -88,6 +94,24 @@ public final class AuthorizerService: Sendable {
     state.withLock { state in
       let client: HTTPClient = state.clients[trustPath] ?? HTTPClient(trustPath: trustPath)
       state.clients[trustPath] = client
+      return client
+    }
+  }
+
+  /// - Parameter pem: certificate authorities that replace those of `trustPath`.
+  func client(trustPath: String?, pem: String?) -> HTTPClient {
+    guard let pem else { return client(trustPath: trustPath) }
+    return state.withLock { state in
+      var options: TLSClientOptions = TLSClientOptions()
+      options.trustPEM = pem
+      let index: Int? = state.bundleClients.lastIndex { $0.pem == pem }
+      let client: HTTPClient = if let index { state.bundleClients.remove(at: index).client } else { HTTPClient(tls: options) }
+      state.bundleClients.append((pem, client))
+      if state.bundleClients.count > AuthorizerService.bundleClientsMax {
+        let oldest: HTTPClient = state.bundleClients.removeFirst().client
+        // Its calls in flight may finish first.
+        DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(10)) { oldest.shutdown() }
+      }
       return client
     }
   }

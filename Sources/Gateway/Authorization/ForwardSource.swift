@@ -36,7 +36,7 @@ struct ForwardSource: AuthorizerSource {
       url: settings.endpoint.url, fields: ForwardSource.headers(of: call.request), timeout: call.timeout,
       bodyBytesMax: ForwardSource.responseBytesMax)
     settings.subrequest?.adapt(&request, to: call.request)
-    call.service.client(trustPath: settings.endpoint.trustPath).send(request) { outcome in
+    call.service.client(trustPath: settings.endpoint.trustPath, pem: settings.endpoint.trustPEM).send(request) { outcome in
       switch outcome {
       case .failure(let error): completion(.failed(error.description), nil)
       case .success(let response):

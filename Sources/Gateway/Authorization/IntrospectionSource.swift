@@ -33,7 +33,7 @@ struct IntrospectionSource: AuthorizerSource {
     let request = HTTPClient.Request(
       method: "POST", url: settings.endpoint.url, fields: fields, body: Array(form.utf8), timeout: call.timeout,
       bodyBytesMax: IntrospectionSource.responseBytesMax)
-    call.service.client(trustPath: settings.endpoint.trustPath).send(request) { outcome in
+    call.service.client(trustPath: settings.endpoint.trustPath, pem: settings.endpoint.trustPEM).send(request) { outcome in
       switch outcome {
       case .failure(let error): completion(.failed(error.description), nil)
       case .success(let response):

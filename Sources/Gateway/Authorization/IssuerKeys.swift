@@ -19,6 +19,9 @@ final class IssuerKeys: Sendable {
     let location: KeyLocation
     let trustPath: String?
     let refresh: Duration
+    var trustPEM: String?
+    /// Given keys, instead of fetched ones.
+    var keySet: String?
   }
 
   private struct State: Sendable {
@@ -46,8 +49,11 @@ final class IssuerKeys: Sendable {
   init(_ source: Source, service: AuthorizerService) {
     let location: KeyLocation = source.location
     // Keys from a stand-in are not used once the issuer has its real address again.
-    storedName = SHA256Hasher().digest("\(location.issuer)\n\(location.address)\n\(location.keySetURL ?? "")").description
-    state = Locked(State(keys: service.host?.storedKeys(named: storedName).flatMap(KeySet.init)))
+    // Keys that were fetched under a policy's authorities are not used for anyone else.
+    let trust: String = source.trustPEM.map { "\n" + $0 } ?? ""
+    storedName = SHA256Hasher().digest("\(location.issuer)\n\(location.address)\n\(location.keySetURL ?? "")\(trust)").description
+    let known: [UInt8]? = if let given = source.keySet { Array(given.utf8) } else { service.host?.storedKeys(named: storedName) }
+    state = Locked(State(keys: known.flatMap(KeySet.init)))
     self.source = source
     self.service = service
   }
@@ -66,6 +72,7 @@ final class IssuerKeys: Sendable {
   /// Joins the fetch in flight, or starts one if the budget allows. Returns false, without calling `makeWaiter`, if neither is possible.
   /// - Parameter makeWaiter: returns what is called, on any thread, when the fetch has ended.
   func awaitFetch(_ makeWaiter: () -> @Sendable () -> Void) -> Bool {
+    if source.keySet != nil { return false }
     let (waits, starts): (Bool, Bool) = state.withLock { state in
       let starts: Bool = state.waiters == nil
       guard starts ? state.budget.take(at: SystemTime().monotonic()) : state.waiters?.count ?? 0 < IssuerKeys.waitersMax else {
@@ -91,7 +98,7 @@ final class IssuerKeys: Sendable {
 
   func refreshIfUsed(afterRound round: UInt64? = nil) {
     let starts: Bool = state.withLock { state in
-      guard state.isUsed, state.waiters == nil, round ?? state.round == state.round else { return false }
+      guard source.keySet == nil, state.isUsed, state.waiters == nil, round ?? state.round == state.round else { return false }
       state.waiters = []
       return true
     }
@@ -119,7 +126,7 @@ final class IssuerKeys: Sendable {
   {
     let request = HTTPClient.Request(
       url: url, fields: [("Accept", types)], timeout: IssuerKeys.requestTimeout, bodyBytesMax: KeySet.bytesMax)
-    service.client(trustPath: source.trustPath).send(request) { [self] result in
+    service.client(trustPath: source.trustPath, pem: source.trustPEM).send(request) { [self] result in
       do throws(AWSFailure) {
         let response: HTTPClient.Response = try result.get()
         guard response.status == 200 else { throw AWSFailure("the request for the \(what) got status \(response.status)") }

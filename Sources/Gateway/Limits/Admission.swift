@@ -141,7 +141,7 @@ struct AdmissionCompiler {
     guard let limiters else { return nil }
     let limits = AdmissionCompiler.ordered(rules.limits) + AdmissionCompiler.ordered(account)
     let throttle = limits.isEmpty ? nil : ThrottlePlan(limits, limiters)
-    let gate = rules.needsKey ? KeyGate(names, stage: stage, route: route) : nil
+    let gate = rules.needsKey ? KeyGate(names, stage: stage, route: route, keyScope: rules.keyScope) : nil
     return throttle == nil && gate == nil ? nil : Admission(gate, throttle, cost: rules.cost, limiters.metrics)
   }
 

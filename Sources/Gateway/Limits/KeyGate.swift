@@ -18,11 +18,14 @@ final class KeyGate: Sendable {
   let scope: String
   /// The hash of `scope`, which is the same on all nodes.
   let salt: UInt64
+  /// Set if only the keys of one policy are admitted.
+  let keyScope: KeyScope?
 
   /// - Parameters:
   ///   - names: the API's name, and its id if it has one.
   ///   - stage: nil for an API without stages.
-  init(_ names: [String], stage: String?, route: String) {
+  init(_ names: [String], stage: String?, route: String, keyScope: String? = nil) {
+    self.keyScope = keyScope.map(KeyScope.init)
     let all: [UInt64] = (names + (stage.map { stage in names.map { "\($0)/\(stage)" } } ?? [])).map(KeyGate.hash)
     targets = InlineArray { all[$0 % all.count] }
     self.route = KeyGate.hash(route)

@@ -86,16 +86,17 @@ public final class KeyTable: @unchecked Sendable {
   func name(of caller: Int32) -> String? { caller < 0 ? nil : names[Int(caller)] }
 
   /// The key that a request came with; -1 for none, or none that is known.
-  func find(_ value: ByteView?, _ request: RequestView) -> Int32 {
+  func find(_ value: ByteView?, _ request: RequestView, in scope: KeyScope? = nil) -> Int32 {
     guard let value, value.count > 0 else { return -1 }
-    let entry: Int32 = locate(request.digest(of: value)).entry
+    let digest: SHA256Digest = request.digest(of: value)
+    let entry: Int32 = locate(scope?.digest(of: digest, hasher: request.worker.hasher) ?? digest).entry
     return entry >= 0 && entries[Int(entry)].isRemoved ? -1 : entry
   }
 
   /// Records the caller's key in the exchange.
   /// - Returns: the index in `plans` of the key's first plan that covers the route, or -1.
   func admit(_ value: ByteView?, _ request: RequestView, at gate: KeyGate) -> Int32 {
-    let key: Int32 = find(value, request)
+    let key: Int32 = find(value, request, in: gate.keyScope)
     if key < 0 { return -1 }
     request.setCaller(key)
     let entry: Entry = entries[Int(key)]

@@ -9,7 +9,7 @@ enum ControlLimits {
   static let descriptorsPerMessageMax = 64
   /// Listening sockets for one address; one a worker is what is asked for.
   static let socketsPerAddressMax = 1024
-  static let addressesMax = 256
+  static let addressesMax = 4096
 }
 
 /// What the serving process asks of the master.

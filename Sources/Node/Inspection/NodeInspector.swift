@@ -65,10 +65,12 @@ final class NodeInspector: Inspector {
     if path == .invokeFunction { return functions.invoke(body) }
     do throws(Quantities.Refusal) {
       let request: TypedRequest = try TypedRequest(json: body)
-      if path == .sendRequest { return try TrialRequest.send(request, to: compiled.configuration.listeners) }
-      let explainer: RequestExplainer = RequestExplainer(
-        compiled: compiled, keys: server.keyCatalog(), identities: server.identities?.store.directory ?? .empty, mask: secrets.mask,
-        application: server.published.withLock { $0.application })
+      if path == .sendRequest {
+        return try TrialRequest.send(request, to: ProbedListener.all(compiled.configuration, kubernetes: server.kubernetes))
+      }
+      var explainer: RequestExplainer = RequestExplainer(
+        compiled: compiled, keys: server.keyCatalog(), identities: server.identities?.store.directory ?? .empty, mask: secrets.mask)
+      (explainer.kubernetes, explainer.application) = (server.kubernetes, server.published.withLock { $0.application })
       return AdminViews.response(try explainer.explain(request))
     } catch { return .message(422, error.reason) }
   }

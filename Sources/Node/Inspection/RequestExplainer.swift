@@ -13,12 +13,14 @@ public struct RequestExplainer {
   let keys: KeyCatalog
   let identities: IdentityDirectory
   let mask: SecretMask
-  /// What a running node serves.
+  /// Both are set only in a running node.
+  var kubernetes: KubernetesStatus?
   var application: GatewayApplication?
 
   /// The response to `/explain`.
   public func explain(_ typed: TypedRequest) throws(Quantities.Refusal) -> JSONValue {
-    let request: TypedRequest.Parsed = try typed.parsed(for: compiled.configuration.listeners)
+    let request: TypedRequest.Parsed = try typed.parsed(for: ProbedListener.all(compiled.configuration, kubernetes: kubernetes))
+    let isConfigured: Bool = request.listener < compiled.configuration.listeners.count
     if SocketAddress(host: typed.client, port: 0) == nil { throw .init("--client: \"\(Shown.text(typed.client))\" is not an IP address") }
     var circumstances: RequestExplanation.Circumstances = RequestExplanation.Circumstances(
       RequestOrigin(
@@ -26,7 +28,7 @@ public struct RequestExplainer {
     (circumstances.body, circumstances.listener, circumstances.choosesCanary) = (typed.body ?? [], request.listener, typed.choosesCanary)
     circumstances.origin.explained = try caller(typed.caller, listener: request.listener)
     let digest: SHA256Digest? = typed.apiKey.map { SHA256Hasher().digest($0) }
-    circumstances.keyOwner = digest.map(owner)
+    circumstances.keyOwner = isConfigured ? digest.map(owner) : nil
     circumstances.application = application
     let sockets: [Int] = groupListeners(for: request.port)
     let explanations: [RequestExplanation] = (sockets.isEmpty ? [request.listener] : sockets).map { listener in
@@ -41,7 +43,7 @@ public struct RequestExplainer {
     let origins: [ResourceOrigin?] =
       [sites.apis[api]?.origin, sites.domains[host]?.origin] + (digest.map(keys.claims(to:)) ?? []).map(\.origin)
     return [
-      "routed": .bool(explanation.isRouted), "from_files": .bool(sockets.isEmpty && origins.allSatisfy { $0?.isConfigured ?? true }),
+      "routed": .bool(explanation.isRouted), "from_files": .bool(isConfigured && origins.allSatisfy { $0?.isConfigured ?? true }),
       "steps": .array(explanation.stations.map { ["name": .string($0.name), "value": $0.value, "text": .string($0.text)] }),
     ]
   }

@@ -13,7 +13,7 @@ enum TrialRequest {
   private static let framingFields: Set<String> = ["content-length", "transfer-encoding", "connection", "upgrade", "expect", "host"]
 
   /// Blocks until the response has arrived.
-  static func send(_ typed: TypedRequest, to listeners: [Configuration.Listener]) throws(Quantities.Refusal) -> LocalResponse {
+  static func send(_ typed: TypedRequest, to listeners: [ProbedListener]) throws(Quantities.Refusal) -> LocalResponse {
     let request: TypedRequest.Parsed = try typed.parsed(for: listeners)
     if let field = request.fields.first(where: { framingFields.contains($0.name.lowercased()) }) {
       throw .init("remove the header \(field.name); it follows from the URL and the body")
@@ -22,16 +22,16 @@ enum TrialRequest {
       throw .init("the header \(field.name) is masked; enter its value or remove it")
     }
     // Behind a load balancer, the URL's port is no listener's.
-    let listener: Configuration.Listener =
-      listeners.first { $0.address.port == request.port } ?? listeners.first { ($0.tls != nil) == request.isSecure && $0.api == nil }
+    let listener: ProbedListener =
+      listeners.first(atPort: request.port) ?? listeners.first { $0.isSecure == request.isSecure && !$0.isBoundToAPI }
       ?? listeners[0]
-    if listener.address.port != request.port && ![80, 443].contains(request.port) {
+    if ![listener.address.port, listener.servicePort, 80, 443].contains(request.port) {
       throw .init(
         "this node has no listener on port \(request.port); it has \(listeners.map(\.address.description).joined(separator: ", "))")
     }
     if listener.proxyProtocol { throw .init("the listener \(listener.address) expects the PROXY protocol; send the request with curl") }
     let host: String = ["0.0.0.0": "127.0.0.1", "::": "::1"][listener.address.host] ?? listener.address.host
-    let origin: String = (listener.tls == nil ? "http://" : "https://") + HostPort(host: host, port: listener.address.port).description
+    let origin: String = (listener.isSecure ? "https://" : "http://") + HostPort(host: host, port: listener.address.port).description
     // The certificate is this node's own, and does not name the listener's address.
     let client: HTTPClient = HTTPClient(tls: TLSClientOptions(verify: false))
     defer { client.shutdown() }

@@ -54,7 +54,8 @@ public struct TypedRequest: Sendable {
     headers.first { $0.lowercased().hasPrefix("x-api-key:") }?.dropFirst("x-api-key:".count).trimmingCharacters(in: .whitespaces)
   }
 
-  func parsed(for listeners: [Configuration.Listener]) throws(Quantities.Refusal) -> Parsed {
+  func parsed(for listeners: [ProbedListener]) throws(Quantities.Refusal) -> Parsed {
+    if listeners.isEmpty { throw .init("there is no listener; only a running node has those of Gateways and Ingresses") }
     if let broken = ([method, url] + headers).first(where: { $0.utf8.contains { $0 == 0x0A || $0 == 0x0D } }) {
       throw .init("the gateway would reject this request: \"\(Shown.text(broken))\" has a line break")
     }
@@ -79,7 +80,7 @@ public struct TypedRequest: Sendable {
     do throws(Fault) {
       return Parsed(
         text: try RequestText(method: method, target: target, host: host, fields: all), host: host, target: target, port: port,
-        isSecure: isSecure, fields: fields, listener: listeners.firstIndex { $0.address.port == port } ?? 0)
+        isSecure: isSecure, fields: fields, listener: (listeners.first(atPort: port) ?? listeners[0]).index)
     } catch { throw .init("the gateway would reject this request: \(error.status.code) \(error.status.reason)") }
   }
 }

@@ -141,6 +141,16 @@ extension UpstreamOptions {
   }
 }
 
+extension TLSClientOptions {
+  init(_ settings: UpstreamDefinition.TLS, protocol spoken: UpstreamDefinition.`Protocol`) {
+    self.init(verify: settings.verify, trustPath: settings.trust, alpn: spoken == .http2 ? ["h2"] : ["http/1.1"])
+    certificate =
+      settings.clientPEM.map { TLSCertificateFiles(name: $0.name, pem: $0.pem) }
+      ?? settings.clientCertificate.map { TLSCertificateFiles(certificatePath: $0.certificate, keyPath: $0.key) }
+    (trustPEM, acceptedNames) = (settings.trustPEM, TLSAcceptedNames(hosts: settings.acceptedHosts, uris: settings.acceptedURIs))
+  }
+}
+
 extension ServiceURL {
   var server: Backend.Server { Backend.Server(isSecure: isSecure, host: host.lowercased(), port: port) }
 }

@@ -70,8 +70,9 @@ final class ServingProcess {
   /// The table of the snapshot that is served.
   var keyTable: KeyTable!
   /// What the workers serve by.
-  private var served: Snapshot?
-  private var application: GatewayApplication?
+  var served: Snapshot?
+  var application: GatewayApplication?
+  var kubernetes: KubernetesService?
   var webSockets: WebSocketHub!
   let limiters: NodeLimiters
   private let cacheMetrics: CacheMetrics
@@ -119,6 +120,7 @@ final class ServingProcess {
       }
       try startPurging(configuration)
       publish(compiled)
+      kubernetes = try KubernetesService(self)
       let joining = SystemTime().monotonic()
       try prepareCluster(configuration)
       state.controlPlane.startReplica(self)
@@ -139,6 +141,7 @@ final class ServingProcess {
       renewCertificates()
       NodeSourceHost.start(in: self)
       for (index, descriptors) in sockets.enumerated() { listen(descriptors, listener: index) }
+      kubernetes?.reclaimPorts()
       try link.keep(configuration: attempt.bytes)
       state.setReady()
       startEdge(startNameServer)
@@ -256,7 +259,7 @@ final class ServingProcess {
     if compiled.changesRoutesOnly, let served, let application {
       gateway = Snapshot(
         application: application.replacing(apis: compiled.deployments.apis), upstreams: served.upstreams, listeners: served.listeners,
-        limits: served.limits, forwarding: served.forwarding, revision: revision)
+        limits: served.limits, forwarding: served.forwarding, revision: revision, pushed: served.pushed)
     } else {
       gateway = configure(compiled)
     }
@@ -288,7 +291,8 @@ final class ServingProcess {
     services.webSockets = WebSocketServices(hub: webSockets)
     let snapshot = compiled.snapshot(
       observer: observer, cache: cache, peers: peers?.value.links, answering: answers, limiters: limiters, meters: meters,
-      keys: keys, revision: revision, services: services, callbacks: compiler.functions.callbacks, previous: application)
+      keys: keys, revision: revision, services: services, callbacks: compiler.functions.callbacks, kubernetes: kubernetes,
+      previous: application)
     export.use(compiled.configuration.metrics.cloudWatch, upstreams: snapshot.upstreams.map(\.name))
     collector.use(compiled.configuration.openTelemetry, upstreams: snapshot.upstreams.map(\.name))
     reports.use(compiled.configuration.openTelemetry)
@@ -380,6 +384,7 @@ final class ServingProcess {
       case .masterGone?: return MasterExit.failedCleanup
       case nil:
         let wishes = state.takeWishes()
+        kubernetes?.handle(wishes)
         if wishes.contains(.reload) { reload() }
         // Also behind a reload, which may have been refused.
         if wishes.contains(.deployments) { deploy() }

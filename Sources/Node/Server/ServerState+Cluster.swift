@@ -22,7 +22,9 @@ extension ServerState {
     control.post { worker in admin.tell(target, on: worker, completion) }
   }
 
-  func certificates() -> [(listener: String, certificate: TLSCertificate)] { published.withLock { $0.certificates } }
+  func certificates() -> [(listener: String, certificate: TLSCertificate)] {
+    published.withLock { $0.certificates } + (kubernetes?.certificates ?? [])
+  }
 
   func gatherViews(_ target: String, _ completion: @escaping @Sendable ([NodeView]) -> Void) {
     gather(.view, about: target, own: { tell(target, $0) }, completion)

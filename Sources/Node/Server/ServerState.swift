@@ -78,6 +78,8 @@ final class ServerState: AdminSource, @unchecked Sendable {
   private(set) var keys: ManagedKeys!
   /// Set before the workers run.
   var controlPlane: ControlPlaneNode!
+  /// Set before the admin listener serves.
+  var kubernetes: KubernetesStatus?
   var identities: IdentityService?
   let authorizers: AuthorizerService = AuthorizerService()
   /// Used on the main thread only.
@@ -218,6 +220,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
     let application = AdminApplication(options, identity: identity, statistics: statistics, source: self)
     application.controlPlane = ControlPlaneEndpoint(controlPlane, compiled.configuration, server: self)
     application.authorizers = authorizers
+    if let kubernetes { application.kubernetes = kubernetes.listing }
     admin.withLock { $0 = application }
     show(certificatesOf: compiled)
     var limits = compiled.limits
@@ -238,7 +241,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
     }
     for name in upstreams?.value.unresolved ?? [] { reasons.append("upstream \(name): its names are not resolved yet") }
     if let reason = clusterService.withLock({ $0 }).flatMap({ $0.exclusion($0.loop.status) }) { reasons.append(reason) }
-    return reasons + [controlPlane.unreadiness].compactMap(\.self)
+    return reasons + [controlPlane.unreadiness, kubernetes?.unreadiness].compactMap(\.self)
   }
 
   func configurationJSON() -> String { published.withLock { $0.json } }

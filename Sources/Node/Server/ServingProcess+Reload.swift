@@ -199,7 +199,7 @@ extension ServingProcess {
     let compiled = loaded.compiled
     let before = current.configuration
     let after = compiled.configuration
-    let postponed = ServingProcess.keysNeedingRestart(after, over: first)
+    let postponed = RestartKeys.changed(in: after, over: first)
     for key in postponed { log.warning("a change needs a restart", ["key": .string(key)]) }
     let known = Set(current.listeners.map(\.address))
     var opened: [(index: Int, descriptors: [Int32])] = []
@@ -266,24 +266,6 @@ extension ServingProcess {
     let conflicts: [String] = state.catalog.read { $0 }.conflicts
     for conflict in conflicts { log.warning("configuration", ["warning": .string(conflict)]) }
     return refused + conflicts + (deployments.store.fault.map { ["deployments would not survive a restart: \($0)"] } ?? [])
-  }
-
-  private static func keysNeedingRestart(_ after: Configuration, over before: Configuration) -> [String] {
-    var metrics = after.metrics
-    metrics.cloudWatch = before.metrics.cloudWatch
-    let keys: [(name: String, differs: Bool)] = [
-      ("node.workers", before.node.workers != after.node.workers), ("node.data", before.node.data != after.node.data),
-      ("admin.listen, and with it all of admin", before.admin.listen != after.admin.listen),
-      ("cluster.listen", before.cluster?.listen != after.cluster?.listen), ("cluster.name", before.cluster?.name != after.cluster?.name),
-      ("cache.ram", before.cache.ramBytes != after.cache.ramBytes), ("cache.disk", before.cache.diskBytes != after.cache.diskBytes),
-      ("function_host.isolation", before.functions.isolation != after.functions.isolation),
-      ("dns.listen", before.dns?.listen ?? [] != after.dns?.listen ?? []),
-      ("node.storage_keys", before.node.storage.keys != after.node.storage.keys),
-      ("node.decrypt_storage", before.node.storage.decrypts != after.node.storage.decrypts),
-      ("cache.disk_key", before.cache.diskKey != after.cache.diskKey),
-      ("metrics", before.metrics != metrics), ("cluster.advertise", before.cluster?.advertise != after.cluster?.advertise),
-    ]
-    return keys.filter(\.differs).map(\.name)
   }
 
   /// Tells who asked for a reload when the other nodes have followed, or have had the time to.

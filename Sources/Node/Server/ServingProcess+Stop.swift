@@ -17,6 +17,7 @@ extension ServingProcess {
     while SystemTime().monotonic() < end && !isDone() {
       Thread.sleep(forTimeInterval: 0.05)
       let wishes = state.takeWishes()
+      kubernetes?.handle(wishes)
       if wishes.contains(.deployments) { deploy() }
       if wishes.contains(.keys) { publishKeys() }
     }
@@ -42,6 +43,7 @@ extension ServingProcess {
     deployments.beginToEnd()
     // Peers are notified before the listeners close.
     cluster?.announceDrain(givingAway: cache, within: deadline / 4)
+    kubernetes?.stop(closingPorts: true)
     for listener in current.listeners { try? link.unlisten(listener.address) }
     drain(workers, within: deadline, idleGrace: ServingProcess.idleGraceNanoseconds).wait()
     // The history is sent through the workers.
@@ -58,6 +60,7 @@ extension ServingProcess {
     handOverRecords(within: .seconds(5), isRestart: true)
     deployments.beginToEnd()
     cluster?.announceDrain(givingAway: cache, within: deadline / 4)
+    kubernetes?.stop(closingPorts: false)
     let clients: DispatchGroup = drain(workers, within: deadline, idleGrace: ServingProcess.idleGraceNanoseconds)
     let operators: DispatchGroup = drain([control], within: deadline)
     let end: DispatchTime = .now() + ServingProcess.handOverWait

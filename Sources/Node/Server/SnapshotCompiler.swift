@@ -47,24 +47,26 @@ public struct CompiledConfiguration: Sendable {
   var listeners: [ListenerOptions] { node.listeners }
   var admin: ListenerOptions { node.admin }
 
-  /// - Parameter peers: the other nodes: their upstream comes first, their listener last.
+  /// - Parameter peers: the other nodes: their upstream comes first, their listener after the node's own.
   func snapshot(
     observer: ExchangeObserver, cache: CacheService, peers: ClusterPeers?, answering: any NodePeer, limiters: RateLimiters,
     meters: TrafficMeters, keys: KeyTable, revision: UInt64, services: GatewayServices = GatewayServices(),
-    callbacks: CallbackEndpoints? = nil, previous: GatewayApplication? = nil
+    callbacks: CallbackEndpoints? = nil, kubernetes: KubernetesService? = nil, previous: GatewayApplication? = nil
   ) -> Snapshot {
     let upstreams = (peers.map { [$0.upstreamOptions] } ?? []) + self.upstreams
     var (own, sites, services) = (self.listeners, deployments.served, services)
     callbacks?.add(to: &own, &sites, &services)
-    let listeners = own + (peers.map { [$0.listenerOptions] } ?? [])
+    var listeners = own + (peers.map { [$0.listenerOptions] } ?? [])
+    let groups: RouteGroupChanges = kubernetes?.add(to: &listeners, configuration) ?? RouteGroupChanges()
     let application = GatewayApplication(
       apis, sites: sites, upstreams: upstreams.map(\.name), observer: observer, cache: cache,
-      peerListener: peers == nil ? -1 : listeners.count - 1,
+      peerListener: peers == nil ? -1 : own.count,
       definitions: configuration.definitions, answering: answering, limiters: limiters, limits: configuration.limitsOfAll,
       keys: keys, meters: meters, services: services,
-      previous: previous)
+      previous: previous, groups: groups)
     return Snapshot(
-      application: application, upstreams: upstreams, listeners: listeners, limits: limits, forwarding: forwarding, revision: revision)
+      application: application, upstreams: upstreams, listeners: listeners, limits: limits, forwarding: forwarding, revision: revision,
+      pushed: kubernetes?.upstreams ?? PushedUpstreams())
   }
 }
 
@@ -260,11 +262,7 @@ public final class SnapshotCompiler {
     let key: [AnyHashable] = [settings, upstream.protocol, contents]
     if let known = clients[key] { return known }
     do throws(TLSFault) {
-      let context = try TLSClientContext(
-        TLSClientOptions(
-          verify: settings.verify, trustPath: settings.trust,
-          certificate: settings.clientCertificate.map { TLSCertificateFiles(certificatePath: $0.certificate, keyPath: $0.key) },
-          alpn: upstream.protocol == .http2 ? ["h2"] : ["http/1.1"]))
+      let context = try TLSClientContext(TLSClientOptions(settings, protocol: upstream.protocol))
       clients[key] = context
       return context
     } catch {

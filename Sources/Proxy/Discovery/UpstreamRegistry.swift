@@ -32,7 +32,7 @@ public final class UpstreamRegistry {
     self.worker = worker
     resolver = NameResolver(worker: worker, limits: resolverLimits, servers: nameServers)
     resolver.onConfigurationChange = { [weak self] in
-      for keeper in self?.keepers ?? [] { keeper.resolveAgain() }
+      for keeper in self.map({ $0.keepers + $0.followed.values }) ?? [] { keeper.resolveAgain() }
     }
   }
 
@@ -64,10 +64,10 @@ public final class UpstreamRegistry {
   }
 
   /// Resolves the names among `endpoints`, and pushes all addresses to the upstream whenever they change, until `unfollow`.
-  public func follow(_ endpoints: [EndpointOptions], for upstream: PushedUpstream) {
+  public func follow(_ endpoints: [EndpointOptions], for upstream: PushedUpstream, where isAllowed: @escaping (SocketAddress) -> Bool) {
     let keeper: UpstreamKeeper = make(UpstreamOptions(name: upstream.name, endpoints: endpoints), predecessor: followed[upstream.name])
     followed.updateValue(keeper, forKey: upstream.name)?.stop()
-    keeper.onChange = { upstream.push(PushedUpstream.Endpoint.all(in: $0.listing)) }
+    keeper.onChange = { upstream.push(PushedUpstream.Endpoint.all(in: $0.listing).filter { isAllowed($0.address) }) }
     keeper.onChange(keeper)
     keeper.start()
   }

@@ -64,9 +64,10 @@ extension UnsafeMutablePointer where Pointee == UpstreamPool {
   func place(_ listing: UpstreamListing) {
     let count = pointee.balancer.endpoints.slots
     while pointee.slots.count < count { pointee.slots.append(nil) }
+    let addresses: [UInt64: UpstreamListing.Address] = Dictionary(listing.addresses.map { ($0.id, $0) }) { first, _ in first }
     for i in 0..<count {
       let id = pointee.balancer.endpoints.states[i].id
-      guard pointee.balancer.endpoints.states[i].presence == .listed, let found = listing.addresses.first(where: { $0.id == id }) else {
+      guard pointee.balancer.endpoints.states[i].presence == .listed, let found = addresses[id] else {
         continue
       }
       if let known = pointee.slots[i], known.pointee.id == id {

@@ -52,10 +52,10 @@ final class CatalogRecords {
       return (record(entry), entry.origin.readOnlyMessage("The domain \(id)"))
     }
     guard !isScoped, let name = CatalogRecords.name(of: id) else { return nil }
-    if key.hasPrefix(RecordKey.keys), let entry = catalog.read({ $0.access.listed(name) }), entry.origin != .awsAPI {
+    if key.hasPrefix(RecordKey.keys), let entry = catalog.read({ $0.access.listed(name) }), entry.origin.isOperator {
       return (record(entry), entry.origin.readOnlyMessage("The API key \(Shown.text(name))"))
     }
-    guard key.hasPrefix(RecordKey.plans), let entry = catalog.read({ $0.access.plans[name] }), entry.origin != .awsAPI else { return nil }
+    guard key.hasPrefix(RecordKey.plans), let entry = catalog.read({ $0.access.plans[name] }), entry.origin.isOperator else { return nil }
     return (record(entry), entry.origin.readOnlyMessage("The usage plan \(Shown.text(name))"))
   }
 
@@ -81,7 +81,7 @@ final class CatalogRecords {
   func apiKeys(after token: String?, plan: String?, where isIncluded: (_ name: String, _ displayName: String) -> Bool) -> [JSONValue] {
     guard !isScoped else { return [] }
     let (access, plan): (KeyCatalog, String?) = (catalog.read { $0.access }, plan.map(CatalogRecords.planName))
-    let names: [String] = access.keys.unordered.filter { $0.origin != .awsAPI && isIncluded($0.id, $0.value.displayName) }.map(\.id).filter
+    let names: [String] = access.keys.unordered.filter { $0.origin.isOperator && isIncluded($0.id, $0.value.displayName) }.map(\.id).filter
     { name in
       plan.map { access.listed(name)?.value.key.plans.contains($0) == true } ?? true
     }

@@ -75,6 +75,10 @@ public struct AuthorizerCompiler {
     case .jwt(let jwt):
       let policy = TokenPolicy(jwt, validation: settings.validation, hasScopes: !scopes.isEmpty, style: claims, catalog: catalog)
       for issuer in policy.issuers {
+        if let given = issuer.source.keySet {
+          if KeySet(json: Array(given.utf8))?.keys.isEmpty == false { continue }
+          throw AuthorizerError(member: "jwtConfiguration", message: "the given keys are not a JWK Set with a usable signing key")
+        }
         let location: KeyLocation = issuer.source.location
         guard let reason = KeyLocation.refusal(of: location.keySetURL ?? location.address) else { continue }
         throw AuthorizerError(member: "jwtConfiguration", message: "the issuer \"\(Shown.text(location.issuer))\" \(reason)")

@@ -21,8 +21,11 @@ struct TokenPolicy: Hashable, Sendable {
 
   init(_ jwt: AuthorizerSettings.JWT, validation: String?, hasScopes: Bool, style: ClaimStyle, catalog: AuthorizerCatalog) {
     issuers = jwt.issuers.map { issuer in
-      let settings: IssuerSettings = catalog.settings(ofIssuer: issuer.url)
-      let source = IssuerKeys.Source(location: settings.location(of: issuer.url), trustPath: settings.trustPath, refresh: settings.refresh)
+      let settings: IssuerSettings =
+        jwt.sources.first { (issuer.url + "/").hasPrefix($0.prefix + "/") } ?? catalog.settings(ofIssuer: issuer.url)
+      let source = IssuerKeys.Source(
+        location: settings.location(of: issuer.url), trustPath: settings.trustPath, refresh: settings.refresh, trustPEM: settings.trustPEM,
+        keySet: settings.keySet)
       return Issuer(issuer: issuer, source: source, leeway: jwt.leeway ?? settings.leeway)
     }
     algorithms = jwt.algorithms

@@ -63,6 +63,7 @@ kubernetes:
   addresses: [192.0.2.10]
   service_type: NodePort
   bind: 192.0.2.10
+  proxy_protocol: true
   ports: { first: 21000, last: 21999 }
   lease: 30s
   watch_timeout: 2m

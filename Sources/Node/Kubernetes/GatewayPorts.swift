@@ -1,0 +1,105 @@
+// Opens and closes the ports of Gateways and Ingresses. The master holds their sockets, so they survive a crash and an upgrade.
+import APIModel
+import Glibc
+import MasterProcess
+import Proxy
+import Runtime
+
+/// Confined to the main thread.
+struct GatewayPorts {
+  struct Socket: Sendable {
+    let address: HostPort
+    let options: ListenerOptions
+    let routing: ListenerRouting
+  }
+
+  private struct Port {
+    let definition: ListenerDefinition
+    let tls: ListenerTLS?
+    var isOpen: Bool
+  }
+
+  private let link: MasterLink
+  private let hosts: [String]
+  private let expectsProxyProtocol: Bool
+  private let workerCount: Int
+  private let tickets: TLSTicketKeyRing
+  private var ports: [UInt16: Port] = [:]
+  /// Descriptors that no worker has yet, by `ListenerOptions.address`.
+  private var opened: [String: [Int32]] = [:]
+
+  init(link: MasterLink, bind: String, proxyProtocol: Bool, workerCount: Int, tickets: TLSTicketKeyRing) {
+    (self.link, hosts, expectsProxyProtocol) = (link, GatewayPorts.hosts(bind), proxyProtocol)
+    (self.workerCount, self.tickets) = (workerCount, tickets)
+  }
+
+  /// `::` stands for all addresses of both families.
+  static func hosts(_ bind: String) -> [String] { bind == "::" ? ["0.0.0.0", "::"] : [bind] }
+
+  /// Whether a port could be opened now. It can be called from any thread.
+  static func isFree(_ port: UInt16, on hosts: [String]) -> Bool {
+    hosts.allSatisfy { SocketAddress(host: $0, port: port).map(SocketKeeper.isFree) ?? false }
+  }
+
+  /// The open sockets, sorted by port.
+  var sockets: [Socket] {
+    ports.filter(\.value.isOpen).sorted { $0.key < $1.key }.flatMap { number, port in
+      addresses(number).map { address in
+        var options: ListenerOptions = ListenerOptions(
+          address: port.definition.name(at: address), port: UInt16(clamping: port.definition.routing.port), tls: port.tls?.context,
+          proxyProtocol: expectsProxyProtocol)
+        options.isRestricted = true
+        return Socket(address: address, options: options, routing: port.definition.routing)
+      }
+    }
+  }
+
+  var certificates: [(listener: String, pairs: [TLSKeyPair])] {
+    ports.sorted { $0.key < $1.key }.map { ($1.definition.name(at: addresses($0)[0]), $1.tls?.pairs ?? []) }
+  }
+
+  /// The ports that could not be opened, and that are free now.
+  var freed: [UInt16: ListenerDefinition?] {
+    ports.filter { !$1.isOpen && GatewayPorts.isFree($0, on: hosts) }.mapValues(\.definition)
+  }
+
+  /// - Returns: why the port is not served as it is defined.
+  mutating func set(_ definition: ListenerDefinition?, at number: UInt16) -> String? {
+    let old: Port? = ports.removeValue(forKey: number)
+    guard let definition else {
+      release(number)
+      return nil
+    }
+    do {
+      let tls: ListenerTLS? =
+        old?.definition.tls == definition.tls ? old?.tls : try definition.tls.map { try ListenerTLS($0, after: old?.tls, tickets: tickets) }
+      ports[number] = Port(definition: definition, tls: tls, isOpen: false)
+      for address in addresses(number) where old?.isOpen != true || old?.definition.name(at: address) != definition.name(at: address) {
+        opened[definition.name(at: address)] = try link.listen(SocketKeeper.kubernetesPrefix + address.description, count: workerCount)
+      }
+      ports[number]?.isOpen = true
+      return tls?.error
+    } catch {
+      for descriptor in addresses(number).flatMap({ opened.removeValue(forKey: definition.name(at: $0)) ?? [] }) { close(descriptor) }
+      release(number)
+      return String("\(error)".trimmingPrefix(SocketKeeper.kubernetesPrefix))
+    }
+  }
+
+  /// The caller passes them to the workers, once those have a snapshot with `sockets`.
+  mutating func takeOpened() -> [String: [Int32]] { exchange(&opened, with: [:]) }
+
+  /// Closes the master's copies of all sockets. The workers close theirs when they drain.
+  func releaseAll() { for number in ports.keys { release(number) } }
+
+  private func release(_ number: UInt16) {
+    for address in addresses(number) { try? link.unlisten(SocketKeeper.kubernetesPrefix + address.description) }
+  }
+
+  private func addresses(_ number: UInt16) -> [HostPort] { hosts.map { HostPort(host: $0, port: number) } }
+}
+
+extension ListenerDefinition {
+  /// Workers identify a listener by this text. A port that changes its owner or its scheme therefore loses its connections.
+  fileprivate func name(at address: HostPort) -> String { "\(tls == nil ? "http" : "https")://\(address) (\(owner))" }
+}

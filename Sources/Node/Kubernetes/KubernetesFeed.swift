@@ -1,0 +1,63 @@
+// Runs the translator on the source's queue, and passes its changes to the main thread.
+import APIModel
+import Config
+import Foundation
+import Kubernetes
+import MasterProcess
+import Observability
+import Runtime
+
+/// SAFETY: (@unchecked Sendable) `translator` and `hasPublished` are used only on the source's serial queue.
+final class KubernetesFeed: ObjectConsumer, @unchecked Sendable {
+  private let translator: Translator
+  private let wake: @Sendable () -> Void
+  private let pending: Locked<ServingDelta?> = Locked(nil)
+  private var hasPublished: Bool = false
+
+  private init(_ translator: Translator, wake: @escaping @Sendable () -> Void) { (self.translator, self.wake) = (translator, wake) }
+
+  /// - Parameter wake: is called when `take` has a delta.
+  static func connect(
+    _ settings: KubernetesSettings, _ configuration: Configuration, status: KubernetesStatus, log: NodeLog,
+    wake: @escaping @Sendable () -> Void
+  ) throws(KubernetesError) -> (KubernetesFeed, KubernetesSource) {
+    let (environment, hosts): ([String: String], [String]) = (ProcessInfo.processInfo.environment, GatewayPorts.hosts(settings.bind))
+    // The node may not have opened these yet.
+    let own: [HostPort?] = [configuration.admin.listen, configuration.cluster?.listen] + (configuration.dns?.listen ?? [])
+    let translator: Translator = Translator(
+      settings: try settings.resolved(environment: environment),
+      canBind: { port in
+        !own.contains { $0?.port == port }
+          && (GatewayPorts.isFree(port, on: hosts) || status.sockets.contains { $0.socket.address.port == port })
+      },
+      isOwnAddress: { text in
+        guard let address = SocketAddress(host: text, port: 0), !address.isUnspecified, SocketKeeper.isFree(address) else { return false }
+        return hosts.compactMap { SocketAddress(host: $0, port: 0) }.contains {
+          $0 == address || $0.isUnspecified && $0.isIPv4 == address.isIPv4
+        }
+      })
+    let feed: KubernetesFeed = KubernetesFeed(translator, wake: wake)
+    let source: KubernetesSource = try KubernetesSource(
+      settings: settings, nodeName: configuration.node.name, environment: environment, consumer: feed
+    ) { log.write($0.isWarning ? .warning : .info, $0.message, $0.fields) }
+    return (feed, source)
+  }
+
+  func update(_ changes: [ObjectChange]) { translator.update(changes) }
+
+  func translate() -> SourceRequests { translator.translate() }
+
+  /// The first delta makes the node ready, so it is passed on even if it is empty.
+  func publish() {
+    let delta: ServingDelta = translator.takeDelta()
+    if exchange(&hasPublished, with: true) && delta.isEmpty { return }
+    pending.withLock { if $0 == nil { $0 = delta } else { $0?.merge(delta) } }
+    wake()
+  }
+
+  /// Call it on the source's queue.
+  func report(_ errors: ServingErrors) { translator.report(errors) }
+
+  /// All changes since the last call.
+  func take() -> ServingDelta? { pending.withLock { $0.take() } }
+}
