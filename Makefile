@@ -69,7 +69,7 @@ SANITIZED := test_http1 test_http2 test_malformed test_tls test_forwarding test_
 .PHONY: install package test-packages test-upgrade
 .PHONY: test-unit test-python test-integration test-parity test-vectors test-budgets test-simulation test-kills test-asan test-tsan
 .PHONY: corpus fuzz simulate simulate-many simulate-records chaos bench bench-changes bench-gossip bench-steps bench-cache bench-throttle
-.PHONY: run-dynamodb run-product-page
+.PHONY: bench-kubernetes run-dynamodb run-product-page
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
@@ -244,6 +244,10 @@ test-budgets: build-tools ## the steps of a request take no more allocations and
 
 bench-changes: build ## the CPU of one change with 1,000 APIs against 10, and the time of a restart (a few minutes; see bench/README.md)
 	bench/changes.py $(BENCH)
+
+bench-kubernetes: build ## a new route's delay beside Traefik, memory, and failures during changes (needs root; see bench/README.md)
+	@ops/setup test
+	/usr/bin/python3 bench/kubernetes.py $(BENCH)
 
 bench-steps: setup-run ## what the steps of a request to an OpenAPI definition cost, without sockets
 	@$(BUILD_RELEASE) --product measure

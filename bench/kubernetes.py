@@ -102,11 +102,16 @@ class Bench:
         self.count = max(self.count, count)
         self.settle('tidegate')
 
+    def statuses(self, gateway: str) -> dict[str, Any]:
+        """By route: the gateway's entry in its status, or None."""
+        return {
+            route['metadata']['name']: next(
+                (each for each in route.get('status', {}).get('parents', []) if each['controllerName'] == CONTROLLERS[gateway]), None)
+            for route in self.cluster.list('HTTPRoute')}
+
     def settle(self, gateway: str) -> None:
         """Waits until the gateway has written the status of every route."""
-        def has_status(route: dict[str, Any]) -> bool:
-            return any(parent['controllerName'] == CONTROLLERS[gateway] for parent in route.get('status', {}).get('parents', []))
-        wait_for(lambda: sum(map(has_status, self.cluster.list('HTTPRoute'))) >= self.count, f'{gateway} writes every status', 10)
+        wait_for(lambda: all(self.statuses(gateway).values()), f'{gateway} writes every status', 10)
         wait_for(lambda: Client(gateway).send(*self.target(f'r{self.count - 1}'))[0] == 200, f'{gateway} serves the last route', 0.5)
         time.sleep(3)
 
@@ -142,9 +147,17 @@ class Bench:
         return float(statistics.median(after_event))
 
     def traefik_latency(self) -> float:
-        traefik: Any = self.cluster.traefik(
-            f'--entrypoints.web.address=127.0.0.1:{PORTS["traefik"]}', '--providers.kubernetesgateway',
-            '--providers.providersthrottleduration=0s')
+        options: list[str] = [f'--entrypoints.web.address=127.0.0.1:{PORTS["traefik"]}', '--providers.kubernetesgateway',
+                              '--providers.providersthrottleduration=0s']
+        # Traefik writes five statuses a second. Copying its first one to all routes saves ten minutes.
+        traefik: Any = self.cluster.traefik(*options)
+        wait_for(lambda: any(self.statuses('traefik').values()), 'Traefik writes a status', 5)
+        traefik.kill()
+        statuses: dict[str, Any] = self.statuses('traefik')
+        patch: list[Any] = [{'op': 'add', 'path': '/status/parents/-', 'value': next(filter(None, statuses.values()))}]
+        for name in [name for name, status in statuses.items() if not status]:
+            self.cluster.patch('HTTPRoute', name, patch, status=True)
+        traefik = self.cluster.traefik(*options)
         self.settle('traefik')
         median: float = self.latency('traefik')
         traefik.kill()
@@ -229,7 +242,7 @@ def main() -> int:
     parser.add_argument('--changes', type=int, default=1000)
     parser.add_argument('--samples', type=int, default=21)
     options: argparse.Namespace = parser.parse_args()
-    os.environ['TIDEGATE_BINARY'] = str(options.binary.resolve())
+    os.environ['TIDEGATE_BIN'] = str(options.binary.resolve())
     sys.setswitchinterval(0.0002)
     sys.path.insert(0, str(ROOT / 'Tests/Integration'))
     harness: Any = importlib.import_module('harness')

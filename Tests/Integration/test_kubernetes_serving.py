@@ -42,7 +42,7 @@ class Serving(ServingTestCase):
         cls.file = {
             "listeners": [{"address": "0.0.0.0:6000"}],
             "apis": [{"name": "filed", "hosts": ["*"], "routes": {
-                "GET /filed": {"mock": {"status": 200}}, "GET /keyed": {"mock": {"status": 200}, "api_key": True}}}],
+                "GET /filed": {"mock": {"status": 200}}, "GET /keyed": {"mock": {"status": 200}, "api_key_required": True}}}],
             "usage_plans": {"gold": {"apis": ["filed"]}}, "api_keys": {"operator": {"value": OPERATOR_KEY, "plans": ["gold"]}}}
         cls.node = cls.cluster.node(node={"name": "first", "workers": 2, "data": "var"}, cluster=cls.gossip, **cls.file)
         cls.authority, cls.stranger = cls.enterClassContext(Authority()), cls.enterClassContext(Authority("Stranger"))

@@ -84,7 +84,8 @@ final class KubernetesStatus: Sendable {
     return (known.source?.families() ?? KubernetesSource.emptyFamilies) + [updates]
       + gauges.map { name, help, value in
         MetricFamily(
-          name: "tidegate_kubernetes_\(name)", help: help, kind: .gauge, series: [MetricSeries(labels: [:], value: .gauge(.init(value)))])
+          name: "tidegate_kubernetes_\(name)", help: help, kind: .gauge(.max),
+          series: [MetricSeries(labels: [:], value: .gauge(.init(value)))])
       }
   }
 }

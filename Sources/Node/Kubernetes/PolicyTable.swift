@@ -27,13 +27,13 @@ struct PolicyTable {
     authorizers[name] = nil
     guard let authorizer else { return nil }
     var settings: AuthorizerSettings = authorizer.settings
-    var (urls, files): ([String?], [String?]) = (
-      authorizer.issuers.flatMap { [$0.address, $0.keySetURL] }, authorizer.issuers.map(\.trustPath)
-    )
+    let urls: [String?]
+    let files: [String?]
     if case .jwt(var jwt) = settings.kind {
-      jwt.sources = authorizer.issuers
+      jwt.sources += authorizer.issuers
       settings.kind = .jwt(jwt)
-      urls += jwt.issuers.map(\.url)
+      urls = jwt.sources.flatMap { [$0.address, $0.keySetURL] } + jwt.issuers.map { Optional($0.url) }
+      files = jwt.sources.map(\.trustPath)
     } else if case .introspection(let source) = settings.kind {
       (urls, files) = ([source.endpoint.url], [source.endpoint.trustPath])
     } else if case .forward(let source) = settings.kind {
