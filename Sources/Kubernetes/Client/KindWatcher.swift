@@ -14,7 +14,7 @@ final class KindWatcher: @unchecked Sendable {
   }
 
   /// Small, because a parsed page takes many times the memory of its text.
-  private static let pageSize: Int = 100
+  private static let pageSizeMax: Int = 100
 
   let kind: ObjectKind
   private(set) var hasListed: Bool = false
@@ -23,6 +23,7 @@ final class KindWatcher: @unchecked Sendable {
   private let client: APIClient
   private let timeout: Duration
   private let report: (Report) -> Void
+  private var pageSize: Int = KindWatcher.pageSizeMax
   private var versionIndex: Int = 0
   private var resourceVersion: String = ""
   private var listed: Set<ObjectKey> = []
@@ -33,6 +34,7 @@ final class KindWatcher: @unchecked Sendable {
   /// Identifies the current watch or pause. Callbacks of earlier ones do nothing.
   private var turn: Int = 0
   private var isPaused: Bool = false
+  private var hurriedAt: MonotonicTime = .zero
   private var watchOpened: MonotonicTime?
 
   init(_ kind: ObjectKind, client: APIClient, timeout: Duration, report: @escaping (Report) -> Void) {
@@ -46,7 +48,13 @@ final class KindWatcher: @unchecked Sendable {
   }
 
   /// Ends a pause early, because another kind has shown that the API server is back or has new CRDs.
-  func retryNow() { if isPaused { pause(.milliseconds(200), canEndEarly: false) } }
+  func retryNow() {
+    let now: MonotonicTime = SystemTime().monotonic()
+    // Two kinds whose watches keep failing must not cancel each other's backoff.
+    guard isPaused, now >= hurriedAt + .seconds(5) else { return }
+    hurriedAt = now
+    pause(.milliseconds(200), canEndEarly: false)
+  }
 
   private var root: String { APIClient.root(of: kind, version: kind.versions[versionIndex]) }
 
@@ -58,7 +66,7 @@ final class KindWatcher: @unchecked Sendable {
 
   private func requestPage(after token: String? = nil) {
     // Of Secrets and ConfigMaps, only the version from which to watch is needed.
-    let query: String = "limit=\(kind.isReadOnDemand ? 1 : Self.pageSize)"
+    let query: String = "limit=\(kind.isReadOnDemand ? 1 : pageSize)"
     let continuation: String = token.map { "&continue=" + PercentEncoding.encoded($0.utf8) } ?? ""
     let path: String = "\(root)/\(kind.resource)?\(query)\(continuation)"
     client.call("GET", path, accept: accept("PartialObjectMetadataList"), timeout: max(timeout, .seconds(15))) { [self] response in
@@ -66,7 +74,10 @@ final class KindWatcher: @unchecked Sendable {
       case 200: receive(page: response.json)
       case 404 where kind.isCustom && token == nil: tryNextVersion()
       case 403 where kind.isCustom && token == nil: checkDiscovery(after: response)
-      default: fail(response.error)
+      default:
+        // The page may have been too large for the limits of size or time.
+        if response.status == 0 { pageSize = max(25, pageSize / 2) }
+        fail(response.error)
       }
     }
   }
@@ -82,7 +93,7 @@ final class KindWatcher: @unchecked Sendable {
       report(.changes(changes))
       if let token = page[at: "metadata"][text: "continue"], !token.isEmpty { return requestPage(after: token) }
     }
-    (resourceVersion, hasListed, isCurrent) = (version, true, true)
+    (resourceVersion, hasListed, isCurrent, pageSize) = (version, true, true, Self.pageSizeMax)
     client.monitor.add(.lists, kind.rawValue)
     report(.listed(exchange(&listed, with: [])))
     watch()

@@ -8,6 +8,8 @@ public final class KubernetesSource: @unchecked Sendable {
   /// While one of these kinds is out of date, new and changed routes wait: what protects them may be missing.
   private static let protectingKinds: Set<ObjectKind> = [.policy, .referenceGrant, .backendTLSPolicy, .namespace]
   private static let protectedKinds: Set<ObjectKind> = [.gateway, .listenerSet, .httpRoute, .grpcRoute]
+  /// While one of these is out of date, nothing is written: the node could delete the Service of a Gateway that it has not seen yet.
+  private static let owningKinds: Set<ObjectKind> = [.gatewayClass, .gateway, .listenerSet, .ingressClass, .ingress, .service]
 
   private let client: APIClient
   private let consumer: any ObjectConsumer
@@ -63,7 +65,9 @@ public final class KubernetesSource: @unchecked Sendable {
     }
   }
 
-  private var knowsProtections: Bool { watchers.allSatisfy { $0.isCurrent || !Self.protectingKinds.contains($0.kind) } }
+  private var knowsProtections: Bool { areCurrent(Self.protectingKinds) }
+
+  private func areCurrent(_ kinds: Set<ObjectKind>) -> Bool { watchers.allSatisfy { $0.isCurrent || !kinds.contains($0.kind) } }
 
   private func receive(_ report: KindWatcher.Report, of kind: ObjectKind) {
     switch report {
@@ -120,7 +124,6 @@ public final class KubernetesSource: @unchecked Sendable {
       named.limitsWaiting = true
       writer.start()
     }
-    // A view that is partly out of date could, for example, delete the Service of a Gateway that it has not seen yet.
-    if watchers.allSatisfy(\.isCurrent) { writer.flush() } else { writer.suspend() }
+    if deferred.isEmpty && areCurrent(Self.owningKinds) { writer.flush() } else { writer.suspend() }
   }
 }

@@ -1,0 +1,49 @@
+"""`tidegate import` for files of Kubernetes manifests."""
+import json
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+import yaml
+
+from harness import binary
+
+INGRESS = """apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  name: {}
+  annotations:
+    nginx.ingress.kubernetes.io/{}
+spec:
+  rules: [{{host: a.test, http: {{paths: [{{path: /a, pathType: Prefix, backend: {{service: {{name: shop, port: {{number: 80}}}}}}}}]}}}}]
+"""
+DOCUMENTS = [
+    INGRESS.format("snippet", "server-snippet: deny all;"), "apiVersion: v1\nkind: Service\n",
+    INGRESS.format("guarded", "auth-url: http://auth.test/"), INGRESS.format("tuned", "proxy-buffer-size: 8k")]
+
+
+class ManifestImportTests(unittest.TestCase):
+    def report(self, text, code=0):
+        with tempfile.TemporaryDirectory() as folder:
+            (pathlib.Path(folder) / "all.yaml").write_text(text)
+            done = subprocess.run([binary(), "import", "--json", "all.yaml"], cwd=folder, capture_output=True, text=True, timeout=60)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return json.loads(done.stdout)
+
+    def test_documents_and_lists_give_the_same_report(self):
+        listed = {"apiVersion": "v1", "kind": "List", "items": [yaml.safe_load(each) for each in DOCUMENTS]}
+        for text in ("---\n# a comment\n---\n".join(DOCUMENTS), yaml.dump(listed), json.dumps(listed, indent="\t")):
+            report = self.report(text)
+            routes = {
+                api["name"]: [(each["host"], each["path"], each["authorization"]) for each in api["routes"]] for api in report["apis"]}
+            self.assertEqual(routes, {"snippet": [], "guarded": [("a.test", "/a", "CUSTOM")], "tuned": [("a.test", "/a", "NONE")]})
+            self.assertRegex("\n".join(report["unsupported"]), r"^all.yaml:\d+:\d+: Ingress snippet is refused: .*/server-snippet .*$")
+            self.assertRegex("\n".join(report["warnings"]), r"^.*Ingress tuned: .*/proxy-buffer-size has no effect.*$")
+
+    def test_errors_name_their_place(self):
+        for text, error in [
+                (INGRESS.format("a", "limit-rps: many"), "all.yaml:15:5: .*limit-rps must be a whole number"),
+                (DOCUMENTS[2].replace("networking.k8s.io/v1", "extensions/v1beta1"), "all.yaml:10:1: .*convert it"),
+                ("a: [\n", "all.yaml:11:1: is not YAML"), ("a: b\n", "all.yaml:10:1: .*no `kind`")]:
+            self.assertRegex(self.report(DOCUMENTS[3] + "---\n" + text, code=1)["errors"][0], error)
