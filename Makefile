@@ -30,6 +30,8 @@ PORT ?= 3000
 PREFIX ?= /usr/local
 # What `make package` makes; by default all of: deb wheel image functions-image.
 PACKAGES ?=
+# The Debian releases that `make package` builds for.
+DEBIAN ?= 12 13
 # Release 0.2.0, which `make test-upgrade` starts from.
 RELEASE_COMMIT := 5cfb8e1
 RELEASE := var/release-$(RELEASE_COMMIT)
@@ -66,7 +68,7 @@ SANITIZED := test_http1 test_http2 test_malformed test_tls test_forwarding test_
 	test_cache_endings test_cache_replicas test_stage_hostile test_ring
 
 .PHONY: help setup setup-run resolve build build-tools build-tests run run-petstore run-serverless test test-full check lint format docs clean
-.PHONY: install package test-packages test-upgrade
+.PHONY: install package package-here test-packages test-upgrade
 .PHONY: test-unit test-python test-integration test-parity test-vectors test-budgets test-simulation test-kills test-asan test-tsan
 .PHONY: corpus fuzz simulate simulate-many simulate-records chaos bench bench-changes bench-gossip bench-steps bench-cache bench-throttle
 .PHONY: bench-kubernetes run-dynamodb run-product-page
@@ -92,7 +94,16 @@ build: setup-run ## build .build/release/tidegate
 install: build ## install a binary that needs no Swift library, with man page and completions: make install PREFIX=~/.local
 	@$(PYTHON) -B ops/packaging/package.py --install "$(DESTDIR)$(PREFIX)"
 
-package: build ## write a Debian package, a wheel and two container images to dist/
+package: ## write packages for Debian 12 and 13, a wheel and two container images to dist/ (as root)
+ifeq ($(shell id -u),0)
+	@ops/setup package
+	@$(PYTHON) -B ops/packaging/releases.py $(PACKAGES) --debian $(DEBIAN)
+else
+	@echo "package: without root, the packages are built for this machine's distribution only"
+	@$(MAKE) package-here
+endif
+
+package-here: build ## the same from this machine's own build, for its distribution only
 	@ops/setup package
 	@$(PYTHON) -B ops/packaging/package.py $(PACKAGES)
 
@@ -168,10 +179,10 @@ test-simulation: setup-run ## check that simulations are deterministic, and run 
 	@cmp var/simulation-1 var/simulation-2 && echo "simulation: five seeds gave the same output in two processes"
 	@.build/release/simulate real scenarios
 
-test-packages: setup package $(RELEASE_DEB) ## run the packages under systemd, in container engines and from pip (as root)
+test-packages: setup build package $(RELEASE_DEB) ## run the packages under systemd, in container engines and from pip (as root)
 	@ops/setup test-packages
 	cd Tests/Integration && TIDEGATE_DIST=$(CURDIR)/dist TIDEGATE_BIN=$(CURDIR)/$(BINARY) TIDEGATE_RELEASE_DEB=$(abspath $(RELEASE_DEB)) \
-		$(PYTHON) -B -m unittest test_packages test_container_images test_systemd
+		$(PYTHON) -B -m unittest test_packages test_distributions test_container_images test_systemd
 
 # Git must not find this repository from there, or the package would get a pre-release version.
 var/release-deb/tidegate.deb:

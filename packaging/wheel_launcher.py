@@ -1,11 +1,27 @@
 """The wheel's `tidegate` command. It replaces itself with the binary, which it finds beside this file wherever pip has put the two."""
+import importlib.util
 import os
 import signal
 import sys
 
+FOLDER: str = os.path.dirname(os.path.abspath(__file__))
+
+
+def has_local_server() -> bool:
+    """Whether the extra `dev` is installed, with exactly the MiniStack release that the binary expects."""
+    if not all(map(importlib.util.find_spec, ("ministack", "cryptography"))):
+        return False
+    from importlib.metadata import distributions  # Slow to import.
+    with open(os.path.join(FOLDER, "dev.txt"), encoding="utf-8") as file:
+        wanted = file.read().split()
+    return any(f"ministack=={found.version}" in wanted for found in distributions(name="ministack"))
+
 
 def main() -> None:
-    program = os.path.join(os.path.dirname(os.path.abspath(__file__)), "bin", "tidegate")
+    program = os.path.join(FOLDER, "bin", "tidegate")
+    os.environ["TIDEGATE_WHEEL_PYTHON"] = sys.executable
+    if has_local_server():
+        os.environ.setdefault("TIDEGATE_MINISTACK_PYTHON", sys.executable)
     # Python ignores these signals, and the binary would inherit that.
     for number in (signal.SIGPIPE, signal.SIGXFSZ):
         signal.signal(number, signal.SIG_DFL)

@@ -14,6 +14,7 @@ import tempfile
 from harness import ROOT
 
 sys.path.insert(0, str(ROOT / "ops/packaging"))
+import debian_root
 import image
 
 SYSTEM = ["linux-image-cloud-amd64", "systemd-sysv", "udev", "dbus", "mount", "curl"]
@@ -38,8 +39,8 @@ AGENT_UNIT = "[Unit]\nAfter=multi-user.target\n[Service]\nExecStart=/usr/bin/pyt
 def prepare(folder, packages):
     """Writes the kernel, the initial RAM disk and the root disk of a machine that has `packages` and those of Python functions."""
     root = folder / "root"
-    image.bootstrap(root, SYSTEM + packages, "apt")
-    image.add_python_packages(root)
+    debian_root.bootstrap(root, 12, SYSTEM + packages, "apt")
+    image.add_python_packages(root, 12)
     (root / "usr/local/lib/agent.py").write_text(AGENT)
     units = root / "etc/systemd/system"
     (units / "agent.service").write_text(AGENT_UNIT)

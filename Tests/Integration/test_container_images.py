@@ -36,7 +36,7 @@ class ImageTests:
         config["node"]["data"] = "/var/lib/tidegate"
         write(self.settings, {
             "tidegate.yaml": config, "src/index.js": returning("from Node.js"), "src/index.py": PYTHON,
-            "template.json": template(Node=function(), Python=function("/python", Runtime="python3.11", MemorySize=256))})
+            "template.json": template(Node=function(), Python=function("/python", Runtime="python3.13", MemorySize=256))})
         port = int(config["listeners"][0]["address"].split(":")[1])
         with self.serving(self.engine.run(f"{self.repository}:functions", self.settings), port, b"from Node.js") as process:
             self.assertEqual(get(port, "/python").body, b"boto3", process.output)

@@ -80,15 +80,18 @@ class Packages(PackageCase):
         self.assertEqual(listed, {p.name: hashlib.sha256(p.read_bytes()).hexdigest() for p in DIST.iterdir() if p.name != "SHA256SUMS"})
         self.assertIn("libssl", (DIST / "LIBRARIES.txt").read_text())
 
-    def test_the_deb_serves_in_a_fresh_debian(self):
+    def test_the_deb_serves_in_a_fresh_debian_12(self):
+        self.check_the_deb(12)
+
+    def test_the_deb_serves_in_a_fresh_debian_13(self):
+        self.check_the_deb(13)
+
+    def check_the_deb(self, release):
         sys.path.insert(0, str(ROOT / "ops/packaging"))
-        import image
-        root = self.folder / "root"
-        image.bootstrap(root, ["bubblewrap", "nodejs", "mount"], "apt")
-        shutil.copy(package(r".*\.deb"), root / "tidegate.deb")
-        # A real root, not a chroot, because the kernel refuses user namespaces in a chroot.
-        inside = ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0" "$0"; cd "$0"; mount --rbind /proc proc; mount --rbind /dev dev; '
-                  'pivot_root . mnt; cd /; umount -l /mnt; exec "$@"', root]
+        import debian_root
+        root = debian_root.cached(self.folder / "root", release, ["bubblewrap", "nodejs"])
+        shutil.copy(package(rf".*deb{release}.*\.deb"), root / "tidegate.deb")
+        inside = debian_root.inside(root)
         run(*inside, "sh", "-ec", "apt-get update; apt-get install -y --no-install-recommends /tidegate.deb")
         self.assertEqual(list(root.rglob("libswift*")), [])
         self.assertRegex(run(*inside, "tidegate", "version"), r"\(commit [0-9a-f]{7}\)")

@@ -59,7 +59,7 @@ class Service(unittest.TestCase):
     def setUpClass(cls):
         folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="tidegate-guest-")))
         machine = pathlib.Path(os.environ.get("TIDEGATE_GUEST", folder))
-        debs = {"new": package(r".*\.deb"), "release": pathlib.Path(os.environ["TIDEGATE_RELEASE_DEB"])}
+        debs = {"new": package(r".*deb12.*\.deb"), "release": pathlib.Path(os.environ["TIDEGATE_RELEASE_DEB"])}
         if not (machine / "disk").exists():
             libraries = {name for deb in debs.values() for name in dependencies(deb)}
             debian_guest.prepare(machine, ["bubblewrap", "nodejs", "python3", *sorted(libraries)])

@@ -62,6 +62,19 @@ class Interoperability(TLSTestCase):
                 with self.listening(*files).wire(tls=client, server_name="a.test") as wire:
                     self.assertEqual(wire.request("GET", "/").status, 200)
 
+    def test_the_access_log_and_the_metrics_name_the_group(self):
+        certificate, key = self.make("leaf", "root", "a.test")
+        server, client, log = server_context(certificate, key), self.client_context(), self.folder / "access.log"
+        server.set_ecdh_curve("secp384r1")
+        client.set_ecdh_curve("prime256v1")
+        listener = {"tls": {"certificates": [{"certificate": certificate, "key": key}]}}
+        gateway = self.before(server, listener=listener, log={"access": str(log)})
+        with gateway.wire(tls=client, server_name="a.test") as wire:
+            self.assertEqual(wire.request("GET", "/").status, 200)
+        self.assertEqual(json.loads(wait_until(log.read_text, "the request is logged"))["tls_group"], "secp256r1")
+        counted = [dict(labels) for (name, labels), n in gateway.metrics().items() if name == "tidegate_tls_key_exchanges_total" and n]
+        self.assertCountEqual(counted, [{"with": "client", "group": "secp256r1"}, {"with": "upstream", "group": "secp384r1"}])
+
     def test_a_final_dot_is_left_out_of_sni_and_verification(self):
         context, names = server_context(*self.make("leaf", "root", "a.test")), []
         context.sni_callback = lambda _socket, name, _context: names.append(name)

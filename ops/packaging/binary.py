@@ -1,5 +1,6 @@
 """Links the objects of a build into a binary that needs no Swift library, and lists the libraries that it does need."""
 import dataclasses
+import os
 import re
 import subprocess
 from pathlib import Path
@@ -10,8 +11,7 @@ SUMMARY: str = "Self-hosted API gateway that is compatible with AWS API Gateway"
 STATIC_LIBRARIES: dict[str, str] = {
     "Swift runtime, Foundation and libdispatch": "Apache-2.0 WITH Swift-exception", "ICU (in Foundation)": "Unicode-3.0",
     "swift-argument-parser": "Apache-2.0 WITH Swift-exception", "Yams with libyaml": "MIT",
-    "libraft 0.22.1": "LGPL-3.0-only WITH LGPL-3.0-linking-exception"}
-RAFT_NOTICE: Path = ROOT / "packaging/notices/libraft.txt"
+    "libraft 0.22.1": "LGPL-3.0-only WITH LGPL-3.0-linking-exception", "libinjection": "BSD-3-Clause"}
 
 
 class PackagingError(Exception):
@@ -36,6 +36,12 @@ def put(path: Path, content: str | bytes, mode: int = 0o644) -> None:
     fresh.write_bytes(content.encode() if isinstance(content, str) else content)
     fresh.chmod(mode)
     fresh.replace(path)
+
+
+def put_notices(folder: Path) -> None:
+    """The license notices of the static libraries."""
+    for notice in ROOT.glob("packaging/notices/*.txt"):
+        put(folder / notice.name, notice.read_bytes())
 
 
 def shared_libraries(program: Path) -> list[Path]:
@@ -85,7 +91,14 @@ class Binary:
         return f"{self.version}-{self.commit}" if self.snapshot else self.version
 
 
+def source_version() -> str:
+    return str(re.findall(r'let number: String = "(.+)"', (ROOT / "Sources/Runtime/Version.swift").read_text())[0])
+
+
 def snapshot_of(version: str) -> str:
+    # Set for the copy of the sources in a build root, which has no Git data.
+    if "TIDEGATE_SNAPSHOT" in os.environ:
+        return os.environ["TIDEGATE_SNAPSHOT"]
     try:
         if f"v{version}" in run("git", "tag", "--points-at", "HEAD", cwd=ROOT).split():
             return ""

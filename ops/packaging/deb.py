@@ -4,6 +4,7 @@ import shutil
 from pathlib import Path
 
 from binary import ROOT, STATIC_LIBRARIES, SUMMARY, Binary, put, run
+from debian_root import own_release
 from install import install
 
 SOURCE: Path = ROOT / "packaging/debian"
@@ -12,7 +13,8 @@ SOURCE: Path = ROOT / "packaging/debian"
 def build(binary: Binary, work: Path, dist: Path) -> Path:
     tree = work / "tree"
     install(binary, tree / "usr")
-    put(tree / "lib/systemd/system/tidegate.service", (SOURCE / "tidegate.service").read_text())
+    units = "usr/lib/systemd/system" if own_release() == 13 else "lib/systemd/system"
+    put(tree / units / "tidegate.service", (SOURCE / "tidegate.service").read_text())
     put(tree / "etc/tidegate/tidegate.yaml", (SOURCE / "tidegate.yaml").read_text())
     documents = tree / "usr/share/doc/tidegate"
     shutil.copytree(ROOT / "docs", documents / "docs")
@@ -25,6 +27,8 @@ def build(binary: Binary, work: Path, dist: Path) -> Path:
     put(work / "debian/control", "")
     libraries = run("dpkg-shlibdeps", "-O", tree / "usr/bin/tidegate", cwd=work).strip().removeprefix("shlibs:Depends=")
     version = f"{binary.version}~{binary.snapshot}.{binary.commit}" if binary.snapshot else binary.version
+    # The suffix makes an upgrade of the distribution also replace this package.
+    version += f"+deb{own_release()}" if own_release() else ""
     architecture = run("dpkg", "--print-architecture").strip()
     fields = {
         "Package": "tidegate", "Version": version, "Architecture": architecture, "Section": "httpd", "Priority": "optional",

@@ -6,13 +6,12 @@ import tarfile
 from pathlib import Path
 from typing import Any
 
-from binary import RAFT_NOTICE, ROOT, Binary, debian_package, put, run, shared_libraries
+from binary import ROOT, Binary, PackagingError, debian_package, put, put_notices, run, shared_libraries
+from debian_root import PYTHON_VERSIONS, bootstrap, own_release
 from python_wheel import TOOLS
 
 USER: int = 65532
 RUNTIMES: list[str] = ["nodejs", "python3", "bubblewrap", "ca-certificates", "tzdata"]
-# The Python of Debian 12.
-PYTHON_VERSION: str = "3.11"
 # The name of the images in the OCI index. containerd stores it as it is written.
 REPOSITORY: str = "tidegate"
 CERTIFICATES: str = "etc/ssl/certs/ca-certificates.crt"
@@ -35,8 +34,11 @@ def build_gateway(binary: Binary, work: Path, dist: Path) -> Path:
 def build_functions(binary: Binary, work: Path, dist: Path) -> Path:
     root = work / "root"
     libraries = sorted({name for name in map(debian_package, shared_libraries(binary.path)) if name})
-    bootstrap(root, RUNTIMES + libraries)
-    add_python_packages(root)
+    release = own_release()
+    if release is None:
+        raise PackagingError("the image for functions needs a binary that was built on Debian 12 or 13; run make package")
+    bootstrap(root, release, RUNTIMES + libraries)
+    add_python_packages(root, release)
     # These came from the build machine.
     for name in ("etc/apt", "var/lib/apt", "var/log"):
         shutil.rmtree(root / name, ignore_errors=True)
@@ -45,22 +47,15 @@ def build_functions(binary: Binary, work: Path, dist: Path) -> Path:
     return pack(binary, root, dist, "-functions")
 
 
-def bootstrap(root: Path, packages: list[str], variant: str = "essential") -> None:
-    """Installs a minimal Debian 12 from this machine's package sources. Needs root."""
-    sources = [path for path in (Path("/etc/apt/sources.list"), Path("/etc/apt/sources.list.d/debian.sources")) if path.exists()]
-    root.parent.mkdir(parents=True, exist_ok=True)
-    run("unshare", "--mount", "mmdebstrap", "--mode=root", f"--variant={variant}", f"--include={','.join(packages)}",
-        "--dpkgopt=path-exclude=/usr/share/man/*", "--dpkgopt=path-exclude=/usr/share/locale/*", "bookworm", root, *sources)
-
-
-def add_python_packages(root: Path) -> None:
+def add_python_packages(root: Path, release: int) -> None:
     """Installs awslambdaric and boto3, which a node would otherwise fetch from PyPI for its first Python function."""
-    run(TOOLS / "pip", "install", "--quiet", "--disable-pip-version-check", "--only-binary", ":all:", "--python-version", PYTHON_VERSION,
-        "--target", root / f"usr/local/lib/python{PYTHON_VERSION}/dist-packages", "--requirement", ROOT / "packaging/python-functions.txt")
+    version = PYTHON_VERSIONS[release]
+    run(TOOLS / "pip", "install", "--quiet", "--disable-pip-version-check", "--only-binary", ":all:", "--python-version", version,
+        "--target", root / f"usr/local/lib/python{version}/dist-packages", "--requirement", ROOT / "packaging/python-functions.txt")
 
 
 def pack(binary: Binary, root: Path, dist: Path, suffix: str) -> Path:
-    put(root / "usr/share/doc/tidegate/libraft.txt", RAFT_NOTICE.read_text())
+    put_notices(root / "usr/share/doc/tidegate")
     put(root / "usr/bin/tidegate", binary.path.read_bytes(), 0o755)
     put(root / "etc/tidegate/tidegate.yaml", (ROOT / "packaging/container.yaml").read_text())
     for name, line in (("passwd", f"tidegate:x:{USER}:{USER}::/var/lib/tidegate:/sbin/nologin"), ("group", f"tidegate:x:{USER}:")):

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from binary import RAFT_NOTICE, ROOT, SUMMARY, Binary, put, run
+from binary import ROOT, SUMMARY, Binary, put, put_notices, run
 
 COMPLETIONS: dict[str, str] = {
     "bash": "share/bash-completion/completions/tidegate", "zsh": "share/zsh/vendor-completions/_tidegate",
@@ -14,7 +14,7 @@ COMPLETIONS: dict[str, str] = {
 
 def install(binary: Binary, prefix: Path) -> None:
     put(prefix / "bin/tidegate", binary.path.read_bytes(), 0o755)
-    put(prefix / "share/doc/tidegate/libraft.txt", RAFT_NOTICE.read_text())
+    put_notices(prefix / "share/doc/tidegate")
     put(prefix / "share/man/man1/tidegate.1.gz", gzip.compress(manual_page(binary).encode(), mtime=0))
     for shell, path in COMPLETIONS.items():
         put(prefix / path, run(binary.path, "completions", shell))

@@ -1,4 +1,4 @@
-"""Makes the packages from a finished build, or installs it. `make package` and `make install` call this."""
+"""Makes the packages from a finished build, or installs it. `make package-here` and `make install` call this."""
 import argparse
 import hashlib
 import os
@@ -37,11 +37,16 @@ def make_packages(binary: Binary, kinds: list[str], dist: Path) -> None:
         for kind in kinds:
             package = BUILDERS[kind](binary, Path(folder, kind), finished)
             print(f"{dist / package.name}  {package.stat().st_size / 1e6:.0f} MB", flush=True)
-        sums = (f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}\n" for path in sorted(finished.iterdir()))
-        put(finished / "SHA256SUMS", "".join(sums))
-        for earlier in (path for pattern in ("deb", "whl", "oci.tar") for path in dist.glob(f"tidegate[-_]*.{pattern}")):
-            earlier.unlink()
-        shutil.copytree(finished, dist, dirs_exist_ok=True)
+        publish(finished, dist)
+
+
+def publish(finished: Path, dist: Path) -> None:
+    """Adds the checksums, and replaces the packages in `dist`."""
+    sums = (f"{hashlib.sha256(path.read_bytes()).hexdigest()}  {path.name}\n" for path in sorted(finished.iterdir()))
+    put(finished / "SHA256SUMS", "".join(sums))
+    for earlier in (path for pattern in ("deb", "whl", "oci.tar") for path in dist.glob(f"tidegate[-_]*.{pattern}")):
+        earlier.unlink()
+    shutil.copytree(finished, dist, dirs_exist_ok=True)
 
 
 def main() -> int:
