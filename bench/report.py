@@ -6,11 +6,13 @@ import re
 import statistics
 import subprocess
 
+from newer_peers import FOLDER as NEWER
 from works import PEERS
 
 # For each table its markers in performance.md and its columns; a gateway that takes part in several guises is shown by its best one.
 TABLES = {
     'proxy': (('<!-- last run -->', '<!-- end of last run -->'), ('tidegate', 'nginx', 'haproxy', 'envoy', 'caddy')),
+    'newer': (('<!-- last newer run -->', '<!-- end of last newer run -->'), ('tidegate', 'nginx', 'haproxy')),
     'limits': (('<!-- last limits run -->', '<!-- end of last limits run -->'), ('tidegate', 'haproxy')),
     'observe': (('<!-- last observe run -->', '<!-- end of last observe run -->'), ('tidegate', 'nginx', 'haproxy')),
     'cache': (('<!-- last cache run -->', '<!-- end of last cache run -->'), ('tidegate', 'nginx', 'haproxy', 'varnish')),
@@ -73,12 +75,12 @@ def table(row):
     if row.bar is not None:
         shown = 'not measured' if outcome['figure'] is None else f'{outcome["figure"]:.3f}'
         unit = f' {row.unit}' if row.versus == 'value' else f' x {outcome["base"]}'
-        lines.append(f'  bar: <= {row.bar:g}{unit}; {row.subject}: {shown} {verdict(outcome)}')
+        lines.append(f'  target: <= {row.bar:g}{unit}; {row.subject}: {shown} {verdict(outcome)}')
     return '\n'.join(lines)
 
 
 def verdict(outcome):
-    return {True: 'pass', False: 'FAIL', None: '-'}[outcome['holds']]
+    return {True: 'met', False: 'MISSED', None: '-'}[outcome['holds']]
 
 
 def tables(rows):
@@ -89,7 +91,7 @@ def tables(rows):
 def summary(rows, name):
     """A table of performance.md, in Markdown."""
     columns = TABLES[name][1]
-    lines = ['| work | ' + ' | '.join(columns) + ' | ratio | bar | |', '|---' * (len(columns) + 4) + '|']
+    lines = ['| Workload | ' + ' | '.join(columns) + ' | Result | Target | |', '|---' * (len(columns) + 4) + '|']
     for row in rows:
         if row.table != name:
             continue
@@ -123,6 +125,7 @@ def circumstances(settings):
     version = {
         'nginx': (['nginx', '-v'], r'[\d.]+$'), 'haproxy': (['haproxy', '-v'], r'\d[\d.]+'), 'wrk': (['wrk', '-v'], r'(?<=wrk )\S+'),
         'envoy': ([settings.find('envoy'), '--version'], r'\d+\.\d+\.\d+(?=/)'), 'caddy': ([settings.find('caddy'), 'version'], r'v[\d.]+'),
+        'newer nginx': ([NEWER / 'nginx', '-v'], r'[\d.]+$'), 'newer haproxy': ([NEWER / 'haproxy', '-v'], r'\d[\d.]+'),
         'varnish': ([settings.find('varnish'), '-V'], r'(?<=varnish-)[\d.]+\d'),
         'openssl': (['openssl', 'version'], r'\d[\d.]+'), 'tidegate': ([settings.find('tidegate'), 'version'], r'.*'),
         'h2load': (['h2load', '--version'], r'\d[\d.]+')}
@@ -148,6 +151,14 @@ def headline(c):
             f'{c["rounds"]} x {c["seconds"]} s; {versions}')
 
 
+def caption(c: dict, name: str) -> str:
+    """The line above a table of performance.md."""
+    versions = {peer: c['versions'].get(f'newer {peer}' if name == 'newer' else peer) for peer in TABLES[name][1][1:]}
+    peers = ''.join(f'; {peer} {version}' for peer, version in versions.items() if version)
+    commit = (c['commit'] or 'unknown')[:8] + (' with changes' if c['dirty'] else '')
+    return f'Measured on {c["taken"][:10]} at commit {commit}; {c["cpu"]}; {c["rounds"]} rounds of {c["seconds"]} s{peers}.'
+
+
 def keep(readme, rows, c):
     """Puts the run between its tables' markers in docs/reference/performance.md."""
     with open(readme) as f:
@@ -156,6 +167,6 @@ def keep(readme, rows, c):
         first, last = TABLES[name][0]
         before, rest = text.split(first, 1)
         after = rest.split(last, 1)[1]
-        text = f'{before}{first}\n{headline(c)}\n\n{summary(rows, name)}\n{last}{after}'
+        text = f'{before}{first}\n{caption(c, name)}\n\n{summary(rows, name)}\n{last}{after}'
     with open(readme, 'w') as f:
         f.write(text)

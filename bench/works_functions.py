@@ -1,4 +1,4 @@
-"""Lambda functions behind the gateway, beside the same code on an ordinary server and beside MiniStack. Logs are off for all of them."""
+"""Lambda functions behind the gateway, beside the same code on an ordinary server and beside MiniStack. Only Tidegate writes logs."""
 import contextlib
 import http.client
 import json
@@ -82,7 +82,7 @@ def tidegate(bench: Any, template: Path | dict[str, Any], function: str, cpus: s
     stack = {"template": str(template), "functions": {function: {"concurrency": {"min": PROCESSES, "max": PROCESSES,
         "queue": 2 * WAITING}}}}
     (work / "tidegate.yaml").write_text(json.dumps({
-        "node": {"workers": 1}, "listeners": [{"address": f"127.0.0.1:{port}"}], "log": {"functions": "off"},
+        "node": {"workers": 1}, "listeners": [{"address": f"127.0.0.1:{port}"}],
         "admin": {"listen": f"127.0.0.1:{admin}", "token": "a-token-for-the-benchmark"}, "stacks": [{**stack, **more.pop("stack", {})}],
         **more}))
     return start(bench, SUBJECT, [bench.settings.tool(SUBJECT), "run", "--config", str(work / "tidegate.yaml")], port, cpus)
