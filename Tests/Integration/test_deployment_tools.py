@@ -200,7 +200,7 @@ class AfterAnUpgrade(GuideTestCase):
             release_fixture.restore(RELEASE, node, "deployed.tar.gz")
         return node
 
-    @follows("management-api", "Resolve a conflict from release 0.2.0")
+    @follows("upgrade", "Resolve a conflict")
     def test_curl_shows_and_deletes_a_conflict(self):
         def conflicts():
             return [conflict["id"] for conflict in json.loads(self.step("/conflicts", "-fs"))["conflicts"]]
