@@ -32,6 +32,8 @@ extension AdminPath {
     case .runSchedule: [("function", "string"), ("event", "string")]
     case .functions, .functionStates: [("functions", "array")]
     case .kubernetes: [("enabled", "boolean"), ("listeners", "array?"), ("routes", "array?"), ("backends", "array?"), ("errors", "array?")]
+    case .firewall: [("web_acls", "array")]
+    case .firewallSamples: [("samples", "array"), ("limited", "array")]
     case .stacks: [("stacks", "array")]
     case .requests: [("recording", "object"), ("requests", "array")]
     case .startCapture, .stopCapture: [("recording", "object"), ("applied", "array"), ("unreached", "array")]

@@ -40,6 +40,8 @@ public enum AdminPath: String, CaseIterable, Sendable {
   case invokeFunction = "/functions/invoke"
   case stacks = "/stacks"
   case kubernetes = "/kubernetes"
+  case firewall = "/waf"
+  case firewallSamples = "/waf/samples"
   case requests = "/requests"
   case startCapture = "/requests/capture"
   case stopCapture = "/requests/stop"
@@ -74,8 +76,8 @@ public enum AdminPath: String, CaseIterable, Sendable {
   public var changes: Bool {
     switch self {
     case .startCapture, .stopCapture, .sendRequest, .invokeFunction, .explain: true
-    case .requests, .functionStates, .stacks, .stageDocument: false
     case .kubernetes: false
+    case .requests, .functionStates, .stacks, .stageDocument, .firewall, .firewallSamples: false
     case .logLevel, .reload, .drain, .upgrade, .leave, .purge, .extendQuota, .createKey, .changeKey, .rotateKey, .deleteKey, .importKeys,
       .putIdentity, .deleteIdentity, .createAccessKey, .createSession, .flushAuthorizers, .retryEvents, .deleteEvents, .runSchedule,
       .recover:
@@ -144,6 +146,8 @@ public enum AdminPath: String, CaseIterable, Sendable {
     case .stageDocument: "A served stage as an OpenAPI document, without its integrations: /stages/openapi?api=NAME&stage=NAME."
     case .functionStates: "The processes, cold starts and latest error of each function on this node."
     case .invokeFunction: "Calls a function on this node and returns its result: {\"name\":…, \"event\":{…}}."
+    case .firewall: "The web ACLs, what each protects, and how many requests their rules have matched."
+    case .firewallSamples: "Requests that web ACLs have sampled. With ?arn=, also the addresses that rate-based rules limit."
     case .stacks: "The stacks of the configuration and of CloudFormation. With ?name=, also resources, outputs and events."
     case .kubernetes: "The listeners, routes and backends from Kubernetes, and what cannot be served: /kubernetes?search=TEXT."
     case .requests:
@@ -196,7 +200,7 @@ extension AdminPath {
   /// Whether `?scope=cluster` has every node answer.
   var hasScope: Bool {
     switch self {
-    case .requests, .functionStates, .kubernetes: true
+    case .requests, .functionStates, .firewall, .firewallSamples, .kubernetes: true
     case .health, .readiness, .metrics, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits, .configuration,
       .stages, .functions, .certificates, .errors, .overview, .logLevel:
       true

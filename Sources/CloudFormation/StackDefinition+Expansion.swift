@@ -19,10 +19,14 @@ extension StackDefinition {
     let domainSettings: DomainSettings = DomainSettings(catalog)
     (keys, plans, displayNames) = (keySettings.apiKeys(), keySettings.usagePlans, keySettings.displayNames)
     (domains, borrowedHosts) = (domainSettings.domains, domainSettings.borrowedHosts)
+    firewall = catalog.firewall
     let roles: StackRoles = StackRoles(stack)
     var mentions: [Node] = []
     for (_, draft) in catalog.drafts.entries where !expansion.isRefused {
-      let stages: [StageProperties] = StageSettings(draft).stages()
+      var stages: [StageProperties] = StageSettings(draft).stages()
+      for index in stages.indices where !inputs.isUploaded {
+        stages[index].webACL = firewall.webACL(api: draft.id, stage: stages[index].name)
+      }
       let root: Node =
         expansion.finish(roles.resolvingPolicy(in: draft.document.tree), isStandAlone: draft.isStandAlone)
       mentions.append(root)

@@ -55,6 +55,7 @@ public struct StackDefinition: Sendable {
   /// Unless the template is uploaded, each is also one of `apis`.
   public var functionURLs: [StackFunctionURL] = []
   public var triggers: [FunctionTrigger] = []
+  public var firewall: StackFirewall = StackFirewall()
   public var serviceResources: [ServiceResource] = []
   /// One for each function, also for those that are skipped because they lack a value.
   public var recipes: [BuildRecipe] = []

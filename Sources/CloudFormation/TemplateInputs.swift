@@ -61,6 +61,10 @@ public struct TemplateInputs {
   public var checkPolicy: (JSONValue) -> (path: [String], message: String)? = { _ in nil }
   /// Returns why the gateway cannot write an access log format.
   public var checkLogFormat: (String) -> String? = { _ in nil }
+  public var checkWAFPatterns: (WAFResource) throws(WAFError) -> Void = { _ in }
+  public var reviewWebACL: (WebACLBundle) -> WebACLReview = { _ in WebACLReview() }
+  /// Finds what a file's WAF resources refer to outside the template.
+  public var configuredWAFResource: WebACLBundle.Lookup = { _, _ in nil }
 
   public init(stackName: String, read: @escaping (String) -> File, exists: @escaping (String) -> Bool) {
     self.stackName = stackName

@@ -12,6 +12,8 @@ public enum RequestLogKind: String, Sendable {
   case trace
   /// The output of Lambda functions.
   case function
+  /// The records of web ACLs.
+  case waf
 }
 
 /// Why a log of requests cannot be opened.

@@ -157,7 +157,7 @@ struct AdminApplicationTests {
     for path in Self.reading {
       #expect(
         fixture.get(path.rawValue + (path == .ring ? "?key=a" : ""), shown).status
-          == ([.requests, .functionStates].contains(path) ? 403 : 200))
+          == ([.requests, .functionStates, .firewallSamples].contains(path) ? 403 : 200))
     }
     for path in AdminPath.allCases where path.changes {
       let change = shown + [(name: "Content-Type", value: "application/json")]

@@ -47,6 +47,8 @@ struct InspectionAPI: Sendable {
     switch path {
     case .requests: return requests(format, parameter)
     case .functionStates: return AdminViews.response(inspector.functionStates(), format)
+    case .firewall: return AdminViews.response(inspector.webACLs(), format)
+    case .firewallSamples: return AdminViews.response(inspector.sampledRequests(of: parameter("arn"), metric: parameter("metric")), format)
     case .stacks: return AdminViews.response(["stacks": .array(inspector.stacks(named: parameter("name")))], format)
     case _:
       let stages: [ServedStageView] = ServedStageView.all(source.stages(), api: parameter("api"), stage: parameter("stage"))

@@ -14,6 +14,8 @@ enum InspectionSchemas {
         AdminParameter("id", "A record's `id` or `request_id`. The response has that request in detail.", text),
         AdminParameter("limit", "How many to list; 100 by default.", number(upTo: InspectionAPI.listedMax)),
       ]
+    case .firewallSamples:
+      [AdminParameter("arn", "Only this web ACL.", text), AdminParameter("metric", "Only the rule with this metric name.", text)]
     case .stacks: [AdminParameter("name", "Only this stack, with its resources, outputs and events.", text)]
     case .stageDocument: [AdminParameter("api", "The API's name or id.", text), AdminParameter("stage", "The stage's name.", text)]
     case _: []

@@ -22,6 +22,10 @@ public protocol Inspector: Sendable {
   func log(ofFunction name: String, _ completion: @escaping @Sendable ([String]) -> Void)
   /// - Parameter name: selects stacks, and adds their resources, outputs and events.
   func stacks(named name: String?) -> [JSONValue]
+  /// The response to `/waf`.
+  func webACLs() -> JSONValue
+  /// The response to `/waf/samples`.
+  func sampledRequests(of arn: String?, metric: String?) -> JSONValue
   /// A served stage as an OpenAPI document, without its integrations.
   func document(apiID: String, stage: String) -> JSONValue?
 }

@@ -31,6 +31,7 @@ extension AdminApplication {
         switch address.view {
         case .requests: source.offload { details.requests() }
         case .operations: source.offload { details.operations() }
+        case .firewall: details.firewall()
         case .stacks: source.offload { details.stacks() }
         case .functions: recentTraffic { [source] _, traffic in source.offload { details.functions(traffic: traffic) } }
         case .domains: finish(address.view.title, DomainsPage(address: address, stages: source.stages(), nodes: header.nodes).markup, 200)

@@ -92,6 +92,17 @@ struct DetailViews: Sendable {
     }
   }
 
+  func firewall() {
+    source.gatherViews(AdminPath.firewall.rawValue) { nodes in
+      guard viewer.isOperator else {
+        return finish(address.view.title, FirewallPage(address: address, nodes: nodes, samples: nil).markup, 200)
+      }
+      source.gatherViews(AdminPath.firewallSamples.rawValue + (address.item.map { "?arn=" + PercentEncoding.encoded($0.utf8) } ?? "")) {
+        finish(address.view.title, FirewallPage(address: address, nodes: nodes, samples: $0.items("samples")).markup, 200)
+      }
+    }
+  }
+
   func stacks() {
     let stacks: [JSONValue] = source.inspector.stacks(named: address.item)
     var pages: [String: PageAddress] = [:]

@@ -34,7 +34,7 @@ struct TimeRange: Equatable, Sendable {
 
 struct PageAddress: Equatable, Sendable {
   enum View: String, CaseIterable, Sendable {
-    case overview, requests, apis, operations, functions, stacks, kubernetes, domains, keys, deployments
+    case overview, requests, apis, operations, functions, stacks, kubernetes, domains, keys, firewall, deployments
 
     var title: String {
       switch self {
@@ -93,8 +93,8 @@ struct PageAddress: Equatable, Sendable {
     case .overview, .apis: range.refreshSeconds
     case .requests: item == nil ? 1 : 2
     case .deployments, .functions, .stacks: 2
-    case .keys, .domains: 5
     case .kubernetes: 10
+    case .keys, .domains, .firewall: 5
     case .operations: 60
     }
   }

@@ -74,7 +74,7 @@ extension JSONValue {
 
 extension NodeView {
   /// Nil unless the node has responded with 200.
-  var json: JSONValue? {
+  public var json: JSONValue? {
     response.flatMap { $0.status == 200 ? try? JSONValue.parse($0.body, limits: JSONLimits(bytesMax: $0.body.count)) : nil }
   }
 }

@@ -11,6 +11,8 @@ public struct ResourceCatalog: Sendable {
   public var functions: CatalogTable<CatalogFunction> = CatalogTable()
   /// By id. A trigger's function is the one of the same origin.
   public var triggers: CatalogTable<FunctionTrigger> = CatalogTable()
+  /// Web ACLs and what they refer to, by `WebACLBundle.key` of their ARNs.
+  public var firewall: CatalogTable<WAFResource> = CatalogTable()
 
   public init() {}
 }

@@ -8,6 +8,7 @@ final class APICatalog {
   private(set) var drafts: OrderedMap<APIDraft> = OrderedMap()
   /// For an uploaded template: the stages and deployments of APIs that the stack adds to. Their documents stay empty.
   private(set) var outsideDrafts: OrderedMap<APIDraft> = OrderedMap()
+  private(set) var firewall: StackFirewall = StackFirewall()
 
   init(_ stack: Stack) {
     self.stack = stack
@@ -143,6 +144,7 @@ final class APICatalog {
 
   private func blockUnenforcedProtections() {
     let expansion: Expansion = stack.expansion
+    let reader: FirewallReader = FirewallReader(stack)
     for association in stack.take("AWS::WAFv2::WebACLAssociation", "AWS::WAFRegional::WebACLAssociation") {
       let target: Node = association["ResourceArn"]
       var protected: [APIDraft] = mentioned(in: target)
@@ -153,10 +155,12 @@ final class APICatalog {
       if protected.isEmpty, !isOther || !(association.written.doubts + association.properties.doubts).isEmpty {
         protected = drafts.entries.map(\.value).filter { $0.kind == .rest }
       }
-      association.isUsed = !protected.isEmpty
-      let reason: String = "\(Shown.text(association.id)) attaches a web ACL, which this gateway cannot enforce"
-      for draft in protected { draft.block(expansion.unenforced(association.id, at: association.origin, reason)) }
+      association.isUsed = false
+      let doubts: [String] = reader.attach(association, to: protected)
+      if protected.isEmpty { expansion.demand(doubts) }
+      for draft in protected { draft.block(doubts) }
     }
+    firewall = reader.result
     for (nested, doubts) in stack.absentStacks {
       expansion.demand(doubts)
       for draft in mentioned(in: nested["Parameters"]) { draft.block(doubts) }

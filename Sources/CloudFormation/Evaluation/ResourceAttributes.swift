@@ -59,7 +59,7 @@ struct ResourceAttributes {
       return child.output(name) ?? expansion.invalid(at: origin, "the stack \(Shown.text(resource.id)) has no output \(Shown.text(name))")
     }
     if resource.isFunction { return function(attribute) }
-    if let value = StackSchedules.attribute(attribute, of: resource) { return value }
+    if let value = StackSchedules.attribute(attribute, of: resource) ?? StackFirewall.attribute(attribute, of: resource) { return value }
     switch (resource.type, attribute) {
     case ("AWS::Lambda::Alias", nil), ("AWS::Lambda::Alias", "AliasArn"): return qualified(by: resource["Name"].knownText ?? "live")
     case ("AWS::Lambda::Version", nil), ("AWS::Lambda::Version", "FunctionArn"): return qualified(by: "1")

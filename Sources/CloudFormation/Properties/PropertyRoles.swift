@@ -56,7 +56,7 @@ enum PropertyRoles {
     ApiGatewayV2::Integration ApiGatewayV2::IntegrationResponse ApiGatewayV2::Model ApiGatewayV2::Route ApiGatewayV2::RouteResponse
     ApiGatewayV2::Stage Event::HttpApi links: ApiId ;
     ApiGatewayV2::ApiGatewayManagedOverrides checked: Route Stage noticed: Integration ;
-    WAFv2::WebACLAssociation checked: ResourceArn refused: WebACLArn ; WAFRegional::WebACLAssociation checked: ResourceArn refused: WebACLId
+    WAFv2::WebACLAssociation checked: ResourceArn WebACLArn ; WAFRegional::WebACLAssociation checked: ResourceArn refused: WebACLId
     """
 
   private static let authorization: String = """

@@ -58,6 +58,7 @@ extension Configuration {
     checker.compiler = checks
     let checked = checker.check(tree, .section(ConfigurationTable.root), at: "")
     if let root = checked.section { ConfigurationRules(root: root).apply(to: &checker) }
+    let firewall: FirewallSettings = checked.section.map { FirewallSection($0, &checker).settings } ?? FirewallSettings()
     guard checker.faults.isEmpty, var root = checked.section else {
       // An ignored line or an unreadable file may be why a variable is missing.
       return ConfigurationResult(
@@ -66,7 +67,7 @@ extension Configuration {
     if checkFiles { MachineDefaults.apply(to: &root) }
     let builder = ConfigurationBuilder(file: file, processors: MachineLimits.current.processors, environment: environment)
     return ConfigurationResult(
-      configuration: builder.configuration(root), faults: [], warnings: inOrder(checker.warnings) + source.warnings)
+      configuration: builder.configuration(root, firewall: firewall), faults: [], warnings: inOrder(checker.warnings) + source.warnings)
   }
 
   private static func failed(_ faults: [ConfigurationFault], _ warnings: [ConfigurationFault]) -> ConfigurationResult {

@@ -25,7 +25,7 @@ extension ConfigurationBuilder {
   public func stack(_ section: ConfigurationSection) -> Configuration.Stack {
     var stack = Configuration.Stack(name: section.stackName(besides: file), template: section.needText("template"))
     stack.awsStack = section.text("aws_stack")
-    stack.build = section.text("build")
+    (stack.build, stack.webACL) = (section.text("build"), section.text("web_acl"))
     stack.startsTriggers = section.needFlag("triggers")
     (stack.parameters, stack.values) = (section.textMap("parameters"), section.textMap("values"))
     for member in section["functions"]?.map ?? [] {

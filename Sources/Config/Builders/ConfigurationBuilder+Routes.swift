@@ -44,7 +44,7 @@ extension ConfigurationBuilder {
     route.options = sharedOptions(section, inheriting: shared)
     route.options.condition = section.condition
     route.options.mirrors = mirror(section).map { [$0] } ?? []
-    route.addresses = section.addressFilter
+    (route.addresses, route.webACL) = (section.addressFilter, section.webACL)
     route.rewrite = section.text("rewrite")
     return route
   }

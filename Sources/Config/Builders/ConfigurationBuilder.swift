@@ -13,8 +13,9 @@ public struct ConfigurationBuilder {
     (self.file, self.processors, self.environment) = (file, processors, environment)
   }
 
-  public func configuration(_ root: ConfigurationSection) -> Configuration {
-    Configuration(
+  public func configuration(_ written: ConfigurationSection, firewall: FirewallSettings = FirewallSettings()) -> Configuration {
+    let root: ConfigurationSection = firewall.attaching(to: written)
+    return Configuration(
       file: file,
       node: node(root.child("node")),
       cluster: root.section("cluster").map(cluster),
@@ -26,7 +27,8 @@ public struct ConfigurationBuilder {
       functions: functions(root), stacks: root.sections("stacks").map(stack),
       domains: root.sections("domains").map(domain),
       executeAPI: executeAPI(root.child("execute_api"), endpoints: root.awsEndpoints),
-      acme: acme(root.child("acme")), dns: root.section("dns").map(dns), kubernetes: root.section("kubernetes").map(KubernetesSettings.init),
+      acme: acme(root.child("acme")), dns: root.section("dns").map(dns),
+      kubernetes: root.section("kubernetes").map(KubernetesSettings.init),
       cache: cache(root.child("cache")),
       throttles: throttles(root) ?? [],
       apiKeys: apiKeys(root), usagePlans: (root["usage_plans"]?.map ?? []).map { usagePlan($0.key, $0.value.mustBeSection) },
@@ -38,9 +40,9 @@ public struct ConfigurationBuilder {
         cloudWatch: root.child("log").section("cloudwatch").flatMap { try? .init($0, environment: environment, isForLogs: true) }),
       limits: limits(root.child("limits")),
       forwarding: forwarding(root.child("forwarding")), access: Configuration.Access(root),
-      authorizers: authorizers(root),
+      authorizers: authorizers(root), firewall: firewall,
       places: ConfigurationPlaces(file: file, root: root),
-      redacted: EffectiveConfiguration.shown(root), secrets: EffectiveConfiguration.secrets(root),
+      redacted: EffectiveConfiguration.shown(written), secrets: EffectiveConfiguration.secrets(root),
       definitions: StableHash.hash(
         EffectiveConfiguration.json(
           root.without { $0.isDeployedAPI },
@@ -154,7 +156,7 @@ public struct ConfigurationBuilder {
     var stage: StageDefinition = StageDefinition(name: name)
     (stage.variables, stage.canary) = (variables(section), section.section("canary").map(canary))
     (stage.remapsHeaders, stage.accessLog) = (section.needFlag("remap_headers"), section.text("access_log"))
-    (stage.execution, stage.throttles) = (execution(section), throttles(section))
+    (stage.execution, stage.throttles, stage.webACL) = (execution(section), throttles(section), section.webACL)
     (stage.caching, stage.isDetailed) = (section.section("cache").flatMap(stageCaching), section["detailed_metrics"]?.flag)
     for member in section["methods"]?.map ?? [] {
       let given: ConfigurationSection = member.value.mustBeSection

@@ -47,6 +47,7 @@ extension ConfigurationReference {
       return atLeast > 0 ? list.adding(["minItems": JSONValue(atLeast)]) : list
     case .map(_, let item): return ["type": "object", "additionalProperties": schema(item)]
     case .section(let table): return object(table)
+    case .document: return ["type": ["object", "array", "string"]]
     case .policy: return ["type": ["object", "string"]]
     case .either(let short, let table): return ["anyOf": [schema(short), object(table)]]
     case .some(let table, let atMost):

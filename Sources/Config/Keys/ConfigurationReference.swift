@@ -48,7 +48,7 @@ public enum ConfigurationReference {
         found.append(table)
         for key in table.keys where !isRefused(key) { visit(key.shape) }
       case .list(let item, _), .map(_, let item): visit(item)
-      case .text, .choice, .integer, .number, .flag, .duration, .size, .policy: break
+      case .text, .choice, .integer, .number, .flag, .duration, .size, .policy, .document: break
       }
     }
     visit(.section(ConfigurationTable.root))
@@ -73,6 +73,7 @@ public enum ConfigurationReference {
     case .integer(let range): "whole number, \(range.lowerBound) to \(range.upperBound)"
     case .number(let range): "number, \(Quantities.written(range.lowerBound)) to \(Quantities.written(range.upperBound))"
     case .flag: "`true`, `false`"
+    case .document: "definition, or the path of a file with one"
     case .policy: "IAM policy, or the path of a file with one"
     case .duration(let zero): zero.map { "duration; 0: \($0)" } ?? "duration"
     case .size(let zero): zero.map { "size; 0: \($0)" } ?? "size"

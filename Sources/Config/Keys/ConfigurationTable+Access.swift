@@ -51,6 +51,7 @@ extension ConfigurationTable {
     .init(
       "trust_stores", .map(keys: .nonEmpty, .section(trustStore)), "{}",
       "Trust stores for mutual TLS, by name or by the `TruststoreUri` of a template."),
+    firewallKey,
   ]
 
   static let privateListenerKeys: [KeyEntry] = [
@@ -65,7 +66,7 @@ extension ConfigurationTable {
   static let addressFilterKey: KeyEntry = .optional("ip", .section(addressFilter), "Allow and deny lists of client addresses.")
 
   static let apiAccessKeys: [KeyEntry] = [
-    addressFilterKey, mutualTLSKey,
+    addressFilterKey, mutualTLSKey, webACLKey,
     .optional("policy", .policy(.resource), "A resource policy. It replaces the one in the API's document."),
     .init("private", .flag, "false", "Serve the API only on private listeners. It needs a resource policy."),
   ]

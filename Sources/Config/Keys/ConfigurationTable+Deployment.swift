@@ -14,6 +14,7 @@ extension ConfigurationTable {
       .optional("cache", .section(stageCache), "Cache backend responses to GET, like AWS's stage cache. `{}` caches for five minutes."),
       .init(
         "methods", .map(keys: .routeKey, .section(method)), "{}", "Settings for individual operations, by key such as `GET /pets/{id}`."),
+      webACLKey,
       .init("remap_headers", .flag, "true", "Rename the headers that AWS renames, with the prefix `x-amzn-Remapped-`."),
       .optional(
         "access_log", .text(.logFormat),

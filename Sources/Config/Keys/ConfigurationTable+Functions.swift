@@ -54,6 +54,7 @@ extension ConfigurationTable {
       .required("template", .text(.path), "The template, in YAML or JSON, a `serverless.yml`, or a `cdk.out` folder with one stack."),
       .optional("build", .text(.path), "The folder in which `tidegate build` has put the dependencies and compiled code of the functions."),
       .optional("name", .text(.name), "`AWS::StackName`, from which API ids are derived. By default it comes from the template's path."),
+      webACLKey,
       .init(
         "triggers", .flag, "false", "Starts the template's schedules, and polls its queues and streams, which consumes their messages."),
       .optional(

@@ -36,7 +36,7 @@ extension ConfigurationTable {
       .init(
         "priority", .choice(["low", "normal", "high"]), "normal",
         "Priority of these requests when an upstream with `adaptive` limits is at capacity."),
-    ] + [addressFilterKey] + authorizerKeys("A name from `authorizers`, `aws_iam`, or `none`. Overrides the API's setting."))
+    ] + [addressFilterKey, webACLKey] + authorizerKeys("A name from `authorizers`, `aws_iam`, or `none`. Overrides the API's setting."))
 
   public static let mock: SectionTable = SectionTable(
     name: "mock", doc: "A fixed response from the gateway itself.",

@@ -82,6 +82,8 @@ public indirect enum Shape: Sendable {
   case some(SectionTable, atMost: Int)
   /// An IAM policy: a mapping, JSON text or the path of a file. Checked, it is JSON text.
   case policy(PolicyDocument.Kind)
+  /// Mappings and lists that a reader of their own checks, or the path of a file. Checked, all its scalars are texts.
+  case document
 }
 
 /// What a text looks like.

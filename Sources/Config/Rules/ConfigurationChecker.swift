@@ -53,6 +53,12 @@ public struct ConfigurationChecker {
       if case .mapping = node.content { content = section(node, table, path, given) } else { content = scalar(node, short, path) }
     case .some(let table, let atMost): content = some(node, table, atMost, path, given)
     case .policy(let kind): content = policy(node, kind, path)
+    case .document:
+      switch node.content {
+      case .mapping: content = map(node, .any, shape, path, given)
+      case .sequence: content = list(node, shape, 0, path, given)
+      case .scalar: content = scalar(node, shape, path)
+      }
     case .text, .choice, .integer, .number, .flag, .duration, .size: content = scalar(node, shape, path)
     }
     return CheckedValue(content: content, mark: node.mark, path: path, given: given)
@@ -200,6 +206,7 @@ public struct ConfigurationChecker {
       return .flag(flag)
     case .choice(let words, let refused): return try choice(text, words, refused, mark, path)
     case .text(let form): return try formed(text, form, mark, path)
+    case .document: return .text(text)
     case .list, .map, .section, .either, .some, .policy: preconditionFailure("a shape of collections reached the scalars: \(shape)")
     }
   }
@@ -264,6 +271,7 @@ public struct ConfigurationChecker {
     case .duration: "a duration such as `5s`"
     case .size: "a size such as `64KiB`"
     case .list: "a list"
+    case .document: "a value or `{}`"
     case .map, .section, .some, .policy: "a mapping"
     case .either(let short, _): expectation(short)
     }

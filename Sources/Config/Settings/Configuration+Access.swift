@@ -91,7 +91,7 @@ extension ConfigurationSection {
   /// Of an API.
   var accessSettings: AccessSettings {
     var settings: AccessSettings = AccessSettings()
-    (settings.addresses, settings.policy) = (addressFilter, text("policy"))
+    (settings.addresses, settings.policy, settings.webACL) = (addressFilter, text("policy"), webACL)
     (settings.isPrivate, settings.trustStore) = (needFlag("private"), text("mutual_tls"))
     return settings
   }

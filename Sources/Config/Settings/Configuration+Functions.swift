@@ -52,6 +52,8 @@ extension Configuration {
     public var template: String
     /// The folder that `tidegate build` wrote.
     public var build: String?
+    /// For the stages that the template gives none, as `WebACLAttachment` reads it.
+    public var webACL: String?
     public var startsTriggers: Bool = false
     /// The existing CloudFormation stack that supplies values.
     public var awsStack: String?

@@ -35,6 +35,7 @@ public struct Configuration: Sendable, Equatable {
   public let forwarding: Forwarding
   public let access: Access
   public let authorizers: AuthorizerCatalog
+  public let firewall: FirewallSettings
   /// For faults that show only when documents are read.
   public let places: ConfigurationPlaces
   /// What `redactedJSON` gives.

@@ -17,7 +17,7 @@ public struct ControlOperation: Sendable {
 
   /// Lambda takes a zip file of 50 MiB in Base64.
   static let uploadBytesMax: Int = 70 << 20
-  private static let readingVerbs: [String] = ["Get", "List", "Describe", "Filter", "Validate", "Estimate"]
+  private static let readingVerbs: [String] = ["Get", "List", "Describe", "Filter", "Validate", "Estimate", "Check"]
 
   /// AWS's name, such as `CreateFunction`, or `Unknown`. It has only letters and digits. Reading calls of REST protocols are `Unknown`.
   public let name: String
@@ -37,7 +37,7 @@ public struct ControlOperation: Sendable {
     case .lambda: (given, kind) = ControlOperation.lambda(call)
     case .scheduler: given = SchedulerService.operationName(of: call)
     case .s3: (given, kind) = ControlOperation.s3(call)
-    case .cloudcontrolapi, .codedeploy, .events, .ssm, .logs, .cloudformation, .sts, .iam:
+    case .cloudcontrolapi, .codedeploy, .events, .ssm, .wafv2, .logs, .cloudformation, .sts, .iam:
       let target: String? = call.header("x-amz-target")?.split(separator: ".").last.map(String.init)
       let action: String = service.errorStyle == .json ? target ?? "" : call.operation.isEmpty ? QueryCall(call).action : call.operation
       (given, isRead) = (action, ControlOperation.readingVerbs.contains(where: action.hasPrefix))

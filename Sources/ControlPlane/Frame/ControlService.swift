@@ -21,11 +21,12 @@ public enum ServiceName: String, Sendable, CaseIterable {
   case codedeploy
   case ssm
   case cloudcontrolapi
+  case wafv2
 
   public var errorStyle: ControlError.Style {
     switch self {
     case .apigateway, .lambda, .scheduler: .restJSON
-    case .cloudcontrolapi, .codedeploy, .events, .ssm, .logs: .json
+    case .cloudcontrolapi, .codedeploy, .events, .ssm, .wafv2, .logs: .json
     case .cloudformation, .sts, .iam: .query
     case .s3: .s3
     }

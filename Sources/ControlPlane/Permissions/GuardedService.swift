@@ -25,7 +25,7 @@ public struct GuardedService: ControlService {
   /// Objects and templates are withheld, because secrets cannot be masked in them.
   private func isForReaders(_ call: ControlCall) -> Bool {
     func reads(_ action: some StringProtocol) -> Bool {
-      ["Describe", "List", "Get", "Filter"].contains { action.hasPrefix($0) } && !action.hasPrefix("GetTemplate")
+      ["Describe", "List", "Get", "Filter", "Check"].contains { action.hasPrefix($0) } && !action.hasPrefix("GetTemplate")
     }
     switch name {
     case .apigateway, .scheduler, .lambda: return call.request.method == "GET"
@@ -35,7 +35,8 @@ public struct GuardedService: ControlService {
     // A session is as limited as its key.
     case .sts: return true
     case .cloudformation, .iam: return reads(QueryCall(call).action)
-    case .cloudcontrolapi, .codedeploy, .events, .ssm, .logs: return reads(call.header("x-amz-target")?.split(separator: ".").last ?? "")
+    case .cloudcontrolapi, .codedeploy, .events, .ssm, .wafv2, .logs:
+      return reads(call.header("x-amz-target")?.split(separator: ".").last ?? "")
     }
   }
 }

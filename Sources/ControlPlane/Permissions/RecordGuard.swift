@@ -52,6 +52,7 @@ public final class RecordGuard: Sendable {
     }
     func name(after prefixes: [String]) -> String? { prefixes.lazy.compactMap(rest).first.map(firstSegment) }
     if let name = name(after: namedPrefixes) { return .named(name) }
+    if let kind = FirewallRecord.kind(ofKey: key), let name = rest(FirewallRecord.key(kind, "")) { return .named(name) }
     if let name = rest(StoredParameter.prefix) { return .named(name) }
     if let id = name(after: apiPrefixes) { return .api(id: id) }
     if name(after: [RecordKey.keys, RecordKey.plans, "gateway/vpclink"]) != nil { return .member("name") }
@@ -151,6 +152,7 @@ public final class RecordGuard: Sendable {
     if name.hasPrefix("/aws/lambda/") && reserved.functions.contains(own) {
       return refusal([GrantUse(.functions, own)].filter { !deployer.allows($0) })
     }
-    return deployer.isInScope(own) ? nil : outOfScope
+    // AWS WAF prescribes the start of its groups' names.
+    return deployer.isInScope(own) || deployer.isInScope(String(own.trimmingPrefix("aws-waf-logs-"))) ? nil : outOfScope
   }
 }

@@ -10,6 +10,8 @@ struct OwnedResource: Hashable {
     case gateway
     /// What a stack adds to an API outside it. Named by the API's path, a space and the stack's name.
     case apiParts
+    /// An association. Named by the key of a stage, a space and the ARN of its web ACL.
+    case webACL
     case layerVersion, bucket, logGroup
   }
 
@@ -42,6 +44,10 @@ struct OwnedResource: Hashable {
   func delete(_ client: StackClient) throws {
     do {
       switch kind {
+      case .record where name.hasPrefix(FirewallRecord.prefix): try client.firewall().delete(name)
+      case .webACL:
+        let words: [String] = name.split(separator: " ").map(String.init)
+        try client.firewall().associate(nil, withStage: words[0], ifItHas: words.last)
       case .record: try client.call.store.change(name) { $0.delete(name) }
       case .layerVersion: try LayerCalls(call: client.call).delete(name)
       case .bucket: try S3Service.deleteBucket(name, client.call)

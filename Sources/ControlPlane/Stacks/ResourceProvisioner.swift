@@ -34,7 +34,7 @@ struct StackContext {
   /// In the order in which they run within a phase. A resource belongs to the first that provides it.
   static let provisioners: [any ResourceProvisioner.Type] = [
     VersionProvisioner.self, RolloutProvisioner.self, FunctionURLProvisioner.self,
-    LogGroupProvisioner.self, TriggerProvisioner.self,
+    LogGroupProvisioner.self, FirewallProvisioner.self, TriggerProvisioner.self,
     ArtifactProvisioner.self, ParameterProvisioner.self, LogRetentionProvisioner.self,
   ]
 

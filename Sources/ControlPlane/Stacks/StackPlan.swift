@@ -18,6 +18,7 @@ public struct StackEnvironment: Sendable {
   /// The endpoints and credentials for companion stacks. Nil while the node starts or stops.
   public var services: @Sendable () -> ServiceDirectory? = { nil }
   public var rollouts: (any RolloutHost)?
+  public var firewall: (any FirewallHost)?
 
   /// - Parameters:
   ///   - operations: each stack operation is in this group while it runs.

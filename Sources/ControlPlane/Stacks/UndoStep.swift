@@ -16,6 +16,8 @@ struct UndoStep: Sendable {
     case apiParts
     /// `target` is `retention:` and a log group's name, and `old` the days.
     case logRetention
+    /// `target` is the key of a stage, and `old` the ARN of its web ACL.
+    case webACL
   }
 
   static let prefix: String = "stack-undo/"
@@ -58,6 +60,7 @@ struct UndoStep: Sendable {
     case .apiParts: try SharedAPI(client: client, target: target).replace(partsOfStack: old.string("stack"), with: old[at: "parts"])
     case .logRetention: try LogGroupProvisioner.setRetention(of: String(target.trimmingPrefix("retention:")), to: old, client)
     case .stage: try client.gateway("PATCH", target) { try $0.store(stage: old.merging($0.stage($0["stage"]).picking(["_flushed"]))) }
+    case .webACL: try client.firewall().associate(old.stringValue, withStage: target)
     case .usagePlan: try client.replaceSettings(ofPlan: target, with: old)
     case .patch: try client.gateway("PATCH", target, old)
     }

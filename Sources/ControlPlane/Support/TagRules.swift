@@ -6,6 +6,7 @@ struct TagRules: Sendable {
   static let object: TagRules = TagRules(countMax: 10, status: 400, code: "InvalidTag")
   static let iam: TagRules = TagRules(countMax: 50, status: 409, code: "LimitExceeded")
   static let parameter: TagRules = TagRules(countMax: 50, status: 400, code: "ValidationException")
+  static let firewall: TagRules = TagRules(countMax: 50, status: 400, code: "WAFInvalidParameterException")
 
   private let countMax: Int
   private let status: Int

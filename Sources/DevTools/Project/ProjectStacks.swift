@@ -157,9 +157,7 @@ final class ProjectStacks {
         values.append((name, value))
       }
     }
-    for entry in stack.inventory.resources where entry.type.hasSuffix("::WebACLAssociation") && options.isLoopback {
-      values.append((entry.logicalID, "ignore"))
-    }
+    if options.isLoopback { values += stack.definition.firewall.waivers.map { ($0, "ignore") } }
     return values + stack.definition.plans.map { ($0.name + ".Key", options.apiKey(named: "\(stack.settings.name) \($0.name)")) }
   }
 

@@ -33,7 +33,7 @@ extension UnsafeMutablePointer where Pointee == Exchange {
   }
 
   /// The request id in the response and in the logs.
-  var clientRequestID: String {
+  public var clientRequestID: String {
     (invocation?.stage.isFunctionURL == true ? invocation?.identifiers.request : invocation?.text(of: .requestId)).map {
       String(decoding: $0, as: UTF8.self)
     } ?? requestIDText

@@ -88,7 +88,8 @@ public struct StackExpander {
     var existing: ExistingStack? = existing
     existing?.endpoints = directory.endpointVariables(configuration.executeAPI)
     return try ExpandedStack(
-      settings, region: configuration.executeAPI.region, account: configuration.executeAPI.account, existing: existing)
+      settings, region: configuration.executeAPI.region, account: configuration.executeAPI.account, existing: existing,
+      firewall: configuration.firewall)
   }
 
   private func mismatches(_ existing: ExistingStack, _ stack: ExpandedStack) -> [String] {

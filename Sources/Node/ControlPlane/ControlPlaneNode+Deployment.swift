@@ -16,7 +16,7 @@ extension ControlPlaneNode {
       try DefinitionFile.document(bytes, file: name)
     }
     environment.checkLogFormat = CompilerChecks.gateway.logFormat
-    environment.deployers = gatewayHost.deployers
+    (environment.deployers, environment.firewall) = (gatewayHost.deployers, firewall)
     environment.services = { [aws = functions.aws] in try? aws.current().directory }
     rollouts.withLock { [cache = process.cache, registry = functions.registry] in $0 = registry.map { .init(registry: $0, cache: cache) } }
     environment.rollouts = rollouts.withLock { $0 }

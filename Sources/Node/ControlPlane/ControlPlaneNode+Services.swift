@@ -8,6 +8,7 @@ extension ControlPlaneNode {
     register(LogsService(logs: ClusterLogs(collector: logs, cache: process.cache)), as: .logs)
     let gateway: AppliedChanges = AppliedChanges(next: APIGatewayService(host: gatewayHost), managed: managed, server: process.state)
     register(Conflicts(next: gateway), as: .apigateway)
+    register(AppliedChanges(next: WAFService(host: firewall), managed: managed, server: process.state), as: .wafv2)
   }
 
   /// Every service runs with the permissions of the key that calls it.

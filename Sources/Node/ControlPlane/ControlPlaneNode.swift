@@ -19,6 +19,7 @@ final class ControlPlaneNode: Sendable {
   let managed: ManagedAPIs
   let keys: AWSKeySource
   let gatewayHost: NodeGatewayHost
+  let firewall: NodeFirewallHost
   let testInvoker: TestInvoker = TestInvoker()
   let stackOperations: DispatchGroup = DispatchGroup()
   let rollouts: Locked<NodeRolloutHost?> = Locked(nil)
@@ -59,6 +60,7 @@ final class ControlPlaneNode: Sendable {
     dispatcher = ControlDispatcher(store: store)
     managed = ManagedAPIs(store: store, log: log)
     keys = AWSKeySource(store: store, catalog: server.catalog, log: log)
+    firewall = NodeFirewallHost(server: server)
     gatewayHost = NodeGatewayHost(server: server, managed: managed, invoker: testInvoker)
   }
 
@@ -86,6 +88,7 @@ final class ControlPlaneNode: Sendable {
 
   func close() {
     events.close()
+    firewall.close()
     logs.close()
     store.replica.close()
     dispatcher.close()

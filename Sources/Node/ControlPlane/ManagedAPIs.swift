@@ -22,6 +22,8 @@ struct ManagedStage: Sendable {
 
 struct ManagedAccount: Sendable {
   var domains: [ServedDomain] = []
+  /// By the key of the record.
+  var firewall: [String: WAFResource] = [:]
   /// For warnings about APIs that no plan covers. Serving takes plans from the catalog.
   var plans: [UsagePlan] = []
   /// The records that cannot be served, and why.
@@ -66,12 +68,14 @@ final class ManagedAPIs: Sendable {
   init(store: RecordStore, log: NodeLog) {
     self.store = store
     self.log = log
-    _ = load([RecordKey.stages, RecordKey.domains, FunctionRecord.prefix].flatMap(store.keys))
+    _ = load([RecordKey.stages, RecordKey.domains, FunctionRecord.prefix, FirewallRecord.prefix].flatMap(store.keys))
   }
 
   /// Has the main thread serve every change, and makes acknowledgements wait for that.
   func follow(_ server: ServerState) {
-    let prefixes: [String] = [RecordKey.stages, RecordKey.apis, RecordKey.documents, RecordKey.domains, FunctionRecord.prefix]
+    let prefixes: [String] = [
+      RecordKey.stages, RecordKey.apis, RecordKey.documents, RecordKey.domains, FunctionRecord.prefix, FirewallRecord.prefix,
+    ]
     store.observe(prefixes: prefixes) { [self] keys, done in
       guard load(keys) else { return done() }
       state.withLock { $0.progress.stored += 1 }
@@ -156,9 +160,12 @@ final class ManagedAPIs: Sendable {
       for key in stages { loadStage(key, into: &state) }
       for key in keys where key.hasPrefix(FunctionRecord.prefix) { stages.formUnion(loadFunctionURLs(key, into: &state)) }
       let domains: [String] = keys.filter { $0.hasPrefix(RecordKey.domains) }
-      guard !domains.isEmpty else { return !stages.isEmpty }
+      let firewall: [String] = keys.filter { $0.hasPrefix(FirewallRecord.prefix) }
+      guard !domains.isEmpty || !firewall.isEmpty else { return !stages.isEmpty }
+      for key in firewall { loadFirewall(key, into: &state) }
       for key in domains { loadDomain(key, into: &state) }
-      state.account = ManagedAccount(domains: state.domains.values.sorted { $0.name < $1.name }, version: state.account.version + 1)
+      state.account.domains = state.domains.values.sorted { $0.name < $1.name }
+      state.account.version += 1
       return true
     }
   }
@@ -213,6 +220,13 @@ final class ManagedAPIs: Sendable {
     state.pending.formUnion(changed)
     state.functionURLs[key] = sources.isEmpty ? nil : Array(sources.keys)
     return changed
+  }
+
+  /// The stages that depend on an unreadable record refuse all requests.
+  private func loadFirewall(_ key: String, into state: inout State) {
+    do { (state.account.firewall[key], state.problems[key]) = (try FirewallRecord.resource(key, in: store), nil) } catch {
+      (state.account.firewall[key], state.problems[key]) = (nil, "the record \(key) cannot be read: \(error)")
+    }
   }
 
   /// A record that cannot be read counts as deleted, which grants no access.

@@ -57,7 +57,7 @@ extension ControlPlaneNode {
     }
     if let codeProblem { failures.append(NodeProblem(kind: .writeFailed, message: codeProblem)) }
     let stalled: [String] = managed.progress.failure.map { ["changes through the management APIs are not applied: \($0)"] } ?? []
-    let unserved: [String] = stalled + gatewayHost.refusedStages + (keys.review?.problems ?? [])
+    let unserved: [String] = stalled + gatewayHost.refusedStages + firewall.problems + (keys.review?.problems ?? [])
     failures += ControlPlaneNode.shortened(unserved).map { NodeProblem(kind: .notServed, message: $0) }
     guard count > 0 else { return failures }
     let message: String = "\(count) change\(count == 1 ? "" : "s") that release 0.2.0 stored lost against others; see GET /conflicts"

@@ -35,6 +35,8 @@ public struct Deployments: Sendable {
   private(set) var apiHosts: [[String]] = []
   /// The regions that deployment tools print in an API's address, by its id.
   private(set) var clientRegions: [String: Set<String>] = [:]
+  /// Including those of plain routes.
+  var firewalls: ServedFirewalls = ServedFirewalls()
   var managedReview: ManagedReview
   /// How many of `apis` come from configuration files. The managed ones follow.
   private(set) var configuredCount: Int = 0

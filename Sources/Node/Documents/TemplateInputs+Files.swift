@@ -1,15 +1,23 @@
 // Gives the template engine access to the local file system.
+import APIModel
 import CloudFormation
 import Config
 import Glibc
+import WAF
 
 extension TemplateInputs {
   /// Inputs that read local files. Only regular files are read, each up to the size limit of a definition.
   public init(stackName: String) {
     self.init(stackName: stackName, read: TemplateInputs.readFile, exists: TemplateInputs.fileExists)
+    use(FirewallSettings())
     readText = { path in
       TemplateInputs.fileExists(path) ? try? String(decoding: SourceText.utf8(DefinitionFile.bytes(of: path)), as: UTF8.self) : nil
     }
+  }
+
+  mutating func use(_ firewall: FirewallSettings) {
+    checkWAFPatterns = { resource throws(WAFError) in try resource.checkPatterns() }
+    (reviewWebACL, configuredWAFResource) = (firewall.shared.environment.review, firewall.resource)
   }
 
   private static func fileExists(_ path: String) -> Bool { !path.utf8.contains(0) && access(path, F_OK) == 0 }

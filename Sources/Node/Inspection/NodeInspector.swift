@@ -91,6 +91,12 @@ final class NodeInspector: Inspector {
 
   // MARK: Listings
 
+  func webACLs() -> JSONValue { server.controlPlane.firewall.listing() }
+
+  func sampledRequests(of arn: String?, metric: String?) -> JSONValue {
+    server.controlPlane.firewall.ownSamples(of: arn, metric: metric, mask: mask)
+  }
+
   func functionStates() -> JSONValue {
     let mask: DataMask? = mask
     let sources: [JSONValue] = server.controlPlane.sources.statuses().sorted { $0.key < $1.key }.map { id, status in

@@ -34,7 +34,8 @@ public struct RequestExplainer {
     let explanations: [RequestExplanation] = (sockets.isEmpty ? [request.listener] : sockets).map { listener in
       circumstances.listener = listener
       return RequestExplanation(
-        request.text, circumstances, compiled.apis, compiled.deployments.served, limits: compiled.configuration.limitsOfAll, mask: mask)
+        request.text, circumstances, compiled.apis, compiled.deployments.served, limits: compiled.configuration.limitsOfAll, mask: mask,
+        firewalls: compiled.deployments.firewalls.table)
     }
     let explanation: RequestExplanation = explanations.first(where: \.isRouted) ?? explanations[0]
     let sites: SiteCatalog = compiled.deployments.catalog

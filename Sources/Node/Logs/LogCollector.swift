@@ -17,6 +17,7 @@ final class LogCollector: ExchangeCollector, @unchecked Sendable {
     /// By API id and stage.
     case stage(String, String)
     case access
+    case group(String)
     /// Each line names its own group.
     case execution
   }
@@ -102,6 +103,10 @@ final class LogCollector: ExchangeCollector, @unchecked Sendable {
 
   func add(function: String, _ line: String) {
     if isOn.load(ordering: .relaxed) { add(.function(function), Array(line.utf8) + [0x0A], at: SystemTime().wall(), lane: lanes.count - 1) }
+  }
+
+  func add(_ line: String, toGroup name: String, lane: Int) {
+    if isOn.load(ordering: .relaxed) { add(.group(name), Array(line.utf8), at: SystemTime().wall(), lane: lane) }
   }
 
   override func add(_ exchange: ExchangeRef, _ worker: Worker, _ application: Application, logsAll: Bool) {
@@ -205,6 +210,7 @@ final class LogCollector: ExchangeCollector, @unchecked Sendable {
   private func groupName(of source: Source, _ records: RecordStore?) -> String {
     switch source {
     case .function(let name): return "/aws/lambda/\(name)"
+    case .group(let name): return name
     case .access, .execution: return "/tidegate/access"
     case .stage(let api, let stage):
       let arn: String? = (try? records?.read(RecordKey.stage(api, stage)))?[at: "accessLogSettings"][text: "destinationArn"]

@@ -169,6 +169,7 @@ final class ServingProcess {
   /// - Returns: the logs that are to be closed when nobody writes to them any more.
   func openRequestLogs(_ configuration: Configuration, before: Configuration?, workers: Int) throws -> RequestLogs {
     if before == nil { exemplars = ExemplarBook(workers: workers) }
+    try compiler.firewallMonitor.openLog(configuration.firewall.log)
     let collector = collector
     let (logs, retired) = try requestLogs.changed(from: before, to: configuration) { settings, node in
       let resource = TelemetryResource(service: settings.service, node: node, version: Version.number)
@@ -219,11 +220,11 @@ final class ServingProcess {
     compiler.functions.observer.target = traffic.functions
     export = MetricExport(
       configuration.metrics, traffic, cache, workers: workers.map(\.worker), node: configuration.node.name, log: log)
-    (traffic.onLook, traffic.onEnd) = (export.turn, export.end)
+    (traffic.onLook, traffic.onEnd, traffic.firewalls) = (export.turn, export.end, compiler.firewallMonitor)
     traffic.start()
     collector.start(workers.map(\.worker), log: log)
     statistics.include(traffic.functions.families, collector.rejections.families, state.automaticCertificates.families, state.dns.families)
-    statistics.include(state.controlPlane.sources.families)
+    statistics.include(state.controlPlane.sources.families, compiler.firewallMonitor.families)
     reports = MetricReports(collector, node: configuration.node.name, log: log) { [state] in state.gatherFamilies($0) }
     let log = log
     upstreams = control.sync { worker in
@@ -288,6 +289,7 @@ final class ServingProcess {
     var services: GatewayServices = GatewayServices()
     (services.authorizers, services.recentErrors, services.recorder) = (state.authorizers, state.recentErrors, state.inspector.recorder)
     services.access = compiled.accessServices(identities: compiler.functions.identities.store)
+    services.firewalls = state.controlPlane.firewall.activate(compiled.deployments.firewalls, compiler.firewallMonitor)
     services.webSockets = WebSocketServices(hub: webSockets)
     let snapshot = compiled.snapshot(
       observer: observer, cache: cache, peers: peers?.value.links, answering: answers, limiters: limiters, meters: meters,
@@ -376,7 +378,7 @@ final class ServingProcess {
       case .reload?: reload(bySignal: true)
       case .reopen?:
         requestLogs.reopen()
-        compiler.functions.log.reopen()
+        for log in [compiler.functions.log, compiler.firewallMonitor.file] { log.reopen() }
         log.info("logs reopened")
       case .drain?: return drain()
       case .handOver?: return handOver()

@@ -212,7 +212,7 @@ extension ServingProcess {
       }
     }
     var retired = RequestLogs()
-    if before.log != after.log || before.openTelemetry != after.openTelemetry {
+    if before.log != after.log || before.openTelemetry != after.openTelemetry || before.firewall.log != after.firewall.log {
       do {
         retired = try openRequestLogs(after, before: before, workers: workers.count)
       } catch {
@@ -265,7 +265,8 @@ extension ServingProcess {
     let refused: [String] = loaded.trial.refused.map { loaded.plan.wishes[$0.wish].refusal(because: $0.reason) }
     let conflicts: [String] = state.catalog.read { $0 }.conflicts
     for conflict in conflicts { log.warning("configuration", ["warning": .string(conflict)]) }
-    return refused + conflicts + (deployments.store.fault.map { ["deployments would not survive a restart: \($0)"] } ?? [])
+    return refused + conflicts + state.controlPlane.firewall.problems
+      + (deployments.store.fault.map { ["deployments would not survive a restart: \($0)"] } ?? [])
   }
 
   /// Tells who asked for a reload when the other nodes have followed, or have had the time to.

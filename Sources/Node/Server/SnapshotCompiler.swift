@@ -79,6 +79,7 @@ public final class SnapshotCompiler {
   let clientRequirements: TLSClientRequirements = TLSClientRequirements()
   private var isClustered = false
   let automaticCertificates: CertificateService = CertificateService()
+  let firewallMonitor: FirewallMonitor = FirewallMonitor()
   private var acmeDirectory: String = ""
   /// Contexts by settings and contents of the files that they name: an upstream that did not change keeps its connections.
   private var clients: [[AnyHashable]: TLSClientContext] = [:]
@@ -190,6 +191,7 @@ public final class SnapshotCompiler {
     do throws(APIFaults) { apis = try HTTPAPISet(plain.apis, sites: deployments.sites) } catch {
       throw CompileFault(unplaced: error.faults.map(\.description))
     }
+    deployments.firewalls = ServedFirewalls(node, deployments, after: served?.deployments.firewalls, monitor: firewallMonitor)
     deployments.localFunctions += plain.localFunctions
     deployments.managedReview.reserved.functions.formUnion(plain.reservedNames)
     let hasTriggers: Bool = node.stacks.triggers.contains { $0.value.isActive && $0.value.asyncSettings == nil }

@@ -17,7 +17,8 @@ public struct ExpandedStack {
 
   /// - Throws: if the template cannot be read at all. All other problems are findings of the definition.
   public init(
-    _ settings: Configuration.Stack, region: String, account: String, takesInventory: Bool = false, existing: ExistingStack? = nil
+    _ settings: Configuration.Stack, region: String, account: String, takesInventory: Bool = false, existing: ExistingStack? = nil,
+    firewall: FirewallSettings = FirewallSettings()
   ) throws(DefinitionFileFault) {
     self.settings = settings
     let path: String = try TemplateFile.locate(settings.template)
@@ -36,6 +37,7 @@ public struct ExpandedStack {
       do throws(PolicyError) { _ = try PolicyDocument(json: json, kind: .identity, name: "") } catch { return (error.path, error.message) }
       return nil
     }
+    inputs.use(firewall)
     inputs.startsTriggers = settings.startsTriggers
     (inputs.takesInventory, inputs.takesOutline) = (takesInventory, !takesInventory)
     inputs.checkLogFormat = CompilerChecks.gateway.logFormat

@@ -34,7 +34,7 @@ extension StageProperties {
       stage[at: "canary"] = ["percent": canary.percent]
       stage[at: "canary"][at: "variables"] = JSONValue(texts: canary.variables).unlessEmpty
     }
-    stage[text: "access_log"] = accessLogFormat
+    (stage[text: "access_log"], stage[text: "web_acl"]) = (accessLogFormat, webACL)
     stage = stage.merging(settings(of: nil))
     stage[at: "methods"] = JSONValue.object(methods.map { JSONMember($0.name, settings(of: $0.name)) }).unlessEmpty
     return stage
@@ -109,7 +109,7 @@ extension ServedStage {
     var stage: JSONValue = settings(of: nil)
     stage[at: "methods"] = JSONValue.object(properties.methods.map { JSONMember($0.name, settings(of: $0.name)) }).unlessEmpty
     if let variables = properties.variables { stage[at: "variables"] = JSONValue(texts: variables) }
-    stage[text: "access_log"] = properties.accessLogFormat
+    (stage[text: "access_log"], stage[text: "web_acl"]) = (properties.accessLogFormat, properties.webACL)
     if let canary = properties.canary {
       stage[at: "canary"] = ["percent": canary.percent, "variables": JSONValue(texts: canary.variables)]
       stage[at: "canary"][text: "openapi"] = canary.document

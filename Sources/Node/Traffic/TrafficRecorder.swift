@@ -26,6 +26,8 @@ final class TrafficRecorder: @unchecked Sendable {
   let queue = DispatchQueue(label: "traffic", qos: .utility)
   /// The observer of the node's functions.
   let functions: FunctionTraffic = FunctionTraffic()
+  /// Set before `start`.
+  var firewalls: FirewallMonitor?
   private let registry: MetricRegistry
   private let meters: TrafficMeters
   private let cells: [MetricCells]
@@ -130,7 +132,7 @@ final class TrafficRecorder: @unchecked Sendable {
       book.count(reading.since(readings[i]), of: series, in: minute)
       readings[i] = reading
     }
-    for (series, count) in functions.takeCounts() { book.count(count, of: series, in: minute) }
+    for (series, count) in functions.takeCounts() + (firewalls?.takeCounts() ?? []) { book.count(count, of: series, in: minute) }
   }
 
   private var thisMinute: UInt32 { UInt32(truncatingIfNeeded: time.wall().nanoseconds / 60_000_000_000) }

@@ -14,7 +14,6 @@ public struct WebACLBundle: Hashable, Sendable {
   public private(set) var parts: [String: WAFResource] = [:]
   /// In addition to the waivers of the node.
   public var waived: [String] = []
-  public var countsOnly: Bool = false
 
   public static func key(_ kind: WAFResource.Kind, _ reference: String) -> String { "\(kind.rawValue) \(reference)" }
 
@@ -52,14 +51,14 @@ public struct WebACLBundle: Hashable, Sendable {
       parts[part.name] = try WAFResource(kind, part.value, spelling: .api)
     }
     try self.init(try WAFResource(.webACL, json[at: "acl"], spelling: .api)) { parts[WebACLBundle.key($0, $1)] }
-    (waived, countsOnly) = (json[at: "waived"].strings, json.isTrue("count_only"))
+    waived = json[at: "waived"].strings
   }
 
   /// The digests of revisions depend on every byte.
   public var text: String {
     let json: JSONValue = [
       "format": JSONValue(WebACLBundle.format), "acl": resource.json, "waived": JSONValue(strings: waived.sorted()),
-      "count_only": .bool(countsOnly), "parts": .object(parts.sorted { $0.key < $1.key }.map { JSONMember($0.key, $0.value.json) }),
+      "parts": .object(parts.sorted { $0.key < $1.key }.map { JSONMember($0.key, $0.value.json) }),
     ]
     return json.text()
   }

@@ -27,6 +27,7 @@ extension StageProperties {
     accessLogFormat = record[at: "accessLogSettings"][text: "format"]
     accessLogDestination = record[at: "accessLogSettings"][text: "destinationArn"]
     hasCacheCluster = record.isTrue("cacheClusterEnabled")
+    webACL = record[text: "webAclArn"]
     let stated: JSONValue = record[at: StageProperties.statedMember]
     let shared: JSONValue = isREST ? record[at: "methodSettings"][at: StageProperties.allMethods] : record[at: "defaultRouteSettings"]
     defaults = Method(record: shared, stated: stated[at: StageProperties.allMethods].strings, filledIn: .account)

@@ -60,6 +60,7 @@ struct StageProvisioner {
         if old == nil { try request.checkNewStage(name) } else { before = try request.stage(name) }
         var record: JSONValue = try updated(
           before, stage, to: target, hasSettings: hasSettings, isStale: old == nil || apiHasChanged, request)
+        if old == nil { record[text: "webAclArn"] = plan.definition.firewall.webACL(api: api.id, stage: name) }
         if old == nil, isImplied, api.logicalID == nil { record[at: StageProvisioner.sharedMember] = true }
         if request.isV2, !isImplied { record[at: "autoDeploy"] = .bool(stage.isAutomatic) }
         if stage.isAutomatic, apiHasChanged || !before.isTrue("autoDeploy") {

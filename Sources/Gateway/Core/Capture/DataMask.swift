@@ -11,5 +11,7 @@ public struct DataMask: Sendable {
     (self.secrets, named) = (secrets, NamedSecrets(identityNames: identityNames))
   }
 
+  public func header(_ name: String, _ value: String) -> String { named.isSecret(name) ? SecretMask.hidden : text(value) }
+
   public func text(_ value: String) -> String { secrets.text(String(decoding: named.hiding(Array(value.utf8)), as: UTF8.self)) }
 }

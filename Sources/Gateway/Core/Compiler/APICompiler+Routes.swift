@@ -158,7 +158,7 @@ extension AuthorizerCompiler {
     let checks: CallerChecks = try checks(for: route.authorizer)
     var access: AccessRules = AccessRules(authorizers: checks.plans)
     restrictions.apply(to: &access, checks.authentication, routeAddresses: route.addresses)
-    access.webACL = route.webACL
+    access.webACL = route.webACL ?? restrictions.webACL
     return access
   }
 }

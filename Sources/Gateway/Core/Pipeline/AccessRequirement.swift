@@ -5,6 +5,7 @@ public enum AccessRequirement: Hashable, Sendable {
   /// An authorizer, a set of scopes or the like, by its description.
   case check(String)
   case addresses(AddressFilter)
+  case webACL(WebACLAttachment)
 
   /// The route is there to keep requests from a backend.
   static let refusal: AccessRequirement = .check("refusal")
@@ -14,12 +15,14 @@ public enum AccessRequirement: Hashable, Sendable {
     switch self {
     case .check(let description): hasher.combine(description)
     case .addresses(let filter): hasher.combine([filter.allowed?.count, filter.denied.count])
+    case .webACL(let attachment): hasher.combine(attachment)
     }
   }
 }
 
 extension AccessRules {
   func requirements(needsKey: Bool) -> Set<AccessRequirement> {
-    Set((policies + authorizers).flatMap(\.requirements) + (needsKey ? [.check("API key")] : []))
+    let firewall: [AccessRequirement] = webACL.map { $0 == .off ? [] : [.webACL($0)] } ?? []
+    return Set((policies + authorizers).flatMap(\.requirements) + firewall + (needsKey ? [.check("API key")] : []))
   }
 }

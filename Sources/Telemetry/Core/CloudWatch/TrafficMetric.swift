@@ -7,12 +7,13 @@ public enum TrafficMetric: CaseIterable, Hashable, Sendable {
   case count, clientErrors, serverErrors, cacheHits, cacheMisses, latency, integrationLatency, dataProcessed
   case invocations, functionErrors, duration, throttles, concurrentExecutions
   case event(EventMetric)
+  case firewall(FirewallMetric)
 
   public static let allCases: [TrafficMetric] =
     [
       .count, .clientErrors, .serverErrors, .cacheHits, .cacheMisses, .latency, .integrationLatency, .dataProcessed, .invocations,
       .functionErrors, .duration, .throttles, .concurrentExecutions,
-    ] + EventMetric.allCases.map(TrafficMetric.event)
+    ] + EventMetric.allCases.map(TrafficMetric.event) + FirewallMetric.allCases.map(TrafficMetric.firewall)
 
   public static let namespace = "AWS/ApiGateway"
 
@@ -29,7 +30,7 @@ public enum TrafficMetric: CaseIterable, Hashable, Sendable {
     case .latency: "Latency"
     case .integrationLatency: "IntegrationLatency"
     case .dataProcessed: kind == .rest ? nil : "DataProcessed"
-    case .invocations, .functionErrors, .duration, .throttles, .concurrentExecutions, .event: nil
+    case .invocations, .functionErrors, .duration, .throttles, .concurrentExecutions, .event, .firewall: nil
     }
   }
 
@@ -42,7 +43,7 @@ public enum TrafficMetric: CaseIterable, Hashable, Sendable {
     // These APIs have no cache; its two places in a count take what they alone have, so that minutes have one format.
     case .cacheHits: "ConnectCount"
     case .cacheMisses: "IntegrationError"
-    case .latency, .dataProcessed, .invocations, .functionErrors, .duration, .throttles, .concurrentExecutions, .event: nil
+    case .latency, .dataProcessed, .invocations, .functionErrors, .duration, .throttles, .concurrentExecutions, .event, .firewall: nil
     }
   }
 
@@ -59,7 +60,7 @@ public enum TrafficMetric: CaseIterable, Hashable, Sendable {
   public var unit: String {
     switch self {
     case .count, .clientErrors, .serverErrors, .cacheHits, .cacheMisses: "Count"
-    case .invocations, .functionErrors, .throttles, .concurrentExecutions: "Count"
+    case .invocations, .functionErrors, .throttles, .concurrentExecutions, .firewall: "Count"
     case .latency, .integrationLatency, .duration: "Milliseconds"
     case .dataProcessed: "Bytes"
     case .event(let metric): metric.unit
@@ -69,7 +70,7 @@ public enum TrafficMetric: CaseIterable, Hashable, Sendable {
   /// The values that a minute's requests have given.
   public func samples(_ count: TrafficCount) -> MetricSamples {
     switch self {
-    case .count: .ones(count.requests, of: count.requests)
+    case .count, .firewall: .ones(count.requests, of: count.requests)
     case .clientErrors: .ones(count.clientErrors, of: count.requests)
     case .serverErrors: .ones(count.serverErrors, of: count.requests)
     // Their average is a share of all requests; where no cache was asked there is none.

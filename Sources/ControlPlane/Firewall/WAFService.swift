@@ -1,0 +1,209 @@
+// The API of AWS WAF (`wafv2`) for the regional scope: resources, associations, logging configurations and tags.
+import APIModel
+import Proxy
+import Runtime
+
+public struct WAFService: ControlService {
+  private let host: any FirewallHost
+
+  public init(host: any FirewallHost) { self.host = host }
+
+  public func handle(_ call: ControlCall) throws -> LocalResponse {
+    call.operation = ControlOperation(call, .wafv2).name
+    guard WAFSchema.has(shape: call.operation + "Request") else { throw WAFService.unsupported(call) }
+    let given: JSONValue = try call.jsonBody()
+    let result: JSONValue = try ControlError.translatingWAF {
+      let body: JSONValue
+      do throws(WAFError) { body = try WAFSchema.api.normalized(given, as: call.operation + "Request") } catch {
+        throw error.naming(ruleIn: given)
+      }
+      guard body[text: "Scope"] != "CLOUDFRONT" || call.operation.hasPrefix("List") else {
+        throw WAFError(path: ["Scope"], reason: "must be REGIONAL, because CloudFront is not provided here")
+      }
+      return try WAFCall(store: FirewallStore(call: call, host: host, records: call.store), body: body).run()
+    }
+    return .control(result, type: "application/x-amz-json-1.1")
+  }
+
+  static func unsupported(_ call: ControlCall) -> ControlError {
+    ControlError(400, "UnknownOperationException", "The operation \(call.operation) of AWS WAF is not provided here.")
+  }
+
+  static func page(_ items: [JSONValue], as member: String, by key: String, _ body: JSONValue) throws -> JSONValue {
+    // A marker has at most 256 characters, so it holds only an ARN's name and id.
+    let page: KeyedPage<JSONValue>? = KeyedPage(items, after: body[text: "NextMarker"], size: body.integer("Limit") ?? 100) {
+      WAFARN($0.string(key)).map { "\($0.name) \($0.id)" } ?? $0.string(key)
+    }
+    guard let page else { throw WAFError(path: ["NextMarker"], reason: "is not a marker of this listing") }
+    var result: JSONValue = .object([JSONMember(member, .array(page.items))])
+    result[text: "NextMarker"] = page.token
+    return result
+  }
+}
+
+/// One call, whose body has passed `WAFSchema`.
+private struct WAFCall {
+  let store: FirewallStore
+  let body: JSONValue
+
+  private var call: ControlCall { store.call }
+
+  func run() throws -> JSONValue {
+    for kind in WAFResource.Kind.allCases {
+      switch call.operation.replacing(kind.rawValue, with: "_") {
+      case "Create_": return try create(kind)
+      case "Update_": return try update(kind)
+      case "Put_": return try putLogging()
+      case "Get_": return view(of: try store.find(kind, subject(kind)), kind)
+      case "List_s": return try list(kind)
+      case "Delete_":
+        _ = try store.find(kind, subject(kind), toChange: true)
+        try store.delete(FirewallRecord.key(kind, subject(kind).name), lockToken: body[text: "LockToken"])
+        return [:]
+      case _: continue
+      }
+    }
+    switch call.operation {
+    case "AssociateWebACL", "DisassociateWebACL":
+      try store.associate(body[text: "WebACLArn"], withStage: RecordKey.stage(stage().api, stage().stage))
+      return [:]
+    case "GetWebACLForResource": return try webACLOfStage()
+    case "ListResourcesForWebACL": return ["ResourceArns": JSONValue(strings: try protectedStages())]
+    case "TagResource", "UntagResource", "ListTagsForResource": return try tags()
+    case _: return try WAFReports(store: store, body: body).run()
+    }
+  }
+
+  // MARK: Resources
+
+  private func subject(_ kind: WAFResource.Kind, id: String? = nil) throws -> WAFARN {
+    if let text = body[text: "ARN"] ?? body[text: "ResourceArn"] { return try store.arn(text, of: kind == .logging ? .webACL : kind) }
+    guard let name = body[text: "Name"], let id = id ?? body[text: "Id"] else {
+      throw WAFError(path: [], reason: "Give Name and Id, or ARN.")
+    }
+    return WAFARN(kind, name: name, id: id, region: call.scope.region, account: call.scope.account)
+  }
+
+  private func write(_ resource: WAFResource, replacing old: FirewallRecord?, _ transaction: RecordTransaction) throws -> FirewallRecord {
+    var (record, warnings): (FirewallRecord, [String]) = try store.within(transaction).checked(resource, replacing: old)
+    record.tags = try TagRules.firewall.apply(to: record.tags, adding: body[at: "Tags"].elements)
+    call.warning = warnings.isEmpty ? nil : warnings.joined(separator: "; ")
+    transaction.write(FirewallRecord.key(resource.kind, resource.name), record.json)
+    return record
+  }
+
+  private func create(_ kind: WAFResource.Kind) throws -> JSONValue {
+    let resource: WAFResource = try WAFResource(kind, body, spelling: .api, identity: subject(kind, id: ControlCall.randomUUID()))
+    let key: String = FirewallRecord.key(kind, resource.name)
+    return try call.change(key) { transaction in
+      guard try transaction.bytes(key) == nil else {
+        throw ControlError.waf("DuplicateItem", "The \(kind.rawValue) \(resource.name) exists already.")
+      }
+      return ["Summary": try write(resource, replacing: nil, transaction).summary]
+    }
+  }
+
+  private func update(_ kind: WAFResource.Kind) throws -> JSONValue {
+    try call.change(FirewallRecord.key(kind, subject(kind).name)) { transaction in
+      let old: FirewallRecord = try store.within(transaction).find(kind, subject(kind), toChange: true)
+      try FirewallStore.require(body.string("LockToken"), of: old)
+      let resource: WAFResource = try WAFResource(
+        kind, body.merging(old.definition.picking(["ARN", "Capacity", "IPAddressVersion"])), spelling: .api)
+      let record: FirewallRecord = try write(resource, replacing: old, transaction)
+      if kind == .ruleGroup { try store.within(transaction).checkUsers(of: resource) }
+      return ["NextLockToken": .string(record.lockToken)]
+    }
+  }
+
+  private func putLogging() throws -> JSONValue {
+    let resource: WAFResource = try WAFResource(.logging, body[at: "LoggingConfiguration"], spelling: .api)
+    let arn: WAFARN = try store.arn(resource.arn)
+    return try call.change(FirewallRecord.key(.logging, arn.name)) { transaction in
+      view(of: try write(resource, replacing: store.within(transaction).stored(.logging, arn), transaction), .logging)
+    }
+  }
+
+  private func list(_ kind: WAFResource.Kind) throws -> JSONValue {
+    let records: [FirewallRecord] = body[text: "Scope"] == "CLOUDFRONT" ? [] : try store.all(kind)
+    let items: [JSONValue] = records.map { kind == .logging ? view(of: $0, kind)[at: kind.rawValue] : $0.summary }
+    return try WAFService.page(items, as: kind.rawValue + "s", by: kind == .logging ? "ResourceArn" : "ARN", body)
+  }
+
+  /// The response to a Get call.
+  private func view(of record: FirewallRecord, _ kind: WAFResource.Kind) -> JSONValue {
+    let namespace: String = "awswaf:\(call.scope.account):\(kind.rawValue.lowercased()):\(record.definition.string("Name")):"
+    let labels: Set<String> = Set(
+      record.definition[at: "Rules"].elements.flatMap { $0[at: "RuleLabels"].elements }.map { $0.string("Name") })
+    let available: JSONValue = .array(labels.sorted().map { ["Name": .string(namespace + $0)] })
+    let defaults: JSONValue =
+      switch kind {
+      case .ipSet: ["Description": ""]
+      case .patternSet: ["Description": "", "RegularExpressionList": []]
+      case .ruleGroup: ["Description": "", "Rules": [], "LabelNamespace": .string(namespace), "AvailableLabels": available]
+      case .webACL:
+        [
+          "Description": "", "Rules": [], "LabelNamespace": .string(namespace), "Capacity": JSONValue(record.capacity),
+          "ManagedByFirewallManager": false,
+        ]
+      case .logging: ["ManagedByFirewallManager": false, "LogType": "WAF_LOGS", "LogScope": "CUSTOMER"]
+      }
+    var result: JSONValue = .object([JSONMember(kind.rawValue, defaults.merging(record.definition))])
+    result[text: "LockToken"] = kind == .logging ? nil : record.lockToken
+    return result
+  }
+
+  private func tags() throws -> JSONValue {
+    let arn: WAFARN = try store.arn(body.string("ResourceARN"), of: nil)
+    guard call.operation != "ListTagsForResource" else {
+      let page: JSONValue = try WAFService.page(store.find(arn.kind, arn).tags.elements, as: "TagList", by: "Key", body)
+      return page.picking(["NextMarker"]).merging([
+        "TagInfoForResource": ["ResourceARN": .string(arn.text), "TagList": page[at: "TagList"]]
+      ])
+    }
+    let key: String = FirewallRecord.key(arn.kind, arn.name)
+    return try call.change(key) { transaction in
+      var record: FirewallRecord = try store.within(transaction).find(arn.kind, arn, toChange: true)
+      record.tags = try TagRules.firewall.apply(to: record.tags, adding: body[at: "Tags"].elements, removing: body[at: "TagKeys"].strings)
+      transaction.write(key, record.json)
+      return [:]
+    }
+  }
+
+  // MARK: Associations
+
+  private func stage() throws -> (api: String, stage: String) {
+    guard let stage = WAFARN.stage(in: body.string("ResourceArn")) else {
+      throw WAFError(path: ["ResourceArn"], reason: "must be a stage: arn:aws:apigateway:REGION::/restapis/API/stages/NAME")
+    }
+    return stage
+  }
+
+  private var configuredStages: [(api: String, stage: String, webACL: String)] {
+    store.host.configuredStages.filter { !call.deployer.isScoped || call.store.recordGuard?.grants(api: $0.api) == true }
+  }
+
+  private func webACLOfStage() throws -> JSONValue {
+    let (api, name): (String, String) = try stage()
+    let record: JSONValue? = try call.store.read(RecordKey.stage(api, name))
+    guard record != nil || store.host.catalog.read({ $0.sites.apis[api]?.origin.isConfigured }) == true else {
+      throw ControlError.waf("NonexistentItem", "The stage \(Shown.text(name)) of the API \(Shown.text(api)) does not exist.")
+    }
+    guard let arn = record?[text: "webAclArn"] ?? configuredStages.first(where: { $0.api == api && $0.stage == name })?.webACL else {
+      return [:]
+    }
+    return view(of: try store.find(.webACL, store.arn(arn)), .webACL).omitting(["LockToken"])
+  }
+
+  private func protectedStages() throws -> [String] {
+    let arn: String = try store.find(.webACL, store.arn(body.string("WebACLArn"))).arn
+    // As at AWS, the type defaults to load balancers.
+    guard body[text: "ResourceType"] == "API_GATEWAY" else { return [] }
+    var paths: [String] = configuredStages.filter { $0.webACL == arn }.map { "restapis/\($0.api)/stages/\($0.stage)" }
+    for key in call.store.keys(prefix: RecordKey.stages) {
+      guard let stage = try call.store.read(key), stage[text: "webAclArn"] == arn else { continue }
+      let collection: String = stage[text: "_protocol"] == "rest" ? "restapis" : "apis"
+      paths.append("\(collection)/\(key.split(separator: "/")[1])/stages/\(stage.string("stageName"))")
+    }
+    return paths.map { "arn:aws:apigateway:\(call.clientRegion)::/\($0)" }
+  }
+}
