@@ -14,7 +14,7 @@ HOSTILE = "/products/<img>"
 ROUTE = "/ui?api=shop&route=GET%20%2Fproducts%2F%7Bid%7D"
 VIEWS = {"overview": "/ui", "apis": "/ui?view=apis", "api": "/ui?api=shop", "route": ROUTE, "keys": "/ui?view=keys",
          "deployments": "/ui?view=deployments", "capture": "/ui?view=requests", "domains": "/ui?view=domains",
-         "pets": "/ui?view=operations&api=pets&stage=prod&route=POST%20%2Fpets"}
+         "firewall": "/ui?view=firewall", "pets": "/ui?view=operations&api=pets&stage=prod&route=POST%20%2Fpets"}
 # Elements that reach beyond the screen, and tables that have to be scrolled.
 OFF_SCREEN = """[...document.querySelectorAll('header *, main *:not(svg *)')]
     .filter(e => e.getBoundingClientRect().right > 390.5 || e.matches('.scroll') && e.scrollWidth > e.clientWidth).map(e => e.outerHTML)"""

@@ -134,6 +134,7 @@ apis:
     protocol: http
     hosts: [shop.example.com, "*.Example.org"]
     ip: { allow: [10.0.0.0/8], deny: [10.9.0.0/16] }
+    web_acl: front
     authorizer: users
     scopes: [shop]
     mutual_tls: partners
@@ -142,6 +143,7 @@ apis:
     routes:
       "GET /products/{id}":
         ip: { deny: [10.1.0.0/16] }
+        web_acl: none
         authorizer: sessions
         scopes: [products]
         upstream: catalog
@@ -249,6 +251,7 @@ apis:
         variables: { backend: pets.internal }
         canary: { percent: 10, openapi: next.yaml, variables: { backend: next.internal }, sticky: X-User }
         remap_headers: false
+        web_acl: front
         access_log: "$context.requestId $context.status"
         execution_log: info
         data_trace: true
@@ -326,6 +329,7 @@ stacks:
     name: shop
     build: orders/built
     triggers: true
+    web_acl: front
     aws_stack: shop-prod
     parameters: { Env: prod }
     values: { OrdersTable: orders }
@@ -401,5 +405,20 @@ iam:
       account: "111122223333"
   roles:
     worker: { policies: [read], tags: { team: blue }, account: "111122223333" }
+waf:
+  web_acls:
+    front:
+      DefaultAction: { Allow: {} }
+      Rules: [{ Name: banned, Priority: 1, Action: { Block: {} }, Statement: { IPSetReferenceStatement: { ARN: banned } } }]
+  rule_groups: { shared: group.json }
+  ip_sets: { banned: [192.0.2.0/24] }
+  pattern_sets: { words: ["e+vil"] }
+  logging: { front: { RedactedFields: [{ QueryString: {} }] } }
+  log: waf.log
+  country_database: countries.mmdb
+  asn_database: networks.mmdb
+  lists: { AWSManagedRulesBotControlRuleSet: { addresses: bots.txt, user_agents: [scrapy] } }
+  waive: [Captcha]
+  count_only: false
 trust_stores:
   partners: { certificates: ca.pem, revocation_lists: [partners.crl] }
