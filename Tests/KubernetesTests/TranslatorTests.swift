@@ -64,6 +64,15 @@ import Testing
     }
   }
 
+  @Test func aRouteWithTooManyCombinationsIsRefused() throws {
+    func list(_ count: Int, _ element: (Int) -> String) -> String { "[" + (1...count).map(element).joined(separator: ", ") + "]" }
+    let listeners = list(17) { "{name: l\($0), port: \($0), protocol: HTTP}" }
+    let (hosts, matches) = (list(16) { "h\($0).test" }, list(128) { "{path: {value: /\($0)}}" })
+    try cluster.apply("Gateway shop/public: {gatewayClassName: ours, listeners: \(listeners)}")
+    let delta = try cluster.apply("HTTPRoute shop/big: {parentRefs: [{name: public}], hostnames: \(hosts), rules: [{matches: \(matches)}]}")
+    #expect(delta.isEmpty && cluster.summary.joined().contains("big at public: Accepted False UnsupportedValue"))
+  }
+
   @Test func anAllocatedPortNeverMoves() throws {
     let (first, second) = (service("public"), service("second"))
     try cluster.apply("Gateway shop/second 2001: {gatewayClassName: ours, listeners: [{name: http, port: 80, protocol: HTTP}]}")

@@ -3,6 +3,9 @@ import APIModel
 import Runtime
 
 struct RouteAttachment {
+  /// For one route: its matches and backends, times its host names on all listeners. The API's schema alone would allow millions.
+  static let entriesMax: Int = 32_768
+
   let reference: JSONValue
   /// A Gateway or a ListenerSet.
   let parent: ObjectKey
@@ -15,6 +18,13 @@ struct RouteAttachment {
   static func all(of route: KubernetesObject, in context: TranslationContext) -> [RouteAttachment] {
     var attachments: [RouteAttachment] = ignoringConflicts(of: route, in: context)
     guard attachments.contains(where: { $0.refusal == nil }) else { return attachments }
+    let perHost: Int = route.spec[at: "rules"].elements.reduce(0) {
+      $0 + max(1, $1[at: "matches"].elements.count) + $1[at: "backendRefs"].elements.count
+    }
+    if attachments.flatMap(\.listeners).reduce(0, { $0 + perHost * hosts(of: route, on: $1).count }) > entriesMax {
+      let problem: Problem = .unsupported("its rules, host names and listeners make more than \(entriesMax) combinations; split the route")
+      for index in attachments.indices { attachments[index].narrow(or: problem) { _ in false } }
+    }
     // An HTTPRoute and a GRPCRoute cannot name the same host on a listener. The older one is accepted.
     let otherKind: ObjectKind = route.key.kind == .httpRoute ? .grpcRoute : .httpRoute
     for host in route.spec[at: "hostnames"].strings {

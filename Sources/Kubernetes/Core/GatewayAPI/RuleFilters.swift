@@ -22,8 +22,6 @@ struct RuleFilters {
     try rule[at: "timeouts"].requireOnly(["request", "backendRequest"])
     route.timeout = try RuleFilters.duration(rule[at: "timeouts"], "request")
     route.options.forwarding.attemptTimeout = try RuleFilters.duration(rule[at: "timeouts"], "backendRequest")
-    // The default limit on a silent backend must not cut a longer timeout short.
-    if route.timeout != nil || route.options.forwarding.attemptTimeout != nil { route.options.forwarding.readTimeout = .zero }
     if let retry = rule["retry"] {
       try retry.requireOnly(["codes", "attempts", "backoff"])
       route.options.forwarding.retry = RouteForwarding.Retry(

@@ -1,7 +1,6 @@
 // Reads the `matches` of an HTTPRoute's or GRPCRoute's rule.
 import APIModel
 import Runtime
-import VTL
 
 enum RuleMatches {
   /// Above the length of any gRPC method name, so that the service counts first.
@@ -64,7 +63,9 @@ enum RuleMatches {
   }
 
   private static func pattern(_ text: String) throws(Problem) -> RoutePattern {
-    do { _ = try JavaPattern(text) } catch { throw .unsupported("`\(Shown.text(text))` is not a valid regular expression: \(error)") }
+    if let error = RoutePattern(text).syntaxError {
+      throw .unsupported("`\(Shown.text(text))` is not a valid regular expression: \(error)")
+    }
     return RoutePattern(text)
   }
 }
