@@ -33,6 +33,7 @@ let fuzzers: [Target] =
     .executableTarget(name: "fuzz-stacks", dependencies: ["CloudFormation", "APIModel", "Runtime"], path: "Tests/Fuzz/Stacks"),
     .executableTarget(name: "fuzz-frames", dependencies: ["Gateway", "Proxy"], path: "Tests/Fuzz/Frames"),
     .executableTarget(name: "fuzz-tokens", dependencies: ["Auth", "Runtime"], path: "Tests/Fuzz/Tokens"),
+    .executableTarget(name: "fuzz-firewall", dependencies: ["WAF", "APIModel", "Proxy", "Runtime"], path: "Tests/Fuzz/Firewall"),
     .executableTarget(name: "fuzz-policies", dependencies: ["Auth", "Runtime"], path: "Tests/Fuzz/Policies"),
     .executableTarget(name: "fuzz-services", dependencies: ["Gateway", "AWSWire", "VTL", "Runtime"], path: "Tests/Fuzz/Services"),
     .executableTarget(name: "fuzz-signatures", dependencies: ["Auth", "AWSWire", "Runtime"], path: "Tests/Fuzz/Signatures"),

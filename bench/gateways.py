@@ -235,7 +235,7 @@ class House:
         return nodes
 
     def start(self, name, label=None, workers=1, capacity=12000, cpus=None, cached=False, cluster='', disk=None, apis='', upstreams='',
-              logs=False, rules=''):
+              logs=False, rules='', modules=''):
         """`name` is a kind of gateway, `label` tells two of one kind apart; `capacity` is the number of connections to prepare for,
         `cached` asks for one that caches what is measured, `cluster` is that section of Tidegate's configuration and `apis` more of
         its APIs, `disk` (RAM, disk) has what is cached kept on a real disk beyond so much
@@ -258,6 +258,7 @@ class House:
             MEMORY=kept, ROUTES=routes(cached), CLUSTER=cluster, APIS=apis, UPSTREAMS=upstreams.partition('\n')[2], CERTIFICATE=self.settings.path('tls/cert.pem'),
             KEY=self.settings.path('tls/key.pem'), PAIR=self.settings.path('tls/pair.pem'),
             LOG=f'{folder}/access.log' if logs else 'off', SYSLOG=f'log 127.0.0.1:{self.syslog.getsockname()[1]} local0' if logs else '',
+            MODULES=modules,
             LOGGING='log global\n  option httplog' if logs else '')
         command, environment = self.command(name, folder, values, cached)
         start = functools.partial(launch, command, cpus or self.settings.gateway_cpus, f'{folder}/output.log', environment)

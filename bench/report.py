@@ -18,6 +18,7 @@ TABLES = {
     'cache': (('<!-- last cache run -->', '<!-- end of last cache run -->'), ('tidegate', 'nginx', 'haproxy', 'varnish')),
     'routes': (('<!-- last routes run -->', '<!-- end of last routes run -->'), ('tidegate', 'nginx', 'haproxy')),
     'access': (('<!-- last access run -->', '<!-- end of last access run -->'), ('tidegate', 'envoy')),
+    'waf': (('<!-- last waf run -->', '<!-- end of last waf run -->'), ('tidegate', 'none', 'nginx')),
     'services': (('<!-- last services run -->', '<!-- end of last services run -->'), ('tidegate',)),
     'websocket': (('<!-- last websocket run -->', '<!-- end of last websocket run -->'), ('tidegate', 'nchan')),
     'management': (('<!-- last management run -->', '<!-- end of last management run -->'), ('tidegate',)),
