@@ -64,7 +64,7 @@ def attacks(folder: Path) -> Iterator[Sample]:
         for test in (yaml.load(path.read_text(), yaml.CSafeLoader) or {}).get('tests') or []:
             for stage in test['stages']:
                 sent = stage['input']
-                if stage['output'].get('log', {}).get('expect_ids') and 'encoded_request' not in sent:
+                if stage.get('output', {}).get('log', {}).get('expect_ids') and 'encoded_request' not in sent:
                     body = str(sent.get('data') or '').encode()
                     headers = ({'content-type': FORM} if body else {}) | sent.get('headers', {})
                     if 'multipart/' in str(headers):
