@@ -76,7 +76,7 @@ struct ConditionState {
     for index in extract.range {
       let value: ValueList.Value = parts.list.values[index]
       if test.traits != 0 && value.traits & test.traits == 0 { continue }
-      let truth: Truth = test.matcher.test(value.text, workspace)
+      let truth: Truth = test.matcher.test(value, workspace)
       if truth == .no { continue }
       if test.report != nil { detected = (test, value.text) }
       return truth

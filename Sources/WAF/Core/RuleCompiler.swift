@@ -99,7 +99,7 @@ struct RuleCompiler {
     case .count: break
     case .captcha, .challenge, .monetize: requireWaiver(of: kind.rawValue, effect: "the rule only counts")
     }
-    if case .text(let test) = condition, test.traits != 0 { rule.gate = (test.source, test.traits) }
+    if case .text(let test) = condition { rule.gate = (test.source, test.traits, test.matcher.bytesMin) }
     if let parent = info.parent {
       (info.groupID, rule.groupOnlyCounts, rules[parent].groupEnd) = (infos[parent].groupID, infos[parent].action != nil, rules.count + 1)
     }

@@ -23,8 +23,8 @@ struct StatementCompiler {
       let patterns: [String] = try require(resolved.patternSets[reference], "the pattern set \(reference) does not exist")
       return test(inspection, .any(try patterns.map(RulePattern.init).map(TextMatcher.pattern)))
     case .sqlInjection(let inspection, let isHigh):
-      return detector(inspection, isHigh ? .any([.sqlInjection, .pattern(ManagedPatterns.sql)]) : .sqlInjection, "SQL_INJECTION")
-    case .xss(let inspection): return detector(inspection, Signature.xss.matcher, "XSS")
+      return detector(inspection, .any([.detector(.sqlInjection), .clues(isHigh ? Signature.sqlPattern.clues : [])]), "SQL_INJECTION")
+    case .xss(let inspection): return detector(inspection, .clues(Signature.xss.clues), "XSS")
     case .ipSet(let reference, let header):
       let ranges: [AddressRange] = try require(resolved.ipSets[reference], "the IP set \(reference) does not exist")
       return .address(.set(AddressSet(ranges)), forwarded(header))
@@ -49,9 +49,10 @@ struct StatementCompiler {
     case .any(let parts): return .any(try parts.map { part throws(WAFError) in try compile(part) })
     case .not(let part): return .not(try compile(part))
     case .signature(let signature, let part):
-      let traits: UInt64 = TextTrait.mask(signature.traits)
+      let clues: [Clue] = signature.clues
+      let traits: UInt64 = clues.contains { $0.traits == 0 } ? 0 : clues.reduce(0) { $0 | $1.traits }
       let source: Int = table.index(decoded: part, traits: traits)
-      return .text(Condition.TextTest(source, signature.matcher, traits: traits, report: signature.condition.map { ($0, part.rawValue) }))
+      return .text(Condition.TextTest(source, .clues(clues), traits: traits, report: signature.condition.map { ($0, part.rawValue) }))
     }
   }
 

@@ -44,7 +44,7 @@ public final class WAFEvaluator {
     while next < rules.count {
       let index: Int = next
       next += 1
-      if let gate = rules[index].gate, state.parts.extract(gate.source).traits & gate.traits == 0, !state.parts.needsBody { continue }
+      if let gate = rules[index].gate, state.parts.rulesOut(gate.source, traits: gate.traits, bytesMin: gate.bytesMin) { continue }
       guard var truth = state.test(rule: rules[index].condition, secret, count) else {
         return state.parts.needsBody ? .needsBody : .needsRate
       }

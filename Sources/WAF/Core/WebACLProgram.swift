@@ -31,8 +31,8 @@ struct CompiledRule {
   var groupEnd: Int?
   /// Whether the result of the rule's group is overridden to Count.
   var groupOnlyCounts: Bool = false
-  /// The rule cannot match unless this source has one of these traits. Checking that first avoids reference counting.
-  var gate: (source: Int, traits: UInt64)?
+  /// What a source needs for the rule to match. Checking that first avoids reference counting.
+  var gate: (source: Int, traits: UInt64, bytesMin: Int)?
 }
 
 /// SAFETY: (@unchecked Sendable) nothing changes after `init`. The buffers and the constants that they point to live as long as the object.

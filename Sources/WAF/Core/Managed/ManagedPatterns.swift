@@ -1,34 +1,41 @@
 // The patterns of the managed rules. They ignore case and white space in the pattern. `bench/waf_detection.py` measures a change.
+// Most start with an anchor or with punctuation and then look behind, because PCRE2 finds such a start many times faster.
 
 enum ManagedPatterns {
   static let scanners: String =
-    #"\b(?:nessus|nmap|nikto|sqlmap|masscan|zgrab|acunetix|netsparker|openvas|wpscan|dirbuster|gobuster|nuclei|havij|w3af|arachni|wfuzz)"#
+    #"(?:nessus|\bnmap|nikto|sqlmap|masscan|zgrab|acunetix|netsparker|openvas|wpscan|dirbuster|gobuster|nuclei|havij|w3af|arachni|wfuzz)"#
 
-  static let metadataService: RulePattern = compile(
+  static let metadataAddress: RulePattern = compile(#"169\.254\.(?:169\.254|170\.2)\b"#)
+
+  static let metadataURL: RulePattern = compile(
+    #":// (?: \[fd00:ec2::254\] | \[::ffff:a9fe:a9fe\] | 2852039166 | 0xa9\.?(?:0x)?fe | 0251\.0376\. | instance-data\b )"#)
+
+  /// A Markdown link is no path, unless it climbs far. The last branch is a dot in overlong UTF-8.
+  static let parentFolder: RulePattern = compile(
     #"""
-    169\.254\.(?:169\.254|170\.2)\b
-    | :// (?: \[fd00:ec2::254\] | \[::ffff:a9fe:a9fe\] | 2852039166 | 0xa9\.?(?:0x)?fe | 0251\.0376\. | instance-data\b )
+    (?<! [\w.] | \]\( | \]\(\.\./ ) \.{2,4} ;? (?: [/\\] | \xc0\xaf | \xc1\x9c )
+    | [/\\]\.\.$ | \xc0\xae
     """#)
 
-  /// The last branch is a dot in overlong UTF-8.
-  static let parentFolder: RulePattern = compile(#"(?<![\w.]) \.{2,4} ;? (?: [/\\] | \xc0\xaf | \xc1\x9c ) | [/\\]\.\.$ | \xc0\xae"#)
-
-  /// Bodies often mention relative paths, so the value has to be a path that climbs twice.
-  static let climbingPath: RulePattern = compile(#"^ [^\s(\[<`]*? \.\. ;? [/\\]++ (?:\.[/\\]++)*+ \.{2,4} ;? [/\\]"#)
+  /// Bodies often have relative paths. This one climbs three times, or twice to a file or a system folder.
+  static let climbingPath: RulePattern = compile(
+    #"""
+    \.\. ;? [/\\]++ (?:\.[/\\]++)*+ \.{2,4} ;? [/\\]++ (?:\.[/\\]++)*+
+    (?: \. | [\w.-]*+ (?:\x00|$) | (?:etc|var|proc|sys|usr|tmp|home|root|windows|web-inf) [/\\] )
+    """#)
 
   static let systemFile: RulePattern = compile(
     #"""
-    ^ [^\s`]*? (?<![\w-]) (?: etc/++(?:passwd|shadow|group|hosts|issue|sudoers|crontab|ssh/|security/)
-      | proc/(?:self/|\d++/|version|cpuinfo)
-      | \.ssh/(?:id_|authorized_keys) | \.aws/credentials | \.git/(?:config|head) | \.ht(?:access|passwd) | \.\w{1,8}_history
-      | windows[/\\](?:system32|win\.ini) | boot\.ini )
+    ^ (?:[^\s`]*?[/\\=])?? (?: etc/++(?:passwd|shadow|group|hosts|issue|sudoers|crontab|ssh/|security/)
+      | proc/(?:self/|\d++/|version|cpuinfo) | windows[/\\](?:system32|win\.ini) | boot\.ini
+      | \.(?: ssh/(?:id_|authorized_keys) | aws/credentials | git/(?:config|head) | ht(?:access|passwd) | \w{1,8}_history ) )
     """#)
 
-  /// A URL with an IPv4 host, as AWS documents the rule, or one of the wrappers by which PHP includes other streams.
+  /// A URL whose host is an address, as AWS documents the rule, or one of the wrappers by which PHP includes other streams.
   static let remoteFile: RulePattern = compile(
     #"""
-    ^ \s*+ (?:/\S*?|\w++[:=])?? (?: (?:https?|ftps?|file):// (?:[^\s/@]*+@)? \d{1,3}(?:\.\d{1,3}){3} (?![\w.-])
-      | (?:php|phar|expect|zip|data|glob|gopher|dict):// )
+    ^ \s*+ (?:/\S*?|\w++[:=])?? (?: (?:php|phar|expect|zip|data|glob|gopher|dict)://
+      | (?:https?|ftps?|file|ldap):// (?:[^\s/@]{0,256}+@)? (?: \d{1,3}(?:\.\d{1,3}){3} (?![\w.-]) | \[[\da-f]*+: ) )
     """#)
 
   static let restrictedExtension: RulePattern = compile(
@@ -46,32 +53,70 @@ enum ManagedPatterns {
       | (?:jmx|web|admin)-console | manager/html | server-(?:status|info) ) (?:[/;\\]|\.(?:php|aspx?|jsp|html?)|$)
     """#)
 
-  /// libinjection runs only on values with a tag or an attribute. It would also report Markdown's backticks and Base64 padding.
-  static let markup: RulePattern = compile(
-    #"< [a-z!?%/\x00] | ['"`\s/] [a-z:\x00]{4,40}+ \s*+ = \s*+ [^\s=] | ^on[a-z]++ \s*+ = [^(`]*+ [(`]"#)
+  // libinjection runs only on values with a tag or an attribute. It would also report Markdown's backticks and Base64 padding.
+  static let tag: RulePattern = compile(#"< [a-z!?%/\x00]"#)
 
-  /// Script without markup, which libinjection does not look for.
-  static let script: RulePattern = compile(
-    #"(?:java|vb)script: (?: [^\s`'"] | \s++[\w.]++\( ) | ['"] [\s)]{0,8}+ [;+*-] \s*+ (?:alert|prompt|confirm|eval) \("#)
+  static let attribute: RulePattern = compile(#"['"`\s/] [a-z:\x00]{2,}+ \s*+ = \s*+ [^\s=] | ^on[a-z]++ \s*+ = [^(`]*+ [(`]"#)
 
-  /// libinjection runs only on values with a comment, a comparison, a call, a statement, or an operator after a literal.
-  static let sqlSyntax: RulePattern = compile(
+  // Script without markup, which libinjection does not look for.
+  static let scriptURL: RulePattern = compile(#"script: (?<=javascript:|vbscript:) (?: [^\s`'"] | \s++[\w.]++\( )"#)
+
+  static let scriptCall: RulePattern = compile(
     #"""
-    [=<>|] | -- | /\* | && | @@ | \w\( | select
-    | ['"`\d)] [\s\xa0]*+ (?: [#;] | (?:and|x?or|not|r?like|regexp|between|union|order|group|having|limit|into|procedure|waitfor|is|in)\b )
-    | ; \s*+ (?:drop|insert|update|delete|exec|declare|create|alter|truncate|shutdown|waitfor|if) | ['"] \s*+ [-+*^&] \s*+ ['"(]
+    (?: ^ | ['"] [\s)]{0,8}+ [;+*-] \s*+ ) (?: alert | prompt | confirm | eval | document\.write ) \(
+    | constructor\.constructor\( | \(document\.(?:cookie|domain)\)
     """#)
 
-  /// Phrases that can lie beyond the five tokens that libinjection reads.
-  static let sql: RulePattern = compile(
+  private static let sqlKeyword: String =
+    #"(?:not\s*+)?(?:and|x?or|r?like|regexp|between|union|order|group|having|limit|into|procedure|waitfor|is|in|div|mod|collate|where)\b"#
+
+  // libinjection runs only where SQL could take over from a literal. It would also report `'*'`, `'<name>'`, `a/*` and program code.
+  static let sqlAfterQuote: RulePattern = compile(
+    #"""
+    ['"`] [\s\xa0)]*+ (?: [#=|&^!] | -- | /\* | ; (?!\s*+\w++=) | [-+*/%<>,]++ \s*+ (?: [\d(=@] | \w++\( ) | [-+<>]++ \s*+ ['"]
+      | \#(sqlKeyword) )
+    """#)
+
+  static let sqlAtStart: RulePattern = compile(
+    #"""
+    ^ [\s\xa0(+~!-]*+ (?: [\d@] | /\*[^/] | [\w.]*+ [\s\xa0)]*+ (?: ; | \|\| | && | /\*[^/]
+      | \#(sqlKeyword) ) )
+    """#)
+
+  static let sqlWord: RulePattern = compile(
+    #"select | \( (?<= sleep\( | benchmark\( | char\( | chr\( | concat\( | cast\( | convert\( | ascii\( | substring\( )"#)
+
+  // Phrases that can lie beyond the five tokens that libinjection reads.
+  static let sqlSelect: RulePattern = compile(
     #"""
     union (?:[\s(]|/\*[^*]{0,40}+\*/)++ (?:(?:all|distinct)[\s(]++)? select\b
-    | \b (?: pg_sleep | load_file | extractvalue | updatexml | dbms_pipe\.\w++ | utl_(?:http|inaddr)\.\w++ ) \s*+ \(
-    | \b (?:and|x?or|select) [\s(]++ (?:sleep|benchmark) \s*+ \( \s*+ \d
-    | waitfor \s++ (?:delay|time) \s*+ ['"] | into \s++ (?:out|dump)file \s*+ ['"] | xp_cmdshell
-    | from \s++ (?: information_schema\. | pg_catalog\. | pg_shadow | mysql\.user | sqlite_master | m?sysobjects )
-    | ['"] [\s)]*+ ; \s*+ (?: (?:drop|truncate|alter) \s++ (?:table|database) | delete \s++ from | insert \s++ into | declare \s++ @ )
-    | ['"] [\s)]*+ (?:or|and) [\s(]++ (?: \d++ | '\w*+' | "\w*+" ) \s*+ = \s*+ ['"\d]
+    | /\*!\d*+\s*+select | \( \s*+ select \s*+ (?: [*(@] | \w++\( | case\s++when )
+    """#)
+
+  static let sqlCall: RulePattern = compile(
+    #"""
+    \( (?<= load_file\( | extractvalue\( | updatexml\( | group_concat\( | lo_import\( | pipe\.receive_message\( | utl_http\.request\(
+      | \band\ssleep\( | \bor\ssleep\( | select\ssleep\( | \band\sbenchmark\( | \bor\sbenchmark\( | select\sbenchmark\( | \d\.e\( )
+    """#)
+
+  static let sqlSystemName: RulePattern = compile(
+    #"""
+    _ (?: (?<=xp_)cmdshell | (?<=pg_)(?:sleep\s*+\(|catalog\.|shadow) | (?<=information_)schema[`"]?\.
+      | (?<=sqlite_)master )
+    """#)
+
+  static let sqlStatement: RulePattern = compile(
+    #"""
+    ; \s*+ (?: (?:drop|truncate|alter) \s++ (?:table|database)\b | delete \s++ from \s++ \w++ \s*+ (?:where|;|--|$)
+      | insert \s++ into \s++ \w++ \s*+ (?:\(|values) | (?:declare|set) \s++ @ | waitfor \s++ delay )
+    """#)
+
+  /// After a quote: a comparison of constants, or an operator and a comment that cuts off the rest of the query.
+  static let sqlCondition: RulePattern = compile(
+    #"""
+    ['"] (?: (?<= waitfor\sdelay\s. | into\soutfile\s. | into\sdumpfile\s. ) | [\s)]*+
+      (?: (?:or|and) [\s(]++ (?: \d++ | '\w*+' | "\w*+" ) \s*+ = \s*+ ['"\d]
+      | (?: [;=<>^|&*/%+!-] | (?:or|and|not|is|like|glob|mod|collate)\b ) [^'"\n]{0,80}? (?<!-) -- (?:\s-?)? $ ) )
     """#)
 
   static let java: RulePattern = compile(

@@ -49,6 +49,14 @@ struct RequestParts {
     return extracts[source]
   }
 
+  /// Whether it is certain that no value of the source has one of the traits and the length.
+  @inline(__always)
+  mutating func rulesOut(_ source: Int, traits: UInt64, bytesMin: Int) -> Bool {
+    let extract: Extract = extract(source)
+    if needsBody || extract.forced != nil { return false }
+    return traits != 0 ? extract.traits & traits == 0 : extract.range.allSatisfy { list.values[$0].text.count < bytesMin }
+  }
+
   @inline(never)
   private mutating func compute(_ index: Int) {
     var (first, forced): (Int, Bool?) = (list.values.count, nil)

@@ -6,7 +6,7 @@ import Runtime
 struct ValueList {
   struct Value {
     let text: ByteView
-    /// Only decoded values have traits.
+    /// Only decoded values are scanned. Others are taken to have all traits.
     let traits: UInt64
   }
 
@@ -23,7 +23,7 @@ struct ValueList {
     arena.reset()
   }
 
-  mutating func add(_ text: ByteView) { values.append(Value(text: text, traits: 0)) }
+  mutating func add(_ text: ByteView) { values.append(Value(text: text, traits: .max)) }
 
   /// Adds a value as an application receives it, and also what a second decoding would make of it.
   @inline(__always)
@@ -44,6 +44,11 @@ struct ValueList {
   @inline(__always)
   private mutating func store(_ text: ByteView, traits found: UInt64) {
     if let wanted, found & wanted == 0 { return }
+    append(text, traits: found)
+  }
+
+  @inline(never)
+  private mutating func append(_ text: ByteView, traits found: UInt64) {
     traits |= found
     values.append(Value(text: text, traits: found))
   }

@@ -1,36 +1,33 @@
 // The test that a statement applies to each value of a request part.
 import APIModel
-import CInjection
 import Proxy
 
 enum TextMatcher {
   case bytes(ByteView, WAFStatement.Position)
   case size(WAFStatement.Comparison, Int)
   case pattern(RulePattern)
-  case sqlInjection
-  case xss
+  case detector(Detector)
+  case clues([Clue])
   case any([TextMatcher])
-  case all([TextMatcher])
 
-  func test(_ text: ByteView, _ workspace: PatternWorkspace) -> Truth {
+  func test(_ value: ValueList.Value, _ workspace: PatternWorkspace) -> Truth {
     switch self {
-    case .bytes(let search, let position): Truth(position.holds(for: search, in: text))
-    case .size(let comparison, let bytes): Truth(comparison.holds(text.count, bytes))
-    case .pattern(let pattern): pattern.search(text, workspace)
-    case .sqlInjection: Truth(TextMatcher.isSQLInjection(text))
-    case .xss: Truth(libinjection_xss(TextMatcher.characters(text), text.count) != 0)
-    case .any(let parts): Truth.any(parts) { $0.test(text, workspace) }
-    case .all(let parts): Truth.all(parts) { $0.test(text, workspace) }
+    case .bytes(let search, let position): Truth(position.holds(for: search, in: value.text))
+    case .size(let comparison, let bytes): Truth(comparison.holds(value.text.count, bytes))
+    case .pattern(let pattern): pattern.search(value.text, workspace)
+    case .detector(let detector): Truth(detector.reports(value.text))
+    case .clues(let clues): Truth.any(clues) { $0.test(value, workspace) }
+    case .any(let parts): Truth.any(parts) { $0.test(value, workspace) }
     }
   }
 
-  // SAFETY: libinjection reads `count` bytes and writes a fingerprint of at most 8.
-  private static func characters(_ text: ByteView) -> UnsafePointer<CChar> {
-    UnsafeRawPointer(text.start).assumingMemoryBound(to: CChar.self)
-  }
-
-  private static func isSQLInjection(_ text: ByteView) -> Bool {
-    withUnsafeTemporaryAllocation(of: CChar.self, capacity: 16) { libinjection_sqli(characters(text), text.count, $0.baseAddress) != 0 }
+  /// No shorter value matches.
+  var bytesMin: Int {
+    switch self {
+    case .bytes(let search, _): search.count
+    case .size(let comparison, let bytes): comparison == .greater || comparison == .greaterOrEqual ? bytes : 0
+    case .pattern, .detector, .clues, .any: 0
+    }
   }
 }
 

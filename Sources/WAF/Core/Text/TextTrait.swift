@@ -9,6 +9,7 @@ enum TextTrait: String, CaseIterable {
   case equals = "="
   case quote = "'\"`"
   case apostrophe = "'"
+  case semicolon = ";"
   case dollar = "$"
   case dot = "."
   case twoDots = ".,."
@@ -18,6 +19,8 @@ enum TextTrait: String, CaseIterable {
   case select = "s,e,l,e,c"
   /// The start of an SQL operator or clause after a number.
   case wordAfterNumber = "0123456789, \t\n\u{B}\u{C}\r\u{A0},abdeghilmnopruwx& \t\n\u{B}\u{C}\r\u{A0}"
+  /// The middle of names such as `xp_cmdshell`, `pg_catalog` and `information_schema`.
+  case sqlSystemName = "egnp,_,cms,acehlm"
   case scheme = ":,/\\"
   case scriptScheme = "p,t,:"
   case linkLocal = "6,9,."
@@ -69,9 +72,21 @@ struct TraitScanner: @unchecked Sendable {
   func traits(of text: ByteView) -> UInt64 {
     let firstBits: UInt64 = lastBits &<< 1 | 1
     var (state, seen): (UInt64, UInt64) = (0, 0)
-    for byte in text.buffer {
-      state = (state &<< 1 | firstBits) & table[Int(byte)]
+    @inline(__always) func step(_ at: Int) {
+      state = (state &<< 1 | firstBits) & table[Int(text.start[at])]
       seen |= state
+    }
+    var at: Int = 0
+    while at &+ 4 <= text.count {
+      step(at)
+      step(at &+ 1)
+      step(at &+ 2)
+      step(at &+ 3)
+      at &+= 4
+    }
+    while at < text.count {
+      step(at)
+      at &+= 1
     }
     return seen & lastBits
   }
