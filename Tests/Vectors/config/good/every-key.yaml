@@ -316,6 +316,41 @@ authorizers:
     algorithms: [ES256]
     claims: { role: [customer] }
     leeway: 30s
+  staff:
+    type: oidc
+    issuer: https://login.example.com
+    client_id: wiki
+    client_secret: hidden
+    client_authentication: client_secret_post
+    endpoints:
+      authorization: https://login.example.com/authorize
+      token: https://login.example.com/token
+      userinfo: https://login.example.com/userinfo
+      revocation: https://login.example.com/revoke
+      end_session: https://login.example.com/logout
+    scopes: [email, offline_access]
+    parameters: { prompt: login }
+    userinfo: true
+    email_domains: [example.com]
+    headers: { X-User: sub }
+    access_token_header: Authorization
+    id_token_header: X-Id-Token
+    public_url: https://wiki.example.com
+    trusted_origins: ["https://app.example.com"]
+    login_path: /auth/login
+    callback_path: /auth/callback
+    logout_path: /auth/logout
+    userinfo_path: /auth/me
+    after_logout: /bye
+    provider_logout: false
+    session:
+      lifetime: 8h
+      idle: 1h
+      refresh: 10m
+      grace: 1m
+      domain: example.com
+      same_site: none
+      keys: ["c2Vzc2lvbi1rZXktb2YtdGhpcnR5LXR3by1ieXRlcyE="]
   pool: { type: cognito, user_pools: [eu-west-1_Ab12Cd34E] }
   sessions:
     { type: introspection, issuer: login, url: "https://login.example.com/i", trust: ca.pem, client_id: gateway, client_secret: hidden }
