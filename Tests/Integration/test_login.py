@@ -5,7 +5,7 @@ import unittest
 import urllib.parse
 
 import http2
-from cache_cluster import KEY, agree
+from cache_cluster import KEY
 from certificates import Authority
 from clock import Clock
 from deployers import AUTHORIZED, TOKEN
@@ -20,7 +20,7 @@ from wire import head
 
 MAIN = {"upstream": "main"}
 FORGED = [("X-Forwarded-User", "root"), ("X_Forwarded_Email", "root@a.test"), ("x.forwarded.groups", "root")]
-OTHER_KEY = "A" * 43 + "="
+OTHER_KEY = "c2Vzc2lvbi1rZXktb2YtdGhpcnR5LXR3by1ieXRlcyE="
 
 
 class LoginTestCase(unittest.TestCase):
@@ -84,7 +84,8 @@ class OneNode(LoginTestCase):
             {"name": "other", "protocol": "http", "hosts": ["other.test"], "routes": {"$default": MAIN}},
             {"name": "closed", "protocol": "http", "hosts": ["closed.test"], "authorizer": "staff", "ip": {"deny": ["127.0.0.0/8"]},
              "routes": {"$default": MAIN}},
-            {"name": "chat", "hosts": ["chat.test"], "authorizer": "staff", "websocket": {"routes": {"$default": message}}}]
+            {"name": "chat", "protocol": "websocket", "hosts": ["chat.test"], "authorizer": "staff",
+             "websocket": {"routes": {"$default": message}}}]
         files = {"rest.json": guarded("rest", {}, {"/any": {}, "/open": {}}, calling("echo")),
                  "http.json": guarded("http", {}, {"/any": {}}, proxy)}
         cls.gateway = cls.enterClassContext(node_with(config, files, cls.clock.environment))
@@ -337,7 +338,6 @@ class Nodes(LoginTestCase):
         self.gateway, other = nodes = [
             self.start(self.settings(node={"name": name}, cluster={"listen": address, "seeds": addresses[:1], "keys": [KEY]}))
             for name, address in zip("ab", addresses)]
-        agree(nodes, "ab")
         for node in nodes:
             wait_until(lambda node=node: post(node, "/authorizers/flush")[1]["applied"] == ["a", "b"], "the nodes reach each other")
         user = self.visitor()
