@@ -327,6 +327,20 @@ class Nodes(LoginTestCase):
         use(OTHER_KEY)
         self.assertEqual([absent.get("/").status, active.get("/").status], [401, 200])
 
+    def test_behind_a_firewall_that_reads_bodies(self):
+        rules = [{"Name": name, "Priority": priority, "OverrideAction": {"None": {}},
+                  "Statement": {"ManagedRuleGroupStatement": {"VendorName": "AWS", "Name": f"AWSManagedRules{name}RuleSet"}}}
+                 for priority, name in enumerate(("SQLi", "KnownBadInputs"))]
+        config = self.settings(waf={"web_acls": {"front": {"DefaultAction": {"Allow": {}}, "Rules": rules}}})
+        config["apis"][0]["web_acl"] = "front"
+        self.gateway = self.start(config)
+        user = self.user()
+        for seconds, body in ((0, b"small"), (0, b"large " * 50_000), (600, b"small"), (600, b"large " * 50_000)):
+            self.clock.advance(seconds)
+            seen = self.forwarded(user, "/", FORGED, "POST", body)
+            self.assertEqual((seen.body == body, seen.get("x-forwarded-user"), seen.get("cookie")), (True, "ada", None))
+        self.assertEqual(user.get("/oauth2/login?rd=" + urllib.parse.quote("1' or '1'='1")).status, 403)
+
     def test_stored_logouts_of_format_1_are_kept(self):
         fixture = (ROOT / "Tests/Vectors/formats/logouts-1").read_text()
         self.gateway = self.enterContext(node_with(self.settings(), {"var/logouts": fixture}, self.clock.environment))
