@@ -148,8 +148,10 @@ extension Worker {
   /// Hands decoded body bytes to whoever takes them.
   func deliverRequestBody(_ x: ExchangeRef, _ p: Bytes, _ n: Int, end: Bool, inPlace: Bool) {
     x.pointee.edits.bodyBytesLeft &-= n
-    if x.pointee.edits.bodyBytesLeft < 0 || limits.bodyBytesMax > 0 && x.pointee.bytesReceived > limits.bodyBytesMax &+ x.pointee.head.count {
-      return fail(x, .bodyTooLarge)
+    if x.pointee.edits.bodyBytesLeft < 0 || limits.bodyBytesMax > 0 && x.pointee.bytesReceived > limits.bodyBytesMax &+ x.pointee.head.count
+    {
+      // An HTTP/2 request can end while its 413 is queued. Failing it again would reset the stream.
+      return x.pointee.fault == .bodyTooLarge ? () : fail(x, .bodyTooLarge)
     }
     x.pointee.edits.filter?._withUnsafeGuaranteedRef { $0.requestBody(ByteView(p, n), isLast: end) }
     // It has its answer, which its client may not have taken yet: nobody wants the rest.
