@@ -49,6 +49,7 @@ struct GroupSearch {
     let found: GroupMatchRef? = preflight(method, path, &gaveUp) ?? find(method, path, &gaveUp)
     guard var own = found, !gaveUp else { return gaveUp ? .tooCostly : .notFound }
     guard firstOfHosts({ host in first(host.key(.protected), host) { _ in true } }) != nil else { return .found(own) }
+    let sent: ByteView = method
     var method: ByteView = PathReadings.uppercased(method: method)
     // Backends answer HEAD with their handler for GET.
     if method.equals(ignoringCase: "head") && own.pointee.method.count == 0 {
@@ -61,6 +62,9 @@ struct GroupSearch {
         guard let other = find(method, ByteView(reading.baseAddress!, reading.count), ignoresCase: ignoresCase, &gaveUp),
           isBetterProtected(other, than: own), hasParent || !isException(own.pointee, from: other.pointee)
         else { return gaveUp }
+        // `own` was written for this very path if it has won against a rule that matches with and without the trailing slash.
+        let lacksSlash: Bool = path.bytes.last == GroupSearch.slash && reading.elementsEqual(path.bytes.dropLast())
+        if lacksSlash, DecodedPath.with(path, { accepts(other, sent, $0, ignoresCase: false) }) == true { return false }
         passed = other
         return true
       }
@@ -87,11 +91,10 @@ struct GroupSearch {
   }
 
   /// Whether `own` was written to take requests that resemble those of `other`: `/docs/` beside `/docs` or `/Docs`, or below `/`.
+  /// A pattern is no such rule: one for style sheets also matches `/secret;.css`.
   private func isException(_ own: GroupMatch, from other: GroupMatch) -> Bool {
-    if other.kind == .fallback { return true }
-    guard other.kind != .pattern, other.method.count == 0 || own.method.count > 0 else { return false }
-    if own.kind == .pattern { return other.kind == .prefix && other.path.count == 0 }
-    guard other.kind == .prefix || own.kind == .exact else { return false }
+    guard own.kind != .pattern, other.kind != .pattern, other.method.count == 0 || own.method.count > 0 else { return false }
+    guard other.kind != .exact || own.kind == .exact else { return false }
     return GroupSearch.starts(own.path, with: other.path, ignoresCase: true) && !own.path.bytes.elementsEqual(other.path.bytes)
   }
 
