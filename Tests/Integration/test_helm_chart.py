@@ -60,6 +60,15 @@ class Templates(unittest.TestCase):
         self.assertIn({"name": endpoint["port"], "port": 9901}, service["spec"]["ports"])
         self.assertEqual(endpoint["authorization"]["credentials"], {"name": objects["Secret"]["metadata"]["name"], "key": "read-token"})
 
+    def test_probes_and_scrapes_follow_the_admin_listener(self):
+        admin = {"listen": "0.0.0.0:9443", "tls": {"certificates": [{"certificate": "/tls/tls.crt", "key": "/tls/tls.key"}]}}
+        objects = self.render(config={"admin": admin}, serviceMonitor={"enabled": True, "tlsConfig": {"serverName": "admin.test"}})
+        [container] = objects["StatefulSet"]["spec"]["template"]["spec"]["containers"]
+        self.assertIn({"name": "admin", "containerPort": 9443}, container["ports"])
+        self.assertEqual({container[f"{kind}Probe"]["httpGet"]["scheme"] for kind in ("startup", "liveness", "readiness")}, {"HTTPS"})
+        [endpoint] = objects["ServiceMonitor"]["spec"]["endpoints"]
+        self.assertEqual((endpoint["scheme"], endpoint["tlsConfig"]), ("https", {"serverName": "admin.test"}))
+
     def test_the_schema_names_each_wrong_value(self):
         result = helm("template", values={
             "replicas": 2, "workers": -1, "service": {"type": "Balancer"}, "config": {"kubernetes": {"controller_name": "a/b"}}})
@@ -100,8 +109,9 @@ class CustomValues(ChartTestCase):
         text = cluster.get("ConfigMap", "edge", "edge")["data"]["tidegate.yaml"]
         self.assertEqual(documents(text)[0]["kubernetes"]["ingress"], {"http_port": 8000, "https_port": 10443, "ssl_redirect": False})
         (cluster.folder / "tidegate.yaml").write_text(text.replace("/var/lib/tidegate/", ""))
+        key = cluster.tool(binary(), "keys", "generate").stdout.strip()
         cluster.tool(
-            "env", "POD_NAME=edge-0", "POD_IP=10.0.0.1", f"CLUSTER_KEY={'A' * 43}=", f"ADMIN_TOKEN={'a' * 40}", f"READ_TOKEN={'r' * 40}",
+            "env", "POD_NAME=edge-0", "POD_IP=10.0.0.1", f"CLUSTER_KEY={key}", f"ADMIN_TOKEN={'a' * 40}", f"READ_TOKEN={'r' * 40}",
             binary(), "validate", "--config", cluster.folder / "tidegate.yaml")
 
 

@@ -64,6 +64,8 @@ podDisruptionBudget:
 serviceMonitor:
   enabled: false
   interval: 30s
+  # For an admin listener with `config.admin.tls`.
+  tlsConfig: {}
   labels: {}
 
 serviceAccount:

@@ -13,6 +13,12 @@ spec:
   endpoints:
     - port: admin
       path: /metrics
+      {{- if (.Values.config.admin).tls }}
+      scheme: https
+      {{- end }}
+      {{- with .Values.serviceMonitor.tlsConfig }}
+      tlsConfig: {{ toJson . }}
+      {{- end }}
       interval: {{ .Values.serviceMonitor.interval }}
       # Tidegate has its own label `endpoint`, which the operator's would displace.
       honorLabels: true

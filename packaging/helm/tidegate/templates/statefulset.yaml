@@ -1,5 +1,6 @@
 {{- $name := include "tidegate.name" . }}
 {{- $config := include "tidegate.config" . | fromYaml }}
+{{- $scheme := empty $config.admin.tls | ternary "HTTP" "HTTPS" }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -64,15 +65,15 @@ spec:
             - { name: gossip-tcp, containerPort: 7946, protocol: TCP }
             - { name: gossip-udp, containerPort: 7946, protocol: UDP }
           startupProbe:
-            httpGet: { path: /healthz, port: admin }
+            httpGet: { path: /healthz, port: admin, scheme: {{ $scheme }} }
             periodSeconds: 2
             failureThreshold: 150
           livenessProbe:
-            httpGet: { path: /healthz, port: admin }
+            httpGet: { path: /healthz, port: admin, scheme: {{ $scheme }} }
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: admin }
+            httpGet: { path: /readyz, port: admin, scheme: {{ $scheme }} }
             periodSeconds: 3
             timeoutSeconds: 3
           terminationMessagePolicy: FallbackToLogsOnError
