@@ -114,7 +114,7 @@ enum ManagedPatterns {
   /// After a quote: a comparison of constants, or an operator and a comment that cuts off the rest of the query.
   static let sqlCondition: RulePattern = compile(
     #"""
-    ['"] (?: (?<= waitfor\sdelay\s. | into\soutfile\s. | into\sdumpfile\s. ) | [\s)]*+
+    ['"] (?: (?<= waitfor\sdelay\s. | into\soutfile\s. | into\sdumpfile\s. ) | (?<=\w') [\s)]*+ [#] \s*+ $ | [\s)]*+
       (?: (?:or|and) [\s(]++ (?: \d++ | '\w*+' | "\w*+" ) \s*+ = \s*+ ['"\d]
       | (?: [;=<>^|&*/%+!-] | (?:or|and|not|is|like|glob|mod|collate)\b ) [^'"\n]{0,80}? (?<!-) -- (?:\s-?)? $ ) )
     """#)
