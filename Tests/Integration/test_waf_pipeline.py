@@ -97,7 +97,7 @@ class Pipeline(unittest.TestCase):
         for host, target in ("plain.test", "/marks"), ("http.test", "/marks/a"), ("rest.test", "/marks/a"):
             for query, expected in ("", []), ("1", ["1"]), ("12", ["2"]):
                 self.ask(host, f"{target}?{query}", [("X-Amzn-Waf-Mark", "forged")], b"body")
-                self.assertEqual((self.upstream.last.all("x-amzn-waf-mark"), self.upstream.last.body), (expected, b"body"))
+                self.assertEqual((self.upstream.last().all("x-amzn-waf-mark"), self.upstream.last().body), (expected, b"body"))
 
     def test_bodies_arrive_unchanged(self):
         for host, target in ROUTES:
@@ -109,7 +109,7 @@ class Pipeline(unittest.TestCase):
                     wire.send(head("POST", target, CHUNKED, host=host) + chunks + b"0\r\nX-Sum: 1\r\n\r\n")
                     statuses += [wire.read().status, client.request("POST", target, body=body, authority=host).status]
                     self.assertEqual((statuses, [seen.body == body for seen in self.upstream.seen]), ([200] * 3, [True] * 3))
-        self.assertEqual(self.upstream.last.get("x-waf"), "WAF_ALLOW")
+        self.assertEqual(self.upstream.last().get("x-waf"), "WAF_ALLOW")
 
     def test_a_match_across_chunks_and_frames_never_reaches_the_backend(self):
         with self.gateway.wire() as wire, http2.Client(self.gateway.port()) as client:

@@ -53,6 +53,10 @@ extension RequestView {
     let reply = LocalReply(worker, exchange)
     exchange.pointee.isLocal = true
     exchange.pointee.reply = .passRetained(reply)
+    // What an HTTP/2 stream has buffered while the request was postponed counts as collected, so the filter has not seen it.
+    if exchange.pointee.downstreamID > 0 && !exchange.pointee.collected.isEmpty {
+      filter?.requestBody(ByteView(exchange.pointee.collected.start, exchange.pointee.collected.count), isLast: false)
+    }
     if !exchange.pointee.requestIsComplete { worker.askForBody(exchange) }
     return reply
   }

@@ -18,7 +18,7 @@ extension Worker {
         // An idle connection closes silently; a slow head is told so (RFC 9110 §15.5.9).
         if c.pointee.input.isEmpty { closeDownstream(c) } else { refuse(c, .headTimeout) }
       case .body:
-        if let x = c.pointee.exchange, requestIsBlocked(x) { return setDeadline(c, limits.bodyTimeout) }
+        if let x = c.pointee.exchange, requestIsBlocked(x), x.pointee.edits.preview == nil { return setDeadline(c, limits.bodyTimeout) }
         if let x = c.pointee.exchange { fail(x, .bodyTimeout) }
       case .complete: halfCloseTimedOut(c)
       case .linger: break
