@@ -62,7 +62,7 @@ class Serving(ServingTestCase):
         self.assertEqual([self.node.get("/filed").status, self.node.get("/shop").status, self.get("/filed").status], [200, 404, 404])
         self.addCleanup(self.node.write, self.node.config)
         self.node.write({**self.node.config, "listeners": [*self.file["listeners"], {"address": f"0.0.0.0:{self.port}"}]})
-        self.assertIn("collides", self.node.admin("/reload", "POST").text)
+        self.assertIn("collides", str(self.node.post("/reload")))
         with Wire(self.port) as wire:
             wire.request("GET", "/shop")
             self.cluster.delete("Gateway", "edge", self.space)
@@ -77,7 +77,7 @@ class Serving(ServingTestCase):
             self.await_status(200, "/other")
             for changes in ({"listeners": [{"address": "127.0.0.1:6001"}, *self.file["listeners"]], "throttle": {"rate": 9999}}, {}):
                 self.node.write({**self.node.config, **changes})
-                self.assertEqual(self.node.admin("/reload", "POST").status, 200)
+                self.assertEqual(self.node.post("/reload")[0], 200)
                 self.assertEqual(echoed(wire.request("GET", "/shop"))["peer"], peer)
             added = self.cluster.pod("shop", self.space)
             self.cluster.publish("shop", self.space)
@@ -105,15 +105,29 @@ class Serving(ServingTestCase):
         self.cluster.delete("HTTPRoute", "shop", self.space)
         eventually(lambda: not self.pod.servers[0].connections, "its connections are closed", 30)
 
-    def test_external_names_and_authorizers_cannot_reach_the_admin_listener(self):
-        admin = self.node.admin_port
-        self.serve(
-            item("Service", "local", type="ExternalName", externalName="localhost", ports=[
-                {"name": "admin", "port": admin}, {"name": "file", "port": 6000}]),
-            policy("asking", authorizer={"type": "http", "url": f"http://localhost:{admin}/healthz"}), route("asking", path="/asking"),
-            route("admin", "local", admin, "/healthz"), route("file", "local", 6000, "/filed"))
+    def test_an_authorizer_at_the_admin_listener_fails_closed(self):
+        self.serve(policy("a", authorizer={"type": "http", "url": f"http://localhost:{self.node.admin_port}/healthz"}), route("a", path="/a"))
+        self.await_status(500, "/a")
+        self.assertIn("admin or private listener", self.node.admin("/kubernetes").text)
+
+    def test_an_external_name_is_resolved_but_does_not_lead_to_the_admin_listener(self):
+        ports = {"healthz": self.node.admin_port, "filed": 6000}
+        paths = [{"path": f"/{name}", "pathType": "Exact", "backend": {"service": {"name": "local", "port": {"number": port}}}}
+                 for name, port in ports.items()]
+        self.apply(
+            item("Service", "local", type="ExternalName", externalName="localhost"),
+            item("IngressClass", "tidegate", controller="tidegate.dev/gateway-controller"),
+            item("Ingress", "local", ingressClassName="tidegate", rules=[{"http": {"paths": paths}}]))
+        self.port = 80
         self.await_status(200, "/filed")
-        self.assertEqual([self.get("/healthz").status, self.get("/asking").status], [503, 500])
+        self.assertEqual(self.get("/healthz").status, 503)
+
+    def test_cached_responses_can_be_inspected_and_purged(self):
+        self.serve(policy("a", cache={"defaultTTL": "1h"}), route("a", path="/a"))
+        eventually(lambda: "hit" in self.get("/a").get("cache-status", ""), "the response is cached")
+        self.assertTrue(self.node.json(f"/cache?url=http://a.test:{self.port}/a")["entries"])
+        self.assertEqual(self.node.post("/purge", url="http://a.test/a")[0], 200)
+        self.assertNotIn("hit", self.get("/a").get("cache-status"))
 
     def test_certificates_follow_the_server_name_and_their_secrets(self):
         for name, host in (("exact", "a.shop.test"), ("one", "b.shop.test"), ("two", "c.d.shop.test")):

@@ -1,7 +1,6 @@
 // The state that all authorizers of a node share, and that outlives snapshots: issuers' keys, cached results and HTTP clients.
 import AWSWire
 import Auth
-import Dispatch
 import Proxy
 import Runtime
 import Synchronization
@@ -110,7 +109,7 @@ public final class AuthorizerService: Sendable {
       if state.bundleClients.count > AuthorizerService.bundleClientsMax {
         let oldest: HTTPClient = state.bundleClients.removeFirst().client
         // Its calls in flight may finish first.
-        DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(10)) { oldest.shutdown() }
+        state.host?.after(.seconds(10)) { oldest.shutdown() }
       }
       return client
     }

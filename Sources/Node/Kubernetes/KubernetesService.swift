@@ -43,7 +43,7 @@ final class KubernetesService {
       state.statistics.include({ KubernetesStatus.emptyFamilies })
       return nil
     }
-    let reserved: ReservedAddresses = ReservedAddresses(configuration)
+    let reserved: ReservedAddresses = ReservedAddresses(process.current.node)
     self.process = process
     status = KubernetesStatus(catalog: state.catalog, controller: settings.controllerName)
     (feed, source) = try KubernetesFeed.connect(settings, configuration, status: status, log: process.log) { state.wish(.kubernetes) }

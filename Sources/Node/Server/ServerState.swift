@@ -336,7 +336,8 @@ final class ServerState: AdminSource, @unchecked Sendable {
 
   func cacheQuestion(url: String, request: HeadFields) -> CacheQuestion? {
     let (rules, ports, application) = published.withLock { ($0.keyRules, $0.ports, $0.application) }
-    return CacheQuestion(url: url, request: request, rules: rules(), ports: ports, deployed: application)
+    let gateways: [UInt16] = Set(kubernetes?.sockets.map(\.socket.options.port) ?? []).sorted()
+    return CacheQuestion(url: url, request: request, rules: rules(), ports: ports + gateways, deployed: application)
   }
 
   func placement(of key: [UInt8]) -> [String] {
