@@ -1,15 +1,17 @@
 """Ingresses with the annotations of ingress-nginx, against a real API server."""
+import contextlib
 import json
 import pathlib
 import re
 import ssl
+import threading
 
 from certificates import Authority
 from harness import ROOT, binary
 from kube_cluster import ClusterTestCase
 from kube_control_plane import eventually
 from kube_echo import server_context
-from wire import Wire
+from wire import Wire, head
 
 PREFIX = "nginx.ingress.kubernetes.io/"
 
@@ -92,7 +94,7 @@ class IngressTests(ClusterTestCase):
         self.ingress("d", "/forced", force_ssl_redirect="true")
         self.ingress("e", "/away/(.*)", "ImplementationSpecific", rewrite_target="https://new.test/$1")
         self.assertEqual([self.redirect(each) for each in ("/", "/app", "/old/a?b", "/soon", "/forced?a", "/away/a")], [
-            (302, f"http://{self.host}/app"), (200, None), (301, "https://new.test/old/a?b"), (307, "https://new.test/"),
+            (302, "/app"), (200, None), (301, "https://new.test/old/a?b"), (307, "https://new.test/"),
             (308, f"https://{self.host}/forced?a"), (302, "https://new.test/a")])
 
     def test_tls_applies_to_the_whole_host(self):
@@ -107,9 +109,20 @@ class IngressTests(ClusterTestCase):
         self.assertEqual([self.get(each).status for each in ("/", "/b", "/plain", "/.well-known/acme-challenge/x")], [308, 308, 200, 200])
 
     def test_sizes_and_timeouts(self):
-        self.ingress("a", proxy_body_size="1k", proxy_read_timeout=2, proxy_connect_timeout=20, proxy_send_timeout=20)
+        self.ingress("a", proxy_body_size="1k", proxy_read_timeout=2, proxy_connect_timeout=20, proxy_send_timeout=2)
         self.assertEqual([self.get("/", "POST", b"x" * size).status for size in (1024, 1025)], [200, 413])
         self.assertEqual(self.get("/?delay=20s", "POST", b"").status, 504)
+
+    def test_a_backend_that_stops_reading_times_out(self):
+        pod, = self.cluster.backend("stalled")
+        released = threading.Event()
+        self.addCleanup(released.set)
+        pod.servers[0].handle = lambda _: released.wait()
+        self.ingress("a", service="stalled", proxy_body_size=0, proxy_read_timeout=1, proxy_send_timeout=1)
+        with Wire(80, "10.0.0.1", timeout=30) as wire:
+            with contextlib.suppress(ConnectionError):
+                wire.send(head("POST", "/", [("Content-Length", 1 << 30)], host=self.host) + bytes(32 << 20))
+            self.assertEqual(wire.read().status, 504)
 
     def test_backend_protocols(self):
         texts = [file.read_text() for file in (*self.authority.issue("client", client=True), self.authority.certificate)]

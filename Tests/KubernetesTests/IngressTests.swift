@@ -51,7 +51,8 @@ import Testing
       ("enable-modsecurity", "false", .ignored), ("cors-allow-origin", "*", .ignored), ("client-body-buffer-size", "1m", .ignored),
       ("something-new", "1", .ignored), ("satisfy", "any", .ignored),
       ("cert-manager.io/cluster-issuer", "x", nil), ("example.com/author", "x", nil), ("ssl-passthrough", "false", nil),
-      ("auth-url", "https://$host/auth", nil), ("whitelist-source-range", "10.1.2.3/8,\n::1,", nil), ("proxy-send-timeout", "5", nil),
+      ("auth-url", "https://$host/auth", nil), ("whitelist-source-range", "10.1.2.3/8,\n::1,", nil),
+      ("upstream-vhost", "$service_name.in", nil), ("proxy-send-timeout", "5", .ignored), ("temporal-redirect", "/$http_x", .unsupported),
     ]
     let wrong = cases.filter { Ingress(ingress("a", [$0.0: $0.1])).findings.first?.kind != $0.2 }
     #expect(wrong.isEmpty)

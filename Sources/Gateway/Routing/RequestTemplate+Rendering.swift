@@ -40,11 +40,7 @@ extension RequestTemplate.Variable {
     }
     switch self {
     case .scheme: return ArraySlice((request.invocation.origin.isSecure ? "https" : "http").utf8)
-    case .host:
-      return ArraySlice(
-        view.authority.bytes[
-          ..<(view.authority.bytes.lastIndex(of: 0x5D).map { $0 + 1 } ?? view.authority.bytes.firstIndex(of: 0x3A) ?? view.authority.count)]
-      )
+    case .host: return ArraySlice(HostTable.name(in: view.authority).bytes)
     case .authority: return ArraySlice(view.authority.bytes)
     case .requestURI: return ArraySlice(view.path.bytes) + view.query.bytes
     case .escapedRequestURI: return ArraySlice(PercentEncoding.encoded(Self.requestURI.value(in: request)).utf8)

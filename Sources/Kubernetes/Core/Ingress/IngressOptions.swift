@@ -8,6 +8,7 @@ struct IngressOptions {
   private static let requestHeaders: [HeaderChanges.Header] =
     (try? [.init(name: "X-Real-IP", value: HeaderValue("$context.identity.sourceIp"))]) ?? []
   private static let responseHeaders: [HeaderChanges.Header] = [.init(name: "Server", value: HeaderValue(literal: "tidegate"))]
+  private static let redirectVariables: [Substring] = ["$scheme", "$host", "$request_uri", "$uri", "$is_args", "$args"]
 
   /// The settings that depend neither on the path nor on other objects.
   private(set) var route: PlainRoute = PlainRoute(key: "", target: .upstream(""))
@@ -19,6 +20,7 @@ struct IngressOptions {
   private(set) var redirectsToHTTPS: Bool?
   private(set) var forcesHTTPS: Bool = false
   private(set) var usesPortInRedirects: Bool = false
+  private var virtualHost: String?
   private(set) var aliases: [String] = []
   /// A ConfigMap of response headers.
   let customHeaders: ObjectKey?
@@ -75,6 +77,12 @@ struct IngressOptions {
     appRoot = annotations.value("app-root", expecting: "a path") { TextForm.urlPath.refusal(of: $0) == nil && !$0.contains("$") ? $0 : nil }
     for (name, usualStatus) in [("permanent-redirect", 301), ("temporal-redirect", 302)] {
       guard let location = annotations.template(name) else { continue }
+      let variables: [Substring] = location.text.split(separator: "$", omittingEmptySubsequences: false).dropFirst().map {
+        "$" + $0.prefix { $0.isLetter || $0.isNumber || $0 == "_" }
+      }
+      if !variables.allSatisfy(Self.redirectVariables.contains) {
+        annotations.report(.unsupported, name, "can use only \(Self.redirectVariables.joined(separator: ", "))")
+      }
       let status: Int? = annotations.choice(name + "-code", ["301", "302", "303", "307", "308"]).flatMap { Int($0) }
       redirect = Relocation(status: status ?? usualStatus)
       redirect?.location = location.text
@@ -85,7 +93,10 @@ struct IngressOptions {
     route.options.bodyBytesMax = annotations.size("proxy-body-size") ?? 1 << 20
     route.options.forwarding.connectTimeout = annotations.seconds("proxy-connect-timeout")
     route.options.forwarding.readTimeout = annotations.seconds("proxy-read-timeout")
-    route.host = annotations.text("upstream-vhost").flatMap { ["$host", "$http_host"].contains($0) ? nil : $0 }
+    if let limit = annotations.seconds("proxy-send-timeout"), limit != route.options.forwarding.readTimeout {
+      annotations.report(.ignored, "proxy-send-timeout", "has no effect of its own: `proxy-read-timeout` limits pauses in both directions")
+    }
+    virtualHost = annotations.text("upstream-vhost").flatMap { ["$host", "$http_host"].contains($0) ? nil : $0 }
     if let host = host(for: IngressBackend(service: ObjectKey(.service, namespace: "a", name: "a"), number: 80)),
       TextForm.authority.refusal(of: host) != nil
     {
@@ -98,7 +109,7 @@ struct IngressOptions {
 
   /// The `Host` for a backend; nil for the client's.
   func host(for backend: IngressBackend) -> String? {
-    route.host?.replacing("$service_name", with: backend.service.name).replacing("$namespace", with: backend.service.namespace)
+    virtualHost?.replacing("$service_name", with: backend.service.name).replacing("$namespace", with: backend.service.namespace)
       .replacing("$service_port", with: backend.port)
   }
 

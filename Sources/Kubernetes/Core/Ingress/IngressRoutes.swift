@@ -49,7 +49,8 @@ struct IngressRoutes {
   private func appRootRule(host: String) -> RouteGroup.Rule? {
     guard let root = options.appRoot, root != "/" else { return nil }
     var relocation = Relocation()
-    relocation.location = "$scheme://$http_host" + root
+    // A relative location keeps the scheme and the port that the client has used.
+    relocation.location = root
     let route = PlainRoute(key: "", target: .relocation(relocation))
     return RouteGroup.Rule(hosts: IngressListeners.hosts(host), matches: [RequestMatch(path: .exact("/"))], backends: [.init(route)])
   }
