@@ -100,6 +100,8 @@ extension NodeBootstrap {
       adaptRequire();
       const base = path.resolve(taskRoot, folder, name);
       const requireFromTask = Module.createRequire(path.join(taskRoot, 'index.js'));
+      // As at AWS, the handler `.name` is in the folder's main module.
+      if (!name) return requireFromTask(`${base}/`);
       const file = ['', '.js', '.mjs', '.cjs'].map((extension) => base + extension).find(isFile);
       if (!file) return requireFromTask(requireFromTask.resolve(name, { paths: [taskRoot, path.dirname(base)] }));
       const isModule = file.endsWith('.mjs') || (file.endsWith('.js') && modulePackage(path.dirname(file)) && !isMislabelled(file));
@@ -109,7 +111,7 @@ extension NodeBootstrap {
 
     async function loadHandler(text) {
       if (text.includes('..')) throw runtimeError('MalformedHandlerName', `'${text}' is not a valid handler name: it contains '..'`);
-      const match = /^([^.]+)\.(.+)$/.exec(path.basename(text));
+      const match = /^([^.]*)\.(.+)$/.exec(path.basename(text));
       if (!match) throw runtimeError('MalformedHandlerName', 'Bad handler');
       let loaded;
       try {
