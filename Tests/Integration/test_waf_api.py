@@ -113,7 +113,8 @@ class Cluster(WAFCase):
         first, second, _ = (self.ip_set(name * 128) for name in "012")
         page = self.waf.list_ip_sets(**REGIONAL, Limit=1)
         self.waf.delete_ip_set(**named(first, "LockToken"))
-        self.assertEqual(page["IPSets"] + self.waf.list_ip_sets(**REGIONAL, Limit=1, NextMarker=page["NextMarker"])["IPSets"], [first, second])
+        rest = self.waf.list_ip_sets(**REGIONAL, Limit=1, NextMarker=page["NextMarker"])
+        self.assertEqual(page["IPSets"] + rest["IPSets"], [first, second])
         tags = [{"Key": "a", "Value": "1"}, {"Key": "b", "Value": ""}]
         self.waf.tag_resource(ResourceARN=second["ARN"], Tags=tags)
         self.waf.untag_resource(ResourceARN=second["ARN"], TagKeys=["a"])
@@ -131,11 +132,12 @@ class Cluster(WAFCase):
         self.waf.put_logging_configuration(LoggingConfiguration={
             "ResourceArn": made["ARN"], "LogDestinationConfigs": ["arn:aws:logs:us-east-1:000000000000:log-group:aws-waf-logs-seen"],
             "RedactedFields": [{"SingleHeader": {"Name": "x-note"}}], "LoggingFilter": {"DefaultBehavior": "DROP", "Filters": [keep]}})
-        self.assertEqual((self.everywhere(api), self.everywhere(api, INJECTION + "&P%49N=12", fields=[("X-Note", "n")])), ({"ok"}, {403}))
+        self.assertEqual(self.everywhere(api), {"ok"})
+        self.assertEqual(self.everywhere(api, "?P%49N=12&" + INJECTION[1:], fields=[("X-Note", "n")]), {403})
         found = self.waf.get_sampled_requests(WebAclArn=made["ARN"], RuleMetricName="sql", **REGIONAL, TimeWindow=window(), MaxItems=1)
         [sample] = found["SampledRequests"]
         self.assertEqual((found["PopulationSize"], sample["Action"], sample["RuleNameWithinRuleGroup"], sample["Request"]["URI"]),
-                         (2, "BLOCK", "AWS#AWSManagedRulesSQLiRuleSet#SQLi_QUERYARGUMENTS", f"/prod/{INJECTION}&P%49N=REDACTED"))
+                         (2, "BLOCK", "AWS#AWSManagedRulesSQLiRuleSet#SQLi_QUERYARGUMENTS", f"/prod/?P%49N=REDACTED&{INJECTION[1:]}"))
         events = client(self.nodes[0], "logs").filter_log_events(logGroupName="aws-waf-logs-seen")["events"]
         record, _ = (json.loads(event["message"]) for event in events)
         self.assertEqual([record[name] for name in ("webaclId", "action", "terminatingRuleType", "httpSourceId")],
@@ -186,7 +188,15 @@ class OneNode(WAFCase):
         self.assertEqual([node.get(target).status for target in ("/", "/?evil")], [200, 403])
         del node.config["waf"]
         self.assertIn("refuses requests", self.reload())
-        self.assertEqual((self.everywhere(api), node.get("/").status), ({500}, 500))
+        self.assertEqual((self.everywhere(api), node.get("/").status), ({403}, 403))
+
+    def test_the_first_stored_format_is_read(self):
+        node = Gateway(deployers.settings())
+        node.write(node.config)
+        command("restore", str(ROOT / "Tests/Vectors/formats/web-acls-1.zip"), folder=node.folder).check_returncode()
+        with node:
+            apis = [api["id"] for api in client(node).get_rest_apis()["items"]]
+            self.assertEqual([text(node, api, target) for api in apis for target in ("/prod/", "/prod/?evil")], ["ok", 403] * 2)
 
     def test_scoped_and_reading_keys(self):
         node = self.start()

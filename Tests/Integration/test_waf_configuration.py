@@ -46,7 +46,8 @@ def protected(**waf):
 
 def reload(node):
     node.write(node.config)
-    return node.admin("/reload?wait=20s", "POST", deployers.AUTHORIZED, "{}")
+    fields = deployers.AUTHORIZED if "token" in node.config["admin"] else {"Content-Type": "application/json"}
+    return node.admin("/reload?wait=5s", "POST", fields, "{}")
 
 
 class Errors(unittest.TestCase):
@@ -91,7 +92,8 @@ class Serving(unittest.TestCase):
 
     def test_another_spelling_of_a_protected_path_does_not_take_an_open_route(self):
         config = protected(web_acls={"front": acl(default="Block")})
-        config["apis"][0]["routes"] = {"GET /admin": {"upstream": "127.0.0.1:1"}, "$default": {"upstream": "127.0.0.1:1", "web_acl": "none"}}
+        config["apis"][0]["routes"] = {"GET /admin": {"upstream": "127.0.0.1:1"},
+                                       "$default": {"upstream": "127.0.0.1:1", "web_acl": "none"}}
         with Gateway(config) as node:
             self.assertEqual([node.get(path).status // 100 for path in ("/admin", "/ADMIN", "/other")], [4, 4, 5])
 
@@ -100,15 +102,17 @@ class Serving(unittest.TestCase):
                             "bots": acl(rule("bots", managed(BOTS)))}, "waive": ["Captcha"], "lists": {BOTS: {"addresses": "bots.txt"}}}
         api = {"openapi": "api.json", "id": "shop", "protocol": "rest", "web_acl": "front",
                "stages": {"prod": {}, "open": {"web_acl": "none"}, "bots": {"web_acl": "bots"}}}
-        files = {"api.json": DOCUMENT, "bots.txt": "# comment\r\n127.0.0.0/8 ; local\r\n"}
+        files = {"api.json": DOCUMENT, "bots.txt": "# comment\r\n192.0.2.0/24 ; test\r\n"}
         first = self.enterContext(node_with(deployers.settings("a", [], waf=waf, apis=[api]), files))
         second = self.enterContext(Gateway(deployers.settings("b", [gossip_address(first)])))
         wait_until(lambda: deployers.text(second, "shop") == "ok", "the second node serves the API", 60)
-        for node, bots in ((first, 403), (second, 500)):
+        for node, bots in ((first, "ok"), (second, 403)):
             self.assertEqual([deployers.text(node, "shop", path) for path in ("/prod/?$evil", "/open/?$evil", "/bots/")], [403, "ok", bots])
         self.assertIn(BOTS, json.dumps(deployers.admin(second, "/overview")["problems"]))
         first.config["waf"]["web_acls"]["front"] = acl(default="Block")
-        self.assertEqual((reload(first).status, deployers.text(second, "shop")), (200, 403))
+        (first.folder / "bots.txt").write_text("127.0.0.1")
+        self.assertEqual((reload(first).status, deployers.text(second, "shop"), deployers.text(first, "shop", "/bots/")), (200, 403, 403))
+        self.assertIn("/webacl/front/", deployers.client(second).get_stage(restApiId="shop", stageName="prod")["webAclArn"])
 
     def test_the_page_shows_samples_as_text_and_without_credentials(self):
         front = acl(rule("sql", managed("AWSManagedRulesSQLiRuleSet")), rule("trial", query_has("new"), "Count"))
@@ -121,7 +125,6 @@ class Serving(unittest.TestCase):
                 self.assertIn(words, shown)
             self.assertNotIn("hunter2", shown)
             self.assertEqual(browser.value("document.images.length"), 0)
-            browser.value("document.querySelector('details').open = true"); browser.screenshot(pathlib.Path("/tmp/ww.png"))
 
 
 class Guide(unittest.TestCase):

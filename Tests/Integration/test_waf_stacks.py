@@ -67,7 +67,8 @@ class Files(unittest.TestCase):
     def test_the_template_of_aws_constructs_is_served_with_the_line_that_its_refusal_gives(self):
         names = [name for name, each in json.loads(WAFAPI.read_text())["Resources"].items() if each["Type"] == "AWS::Lambda::Function"]
         stack = {"template": str(WAFAPI), "functions": {name: {"code": "auth" if "Auth" in name else "app"} for name in names}}
-        node = node_with(settings(stacks=[stack], function_host={"isolation": "none"}), {"app/index.js": returning("ok"), "auth/index.js": AUTHORIZER})
+        node = node_with(settings(stacks=[stack], function_host={"isolation": "none"}),
+                         {"app/index.js": returning("ok"), "auth/index.js": AUTHORIZER})
         node.write(node.config)
         done = command("validate", folder=node.folder)
         self.assertNotEqual(done.returncode, 0)

@@ -76,7 +76,8 @@ struct FirewallPage {
     let style: String = ["BLOCK": "bad", "COUNT": "warn"][sample[text: "Action"] ?? ""] ?? "good"
     return [
       PageParts.disclosure("\(String(line.prefix(80)))", "\(PageParts.code(([line] + headers).joined(separator: "\n")))\(labels)"),
-      "<span class=\"\(style)\">\(sample[shown: "Action"])</span>", item[shown: "rule"], item[shown: "web_acl"],
+      "<span class=\"\(style)\">\(sample[shown: "Action"])</span>", "\(item[text: "rule"]?.replacing("/", with: " / ") ?? "")",
+      item[shown: "web_acl"],
       "\(request[shown: "ClientIP"]) \(request[text: "Country"]?.replacing("-", with: "") ?? "")", item.time(),
     ]
   }

@@ -82,6 +82,8 @@ enum PageScript {
         // A link that is replaced between press and release would lose the click.
         if (isPressed) return;
         for (const part of parts(document)) {
+          // New samples would move or close the one that is being read.
+          if (part.id === 'samples' && part.querySelector('details[open]')) continue;
           const next = fresh.getElementById(part.id);
           if (next.innerHTML !== (part.id === 'state' ? part.innerHTML : received.get(part.id))) update(part, next);
         }

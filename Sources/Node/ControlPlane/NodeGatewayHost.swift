@@ -66,8 +66,10 @@ final class NodeGatewayHost: GatewayHost {
     else { return nil }
     var definition: APIDefinition = source.imported.partialDefinition
     if !api.name.isEmpty { definition.name = api.name }
+    let protected: [(api: String, stage: String, webACL: String)] = server.controlPlane.firewall.configuredStages
     let stages: [StageDefinition] = api.stages.map { given in
       var stage = StageDefinition(name: given.name)
+      stage.webACL = protected.first { $0.api == id && $0.stage == given.name }.map { .arn($0.webACL) }
       for variable in given.variables { stage.variables[variable.name] = variable.value }
       return stage
     }

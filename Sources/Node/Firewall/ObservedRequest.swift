@@ -25,7 +25,7 @@ struct ObservedRequest: Sendable {
     (client, country, version) = (view.exchange.clientAddress.unmapped.hostText, verdict.country ?? "-", view.exchange.protocolName)
     method = redaction.value(text(view.method, valueBytesMax), of: .method)
     path = redaction.value(text(view.path, 4 * valueBytesMax), of: .uriPath)
-    query = redaction.query(text(view.query, 4 * valueBytesMax))
+    query = redaction.query(String(text(view.query, 4 * valueBytesMax).unicodeScalars.dropFirst()))
     var (fields, bytesLeft): ([WAFAction.Header], Int) = ([], 8 * valueBytesMax)
     view.forEachField { name, value in
       guard bytesLeft > 0 else { return }

@@ -66,6 +66,7 @@ final class ConfiguredRecords: RecordReader {
         "stageName": .string(stage.name), "deploymentId": .string(api.deploymentID), "createdDate": date, "lastUpdatedDate": date,
       ]
       record[at: isV2 ? "stageVariables" : "variables"] = JSONValue(texts: stage.variables).unlessEmpty
+      if case .arn(let arn) = stage.webACL { record[text: "webAclArn"] = arn }
       records[RecordKey.stage(id, stage.name)] = record.filled(with: isV2 ? ["autoDeploy": false] : StageOperations.defaults)
     }
     loaded[id] = records
