@@ -13,6 +13,7 @@ from harness import DEADLINE, Gateway, binary, configuration, wait_until
 from signing import SIGNED, document, proxied
 from sockets import Socket
 from test_cluster import gossip_address, node, states
+from test_requests import post, recorded
 from upstream import Upstream
 from waf_statements import BODY, PATH, QUERY, acl, has, negated, rate, rule
 from wire import chunk, head
@@ -155,6 +156,12 @@ class Pipeline(unittest.TestCase):
             wire.socket.shutdown(socket.SHUT_WR)
             self.assertTrue(wire.ends())
         self.assertEqual(self.upstream.seen, [])
+
+    def test_a_capture_has_the_inspected_part_of_a_collected_body(self):
+        post(self.gateway, "/requests/capture", bodies=True, count=1)
+        with http2.Client(self.gateway.port()) as client:
+            client.request("POST", "/prod/whole", body=b"x" * 50_000, authority="rest.test")
+        self.assertEqual(recorded(self.gateway)[0]["request"]["body"]["bytes"], 50_000)
 
     def test_explain_names_the_rule(self):
         for url, body, expected in (("plain.test/a", "bad", "403: web ACL main: blocked by rule r2"), ("plain.test/no?tea", "", "418: "),

@@ -161,7 +161,7 @@ LABELS = {
         "SizeRestrictions_QueryString": ask("/?" + "a" * 2049), "SizeRestrictions_Cookie_Header": ask(cookie="a" * 10241),
         "SizeRestrictions_Body": ask(body="a" * 8193), "SizeRestrictions_URIPath": ask("/" + "a" * 1024),
         "EC2MetaDataSSRF_Cookie": ask(cookie="a=169.254.169.254"), "GenericLFI_QueryArguments": ask("/?a=..%2Fb"),
-        "GenericLFI_Body": ask(body='["../../b"]'), "RestrictedExtensions_URIPath": ask("/a.ini"),
+        "GenericLFI_Body": ask(body='["../../b.txt"]'), "RestrictedExtensions_URIPath": ask("/a.ini"),
         "GenericRFI_QueryArguments": ask("/?a=ftp://192.0.2.1/b"), "CrossSiteScripting_URIPath": ask("/" + quote(XSS))},
     (1, "known-bad-inputs"): {
         "JavaDeserializationRCE_Body": ask(body="rO0ABXNy"), "Host_Localhost_Header": ask("http://localhost/"),

@@ -20,8 +20,8 @@ enum ManagedPatterns {
   /// Bodies often have relative paths. This one climbs three times, or twice to a file or a system folder.
   static let climbingPath: RulePattern = compile(
     #"""
-    \.\. ;? [/\\]++ (?:\.[/\\]++)*+ \.{2,4} ;? [/\\]++ (?:\.[/\\]++)*+
-    (?: \. | [\w.-]*+ (?:\x00|$) | (?:etc|var|proc|sys|usr|tmp|home|root|windows|web-inf) [/\\] )
+    (?<!\]\() \.\. ;? [/\\]++ (?:\.[/\\]++)*+ \.{2,4} ;? [/\\]++ (?:\.[/\\]++)*+
+    (?: \. | [\w-]*+ (?:\.[\w.]++$|[\w.]*+\x00) | (?:etc|var|proc|sys|usr|tmp|home|root|windows|web-inf) [/\\] )
     """#)
 
   static let systemFile: RulePattern = compile(
