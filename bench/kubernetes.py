@@ -60,25 +60,28 @@ class Bench:
         self.cluster: Any = cluster
         self.options: argparse.Namespace = options
         self.count: int = 0
-        self.gateways: list[str] = ['tidegate', 'traefik'] if 'traefik' in options.parts else ['tidegate']
-        for name in self.gateways:
-            cluster.put({'kind': 'GatewayClass', 'metadata': {'name': name}, 'spec': {'controllerName': CONTROLLERS[name]}})
-            cluster.put({'kind': 'Gateway', 'metadata': {'name': name}, 'spec': {
-                'gatewayClassName': name, 'listeners': [{'name': 'http', 'port': PORTS[name], 'protocol': 'HTTP'}]}})
+        self.put_gateway('tidegate')
         self.node: Any = cluster.node(node={'name': 'bench', 'workers': 2, 'data': 'var'})
         wait_for(lambda: Client('tidegate').send('none.test', '/')[0] == 404, 'the Gateway listens', 0.1, 60)
+        time.sleep(3)
+        self.empty: dict[str, int] = {key: self.node.memory(key) for key in ('VmRSS', 'RssAnon')}
+
+    def put_gateway(self, name: str) -> None:
+        self.cluster.put({'kind': 'GatewayClass', 'metadata': {'name': name}, 'spec': {'controllerName': CONTROLLERS[name]}})
+        self.cluster.put({'kind': 'Gateway', 'metadata': {'name': 'edge'}, 'spec': {
+            'gatewayClassName': name, 'listeners': [{'name': 'http', 'port': PORTS[name], 'protocol': 'HTTP'}]}})
 
     def target(self, name: str) -> tuple[str, str]:
         return 'all.test' if self.options.one_host else f'{name}.test', f'/{name}'
 
-    def put_route(self, name: str, service: str, gateways: list[str], version: int | None = None) -> None:
+    def put_route(self, name: str, service: str, version: int | None = None) -> None:
         host, path = self.target(name)
         rule: dict[str, Any] = {'matches': [{'path': {'value': path}}], 'backendRefs': [{'name': service, 'port': 80}]}
         if version is not None:
             header: dict[str, str] = {'name': 'X-Version', 'value': str(version)}
             rule['filters'] = [{'type': 'RequestHeaderModifier', 'requestHeaderModifier': {'set': [header]}}]
         self.cluster.put({'kind': 'HTTPRoute', 'metadata': {'name': name}, 'spec': {
-            'parentRefs': [{'name': each} for each in gateways], 'hostnames': [host], 'rules': [rule]}})
+            'parentRefs': [{'name': 'edge'}], 'hostnames': [host], 'rules': [rule]}})
 
     def put_endpoint(self, service: str, number: int) -> str:
         address: str = f'10.244.{100 + number // 250 % 100}.{number % 250 + 1}'
@@ -96,17 +99,17 @@ class Bench:
         def add(number: int) -> None:
             if number < self.options.services:
                 self.put_service(f's{number}', number)
-            self.put_route(f'r{number}', f's{number % self.options.services}', self.gateways)
+            self.put_route(f'r{number}', f's{number % self.options.services}')
         with ThreadPoolExecutor(3) as pool:
             list(pool.map(add, range(self.count, count)))
         self.count = max(self.count, count)
         self.settle('tidegate')
 
     def statuses(self, gateway: str) -> dict[str, Any]:
-        """By route: the gateway's entry in its status, or None."""
+        """By route: the gateway's entries in its status."""
         return {
-            route['metadata']['name']: next(
-                (each for each in route.get('status', {}).get('parents', []) if each['controllerName'] == CONTROLLERS[gateway]), None)
+            route['metadata']['name']: [
+                each for each in route.get('status', {}).get('parents', []) if each['controllerName'] == CONTROLLERS[gateway]]
             for route in self.cluster.list('HTTPRoute')}
 
     def settle(self, gateway: str) -> None:
@@ -127,13 +130,13 @@ class Bench:
                 sys.exit(f'{gateway} does not respond with 404 before {name} exists')
             time.sleep(0.3)
             written: float = time.monotonic()
-            pool.submit(self.put_route, name, 's0', [gateway])
+            pool.submit(self.put_route, name, 's0')
             events.readline()
             seen: float = time.monotonic()
             wait_for(lambda: client.send(*self.target(name))[0] == 200, f'{gateway} serves {name}')
             served: float = time.monotonic()
-        # The status that the gateway writes causes a second event, which must not delay the next sample.
-        time.sleep(2 * (served - seen))
+        # The status that the gateway writes causes a second event, and Traefik limits its writes. Neither may delay the next sample.
+        time.sleep(1 + 2 * (served - seen))
         return (served - seen) * 1000, (served - written) * 1000
 
     def latency(self, gateway: str) -> float:
@@ -147,6 +150,15 @@ class Bench:
         return float(statistics.median(after_event))
 
     def traefik_latency(self) -> float:
+        """Traefik takes the Gateway over, because it is much slower when a route also has another controller's status."""
+        self.node.stop()
+        for number in range(self.options.routes, self.count):
+            self.cluster.delete('HTTPRoute', f'r{number}')
+            for kind in ('Service', 'EndpointSlice'):
+                self.cluster.delete(kind, f's{number}')
+        self.count = self.options.routes
+        self.cluster.delete('Gateway', 'edge')
+        self.put_gateway('traefik')
         options: list[str] = [f'--entrypoints.web.address=127.0.0.1:{PORTS["traefik"]}', '--providers.kubernetesgateway',
                               '--providers.providersthrottleduration=0s']
         # Traefik writes five statuses a second. Copying its first one to all routes saves ten minutes.
@@ -154,8 +166,8 @@ class Bench:
         wait_for(lambda: any(self.statuses('traefik').values()), 'Traefik writes a status', 5)
         traefik.kill()
         statuses: dict[str, Any] = self.statuses('traefik')
-        patch: list[Any] = [{'op': 'add', 'path': '/status/parents/-', 'value': next(filter(None, statuses.values()))}]
-        for name in [name for name, status in statuses.items() if not status]:
+        patch: dict[str, Any] = {'status': {'parents': next(filter(None, statuses.values()))}}
+        for name in statuses:
             self.cluster.patch('HTTPRoute', name, patch, status=True)
         traefik = self.cluster.traefik(*options)
         self.settle('traefik')
@@ -163,24 +175,25 @@ class Bench:
         traefik.kill()
         return median
 
-    def megabytes(self, key: str = 'VmRSS') -> float:
-        return float(self.node.memory(key)) / 1e6
+    def growth(self, moment: str) -> float:
+        """Megabytes since the node was empty. The kernel may drop pages of the binary, so anonymous memory is compared too."""
+        resident, anonymous = ((self.node.memory(key) - before) / 1e6 for key, before in self.empty.items())
+        print(f'  {moment}: {resident:+.1f} MB resident, {anonymous:+.1f} MB anonymous', flush=True)
+        return float(max(resident, anonymous))
 
-    def memory(self, empty: float) -> float:
-        grown: float = self.megabytes() - empty
+    def memory(self) -> float:
+        print(f'{self.count} routes and {min(self.count, self.options.services)} Services; {self.empty["VmRSS"] / 1e6:.1f} MB when empty')
+        grown: float = self.growth('added one by one')
         client: Client = Client('tidegate')
         if any(client.send(*self.target(f'r{number}'))[0] != 200 for number in range(self.count)):
             sys.exit('a route is not served')
-        print(f'{self.count} routes, {min(self.count, self.options.services)} Services: {grown:.1f} MB more than the {empty:.1f} MB when '
-              f'empty; {self.megabytes() - empty:.1f} MB more after a request to each', flush=True)
+        self.growth('after a request to each')
         self.node.stop()
         start: float = time.monotonic()
         self.node.start()
         seconds: float = time.monotonic() - start
         time.sleep(5)
-        print(f'after a restart: ready in {seconds:.1f} s, {self.megabytes() - empty:.1f} MB more than when empty '
-              f'(peak {self.megabytes("VmHWM") - empty:.1f} MB)', flush=True)
-        return max(grown, self.megabytes() - empty)
+        return max(grown, self.growth(f'after a restart, which took {seconds:.1f} s'))
 
     def failures(self) -> int:
         """Moves a route between two Services and replaces their endpoints, in turns. Each change is served before the next."""
@@ -193,7 +206,7 @@ class Bench:
             if number % 2:
                 addresses[service] = self.put_endpoint(service, number)
             else:
-                self.put_route('moving', service, ['tidegate'], number // 2)
+                self.put_route('moving', service, number // 2)
             expected: tuple[int, str] = (200, f'{addresses[service]} {number // 2}')
             wait_for(lambda: observer.send(*self.target('moving')) == expected, f'change {number} is served', seconds=60)
 
@@ -214,8 +227,6 @@ class Bench:
 
     def run(self) -> list[str]:
         """Returns the targets that were missed."""
-        time.sleep(3)
-        empty: float = self.megabytes()
         met: dict[str, bool] = {}
         if 'changes' in self.options.parts:
             met['no failed request'] = self.failures() == 0
@@ -223,11 +234,11 @@ class Bench:
             self.grow(self.options.routes)
             own: float = self.latency('tidegate')
             met[f'a new route within {LATENCY_MS_MAX} ms'] = own <= LATENCY_MS_MAX
-            if 'traefik' in self.options.parts:
-                met['ahead of Traefik'] = own < self.traefik_latency()
         if 'memory' in self.options.parts:
             self.grow(self.options.memory_routes)
-            met[f'at most {MEMORY_MB_MAX} MB'] = self.memory(empty) <= MEMORY_MB_MAX
+            met[f'at most {MEMORY_MB_MAX} MB'] = self.memory() <= MEMORY_MB_MAX
+        if 'traefik' in self.options.parts:
+            met['ahead of Traefik'] = own < self.traefik_latency()
         return [target for target, is_met in met.items() if not is_met]
 
 
