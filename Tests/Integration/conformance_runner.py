@@ -35,12 +35,12 @@ class Runner:
         self._make_certificates()
         self._apply(base)
 
-    def run(self, name):
+    def run(self, name, steps=None):
         objects = [each for manifest in TESTS[name]["manifests"] for each in self._read(manifest)]
         self._catch_up()
         try:
             self._apply(objects)
-            for step in TESTS[name]["steps"]:
+            for step in steps or TESTS[name]["steps"]:
                 (verb, subject), *options = step.items()
                 self._step = step
                 getattr(self, verb)(subject, **dict(options))

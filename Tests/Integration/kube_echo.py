@@ -11,6 +11,7 @@ Port 3000 speaks HTTP/1.1 and WebSocket (or gRPC), 3001 only h2c, and 8443 TLS w
 import base64
 import collections
 import contextlib
+import email.utils
 import hashlib
 import json
 import re
@@ -99,6 +100,7 @@ class EchoPod:
         for pair in filter(None, ",".join(request["headers"].get("x-echo-set-header", [])).split(",")):
             name, _, value = pair.strip().partition(":")
             fields[name] = f"{fields[name]},{value.strip()}" if name in fields else value
+        fields.setdefault("Date", email.utils.formatdate(usegmt=True))
         return 200, [*fields.items(), ("content-type", "application/json")], json.dumps(request).encode()
 
     def _record(self, connection, method, path, proto, fields, body):

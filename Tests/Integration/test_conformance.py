@@ -9,7 +9,7 @@ from conformance_ingress import IngressRunner, read_feature
 from conformance_runner import CORE_FEATURES, TESTS, Runner
 from harness import full_only
 from kube_api import documents
-from kube_cluster import DATA, ClusterTestCase
+from kube_cluster import CHART, DATA, ClusterTestCase
 from kube_control_plane import HOST, eventually
 
 CONTROLLER = "tidegate.dev/gateway-controller"
@@ -42,6 +42,12 @@ def http_profile(names):
     """The numbers of core and extended tests."""
     counts = collections.Counter(set(TESTS[name]["features"]) <= CORE_FEATURES for name in names if not name.startswith("GRPC"))
     return counts[True], counts[False]
+
+
+def chart_node(cluster):
+    """A node with default settings and only the chart's permissions."""
+    cluster.apply(cluster.tool("helm", "template", "tidegate", CHART, "--show-only=templates/rbac.yaml").stdout)
+    return cluster.node(kubernetes={"kubeconfig": str(cluster.write_kubeconfig(cluster.account_token("tidegate")))})
 
 
 def default_class(cluster, controller):
@@ -80,7 +86,7 @@ class Tidegate(ClusterTestCase):
     def setUpClass(cls):
         super().setUpClass()
         cls.runner = Runner(cls.cluster, CONTROLLER, DEADLINE)
-        cls.node = cls.cluster.node()
+        cls.node = chart_node(cls.cluster)
         eventually(lambda: cls.cluster.gateway_address("same-namespace", "gateway-conformance-infra"), "Tidegate writes status")
 
     def check(self, name):
@@ -90,13 +96,27 @@ class Tidegate(ClusterTestCase):
         finally:
             self.assertEqual(self.node.serving_pids, [serving], self.node.process.output[-6000:])
 
+    @full_only
+    def test_the_runner_notices_wrong_expectations_in_features_that_traefik_lacks(self):
+        self.addCleanup(setattr, self.runner, "deadline", DEADLINE)
+        self.runner.deadline = 10
+        for name, change, error in [
+                ("HTTPRouteCORS", {"forwarded": False}, "whether a backend responded"),
+                ("HTTPRouteRequestMirror", {"mirrors": {"infra-backend-v3": 100}}, "the mirrors got"),
+                ("GatewayTLSBackendClientCertificate", {"backend_client": "certificate"}, "the backend's peerCertificates"),
+                ("GatewayFrontendClientCertificateValidationInsecureFallback", {"fails": "connection"}, "must get no response"),
+                ("HTTPRouteHTTPSListener", {"client": "certificate"}, "asked for no client certificate")]:
+            *steps, last = TESTS[name]["steps"]
+            with self.subTest(name), self.assertRaisesRegex((AssertionError, RuntimeError), error):
+                self.runner.run(name, [*steps, {**last, **change}])
+
 
 class TidegateIngress(ClusterTestCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         default_class(cls.cluster, CONTROLLER)
-        cls.cluster.node()
+        chart_node(cls.cluster)
 
     check = run_feature
 

@@ -55,8 +55,8 @@ GatewayInfrastructure:
   manifests: [gateway-infrastructure.yaml]
   steps:
     - {ready: gateway-conformance-infra}
-    - {object: Gateway gateway-conformance-infra-test, conditions: [Accepted True]}
-    - {infrastructure: gateway-conformance-infra-test}
+    - {object: Gateway gateway-with-infrastructure-metadata, conditions: [Accepted True]}
+    - {infrastructure: gateway-with-infrastructure-metadata}
 
 GatewayFrontendInvalidDefaultClientCertificateValidation:
   features: [Gateway, HTTPRoute, GatewayFrontendClientCertificateValidation]
@@ -167,7 +167,7 @@ GatewayOptionalAddressValue:
   manifests: [gateway-optional-address-value.yaml]
   steps:
     - {ready: gateway-conformance-infra}
-    - {gateway: gateway-conformance-infra-test}
+    - {gateway: gateway-without-address-value}
 
 GatewaySecretInvalidReferenceGrant:
   features: [Gateway, ReferenceGrant]
@@ -201,12 +201,12 @@ GatewayStaticAddresses:
   features: [Gateway, GatewayStaticAddresses]
   manifests: [gateway-static-addresses.yaml]
   steps:
-    - {object: Gateway gateway-conformance-infra-test, conditions: [Accepted False UnsupportedAddress]}
-    - {patch: Gateway gateway-conformance-infra-test, change: [{op: remove, path: /spec/addresses/0}]}
-    - {object: Gateway gateway-conformance-infra-test, conditions: [Accepted True Accepted, Programmed False AddressNotUsable]}
-    - {patch: Gateway gateway-conformance-infra-test, change: [{op: remove, path: /spec/addresses/0}]}
-    - {balancer: gateway-conformance-infra-test}
-    - object: Gateway gateway-conformance-infra-test
+    - {object: Gateway gateway-static-addresses, conditions: [Accepted False UnsupportedAddress]}
+    - {patch: Gateway gateway-static-addresses, change: [{op: remove, path: /spec/addresses/0}]}
+    - {object: Gateway gateway-static-addresses, conditions: [Accepted True Accepted, Programmed False AddressNotUsable]}
+    - {patch: Gateway gateway-static-addresses, change: [{op: remove, path: /spec/addresses/0}]}
+    - {balancer: gateway-static-addresses}
+    - object: Gateway gateway-static-addresses
       conditions: [Accepted True Accepted, Programmed True Programmed]
       all_listeners: {http: {routes: 0, kinds: [HTTPRoute], conditions: [Accepted True, ResolvedRefs True]}}
       addresses: [{type: IPAddress, value: 192.0.2.10}]
