@@ -25,9 +25,13 @@ class Provider(Issuer):
         self.now, self.grants, self.revoked, self.refreshes = now, {}, [], []
         self.userinfo, self.changes, self.responds = {}, {}, threading.Event()
         self.responds.set()
+        # Changes to the discovery document and to token responses, and the status and body of an error that replaces those.
+        self.document, self.tokens, self.error = {}, {}, None
         self.on("/.well-known/openid-configuration", lambda x: self.send(x, 200, {
             "issuer": self.url, "jwks_uri": f"{self.url}/keys",
-            **{f"{name}_endpoint": f"{self.url}/{name}" for name in ("authorization", "token", "userinfo", "revocation", "end_session")}}))
+            **{f"{name}_endpoint": f"{self.url}/{name}" for name in ("authorization", "token", "userinfo", "revocation", "end_session")},
+            **self.document}))
+        self.on("/authorization", self.authorize)
         self.on("/token", self.grant)
         self.on("/userinfo", lambda x: self.send(x, 200 if self.userinfo else 500, self.userinfo))
         self.on("/revocation", lambda x: (self.revoked.append(query(f"?{x.read().decode()}")["token"]), x.respond()))
@@ -46,8 +50,14 @@ class Provider(Issuer):
         self.grants[code] = (asked, key or self.keys[0], claims)
         return f"{urllib.parse.urlsplit(asked['redirect_uri']).path}?code={code}&state={asked['state']}"
 
+    def authorize(self, exchange):
+        target = exchange.request.target
+        exchange.respond(302, [("Location", urllib.parse.urljoin(query(target)["redirect_uri"], self.approve(target)))])
+
     def grant(self, exchange):
         form = query(f"?{exchange.read().decode()}")
+        if self.error:
+            return self.send(exchange, *self.error)
         basic = base64.b64decode(exchange.request.get("authorization", "")[6:]).decode()
         client, secret = map(urllib.parse.unquote_plus, basic.split(":")) if basic else (form["client_id"], form.get("client_secret"))
         if secret != (None if client == "public" else SECRET):
@@ -63,7 +73,7 @@ class Provider(Issuer):
         self.grants[self.refresh_token] = grant
         claims = self.claims(**{"aud": client, "nonce": asked["nonce"], "iat": now, "exp": now + 600, **claims, **self.changes})
         return self.send(exchange, 200, {"access_token": f"access-{secrets.token_hex(8)}", "token_type": "Bearer", "expires_in": 600,
-                                         "refresh_token": self.refresh_token, "id_token": key.sign(claims)})
+                                         "refresh_token": self.refresh_token, "id_token": key.sign(claims), **self.tokens})
 
 
 class User:

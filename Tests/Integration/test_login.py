@@ -293,6 +293,7 @@ class OneNode(LoginTestCase):
         for keys, place in (({"client_id": None}, "client_id"), ({"issuer": "http://b.test"}, "issuer"), ({"ttl": "1s"}, "ttl"),
                             ({"headers": {"Host": "sub"}}, "headers.Host"), ({"logout_path": "/oauth2/login"}, "logout_path"),
                             ({"public_url": "https://a.test/x"}, "public_url"), ({"parameters": {"state": "x"}}, "parameters.state"),
+                            ({"parameters": {"max_age": "5m"}}, "parameters.max_age"),
                             ({"session": {"idle": "1ms"}}, "session.idle"), ({"id_token_header": "X-Jwt"}, "id_token_header")):
             with Project({"tidegate.yaml": json.dumps(self.settings({"bad": keys}))}) as folder:
                 result = command("validate", "--config", "tidegate.yaml", folder=folder)

@@ -32,7 +32,7 @@ extension ConfigurationTable {
   ]
 
   private static let loginEndpoints: SectionTable = SectionTable(
-    name: "authorizers.endpoints", doc: "An OpenID provider's endpoints. If all required ones are given, none is discovered.",
+    name: "authorizers.endpoints", doc: "An OpenID provider's endpoints. If all required ones are given, discovery may fail.",
     keys: LoginProvider.Endpoint.allCases.map { .optional($0.rawValue, .text(.nonEmpty), "Replaces `\($0.rawValue)_endpoint`.") })
 
   private static let loginSession: SectionTable = SectionTable(

@@ -42,6 +42,9 @@ struct LoginRules {
     for member in section["parameters"]?.map ?? [] where LoginProvider.reservedParameters.contains(member.key) {
       checker.fault(member.mark, member.value.path, "is set by the gateway; remove it")
     }
+    for member in section["parameters"]?.map ?? [] where member.key == "max_age" && UInt32(member.value.text ?? "") == nil {
+      checker.fault(member.value.mark, member.value.path, "must be a number of seconds, such as 300")
+    }
     for value in section["scopes"]?.list ?? [] where value.text?.contains(" ") == true {
       checker.fault(value.mark, value.path, "contains a space; list each scope separately")
     }

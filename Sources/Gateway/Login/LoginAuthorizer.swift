@@ -15,7 +15,7 @@ final class LoginAuthorizer: Authorizer {
     (self.client, self.style, route, self.headers) = (client, style, plan.route, headers)
     bearer = bearerTokens.map { checker in
       JWTAuthorizer(reader: IdentityReader([.header("authorization")]), checker: checker, route: plan.route) { request, token in
-        guard let caller = client.vault.caller(verifiedBearer: token, style: style), caller.isAdmitted else {
+        guard let caller = client.vault.caller(verifiedBearer: token, style: style), caller.refusal == nil else {
           return .deny(GatewayError(.accessDenied, authorizerError: TokenRejection.claim.description))
         }
         return headers.admit(caller, request)
@@ -46,7 +46,7 @@ final class LoginAuthorizer: Authorizer {
     if visit.browser.isForeign, !view.knownMethod.isSafe || view.wantsUpgrade {
       return visit.refuse(.foreign, reason: "the request comes from an origin that is not in `trusted_origins`", link: visit.root)
     }
-    guard caller.isAdmitted else { return visit.refuseUser() }
+    if let reason = caller.refusal { return visit.refuseUser(reason) }
     let decision: Authorization = route.decide(caller.token, at: view.wallTime)
     guard case .allow = decision else { return decision }
     return headers.admit(caller, visit.request)

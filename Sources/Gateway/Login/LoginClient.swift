@@ -31,6 +31,7 @@ final class LoginClient: Sendable {
   let vault: LoginVault
   let service: AuthorizerService
   private let checker: TokenChecker
+  /// Used until discovery succeeds, because some providers have no discovery document.
   private let configured: LoginProvider?
   private let state: Locked<State> = Locked(State())
 
@@ -46,7 +47,6 @@ final class LoginClient: Sendable {
 
   /// The last good discovery document is used while a new one is fetched, and if that fails.
   func withProvider(_ completion: @escaping Completion<LoginProvider>) {
-    if let configured { return completion(.success(configured)) }
     let (known, starts): (Result<LoginProvider, LoginFailure>?, Bool) = state.withLock { state in
       let starts: Bool = state.waiters == nil && SystemTime().monotonic() >= state.nextDiscovery
       if starts { state.waiters = [] }
@@ -63,9 +63,10 @@ final class LoginClient: Sendable {
     let request: HTTPClient.Request = HTTPClient.Request(url: source.location.discoveryURL, fields: [("Accept", "application/json")])
     send(request) { [self] response throws(LoginFailure) in
       try LoginProvider(settings, discovery: response, at: source.location)
-    } completion: { [self] result in
+    } completion: { [self] discovered in
+      let result: Result<LoginProvider, LoginFailure> = discovered.flatMapError { _ in configured.map { .success($0) } ?? discovered }
       let waiters: [Completion<LoginProvider>] = state.withLock { state in
-        let isGood: Bool = (try? result.get()) != nil
+        let isGood: Bool = (try? discovered.get()) != nil
         if isGood || (try? state.provider?.get()) == nil { state.provider = result }
         state.nextDiscovery = SystemTime().monotonic() + (isGood ? source.refresh : .seconds(1))
         return state.waiters.take() ?? []
@@ -84,16 +85,20 @@ final class LoginClient: Sendable {
     }
     let count: Int = state.withLock { exchange(&$0.redemptions, with: $0.redemptions + 1) }
     guard count < LoginClient.waitersMax else { return finish(nil, .failure(LoginClient.overload)) }
-    obtain({ $0.request(redeeming: code, of: login) }, completion: finish)
+    obtain({ $0.request(redeeming: code, of: login) }, credential: code, completion: finish)
   }
 
   /// `completion` gets nil if the provider has ended the session.
   func refresh(_ session: LoginSession, completion: @escaping LoginService.Waiter) {
     service.add(.sessionRefresh)
-    obtain({ $0.request(refreshing: session.refreshToken ?? "") }) { [self] received, result in
+    let token: String = session.refreshToken ?? ""
+    obtain({ $0.request(refreshing: token) }, credential: token) { [self] received, result in
       do throws(LoginFailure) { completion(try session.refreshed(by: try result.get(), settings, now: LoginService.now)) } catch {
         service.add(.sessionRefreshFailure)
-        guard case .unavailable(let reason) = error else { return completion(nil) }
+        guard case .unavailable(let reason) = error else {
+          service.warn("a refresh was refused; the user has to log in again", subject: settings.name, reason: error.reason)
+          return completion(nil)
+        }
         service.warn("cannot refresh a session; it gets status 503 after `session.grace`", subject: settings.name, reason: reason)
         completion(received.map(session.rotated) ?? session)
       }
@@ -113,13 +118,15 @@ final class LoginClient: Sendable {
 
   /// Calls the token endpoint, verifies the ID token and adds the userinfo.
   private func obtain(
-    _ request: @escaping @Sendable (LoginProvider) -> HTTPClient.Request,
+    _ request: @escaping @Sendable (LoginProvider) -> HTTPClient.Request, credential: String,
     completion: @escaping @Sendable (_ received: TokenGrant?, _ checked: Result<TokenGrant, LoginFailure>) -> Void
   ) {
     withProvider { [self] found in
       let provider: LoginProvider
       do throws(LoginFailure) { provider = try found.get() } catch { return completion(nil, .failure(error)) }
-      send(request(provider), read: TokenGrant.init) { [self] result in
+      send(request(provider)) { [self] response throws(LoginFailure) in
+        try TokenGrant(response, hiding: [settings.clientSecret ?? "", credential])
+      } completion: { [self] result in
         guard case .success(let grant) = result else { return completion(nil, result) }
         verify(grant.idToken, mayWait: true) { [self] failure in
           guard failure == nil, settings.fetchesUserinfo else { return completion(grant, failure.map { .failure($0) } ?? result) }

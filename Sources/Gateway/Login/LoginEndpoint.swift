@@ -58,14 +58,16 @@ final class LoginEndpoint: Authorizer {
       return visit.fail(.refused("the callback is from another issuer"), retry: login.returnAddress)
     }
     guard visit.parameter("error") == nil, let code = visit.parameter("code") else {
-      return visit.fail(.refused("the provider returned \(Shown.text(visit.parameter("error") ?? "no code"))"), retry: login.returnAddress)
+      let error: String = LoginFailure.text(error: visit.parameter("error") ?? "no code", description: visit.parameter("error_description"))
+      return visit.fail(.refused("the provider returned \(error)"), retry: login.returnAddress)
     }
     return visit.wait(for: { visit.client.redeem(code, of: login, completion: $0) }) { [style] visit, result in
       do throws(LoginFailure) {
         let session: LoginSession = try result.get()
-        guard session.claims.map(visit.settings.admits) == true else {
-          visit.client.service.add(.loginFailure)
-          return visit.refuseUser()
+        guard let claims = session.claims else { throw .refused("the user's claims are malformed") }
+        if let reason = visit.settings.refusal(of: claims) {
+          visit.report(failure: reason)
+          return visit.refuseUser(reason)
         }
         switch visit.store(session, style: style) {
         case .absent(let reason): throw .refused(reason)
@@ -102,7 +104,8 @@ final class LoginEndpoint: Authorizer {
       let after: String? = visit.settings.afterLogout.map {
         $0.hasPrefix("/") ? "\(visit.browser.origin)\(visit.root.dropLast())\($0)" : $0
       }
-      return (provider?.logoutURL(idToken: idToken, returningTo: after) ?? after).map(visit.redirect)
+      return (provider?.logoutURL(idToken: idToken, returningTo: after, home: visit.browser.origin + visit.root) ?? after).map(
+        visit.redirect)
         ?? visit.show(.loggedOut, link: visit.address(of: .login))
     }
   }
@@ -113,8 +116,8 @@ final class LoginEndpoint: Authorizer {
       case .absent(let reason): return visit.refuse(.required, reason: reason, link: visit.address(of: .login))
       case .unavailable: return visit.refuseOverdue()
       case .active(let caller):
-        guard caller.isAdmitted, let claims = caller.session?.claims else { return visit.refuseUser() }
-        return visit.respond(200, [MessageField("Content-Type", "application/json")], claims.json.serialized())
+        if let reason = caller.refusal { return visit.refuseUser(reason) }
+        return visit.respond(200, [MessageField("Content-Type", "application/json")], caller.session?.claims?.json.serialized() ?? [])
       }
     }
   }

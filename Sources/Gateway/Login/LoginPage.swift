@@ -18,6 +18,7 @@ struct LoginPage {
   static let failed: LoginPage = LoginPage(401, "Login failed", "The login was cancelled or could not be completed.", action: "Try again")
   static let denied: LoginPage = LoginPage(403, "Access denied", "Your account may not open this page.", action: "Log out", isForm: true)
   static let foreign: LoginPage = LoginPage(403, "Request blocked", "Another site sent this request.", action: "Continue")
+  static let wrongHost: LoginPage = LoginPage(500, "Login unavailable", "Login is not set up for this address.", action: "Try again")
   static let unavailable: LoginPage = LoginPage(503, "Login unavailable", "The identity provider is unavailable.", action: "Try again")
   static let confirmLogout: LoginPage = LoginPage(200, "Log out", "Do you want to log out?", action: "Log out", isForm: true)
   static let loggedOut: LoginPage = LoginPage(200, "Logged out", "You have logged out of this site.", action: "Log in again")

@@ -50,7 +50,7 @@ public final class LoginService: Sendable {
     state.withLock { ($0.ciphers, $0.host, $0.keyGeneration) = (ciphers, host, $0.keyGeneration + 1) }
   }
 
-  /// Refreshes a session for another node.
+  /// Refreshes a session for another node. An empty cookie is a probe, which gets 421 at once.
   public func refresh(cookie: [UInt8], authorizer: String, completion: @escaping @Sendable (LocalResponse) -> Void) {
     guard let client = clients.last(where: { $0.settings.name == authorizer }),
       let session = client.vault.open(session: String(decoding: cookie, as: UTF8.self))?.session

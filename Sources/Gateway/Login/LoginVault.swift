@@ -8,13 +8,14 @@ final class LoginCaller: Sendable {
   /// Nil for a bearer token.
   let session: LoginSession?
   let hasOldKey: Bool
-  let isAdmitted: Bool
+  /// Why the authorizer's rules refuse the user, or nil.
+  let refusal: String?
   let token: VerifiedToken
   let headerLines: [UInt8]
   fileprivate let bytes: Int
 
   init(_ claims: TokenClaims, session: LoginSession?, bearer: String?, hasOldKey: Bool, _ settings: LoginSettings, style: ClaimStyle) {
-    (self.session, self.hasOldKey, isAdmitted) = (session, hasOldKey, settings.admits(claims))
+    (self.session, self.hasOldKey, refusal) = (session, hasOldKey, settings.refusal(of: claims))
     token = VerifiedToken(claims, validity: .always, style: style)
     headerLines = settings.identityHeaders(of: claims, accessToken: bearer ?? session?.accessToken, idToken: session?.idToken)
       .flatMap { Array("\($0.name): ".utf8) + FieldText.safe(ArraySlice($0.value.utf8)) + [13, 10] }

@@ -97,6 +97,12 @@ struct LoginVisit {
 
   /// Sends the browser to the provider.
   func beginLogin(returningTo target: some Collection<UInt8>) -> Authorization {
+    // The browser would drop the session's cookie, and be sent to the provider again and again.
+    if let domain = settings.session.domain, !browser.isWithin(domain: domain) {
+      let reason: String = "\(Shown.text(browser.origin)) is outside `session.domain`; use another authorizer for this host"
+      report(failure: reason)
+      return refuse(.wrongHost, reason: reason, link: root)
+    }
     var generator: SystemRandomNumberGenerator = SystemRandomNumberGenerator()
     let login: PendingLogin = PendingLogin(
       redirectURI: browser.origin + address(of: .callback), returnAddress: browser.returnAddress(target) ?? root, now: LoginService.now,
@@ -111,10 +117,14 @@ struct LoginVisit {
     }
   }
 
+  func report(failure reason: String) {
+    client.service.add(.loginFailure)
+    client.service.warn("a login failed", subject: settings.name, reason: reason)
+  }
+
   /// Ends a login that did not succeed. It never redirects, because that could loop.
   func fail(_ failure: LoginFailure, retry address: String) -> Authorization {
-    client.service.add(.loginFailure)
-    client.service.warn("a login failed", subject: settings.name, reason: failure.reason)
+    report(failure: failure.reason)
     if case .refused = failure { return refuse(.failed, reason: failure.reason, link: address) }
     return refuse(.unavailable, reason: failure.reason, link: address)
   }
@@ -125,6 +135,7 @@ struct LoginVisit {
       switch page.status {
       case 401: GatewayError(.unauthorized, headers: [MessageField("WWW-Authenticate", "Bearer")])
       case 403: GatewayError(.accessDenied)
+      case 500: GatewayError(.authorizerConfigurationError)
       case 503: GatewayError(.overloaded)
       default: GatewayError(.default4XX, message: "Bad Request", status: page.status)
       }
@@ -134,7 +145,7 @@ struct LoginVisit {
     return respond(page.status, LoginPage.fields + error.headers, page.html(link: link))
   }
 
-  func refuseUser() -> Authorization { refuse(.denied, reason: "the user does not have the required claims", link: address(of: .logout)) }
+  func refuseUser(_ reason: String) -> Authorization { refuse(.denied, reason: reason, link: address(of: .logout)) }
 
   func refuseOverdue() -> Authorization { refuse(.unavailable, reason: "the provider is unavailable to refresh the session", link: root) }
 

@@ -40,6 +40,8 @@ struct NodeLogins {
 }
 
 private struct Host: LoginHost {
+  private static let probeNanoseconds: UInt64 = 3_000_000_000
+
   let name: String
   let peers: CacheService
   let logouts: LogoutStore
@@ -56,8 +58,12 @@ private struct Host: LoginHost {
     func rank(_ node: String) -> UInt64 { StableHash.hash("\(session) \(node)") }
     @Sendable func ask(_ nodes: ArraySlice<CacheMember>) {
       guard let node = nodes.first else { return completion(nil) }
-      peers.ask(node, .refreshSession, about: authorizer, body: cookie, bytesMax: 1 << 20, within: UInt64(timeout.wholeNanoseconds)) {
-        if $0?.status == 200 || $0?.status == LoginService.endedStatus { completion($0) } else { ask(nodes.dropFirst()) }
+      // A paused node must not get the cookie. It would use the refresh token when it resumes, after its substitute has.
+      peers.ask(node, .refreshSession, about: authorizer, body: [], bytesMax: 1 << 10, within: Host.probeNanoseconds) { probe in
+        guard probe?.status == 421 else { return ask(nodes.dropFirst()) }
+        peers.ask(node, .refreshSession, about: authorizer, body: cookie, bytesMax: 1 << 20, within: UInt64(timeout.wholeNanoseconds)) {
+          if $0?.status == 200 || $0?.status == LoginService.endedStatus { completion($0) } else { ask(nodes.dropFirst()) }
+        }
       }
     }
     ask(peers.peerNodes.filter { rank($0.name) > rank(name) }.sorted { rank($0.name) > rank($1.name) }.prefix(3))

@@ -27,6 +27,12 @@ public struct BrowserRequest: Sendable {
     isForeign = isTrusted != true && (header("sec-fetch-site").map { $0 != "same-origin" && $0 != "none" } ?? (isTrusted == false))
   }
 
+  /// Whether the browser accepts a cookie for this domain from the site (RFC 6265 §5.1.3).
+  public func isWithin(domain: String) -> Bool {
+    let host: Substring = origin.drop { $0 != "/" }.dropFirst(2).prefix { $0 != ":" }
+    return host == domain || host.hasSuffix("." + domain)
+  }
+
   /// As browsers write it (RFC 6454 §6.2).
   public static func normalized(origin text: String) -> String {
     let origin: String = KeyLocation.withoutSlash(text.lowercased())

@@ -10,6 +10,11 @@ public enum LoginFailure: Error, Equatable, Sendable {
   /// A later attempt may succeed.
   case unavailable(String)
 
+  /// A provider's error (RFC 6749 §4.1.2.1 and §5.2) as text for operators.
+  public static func text(error code: String, description: String?) -> String {
+    Shown.text(code) + (description.map { ": " + Shown.text($0) } ?? "")
+  }
+
   public var reason: String {
     switch self {
     case .refused(let reason), .unavailable(let reason): reason
@@ -49,10 +54,11 @@ public struct LoginProvider: Sendable {
     guard response.status == 200, let document = try? JSONValue.parse(response.body), let named = document["issuer"]?.stringValue else {
       throw .unavailable("\(location.discoveryURL) is not a discovery document (status \(response.status))")
     }
-    guard named == settings.issuer || KeyLocation.withoutSlash(named) == location.address else {
+    let own: String = KeyLocation.withoutSlash(settings.issuer)
+    if named.contains("{tenantid}") { throw .unavailable("the discovery document is for all tenants; set `issuer` to that of one tenant") }
+    guard named == settings.issuer || location.address != own && KeyLocation.withoutSlash(named) == location.address else {
       throw .unavailable("the discovery document is for the issuer \(Shown.text(named)); set `issuer` to exactly that")
     }
-    let own: String = KeyLocation.withoutSlash(settings.issuer)
     for endpoint in Endpoint.allCases where endpoints[endpoint] == nil {
       guard var url = document[endpoint.rawValue + "_endpoint"]?.stringValue, !url.isEmpty else { continue }
       // Browsers go to the public address, also if the gateway reaches the provider at another.
@@ -90,7 +96,11 @@ public struct LoginProvider: Sendable {
   }
 
   /// OpenID Connect RP-Initiated Logout §2. Servers refuse long URLs, so a large ID token is left out, and the provider asks the user.
-  public func logoutURL(idToken: String?, returningTo address: String?) -> String? {
+  public func logoutURL(idToken: String?, returningTo address: String?, home: String) -> String? {
+    // Cognito does not follow the standard, and shows an error without `logout_uri`.
+    if KeyLocation.isUserPool(settings.issuer) {
+      return url(.endSession, [("client_id", settings.clientID), ("logout_uri", address ?? home)])
+    }
     let hint: String? = idToken.flatMap { $0.utf8.count <= 6000 ? $0 : nil }
     return url(.endSession, [("client_id", settings.clientID), ("id_token_hint", hint), ("post_logout_redirect_uri", address)])
   }

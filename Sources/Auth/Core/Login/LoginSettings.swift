@@ -73,13 +73,18 @@ public struct LoginSettings: Hashable, Sendable {
   /// All request headers that the authorizer may set.
   public var headerNames: [String] { headers.keys.sorted() + [accessTokenHeader, idTokenHeader].compactMap { $0 } }
 
-  /// Whether a user with these claims may pass.
-  public func admits(_ user: TokenClaims) -> Bool {
-    guard claims.allSatisfy({ TokenRules.holds($0, for: user) }) else { return false }
-    if user.hasUnverifiedEmail && (!emailDomains.isEmpty || claims.contains { $0.name == "email" }) { return false }
+  /// Why a user with these claims may not pass, or nil.
+  public func refusal(of user: TokenClaims) -> String? {
+    if let name = claims.first(where: { !TokenRules.holds($0, for: user) })?.name {
+      return user[name].map { _ in "the claim `\(name)` has none of the required values" } ?? "the provider sent no claim `\(name)`"
+    }
+    if user.hasUnverifiedEmail && (!emailDomains.isEmpty || claims.contains { $0.name == "email" }) {
+      return "the email address is unverified"
+    }
     let email: [UInt8] = (user["email"]?.stringValue ?? "").utf8.map(ASCII.lowercased)
     let parts: [ArraySlice<UInt8>] = email.split(separator: UInt8(ascii: "@"), omittingEmptySubsequences: false)
-    return emailDomains.isEmpty || parts.count == 2 && emailDomains.contains { $0.utf8.elementsEqual(parts[1]) }
+    if emailDomains.isEmpty || parts.count == 2 && emailDomains.contains(where: { $0.utf8.elementsEqual(parts[1]) }) { return nil }
+    return email.isEmpty ? "the provider sent no claim `email`" : "the email address is not in `email_domains`"
   }
 
   /// The headers that tell a backend who is calling. The values may still contain control characters.

@@ -5,7 +5,7 @@ import Runtime
 public struct TokenGrant: Sendable {
   private static let limits: JSONLimits = JSONLimits(depthMax: 16)
   /// These errors of RFC 6749 §5.2 concern the gateway or the provider, so they end no user's session.
-  private static let temporaryErrors: Set<String> = ["invalid_client", "server_error", "temporarily_unavailable"]
+  private static let temporaryErrors: Set<String> = ["invalid_client", "unauthorized_client", "server_error", "temporarily_unavailable"]
 
   public let accessToken: String
   /// The caller verifies its signature, issuer, audience and times.
@@ -16,10 +16,16 @@ public struct TokenGrant: Sendable {
   private(set) var userinfo: TokenClaims?
 
   /// RFC 6749 §5.1.
-  public init(_ response: HTTPClient.Response) throws(LoginFailure) {
+  /// - Parameter credentials: those of the request, which some providers quote in their errors.
+  public init(_ response: HTTPClient.Response, hiding credentials: [String] = []) throws(LoginFailure) {
     let json: JSONValue = (try? JSONValue.parse(response.body, limits: TokenGrant.limits)) ?? .null
     if let code = json["error"]?.stringValue {
-      let reason: String = "the token endpoint returned the error \(Shown.text(code))"
+      let description: String? = credentials.filter { !$0.isEmpty }.reduce(json["error_description"]?.stringValue) {
+        $0?.replacing($1, with: "***")
+      }
+      let reason: String = "the token endpoint returned the error \(LoginFailure.text(error: code, description: description))"
+      // This is how Auth0 reports a wrong client secret.
+      if response.status == 401, code == "access_denied" { throw .unavailable(reason) }
       let isTemporary: Bool = response.status >= 500 || response.status == 429 || TokenGrant.temporaryErrors.contains(code)
       throw isTemporary ? .unavailable(reason) : .refused(reason)
     }
@@ -33,7 +39,9 @@ public struct TokenGrant: Sendable {
     // Some providers write the number as a string.
     let seconds: Double = json["expires_in"].flatMap { $0.doubleValue ?? $0.stringValue.flatMap { Double($0) } } ?? 0
     lifetimeSeconds = seconds >= 1 ? Int64(min(seconds, 1e9)) : nil
-    scopes = json["scope"]?.stringValue?.split(separator: " ").map(String.init)
+    // Cognito may grant fewer scopes than were requested, and lists them only in the access token.
+    let granted: JSONValue? = json["scope"] ?? (try? JSONWebToken(ArraySlice(access.utf8)))?.claims["scope"]
+    scopes = granted?.stringValue?.split(separator: " ").map(String.init)
   }
 
   /// OpenID Connect Core §5.3.2.

@@ -13,8 +13,7 @@ public struct KeyLocation: Hashable, Sendable {
     self.issuer = issuer
     self.address = KeyLocation.withoutSlash(address ?? issuer)
     // A user pool's keys are at a fixed path, and emulators do not always have a discovery document.
-    let isUserPool: Bool = issuer.hasPrefix("https://cognito-idp.") && (issuer.contains(".amazonaws.com/") || issuer.contains(".com.cn/"))
-    self.keySetURL = keySetURL ?? (isUserPool ? self.address + "/.well-known/jwks.json" : nil)
+    self.keySetURL = keySetURL ?? (KeyLocation.isUserPool(issuer) ? self.address + "/.well-known/jwks.json" : nil)
   }
 
   public var discoveryURL: String { address + "/.well-known/openid-configuration" }
@@ -40,6 +39,10 @@ public struct KeyLocation: Hashable, Sendable {
     guard let host = HTTPClient.host(of: url) else { return "is not a valid URL; write it as https://host/path" }
     if isSecure(url) || host == "localhost" || SocketAddress(host: host, port: 1)?.unmapped.isLoopback == true { return nil }
     return "uses plain HTTP, which is accepted on loopback only; use https"
+  }
+
+  static func isUserPool(_ issuer: String) -> Bool {
+    issuer.hasPrefix("https://cognito-idp.") && (issuer.contains(".amazonaws.com/") || issuer.contains(".com.cn/"))
   }
 
   static func isSecure(_ url: String) -> Bool { url.lowercased().hasPrefix("https://") }
