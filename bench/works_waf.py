@@ -56,8 +56,9 @@ def measure(bench: Any, row: Row, gateways: list[Any], headers: dict[str, str], 
         file.writelines(f'wrk.headers["{name}"] = [==[{value}]==]\n' for name, value in headers.items())
 
     def drive(gateway: Any, query: str = 'page=2&sort=name') -> Any:
-        # ModSecurity responds to too few requests in one second.
-        return bench.client.wrk(gateway.url(f'/1k/7?{query}'), 4 if gateway.name == 'nginx' else 1, script=['-s', script])
+        # ModSecurity responds to too few requests in one second, and may exceed wrk's timeout.
+        options = ['-s', script, '--timeout', '60s']
+        return bench.client.wrk(gateway.url(f'/1k/7?{query}'), 5 if gateway.name == 'nginx' else 1, script=options)
 
     for gateway in gateways:
         if gateway.name != 'none' and not drive(gateway, 'page=1%27%20OR%201=1--').failed:
