@@ -3,6 +3,7 @@ import contextlib
 import json
 import pathlib
 import re
+import secrets
 import ssl
 import threading
 
@@ -39,7 +40,22 @@ class IngressTests(ClusterTestCase):
             "kind": "Ingress", "metadata": {"name": name, "annotations": annotations},
             "spec": {"ingressClassName": "tidegate", "rules": [rule], **(spec or {})}})
         eventually(lambda: self.addresses(name) or self.events(name), f"{name} is handled")
+        self.settle()
         return name
+
+    def settle(self):
+        """A status can appear just before its routes. Changes apply in order, so this waits until a later one is served."""
+        location = f"/{secrets.token_hex(4)}"
+        self.cluster.put({
+            "kind": "Ingress", "metadata": {"name": "marker", "annotations": {PREFIX + "temporal-redirect": location}},
+            "spec": {
+                "ingressClassName": "tidegate", "rules": [{"host": "marker"}],
+                "defaultBackend": {"service": {"name": "shop", "port": {"number": 80}}}}})
+
+        def is_served():
+            with Wire(80, timeout=30) as wire:
+                return wire.request("GET", "/", host="marker").get("location") == location
+        eventually(is_served, "the marker is served")
 
     def addresses(self, name):
         return self.cluster.get("Ingress", name)["status"]["loadBalancer"].get("ingress")

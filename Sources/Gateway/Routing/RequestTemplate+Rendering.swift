@@ -39,7 +39,7 @@ extension RequestTemplate.Variable {
       request.invocation.text.fields.filter { $0.name.lazy.map(ASCII.lowercased).elementsEqual(name.utf8) }.map(\.value)
     }
     switch self {
-    case .scheme: return ArraySlice((request.invocation.origin.isSecure ? "https" : "http").utf8)
+    case .scheme: return ArraySlice((view.isClientSecure ? "https" : "http").utf8)
     case .host: return ArraySlice(HostTable.name(in: view.authority).bytes)
     case .authority: return ArraySlice(view.authority.bytes)
     case .requestURI: return ArraySlice(view.path.bytes) + view.query.bytes
