@@ -1,6 +1,7 @@
 """A real browser without a window, driven by the Chrome DevTools protocol."""
 import base64
 import json
+import pathlib
 import shutil
 import tempfile
 import urllib.request
@@ -13,7 +14,8 @@ from harness import Process, free_port, wait_until
 class Browser:
     """Chromium with one page; ready inside a `with` block."""
 
-    def __init__(self, width=1200, height=1500):
+    def __init__(self, width=1200, height=1500, preferences=None):
+        self.preferences = preferences
         self.size = (width, height)
         self.number = 0
         self.said = []
@@ -23,6 +25,10 @@ class Browser:
         if not program:
             raise RuntimeError("chromium is not installed; run `make setup`")
         self.folder = tempfile.TemporaryDirectory(prefix="browser-", ignore_cleanup_errors=True)
+        if self.preferences:
+            profile = pathlib.Path(self.folder.name, "Default")
+            profile.mkdir()
+            (profile / "Preferences").write_text(json.dumps(self.preferences))
         port = free_port()
         self.process = Process(
             [program, "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars", "--no-first-run",

@@ -294,6 +294,8 @@ class OneNode(LoginTestCase):
                             ({"headers": {"Host": "sub"}}, "headers.Host"), ({"logout_path": "/oauth2/login"}, "logout_path"),
                             ({"public_url": "https://a.test/x"}, "public_url"), ({"parameters": {"state": "x"}}, "parameters.state"),
                             ({"parameters": {"max_age": "5m"}}, "parameters.max_age"),
+                            ({"issuer": "https://b.test/.well-known/openid-configuration"}, "issuer"),
+                            ({"endpoints": {"userinfo": "https://b.test/me"}}, "endpoints.userinfo"),
                             ({"session": {"idle": "1ms"}}, "session.idle"), ({"id_token_header": "X-Jwt"}, "id_token_header")):
             with Project({"tidegate.yaml": json.dumps(self.settings({"bad": keys}))}) as folder:
                 result = command("validate", "--config", "tidegate.yaml", folder=folder)

@@ -36,6 +36,12 @@ struct LoginRules {
     if let value = section["client_authentication"], section["client_secret"] == nil {
       checker.fault(value.mark, value.path, "needs `client_secret`")
     }
+    if let value = section["issuer"], settings.issuer.hasSuffix("/.well-known/openid-configuration") {
+      checker.fault(value.mark, value.path, "is the URL of the discovery document; use the `issuer` that the document names")
+    }
+    if let value = section.section("endpoints")?["userinfo"], !settings.fetchesUserinfo {
+      checker.fault(value.mark, value.path, "needs `userinfo: true`")
+    }
     for value in LoginProvider.Endpoint.allCases.compactMap({ section.section("endpoints")?[$0.rawValue] }) {
       if let reason = value.text.flatMap(LoginProvider.refusal) { checker.fault(value.mark, value.path, reason) }
     }
