@@ -74,7 +74,8 @@ class Routing(ClusterTestCase):
             start = time.monotonic()
             self.assertEqual(echo(name, target(2), method="PUT", body=b"again")["body"], "again")
             self.assertGreater(time.monotonic() - start, 0.39, "load can only make the backoff longer")
-            self.assertEqual([get(name, each).status for each in (target(3), target(3, code=""), target(1, "/retry/late"))], [500, 503, 504])
+            hopeless = target(3), target(3, code=""), target(1, "/retry/late")
+            self.assertEqual([get(name, each).status for each in hopeless], [500, 503, 504])
 
     def test_an_attempt_that_times_out_is_repeated(self):
         (pod,), released = self.cluster.backend("slow"), threading.Event()
@@ -93,7 +94,7 @@ class Routing(ClusterTestCase):
         with Wire(GATEWAY, timeout=60) as wire:
             wire.send(head("POST", "/m", [("Transfer-Encoding", "chunked")], host="mirror.test") + chunk(b"a") + chunk(b"b") + b"0\r\n\r\n")
             own = json.loads(wire.read().body)
-        copies = [eventually(lambda: [each for each in pod.requests if each["path"] == "/m"], "the copy arrives")[0] for pod in pods]
+        copies = [eventually(lambda pod=pod: [each for each in pod.requests if each["path"] == "/m"], "it is copied")[0] for pod in pods]
         for request in [own, *copies]:
             self.assertEqual((request["body"], request["headers"]["x-text"], request["host"]), ("ab", ["$context.requestId"], "inner.test"))
 
@@ -139,6 +140,25 @@ class Routing(ClusterTestCase):
                 stream = client.start("POST", authority="small.test", end=False)
                 client.send(stream, b"x" * size, end=True)
                 self.assertEqual(client.finish(stream).status, status)
+
+    def test_a_redirect_fills_in_its_variables(self):
+        self.ingress("moved", {"permanent-redirect": "https://www.$host$request_uri"})
+        location = eventually(lambda: get("moved", "/a?q", port=INGRESS).get("location"), "the Ingress is served")
+        self.assertEqual(location, "https://www.moved.test/a?q")
+
+    def test_a_response_from_an_ingress_has_one_date(self):
+        self.ingress("dated", {})
+        eventually(lambda: echo("dated", port=INGRESS), "the Ingress is served")
+        self.assertEqual(len(get("dated", port=INGRESS).all("date")), 1)
+        (pod,) = self.cluster.backend("bare")
+
+        def respond(connection):
+            connection.recv(1 << 16)
+            connection.sendall(b"HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
+        pod.servers[0].handle = respond
+        self.ingress("dated", {}, backend="bare")
+        eventually(lambda: get("dated", port=INGRESS).status == 204, "the backend without a date responds")
+        self.assertRegex(get("dated", port=INGRESS).get("date"), r"^\w{3}, \d\d \w{3} \d{4} [\d:]{8} GMT$")
 
     def test_other_spellings_do_not_get_round_an_address_list(self):
         self.ingress("site", {})

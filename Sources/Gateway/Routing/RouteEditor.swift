@@ -1,6 +1,7 @@
 // Applies a route's rewrite and its constant header rules to heads in the engine's buffers, without allocating.
 import APIModel
 import Proxy
+import Runtime
 
 /// SAFETY: (@unchecked Sendable) written by `init` and only read afterwards. `texts` owns what the views refer to.
 final class RouteEditor: MessageEditor, @unchecked Sendable {
@@ -10,6 +11,8 @@ final class RouteEditor: MessageEditor, @unchecked Sendable {
   private let rewrite: ByteView?
   private let rewriteParameters: Int
   private let locations: LocationMap?
+  /// A route that names itself in `Server` also supplies a missing `Date` (RFC 9110 §6.6.1).
+  private let addsDate: Bool
   let rewriter: PathRewriter?
   let affinity: AffinityCookie?
 
@@ -26,6 +29,7 @@ final class RouteEditor: MessageEditor, @unchecked Sendable {
       return (carrier, carrier == header.name ? .keep : .unwrap)
     }
     request = HeaderTable(computed + HeaderTable.removals(requestChanges), adding: requestChanges.constantLines, texts)
+    addsDate = responseChanges.set.contains { $0.name.lowercased() == "server" }
     var rules = HeaderTable.removals(responseChanges)
     if options.cors != nil { rules.append(("access-control-*", .remove)) }
     if locations != nil { rules += [("location", .mapLocation), ("content-location", .mapLocation)] }
@@ -71,8 +75,21 @@ final class RouteEditor: MessageEditor, @unchecked Sendable {
     }
     if let mapped { mapped.withView { _ = head.append(lines: $0) } }
     head.append(lines: response.lines)
+    if addsDate { addDate(to: &head) }
     if let affinity, let endpoint = exchange.substituteEndpoint {
       affinity.line(endpoint: endpoint, isSecure: exchange.isSecure).withView { _ = head.append(lines: $0) }
+    }
+  }
+
+  // SAFETY: `replace` provides room for the line.
+  @inline(never)
+  private func addDate(to head: inout HeadText) {
+    var hasDate: Bool = false
+    head.forEachField { name, _ in hasDate = hasDate || name.equals(ignoringCase: "date") }
+    guard !hasDate, head.append(lines: ByteView("Date: \r\n")) else { return }
+    head.replace(head.count - 4..<head.count - 4, bytesMax: CivilTime.imfFixdateBytes) { out in
+      CivilTime(SystemTime().wall()).writeIMFFixdate(to: out)
+      return CivilTime.imfFixdateBytes
     }
   }
 

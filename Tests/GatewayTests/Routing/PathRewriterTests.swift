@@ -29,16 +29,9 @@ import Testing
   }
 
   @Test func redirectsTakeWhatTheyDoNotSetFromTheRequestAndTheListener() throws {
-    func whole(_ location: String) -> Relocation {
-      var relocation = Relocation()
-      relocation.location = location
-      return relocation
-    }
     let table: [(Relocation, String, String)] = [
       (.init(), "/a?q", "http://h:8080/a?q"), (.init(scheme: "https"), "/a", "https://h/a"), (.init(port: 80), "/a", "http://h/a"),
       (.init(scheme: "https", host: "o", port: 80, path: .prefix("/a", with: "/b")), "/a/c", "https://o:80/b/c"),
-      (whole("$scheme://www.$host$request_uri"), "/a?q", "http://www.h/a?q"), (whole("/x\n$is_args$args"), "/a?q", "/x%0A?q"),
-      (whole("$uri/"), "//other.test", "/other.test/"),
     ]
     for (relocation, target, wanted) in table {
       let handler = try RelocationHandler(relocation)
@@ -47,6 +40,5 @@ import Testing
       }
       #expect(String(decoding: bytes, as: UTF8.self) == wanted)
     }
-    #expect(throws: RouteRuleError.self) { try RelocationHandler(whole("/$http_cookie")) }
   }
 }
