@@ -159,8 +159,14 @@ class Bench:
         self.count = self.options.routes
         self.cluster.delete('Gateway', 'edge')
         self.put_gateway('traefik')
+        # Without a default certificate, Traefik generates one for each new configuration.
+        authority: Any = importlib.import_module('certificates').Authority()
+        self.cluster.addCleanup(authority.__exit__)
+        certificate, key = authority.issue('default', 'DNS:default.test')
+        file: Path = self.cluster.folder / 'tls.yaml'
+        file.write_text(f'tls:\n stores:\n  default:\n   defaultCertificate:\n    certFile: {certificate}\n    keyFile: {key}\n')
         options: list[str] = [f'--entrypoints.web.address=127.0.0.1:{PORTS["traefik"]}', '--providers.kubernetesgateway',
-                              '--providers.providersthrottleduration=0s']
+                              '--providers.providersthrottleduration=0s', f'--providers.file.filename={file}']
         # Traefik writes five statuses a second. Copying its first one to all routes saves ten minutes.
         traefik: Any = self.cluster.traefik(*options)
         wait_for(lambda: any(self.statuses('traefik').values()), 'Traefik writes a status', 5)
