@@ -106,7 +106,8 @@ class Serving(ServingTestCase):
         eventually(lambda: not self.pod.servers[0].connections, "its connections are closed", 30)
 
     def test_an_authorizer_at_the_admin_listener_fails_closed(self):
-        self.serve(policy("a", authorizer={"type": "http", "url": f"http://localhost:{self.node.admin_port}/healthz"}), route("a", path="/a"))
+        url = f"http://localhost:{self.node.admin_port}/healthz"
+        self.serve(policy("a", authorizer={"type": "http", "url": url}), route("a", path="/a"))
         self.await_status(500, "/a")
         self.assertIn("admin or private listener", self.node.admin("/kubernetes").text)
 
