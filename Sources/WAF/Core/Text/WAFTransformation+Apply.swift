@@ -1,6 +1,6 @@
 // AWS WAF's text transformations (AWS WAF developer guide, "Using text transformations").
 import APIModel
-import COpenSSL
+import COpenSSL  // tidy: allow heart-import: only the MD5 and SHA-256 digests, which are pure functions
 import Proxy
 import Runtime
 
