@@ -92,7 +92,9 @@ public final class SocketKeeper {
   }
 
   /// Closes the address; connections that wait there and that the serving process does not hold open are reset.
+  /// `kubernetesPrefix` alone stands for the ports of Kubernetes that this serving process has not asked for.
   func unlisten(_ text: String) {
+    if text == SocketKeeper.kubernetesPrefix { return releaseUnclaimed(ofKubernetes: true) }
     guard let index = held.firstIndex(where: { $0.text == text }) else { return }
     for descriptor in held[index].descriptors { close(descriptor) }
     held.remove(at: index)
@@ -103,9 +105,9 @@ public final class SocketKeeper {
     for index in held.indices { held[index].claimed = false }
   }
 
-  /// Closes what this life did not ask for.
-  func releaseUnclaimed() {
-    for text in held.filter({ !$0.claimed }).map(\.text) { unlisten(text) }
+  /// Closes what this life did not ask for. The ports of Kubernetes come later, when the serving process has listed the objects.
+  func releaseUnclaimed(ofKubernetes: Bool = false) {
+    for entry in held where !entry.claimed && entry.text.hasPrefix(SocketKeeper.kubernetesPrefix) == ofKubernetes { unlisten(entry.text) }
   }
 
   /// Whether this process could listen on a TCP address now.

@@ -20,7 +20,9 @@ extension ServerState.Wishes {
 /// Confined to the main thread.
 final class KubernetesService {
   /// Below the time that the master gives a new binary to become ready.
-  private static let restartTimeout: Duration = .seconds(15)
+  private static let restartTimeout: Duration = .seconds(10)
+  /// How long connections may queue on the ports of the previous process while the objects are not listed.
+  private static let inheritedPortsTimeout: Duration = .seconds(120)
   /// After so many changes, the memory that was used to read them goes back to the system.
   private static let changesPerTrim: Int = 256
 
@@ -34,6 +36,7 @@ final class KubernetesService {
   /// The last listeners of the served snapshot.
   private var sockets: [GatewayPorts.Socket] = []
   private var changeCount: (sinceTrim: Int, sinceTick: Int) = (0, 0)
+  private var hasInheritedPorts: Bool = true
   private let started: MonotonicTime = SystemTime().monotonic()
 
   /// Begins to list the objects. Nil if the configuration has no `kubernetes`.
@@ -41,6 +44,7 @@ final class KubernetesService {
     let (configuration, state): (Configuration, ServerState) = (process.first, process.state)
     guard let settings = configuration.kubernetes else {
       state.statistics.include({ KubernetesStatus.emptyFamilies })
+      try? process.link.unlisten(SocketKeeper.kubernetesPrefix)
       return nil
     }
     let reserved: ReservedAddresses = ReservedAddresses(process.current.node)
@@ -60,8 +64,8 @@ final class KubernetesService {
     source.start()
   }
 
-  /// After a crash or in an upgrade, connections are queued on the master's sockets. The master closes the sockets that this process
-  /// has not claimed when it reports that it is ready, so it first waits for the objects.
+  /// After a crash or in an upgrade, connections are queued on the master's sockets. This waits a while for the objects, so that an
+  /// upgrade usually reports success only when they are served.
   func reclaimPorts() {
     guard (try? process.link.kept()) != nil else { return }
     process.link.status("listing the objects in Kubernetes")
@@ -74,6 +78,10 @@ final class KubernetesService {
     if let delta = feed.take() { apply(delta) }
     // That wish comes once a second.
     guard wishes.contains(.certificates) else { return }
+    if hasInheritedPorts, status.isSynchronized || SystemTime().monotonic() - started > KubernetesService.inheritedPortsTimeout {
+      try? process.link.unlisten(SocketKeeper.kubernetesPrefix)
+      hasInheritedPorts = false
+    }
     var retry: ServingDelta = ServingDelta()
     retry.listeners = ports.freed
     if !retry.isEmpty { apply(retry) }
