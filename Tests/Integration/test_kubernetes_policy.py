@@ -110,6 +110,23 @@ spec:
         self.until(401, "fetched")
         self.assertEqual([self.get(name, token).status for name in ("inline", "fetched") for token in tokens], [200, 401, 401, 200])
 
+    def test_cognito_takes_the_tokens_of_its_pool(self):
+        pools = "https://cognito-idp.us-east-1.amazonaws.com/us-east-1_"
+        self.policy("pool", authorizer={
+            "type": "cognito", "userPools": ["us-east-1_Ours"], "audience": ["orders"], "jwksURI": f"{self.issuer.url}/keys"})
+        self.until(401, "pool")
+        for claims, status in [({}, 200), ({"iss": f"{pools}Other"}, 401), ({"aud": "other"}, 401), ({"token_use": "access"}, 401)]:
+            token = self.issuer.token(**{"iss": f"{pools}Ours", "token_use": "id", **claims})
+            self.assertEqual(self.get("pool", bearer(token)).status, status, claims)
+
+    def test_the_status_shows_when_a_policy_protects_nothing(self):
+        self.policy("moved", authorizer=self.issuer.authorizer())
+        self.cluster.patch("HTTPRoute", "moved", {"spec": {"parentRefs": [{"name": "elsewhere"}]}})
+        self.assertEqual(self.status("moved", "NotAttached")["ancestors"], [])
+        self.route("moved")
+        self.status("moved", "Accepted")
+        self.until(401, "moved")
+
     def test_introspection_uses_a_secret_and_a_private_authority(self):
         authority, tls = self.enterContext(Authority()), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(*authority.issue("endpoint", "IP:127.0.0.1"))
@@ -160,14 +177,14 @@ spec:
 
     def test_the_schema_refuses_incomplete_policies(self):
         for spec in [{}, {"authorizer": {"type": "jwt"}}, {"authorizer": {"type": "lambda"}}, {"throttle": [{}]},
-                     {"throttle": [{"rate": "fast"}]}, {"apiKeys": {"secretRefs": []}}]:
+                     {"throttle": [{"rate": "fast"}]}, {"apiKeys": {"secretRefs": []}}, {"cache": {"defaultTTL": "30"}}]:
             with self.subTest(spec), self.assertRaises(APIError) as raised:
                 self.cluster.put({"kind": "TidegatePolicy", "metadata": {"name": "refused"}, "spec": spec})
             self.assertEqual(raised.exception.status, 422)
 
     def test_two_nodes_share_a_limit_and_the_cache(self):
         self.policy("limited", throttle=[{"rate": "1/h", "burst": 1000}])
-        self.policy("cached", cache={"defaultTTL": "1h"})
+        self.policy("cached", cache={"defaultTTL": "1h30m", "bodyMax": "1Mi"})
         machine = self.cluster.attach(Machine(self))
         gossip = {**self.gossip, "listen": f"{machine.ip}:7946", "seeds": [self.gossip["listen"]]}
         self.cluster.node(self, machine=machine, cluster=gossip)

@@ -26,6 +26,7 @@ import Testing
     let full: JSONValue = ["ancestors": .array((0..<16).map { ["controllerName": "other\($0)"] })]
     let cases: [(JSONValue, JSONValue)] = [
       (["ancestors": [["controllerName": "own"]]], full), (.null, full.merging(conditions(["Accepted": "True"]))), (.null, .null),
+      (conditions(["Accepted": "False"]), conditions(["Accepted": "True"]).merging(["ancestors": [["controllerName": "z"]]])),
     ]
     let writes: [String] = cases.compactMap { merge.merge($0.0, into: $0.1, now: "1")?.text() }
     #expect(writes.isEmpty)

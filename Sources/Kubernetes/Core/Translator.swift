@@ -64,6 +64,7 @@ public final class Translator {
     case .gateway where stage == .resolve: GatewayResolver.translate(key, in: context)
     case .gateway where stage == .listen: GatewayService.translate(key, in: context, isOwnAddress: isOwnAddress)
     case .gateway, .listenerSet: GatewayStatus.translate(key, in: context)
+    case .grpcRoute where stage == .resolve: HostOwners.translate(key, in: context)
     case .httpRoute, .grpcRoute: RouteTranslator.translate(key, in: context)
     case .backendTLSPolicy where stage == .resolve: BackendTLSPolicy.translate(key, in: context)
     case .backendTLSPolicy: BackendTLSPolicy.writeStatus(key, in: context)

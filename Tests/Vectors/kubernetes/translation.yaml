@@ -41,11 +41,14 @@ cases:
       port 80
       public-tidegate
   a refused Gateway keeps its Service:
-    Gateway shop/public: { gatewayClassName: ours, listeners: [*http], defaultScope: All }
+    Gateway shop/public: { gatewayClassName: ours, listeners: [*http], newField: All }
     has: |
-      Gateway shop/public: Accepted False Invalid `defaultScope` is not supported
+      Gateway shop/public: Accepted False Invalid `newField` is not supported
       Service shop/public-tidegate: 80 to 80
     lacks: port 80
+  an IPv6 address is compared in its short form:
+    Gateway shop/other: { gatewayClassName: ours, listeners: [*http], addresses: [{ value: "2001:0DB8:0:0:0:0:0:1" }] }
+    has: has not assigned 2001:db8::1 to
   Service names are valid and free:
     Service team/edge-tidegate: { ports: [{ port: 1 }] }
     Gateway team/1.example: { gatewayClassName: ours, listeners: [*http] }
@@ -179,6 +182,33 @@ cases:
     has: |
       team/app at public: Accepted False HostnameConflict
       shop/calls at public: Accepted True
+  a route that has lost its host displaces no other:
+    HTTPRoute team/app 2019: *hosted
+    GRPCRoute shop/calls 2020: *hosted
+    HTTPRoute shop/cart: *hosted
+    has: |
+      shop/calls at public: Accepted False HostnameConflict
+      shop/cart at public: Accepted True
+  an invalid route displaces no other:
+    HTTPRoute team/app: *hosted
+    GRPCRoute shop/calls 2020: { <<: *hosted, rules: [{ matches: [{ method: { type: RegularExpression, service: "(" } }] }] }
+    has: "team/app at public: Accepted True"
+  a default Gateway takes the routes that ask for one and that it allows:
+    Gateway shop/other: { gatewayClassName: ours, defaultScope: All, listeners: [{ name: http, port: 80, protocol: HTTP }] }
+    HTTPRoute shop/cart: &defaulted { useDefaultGateways: All, rules: [*web] }
+    HTTPRoute team/app: *defaulted
+    GRPCRoute shop/calls: { useDefaultGateways: None, rules: [*web] }
+    has: |
+      shop/cart at other: Accepted True
+      team/app at other: Accepted False NotAllowedByListeners
+    lacks: |
+      at public
+      shop/calls
+  a route cannot lead back to its Gateway:
+    HTTPRoute shop/cart: { parentRefs: *public, rules: [{ backendRefs: [{ name: public-tidegate, port: 80 }] }] }
+    has: |
+      Service shop/public-tidegate leads back to Gateway shop/public
+      cart /: 500.
 
   each Gateway presents its own certificate to a backend:
     Gateway shop/other: { gatewayClassName: ours, listeners: [*http], tls: { backend: { clientCertificateRef: { name: tls } } } }
@@ -283,3 +313,28 @@ cases:
       authorizer.trust: is not available in a policy
       authorizer.type: must be
       https://a.test/${HOME}
+  a policy without effect says so:
+    HTTPRoute team/app: { parentRefs: [{ name: absent }], rules: [*web] }
+    Gateway shop/other: { gatewayClassName: theirs, listeners: [*http] }
+    TidegatePolicy team/p: { targetRefs: [{ kind: HTTPRoute, name: app }], authorizer: *jwt }
+    TidegatePolicy shop/p: { authorizer: *jwt }
+    TidegatePolicy shop/wide: { targetRefs: [{ kind: HTTPRoute, name: cart }, { kind: Gateway, name: other }], authorizer: *jwt }
+    has: |
+      team/p: Accepted False NotAttached HTTPRoute team/app
+      shop/p: Accepted False NotAttached the policy has no `targetRefs`
+      shop/wide: Accepted True
+      shop/wide: ResolvedRefs False NotAttached Gateway shop/other
+  an invalid match does not open the other matches of a protected rule:
+    TidegatePolicy shop/p: { targetRefs: [{ kind: HTTPRoute, name: cart, sectionName: admin }], authorizer: *jwt }
+    HTTPRoute shop/cart:
+      parentRefs: *public
+      rules: [*web, { <<: *web, name: admin, matches: [{ path: { type: RegularExpression, value: "/(" } }, { path: { value: /admin } }] }]
+    has: |
+      cart /admin: 500.
+      TidegatePolicy shop/p at public: Accepted True
+  durations and sizes can be written as elsewhere in Kubernetes:
+    TidegatePolicy shop/p: { targetRefs: *cart, cache: { defaultTTL: 1h30m, statusTTL: { 4xx: 1m30s }, bodyMax: 1Mi } }
+    has: cache 5400.0 seconds
+  a misspelled variable is named:
+    TidegatePolicy shop/p: { targetRefs: *cart, authorizer: { <<: *jwt, backendHeaders: { a: $context.authoriser.sub } } }
+    has: "authorizer.backendHeaders.a: `$context.authoriser.sub` is not"

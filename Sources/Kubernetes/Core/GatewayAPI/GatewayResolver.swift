@@ -7,7 +7,7 @@ struct ResolvedGateway: Equatable {
   var service: ObjectKey
   /// Without its ports.
   var desiredService: DesiredService
-  /// The values in `spec.addresses`.
+  /// The values in `spec.addresses`. IPv6 addresses are in the short form, as in a Service's status.
   var addresses: [String] = []
   /// Those that hold a port, including the ListenerSets'. Empty if the Gateway is refused.
   var listeners: [GatewayListener] = []
@@ -44,6 +44,7 @@ struct GatewayResolver {
     for label in infrastructure[at: "labels"].members { service.labels[label.name] = label.value.stringValue }
     for annotation in infrastructure[at: "annotations"].members { service.annotations[annotation.name] = annotation.value.stringValue }
     let addresses: [String] = gateway.spec[at: "addresses"].elements.compactMap { $0[at: "value"].unlessEmpty.stringValue }
+      .map { SocketAddress(host: $0, port: 0)?.hostText ?? $0 }
     service.addresses = addresses.filter { SocketAddress(host: $0, port: 0) != nil }
     resolved = ResolvedGateway(service: GatewayService.key(of: gateway.key, in: context), desiredService: service, addresses: addresses)
   }
@@ -87,7 +88,9 @@ struct GatewayResolver {
   }
 
   private func checkSpec() throws(Problem) {
-    try gateway.spec.requireOnly(["gatewayClassName", "listeners", "addresses", "infrastructure", "allowedListeners", "tls"])
+    try gateway.spec.requireOnly([
+      "gatewayClassName", "listeners", "addresses", "infrastructure", "allowedListeners", "tls", "defaultScope",
+    ])
     try gateway.spec[at: "tls"].requireOnly(["frontend", "backend"])
     if gateway.spec[at: "infrastructure"]["parametersRef"] != nil { throw GatewayClass.noParameters.at("infrastructure") }
     for address in gateway.spec[at: "addresses"].elements {

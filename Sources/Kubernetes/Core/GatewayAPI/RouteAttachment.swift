@@ -18,24 +18,11 @@ struct RouteAttachment {
   static func all(of route: KubernetesObject, in context: TranslationContext) -> [RouteAttachment] {
     var attachments: [RouteAttachment] = ignoringConflicts(of: route, in: context)
     guard attachments.contains(where: { $0.refusal == nil }) else { return attachments }
-    let perHost: Int = route.spec[at: "rules"].elements.reduce(0) {
-      $0 + max(1, $1[at: "matches"].elements.count) + $1[at: "backendRefs"].elements.count
-    }
-    if attachments.flatMap(\.listeners).reduce(0, { $0 + perHost * hosts(of: route, on: $1).count }) > entriesMax {
-      let problem: Problem = .unsupported("its rules, host names and listeners make more than \(entriesMax) combinations; split the route")
-      for index in attachments.indices { attachments[index].narrow(or: problem) { _ in false } }
-    }
-    // An HTTPRoute and a GRPCRoute cannot name the same host on a listener. The older one is accepted.
-    let otherKind: ObjectKind = route.key.kind == .httpRoute ? .grpcRoute : .httpRoute
     for host in route.spec[at: "hostnames"].strings {
+      guard let owners = HostOwners.of(host, for: route.key, in: context) else { continue }
+      let otherKind: ObjectKind = route.key.kind == .httpRoute ? .grpcRoute : .httpRoute
       let conflict: Problem = Problem("HostnameConflict", "an older \(otherKind.rawValue) uses \(host) on the same listener")
-      for key in context.members(.routes(otherKind, host: host), olderThan: context.stored(route.key)) {
-        guard attachments.contains(where: { $0.refusal == nil }), let rival = context.object(key) else { break }
-        let taken: Set<String> = Set(ignoringConflicts(of: rival, in: context).flatMap(\.listeners).map(\.id))
-        for index in attachments.indices {
-          attachments[index].narrow(or: conflict) { !taken.contains($0.id) || !Hostname.intersect($0.hostname, host) }
-        }
-      }
+      for index in attachments.indices { attachments[index].narrow(or: conflict) { owners.kinds[$0.id] != otherKind } }
     }
     return attachments
   }
@@ -48,8 +35,8 @@ struct RouteAttachment {
     }
   }
 
-  private static func ignoringConflicts(of route: KubernetesObject, in context: TranslationContext) -> [RouteAttachment] {
-    route.spec[at: "parentRefs"].elements.compactMap { reference in
+  static func ignoringConflicts(of route: KubernetesObject, in context: TranslationContext) -> [RouteAttachment] {
+    var attachments: [RouteAttachment] = references(of: route, in: context).compactMap { reference in
       guard let key = ObjectKey(reference, from: route.key, kinds: [.gateway, .listenerSet]),
         let parent = context.value(RouteParent.self, of: key)
       else { return nil }
@@ -66,6 +53,22 @@ struct RouteAttachment {
       }
       return result
     }
+    let perHost: Int = route.spec[at: "rules"].elements.reduce(0) {
+      $0 + max(1, $1[at: "matches"].elements.count) + $1[at: "backendRefs"].elements.count
+    }
+    if attachments.flatMap(\.listeners).reduce(0, { $0 + perHost * hosts(of: route, on: $1).count }) > entriesMax {
+      let problem: Problem = .unsupported("its rules, host names and listeners make more than \(entriesMax) combinations; split the route")
+      for index in attachments.indices { attachments[index].narrow(or: problem) { _ in false } }
+    }
+    return attachments
+  }
+
+  /// `parentRefs`, and with `useDefaultGateways` the default Gateways that they do not name (GEP-3793).
+  private static func references(of route: KubernetesObject, in context: TranslationContext) -> [JSONValue] {
+    let given: [JSONValue] = route.spec[at: "parentRefs"].elements
+    guard let scope = route.spec[text: "useDefaultGateways"], scope != "None" else { return given }
+    let named: [ObjectKey] = given.compactMap { ObjectKey($0, from: route.key, kinds: [.gateway]) }
+    return given + context.members(.defaultGateways(scope: scope)).filter { !named.contains($0) }.map(\.reference)
   }
 
   private mutating func narrow(or problem: @autoclosure () -> Problem, _ isKept: (GatewayListener.Binding) -> Bool) {

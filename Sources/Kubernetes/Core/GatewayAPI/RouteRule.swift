@@ -14,7 +14,7 @@ struct RouteRule {
   }
 
   let name: String?
-  /// Empty if one of them is invalid.
+  /// The valid ones.
   private(set) var matches: [RequestMatch] = []
   private(set) var backends: [Backend] = []
   /// Why the rule cannot be served.
@@ -33,7 +33,9 @@ struct RouteRule {
       !RuleFilters.plainTypes.contains($0[text: "type"] ?? "")
     }
     do throws(Problem) {
-      matches = try RuleMatches.read(json, kind: route.kind)
+      let (valid, problem): ([RequestMatch], Problem?) = RuleMatches.read(json, kind: route.kind)
+      matches = valid
+      if let problem { throw problem }
       let shared: RuleFilters = try RuleFilters(json, matches: matches, identity: "\(route) \(json[text: "name"] ?? String(index))")
       for (number, reference) in references.enumerated() {
         var filters: RuleFilters = shared

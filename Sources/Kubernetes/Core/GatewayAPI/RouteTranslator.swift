@@ -29,12 +29,17 @@ struct RouteTranslator {
     context.write(.status(key, ["parents": .array(parents)]))
   }
 
+  static func hasValidRule(_ route: KubernetesObject, in context: TranslationContext) -> Bool {
+    let translator: RouteTranslator = RouteTranslator(route, in: context)
+    return translator.specRefusal == nil && translator.rules.contains { $0.refusal == nil }
+  }
+
   private init(_ route: KubernetesObject, in context: TranslationContext) {
     (self.route, self.context) = (route, context)
     rules = route.spec[at: "rules"].elements.enumerated().map { RouteRule($1, index: $0, of: route.key, in: context) }
     let name: String = "\(route.key.kind.rawValue.lowercased())/\(route.key.qualifiedName)"
     group = RouteGroup(name: name, api: route.key.namespace, created: route.created, rules: [])
-    do { try route.spec.requireOnly(["parentRefs", "hostnames", "rules"]) } catch { specRefusal = error }
+    do { try route.spec.requireOnly(["parentRefs", "useDefaultGateways", "hostnames", "rules"]) } catch { specRefusal = error }
   }
 
   /// - Parameter placed: the listeners that have the route already.
@@ -85,6 +90,7 @@ struct RouteTranslator {
     func failure(_ problem: Problem) -> PlainRoute { PlainRoute(key: rule.name ?? "", target: .unavailable(reason: problem.message)) }
     let policies: PolicyChain = rule.name.map { placement.policies.adding(on: route.key, section: $0, in: context) } ?? placement.policies
     if let refusal = specRefusal ?? rule.refusal {
+      policies.countUse(on: placement.gateway, in: context)
       // Dropping a protected rule would hand its requests to a wider rule that may lack the protection.
       return rule.hasCustomFilter || policies.targets(route.key) ? [RouteGroup.Backend(failure(refusal))] : []
     }
@@ -107,6 +113,10 @@ struct RouteTranslator {
   }
 
   private func upstream(_ port: ServicePort, _ gateway: ObjectKey) throws(Problem) -> String {
+    // One request could pass through the nodes again and again, and take connections from all other routes.
+    if port.isManaged, port.service == GatewayService.key(of: gateway, in: context) {
+      throw Problem("InvalidKind", "\(port.service) leads back to \(gateway); name the application's Service instead")
+    }
     let variant: UpstreamRequest.Variant? = try BackendTLSPolicy.variant(for: port, gateway: gateway, in: context)
     let name: String = port.appProtocol ?? "http"
     func unsupported(_ why: String) -> Problem {

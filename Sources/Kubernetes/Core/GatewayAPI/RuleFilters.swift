@@ -138,9 +138,14 @@ struct RuleFilters {
     return affinity
   }
 
-  /// GEP-2257: up to four numbers of up to five digits, each with a unit.
   private static func duration(_ json: JSONValue, _ name: String) throws(Problem) -> Duration? {
     guard let text = json[text: name] else { return nil }
+    guard let count = milliseconds(text) else { throw .unsupported("\(name): `\(Shown.text(text))` is not a duration such as 1m30s") }
+    return .milliseconds(count)
+  }
+
+  /// GEP-2257: up to four numbers of up to five digits, each with a unit.
+  static func milliseconds(_ text: String) -> Int? {
     let units: [Substring: Int] = ["h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1]
     var (rest, milliseconds): (Substring, Int) = (text[...], 0)
     for _ in 0..<4 {
@@ -149,8 +154,8 @@ struct RuleFilters {
       guard let count = Int(digits), let factor = units[unit] else { break }
       milliseconds += count * factor
       rest = rest.dropFirst(digits.count + unit.count)
-      if rest.isEmpty { return .milliseconds(milliseconds) }
+      if rest.isEmpty { return milliseconds }
     }
-    throw .unsupported("\(name): `\(Shown.text(text))` is not a duration such as 1m30s")
+    return nil
   }
 }

@@ -6,9 +6,10 @@ enum RuleMatches {
   /// Above the length of any gRPC method name, so that the service counts first.
   private static let serviceRank: Int = 2048
 
-  static func read(_ rule: JSONValue, kind: ObjectKind) throws(Problem) -> [RequestMatch] {
+  /// The valid matches, and what is wrong with the others.
+  static func read(_ rule: JSONValue, kind: ObjectKind) -> (valid: [RequestMatch], problem: Problem?) {
     let given: [JSONValue] = rule[at: "matches"].elements
-    var matches: [RequestMatch] = []
+    var (matches, problems): ([RequestMatch], [Problem]) = ([], [])
     for (index, json) in (given.isEmpty ? [[:]] : given).enumerated() {
       do {
         try json.requireOnly(["path", "method", "headers", "queryParams"])
@@ -17,9 +18,9 @@ enum RuleMatches {
         let query: [RouteCondition.Test] = try tests(json[at: "queryParams"].elements.unique { $0[text: "name"] })
         if !headers.isEmpty || !query.isEmpty { match.condition = RouteCondition(headerTests: headers, queryTests: query) }
         matches.append(match)
-      } catch { throw error.at("matches[\(index)]") }
+      } catch { problems.append(error.at("matches[\(index)]")) }
     }
-    return matches
+    return (matches, Problem.joining(problems))
   }
 
   private static func request(_ json: JSONValue) throws(Problem) -> RequestMatch {

@@ -23,6 +23,7 @@ struct PolicyChain: Equatable {
     let target: PolicyTarget = PolicyTarget(key: key, section: section)
     var chain: PolicyChain = self
     for policy in context.members(.policies(on: key)).compactMap({ context.value(TidegatePolicy.self, of: $0) }) {
+      if key.kind == .httpRoute || key.kind == .grpcRoute { context.count(key, under: .attachedTargets(of: policy.key)) }
       // A misspelled or renamed section could be any, so the whole object fails.
       let missed: Problem? = section == nil ? policy.missedTargets[key] : nil
       if missed != nil || policy.targets.contains(target) { chain.links.append(Link(policy: policy, target: target, problem: missed)) }
@@ -37,6 +38,11 @@ struct PolicyChain: Equatable {
       chain.links.append(Link(policy: policy, target: nil))
     }
     return chain
+  }
+
+  /// For the status of the policies of a rule that is not served.
+  func countUse(on gateway: ObjectKey, in context: TranslationContext) {
+    for link in links { context.count(gateway, under: .gateways(using: link.policy.key)) }
   }
 
   /// Also records the outcome for each policy's status.

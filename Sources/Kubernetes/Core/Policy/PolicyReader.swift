@@ -14,6 +14,9 @@ struct PolicyReader {
     "staleWhileRevalidate": "stale_while_revalidate", "staleIfError": "stale_if_error", "bodyMax": "body_max",
     "purgeMethod": "purge_method", "ignoreCredentials": "ignore_credentials", "clientSecretRef": "client_secret",
   ]
+  private static let durations: Set<String> = [
+    "leeway", "ttl", "timeout", "defaultTTL", "maximumTTL", "negativeTTL", "statusTTL", "staleWhileRevalidate", "staleIfError",
+  ]
 
   private let spec: JSONValue
   private let context: TranslationContext
@@ -80,8 +83,8 @@ struct PolicyReader {
       }
     }
     let settings: TenantPolicy
-    do { settings = try TenantPolicy(PolicyReader.renamed(sections), name: policy.name, trustPEM: trust) } catch {
-      let message: String = "\(error.path.isEmpty ? "spec" : error.path): \(error.reason)"
+    do { settings = try TenantPolicy(PolicyReader.respelled(sections), name: policy.name, trustPEM: trust) } catch {
+      let message: String = "\(error.path.isEmpty ? "spec" : error.path): \(error.reason.replacing("$$context", with: "$context"))"
       throw .unsupported(PolicyReader.keys.reduce(message) { $0.replacing($1.value, with: $1.key) })
     }
     (policy.cache, policy.needsKey) = (settings.cache, settings.plan != nil)
@@ -101,17 +104,23 @@ struct PolicyReader {
       let (place, text): (String, String) = ("authorizer.backendHeaders.\(Shown.text(header.name))", header.value.stringValue ?? "")
       if let refusal = TextForm.fieldValue.refusal(of: text) { throw .unsupported("\(place): \(refusal.reason)") }
       do { sample.options.requestHeaders.set.append(.init(name: header.name, value: try HeaderValue(text))) } catch {
-        throw .unsupported("\(place): \(error)")
+        throw .unsupported("\(place): \(error.message)")
       }
     }
     if let error = sample.errors.first { throw .unsupported("authorizer.backendHeaders: \(error)") }
     policy.backendHeaders = sample.options.requestHeaders
   }
 
-  private static func renamed(_ json: JSONValue) -> JSONValue {
-    if let elements = json.arrayValue { return .array(elements.map(renamed)) }
-    guard let members = json.objectValue else { return json }
-    return .object(members.map { JSONMember(keys[$0.name] ?? $0.name, $0.name == "claims" ? $0.value : renamed($0.value)) })
+  /// Converts the spellings of Kubernetes to those of the configuration: names, durations such as `1h30m`, and sizes such as `1Mi`.
+  private static func respelled(_ json: JSONValue, field: String = "") -> JSONValue {
+    if let elements = json.arrayValue { return .array(elements.map { respelled($0) }) }
+    if let members = json.objectValue, field != "claims" {
+      return .object(
+        members.map { JSONMember(keys[$0.name] ?? $0.name, respelled($0.value, field: field == "statusTTL" ? field : $0.name)) })
+    }
+    guard let text = json.stringValue else { return json }
+    if durations.contains(field), let milliseconds = RuleFilters.milliseconds(text) { return .string("\(milliseconds)ms") }
+    return field == "bodyMax" && text.hasSuffix("i") ? .string(text + "B") : json
   }
 
   /// A Secret that was made from a file usually ends with a line break.

@@ -24,11 +24,8 @@ struct PolicyStatus {
 
   var ancestors: JSONValue {
     let entries: [JSONValue] = Set(uses.map(\.key)).sorted().prefix(PolicyStatus.ancestorsMax).map { gateway in
-      let reference: JSONValue = [
-        "group": .string(gateway.kind.group), "kind": .string(gateway.kind.rawValue), "namespace": .string(gateway.namespace),
-        "name": .string(gateway.name),
-      ]
-      return ["ancestorRef": reference, "controllerName": .string(controller), "conditions": conditions(uses.filter { $0.key == gateway })]
+      let own: JSONValue = conditions(uses.filter { $0.key == gateway })
+      return ["ancestorRef": gateway.reference, "controllerName": .string(controller), "conditions": own]
     }
     return .array(entries)
   }

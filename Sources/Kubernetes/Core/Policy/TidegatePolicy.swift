@@ -35,17 +35,21 @@ struct TidegatePolicy: Equatable {
 
   static func writeStatus(_ key: ObjectKey, in context: TranslationContext) {
     guard let object = context.object(key), let policy = context.value(TidegatePolicy.self, of: key) else { return }
-    let absent: [Problem] = policy.targets.filter { context.stored($0.key) == nil }.map {
-      Problem("TargetNotFound", "\($0.key) does not exist")
+    let attached: [TallyEntry: Int] = context.tally(.attachedTargets(of: key))
+    let missed: [Problem] = policy.targets.map(\.key).compactMap { target in
+      if context.stored(target) == nil { return Problem("TargetNotFound", "\(target) does not exist") }
+      let isServed: Bool = attached[TallyEntry(key: target)] != nil || context.value(RouteParent.self, of: target) != nil
+      return isServed ? nil : Problem("NotAttached", "\(target) is not served by Tidegate, so the policy does not protect it")
     }
     let error: String? = context.error(.authorizer(policy.name)) ?? context.error(.keySet(policy.name))
     var refusal: Problem? = policy.refusal ?? error.map { Problem("Invalid", $0) }
     refusal = refusal ?? Problem.joining(policy.targets.compactMap { policy.missedTargets[$0.key] })
-    if absent.count == policy.targets.count { refusal = refusal ?? Problem.joining(absent) }
-    var status: PolicyStatus = PolicyStatus(object, refusal: refusal, unresolved: policy.unresolved ?? Problem.joining(absent), in: context)
+    if missed.count == policy.targets.count, context.tally(.gateways(using: key)).isEmpty {
+      let unused: Problem = Problem("NotAttached", "the policy has no `targetRefs`, and no served rule names it in a filter")
+      refusal = refusal ?? Problem.joining(missed) ?? unused
+    }
+    var status: PolicyStatus = PolicyStatus(object, refusal: refusal, unresolved: policy.unresolved ?? Problem.joining(missed), in: context)
     status.uses += policy.targets.compactMap { context.value(RouteParent.self, of: $0.key) }.map { TallyEntry(key: $0.gateway) }
-    // A valid policy that affects none of this controller's Gateways may belong to another installation.
-    let isForeign: Bool = status.uses.isEmpty && refusal == nil && !policy.targets.isEmpty
-    context.write(.status(key, isForeign ? JSONValue.null : ["conditions": status.conditions, "ancestors": status.ancestors]))
+    context.write(.status(key, ["conditions": status.conditions, "ancestors": status.ancestors]))
   }
 }

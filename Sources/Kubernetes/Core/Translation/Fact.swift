@@ -17,6 +17,7 @@ struct Fact: Hashable {
   // Indexes of objects.
   static func slices(of service: ObjectKey) -> Fact { Fact("slices", service) }
   static func grants(in namespace: String, from source: String) -> Fact { Fact("grants", [namespace, source]) }
+  static func defaultGateways(scope: String) -> Fact { Fact("default gateways", scope) }
   static func listenerSets(of gateway: ObjectKey) -> Fact { Fact("listener sets", gateway) }
   /// The BackendTLSPolicies of a Service, or the TidegatePolicies of another object.
   static func policies(on target: ObjectKey) -> Fact { Fact("policies", target) }
@@ -25,6 +26,7 @@ struct Fact: Hashable {
   // Tallies.
   static func attachedRoutes(_ listener: String) -> Fact { Fact("attached", listener) }
   static func gateways(using policy: ObjectKey) -> Fact { Fact("ancestors", policy) }
+  static func attachedTargets(of policy: ObjectKey) -> Fact { Fact("targets", policy) }
   static let portClaims: Fact = Fact("port claims", 0)
 }
 

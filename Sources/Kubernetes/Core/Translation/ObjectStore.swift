@@ -90,7 +90,8 @@ struct ObjectStore {
     case .backendTLSPolicy, .policy: return object.policyTargets.map { .policies(on: $0.key) }
     case .httpRoute, .grpcRoute: return object.spec[at: "hostnames"].strings.map { .routes(key.kind, host: $0) }
     case .ingress, .ingressClass: return IngressTasks.indexes(of: object)
-    case .gatewayClass, .gateway, .namespace, .service, .secret, .configMap: return []
+    case .gateway: return object.spec[text: "defaultScope"].map { [.defaultGateways(scope: $0)] } ?? []
+    case .gatewayClass, .namespace, .service, .secret, .configMap: return []
     }
   }
 }
@@ -115,6 +116,10 @@ extension KubernetesObject {
 }
 
 extension ObjectKey {
+  var reference: JSONValue {
+    ["group": .string(kind.group), "kind": .string(kind.rawValue), "namespace": .string(namespace), "name": .string(name)]
+  }
+
   /// The object that a reference names. Nil unless it has one of `kinds`, the first of which is the default.
   init?(_ reference: JSONValue, from source: ObjectKey, kinds: [ObjectKind]) {
     guard let kind = kinds.first(where: { reference[text: "kind"] ?? $0.rawValue == $0.rawValue }),

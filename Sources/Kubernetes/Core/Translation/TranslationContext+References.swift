@@ -11,7 +11,8 @@ extension TranslationContext {
   ) throws(Problem) -> ObjectKey {
     guard let key = ObjectKey(reference, from: source, kinds: kinds) else {
       let kind: String = [reference[text: "kind"], reference[text: "group"]].compactMap { $0 }.filter { !$0.isEmpty }.joined(separator: ".")
-      throw Problem(invalidKind, "the kind \(kind) is not supported; use \(kinds.map(\.rawValue).joined(separator: " or "))")
+      let supported: String = kinds.map { "\($0.rawValue) of the group \"\($0.group)\"" }.joined(separator: " or ")
+      throw Problem(invalidKind, "the kind \(kind) is not supported; use \(supported)")
     }
     if key.namespace == source.namespace { return key }
     func hasKind(_ entry: JSONValue, _ kind: ObjectKind) -> Bool {

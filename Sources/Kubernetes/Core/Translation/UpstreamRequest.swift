@@ -5,6 +5,8 @@ import Runtime
 struct ServicePort: Hashable {
   let service: ObjectKey
   let number: UInt16
+  /// Whether the Service was created for a Gateway or for Ingresses.
+  let isManaged: Bool
   /// Empty for the only port of a Service, if that has no name.
   let name: String
   /// In lower case.
@@ -14,7 +16,9 @@ struct ServicePort: Hashable {
 
   /// Finds a port by its number or its name.
   init(_ service: ObjectKey, number: UInt16?, name: String? = nil, in context: TranslationContext) throws(Problem) {
-    guard let spec = context.object(service)?.spec else { throw Problem("BackendNotFound", "\(service) does not exist") }
+    guard let object = context.object(service) else { throw Problem("BackendNotFound", "\(service) does not exist") }
+    let spec: JSONValue = object.spec
+    isManaged = object.annotations[DesiredService.controllerAnnotation] != nil
     let named: [JSONValue] = spec[at: "ports"].elements.filter { name == nil ? $0.port("port") == number : $0[text: "name"] == name }
     let port: JSONValue? = named.first { $0[text: "protocol"] ?? "TCP" == "TCP" }
     externalName = spec[text: "type"] == "ExternalName" ? spec[text: "externalName"] : nil

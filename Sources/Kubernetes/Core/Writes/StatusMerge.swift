@@ -40,6 +40,8 @@ struct StatusMerge {
       }
       // The rest of the status may come from another controller too.
       if desired.members.isEmpty && (before.isEmpty || !foreign.isEmpty) { merged = observed }
+      // Of the installations that use a policy, the first by name writes its summary. Otherwise they would overwrite each other.
+      if kind == .policy, foreign.contains(where: { own.isEmpty || $0[text: "controllerName"] ?? "" < controller }) { merged = observed }
       merged[at: list] = .array(foreign + own)
     } else if let listeners = desired[at: "listeners"].arrayValue {
       let before: [JSONValue] = observed[at: "listeners"].elements

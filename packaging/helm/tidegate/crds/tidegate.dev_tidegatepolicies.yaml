@@ -100,7 +100,11 @@ spec:
                       type: object
                       maxProperties: 32
                       additionalProperties: &list { type: array, maxItems: 64, items: *text }
-                    leeway: &duration { description: A duration such as 30s., type: string, maxLength: 32, pattern: "^[0-9][0-9.a-z]*$" }
+                    leeway: &duration
+                      description: A duration such as 30s or 1h30m.
+                      type: string
+                      maxLength: 32
+                      pattern: '^(0|[0-9]+(\.[0-9]+)?(ns|us|ms|s|m|h|d)|([0-9]{1,5}(h|m|s|ms)){2,4})$'
                     url: { description: The endpoint to call., type: string, maxLength: 2048, pattern: "^https?://" }
                     clientID: *text
                     clientSecretRef:
@@ -182,7 +186,11 @@ spec:
                     heuristics: { type: boolean }
                     staleWhileRevalidate: *duration
                     staleIfError: *duration
-                    bodyMax: { description: The largest body to store., type: string, maxLength: 32, pattern: "^[0-9][0-9.A-Za-z]*$" }
+                    bodyMax:
+                      description: The largest body to store, such as 1Mi or 500KB.
+                      type: string
+                      maxLength: 32
+                      pattern: '^[0-9]+(\.[0-9]+)?(B|[KMGT](i|B|iB))?$'
                     key:
                       type: object
                       properties: { host: { type: boolean }, method: { type: boolean }, query: *list, headers: *list }
