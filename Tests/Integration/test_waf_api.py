@@ -191,7 +191,8 @@ class OneNode(WAFCase):
         self.assertEqual((self.everywhere(api), node.get("/").status), ({403}, 403))
 
     def test_the_first_stored_format_is_read(self):
-        node = Gateway(deployers.settings())
+        # The stored revision stands in for the missing document.
+        node = Gateway(deployers.settings(apis=[{"openapi": "api.json", "id": "filed", "name": "filed", "stages": {"prod": {}}}]))
         node.write(node.config)
         command("restore", str(ROOT / "Tests/Vectors/formats/web-acls-1.zip"), folder=node.folder).check_returncode()
         with node:
