@@ -124,6 +124,6 @@ public final class KubernetesSource: @unchecked Sendable {
       named.limitsWaiting = true
       writer.start()
     }
-    if deferred.isEmpty && areCurrent(Self.owningKinds) { writer.flush() } else { writer.suspend() }
+    if consumer.isServed && deferred.isEmpty && areCurrent(Self.owningKinds) { writer.flush() } else { writer.suspend() }
   }
 }

@@ -7,12 +7,14 @@ import MasterProcess
 import Observability
 import Runtime
 
-/// SAFETY: (@unchecked Sendable) `translator` and `hasPublished` are used only on the source's serial queue.
+/// SAFETY: (@unchecked Sendable) `translator`, `hasPublished` and `unserved` are used only on the source's serial queue.
 final class KubernetesFeed: ObjectConsumer, @unchecked Sendable {
   private let translator: Translator
   private let wake: @Sendable () -> Void
   private let pending: Locked<ServingDelta?> = Locked(nil)
   private var hasPublished: Bool = false
+  /// Deltas that are pending, or taken and not yet applied.
+  private var unserved: Int = 0
 
   private init(_ translator: Translator, wake: @escaping @Sendable () -> Void) { (self.translator, self.wake) = (translator, wake) }
 
@@ -51,12 +53,17 @@ final class KubernetesFeed: ObjectConsumer, @unchecked Sendable {
   func publish() {
     let delta: ServingDelta = translator.takeDelta()
     if exchange(&hasPublished, with: true) && delta.isEmpty { return }
-    pending.withLock { if $0 == nil { $0 = delta } else { $0?.merge(delta) } }
+    pending.withLock { if $0 == nil { ($0, unserved) = (delta, unserved + 1) } else { $0?.merge(delta) } }
     wake()
   }
 
   /// Call it on the source's queue.
   func report(_ errors: ServingErrors) { translator.report(errors) }
+
+  var isServed: Bool { unserved == 0 }
+
+  /// Call it on the source's queue, once for each delta from `take`.
+  func didServe() { unserved -= 1 }
 
   /// All changes since the last call.
   func take() -> ServingDelta? { pending.withLock { $0.take() } }

@@ -70,12 +70,12 @@ final class KubernetesService {
     guard (try? process.link.kept()) != nil else { return }
     process.link.status("listing the objects in Kubernetes")
     while !status.isSynchronized, SystemTime().monotonic() - started < KubernetesService.restartTimeout, !process.link.isToldToStop {
-      if let delta = feed.take() { apply(delta) } else { usleep(5_000) }
+      if let delta = feed.take() { serve(delta) } else { usleep(5_000) }
     }
   }
 
   func handle(_ wishes: ServerState.Wishes) {
-    if let delta = feed.take() { apply(delta) }
+    if let delta = feed.take() { serve(delta) }
     // That wish comes once a second.
     guard wishes.contains(.certificates) else { return }
     if hasInheritedPorts, status.isSynchronized || SystemTime().monotonic() - started > KubernetesService.inheritedPortsTimeout {
@@ -114,6 +114,12 @@ final class KubernetesService {
     listeners += sockets.map(\.options)
     status.use(sockets, firstIndex: first, certificates: ports.certificates)
     return Dictionary(uniqueKeysWithValues: zip(first..., sockets.map(\.routing)))
+  }
+
+  /// Statuses are written after this, so they include the delta's errors.
+  private func serve(_ delta: ServingDelta) {
+    apply(delta)
+    source.perform { [feed] in feed.didServe() }
   }
 
   private func apply(_ delta: ServingDelta) {

@@ -10,6 +10,9 @@ public protocol ObjectConsumer: AnyObject, Sendable {
 
   /// Serves the results of all translations since the last call. The Secrets and ConfigMaps that they name have been requested by then.
   func publish()
+
+  /// Whether everything that was published is served. Statuses wait for this; call `KubernetesSource.perform` to change it.
+  var isServed: Bool { get }
 }
 
 /// What one translation needs from the source.
