@@ -8,6 +8,17 @@ import Runtime
 struct ManifestImport {
   private static let limits: YAMLLimits = YAMLLimits(bytesMax: 64 << 20, depthMax: 128, nodesMax: 8 << 20)
 
+  /// The fields of an Ingress, by the name of their parent. A misplaced `annotations` or `tls` would otherwise go unchecked.
+  private static let fields: [String: [String]] = [
+    "": ["apiVersion", "kind", "metadata", "spec", "status"], "spec": ["ingressClassName", "defaultBackend", "tls", "rules"],
+    "tls": ["hosts", "secretName"], "rules": ["host", "http"], "http": ["paths"], "paths": ["path", "pathType", "backend"],
+    "backend": ["service", "resource"], "defaultBackend": ["service", "resource"], "service": ["name", "port"],
+    "metadata": [
+      "name", "generateName", "namespace", "selfLink", "uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp",
+      "deletionGracePeriodSeconds", "labels", "annotations", "ownerReferences", "finalizers", "managedFields",
+    ],
+  ]
+
   private let file: String
   private let documents: [(node: YAMLNode, json: JSONValue)]
 
@@ -42,6 +53,10 @@ struct ManifestImport {
             visit(item, at: tokens + ["items", String(index)], implied: kind == "List" ? nil : String(kind.dropLast(4)))
           }
         } else if kind == "Ingress" {
+          for place in Self.unknownFields(in: object, named: "") {
+            let name: String = Shown.text(place.joined(separator: "."))
+            findings.append((.error, tokens + place, "an Ingress has no field `\(name)`; check its spelling and indentation"))
+          }
           findings += Self.inspect(KubernetesObject(.ingress, object), &report).map { ($0.kind, tokens + $0.tokens, $0.message) }
         } else if ObjectKind(rawValue: kind)?.isCustom == true {
           findings.append((.warning, tokens, "this \(kind) was not checked; apply it and read its status"))
@@ -73,6 +88,20 @@ struct ManifestImport {
       case .invalid: (.error, tokens, "\(object.key) is refused: \(finding.message)")
       }
     }
+  }
+
+  private static func unknownFields(in value: JSONValue, named name: String) -> [[String]] {
+    // An older version has other fields, and is reported as such.
+    guard let known = fields[name], value[text: "apiVersion"]?.hasSuffix("/v1") != false else { return [] }
+    var places: [[String]] = []
+    for (index, item) in value.elements.enumerated() {
+      for place in unknownFields(in: item, named: name) { places.append([String(index)] + place) }
+    }
+    for member in value.members {
+      let inner: [[String]] = known.contains(member.name) ? unknownFields(in: member.value, named: member.name) : [[]]
+      for place in inner { places.append([member.name] + place) }
+    }
+    return places
   }
 
   private static func route(for path: IngressPath, of ingress: Ingress) -> ImportReport.Route {
