@@ -77,9 +77,9 @@ class Wheel(DistributionCase):
 
 
 class PostQuantum(DistributionCase):
-    def node(self, name, upstream_port, seed, listen, key):
+    def node(self, name, upstream_port, seed, listen, key, **tls):
         config = configuration(
-            upstream_port, upstream={"tls": {"trust": "tls.pem", "server_name": "localhost"}}, log={"access": f"{name}.log"},
+            upstream_port, upstream={"tls": {"trust": "tls.pem", "server_name": "localhost", **tls}}, log={"access": f"{name}.log"},
             node={"name": name, "data": name}, cluster={"listen": loopback(listen), "seeds": [loopback(seed)], "keys": [key]})
         secure = free_port()
         config["listeners"].append({"address": loopback(secure), "tls": {"certificates": [{"certificate": "tls.pem", "key": "tls.key"}]}})
@@ -120,3 +120,6 @@ class PostQuantum(DistributionCase):
         self.assertEqual(self.groups(front_admin, "client"), {HYBRID, "x25519", "secp384r1"})
         self.assertEqual((self.groups(front_admin, "upstream"), self.groups(back_admin, "upstream")), ({HYBRID}, {"x25519"}))
         self.assertEqual(wait_until(lambda: self.groups(front_admin, "peer"), "the nodes have connected", 120), {HYBRID})
+        plain, plain_admin = self.node("plain", back, seed, free_port(), key, post_quantum=False)
+        run(*self.inside, "curl", "-fs", "-o", os.devnull, "--cacert", "tls.pem", f"https://localhost:{plain}/")
+        self.assertEqual(self.groups(plain_admin, "upstream"), {"x25519"})

@@ -45,5 +45,13 @@ class ManifestImportTests(unittest.TestCase):
         for text, error in [
                 (INGRESS.format("a", "limit-rps: many"), "all.yaml:15:5: .*limit-rps must be a whole number"),
                 (DOCUMENTS[2].replace("networking.k8s.io/v1", "extensions/v1beta1"), "all.yaml:10:1: .*convert it"),
+                (DOCUMENTS[2].replace("annotations", "annotation"), "all.yaml:14:3: .*no field `metadata.annotation`"),
+                (DOCUMENTS[2].replace("http: {", "htp: {"), "no field `spec.rules.0.htp`"),
+                (DOCUMENTS[2].replace("{number: 80}", "80"), "needs a `port`"),
                 ("a: [\n", "all.yaml:11:1: is not YAML"), ("a: b\n", "all.yaml:10:1: .*no `kind`")]:
             self.assertRegex(self.report(DOCUMENTS[3] + "---\n" + text, code=1)["errors"][0], error)
+
+    def test_a_protection_under_another_prefix_is_refused_unless_it_is_a_repetition(self):
+        for prefix, ranges, refusals in [("ingress.kubernetes", 8, 0), ("ingress.kubernetes", 16, 1), ("nginx.ingres.kubernetes", 8, 1)]:
+            lines = f"whitelist-source-range: 10.0.0.0/8\n    {prefix}.io/whitelist-source-range: 10.0.0.0/{ranges}"
+            self.assertEqual(len(self.report(INGRESS.format("a", lines))["unsupported"]), refusals, lines)

@@ -3,86 +3,16 @@ import contextlib
 import json
 import pathlib
 import re
-import secrets
 import ssl
 import threading
 
-from certificates import Authority
 from harness import ROOT, binary
-from kube_cluster import ClusterTestCase
+from ingress_case import IngressCase
 from kube_control_plane import eventually
-from kube_echo import server_context
 from wire import Wire, head
 
-PREFIX = "nginx.ingress.kubernetes.io/"
 
-
-class IngressTests(ClusterTestCase):
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.authority = cls.enterClassContext(Authority())
-        cls.cluster.put({
-            "kind": "IngressClass", "metadata": {"name": "tidegate"}, "spec": {"controller": "tidegate.dev/gateway-controller"}})
-        cls.cluster.backend("shop", replicas=3)
-        cls.cluster.backend("other", tls=server_context(*cls.authority.issue("other", "DNS:other.test"), cls.authority.certificate))
-        cls.node = cls.cluster.node()
-
-    def setUp(self):
-        self.host = self._testMethodName.replace("_", "-")[5:50].strip("-") + ".test"
-
-    def ingress(self, name, path="/", kind="Prefix", service="shop", port="http", spec=None, **annotations):
-        """Applies an Ingress, and waits until the node has served it and reported on it."""
-        name, backend = f"{name}.{self.host}", {"service": {"name": service, "port": {"name": port}}}
-        rule = {"host": self.host, "http": {"paths": [{"path": path, "pathType": kind, "backend": backend}]}}
-        annotations = {PREFIX + key.replace("_", "-"): str(value) for key, value in annotations.items()}
-        self.cluster.put({
-            "kind": "Ingress", "metadata": {"name": name, "annotations": annotations},
-            "spec": {"ingressClassName": "tidegate", "rules": [rule], **(spec or {})}})
-        eventually(lambda: self.addresses(name) or self.events(name), f"{name} is handled")
-        self.settle()
-        return name
-
-    def settle(self):
-        """A status can appear just before its routes. Changes apply in order, so this waits until a later one is served."""
-        location = f"/{secrets.token_hex(4)}"
-        self.cluster.put({
-            "kind": "Ingress", "metadata": {"name": "marker", "annotations": {PREFIX + "temporal-redirect": location}},
-            "spec": {
-                "ingressClassName": "tidegate", "rules": [{"host": "marker"}],
-                "defaultBackend": {"service": {"name": "shop", "port": {"number": 80}}}}})
-
-        def is_served():
-            with Wire(80, timeout=30) as wire:
-                return wire.request("GET", "/", host="marker").get("location") == location
-        eventually(is_served, "the marker is served")
-
-    def addresses(self, name):
-        return self.cluster.get("Ingress", name)["status"]["loadBalancer"].get("ingress")
-
-    def events(self, name):
-        return [f"{each['reason']}: {each['message']}" for each in self.cluster.list("Event") if each["involvedObject"]["name"] == name]
-
-    def expect_event(self, name, pattern):
-        eventually(lambda: any(re.search(pattern, each) for each in self.events(name)), f"an event matches {pattern}")
-
-    def get(self, target="/", method="GET", body=None, secure=False, **fields):
-        tls = ssl.create_default_context(cafile=self.authority.certificate) if secure else None
-        with Wire(443 if secure else 80, "10.0.0.1", tls, self.host, timeout=30) as wire:
-            return wire.request(method, target, [(name.replace("_", "-"), value) for name, value in fields.items()], body, host=self.host)
-
-    def echo(self, *arguments, **options):
-        response = self.get(*arguments, **options)
-        self.assertEqual(response.status, 200, response.body)
-        return json.loads(response.body)
-
-    def app(self, *arguments, **options):
-        return self.echo(*arguments, **options)["pod"].split("-")[0]
-
-    def redirect(self, *arguments, **options):
-        response = self.get(*arguments, **options)
-        return response.status, response.get("location")
-
+class IngressTests(IngressCase):
     def test_status_follows_the_class(self):
         name = self.ingress("a")
         self.assertEqual(
@@ -105,7 +35,7 @@ class IngressTests(ClusterTestCase):
 
     def test_redirects(self):
         self.ingress("a", app_root="/app")
-        self.ingress("b", "/old", service="none", permanent_redirect="https://new.test$request_uri")
+        self.ingress("b", "/old", service="none", permanent_redirect="https://new.test${request_uri}")
         self.ingress("c", "/soon", temporal_redirect="https://new.test/", temporal_redirect_code=307)
         self.ingress("d", "/forced", force_ssl_redirect="true")
         self.ingress("e", "/away/(.*)", "ImplementationSpecific", rewrite_target="https://new.test/$1")
@@ -134,11 +64,49 @@ class IngressTests(ClusterTestCase):
         released = threading.Event()
         self.addCleanup(released.set)
         pod.servers[0].handle = lambda _: released.wait()
-        self.ingress("a", service="stalled", proxy_body_size=0, proxy_read_timeout=1, proxy_send_timeout=1)
-        with Wire(80, "10.0.0.1", timeout=30) as wire:
-            with contextlib.suppress(ConnectionError):
-                wire.send(head("POST", "/", [("Content-Length", 1 << 30)], host=self.host) + bytes(32 << 20))
-            self.assertEqual(wire.read().status, 504)
+        pod.servers[1].handle = lambda connection: (connection.sendall(bytes([0, 0, 0, 4, 0, 0, 0, 0, 0])), released.wait())
+        limits = {"proxy_body_size": 0, "proxy_read_timeout": 600, "proxy_send_timeout": 2}
+        for port in ("http", "h2c"):
+            self.ingress(port, f"/{port}", service="stalled", port=port, **limits)
+            with Wire(80, "10.0.0.1", timeout=30) as wire:
+                with contextlib.suppress(ConnectionError):
+                    wire.send(head("POST", f"/{port}", [("Content-Length", 1 << 30)], host=self.host) + bytes(32 << 20))
+                self.assertEqual(wire.read().status, 504)
+            self.ingress(f"slow-{port}", f"/slow-{port}", port=port, **limits)
+            self.assertEqual(self.echo(f"/slow-{port}?delay=2.5s", "POST", b"sent")["body"], "sent")
+
+    def test_custom_headers_follow_their_config_map(self):
+        self.expect_event(self.ingress("a", custom_headers="default/headers"), "ConfigMap default/headers")
+        self.assertEqual(self.get().status, 503)
+        for value in ("DENY", "SAMEORIGIN"):
+            self.cluster.put({"kind": "ConfigMap", "metadata": {"name": "headers"}, "data": {"X-Frame-Options": value}})
+            eventually(lambda value=value: self.get(x_echo_set_header="X-Frame-Options:own").get("x-frame-options") == value, "it is set")
+
+    def test_hashing(self):
+        for name, subject, request in [
+                ("header", "$http_x_user", lambda key: self.echo("/header", x_user=key)),
+                ("cookie", "$cookie_user", lambda key: self.echo("/cookie", cookie=f"a=b; user={key}")),
+                ("path", "$request_uri", lambda key: self.echo(f"/path/{key}"))]:
+            self.ingress(name, f"/{name}", upstream_hash_by=subject)
+            first, second = ([request(key)["pod"] for key in range(20)] for _ in range(2))
+            self.assertEqual(first, second, subject)
+            self.assertGreater(len(set(first)), 1, subject)
+
+    def test_an_alias_has_the_certificate_and_all_paths_of_its_host(self):
+        self.cluster.tls_secret("alias", *self.authority.issue("alias", f"DNS:{self.host}", "DNS:www.test"))
+        self.ingress("a", "/admin", whitelist_source_range="192.0.2.0/24")
+        self.ingress("b", server_alias="www.test", spec={"tls": [{"hosts": [self.host], "secretName": "alias"}]})
+        self.host = "www.test"
+        self.assertEqual([self.get().status, self.app(secure=True), self.get("/admin", secure=True).status], [308, "shop", 403])
+
+    def test_a_slip_that_opens_no_access_is_only_reported(self):
+        name = self.ingress(
+            "a", load_balance="least_conn", proxy_read_timeout="long", enable_cors="true", cors_allow_origin="a.test, https://b.test",
+            ssl_redirect="false", spec={"tls": [{"hosts": [self.host]}]})
+        for pattern in ("Ignored.*least_conn", "Ignored.*proxy-read-timeout", "Ignored.*`a.test`", "NoCertificate"):
+            self.expect_event(name, pattern)
+        self.assertEqual(
+            [self.get(origin=f"https://{each}.test").get("access-control-allow-origin") for each in "ab"], [None, "https://b.test"])
 
     def test_backend_protocols(self):
         texts = [file.read_text() for file in (*self.authority.issue("client", client=True), self.authority.certificate)]

@@ -40,7 +40,7 @@ import Testing
   @Test func everyAnnotationIsHonouredRefusedOrNamed() {
     let cases: [(String, String, IngressFinding.Kind?)] = [
       ("server-snippet", "x", .unsupported), ("auth-type", "basic", .unsupported), ("auth-tls-secret", "n/ca", .unsupported),
-      ("enable-modsecurity", "true", .unsupported), ("ssl-passthrough", "true", .unsupported), ("auth-signin", "/in", .unsupported),
+      ("enable-modsecurity", "true", .unsupported), ("ssl-passthrough", "true", .ignored), ("auth-signin", "/in", .unsupported),
       ("whitelist-source-ranges", "::1", .unsupported), ("global-rate-limit", "1", .unsupported), ("rewrite-target", "/$uri", .unsupported),
       ("nginx.org/location-snippets", "x", .unsupported), ("traefik.ingress.kubernetes.io/router.middlewares", "x", .unsupported),
       ("ingress.kubernetes.io/auth-url", "http://a", .unsupported), ("permanent-redirect", "/$nothing", .unsupported),
@@ -52,7 +52,7 @@ import Testing
       ("something-new", "1", .ignored), ("satisfy", "any", .ignored),
       ("cert-manager.io/cluster-issuer", "x", nil), ("example.com/author", "x", nil), ("ssl-passthrough", "false", nil),
       ("auth-url", "https://$host/auth", nil), ("whitelist-source-range", "10.1.2.3/8,\n::1,", nil),
-      ("upstream-vhost", "$service_name.in", nil), ("proxy-send-timeout", "5", .ignored), ("temporal-redirect", "/$http_x", .unsupported),
+      ("upstream-vhost", "$service_name.in", nil), ("proxy-send-timeout", "5", nil), ("temporal-redirect", "/$http_x", nil),
     ]
     let wrong = cases.filter { Ingress(ingress("a", [$0.0: $0.1])).findings.first?.kind != $0.2 }
     #expect(wrong.isEmpty)

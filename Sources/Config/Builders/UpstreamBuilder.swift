@@ -52,9 +52,11 @@ struct UpstreamBuilder {
       } else {
         nil
       }
-    return .init(
+    var tls: UpstreamDefinition.TLS = .init(
       verify: section.needFlag("verify"), serverName: section.text("server_name"), trust: section.text("trust"),
       clientCertificate: pair)
+    tls.offersPostQuantum = section.needFlag("post_quantum")
+    return tls
   }
 
   private func balance() -> UpstreamDefinition.Balance {

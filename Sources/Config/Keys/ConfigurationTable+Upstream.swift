@@ -60,6 +60,7 @@ extension ConfigurationTable {
       .optional("trust", .text(.certificate), "PEM file: CA certificates to trust instead of the system's. They need not be roots."),
       .optional("certificate", .text(.certificate), "PEM file: the gateway's client certificate, then its chain."),
       .optional("key", .text(.privateKey), "PEM file: the private key of the client certificate."),
+      .init("post_quantum", .flag, "true", "Offer post-quantum key exchange. Turn it off for a server that fails on a large ClientHello."),
     ])
 
   public static let balance = SectionTable(

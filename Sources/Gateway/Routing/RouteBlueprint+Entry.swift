@@ -69,6 +69,7 @@ extension AttemptRules {
     self.init()
     (attemptTimeout, backoff) = (nanoseconds(settings.attemptTimeout) ?? 0, nanoseconds(settings.retry?.backoff) ?? 0)
     (connectTimeout, readTimeout) = (nanoseconds(settings.connectTimeout), nanoseconds(settings.readTimeout))
+    sendTimeout = nanoseconds(settings.sendTimeout)
     retry = settings.retry.map { retry in
       let conditions: RetryConditions = [.connect, .resetBeforeResponse, .refusedStream, .firstByteTimeout, .status]
       return RetryPolicy(

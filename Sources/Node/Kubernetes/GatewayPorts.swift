@@ -48,7 +48,7 @@ struct GatewayPorts {
         var options: ListenerOptions = ListenerOptions(
           address: port.definition.name(at: address), port: UInt16(clamping: port.definition.routing.port), tls: port.tls?.context,
           proxyProtocol: expectsProxyProtocol)
-        options.isRestricted = true
+        (options.isRestricted, options.passthroughHosts) = (true, port.definition.routing.passthroughHosts)
         return Socket(address: address, options: options, routing: port.definition.routing)
       }
     }

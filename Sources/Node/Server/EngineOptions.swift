@@ -148,6 +148,8 @@ extension TLSClientOptions {
       settings.clientPEM.map { TLSCertificateFiles(name: $0.name, pem: $0.pem) }
       ?? settings.clientCertificate.map { TLSCertificateFiles(certificatePath: $0.certificate, keyPath: $0.key) }
     (trustPEM, acceptedNames) = (settings.trustPEM, TLSAcceptedNames(hosts: settings.acceptedHosts, uris: settings.acceptedURIs))
+    (ciphers, verifyDepth, offersPostQuantum) = (settings.ciphers, settings.verifyDepth, settings.offersPostQuantum)
+    (minVersion, maxVersion) = (settings.offersTLS12 ? .tls12 : .tls13, settings.offersTLS13 ? .tls13 : .tls12)
   }
 }
 

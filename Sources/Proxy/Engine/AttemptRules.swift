@@ -12,6 +12,8 @@ public struct AttemptRules {
   public var connectTimeout: UInt64?
   /// For the first byte of the response, and between two of its parts.
   public var readTimeout: UInt64?
+  /// Replaces the read timeout while a part of the request waits for the upstream to take it.
+  public var sendTimeout: UInt64?
 
   public init() {}
 }
@@ -99,6 +101,20 @@ extension UnsafeMutablePointer where Pointee == Exchange {
   @inline(__always)
   func idleTimeout(at u: ConnectionRef) -> UInt64 {
     pointee.attempt.rules?.pointee.readTimeout ?? u.pointee.endpoint!.pointee.pool.pointee.options.timeouts.idle
+  }
+
+  /// How long the upstream may make no progress from now on.
+  func silenceTimeout(at u: ConnectionRef) -> UInt64 {
+    let isSending: Bool = pointee.upstreamID != 0 ? !pointee.upstreamOutput.isEmpty : !u.pointee.output.isEmpty && !u.pointee.isGathering
+    if isSending, let limit = pointee.attempt.rules?.pointee.sendTimeout { return limit }
+    return pointee.responseHeadSent ? idleTimeout(at: u) : firstByteTimeout(at: u)
+  }
+
+  /// Switches between the send and the read timeout. Call it when a part of the body was queued or taken.
+  @inline(__always)
+  func watchSending(on worker: Worker) {
+    guard pointee.attempt.rules?.pointee.sendTimeout != nil, let u = pointee.upstream else { return }
+    if pointee.upstreamID != 0 { worker.hasten(u, silenceTimeout(at: u)) } else { worker.setDeadline(u, silenceTimeout(at: u)) }
   }
 
   /// Nil unless the preferred endpoint is listed, healthy and not yet tried.

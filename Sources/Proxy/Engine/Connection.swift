@@ -92,6 +92,7 @@ struct Connection {
   var sink: Unmanaged<ResponseSink>?
   var isSecure = false
   var tlsGroup: TLSGroup?
+  var passthrough: TLSPassthrough.State = .off
   /// Inner: the exchange is counted and logged like a client's request.
   var isAccounted: Bool = false
   /// Set when the application has taken the connection over. The wire is then `tunnel`, without an exchange.

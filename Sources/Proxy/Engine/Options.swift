@@ -49,6 +49,8 @@ public struct ListenerOptions: Sendable {
   public var http2: Bool
   /// Its clients may ask for less than those of others: when it is gone, they are served no more.
   public var isRestricted = false
+  /// The server names, in lower case, whose TLS connections are tunnelled instead of terminated.
+  public var passthroughHosts: Set<String> = []
 
   public init(address: String, port: UInt16, tls: TLSServerContext? = nil, proxyProtocol: Bool = false, http2: Bool = true) {
     self.address = address

@@ -76,6 +76,7 @@ extension Worker {
     downstreamCount &+= 1
     cells.add(metrics.connectionsAccepted, 1)
     if let tls { attachTLS(c, tls, server: true) }
+    if !options.passthroughHosts.isEmpty { c.pointee.passthrough = .awaitingHello }
     if options.proxyProtocol { c.pointee.wire = .proxyHeader }
     setDeadline(c, limits.headTimeout)
     loop.add(fd, events: EventLoop.stream, token: c.token)
@@ -160,6 +161,7 @@ extension Worker {
   }
 
   private func continueHandshake(_ c: ConnectionRef) {
+    if c.pointee.passthrough == .awaitingHello && TLSPassthrough.takes(c, on: self) { return }
     switch handshake(c) {
     case 1:
       cells.add(handshakeCounter(c, succeeded: true), 1)

@@ -191,6 +191,7 @@ extension Worker {
     setDeadline(u, 0)
     if pool.pointee.options.speaksHTTP2 { return establishHTTP2(u) }
     guard let x = u.pointee.exchange else { return keepIdle(u) }
+    if x.isPassthrough { return TLSPassthrough.connected(x, u, on: self) }
     if u.pointee.sawEnd {  // an end that came with the connection's own event is not reported again
       u.pointee.readPending = true
       enqueueReady(u)
@@ -271,6 +272,7 @@ extension Worker {
     if x.pointee.upstreamID != 0 { return sendHTTP2Body(x, u, p, n, end: end) }
     setDeadline(u, x.firstByteTimeout(at: u))
     sendFramed(u, p, n, chunked: x.pointee.requestChunked, end: end, inPlace: inPlace, trailers: x.pointee.requestTrailers)
+    x.watchSending(on: self)
   }
 
   /// Writes `pendingHead` bytes of head that wait in `scratch` and `n` bytes of body as one message, framed when `chunked`. `inPlace`:

@@ -150,6 +150,7 @@ extension Worker {
     let k = response.pointee.parseResponse(out, o, HeadLimits(targetBytesMax: 8192, headBytesMax: 1 << 17, fieldsMax: 256))
     precondition(
       k == o, "a response made here does not parse: \(String(decoding: UnsafeBufferPointer(start: out, count: o), as: UTF8.self))")
+    if x.isPassthrough { return TLSPassthrough.refuse(x, on: self) }
     if x.pointee.edits.allowsGRPCErrors && GRPCError.send(to: x, on: self) { return }
     let framing = response.pointee.responseFraming(toHead: x.pointee.method == .head)
     if x.pointee.downstreamID == 0 && !x.pointee.requestIsComplete { x.pointee.keepsDownstream = false }

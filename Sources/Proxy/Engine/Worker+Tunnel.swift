@@ -10,12 +10,8 @@ extension Worker {
       record(x, .failure)
       return fail(x, .upstreamMalformed)
     }
-    record(x, .success)
+    x.becomeTunnel(to: u, on: self)
     let c = x.pointee.downstream!
-    noteFirstByte(x, status: 101)
-    x.pointee.status = 101
-    x.pointee.responseHeadSent = true
-    setDeadline(x, 0)
     var o = put(scratch, 0, p, response.pointee.lineEnd)
     scratch[7] = 0x31
     o = response.pointee.putFields(p, scratch, o, skipping: FieldID.hopByHop)
@@ -33,19 +29,11 @@ extension Worker {
       write(c, p + k, n)
       x.pointee.bytesSent &+= n
     }
-    c.pointee.wire = .tunnel
-    u.pointee.wire = .tunnel
-    setDeadline(c, limits.tunnelTimeout)
-    setDeadline(u, 0)
     if !c.pointee.input.isEmpty {
       write(u, c.pointee.input.start, c.pointee.input.count)
       x.pointee.bytesReceived &+= c.pointee.input.count
       c.pointee.input.release(pool)
     }
-    c.pointee.readPending = true
-    enqueueReady(c)
-    u.pointee.readPending = true
-    enqueueReady(u)
   }
 
   func readTunnel(_ from: ConnectionRef) {
@@ -90,5 +78,21 @@ extension Worker {
     // What still waits for the client goes out first.
     if c.pointee.output.isEmpty || !flush(c) { return closeDownstream(c) }
     closeDownstream(c)
+  }
+}
+
+extension ExchangeRef {
+  /// Both connections are read as a tunnel from later in this turn.
+  func becomeTunnel(to u: ConnectionRef, on worker: Worker) {
+    let c: ConnectionRef = pointee.downstream!
+    worker.record(self, .success)
+    worker.noteFirstByte(self, status: 101)
+    (pointee.status, pointee.responseHeadSent) = (101, true)
+    (c.pointee.wire, u.pointee.wire, c.pointee.readPending, u.pointee.readPending) = (.tunnel, .tunnel, true, true)
+    worker.setDeadline(self, 0)
+    worker.setDeadline(c, worker.limits.tunnelTimeout)
+    worker.setDeadline(u, 0)
+    worker.enqueueReady(c)
+    worker.enqueueReady(u)
   }
 }

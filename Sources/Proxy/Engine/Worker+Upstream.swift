@@ -32,7 +32,9 @@ extension Worker {
   }
 
   func upstreamWritable(_ u: ConnectionRef) {
-    guard flush(u) else { return }
+    let isFlushed = flush(u)
+    if u.pointee.wire == .http1 { u.pointee.exchange?.watchSending(on: self) }
+    guard isFlushed else { return }
     if u.pointee.wire == .http2 { return enqueueFlush(u) }
     guard let x = u.pointee.exchange else { return }
     if u.pointee.wire != .tunnel { return resumeRequest(x) }

@@ -286,6 +286,7 @@ extension Worker {
       if n > 0 { memcpy(out + 9, x.pointee.upstreamOutput.start, n) }
       x.pointee.upstreamOutput.consume(n)
       x.pointee.upstreamProgress = now
+      x.watchSending(on: self)
       if x.pointee.upstreamOutput.isEmpty { x.pointee.upstreamOutput.release(pool) }
       if x.pointee.upstreamOutput.count < limits.streamBufferBytes / 2 { resumeRequest(x) }
     }

@@ -118,7 +118,7 @@ extension Worker {
       x = y.pointee.upstreamNext
       // Nobody can be blamed for silence while the other side does not take, or does not send.
       if responseIsBlocked(y) || !y.pointee.requestIsComplete && y.pointee.upstreamOutput.isEmpty { y.pointee.upstreamProgress = now }
-      let bound = y.pointee.responseHeadSent ? y.idleTimeout(at: u) : y.firstByteTimeout(at: u)
+      let bound = y.silenceTimeout(at: u)
       if bound == 0 { continue }
       let due = y.pointee.upstreamProgress &+ bound
       if due <= now { late.append((y, y.pointee.serial)) } else { next = min(next, due) }
@@ -231,6 +231,7 @@ extension Worker {
     guard let h = u.pointee.http2 else { return }
     x.pointee.upstreamProgress = now
     if n > 0 { x.pointee.upstreamOutput.append(p, n, pool) }
+    x.watchSending(on: self)
     if end { x.pointee.upstreamEnded = true }
     if x.pointee.upstreamDeferred && (n > 0 || end) {
       x.pointee.upstreamDeferred = false

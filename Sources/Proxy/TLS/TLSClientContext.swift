@@ -20,6 +20,12 @@ public struct TLSClientOptions: Sendable {
   public var trustPEM: String?
   /// Verified instead of the server name.
   public var acceptedNames: TLSAcceptedNames?
+  public var maxVersion: TLSVersion = .tls13
+  /// An OpenSSL cipher list for TLS 1.2. Ciphers without authentication or encryption are never offered.
+  public var ciphers: String?
+  /// The most intermediate certificates in a verified chain.
+  public var verifyDepth: Int?
+  public var offersPostQuantum: Bool = true
 
   public init(
     verify: Bool = true, trustPath: String? = nil, certificate: TLSCertificateFiles? = nil, minVersion: TLSVersion = .tls12,
@@ -30,6 +36,16 @@ public struct TLSClientOptions: Sendable {
     self.certificate = certificate
     self.minVersion = minVersion
     self.alpn = alpn
+  }
+
+  fileprivate func restrictHandshakes(of context: OpaquePointer) throws(TLSFault) {
+    if let verifyDepth { SSL_CTX_set_verify_depth(context, Int32(clamping: verifyDepth)) }
+    if let ciphers, SSL_CTX_set_cipher_list(context, ciphers + ":!aNULL:!eNULL") != 1 {
+      throw .queued(.configuration, "the cipher list selects no cipher")
+    }
+    guard tg_ssl_ctx_set_max_version(context, maxVersion.rawValue) == 1,
+      offersPostQuantum || tg_ssl_ctx_set_groups(context, TLSContext.groups) == 1
+    else { throw .queued(.configuration, "OpenSSL refuses the TLS settings") }
   }
 }
 
@@ -53,6 +69,7 @@ public final class TLSClientContext: @unchecked Sendable {
     let alpn = try TLSContext.wireALPN(options.alpn)
     let made = try TLSContext.make(server: false, minVersion: options.minVersion)
     do {
+      try options.restrictHandshakes(of: made)
       if let pem = options.trustPEM {
         try TLSAuthorities.forEach(in: pem) { X509_STORE_add_cert(SSL_CTX_get_cert_store(made), $0) }
       } else if let trust = options.trustPath {

@@ -20,7 +20,7 @@ public struct Relocation: Hashable, Sendable {
   public var path: PathRewrite?
   /// 301, 302, 303, 307 or 308.
   public var status: Int
-  /// A whole URL or path to use instead, with nginx's `$scheme`, `$host`, `$request_uri`, `$uri`, `$is_args` and `$args`.
+  /// A whole URL or path to use instead, as a `RequestTemplate`.
   public var location: String?
 
   public init(scheme: String? = nil, host: String? = nil, port: Int? = nil, path: PathRewrite? = nil, status: Int = 302) {

@@ -16,7 +16,7 @@ public struct RequestTemplate: Hashable, Sendable {
   private static let names: [String: Variable] = [
     "scheme": .scheme, "pass_access_scheme": .scheme, "host": .host, "http_host": .authority, "best_http_host": .authority,
     "request_uri": .requestURI, "escaped_request_uri": .escapedRequestURI, "uri": .uri, "args": .args, "query_string": .args,
-    "is_args": .isArgs, "request_method": .method, "remote_addr": .clientAddress,
+    "is_args": .isArgs, "request_method": .method, "remote_addr": .clientAddress, "server_name": .host,
   ]
 
   public let text: String

@@ -32,6 +32,8 @@ public struct RouteForwarding: Hashable, Sendable {
   public var connectTimeout: Duration?
   /// For the first byte of the response, and between two of its parts.
   public var readTimeout: Duration?
+  /// For the backend to take the next part of the request. Without it, the read timeout applies.
+  public var sendTimeout: Duration?
   public var retry: Retry?
   public var affinity: Affinity?
 

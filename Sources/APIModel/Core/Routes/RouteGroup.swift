@@ -111,6 +111,11 @@ public struct ListenerRouting: Hashable, Sendable {
   public var port: Int
   public var listeners: [Listener]
   public var style: Style
+  /// The server names whose TLS connections are tunnelled. Each connection is routed as a request for `/` on `passthroughListener`.
+  public var passthroughHosts: Set<String> = []
+
+  /// A listener id that no HTTP request can reach.
+  public var passthroughListener: String { (listeners.first?.id ?? "") + " passthrough" }
 
   public init(port: Int, listeners: [Listener], style: Style = .gateway) {
     (self.port, self.listeners, self.style) = (port, listeners, style)

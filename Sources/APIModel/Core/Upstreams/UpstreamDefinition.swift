@@ -78,6 +78,13 @@ public struct UpstreamDefinition: Sendable, Hashable {
     /// If either has entries, the certificate must have one of them as a subject alternative name, and `serverName` is only sent.
     public var acceptedHosts: [String] = []
     public var acceptedURIs: [String] = []
+    /// An OpenSSL cipher list for TLS 1.2.
+    public var ciphers: String?
+    /// The most intermediate certificates in a verified chain.
+    public var verifyDepth: Int?
+    public var offersTLS12: Bool = true
+    public var offersTLS13: Bool = true
+    public var offersPostQuantum: Bool = true
 
     public init(verify: Bool, serverName: String? = nil, trust: String? = nil, clientCertificate: CertificateFiles? = nil) {
       (self.verify, self.serverName, self.trust, self.clientCertificate) = (verify, serverName, trust, clientCertificate)

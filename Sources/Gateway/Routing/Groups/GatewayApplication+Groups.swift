@@ -37,7 +37,8 @@ extension GatewayApplication {
 
   @inline(__always)
   func search(_ exchange: ExchangeRef, at socket: GroupSocket) -> GroupSearch? {
-    groupIndex._withUnsafeGuaranteedRef {
+    let socket: GroupSocket = exchange.isPassthrough ? socket.forPassthrough : socket
+    return groupIndex._withUnsafeGuaranteedRef {
       GroupSearch($0, socket, authority: exchange.authority, query: exchange.query, head: exchange.requestHead)
     }
   }

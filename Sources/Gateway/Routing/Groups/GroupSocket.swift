@@ -14,6 +14,12 @@ struct GroupSocket {
   let style: ListenerRouting.Style
   /// The most specific first.
   let listeners: UnsafeBufferPointer<Listener>
+  fileprivate let passthrough: UnsafePointer<Listener>?
+
+  /// The socket as tunnelled TLS connections see it.
+  var forPassthrough: GroupSocket {
+    GroupSocket(port: port, style: style, listeners: UnsafeBufferPointer(start: passthrough, count: 1), passthrough: passthrough)
+  }
 
   /// A name in lower case, the suffix of a wildcard with its dot, or nothing for `*`.
   static func hostKey(_ name: String) -> [UInt8] { Array(name.lowercased().utf8.dropFirst(name.hasPrefix("*") ? 1 : 0)) }
@@ -48,7 +54,9 @@ final class GroupSockets: @unchecked Sendable {
         .map { GroupSocket.Listener(id: GroupSocket.hash(ofListener: $0.id), host: memory.store(text: GroupSocket.hostKey($0.hostname))) }
         .sorted { $0.host.count > $1.host.count }
       return GroupSocket(
-        port: routing.port, style: routing.style, listeners: UnsafeBufferPointer(start: memory.store(listeners), count: listeners.count))
+        port: routing.port, style: routing.style, listeners: UnsafeBufferPointer(start: memory.store(listeners), count: listeners.count),
+        passthrough: memory.store([GroupSocket.Listener(id: GroupSocket.hash(ofListener: routing.passthroughListener), host: ByteView(""))])
+      )
     }
     (self.source, self.memory, all) = (source, memory, UnsafeBufferPointer(start: memory.store(sockets), count: sockets.count))
   }

@@ -15,6 +15,9 @@ public struct Ingress {
   /// The name of the Secret for each host that has TLS; empty for the default certificate.
   private(set) var secrets: [String: String] = [:]
   private(set) var usesRegex: Bool = false
+  /// The host that `server-alias` gives further names.
+  private(set) var aliasedHost: String?
+  private(set) var passthrough: IngressPassthrough?
 
   public init(_ object: KubernetesObject) {
     (key, created) = (object.key, object.created)
@@ -25,6 +28,8 @@ public struct Ingress {
     for error in options.route.errors where !isRefused { report(.invalid, "metadata.annotations", "cannot be applied: " + error) }
     readRules(object.spec)
     readTLS(object.spec[at: "tls"].elements)
+    if options.passesTLSThrough { passthrough = IngressPassthrough(paths, options, annotations: object.annotations) }
+    findings += passthrough?.findings ?? []
     usesRegex = options.usesRegex || paths.contains { rewrite(of: $0) != nil }
     for path in paths where usesRegex && !IngressPath.isRegex(path.text) { report(.invalid, path.label, "is not a regular expression") }
     if options.authentication?.dependsOnHost == true && paths.contains(where: { $0.host.hasPrefix("*") }) {
@@ -71,6 +76,9 @@ public struct Ingress {
     for path in paths where path.backend == nil && !redirects {
       report(.ignored, path.label, "responds with 503, because its backend is not a Service")
     }
+    for path in paths where path.backend?.port == "0" && !redirects {
+      report(.invalid, path.label, "needs a `port` with a `number` or a `name`")
+    }
     addAliases(of: hosts.first)
     paths = paths.unique(by: \.slot)
   }
@@ -80,6 +88,7 @@ public struct Ingress {
     guard aliased.count * options.aliases.count <= Self.pathsMax else {
       return report(.invalid, IngressAnnotations.prefix + "server-alias", "adds more than \(Self.pathsMax) paths")
     }
+    if !options.aliases.isEmpty { aliasedHost = host }
     for alias in options.aliases {
       for var path in aliased {
         path.host = alias
@@ -95,5 +104,7 @@ public struct Ingress {
     let unlisted: String? = entries.first { $0[at: "hosts"].elements.isEmpty }.map { $0[text: "secretName"] ?? "" }
     let listed: [String: String] = secrets
     for host in hosts where listed[host] == nil { secrets[host] = listed["*" + host.drop { $0 != "." }] ?? unlisted }
+    guard let secret = aliasedHost.flatMap({ secrets[$0] }) else { return }
+    for alias in options.aliases where secrets[alias] == nil { secrets[alias] = secret }
   }
 }

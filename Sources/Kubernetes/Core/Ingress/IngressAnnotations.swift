@@ -33,6 +33,12 @@ struct IngressAnnotations {
   ]
   /// Names that have a protective word but restrict no access.
   private static let harmlessPrefixes: [String] = ["cors-", "limit-rate", "auth-keepalive", "proxy-ssl-", "modsecurity-transaction-id"]
+  /// An invalid value of one of these only causes a warning. ingress-nginx serves such an Ingress too, and the default opens no access.
+  private static let tolerantPrefixes: [String] = [
+    "affinity", "app-root", "cors-max-age", "load-balance", "permanent-redirect-code", "proxy-connect-timeout", "proxy-read-timeout",
+    "proxy-send-timeout", "proxy-ssl-server-name", "session-cookie-expires", "session-cookie-max-age", "session-cookie-name",
+    "temporal-redirect-code",
+  ]
   /// The annotation domains of other Ingress controllers.
   private static let controllerDomains: [String] = [
     "ingress.kubernetes.io", "nginx.org", "nginx.com", "f5.com", "konghq.com", "haproxy.org", "haproxy.com", "haproxy-ingress.github.io",
@@ -42,7 +48,10 @@ struct IngressAnnotations {
   private var unread: [String: String]
   private(set) var findings: [IngressFinding] = []
 
-  init(_ annotations: [String: String]) { unread = annotations }
+  /// Charts often repeat an annotation under the former prefix, which then asks for nothing more.
+  init(_ annotations: [String: String]) {
+    unread = annotations.filter { !$0.key.hasPrefix("ingress.kubernetes.io/") || annotations["nginx." + $0.key] != $0.value }
+  }
 
   static func trimmed(_ text: some StringProtocol) -> String {
     String(text.drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
@@ -52,12 +61,14 @@ struct IngressAnnotations {
     findings.append(IngressFinding(kind: kind, subject: Self.prefix + name, reason: reason))
   }
 
-  /// Nil if the annotation is absent. A value that `parse` rejects refuses the Ingress.
+  /// Nil if the annotation is absent. A value that `parse` rejects is reported.
   mutating func value<Value>(_ name: String, expecting form: String, _ parse: (String) -> Value?) -> Value? {
     guard let text = unread.removeValue(forKey: Self.prefix + name).map(Self.trimmed) else { return nil }
     if let value = parse(text) { return value }
     // A URL may hold a password.
-    report(.invalid, name, "must be \(form)" + (text.contains("@") ? "" : ", not `\(Shown.text(text))`"))
+    let reason: String = "must be \(form)" + (text.contains("@") ? "" : ", not `\(Shown.text(text))`")
+    let isTolerated: Bool = Self.tolerantPrefixes.contains { name.hasPrefix($0) }
+    report(isTolerated ? .ignored : .invalid, name, isTolerated ? "has no effect: it " + reason : reason)
     return nil
   }
 
@@ -131,19 +142,30 @@ struct IngressAnnotations {
   mutating func reportUnread() {
     for (subject, value) in exchange(&unread, with: [:]).sorted(by: { $0.key < $1.key }) {
       let parts: [Substring] = subject.lowercased().split(separator: "/")
-      guard parts.count == 2, Self.controllerDomains.contains(where: { ".\(parts[0])".hasSuffix("." + $0) }) else { continue }
+      guard parts.count == 2, Self.isController(parts[0]) else { continue }
       let (kind, reason): (IngressFinding.Kind, String) = Self.verdict(on: parts[1], value: Self.trimmed(value).lowercased())
       findings.append(IngressFinding(kind: kind, subject: subject, reason: reason))
     }
   }
 
+  /// A misspelt prefix counts too, so that its protection is not lost silently.
+  private static func isController(_ domain: Substring) -> Bool {
+    domain.hasPrefix("nginx.") || controllerDomains.contains { ".\(domain)".hasSuffix("." + $0) }
+  }
+
   private static func verdict(on name: Substring, value: String) -> (IngressFinding.Kind, String) {
+    let coversHost: Bool = name == "server-snippet" || name == "auth-tls-secret"
+    let note: String = coversHost ? "; other Ingresses of the host are served without it" : ""
     if name.contains("snippet") && !value.isEmpty {
-      return (.unsupported, "is a snippet of proxy configuration, which Tidegate cannot run; replace it with annotations or an HTTPRoute")
+      return (
+        .unsupported, "is a snippet of proxy configuration, which Tidegate cannot run; replace it with annotations or an HTTPRoute" + note
+      )
     }
     let isOff: Bool = value.isEmpty || (name.hasPrefix("enable-") && value == "false")
     if !isOff, protectiveWords.contains(where: { name.contains($0) }), !harmlessPrefixes.contains(where: { name.hasPrefix($0) }) {
-      return (.unsupported, "asks for a protection that Tidegate cannot enforce; replace it, for example with `auth-url`, or remove it")
+      return (
+        .unsupported, "asks for a protection that Tidegate cannot enforce; replace it, for example with `auth-url`, or remove it" + note
+      )
     }
     return (.ignored, name.contains("buffer") ? "has no effect, because bodies are streamed" : "has no effect")
   }

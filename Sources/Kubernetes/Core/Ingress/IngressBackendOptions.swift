@@ -1,6 +1,7 @@
 // The annotations that decide how the Services of an Ingress are reached: protocol, TLS and balancing.
 import APIModel
 import Config
+import Proxy
 
 struct IngressBackendOptions {
   private let owner: ObjectKey
@@ -42,6 +43,14 @@ struct IngressBackendOptions {
     return request.use(in: context)
   }
 
+  /// The upstream for tunnelled connections, which speaks neither TLS nor HTTP itself.
+  func tunnel(to backend: IngressBackend, in context: TranslationContext) throws(Problem) -> String {
+    let port = try ServicePort(backend.service, number: backend.number, name: backend.portName, in: context)
+    var balance: UpstreamDefinition.Balance? = balance
+    if case .hash(let subject, _)? = balance, subject != .client { balance = nil }
+    return UpstreamRequest(port: port, variant: .named("passthrough/" + owner.qualifiedName, balance: balance)).use(in: context)
+  }
+
   private mutating func readTLS(_ annotations: inout IngressAnnotations) {
     secret = annotations.reference("proxy-ssl-secret", .secret, namespace: owner.namespace)
     let name: String? = annotations.value("proxy-ssl-name", expecting: "a host name") {
@@ -51,9 +60,26 @@ struct IngressBackendOptions {
     let sendsName: Bool? = annotations.flag("proxy-ssl-server-name")
     if sendsName == false && verifies { annotations.report(.ignored, "proxy-ssl-server-name", "has no effect: a verified name is sent") }
     tls = UpstreamDefinition.TLS(verify: verifies, serverName: verifies || sendsName != false ? name : nil)
-    if annotations.text("proxy-ssl-protocols")?.split(separator: " ").contains("TLSv1.2") == false {
-      annotations.report(.unsupported, "proxy-ssl-protocols", "must include TLSv1.2, because backends are offered TLS 1.2 and 1.3")
+    // ingress-nginx reads 0 as 1.
+    tls?.verifyDepth = annotations.integer("proxy-ssl-verify-depth", 0...100).map { max($0, 1) }
+    tls?.ciphers = annotations.value(
+      "proxy-ssl-ciphers", expecting: "an OpenSSL cipher list that selects a cipher of TLS 1.2", Self.ciphers)
+    guard let versions = annotations.text("proxy-ssl-protocols")?.split(separator: " ") else { return }
+    tls?.offersTLS12 = versions.contains("TLSv1.2")
+    tls?.offersTLS13 = versions.contains("TLSv1.3")
+    let others: Int = versions.count { $0 != "TLSv1.2" && $0 != "TLSv1.3" }
+    if others > 0 {
+      annotations.report(others < versions.count ? .ignored : .unsupported, "proxy-ssl-protocols", "can enable only TLSv1.2 and TLSv1.3")
     }
+  }
+
+  private static func ciphers(_ text: String) -> String? {
+    guard text.utf8.count <= 4096, text.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "+:_-!".contains($0)) }) else {
+      return nil
+    }
+    var options: TLSClientOptions = TLSClientOptions(verify: false)
+    options.ciphers = text
+    return (try? TLSClientContext(options)).map { _ in text }
   }
 
   private static func hashKey(_ text: String) -> UpstreamDefinition.HashKey? {

@@ -4,6 +4,10 @@ import APIModel
 struct IngressHost: Equatable {
   var usesRegex: Bool = false
   var hasTLS: Bool = false
+  /// The Ingress that the TLS connections are passed through to.
+  var passthrough: ObjectKey?
+  /// All Ingresses of the host serve these names too. Otherwise an alias would lead around their protected paths.
+  var aliases: [String] = []
 
   static func named(_ host: String, in context: TranslationContext) -> IngressHost {
     let key = ObjectKey(.ingress, name: host)
@@ -23,6 +27,9 @@ struct IngressHost: Equatable {
       context.count(key, under: .ingressCertificates)
       break
     }
+    for member in context.members(.aliasIngresses(of: key.name)) { host.aliases += context.ownIngress(member)?.options.aliases ?? [] }
+    host.passthrough = IngressPassthrough.owner(of: key.name, in: context)
+    if host.passthrough != nil { context.count(key, under: .passthroughHosts) }
     if host != IngressHost() { context.publish(host, of: key) }
   }
 }

@@ -16,6 +16,10 @@ struct IngressListeners {
 
   static func hosts(_ name: String) -> [RouteGroup.Host] { [80, 443].map { RouteGroup.Host(listener: "ingress:\($0)", name: name) } }
 
+  static func routing(port: UInt16) -> ListenerRouting {
+    ListenerRouting(port: Int(port), listeners: [.init(id: "ingress:\(port)")], style: .ingress)
+  }
+
   /// Keeps the listeners open for the running task.
   func use() -> State {
     context.require(.step(.listen, Self.key))
@@ -38,7 +42,8 @@ struct IngressListeners {
         state.problems.append(Problem("PortUnavailable", "`kubernetes.ports` has no free port to stand in for port \(port)"))
         continue
       }
-      let routing = ListenerRouting(port: Int(port), listeners: [.init(id: "ingress:\(port)")], style: .ingress)
+      var routing: ListenerRouting = Self.routing(port: port)
+      if port == 443 { routing.passthroughHosts = Set(context.tally(.passthroughHosts).keys.map(\.key.name)) }
       context.serve(ListenerDefinition(owner: "Ingress", routing: routing, tls: port == 443 ? tls(&state.problems) : nil), port: target)
       if let error = context.error(.listener(target)) { state.problems.append(Problem("PortUnavailable", error)) }
     }

@@ -8,7 +8,6 @@ struct IngressOptions {
   private static let requestHeaders: [HeaderChanges.Header] =
     (try? [.init(name: "X-Real-IP", value: HeaderValue("$context.identity.sourceIp"))]) ?? []
   private static let responseHeaders: [HeaderChanges.Header] = [.init(name: "Server", value: HeaderValue(literal: "tidegate"))]
-  private static let redirectVariables: [Substring] = ["$scheme", "$host", "$request_uri", "$uri", "$is_args", "$args"]
 
   /// The settings that depend neither on the path nor on other objects.
   private(set) var route: PlainRoute = PlainRoute(key: "", target: .upstream(""))
@@ -20,6 +19,7 @@ struct IngressOptions {
   private(set) var redirectsToHTTPS: Bool?
   private(set) var forcesHTTPS: Bool = false
   private(set) var usesPortInRedirects: Bool = false
+  private(set) var passesTLSThrough: Bool = false
   private var virtualHost: String?
   private(set) var aliases: [String] = []
   /// A ConfigMap of response headers.
@@ -77,12 +77,6 @@ struct IngressOptions {
     appRoot = annotations.value("app-root", expecting: "a path") { TextForm.urlPath.refusal(of: $0) == nil && !$0.contains("$") ? $0 : nil }
     for (name, usualStatus) in [("permanent-redirect", 301), ("temporal-redirect", 302)] {
       guard let location = annotations.template(name) else { continue }
-      let variables: [Substring] = location.text.split(separator: "$", omittingEmptySubsequences: false).dropFirst().map {
-        "$" + $0.prefix { $0.isLetter || $0.isNumber || $0 == "_" }
-      }
-      if !variables.allSatisfy(Self.redirectVariables.contains) {
-        annotations.report(.unsupported, name, "can use only \(Self.redirectVariables.joined(separator: ", "))")
-      }
       let status: Int? = annotations.choice(name + "-code", ["301", "302", "303", "307", "308"]).flatMap { Int($0) }
       redirect = Relocation(status: status ?? usualStatus)
       redirect?.location = location.text
@@ -93,18 +87,16 @@ struct IngressOptions {
     route.options.bodyBytesMax = annotations.size("proxy-body-size") ?? 1 << 20
     route.options.forwarding.connectTimeout = annotations.seconds("proxy-connect-timeout")
     route.options.forwarding.readTimeout = annotations.seconds("proxy-read-timeout")
-    if let limit = annotations.seconds("proxy-send-timeout"), limit != route.options.forwarding.readTimeout {
-      annotations.report(.ignored, "proxy-send-timeout", "has no effect of its own: `proxy-read-timeout` limits pauses in both directions")
-    }
+    // Without a send timeout of its own, a route's read timeout would limit sending too.
+    route.options.forwarding.sendTimeout =
+      annotations.seconds("proxy-send-timeout") ?? route.options.forwarding.readTimeout.map { _ in .seconds(60) }
     virtualHost = annotations.text("upstream-vhost").flatMap { ["$host", "$http_host"].contains($0) ? nil : $0 }
     if let host = host(for: IngressBackend(service: ObjectKey(.service, namespace: "a", name: "a"), number: 80)),
       TextForm.authority.refusal(of: host) != nil
     {
       annotations.report(.invalid, "upstream-vhost", "must be a host name, which may have $service_name, $namespace and $service_port")
     }
-    if annotations.flag("ssl-passthrough") == true {
-      annotations.report(.unsupported, "ssl-passthrough", "is not supported: Tidegate always terminates TLS; use `backend-protocol: HTTPS`")
-    }
+    passesTLSThrough = annotations.flag("ssl-passthrough") == true
   }
 
   /// The `Host` for a backend; nil for the client's.
@@ -145,10 +137,13 @@ struct IngressOptions {
         "Authorization",
       ]
     cors.exposeHeaders = names("cors-expose-headers") ?? []
-    let origins: [String]? = annotations.list("cors-allow-origin", of: "origins such as `https://*.example.com`") {
-      ($0 == "*" || $0 == "null" || $0.contains("://")) && !AllowedOrigins.hasMisplacedWildcard($0) ? $0 : nil
+    let origins: [String] = annotations.list("cors-allow-origin", of: "origins") { Optional($0) } ?? ["*"]
+    cors.allowOrigins = origins.filter { ($0 == "*" || $0 == "null" || $0.contains("://")) && !AllowedOrigins.hasMisplacedWildcard($0) }
+    let skipped: [String] = Set(origins).subtracting(cors.allowOrigins).sorted()
+    if !skipped.isEmpty {
+      let reason: String = "cannot allow `\(Shown.text(skipped.joined(separator: ", ")))`; write origins such as `https://*.example.com`"
+      annotations.report(cors.allowOrigins.isEmpty ? .invalid : .ignored, "cors-allow-origin", reason)
     }
-    cors.allowOrigins = origins ?? ["*"]
     // ingress-nginx responds with a literal `*`, with which browsers share no credentials. Echoing the origin would share them.
     cors.allowCredentials = annotations.flag("cors-allow-credentials") != false && !cors.allowOrigins.contains("*")
     cors.maxAgeSeconds = annotations.integer("cors-max-age") ?? 1_728_000

@@ -37,7 +37,20 @@ struct IngressRoutes {
         rules += self.rules(for: path)
       }
     }
-    for host in ingress.secrets.keys { _ = IngressHost.named(host, in: context) }
+    for host in ingress.hosts {
+      guard let owner = IngressHost.named(host, in: context).passthrough else { continue }
+      if owner == ingress.key, let passthrough = ingress.passthrough {
+        rules.append(passthrough.rule(for: host, options, in: context))
+      } else {
+        problems.append(Problem("HostPassedThrough", "TLS connections for \(host) bypass this Ingress: \(owner) has `ssl-passthrough`"))
+      }
+    }
+    for (host, secret) in ingress.secrets.sorted(by: { $0.key < $1.key }) {
+      guard IngressHost.named(host, in: context).passthrough == nil, secret.isEmpty, context.settings.ingress.defaultCertificate == nil,
+        context.value(PEMCertificate.self, of: ObjectKey(.ingress, name: host)) == nil
+      else { continue }
+      problems.append(Problem("NoCertificate", "host \(host) needs a `secretName`, or `kubernetes.ingress.default_certificate`"))
+    }
     for name in Set(ingress.secrets.values).sorted() where !name.isEmpty {
       do { _ = try context.certificate(ObjectKey(.secret, namespace: ingress.key.namespace, name: name)) } catch { problems.append(error) }
     }
@@ -56,7 +69,9 @@ struct IngressRoutes {
   }
 
   private mutating func rules(for path: IngressPath) -> [RouteGroup.Rule] {
-    let (host, hosts): (IngressHost, [RouteGroup.Host]) = (IngressHost.named(path.host, in: context), IngressListeners.hosts(path.host))
+    let host: IngressHost = IngressHost.named(path.host, in: context)
+    let inherited: Set<String> = Set(host.aliases).subtracting(path.host == ingress.aliasedHost ? options.aliases : [])
+    let hosts: [RouteGroup.Host] = inherited.union([path.host]).sorted().flatMap(IngressListeners.hosts)
     let match: RequestMatch = path.match(isRegex: ingress.usesRegex, hostUsesRegex: host.usesRegex)
     var route = PlainRoute(key: "", target: Self.blocked)
     do throws(Problem) {
@@ -145,6 +160,7 @@ struct IngressRoutes {
     guard let main = oldest(in: .ingresses(with: path)) else { return "no main Ingress has the same host, path and path type" }
     if let first = oldest(in: .canaries(of: path)), first.key != ingress.key { return "the older \(first.key) is its canary" }
     guard Self.protects(main, like: ingress) else { return "its `auth-url` or address lists differ from those of \(main.key)" }
+    if main.passthrough?.paths[path.host] != nil { return "\(main.key) has `ssl-passthrough`" }
     guard let backend = path.backend else { return nil }
     do { _ = try ServicePort(backend.service, number: backend.number, name: backend.portName, in: context) } catch { return error.message }
     return nil

@@ -21,17 +21,23 @@ enum IngressTasks {
     let ingress = Ingress(object)
     if ingress.options.canary != nil { return ingress.isRefused ? [] : ingress.paths.map(Fact.canaries) }
     let regexHosts: [String] = ingress.usesRegex && !ingress.isRefused ? ingress.hosts : []
-    return ingress.paths.map(Fact.ingresses) + ingress.secrets.keys.sorted().map(Fact.tlsIngresses) + regexHosts.map(Fact.regexIngresses)
+    let tunnelled: [String] = ingress.isRefused ? [] : ingress.passthrough?.paths.keys.sorted() ?? []
+    var byHost: [Fact] = regexHosts.map(Fact.regexIngresses) + tunnelled.map(Fact.passthroughIngresses)
+    if let host = ingress.aliasedHost, !ingress.isRefused { byHost.append(.aliasIngresses(of: host)) }
+    return ingress.paths.map(Fact.ingresses) + ingress.secrets.keys.sorted().map(Fact.tlsIngresses) + byHost
   }
 }
 
 extension Fact {
   static let ingressClasses: Fact = Fact("ingress classes", 0)
   static let ingressCertificates: Fact = Fact("ingress certificates", 0)
+  static let passthroughHosts: Fact = Fact("ingress passthrough hosts", 0)
 
   static func ingresses(with path: IngressPath) -> Fact { Fact("ingress path", path.slot) }
   static func canaries(of path: IngressPath) -> Fact { Fact("ingress canary", path.slot) }
   static func tlsIngresses(of host: String) -> Fact { Fact("ingress tls", host) }
+  static func passthroughIngresses(of host: String) -> Fact { Fact("ingress passthrough", host) }
+  static func aliasIngresses(of host: String) -> Fact { Fact("ingress alias", host) }
   static func regexIngresses(of host: String) -> Fact { Fact("ingress regex", host) }
 }
 

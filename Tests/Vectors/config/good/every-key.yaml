@@ -98,7 +98,7 @@ upstreams:
       - { address: "[2001:DB8::0:1]:9002", weight: 2, zone: b, priority: 1 }
       - srv:_http._tcp.Catalog.internal
     protocol: http1
-    tls: { verify: true, server_name: catalog.internal, trust: ca.pem, certificate: client.pem, key: client.key }
+    tls: { verify: true, server_name: catalog.internal, trust: ca.pem, certificate: client.pem, key: client.key, post_quantum: true }
     balance: { policy: hash, on: header, name: X-Session, load_bound: 1.5 }
     health:
       type: http
