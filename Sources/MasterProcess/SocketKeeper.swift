@@ -59,7 +59,9 @@ public final class SocketKeeper {
   /// At least `count` listening sockets for the address: held ones first, new ones after. All that are held are returned, also when
   /// fewer are asked for: the kernel spreads connections over every socket of a port, so a socket that nobody accepts on would
   /// swallow its share, and closing one would reset what waits there.
+  /// `kubernetesPrefix` alone returns one socket of each port that is held for Kubernetes, and claims none.
   public func listen(_ text: String, count: Int) throws(ControlFailure) -> [Int32] {
+    if text == SocketKeeper.kubernetesPrefix { return held.filter { $0.text.hasPrefix(text) }.compactMap(\.descriptors.first) }
     if let index = held.firstIndex(where: { $0.text == text }) {
       while held[index].descriptors.count < count {
         held[index].descriptors.append(try SocketKeeper.open(held[index].address, text: text, shared: true))

@@ -127,7 +127,7 @@ class Serving(ServingTestCase):
         self.serve(policy("a", cache={"defaultTTL": "1h"}), route("a", path="/a"))
         eventually(lambda: "hit" in self.get("/a").get("cache-status", ""), "the response is cached")
         self.assertTrue(self.node.json(f"/cache?url=http://a.test:{self.port}/a")["entries"])
-        self.assertEqual(self.node.post("/purge?wait=20s", url="http://a.test/a")[1]["applied"], ["first"])
+        self.assertEqual(self.node.post("/purge?wait=5s", url="http://a.test/a")[1]["applied"], ["first"])
         self.assertNotIn("hit", self.get("/a").get("cache-status"))
 
     def test_certificates_follow_the_server_name_and_their_secrets(self):

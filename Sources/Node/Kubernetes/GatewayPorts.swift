@@ -41,6 +41,19 @@ struct GatewayPorts {
     hosts.allSatisfy { SocketAddress(host: $0, port: port).map(SocketKeeper.isFree) ?? false }
   }
 
+  /// The ports that the master holds from the previous process. No Service may have stored them yet.
+  // SAFETY: `getsockname` writes at most `length` bytes to `storage`.
+  static func inherited(from link: MasterLink) -> [UInt16] {
+    ((try? link.listen(SocketKeeper.kubernetesPrefix, count: 1)) ?? []).compactMap { descriptor in
+      defer { close(descriptor) }
+      var (storage, length): (sockaddr_storage, socklen_t) = (sockaddr_storage(), socklen_t(MemoryLayout<sockaddr_storage>.size))
+      let result: Int32 = withUnsafeMutablePointer(to: &storage) { pointer in
+        pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(descriptor, $0, &length) }
+      }
+      return result == 0 ? SocketAddress(storage)?.port : nil
+    }
+  }
+
   /// The open sockets, sorted by port.
   var sockets: [Socket] {
     ports.filter(\.value.isOpen).sorted { $0.key < $1.key }.flatMap { number, port in

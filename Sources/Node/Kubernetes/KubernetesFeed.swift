@@ -20,7 +20,7 @@ final class KubernetesFeed: ObjectConsumer, @unchecked Sendable {
 
   /// - Parameter wake: is called when `take` has a delta.
   static func connect(
-    _ settings: KubernetesSettings, _ configuration: Configuration, status: KubernetesStatus, log: NodeLog,
+    _ settings: KubernetesSettings, _ configuration: Configuration, status: KubernetesStatus, log: NodeLog, inherited: [UInt16],
     wake: @escaping @Sendable () -> Void
   ) throws(KubernetesError) -> (KubernetesFeed, KubernetesSource) {
     let (environment, hosts): ([String: String], [String]) = (ProcessInfo.processInfo.environment, GatewayPorts.hosts(settings.bind))
@@ -29,7 +29,8 @@ final class KubernetesFeed: ObjectConsumer, @unchecked Sendable {
     let translator: Translator = Translator(
       settings: try settings.resolved(environment: environment),
       canBind: { port in
-        !own.contains { $0?.port == port }
+        if !status.isSynchronized && inherited.contains(port) { return true }
+        return !own.contains { $0?.port == port }
           && (GatewayPorts.isFree(port, on: hosts) || status.sockets.contains { $0.socket.address.port == port })
       },
       isOwnAddress: { text in

@@ -50,7 +50,9 @@ final class KubernetesService {
     let reserved: ReservedAddresses = ReservedAddresses(process.current.node)
     self.process = process
     status = KubernetesStatus(catalog: state.catalog, controller: settings.controllerName)
-    (feed, source) = try KubernetesFeed.connect(settings, configuration, status: status, log: process.log) { state.wish(.kubernetes) }
+    (feed, source) = try KubernetesFeed.connect(
+      settings, configuration, status: status, log: process.log, inherited: GatewayPorts.inherited(from: process.link)
+    ) { state.wish(.kubernetes) }
     backends = BackendTable(
       workers: process.workers.map(\.worker), control: process.control.worker, registry: process.upstreams, zone: configuration.node.zone,
       reserved: reserved)
