@@ -18,6 +18,7 @@ final class StatusWriter: @unchecked Sendable {
   private let client: APIClient
   private let controller: String
   private var entries: [ObjectKey: Entry] = [:]
+  private var texts: SharedValues<[UInt8]> = SharedValues()
 
   init(client: APIClient, controller: String) { (self.client, self.controller) = (client, controller) }
 
@@ -36,7 +37,7 @@ final class StatusWriter: @unchecked Sendable {
     let isWithdrawn: Bool = status.isNull && key.kind == .ingress
     entries[key]?.isWithdrawn = isWithdrawn
     // The copy has no spare capacity.
-    if !isWithdrawn { entries[key]?.desired = status.isNull ? [] : status.serialized().withUnsafeBufferPointer { Array($0) } }
+    if !isWithdrawn { entries[key]?.desired = status.isNull ? [] : texts.sharing(status.serialized().withUnsafeBufferPointer { Array($0) }) }
   }
 
   /// Call it after a translation: an object that is deleted and created again between two translations keeps its desired status.

@@ -17,12 +17,34 @@ public struct RouteGroup: Hashable, Sendable {
 
   /// A share of a rule's requests. Each has a whole route, so any setting can differ by backend.
   public struct Backend: Hashable, Sendable {
+    /// A whole route takes nearly a kilobyte, and most routes only name an upstream.
+    private enum Storage: Hashable {
+      case forward(key: String, upstream: String)
+      indirect case whole(PlainRoute)
+    }
+
+    private var storage: Storage
     /// Its `key` is a label for logs and metrics, such as the rule's name, and may be empty. Its target is `upstream`, `mock`,
     /// `relocation` or `unavailable`.
-    public var route: PlainRoute
+    public var route: PlainRoute {
+      get {
+        switch storage {
+        case .forward(let key, let upstream): PlainRoute(key: key, target: .upstream(upstream))
+        case .whole(let route): route
+        }
+      }
+      set { self = Backend(newValue, weight: weight) }
+    }
     public var weight: Int
 
-    public init(_ route: PlainRoute, weight: Int = 1) { (self.route, self.weight) = (route, weight) }
+    public init(_ route: PlainRoute, weight: Int = 1) {
+      self.weight = weight
+      if case .upstream(let name) = route.target, route == PlainRoute(key: route.key, target: route.target) {
+        storage = .forward(key: route.key, upstream: name)
+      } else {
+        storage = .whole(route)
+      }
+    }
   }
 
   public struct Rule: Hashable, Sendable {

@@ -8,6 +8,7 @@ final class TranslationContext {
   var graph: TaskGraph = TaskGraph()
   var delta: ServingDelta = ServingDelta()
   var requests: SourceRequests = SourceRequests()
+  private var statuses: SharedValues<JSONValue> = SharedValues()
   /// Checking a private key is slow, so the result is stored until its Secret changes.
   var certificates: [ObjectKey: Result<PEMCertificate, Problem>] = [:]
   /// How many tasks have run.
@@ -93,6 +94,7 @@ final class TranslationContext {
   /// A Service is deleted when the task no longer writes it. A status or an event stays until it is replaced.
   func write(_ write: DesiredWrite) {
     if case .service(let key, .some) = write { outputs.insert(.service(key)) }
+    if case .status(let key, let status) = write { return requests.writes.append(.status(key, statuses.sharing(status))) }
     requests.writes.append(write)
   }
 
