@@ -101,7 +101,7 @@ final class CodeArchiveReader {
     zip_file_get_external_attributes(archive, index, 0, &system, &attributes)
     let isUnix: Bool = system == zip_uint8_t(ZIP_OPSYS_UNIX)
     let mode: mode_t = isUnix ? mode_t(attributes >> 16) : 0
-    var name = String(cString: status.name)
+    var name = String(cString: status.name!)
     // Some Windows tools separate folders with backslashes.
     if !isUnix { name = String(decoding: name.utf8.map { $0 == UInt8(ascii: "\\") ? UInt8(ascii: "/") : $0 }, as: UTF8.self) }
     guard let components = CodePath.components(of: name) else {
@@ -153,7 +153,7 @@ final class CodeArchiveReader {
     defer { zip_fclose(file) }
     var total: UInt64 = 0
     while true {
-      let count: Int64 = buffer.withUnsafeMutableBytes { zip_fread(file, $0.baseAddress, zip_uint64_t($0.count)) }
+      let count: Int64 = buffer.withUnsafeMutableBytes { zip_fread(file, $0.baseAddress!, zip_uint64_t($0.count)) }
       if count == 0 { return }
       guard count > 0 else { throw damaged(String(cString: zip_file_strerror(file))) }
       total += UInt64(count)
