@@ -22,6 +22,7 @@ public enum NodeCommands {
     guard let (configuration, warnings) = load(path) else { return 1 }
     let deployments: Deployments
     do throws(CompileFault) {
+      try configuration.kubernetes?.checkKubeconfig()
       deployments = try SnapshotCompiler().compile(files: configuration).deployments
     } catch {
       for fault in error.lines(path) { complain(fault) }

@@ -24,9 +24,9 @@ DOCUMENTS = [
 
 
 class ManifestImportTests(unittest.TestCase):
-    def report(self, text, code=0):
+    def report(self, text, code=0, encoding="utf-8"):
         with tempfile.TemporaryDirectory() as folder:
-            (pathlib.Path(folder) / "all.yaml").write_text(text)
+            (pathlib.Path(folder) / "all.yaml").write_text(text, encoding)
             done = subprocess.run([binary(), "import", "--json", "all.yaml"], cwd=folder, capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return json.loads(done.stdout)
@@ -35,6 +35,7 @@ class ManifestImportTests(unittest.TestCase):
         listed = {"apiVersion": "v1", "kind": "List", "items": [yaml.safe_load(each) for each in DOCUMENTS]}
         for text in ("---\n# a comment\n---\n".join(DOCUMENTS), yaml.dump(listed), json.dumps(listed, indent="\t")):
             report = self.report(text)
+            self.assertEqual(self.report(text, encoding="utf-16"), report)
             routes = {
                 api["name"]: [(each["host"], each["path"], each["authorization"]) for each in api["routes"]] for api in report["apis"]}
             self.assertEqual(routes, {"snippet": [], "guarded": [("a.test", "/a", "CUSTOM")], "tuned": [("a.test", "/a", "NONE")]})
@@ -48,6 +49,7 @@ class ManifestImportTests(unittest.TestCase):
                 (DOCUMENTS[2].replace("annotations", "annotation"), "all.yaml:14:3: .*no field `metadata.annotation`"),
                 (DOCUMENTS[2].replace("http: {", "htp: {"), "no field `spec.rules.0.htp`"),
                 (DOCUMENTS[2].replace("{number: 80}", "80"), "needs a `port`"),
+                (DOCUMENTS[2].replace("Ingress", "ingress"), "all.yaml:11:1: `kind` must be"),
                 ("a: [\n", "all.yaml:11:1: is not YAML"), ("a: b\n", "all.yaml:10:1: .*no `kind`")]:
             self.assertRegex(self.report(DOCUMENTS[3] + "---\n" + text, code=1)["errors"][0], error)
 

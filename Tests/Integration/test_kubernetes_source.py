@@ -2,6 +2,7 @@
 import base64
 import json
 import ssl
+import subprocess
 import unittest
 
 from certificates import Authority
@@ -183,8 +184,17 @@ class SourceTests(unittest.TestCase):
         self.prepare(user, {**cluster, "tls-server-name": "api.test"}).start()
         self.expect("first")
 
+    def test_a_kubeconfig_that_powershell_has_saved(self):
+        node = self.prepare()
+        (node.folder / "kubeconfig").write_text((node.folder / "kubeconfig").read_text(), "utf-16", newline="\r\n")
+        self.assertTrue(node.start().is_ready())
+
     def test_an_unusable_kubeconfig_stops_the_start(self):
         for options, cause in [({"context": "missing"}, "no entry named `missing`"), ({"files": {"kubeconfig": "a: ["}}, "kubeconfig:2:1")]:
-            process = self.prepare(**options).launch()
+            node = self.prepare(**options)
+            checked = subprocess.run(node.command("validate"), capture_output=True, text=True, timeout=60)
+            self.assertEqual(checked.returncode, 1)
+            self.assertIn(cause, checked.stderr)
+            process = node.launch()
             self.assertNotEqual(process.wait(60), 0)
             self.assertIn(cause, process.output)

@@ -24,7 +24,9 @@ struct ManifestImport {
 
   /// Nil if the file holds something else.
   init?(file: String) throws(DefinitionFileFault) {
-    guard case .success(let bytes) = NamedFile.read(file, bytesMax: Self.limits.bytesMax), Self.mayBeManifests(bytes) else { return nil }
+    guard let bytes = try? SourceText.utf8(NamedFile.read(file, bytesMax: Self.limits.bytesMax).get()), Self.mayBeManifests(bytes) else {
+      return nil
+    }
     var documents: [(node: YAMLNode, json: JSONValue)] = []
     do throws(YAMLFault) {
       for node in try YAMLTree.composeAll(bytes, limits: Self.limits) { documents.append((node, try YAMLValue.json(node))) }
@@ -58,6 +60,10 @@ struct ManifestImport {
             findings.append((.error, tokens + place, "an Ingress has no field `\(name)`; check its spelling and indentation"))
           }
           findings += Self.inspect(KubernetesObject(.ingress, object), &report).map { ($0.kind, tokens + $0.tokens, $0.message) }
+        } else if kind.lowercased().filter(\.isLetter) == "ingress" {
+          findings.append((.error, tokens + ["kind"], "`kind` must be `Ingress`, not `\(Shown.text(kind))`"))
+        } else if kind == "Config", object["clusters"] != nil {
+          findings.append((.warning, tokens, "this is a kubeconfig; name it in `kubernetes.kubeconfig`, and run `tidegate validate`"))
         } else if ObjectKind(rawValue: kind)?.isCustom == true {
           findings.append((.warning, tokens, "this \(kind) was not checked; apply it and read its status"))
         }

@@ -79,7 +79,7 @@ struct ClusterCredentials {
 
   private static func text(_ path: String) throws(KubernetesError) -> String {
     let bytes: [UInt8] = try NamedFile.read(path, bytesMax: fileBytesMax).mapError { KubernetesError("\(path) \($0.reason)") }.get()
-    return String(decoding: bytes, as: UTF8.self)
+    do { return String(decoding: try SourceText.utf8(bytes), as: UTF8.self) } catch { throw KubernetesError("\(path) \(error.reason)") }
   }
 }
 

@@ -69,3 +69,11 @@ final class KubernetesFeed: ObjectConsumer, @unchecked Sendable {
   /// All changes since the last call.
   func take() -> ServingDelta? { pending.withLock { $0.take() } }
 }
+
+extension KubernetesSettings {
+  /// Fails as the start of a node would, but runs no plugin and opens no connection.
+  public func checkKubeconfig() throws(CompileFault) {
+    guard kubeconfig != nil else { return }
+    do { _ = try resolved(environment: [:]) } catch { throw CompileFault(description: "kubernetes.kubeconfig: \(error)") }
+  }
+}
