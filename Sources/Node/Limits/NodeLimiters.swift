@@ -108,9 +108,14 @@ private final class CountedLimiter: RateLimiter, @unchecked Sendable {
   override func ask(_ decider: UInt64, _ key: UInt64, cost: UInt32, _ completion: @escaping @Sendable (RateVerdict) -> Void) {
     owner._withUnsafeGuaranteedRef { owner in
       guard let loop = owner.loop else { return completion(consume(key, cost: cost, now: SystemTime().wall())) }
-      loop._withUnsafeGuaranteedRef { $0.ask(MemberID(decider), key, cost: cost, policy: policy) { completion(RateVerdict($0)) } }
+      loop._withUnsafeGuaranteedRef {
+        $0.ask(MemberID(decider), key, cost: cost, policy: policy, patience: timeoutNanoseconds) { completion(RateVerdict($0)) }
+      }
     }
   }
+
+  /// If a busy owner responds late, its stand-in counts the request too. A long window would keep that error, so it waits longer.
+  private var timeoutNanoseconds: UInt64 { policy.kind == .slidingWindow && policy.period >= 60_000_000_000 ? 250_000_000 : 20_000_000 }
 }
 
 /// A limit on requests at once.
