@@ -1,8 +1,9 @@
 #!/usr/bin/python3
 """Reports how many attacks and how many ordinary requests the four managed rule groups block.
 
-The attacks are the requests of the Core Rule Set's regression tests that expect a rule to match. A hash assigns each input to the half
-on which the rules may be tuned, or to the held-out half. All requests go to a node on loopback that responds with a mock.
+The attacks are the requests of the Core Rule Set's regression tests that expect a rule to match. A hash holds out half of them.
+The rules were tuned on the other half and on the corpus. The held-out ordinary requests come from the Python packages of the tests:
+botocore's examples and the packages' descriptions. All requests go to a node on loopback that responds with a mock.
 """
 import argparse
 import base64
@@ -26,6 +27,7 @@ import yaml  # type: ignore[import-untyped]
 from works_waf import GROUPS, web_acl
 
 ROOT: Path = Path(__file__).resolve().parent.parent
+PACKAGES: str = 'var/test/venv/lib/*/site-packages'
 FORM: str = 'application/x-www-form-urlencoded'
 BODY_BYTES_MAX: int = 8192
 QUERY_BYTES_MAX: int = 2048
@@ -36,13 +38,9 @@ HALVES: tuple[str, str] = ('tuning', 'held out')
 @dataclasses.dataclass(frozen=True)
 class Sample:
     kind: str
-    # Decides the half, so that all encodings of one text are in the same half.
     source: str
     message: bytes
-
-    @property
-    def half(self) -> str:
-        return HALVES[hashlib.sha256(self.source.encode()).digest()[0] % 2]
+    half: str = HALVES[0]
 
 
 def message(method: str, target: str, headers: dict[str, Any], body: bytes = b'') -> bytes:
@@ -69,8 +67,10 @@ def attacks(folder: Path) -> Iterator[Sample]:
                     headers = ({'content-type': FORM} if body else {}) | sent.get('headers', {})
                     if 'multipart/' in str(headers):
                         body = re.sub(rb'\r?\n', b'\r\n', body)
-                    yield Sample('attack: ' + path.parent.name.rsplit('-', 1)[1], f'{path.name} {test["test_id"]}',
-                                 message(sent.get('method', 'GET'), sent.get('uri', '/'), headers, body))
+                    source = f'{path.name} {test["test_id"]}'
+                    yield Sample('attack: ' + path.parent.name.rsplit('-', 1)[1], source,
+                                 message(sent.get('method', 'GET'), sent.get('uri', '/'), headers, body),
+                                 HALVES[hashlib.sha256(source.encode()).digest()[0] % 2])
 
 
 def objects(value: Any) -> Iterator[dict[str, Any]]:
@@ -104,15 +104,15 @@ def event_requests(document: Any) -> Iterator[Sample]:
             yield Sample('ordinary: requests of events', repr(sent), sent)
 
 
-def ordinary(corpus: Path, prose: list[Path]) -> Iterator[Sample]:
+def ordinary(documents: Iterator[Path], prose: list[Path]) -> Iterator[Sample]:
     texts = {' '.join(paragraph.split()) for path in prose for paragraph in path.read_text(errors='replace').split('\n\n')
              if paragraph.lstrip()[:1].isupper()}
-    for path in sorted(path for path in corpus.rglob('*') if path.suffix in ('.json', '.yaml', '.yml')):
+    for path in sorted(path for path in documents if path.suffix in ('.json', '.yaml', '.yml')):
         try:
             document = json.loads(path.read_bytes()) if path.suffix == '.json' else yaml.load(path.read_bytes(), yaml.CBaseLoader)
         except (ValueError, yaml.YAMLError):
             continue
-        is_event = path.is_relative_to(corpus / 'events')
+        is_event = '/corpus/events/' in str(path)
         yield from event_requests(document) if is_event else ()
         for text in pieces(document):
             yield post('ordinary: events as JSON' if is_event else 'ordinary: documents as JSON', text, 'application/json', text)
@@ -156,19 +156,24 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument('--tidegate', default=str(ROOT / '.build/release/tidegate'))
     parser.add_argument('--shared', type=Path, default=ROOT.parent / 'shared', help='the folder with data/waf and corpus')
-    parser.add_argument('--errors', action='store_true', help='prints the missed attacks and false positives of the tuning half')
+    parser.add_argument('--errors', action='store_true', help='prints the missed attacks and false positives that are not held out')
     options = parser.parse_args()
     if not (options.shared / 'data/waf').is_dir():
         parser.error(f'{options.shared} has no data/waf')
     prose = [*Path('/usr/share/common-licenses').glob('*'), *(ROOT / 'docs/guides').glob('*.md')]
-    samples = list(dict.fromkeys([*attacks(options.shared / 'data/waf/crs-tests'), *ordinary(options.shared / 'corpus', prose)]))
+    tuned = dict.fromkeys(ordinary((options.shared.absolute() / 'corpus').rglob('*'), prose))
+    unseen = dict.fromkeys(ordinary(ROOT.glob(f'{PACKAGES}/botocore/data/*/*/examples-1.json'), [*ROOT.glob(f'{PACKAGES}/*/METADATA')]))
+    if not unseen:
+        parser.error('the Python packages of the tests are missing: run ops/setup')
+    samples = [*dict.fromkeys(attacks(options.shared / 'data/waf/crs-tests')), *tuned,
+               *(dataclasses.replace(sample, half=HALVES[1]) for sample in unseen if sample not in tuned)]
     results: dict[tuple[str, str], list[int]] = collections.defaultdict(list)
     for sample, code in zip(samples, replay(options.tidegate, samples), strict=True):
         for kind in [sample.kind] + ['ordinary: all'] * sample.kind.startswith('ordinary'):
             results[kind, sample.half].append(code)
         if options.errors and sample.half == 'tuning' and (code == 403) != sample.kind.startswith('attack'):
             print(sample.kind, code, sample.message)
-    print('| Requests | Blocked, tuning half | Blocked, held-out half | Refused as malformed |\n|---|---|---|---|')
+    print('| Requests | Blocked, tuned on | Blocked, held out | Refused as malformed |\n|---|---|---|---|')
     for kind in sorted({kind for kind, _ in results}):
         halves = [results[kind, half] for half in HALVES]
         cells = [f'{codes.count(403):,} of {len(codes):,} ({100 * codes.count(403) / max(len(codes), 1):.2f} %)' for codes in halves]

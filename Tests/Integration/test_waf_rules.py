@@ -44,6 +44,10 @@ def bodies(*texts, **fields):
     return [ask(body=text, **fields) for text in texts]
 
 
+def strings(*texts):
+    return bodies(*(json.dumps([text]) for text in texts))
+
+
 def targets(*texts):
     return [ask(text) for text in texts]
 
@@ -79,6 +83,7 @@ def upload(content):
 
 FULL, SQL, XSS, FORM = "x" * 16384, "1' OR '1'='1", "<script>alert(1)</script>", "application/x-www-form-urlencoded"
 EXPONENTIAL, STUCK = inspect("RegexMatch", QUERY, RegexString="^(a|aa)+$"), "/?" + "a" * 80 + "b"
+NESTED = '{"a":"b","id":"1 or 1=1"}'
 GROUPS = [managed(f"{name}RuleSet") for name in ("Common", "KnownBadInputs", "SQLi", "AdminProtection")]
 # A web ACL, the requests that it allows, and then those that it blocks.
 CASES = {
@@ -124,6 +129,7 @@ CASES = {
               targets("/bad", "/?bad"), [ask("/bad?bad"), ask("/bad", "bad")]),
     "client": (acl({"IPSetReferenceStatement": {"ARN": "some"}}), [], [ask()]),
     "first": (acl(listed("FIRST", "MATCH")), via(None, "11.0.0.0, 10.0.0.1", "2001:db9::"), via("10.200.0.1", "2001:db8::1", "junk")),
+    "not-listed": (acl(negated(listed("FIRST", "MATCH"))), via("10.0.0.1", "junk"), via("9.0.0.1", None)),
     "last": (acl(listed("LAST")), via("10.0.0.1, 9.0.0.1", "junk"), via("9.0.0.1, ::ffff:10.0.0.1")),
     "any": (acl(listed("ANY")), via("10.0.0.1" + ", 9.0.0.1" * 10), via("10.0.0.1" + ", 9.0.0.1" * 9)),
     "country": (acl({"GeoMatchStatement": {"CountryCodes": ["DE"], "ForwardedIPConfig": forwarded()}}),
@@ -153,6 +159,12 @@ CASES = {
                 [ask("/?a=" + quote(quote(XSS))), upload(SQL), *bodies(f"<a><b>{SQL}</b></a>", content_type="text/xml"),
                  *bodies(r'{"a":NaN,"b":"\u003cscript\u003e"}', '{"a":"b c d e f&id=1+or+1=1--+"}', "id=" + quote(SQL),
                          content_type=FORM)]),
+    "nested": (acl(*GROUPS), [ask("/?a=" + quote('{"id":"1","name":"O\'Brien"}')), ask(cookie='a="1"')],
+               [ask("/?a=" + quote(NESTED)), ask(cookie="a=" + quote(NESTED)), upload(NESTED)]),
+    "namespaces": (acl(*GROUPS), bodies('<s:Envelope xmlns:s="urn:a"><s:Body/></s:Envelope>', content_type="text/xml"),
+                   bodies('<script xmlns="urn:a">f()</script>', '<a xmlns="urn:a" onload="f()"/>', content_type="text/xml")),
+    "lookalikes": (acl(*GROUPS), strings("12-week--plan-2", "@types/*", "../../../build/web", "2 Union Street", json.dumps("Чай, компания`")),
+                   strings("1--", "1 union select a from b", "../../../../a/b", "../../.env", "java\tscript:f()", "jar:http://a.test/b")),
 }
 # By the index in GROUPS and the label namespace: labels, and a request that gets each.
 LABELS = {
@@ -212,7 +224,7 @@ class Rules(unittest.TestCase):
         for name, request in (item for requests in LABELS.values() for item in requests.items()):
             with self.subTest(name):
                 self.assertEqual(self.send(gateway, "a.test", request).get("label"), name)
-        self.assertEqual(self.send(gateway, "localhost:3000", ask()).status, 200)
+        self.assertEqual([self.send(gateway, host, ask()).status for host in ("localhost:3000", "localhost")], [200, 418])
         self.assertEqual([self.send(gateway, "overridden", request).status for request in bodies(FULL, XSS + FULL)], [200, 403])
 
     def test_count_only_blocks_nothing(self):

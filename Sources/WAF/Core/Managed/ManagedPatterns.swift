@@ -17,11 +17,11 @@ enum ManagedPatterns {
     | [/\\]\.\.$ | \xc0\xae
     """#)
 
-  /// Bodies often have relative paths. This one climbs three times, or twice to a file or a system folder.
+  /// Bodies often have relative paths. This one climbs four times, or twice to a file or a system folder.
   static let climbingPath: RulePattern = compile(
     #"""
     (?<!\]\() \.\. ;? [/\\]++ (?:\.[/\\]++)*+ \.{2,4} ;? [/\\]++ (?:\.[/\\]++)*+
-    (?: \. | [\w-]*+ (?:\.[\w.]++$|[\w.]*+\x00) | (?:etc|var|proc|sys|usr|tmp|home|root|windows|web-inf) [/\\] )
+    (?: \.[^.] | \.\.[;/\\]++\. | [\w-]*+ (?:\.[\w.]++$|[\w.]*+\x00) | (?:etc|var|proc|sys|usr|tmp|home|root|windows|web-inf) [/\\] )
     """#)
 
   static let systemFile: RulePattern = compile(
@@ -34,7 +34,7 @@ enum ManagedPatterns {
   /// A URL whose host is an address, as AWS documents the rule, or one of the wrappers by which PHP includes other streams.
   static let remoteFile: RulePattern = compile(
     #"""
-    ^ \s*+ (?:/\S*?|\w++[:=])?? (?: (?:php|phar|expect|zip|data|glob|gopher|dict)://
+    ^ \s*+ (?:/\S*?|\w++[:=])?? (?: (?:php|phar|expect|zip|data|glob|gopher|dict):// | jar:\w++:/
       | (?:https?|ftps?|file|ldap):// (?:[^\s/@]{0,256}+@)? (?: \d{1,3}(?:\.\d{1,3}){3} (?![\w.-]) | \[[\da-f]*+: ) )
     """#)
 
@@ -58,8 +58,9 @@ enum ManagedPatterns {
 
   static let attribute: RulePattern = compile(#"['"`\s/] [a-z:\x00]{2,}+ \s*+ = \s*+ [^\s=] | ^on[a-z]++ \s*+ = [^(`]*+ [(`]"#)
 
-  // Script without markup, which libinjection does not look for.
-  static let scriptURL: RulePattern = compile(#"script: (?<=javascript:|vbscript:) (?: [^\s`'"] | \s++[\w.]++\( )"#)
+  // Script without markup, which libinjection does not look for. Browsers ignore tabs and line breaks in a URL.
+  static let scriptURL: RulePattern = compile(
+    #"script: (?<=javascript:|vbscript:) (?: [^\s`'"] | \s++[\w.]++\( ) | ^ j [avscri\t\r\n]{8,40}+ pt: \S"#)
 
   static let scriptCall: RulePattern = compile(
     #"""
@@ -73,14 +74,15 @@ enum ManagedPatterns {
   // libinjection runs only where SQL could take over from a literal. It would also report `'*'`, `'<name>'`, `a/*` and program code.
   static let sqlAfterQuote: RulePattern = compile(
     #"""
-    ['"`] [\s\xa0)]*+ (?: [#=|&^!] | -- | /\* | ; (?!\s*+\w++=) | [-+*/%<>,]++ \s*+ (?: [\d(=@] | \w++\( ) | [-+<>]++ \s*+ ['"]
-      | \#(sqlKeyword) )
+    ['"`] [\s\xa0)]*+ (?: [#=|&^!] | -- | /\* | ; (?!\s*+\w++=|\r?\n\s*+(?:\}|(?:if|var|let|const|return)\ ))
+      | [-+*/%<>,]++ \s*+ (?: [\d(=@] | \w++\( ) | [-+<>]++ \s*+ ['"] | \#(sqlKeyword) )
     """#)
 
+  /// Identifiers with dashes, package scopes and street addresses are left out.
   static let sqlAtStart: RulePattern = compile(
     #"""
-    ^ [\s\xa0(+~!-]*+ (?: [\d@] | /\*[^/] | [\w.]*+ [\s\xa0)]*+ (?: ; | \|\| | && | /\*[^/]
-      | \#(sqlKeyword) ) )
+    ^ (?! [\w-]++ (?<!-) $ | @[\w-]++/\*$ ) [\s\xa0(+~!-]*+ (?: (?! \d++ (?:\ [a-z]++)++ $ ) [\d@] | /\*[^/]
+      | [\w.]*+ [\s\xa0)]*+ (?: ; | \|\| | && | /\*[^/] | \#(sqlKeyword) ) )
     """#)
 
   static let sqlWord: RulePattern = compile(

@@ -53,9 +53,9 @@ enum BodyFormats {
     text.parts("\n").first { $0.has("--", at: 0) && $0.from(2).starts(with: boundary) }.map { $0.start - text.start }
   }
 
-  /// Visits texts, attribute values and tags. Of declarations and tags with namespaces it visits only the values, because the XSS
-  /// detector reports all of those.
-  static func readXML(_ body: ByteView, _ visit: (ByteView) -> Void) {
+  /// Visits texts, attribute values and tags. The XSS detector reports every XML declaration and every `xmlns`, so declarations
+  /// are skipped and `xmlns` becomes `ns`.
+  static func readXML(_ body: ByteView, _ arena: TextArena, _ visit: (ByteView) -> Void) {
     var rest: ByteView = body
     while rest.count > 0 {
       let text: ByteView = rest.cut(at: "<").before
@@ -78,8 +78,10 @@ enum BodyFormats {
         end += 1
       }
       let tag: ByteView = rest.upTo(end + 1)
-      let isDeclaration: Bool = tag.has("<?xml ", at: 0) || tag.has("<xml>", at: 0) || tag.find(literal: "xmlns") != nil
-      if quote != nil || !isDeclaration && tag[1] != "/" { visit(tag) }
+      let isDeclaration: Bool = tag.has("<?xml ", at: 0) || tag.has("<xml>", at: 0)
+      if quote != nil || !isDeclaration && tag[1] != "/" {
+        visit(arena.text(bytesMax: tag.count) { $0.put(tag) { text, _ in text.has("xmlns", at: 0) ? 3 : nil } })
+      }
       rest = rest.from(end + 1)
     }
   }

@@ -31,8 +31,16 @@ struct ValueList {
 
   mutating func add(urlEncoded text: ByteView) {
     let found: UInt64 = scanner.traits(of: text)
-    if found & (scanner.escape | scanner.plus) == 0 { return add(text, traits: found) }
-    add(decoding: WAFTransformation.urlDecodeUni.apply(to: text, in: arena))
+    if found & (scanner.escape | scanner.plus | scanner.quote) == 0 { return add(text, traits: found) }
+    add(field: WAFTransformation.urlDecodeUni.apply(to: text, in: arena))
+  }
+
+  /// An argument, a cookie or a part of a form may hold JSON, such as the variables of a GraphQL query.
+  @inline(never)
+  private mutating func add(field text: ByteView) {
+    let arena: TextArena = arena
+    add(decoding: text)
+    _ = BodyFormats.readJSONStrings(text, arena) { add(decoding: $0) }
   }
 
   @inline(__always)
@@ -61,7 +69,9 @@ struct ValueList {
     }
     apply(.urlDecodeUni, ifFound: "%")
     apply(.htmlEntityDecode, ifFound: "&")
-    apply(.jsDecodeExt, ifFound: "\\")
+    if decoded.cut(at: "\\").after != nil {
+      decoded = arena.text(bytesMax: decoded.count) { $0.put(decoded, replacing: Escapes.javaScriptKeepingLetters) }
+    }
     apply(.removeNulls, ifFound: "\0")
     if decoded.count != text.count { store(decoded, traits: scanner.traits(of: decoded)) }
   }
@@ -85,9 +95,9 @@ struct ValueList {
       // Markup is no form, whatever its type says.
       if type.count > 0 && body.cut(at: "<").after == nil { return }
     } else if type.has("multipart/", at: 0) {
-      if BodyFormats.readMultipart(body, type: type, { add(decoding: $0) }) { return }
+      if BodyFormats.readMultipart(body, type: type, { add(field: $0) }) { return }
     } else if !isJSON && type.find(literal: "xml") != nil && body.trimmedStart[0] == "<" {
-      return BodyFormats.readXML(body) { add(decoding: $0) }
+      return BodyFormats.readXML(body, arena) { add(decoding: $0) }
     }
     if !isJSON { add(decoding: body) }
   }

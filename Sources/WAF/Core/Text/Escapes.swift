@@ -54,6 +54,13 @@ enum Escapes {
     return write(codeUnit(text) ?? byteCode(text) ?? literal(text, among: "\\/'\""), &out)
   }
 
+  /// For managed rules. AWS's transformations keep a code's low byte, which turns Cyrillic letters into `<`, `=` and quotes.
+  static func javaScriptKeepingLetters(_ text: ByteView, _ out: inout TextOutput) -> Int? {
+    guard text[0] == "\\" else { return nil }
+    let isWide: Bool = codeUnit(text).map { $0.value > 0xFF && !(0xFF01...0xFF5E).contains($0.value) } ?? false
+    return isWide ? json(text, &out) : javaScriptKeepingPaths(text, &out)
+  }
+
   /// RFC 8259 §7. An unpaired surrogate becomes U+FFFD.
   @inline(__always)
   static func json(_ text: ByteView, _ out: inout TextOutput) -> Int? {

@@ -58,6 +58,7 @@ struct TraitScanner: @unchecked Sendable {
 
   let escape: UInt64 = TextTrait.mask([.escape])
   let plus: UInt64 = TextTrait.mask([.plus])
+  let quote: UInt64 = TextTrait.mask([.quote])
   private let lastBits: UInt64 = TextTrait.mask(TextTrait.allCases)
   private let table: UnsafeMutablePointer<UInt64> = .allocate(capacity: 256)
 
