@@ -74,7 +74,7 @@ enum ManagedPatterns {
   // libinjection runs only where SQL could take over from a literal. It would also report `'*'`, `'<name>'`, `a/*` and program code.
   static let sqlAfterQuote: RulePattern = compile(
     #"""
-    ['"`] [\s\xa0)]*+ (?: [#=|&^!] | -- | /\* | ; (?!\s*+\w++=|\r?\n\s*+(?:\}|(?:if|var|let|const|return)\ ))
+    ['"`] [\s\xa0)]*+ (?: [#=|&^!] | -- | /\* | ; (?!\s*+\w++=|(?<=";)\r?\n\s*+(?:\}|(?:if|var|let|const|return)\ ))
       | [-+*/%<>,]++ \s*+ (?: [\d(=@] | \w++\( ) | [-+<>]++ \s*+ ['"] | \#(sqlKeyword) )
     """#)
 
