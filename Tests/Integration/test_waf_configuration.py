@@ -12,6 +12,7 @@ from harness import ROOT, Gateway, binary, configuration, wait_until
 from machines import Machine
 from serverless import Project, command, node_with
 from test_cluster import gossip_address
+from test_waf_rules import DATABASE
 from web_acls import BOTS, INJECTION, acl, managed, on_query, query_has, refers, rule
 
 DOCUMENT = json.dumps({"openapi": "3.0.1", "info": {"title": "shop", "version": "1"}, "paths": {"/": {"get": {
@@ -89,6 +90,36 @@ class Serving(unittest.TestCase):
                   if name == "tidegate_waf_rule_matches_total"}
         self.assertEqual(counts, {("word", "block"): 2, ("set", "block"): 2, ("word", "count"): 1, ("Default_Action", "allow"): 2})
         self.assertNotIn("ZXZpbA", node.admin("/config").text)
+
+    def test_an_export_without_a_wrapper_can_have_plain_or_encoded_search_strings(self):
+        node = self.enterContext(Gateway(protected(web_acls={"front": acl()})))
+        for written, meant, warning in (("/api", "/api", "plain text"), ("ZXZpbA==", "evil", "Base64"), ("BadBot", "BadBot", None)):
+            exported = acl(rule("word", query_has(written)), ARN="arn:aws:wafv2:eu-west-1:111122223333:regional/webacl/prod/1")
+            node.config["waf"]["web_acls"]["front"] = exported
+            self.assertEqual(re.findall("is read as (.*?);", reload(node).text), [warning] if warning else [])
+            self.assertEqual([node.get(target).status for target in ("/", f"/?{meant}")], [200, 403])
+
+    def test_a_country_database_and_a_list_are_read_again_at_a_reload(self):
+        group = "AWSManagedRulesAnonymousIpList"
+        front = acl(rule("geo", {"GeoMatchStatement": {"CountryCodes": ["US"]}}), rule("list", managed(group)))
+        node = node_with(protected(web_acls={"front": front}, country_database="geo.mmdb", lists={group: {"addresses": "drop.txt"}}),
+                         {"drop.txt": ""})
+
+        def locate_loopback(country):
+            subprocess.run([deployers.TOOLS / "bin/python3", "-c", DATABASE.replace("US", country), node.folder / "geo.mmdb"], check=True)
+        locate_loopback("US")
+        self.enterContext(node)
+        (node.folder / "geo.mmdb").write_text("<html>")
+        self.assertIn("cannot read the MaxMind database", reload(node).text)
+        self.assertEqual(node.get("/").status, 403)
+        self.assertEqual(json.loads(node.admin("/waf/samples").text)["samples"][0]["sample"]["Request"]["Country"], "US")
+        locate_loopback("FR")
+        self.assertIn("blocks nothing", reload(node).text)
+        self.assertEqual(node.get("/").status, 200)
+        (node.folder / "drop.txt").write_text("127.0.0.0/8 ; note\r\n", encoding="utf-8-sig")
+        self.assertEqual((reload(node).status, node.get("/").status), (200, 403))
+        del node.config["waf"]["country_database"]
+        self.assertIn("`waf.country_database`", reload(node).text)
 
     def test_another_spelling_of_a_protected_path_does_not_take_an_open_route(self):
         config = protected(web_acls={"front": acl(default="Block")})

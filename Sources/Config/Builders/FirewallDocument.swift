@@ -28,8 +28,37 @@ struct FirewallDocument {
     content = listMember.map { .object([JSONMember($0, root)]) } ?? root[kind.rawValue] ?? root
   }
 
-  /// What AWS has printed has an ARN, and its search strings in Base64.
-  var spelling: WAFSchema { wrapper.isEmpty && content["ARN"] == nil ? .configuration : .api }
+  /// The AWS CLI prints search strings in Base64. AWS's console exports plain text, which can also be valid Base64, such as `/api`.
+  var spelling: WAFSchema {
+    guard wrapper.isEmpty else { return .api }
+    let texts: [String] = ambiguousSearchStrings
+    return !texts.isEmpty && texts.allSatisfy(FirewallDocument.isEncodedText) ? .api : .configuration
+  }
+
+  /// Names the chosen spelling if the other one is possible too.
+  var warnings: [String] {
+    let texts: [String] = ambiguousSearchStrings
+    guard !texts.isEmpty, texts.allSatisfy({ $0.utf8.count % 4 == 0 && Base64Text.decode($0) != nil }) else { return [] }
+    return [
+      "each SearchString is read as \(spelling == .api ? "Base64" : "plain text"); to be explicit, remove the outer ARN for plain text, "
+        + "or use the AWS CLI's whole output for Base64"
+    ]
+  }
+
+  /// An export without a wrapper can come from the console, or from the CLI with `--query`.
+  private var ambiguousSearchStrings: [String] {
+    var (pending, found): ([JSONValue], [String]) = (wrapper.isEmpty && content["ARN"] != nil ? [content] : [], [])
+    while let next = pending.popLast() {
+      if let text = next[text: "SearchString"] { found.append(text) }
+      pending += next.arrayValue ?? next.members.map(\.value)
+    }
+    return found
+  }
+
+  private static func isEncodedText(_ text: String) -> Bool {
+    guard let bytes = Base64Text.decode(text), Base64Text.string(bytes) == text else { return false }
+    return text.hasSuffix("==") || bytes.allSatisfy { $0 >= 0x20 } && String(validating: bytes, as: UTF8.self) != nil
+  }
 
   func json(over defaults: JSONValue) -> JSONValue {
     content.objectValue.map { .object($0 + defaults.members.filter { content[$0.name] == nil }) } ?? content

@@ -43,7 +43,7 @@ struct FirewallSection {
     let resource: WAFResource = try WAFResource(kind, source.json(over: defaults), spelling: source.spelling, identity: arn)
     try resource.checkPatterns()
     settings.resources[WebACLBundle.key(kind, name)] = resource
-    var warnings: [String] = resource.warnings
+    var warnings: [String] = resource.warnings + source.warnings
     if kind == .webACL, isComplete {
       var bundle: WebACLBundle = try WebACLBundle(resource, lookup: settings.resource)
       let review: WebACLReview = settings.shared.environment.review(bundle)
@@ -87,7 +87,7 @@ struct FirewallSection {
     guard let path = value.text, checker.checkFiles else { return [] }
     var ranges: [AddressRange] = []
     do throws(Quantities.Refusal) {
-      let bytes: [UInt8] = try NamedFile.read(path, bytesMax: listBytesMax).get()
+      let bytes: [UInt8] = Array(try NamedFile.read(path, bytesMax: listBytesMax).get().trimmingPrefix("\u{FEFF}".utf8))
       for (index, line) in bytes.split(separator: 0x0A, omittingEmptySubsequences: false).enumerated() {
         for word in line.prefix(while: { $0 != UInt8(ascii: "#") && $0 != UInt8(ascii: ";") }).split(whereSeparator: { $0 <= 0x20 }) {
           guard let range = AddressRange(String(decoding: word, as: UTF8.self)) else {
@@ -96,6 +96,7 @@ struct FirewallSection {
           ranges.append(range)
         }
       }
+      if ranges.isEmpty { checker.warn(value.mark, value.path, "`\(Shown.text(path))` has no address, so it blocks nothing") }
     } catch { checker.fault(value.mark, value.path, "`\(Shown.text(path))` \(error.reason)") }
     return ranges
   }

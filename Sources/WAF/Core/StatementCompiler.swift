@@ -29,7 +29,7 @@ struct StatementCompiler {
       let ranges: [AddressRange] = try require(resolved.ipSets[reference], "the IP set \(reference) does not exist")
       return .address(.set(AddressSet(ranges)), forwarded(header))
     case .geo(let countries, let header):
-      let database: GeoDatabase = try require(environment.countries, "GeoMatchStatement needs a MaxMind database of countries")
+      let database: GeoDatabase = try require(environment.countries, "GeoMatchStatement needs a MaxMind database in `waf.country_database`")
       return .address(.countries(countries.map { table.constant($0) }, database), forwarded(header))
     case .asn(let numbers, let header): return .address(.systems(Set(numbers), try networks()), forwarded(header))
     case .label(let key, let isNamespace): return .label(labelKey(key, isNamespace: isNamespace))
@@ -107,7 +107,7 @@ struct StatementCompiler {
   }
 
   private func networks() throws(WAFError) -> GeoDatabase {
-    try require(environment.networks, "matching by ASN needs a MaxMind database of autonomous systems")
+    try require(environment.networks, "matching by ASN needs a MaxMind database in `waf.asn_database`")
   }
 
   func require<Value>(_ value: Value?, _ reason: String) throws(WAFError) -> Value {
