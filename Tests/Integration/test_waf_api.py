@@ -3,6 +3,7 @@ import datetime
 import json
 import os
 import shutil
+import signal
 import subprocess
 import unittest
 
@@ -157,6 +158,33 @@ class Cluster(WAFCase):
         wait_until(lambda: text(self.nodes[0], api) == 403, "the client is limited", 60)
         keys = self.waf.get_rate_based_statement_managed_keys(**REGIONAL, WebACLName="rate", WebACLId=made["Id"], RuleName="flood")
         self.assertEqual(keys["ManagedKeysIPV4"]["Addresses"], ["127.0.0.1/32"])
+
+
+class Outages(WAFCase):
+    def test_a_node_that_missed_an_association_catches_up(self):
+        *self.nodes, third = deployers.cluster(self.enterContext, 3)
+        self.waf = client(self.nodes[1], "wafv2")
+        api = deployed(self.nodes[0])
+
+        def block(word):
+            made = self.waf.create_web_acl(Name=word, **REGIONAL, **acl(rule("word", query_has(word))))["Summary"]
+            self.waf.associate_web_acl(WebACLArn=made["ARN"], ResourceArn=stage_arn(api))
+            self.assertEqual((self.everywhere(api), self.everywhere(api, f"?{word}")), ({"ok"}, {403}))
+            found = self.waf.get_sampled_requests(WebAclArn=made["ARN"], RuleMetricName="word", **REGIONAL, TimeWindow=window(), MaxItems=9)
+            self.assertEqual(found["PopulationSize"], 2)
+
+        def catches_up(word):
+            wait_until(lambda: (text(third, api), text(third, api, f"/prod/?{word}")) == ("ok", 403), "the node has the web ACL", 90)
+        os.killpg(third.process.pid, signal.SIGSTOP)
+        try:
+            block("paused")
+        finally:
+            os.killpg(third.process.pid, signal.SIGCONT)
+        catches_up("paused")
+        third.process.kill()
+        block("killed")
+        third.start()
+        catches_up("killed")
 
 
 class OneNode(WAFCase):

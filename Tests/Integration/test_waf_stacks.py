@@ -5,8 +5,8 @@ import unittest
 
 from deployers import admin, client, settings, text
 from harness import ROOT
-from serverless import Dev, Project, command, node_with, returning
-from stack_case import FAILING, StackCase, deployment, resource, rest_api
+from serverless import Dev, Project, command, node_with, reload, returning
+from stack_case import FAILING, StackCase, deployment, imported, resource, rest_api
 from web_acls import BOTS, INJECTION, acl, managed, numbered, on_query, query_has, refers, rule, stage_arn, visible
 
 WAFAPI = next((ROOT.parent / "shared/corpus/templates").glob("*wafapi*"), None)
@@ -49,6 +49,25 @@ class Files(unittest.TestCase):
 
     def test_an_association_that_was_waived_stays_waived_whatever_its_rules_are(self):
         self.assertEqual(self.statuses(firewall(rule("bad", {"Unknown": {}})), {"values": {"Link": "ignore"}}), [200, 200])
+
+    def test_a_stack_protects_the_stage_of_another_or_is_refused(self):
+        node = self.enterContext(node_with(settings(stacks=[{"template": "template.json"}]), files({})))
+        api = admin(node, "/stages")["stages"][0]["api_id"]
+        node.config["stacks"].insert(0, {"name": "guard", "template": "guard.json"})
+        node.write(node.config)
+        good = firewall(api=api)
+        unknown = resource("WAFv2::WebACLAssociation", WebACLArn=arn("Acl"),
+                           ResourceArn={"Fn::Sub": [stage_arn("${Id}"), {"Id": imported("ShopId")}]})
+        classic = resource("WAFRegional::WebACLAssociation", WebACLId="1", ResourceArn=stage_arn(api))
+        for resources, refusal in (
+                (good, ""), (firewall(api="absent"), f"there are: {api}/prod"), (firewall(rule("bots", managed(BOTS)), api=api), BOTS),
+                ({**good, "Again": good["Link"]}, "has one already"), ({**API, **good}, "template without an API"),
+                ({**good, "Link": unknown}, "ShopId"), ({"Link": classic}, "not enforced")):
+            with self.subTest(refusal):
+                (node.folder / "guard.json").write_text(json.dumps({"Resources": resources}))
+                status, message = reload(node)
+                self.assertEqual((status == 200, refusal in message), (not refusal, True), message)
+                self.assertEqual([node.get(target).status for target in ("/prod/", "/prod/?evil")], [200, 403])
 
     def test_import_gives_the_line_of_a_bad_rule(self):
         for statement, member in ((query_has("a", Position=1), "Position"), (on_query("RegexMatch", RegexString="("), "RegexString")):
@@ -110,3 +129,7 @@ class Deployed(StackCase):
     def test_the_tags_that_waived_an_association_still_do(self):
         self.deploy({**API, **firewall()}, Tags=[{"Key": f"existing:{name}", "Value": "ignore"} for name in firewall()])
         self.assertEqual(self.get("/prod/?evil"), ["ok"])
+        self.deploy({**rest_api("new"), "Next": deployment(StageName="prod"), **firewall()})
+        self.assertEqual(self.get("/prod/?evil"), ["new"])
+        self.deploy({**rest_api("new"), "Next": deployment(StageName="prod"), **firewall()}, Tags=[])
+        self.assertEqual(self.get("/prod/", "/prod/?evil"), ["new", 403])

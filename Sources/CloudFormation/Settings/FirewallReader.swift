@@ -34,14 +34,23 @@ final class FirewallReader {
   /// - Parameter drafts: the stack's APIs that the association may concern.
   /// - Returns: why their routes cannot be served.
   func attach(_ association: Resource, to drafts: [APIDraft]) -> [String] {
+    guard drafts.isEmpty, !expansion.inputs.isUploaded else { return associate(association, with: drafts) }
+    // The target is a stage of another stack, or a resource that is not served here, such as a load balancer.
+    let target: Node = association["ResourceArn"]
+    guard target.text?.contains(":apigateway:") == true, expansion.inputs.values[association.id] != "ignore" else { return [] }
+    association.isUsed = true
+    guard target.unresolved.isEmpty else { return target.unresolved }
+    let doubts: [String] = associate(association, with: [])
+    if !doubts.isEmpty { result.failsOtherStack = true }
+    return doubts
+  }
+
+  private func associate(_ association: Resource, with drafts: [APIDraft]) -> [String] {
     let isUploaded: Bool = expansion.inputs.isUploaded
     let target: (api: String, stage: String)? = association["ResourceArn"].knownText.flatMap(WAFARN.stage)
     let isEnforced: Bool =
       association.type == StackFirewall.associationType && expansion.inputs.values[association.id] != "ignore" && !association.isBound
-    if drafts.isEmpty, !isUploaded || !isEnforced {
-      if target != nil, isEnforced { association.warn("its API is not in this stack, so it protects nothing; give that API a `web_acl`") }
-      return []
-    }
+    if drafts.isEmpty, isUploaded, !isEnforced { return [] }
     association.isUsed = true
     guard isEnforced else { return unenforced(association, "which is not enforced here") }
     guard let target, drafts.allSatisfy({ $0.id == target.api && (isUploaded || $0.stages.contains { $0.name == target.stage }) }) else {
@@ -56,7 +65,9 @@ final class FirewallReader {
       return [association.mistake("a stage has one web ACL, and \(Shown.text(other.logicalID)) attaches another")]
     }
     let (text, doubts): (String?, [String]) = isUploaded ? (arn, []) : bundle(arn, for: association)
-    if let text { result.associations.append(.init(logicalID: association.id, apiID: target.api, stage: target.stage, webACL: text)) }
+    guard let text else { return doubts }
+    let entry: StackFirewall.Association = .init(logicalID: association.id, apiID: target.api, stage: target.stage, webACL: text)
+    if drafts.isEmpty, !isUploaded { result.foreignAssociations.append(entry) } else { result.associations.append(entry) }
     return doubts
   }
 

@@ -16,8 +16,14 @@ public struct StackFirewall: Sendable {
   /// Those of an uploaded template. Each comes after those that it can refer to.
   public internal(set) var resources: [(logicalID: String, resource: WAFResource)] = []
   public internal(set) var associations: [Association] = []
+  /// Those of a file whose APIs are not in the stack. They are not in `associations`.
+  public internal(set) var foreignAssociations: [Association] = []
+  /// Whether such an association cannot be enforced. The findings give the reason.
+  public internal(set) var failsOtherStack: Bool = false
   /// The names that `values` would have to ignore for all routes to be served.
   public internal(set) var waivers: [String] = []
+
+  public var concernsOtherStack: Bool { failsOtherStack || !foreignAssociations.isEmpty }
 
   public func webACL(api: String, stage: String) -> String? { associations.first { $0.apiID == api && $0.stage == stage }?.webACL }
 

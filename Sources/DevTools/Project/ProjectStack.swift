@@ -16,7 +16,7 @@ struct ProjectStack {
   var definition: StackDefinition { expanded.definition }
   var inventory: StackInventory { definition.inventory }
   /// False for a template that has only data resources.
-  var isServed: Bool { !definition.apis.isEmpty || !definition.functions.isEmpty }
+  var isServed: Bool { !definition.apis.isEmpty || !definition.functions.isEmpty || definition.firewall.concernsOtherStack }
 
   /// Applies the options that concern this template, and below them its samconfig.toml.
   /// - Parameter takenNames: those of the project's other stacks.

@@ -40,7 +40,13 @@ public struct FiledStacks: Sendable {
       domains.add(settings.name, (try? expanded[expanded.count - 1].get())?.definition, isTolerant: isTolerant)
     }
     if isServed { expander.save() }
-    warnings = expander.warnings
+    let associations: StackAssociations = StackAssociations(applyingTo: &expanded, isTolerant: isTolerant)
+    warnings = expander.warnings + associations.warnings
+    // A stack that only adds a web ACL must not change the hosts of the API that it protects.
+    let stackCount: Int = expanded.count { result in
+      guard case .success(let stack) = result else { return true }
+      return !stack.definition.firewall.concernsOtherStack || !FiledStacks.servesNothing(stack.definition)
+    }
     for (index, settings) in configuration.stacks.enumerated() {
       let place: String = "stacks[\(index)]"
       do throws(CompileFault) {
@@ -49,10 +55,11 @@ public struct FiledStacks: Sendable {
         case .success(let result): stack = result
         case .failure(let error): throw CompileFault(faults: [configuration.places.fault(error, "\(place).template")])
         }
-        try check(stack, isTolerant: isTolerant)
+        try check(stack, isTolerant: isTolerant && !stack.definition.firewall.failsOtherStack)
+        try associations.check(stack: index)
         let hosts: [DomainDefinition] = try domains.domains(of: stack.definition, file: settings.template)
         let isOnly: Bool =
-          configuration.apis.allSatisfy(\.isFunctionURL) && configuration.stacks.count == 1
+          configuration.apis.allSatisfy(\.isFunctionURL) && stackCount == 1
           && !StackDomains.hasUnmappedDomain(stack.definition)
         let packaged: [String: PackagedFunction] = try FiledStacks.package(stack, by: packager, isTolerant: isTolerant)
         apis += try stack.definition.apis.map { api throws(CompileFault) in
@@ -80,15 +87,15 @@ public struct FiledStacks: Sendable {
   /// What the ledger records as the source of a stack's APIs. Several stacks can share a template.
   private static func origin(_ stack: Configuration.Stack) -> String { "\(stack.template)#\(stack.name)" }
 
+  private static func servesNothing(_ stack: StackDefinition) -> Bool {
+    [stack.apis.count, stack.functions.count, stack.keys.count, stack.plans.count, stack.domains.count].max() == 0
+  }
+
   private mutating func check(_ stack: ExpandedStack, isTolerant: Bool) throws(CompileFault) {
     let findings: [TemplateFinding] = stack.definition.findings
     let fatal: [TemplateFinding] = findings.filter { $0.refusesDeployment(isTolerant: isTolerant) }
     if !fatal.isEmpty { throw CompileFault(faults: fatal.map(\.explanation)) }
-    let definition: StackDefinition = stack.definition
-    let counts: [Int] = [
-      definition.apis.count, definition.functions.count, definition.keys.count, definition.plans.count, definition.domains.count,
-    ]
-    if counts.max() == 0 {
+    if FiledStacks.servesNothing(stack.definition), !stack.definition.firewall.concernsOtherStack {
       let fault: String = "\(stack.settings.template): the template has no API and no function, API key, usage plan or domain"
       throw CompileFault(faults: [fault] + findings.map(\.description))
     }
