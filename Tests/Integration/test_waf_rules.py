@@ -163,7 +163,7 @@ CASES = {
                [ask("/?a=" + quote(NESTED)), ask(cookie="a=" + quote(NESTED)), upload(NESTED)]),
     "namespaces": (acl(*GROUPS), bodies('<s:Envelope xmlns:s="urn:a"><s:Body/></s:Envelope>', content_type="text/xml"),
                    bodies('<script xmlns="urn:a">f()</script>', '<a xmlns="urn:a" onload="f()"/>', content_type="text/xml")),
-    "lookalikes": (acl(*GROUPS), strings("12-week--plan-2", "@types/*", "../../../build/web", "2 Union Street", json.dumps("Чай, компания`")),
+    "lookalikes": (acl(*GROUPS), strings("9-after--b", "@types/*", "../../../build/web", "2 Union Street", json.dumps("Чай, компания`")),
                    strings("1--", "1 union select a from b", "../../../../a/b", "../../.env", "java\tscript:f()", "jar:http://a.test/b")),
 }
 # By the index in GROUPS and the label namespace: labels, and a request that gets each.
