@@ -36,6 +36,8 @@ BAD_RULES = [
     (rule("r", query_has("a"), Action={"Count": {"CustomRequestHandling": {"InsertHeaders": [{"Name": "a", "Value": "\r\nb: c"}]}}}),
      "Value", "control characters"),
     (rule("r", managed(BOTS)), "Rules", f"`waf: {{ waive: [{BOTS}] }}`"),
+    (rule("r", managed("AWSManagedRulesSQLIRuleSet")), "Name", "did you mean AWSManagedRulesSQLiRuleSet"),
+    (rule("r", managed("AWSManagedRulesUnixRuleSet")), "Rules", "waive: [AWSManagedRulesUnixRuleSet]"),
     (rule("r", query_has("a"), "Captcha"), "Rules", "waive: [Captcha]"),
 ]
 

@@ -1,5 +1,6 @@
 // Decides whether a node can enforce a web ACL. The configuration, templates and the management API all ask here.
 import APIModel
+import Runtime
 
 extension WAFEnvironment {
   public func program(for bundle: WebACLBundle) throws(WAFError) -> WebACLProgram {
@@ -19,6 +20,14 @@ extension WAFEnvironment {
         throw WAFError(path: ["Rules"], reason: "need \(bundle.capacity) capacity units; the limit is \(WAFCapacity.limit)")
       }
       try bundle.resource.checkPatterns()
+      // Advising a waiver for a misspelled name would turn the protection off.
+      for rule in bundle.resolved.acl.rules {
+        guard case .managedGroup(let group, _) = rule.statement, review.missingWaivers.contains(group.name),
+          let meant = NearMiss.nearest(to: group.name, among: ManagedGroups.all.map(\.name))
+        else { continue }
+        let path: [String] = ["Rules", "\(rule.index)", "Statement", "ManagedRuleGroupStatement", "Name"]
+        throw WAFError(path: path, reason: "in the rule \(rule.name): there is no group \(group.name); did you mean \(meant)?")
+      }
       review.warnings = try trial.program(for: bundle).warnings
     } catch { review.error = error }
     return review
