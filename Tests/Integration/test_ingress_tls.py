@@ -65,7 +65,8 @@ class IngressTLSTests(IngressCase):
 
     def test_passthrough_obeys_address_lists(self):
         self.passthrough(whitelist_source_range="192.0.2.0/24")
-        self.assertRaisesRegex(ssl.SSLError, "ACCESS_DENIED", self.get, secure=True)
+        with Wire(443, "10.0.0.1", timeout=30, preface=self.hello()) as wire:
+            self.assertEqual(wire.read().status, 403)
 
     def test_passthrough_obeys_limits(self):
         self.passthrough(limit_connections=1, whitelist_source_range="10.0.0.1")
