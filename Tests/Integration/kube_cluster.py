@@ -27,7 +27,8 @@ from wire import Wire
 DATA = pathlib.Path(os.environ.get("TIDEGATE_KUBERNETES_DATA", ROOT.parent / "shared/data"))
 CHART = ROOT / "packaging/helm/tidegate"
 CRDS = ["gatewayclasses", "gateways", "listenersets", "httproutes", "grpcroutes", "referencegrants", "backendtlspolicies"]
-# Only the experimental channel's HTTPRoute has this field.
+# Only the experimental channel has these fields.
+SESSION = {"type": "object", "x-kubernetes-preserve-unknown-fields": True}
 RETRY = {"type": "object", "properties": {
     "attempts": {"type": "integer"}, "backoff": {"type": "string"}, "codes": {"type": "array", "items": {"type": "integer"}}}}
 
@@ -90,9 +91,13 @@ class Cluster(API):
         definitions = [without_descriptions(each) for file in files for each in documents(file.read_text())]
         for definition in definitions:
             definition.pop("status", None)
-            for version in definition["spec"]["versions"] if definition["spec"]["names"]["kind"] == "HTTPRoute" else []:
-                rule = version["schema"]["openAPIV3Schema"]["properties"]["spec"]["properties"]["rules"]["items"]
-                rule["properties"].setdefault("retry", RETRY)
+            for version in definition["spec"]["versions"]:
+                kind, spec = definition["spec"]["names"]["kind"], version["schema"]["openAPIV3Schema"]["properties"]["spec"]["properties"]
+                if kind == "Gateway":
+                    spec["defaultScope"] = {"type": "string"}
+                if kind == "HTTPRoute":
+                    spec["useDefaultGateways"] = {"type": "string"}
+                    spec["rules"]["items"]["properties"].update(retry=RETRY, sessionPersistence=SESSION)
             self.put(definition)
         eventually(lambda: all(self.list(each["spec"]["names"]["kind"]) is not None for each in definitions), "the CRDs are served", 120)
 

@@ -119,8 +119,11 @@ class StatefulSet:
         self.cluster.publish(self.name, self.namespace)
 
     def replace(self, pod):
-        """One step of a rolling update."""
+        """One step of a rolling update. The new pod has another address, which DNS does not list yet."""
         pod.terminating = True
         self.cluster.publish(self.name, self.namespace)
         pod.stop()
+        previous, pod.machine = pod.ip, self.cluster.attach(Machine(self.cluster))
+        pod.ip, hosts = pod.machine.ip, self.files["/etc/hosts"]
         self.start([pod])
+        hosts.write_text(hosts.read_text().replace(f"{previous} ", f"{pod.ip} "))

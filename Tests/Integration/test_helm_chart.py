@@ -49,6 +49,9 @@ class Templates(unittest.TestCase):
         image = objects["StatefulSet"]["spec"]["template"]["spec"]["containers"][0]["image"]
         self.assertEqual(image, "tidegate:" + re.search(r'number: String = "(.*)"', reference)[1])
         self.assertNotIn("ServiceMonitor", objects)
+        spec = objects["StatefulSet"]["spec"]
+        [apart] = spec["template"]["spec"]["affinity"]["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"]
+        self.assertEqual(apart["podAffinityTerm"], {"topologyKey": "kubernetes.io/hostname", "labelSelector": spec["selector"]})
         self.assertEqual(helm("lint", "--strict").returncode, 0)
 
     def test_the_service_monitor_finds_its_port_and_token(self):

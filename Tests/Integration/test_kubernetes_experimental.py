@@ -7,8 +7,6 @@ from kube_control_plane import eventually
 from machines import Machine
 from wire import Wire
 
-FIELDS = [
-    ("gateways", "defaultScope"), ("httproutes", "useDefaultGateways"), ("httproutes", "rules/items/properties/sessionPersistence")]
 MANIFESTS = """
 kind: GatewayClass
 metadata: { name: tidegate }
@@ -32,12 +30,8 @@ class Experimental(ClusterTestCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        for plural, field in FIELDS:
-            path = f"/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties/{field}"
-            change = [{"op": "add", "path": path, "value": {"x-kubernetes-preserve-unknown-fields": True}}]
-            cls.cluster.patch("CustomResourceDefinition", f"{plural}.gateway.networking.k8s.io", change)
         cls.pods = {pod.name: pod for name in ("blue", "green") for pod in cls.cluster.backend(name, replicas=2)}
-        eventually(lambda: cls.cluster.apply(MANIFESTS), "the API server knows the fields")
+        cls.cluster.apply(MANIFESTS)
         cls.cluster.node()
 
     def get(self, cookie=None, node="127.0.0.1"):

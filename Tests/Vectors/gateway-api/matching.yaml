@@ -40,10 +40,6 @@ HTTPRouteHostnameIntersection:
         - specific-host-matches-listener-wildcard-host
         - wildcard-host-matches-listener-specific-host
         - wildcard-host-matches-listener-wildcard-host
-        - specific-host-matches-listener-specific-host
-        - specific-host-matches-listener-wildcard-host
-        - wildcard-host-matches-listener-specific-host
-        - wildcard-host-matches-listener-wildcard-host
       resolved: true
     - {send: GET /s1, host: very.specific.com, backend: infra-backend-v1}
     - {send: GET /s1, host: 'very.specific.com:1234', backend: infra-backend-v1}

@@ -97,8 +97,9 @@ podAnnotations: {}
 podLabels: {}
 nodeSelector: {}
 tolerations: []
+# By default the pods prefer different machines.
 affinity: {}
-# By default the pods are spread over zones and machines where possible.
+# By default the pods are spread over zones where possible.
 topologySpreadConstraints: []
 priorityClassName: ""
 extraEnv: []

@@ -34,14 +34,24 @@ spec:
       {{- end }}
       {{- if not .Values.topologySpreadConstraints }}
       topologySpreadConstraints:
-        {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
-        - topologyKey: {{ . }}
+        - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
-              {{- include "tidegate.selector" $ | nindent 14 }}
-        {{- end }}
+              {{- include "tidegate.selector" . | nindent 14 }}
+      {{- end }}
+      {{- if not .Values.affinity }}
+      # A second spread constraint would have no effect on machines without a zone label.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels:
+                    {{- include "tidegate.selector" . | nindent 20 }}
       {{- end }}
       containers:
         - name: tidegate
