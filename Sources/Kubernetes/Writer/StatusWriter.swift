@@ -37,7 +37,9 @@ final class StatusWriter: @unchecked Sendable {
     let isWithdrawn: Bool = status.isNull && key.kind == .ingress
     entries[key]?.isWithdrawn = isWithdrawn
     // The copy has no spare capacity.
-    if !isWithdrawn { entries[key]?.desired = status.isNull ? [] : texts.sharing(status.serialized().withUnsafeBufferPointer { Array($0) }) }
+    if !isWithdrawn {
+      entries[key]?.desired = status.isNull ? [] : texts.sharing(status.serialized().withUnsafeBufferPointer { Array($0) })
+    }
   }
 
   /// Call it after a translation: an object that is deleted and created again between two translations keeps its desired status.
