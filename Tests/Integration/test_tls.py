@@ -1,4 +1,5 @@
 """TLS towards clients and towards upstreams."""
+import contextlib
 import hashlib
 import pathlib
 import socket
@@ -169,7 +170,8 @@ class Protocols(TLSTestCase):
         ):
             with Wire(self.gateway.port()) as wire:
                 wire.send(raw)
-                wire.socket.shutdown(1)
+                with contextlib.suppress(OSError):  # The gateway may have reset the connection already.
+                    wire.socket.shutdown(1)
                 self.assertNotIn(b" 200 ", drained(wire))
         self.assertEqual(self.connect(self.gateway, trust(self.authority)).request("GET", "/").body, b"ok")
 
