@@ -49,6 +49,11 @@ public final class RecordDatabase: @unchecked Sendable {
     let reading = rocksdb_readoptions_create()!
     let (writing, writingSoon) = (rocksdb_writeoptions_create()!, rocksdb_writeoptions_create()!)
     rocksdb_options_set_create_if_missing(options, 1)
+    // RocksDB 9 would write version 6, which a build with RocksDB 7 reports as corrupt.
+    let table: OpaquePointer = rocksdb_block_based_options_create()
+    rocksdb_block_based_options_set_format_version(table, 5)
+    rocksdb_options_set_block_based_table_factory(options, table)
+    rocksdb_block_based_options_destroy(table)
     let recovery = opening == .strict ? rocksdb_tolerate_corrupted_tail_records_recovery : rocksdb_point_in_time_recovery
     rocksdb_options_set_wal_recovery_mode(options, Int32(recovery))
     rocksdb_options_set_compression(options, Int32(rocksdb_lz4_compression))
