@@ -196,7 +196,8 @@ class Members(unittest.TestCase):
     def test_who_is_served_by_a_node_that_freezes_is_not_left_hanging(self):
         frozen = owner_of(self.nodes, "/0/kept")
         others = [n for n in self.nodes if n is not frozen]
-        gates = [Gated(self.upstream, f"/half/{i}", b"a" * 10, b"b" * 10) for i in range(12)]
+        # Enough keys that the frozen node is all but certain to own one.
+        gates = [Gated(self.upstream, f"/half/{i}", b"a" * 10, b"b" * 10) for i in range(30)]
         begun = [gate.begun(others[i % 2], timeout=4) for i, gate in enumerate(gates)]
         self.signal(frozen, signal.SIGSTOP)
         try:
