@@ -4,7 +4,9 @@ import Runtime
 
 extension AdminApplication {
   /// It takes long with many routes, so call it from `AdminSource.offload`.
-  func kubernetesListing(search: String) -> JSONValue { kubernetes?(search) ?? ["enabled": false] }
+  func kubernetesListing(search: String) -> JSONValue {
+    kubernetes?(search) ?? ["enabled": false, "listeners": [], "routes": [], "backends": [], "errors": []]
+  }
 
   func kubernetesListing(_ format: AdminFormat, _ request: LocalRequest) -> Answer {
     let search: String = AdminPath.value(of: "search", in: request.query) ?? ""

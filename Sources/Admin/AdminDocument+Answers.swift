@@ -31,7 +31,7 @@ extension AdminPath {
     case .schedules: [("schedules", "array")]
     case .runSchedule: [("function", "string"), ("event", "string")]
     case .functions, .functionStates: [("functions", "array")]
-    case .kubernetes: [("enabled", "boolean"), ("listeners", "array?"), ("routes", "array?"), ("backends", "array?"), ("errors", "array?")]
+    case .kubernetes: [("enabled", "boolean"), ("listeners", "array"), ("routes", "array"), ("backends", "array"), ("errors", "array")]
     case .firewall: [("web_acls", "array")]
     case .firewallSamples: [("samples", "array"), ("limited", "array")]
     case .stacks: [("stacks", "array")]
