@@ -6,7 +6,7 @@ import signal
 from browser import Browser
 from cache_cluster import KEY
 from certificates import Authority
-from harness import Gateway, free_port, loopback, wait_until
+from harness import Gateway, alone, free_port, loopback, wait_until
 from test_login import LoginTestCase
 from test_requests import post
 from wire import head
@@ -55,6 +55,7 @@ class Sites(LoginTestCase):
 
 
 class PausedNode(LoginTestCase):
+    @alone
     def test_a_node_that_resumes_does_not_reuse_refresh_tokens(self):
         addresses = [loopback(free_port()) for _ in "abc"]
         self.gateway, _, paused = nodes = [
