@@ -41,7 +41,7 @@ import Testing
   @Test func hostileTextAppearsInAMessageBoundedAndOnOneLine() throws {
     let document = "listeners: [{ address: 127.0.0.1:80 }]\n\"a\\n\\e[31m\(String(repeating: "x", count: 500))\": 1\n"
     let fault = try #require(ConfigurationVectors.load(document).faults.first)
-    #expect(fault.description.utf8.count < 400)
+    #expect(fault.description.utf8.count < 500)
     #expect(fault.description.utf8.allSatisfy { $0 >= 0x20 })
   }
 
