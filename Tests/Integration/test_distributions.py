@@ -102,7 +102,7 @@ class PostQuantum(DistributionCase):
         openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost",
                 "-keyout", self.work / "tls.key", "-out", self.work / "tls.pem")
         classical = server_context(self.work / "tls.pem", self.work / "tls.key")
-        classical.set_ecdh_curve("X25519")
+        classical.set_ecdh_curve("prime256v1")
         seed, key = free_port(), run(*self.inside, "tidegate", "keys", "generate").strip()
         back, back_admin = self.node("back", self.enterContext(Upstream(tls=classical)).port, seed, seed, key)
         front, front_admin = self.node("front", back, seed, free_port(), key)
@@ -118,7 +118,7 @@ class PostQuantum(DistributionCase):
             return len(lines) == len(cases) and [line["tls_group"] for line in sorted(lines, key=lambda line: line["path"])]
         self.assertEqual(wait_until(logged, "the access log has all requests"), [group for _, group in cases])
         self.assertEqual(self.groups(front_admin, "client"), {HYBRID, "x25519", "secp384r1"})
-        self.assertEqual((self.groups(front_admin, "upstream"), self.groups(back_admin, "upstream")), ({HYBRID}, {"x25519"}))
+        self.assertEqual((self.groups(front_admin, "upstream"), self.groups(back_admin, "upstream")), ({HYBRID}, {"secp256r1"}))
         self.assertEqual(wait_until(lambda: self.groups(front_admin, "peer"), "the nodes have connected", 120), {HYBRID})
         plain, plain_admin = self.node("plain", back, seed, free_port(), key, post_quantum=False)
         run(*self.inside, "curl", "-fs", "-o", os.devnull, "--cacert", "tls.pem", f"https://localhost:{plain}/")
