@@ -208,7 +208,7 @@ def killed(bench, clients, nodes):
     answered = sum(whole.ok for _, whole in map(bench.client.paced_result, running))
     time.sleep(QUIET)
     said = {asked(node, 'Count', 'Sum') for node in nodes[1:] for asked in (clients.boto3, clients.awscli)}
-    row = Row('counts', 'a node killed: what it had answered and nobody counts', 'seconds of its', 5, 'value', worst=True, table='observe')
+    row = Row('counts', 'traffic that a killed node served and the metrics lost', 's', 5, 'value', worst=True, table='observe')
     lost = (answered - min(said)) / (rate / 3)
     row.rounds[SUBJECT] = [dict(value=lost, answered=answered, failed=len(said) - 1)]
     row.notes[SUBJECT] = f'{answered:,} answered, the other nodes say {", ".join(f"{n:,.0f}" for n in said)}'

@@ -1,4 +1,4 @@
-// Shows the application the start of a postponed request's body, without taking it from whoever reads or forwards the body later.
+// Shows the application the start of a postponed request's body. The whole body can still be read or forwarded later.
 import CNghttp2
 import Glibc
 import Runtime
