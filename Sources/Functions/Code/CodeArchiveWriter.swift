@@ -7,11 +7,14 @@ import Runtime
 ///
 /// SAFETY: libzip owns a source once it is added to the archive; the archive is closed or discarded before `write` returns.
 enum CodeArchiveWriter {
+  /// Marks a name as UTF-8 only if it is not ASCII. With `ZIP_FL_ENC_UTF_8`, libzip 1.11 also marks ASCII names and 1.7 does not.
+  private static let nameEncoding: zip_flags_t = zip_flags_t(ZIP_FL_ENC_GUESS)
+
   static func write(_ folder: CodeFolder, to path: String) throws(CodeError) {
     try write(to: path, describing: folder.root) { archive in
       folder.entries.allSatisfy { entry in
         switch entry.kind {
-        case .folder: finish(zip_dir_add(archive, entry.path, zip_flags_t(ZIP_FL_ENC_UTF_8)), mode: S_IFDIR | 0o755, in: archive)
+        case .folder: finish(zip_dir_add(archive, entry.path, nameEncoding), mode: S_IFDIR | 0o755, in: archive)
         case .link(let target): add(entry.path, source(target, in: archive), mode: S_IFLNK | 0o777, to: archive)
         case .file:
           add(
@@ -46,7 +49,7 @@ enum CodeArchiveWriter {
 
   private static func add(_ name: String, _ source: OpaquePointer?, mode: mode_t, to archive: OpaquePointer) -> Bool {
     guard let source else { return false }
-    let index: Int64 = zip_file_add(archive, name, source, zip_flags_t(ZIP_FL_ENC_UTF_8))
+    let index: Int64 = zip_file_add(archive, name, source, nameEncoding)
     if index < 0 { zip_source_free(source) }
     return finish(index, mode: mode, in: archive)
   }
