@@ -34,7 +34,7 @@ def copy_sources(target: Path) -> None:
 def build_in_root(release: int, kinds: list[str]) -> Path:
     """Returns the folder with the packages."""
     print(f"package: building for Debian {release}", flush=True)
-    folder = ROOT / f"var/package/debian-{release}"
+    folder = (ROOT / f"var/package/debian-{release}").resolve()
     root, source = debian_root.cached(folder / "root", release, TOOLCHAIN_PACKAGES), folder / "source"
     copy_sources(source)
     # On the host, whose Git settings may name mirrors or credentials.

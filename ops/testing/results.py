@@ -12,6 +12,7 @@ FOLDER: Path = ROOT / "var/test/results"
 # A test that lacks its vectors says in its skip reason which variable to set.
 MISSING_VECTORS: re.Pattern[str] = re.compile(r"TIDEGATE_(VECTORS|JSON_SCHEMA)")
 NAMES_SHOWN_MAX: int = 3
+CAUSE_LENGTH_MAX: int = 300
 
 Outcome = Literal["passed", "failed", "skipped"]
 
@@ -40,6 +41,14 @@ def having(outcome: Outcome, results: list[Result]) -> list[Result]:
     return [result for result in results if result.outcome == outcome]
 
 
+def cause(detail: str) -> str:
+    """A failure in one line, for readers who see only the end of a log. A Python traceback is reduced to its places and its error."""
+    frames = list(re.finditer(r'^  File ".*/(.+)", line (\d+).*\n(?:    .*\n)*', detail, re.MULTILINE))
+    places = [f"{frame[1]}:{frame[2]}" for frame in frames if frame[1].startswith("test_")]
+    error = detail[frames[-1].end():] if frames else detail
+    return " ".join([*places[-2:], *error.split()])[:CAUSE_LENGTH_MAX]
+
+
 def print_summary(suites: dict[str, list[Result]]) -> None:
     """What was skipped and why, what failed, and one line of counts for each suite."""
     for suite, results in suites.items():
@@ -51,7 +60,7 @@ def print_summary(suites: dict[str, list[Result]]) -> None:
             print(f"{suite}: skipped {len(names)} ({reason}): {', '.join(names[:NAMES_SHOWN_MAX])}{more}")
     for suite, results in suites.items():
         for result in having("failed", results):
-            print(f"{suite}: FAILED {result.name}")
+            print(f"{suite}: FAILED {result.name}: {cause(result.detail)}")
     for suite, results in suites.items():
         counts = collections.Counter(result.outcome for result in results)
         print(f"{suite}: {counts['passed']} passed, {counts['failed']} failed, {counts['skipped']} skipped", flush=True)
