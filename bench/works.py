@@ -198,7 +198,7 @@ def tail(bench):
     if rate == 0:
         raise Failure(f'{slowest} answers nothing')
     seconds = bench.settings.seconds
-    row = Row('tail', f'p99 of 1 KiB at {rate:,} requests/s (60 % of what {slowest} can do)', 'us', 1.05)
+    row = Row('tail', f'p99 of 1 KiB at {rate:,} requests/s (60 % of the capacity of {slowest})', 'us', 1.05)
 
     def sample(gateway):
         got = {}

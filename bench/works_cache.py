@@ -131,9 +131,10 @@ def collapse(bench):
     if bench.settings.network != 'the machine\'s network':
         meters.receive_on(bench.settings.client_cpus, bench.settings.path('sys'))
     for wait in HEAD_WAITS if nodes else ():
-        title = f'{CROWD:,} at once for a cold key, three nodes, head ' + (f'after {wait} ms' if wait else 'at once')
+        title = f'{CROWD:,} concurrent requests for an uncached key, 3 nodes, origin responds '
+        title += (f'after {wait} ms' if wait else 'at once')
         rows = [Row('collapse', f'{title}: {what}', unit, bar, 'value', worst=worst, table='cache') for what, unit, bar, worst in (
-            ('origin fetches', 'count', 1, True), ('last first byte after the first', 'ms', 50, True), ('median', 'ms', 10, False))]
+            ('origin fetches', 'count', 1, True), ('spread of first bytes', 'ms', 50, True), ('median', 'ms', 10, False))]
         for row in rows:
             row.rounds[SUBJECT] = []
         for i in range(bench.settings.rounds):

@@ -59,7 +59,7 @@ def purge(bench):
         return
     applied = Row('purge', f'purge by tag, {PURGE_NODES} nodes, {PURGE_NODES * PURGE_RATE:,} requests/s: p99 until all have applied it', 'ms',
                   250, 'value', worst=True, table='cache')
-    hits = Row('purge', 'hits on what was purged', 'count', 0, 'value', worst=True, table='cache')
+    hits = Row('purge', 'hits on purged entries', 'count', 0, 'value', worst=True, table='cache')
     rng = random.Random(1)
     listeners, admins = [Asker(n.plain) for n in nodes], [Asker(n.admin) for n in nodes]
     loads = [f'/tag/{tag}/load-{i}' for tag in range(PURGE_TAGS) for i in range(PURGE_NODES)]
@@ -195,7 +195,7 @@ def restart(bench):
     nodes = own_nodes(bench, 2, 'cache: { ram: 16MiB, disk: 4GiB }')
     if not nodes:
         return
-    title = 'restart with 1 GiB on disk and a live peer: first hit from disk after'
+    title = 'restart with 1 GiB on disk and a live peer: time to the first disk hit'
     row = Row('restart', title, 's', 2.0, 'value', worst=True, table='cache')
     row.rounds[SUBJECT] = []
     node = nodes[0]

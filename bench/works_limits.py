@@ -39,7 +39,7 @@ def cost(bench):
     def added(gateway):
         return beyond_in_turn((gateway, other), lambda g: bench.client.wrk(g.url('/1k/7'), 1, script=['-s', script]),
                               lambda g: bench.client.wrk(g.url('/1k/7'), 1))
-    yield in_turns(bench, Row('limits', 'two limits and an API key, 1 KiB proxied: beyond a request without', 'us CPU', 1.0, 'value',
+    yield in_turns(bench, Row('limits', 'cost that two limits and an API key add to a 1 KiB request', 'us CPU', 1.0, 'value',
                               table='limits'), [gateway], added)
     if 'haproxy' in bench.names:
         peer = bench.house.start('haproxy-limit')
@@ -60,7 +60,8 @@ def spread(bench):
 
 
 def held(bench, limit, rate, seconds, asked, title, bar):
-    row = Row('spread', f'{title}: off by, of {limit * (seconds - SETTLING):,}', 'requests', bar, 'value', worst=True, table='limits')
+    row = Row('spread', f'{title}: error in an expected {limit * (seconds - SETTLING):,}',
+              'requests', bar, 'value', worst=True, table='limits')
     routes = {'GET /limited': f'mock: 200, throttle: {{ rate: {limit} }}'}
     nodes = bench.house.cluster(NODES, apis=api('limited', 'localhost', routes))
     windows, whole = bench.client.pace(rate, seconds, '/limited', '', [n.plain for n in nodes[:asked]])
@@ -75,8 +76,8 @@ def held(bench, limit, rate, seconds, asked, title, bar):
 def struck(bench, limit, rate, seconds):
     """As `held`, while one of the nodes is killed and started again. Requests that were drawn for it meanwhile fail; no others may."""
     bar = max(1.0, 0.05 * limit)
-    row = Row('spread', f'limit {limit:,} a second, a node killed and restarted: over in a second', 'requests', bar, 'value', worst=True,
-              table='limits')
+    row = Row('spread', f'limit {limit:,} a second, a node killed and restarted: largest excess in a second',
+              'requests', bar, 'value', worst=True, table='limits')
     nodes = bench.house.cluster(NODES, apis=api('limited', 'localhost', {'GET /limited': f'mock: 200, throttle: {{ rate: {limit} }}'}))
     client = bench.client.pacing(rate, seconds, '/limited', '', [n.plain for n in nodes])
     time.sleep(seconds / 3)
@@ -106,9 +107,9 @@ def struck(bench, limit, rate, seconds):
 def overload(bench):
     """An upstream that works on 32 requests at once, 10 ms each: 3,200 a second. First a quarter of that, then four times as much."""
     limits = 'upstreams:\n  busy: { endpoints: ["127.0.0.1:%d"], limits: { adaptive: true } }\n' % bench.house.origin_port
-    goodput = Row('overload', 'upstream of 3,200 a second, 12,800 offered: seconds without an answer, of its time', 'share', 0.05, 'value',
+    goodput = Row('overload', 'upstream of 3,200 a second, 12,800 offered: unused upstream capacity', 'share', 0.05, 'value',
                   worst=True, table='limits')
-    late = Row('overload', 'the same: p99 of what is answered, of that without overload', 'times', 3.0, 'value', worst=True, table='limits')
+    late = Row('overload', 'the same: p99 of successes, relative to no overload', 'times', 3.0, 'value', worst=True, table='limits')
     gateway = bench.house.start(SUBJECT, 'tidegate-busy', upstreams=limits, apis=api('busy', 'localhost', {'GET /busy': 'upstream: busy'}))
     for row in (goodput, late):
         row.rounds[SUBJECT] = []
@@ -124,8 +125,8 @@ def overload(bench):
 
 def quota(bench):
     """A million requests of one API key at three nodes, each of which is killed in turn, then all at once."""
-    row = Row('quota', f'monthly quota, {QUOTA_CALLS:,} requests at 3 nodes, each killed, then all: off by', 'share', 0.001, 'value',
-              worst=True, table='limits')
+    row = Row('quota', f'monthly quota, {QUOTA_CALLS:,} requests at 3 nodes, each killed, then all: counting error',
+              'share', 0.001, 'value', worst=True, table='limits')
     plans = KEYS + f'usage_plans: {{ gold: {{ apis: [keyed], quota: {{ limit: {QUOTA}, period: month }} }} }}\n'
     nodes = bench.house.cluster(3, plans, apis=api('keyed', 'localhost', {'GET /counted': 'mock: 200'}, '    api_key_required: true\n'))
     passed = 0

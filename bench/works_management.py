@@ -81,7 +81,7 @@ def create_deployment(bench: Any) -> Iterator[Row]:
     api = deployer.create(document(0))
     host, version, calls = f'{api}.execute-api.localhost', 0, []
     watches = [http.client.HTTPConnection('127.0.0.1', node.plain, timeout=10) for node in nodes]
-    title = f'CreateDeployment of {RESOURCES} resources, {NODES} nodes, {NODES * RATE:,} requests/s: all serve it, after its response'
+    title = f'CreateDeployment of {RESOURCES} resources, {NODES} nodes, {NODES * RATE:,} requests/s: delay until all nodes serve it'
     row = Row('create-deployment', title, 'ms', 250, 'value', worst=True, table='management')
     row.rounds[SUBJECT] = []
     for _ in range(bench.settings.rounds):

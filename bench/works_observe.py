@@ -41,7 +41,7 @@ def log(bench):
         host = ['-H', 'Host: localhost']
         return beyond_in_turn(pairs[SUBJECT], lambda g: bench.client.wrk(g.url('/prod/1k/7'), 1, script=host),
                               lambda g: bench.client.wrk(g.url('/plain/1k/7'), 1, script=host))
-    yield in_turns(bench, Row('log', 'metrics of a detailed stage and a JSON access log line (others: a line alone): beyond a request without',
+    yield in_turns(bench, Row('log', 'added cost of detailed metrics and a JSON access log (other gateways: only the log)',
                               'us CPU', 1.0, 'value', table='observe'), [pair[0] for pair in pairs.values()], added)
 
 
@@ -84,7 +84,7 @@ def scrape(bench):
         over.set()
         scraper.join()
         return dict(value=(busy.p99 - still.p99) / 1e3, answered=busy.answered, failed=busy.failed + still.failed)
-    row = Row('scrape', f'p99 of {RATE:,} requests a second with a scrape a second: beyond that without', 'ms', 1.0, 'value', table='observe')
+    row = Row('scrape', f'p99 of {RATE:,} requests a second with a scrape a second: increase', 'ms', 1.0, 'value', table='observe')
     # Each of the two tails swings with the host by more than the bar.
     with awake(bench.settings.shared_cpus):
         interleaved(row, [gateway], 3 * bench.settings.rounds, delayed)
@@ -165,8 +165,8 @@ def counts(bench):
                  'CacheHitCount': cached - fetched, 'CacheMissCount': fetched}
         wrong = [(name, metric, asked(node, metric, 'Sum'), value) for node in nodes for metric, value in truth.items()
                  for name, asked in (('boto3', clients.boto3), ('awscli', clients.awscli)) if asked(node, metric, 'Sum') != value]
-        row = Row('counts', f'{sum(sent.values()):,} requests at three nodes, asked of each by boto3 and awscli: wrong sums', 'sums', 0, 'value',
-                  worst=True, table='observe')
+        row = Row('counts', f'{sum(sent.values()):,} requests at three nodes, each queried by boto3 and awscli: wrong sums',
+                  'count', 0, 'value', worst=True, table='observe')
         row.rounds[SUBJECT] = [dict(value=len(wrong), answered=truth['Count'], failed=0)]
         row.notes[SUBJECT] = str(wrong or f'{cached - fetched} hits, {fetched} fetches')
         yield row
@@ -192,7 +192,7 @@ def percentiles(bench, clients, nodes):
     off = []
     for name, seen in (('p50', load.p50), ('p99', load.p99)):
         off += [abs(clients.boto3(node, 'Latency', name, DELAYED) * 1000 / seen - 1) for node in nodes]
-    row = Row('counts', 'p50 and p99 of requests delayed by 0.1 to 1 s: off from what the client saw', 'share', 0.01, 'value', worst=True,
+    row = Row('counts', 'p50 and p99 of requests delayed by 0.1 to 1 s: error against client timings', 'share', 0.01, 'value', worst=True,
               table='observe')
     row.rounds[SUBJECT] = [dict(value=max(off), answered=load.answered, failed=load.failed)]
     return row
@@ -208,7 +208,7 @@ def killed(bench, clients, nodes):
     answered = sum(whole.ok for _, whole in map(bench.client.paced_result, running))
     time.sleep(QUIET)
     said = {asked(node, 'Count', 'Sum') for node in nodes[1:] for asked in (clients.boto3, clients.awscli)}
-    row = Row('counts', 'traffic that a killed node served and the metrics lost', 's', 5, 'value', worst=True, table='observe')
+    row = Row('counts', 'metrics lost when a node is killed', 's', 5, 'value', worst=True, table='observe')
     lost = (answered - min(said)) / (rate / 3)
     row.rounds[SUBJECT] = [dict(value=lost, answered=answered, failed=len(said) - 1)]
     row.notes[SUBJECT] = f'{answered:,} answered, the other nodes say {", ".join(f"{n:,.0f}" for n in said)}'
@@ -220,7 +220,7 @@ def page(bench):
     sys.path.insert(0, f'{bench.settings.root}/Tests/Integration')
     from browser import Browser
     nodes = bench.house.cluster(5, apis=api('counted', 'localhost', {'GET /ok': 'mock: 200'}))
-    row = Row('page', 'a killed node on the web page of another, after', 's', 3, 'value', worst=True, table='observe')
+    row = Row('page', 'time until the web page shows a killed node', 's', 3, 'value', worst=True, table='observe')
     row.rounds[SUBJECT] = []
     with Browser() as browser:
         browser.open(f'http://127.0.0.1:{nodes[0].admin}/ui')
@@ -248,8 +248,8 @@ def outage(bench):
         while got < sent and time.monotonic() < deadline:
             time.sleep(5)
             got = clients.sum_at(endpoint, 'Count', 'GET /ok')
-        row = Row('outage', f'{sent:,} requests over {OUTAGE // 60} minutes in which CloudWatch was away: off by', 'requests', 0, 'value',
-                  worst=True, table='observe')
+        row = Row('outage', f'{sent:,} requests over {OUTAGE // 60} minutes in which CloudWatch was unreachable: error',
+                  'requests', 0, 'value', worst=True, table='observe')
         row.rounds[SUBJECT] = [dict(value=abs(sent - got), answered=sent, failed=0)]
         yield row
     finally:

@@ -57,9 +57,9 @@ def aggregate(bench: Any) -> Iterator[Row]:
         sample: Sample = per_request(gateway, lambda: bench.client.wrk(gateway.url(path), 1))
         return sample
 
-    row = Row("aggregate", "Three parts of 1 KiB: CPU beside one plain proxied request", "x", 3.5, "value", table="services")
+    row = Row("aggregate", "Three parts of 1 KiB: CPU relative to one plain proxied request", "x", 3.5, "value", table="services")
     yield in_turns(bench, row, [gateway], lambda _: ratio(cpu("/three"), cpu("/one")))
-    row = Row("aggregate", "Three parts: latency beside the slowest, which takes 10 ms", "x", 1.1, "value", table="services")
+    row = Row("aggregate", "Three parts: latency relative to the slowest, which takes 10 ms", "x", 1.1, "value", table="services")
     yield in_turns(bench, row, [gateway], lambda _: ratio(latency(gateway.plain, "/slowest"), latency(gateway.plain, "/busy")))
 
 
@@ -91,7 +91,7 @@ def signed(bench: Any) -> Iterator[Row]:
         return sample
 
     row = Row(
-        "signed", "A signed service call with a template: CPU beside the same `http` integration", "x", 1.3, "value", table="services")
+        "signed", "A signed service call with a template: CPU relative to an `http` integration", "x", 1.3, "value", table="services")
     yield in_turns(bench, row, [gateway], lambda _: ratio(cpu("signed"), cpu("unsigned")))
 
 

@@ -62,7 +62,7 @@ def stage(bench):
         if gateway.name != SUBJECT:
             return per_request(gateway, lambda: post(gateway, PLAIN, '127.0.0.1'))
         return beyond_in_turn(pair, lambda g: post(g, STAGE, 'localhost'), lambda g: post(g, PLAIN, '127.0.0.1'))
-    row = Row('stage', 'REST API with 300 resources, validator and template: beyond a plain POST of 1 KiB (Envoy: the whole request)',
+    row = Row('stage', 'REST API with 300 resources, validator and template: added to a plain POST of 1 KiB (Envoy: the whole request)',
               'us CPU', 15, 'value')
     yield in_turns(bench, row, gateways, sample)
 

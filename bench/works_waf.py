@@ -87,7 +87,7 @@ def rate(bench: Any) -> Iterator[Row]:
     for limit, seconds in ((100, 1), (1000, 10), (2000, 2), (30_000, 15)):
         nodes = bench.house.cluster(5, f'waf: {json.dumps(web_acl((), limit))}\n', apis=api('localhost', 'bench', {'mock': 200}))
         _, whole = bench.client.pace(3 * limit // seconds, seconds, '/1k/7', '', [node.plain for node in nodes])
-        title = f'rate rule of {limit:,} over 5 nodes, {3 * limit:,} requests in {seconds} s: off by'
+        title = f'rate rule of {limit:,} over 5 nodes, {3 * limit:,} requests in {seconds} s: error'
         row = Row('waf-rate', title, 'share', 0.02, 'value', worst=True, table='waf')
         row.rounds[SUBJECT] = [{'value': abs(whole.ok - limit) / limit, 'answered': whole.ok, 'failed': whole.failed}]
         row.notes[SUBJECT] = f'{whole.ok:,} passed'
