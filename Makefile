@@ -60,7 +60,8 @@ RUN_STEPS := $(PYTHON) -B ops/testing/steps.py
 # release build mostly uses one core, so the debug build and the unit tests use the other. The Python tests have the machine to themselves.
 TEST_STAGES := 'setup! setup-run! resolve!' 'build! build-tools! | lint build-tests! test-unit' 'test-python test-budgets'
 FUZZERS := $(notdir $(wildcard Tests/Fuzz/Corpus/*))
-FUZZ_FLAGS := --scratch-path .build-fuzz -Xswiftc -sanitize=fuzzer,address -Xswiftc -use-ld=lld
+FUZZ_FLAGS := --scratch-path .build-fuzz -debug-info-format $(DEBUG_INFO) --disable-index-store \
+	-Xswiftc -sanitize=fuzzer,address -Xswiftc -use-ld=lld
 # The parts of the integration tests that measure nothing, run once more against a sanitised gateway.
 LEAKS := LSAN_OPTIONS=suppressions=$(CURDIR)/ops/leaks.supp:print_suppressions=0
 SANITIZED := test_http1 test_http2 test_malformed test_tls test_forwarding test_upstreams test_failures test_clients test_proxy_protocol \
@@ -135,8 +136,8 @@ run-serverless: build ## build, then serve examples/node-hello and examples/flas
 test: ## everything that must pass: lint, unit tests, integration tests, AWS cases, budgets
 	@$(RUN_STEPS) 'make test' $(TEST_STAGES)
 
-test-full: ## make test with storms and longer runs, then the simulations and a short run of each fuzzer
-	@TIDEGATE_FULL=1 FUZZ_SECONDS=$(FUZZ_SECONDS_IN_TEST) $(RUN_STEPS) 'make test-full' $(TEST_STAGES) 'test-packages test-simulation fuzz'
+test-full: ## make test with storms and longer runs, then the simulations, the packages and a short run of each fuzzer
+	@TIDEGATE_FULL=1 FUZZ_SECONDS=$(FUZZ_SECONDS_IN_TEST) $(RUN_STEPS) 'make test-full' $(TEST_STAGES) test-simulation 'test-packages | fuzz'
 
 # A pattern that starts with `test_` names Python tests, so the Swift tests are not built. A runner exits with 3 when nothing matches.
 check: setup ## the inner loop: an incremental debug build and the Swift and Python tests that match: make check T=Freshness
@@ -214,7 +215,7 @@ test-tsan: setup ## the tests under ThreadSanitizer
 # becomes var/fuzz/<name>-crash-*: put it into the corpus together with the fix. Swift's own backtracer and libFuzzer wait for each other.
 fuzz: setup-run ## fuzz each parser for FUZZ_SECONDS (default 300)
 	@for name in $(FUZZERS); do \
-		TIDEGATE_FUZZ=1 $(SWIFT) build $(FUZZ_FLAGS) --product fuzz-$$name || exit 1; \
+		TIDEGATE_FUZZ=1 $(BUILD) $(FUZZ_FLAGS) --product fuzz-$$name || exit 1; \
 		mkdir -p var/fuzz/$$name; \
 		echo "fuzz: $$name for $(FUZZ_SECONDS) s"; \
 		SWIFT_BACKTRACE=enable=no .build-fuzz/debug/fuzz-$$name -max_total_time=$(FUZZ_SECONDS) -timeout=10 -rss_limit_mb=2048 \
