@@ -21,7 +21,8 @@ public struct TokenIssuer: Hashable, Sendable {
       !text.isEmpty && text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || marks.contains($0)) }
     }
     guard isWord(id, "-_"), isWord(region, "-") else { return nil }
-    self.init(url: "https://cognito-idp.\(region).amazonaws.com\(region.hasPrefix("cn-") ? ".cn" : "")/\(id)")
+    let ending: String = region.hasPrefix("cn-") ? "com.cn" : region.hasPrefix("eusc-") ? "eu" : "com"
+    self.init(url: "https://cognito-idp.\(region).amazonaws.\(ending)/\(id)")
   }
 }
 

@@ -5,7 +5,7 @@ import Runtime
 struct CredentialFetcher {
   private static let fileBytesMax: Int = 4 << 20
 
-  private(set) var settings: AWSSettings
+  let settings: AWSSettings
   private let http: ServiceClient
   private let time: any TimeSource
   /// Waits between two attempts.
@@ -13,9 +13,14 @@ struct CredentialFetcher {
 
   /// Reads the shared files.
   init(_ base: AWSSettings, http: ServiceClient, time: any TimeSource) throws(AWSFailure) {
-    (settings, self.http, self.time) = (base, http, time)
-    settings.config = try sharedFile("AWS_CONFIG_FILE", default: "~/.aws/config")
-    settings.credentials = try sharedFile("AWS_SHARED_CREDENTIALS_FILE", default: "~/.aws/credentials")
+    (settings, self.http, self.time) = (try CredentialFetcher.addingSharedFiles(to: base), http, time)
+  }
+
+  static func addingSharedFiles(to base: AWSSettings) throws(AWSFailure) -> AWSSettings {
+    var settings: AWSSettings = base
+    settings.config = try sharedFile("AWS_CONFIG_FILE", default: "~/.aws/config", base)
+    settings.credentials = try sharedFile("AWS_SHARED_CREDENTIALS_FILE", default: "~/.aws/credentials", base)
+    return settings
   }
 
   static func block(for duration: Duration) { poll(nil, 0, Int32(duration.wholeNanoseconds / 1_000_000)) }
@@ -125,7 +130,7 @@ struct CredentialFetcher {
 
   // MARK: files
 
-  private func sharedFile(_ variable: String, default standard: String) throws(AWSFailure) -> SharedFile {
+  private static func sharedFile(_ variable: String, default standard: String, _ settings: AWSSettings) throws(AWSFailure) -> SharedFile {
     let configured: String? = settings.variable(variable)
     var path: String = configured ?? standard
     if path.hasPrefix("~/") {
@@ -139,12 +144,12 @@ struct CredentialFetcher {
 
   /// Token files are read for every refresh, because the platform rotates them.
   private func token(in path: String) throws(AWSFailure) -> String {
-    let token: String = AWSText.trimmed(try contents(of: path))
+    let token: String = AWSText.trimmed(try CredentialFetcher.contents(of: path))
     guard !token.isEmpty else { throw AWSFailure("the token file \(path) is empty") }
     return token
   }
 
-  private func contents(of path: String) throws(AWSFailure) -> String {
+  private static func contents(of path: String) throws(AWSFailure) -> String {
     let descriptor: Int32 = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
     guard descriptor >= 0 else { throw AWSFailure("\(SystemFault(call: "cannot read \(path)"))") }
     defer { close(descriptor) }

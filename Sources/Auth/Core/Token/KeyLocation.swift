@@ -42,7 +42,7 @@ public struct KeyLocation: Hashable, Sendable {
   }
 
   static func isUserPool(_ issuer: String) -> Bool {
-    issuer.hasPrefix("https://cognito-idp.") && (issuer.contains(".amazonaws.com/") || issuer.contains(".com.cn/"))
+    issuer.hasPrefix("https://cognito-idp.") && [".amazonaws.com/", ".amazonaws.eu/", ".com.cn/"].contains { issuer.contains($0) }
   }
 
   static func isSecure(_ url: String) -> Bool { url.lowercased().hasPrefix("https://") }
