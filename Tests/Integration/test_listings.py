@@ -55,6 +55,10 @@ class Listings(unittest.TestCase):
                          [f"{name}:{version}" for name in NAMES for version in ("$LATEST", 1)])
         self.assertEqual(aws.list_functions(MasterRegion="ALL", FunctionVersion="ALL")["Functions"], [])
         self.assert_refused("InvalidParameterValueException", aws.list_functions, Marker="2")
+        aws.update_function_configuration(FunctionName="a", Timeout=9)
+        second = aws.publish_version(FunctionName="a")["Version"]
+        aws.update_alias(FunctionName="a", Name="b", RoutingConfig={"AdditionalVersionWeights": {second: 0.1}})
+        self.assertEqual([alias["Name"] for alias in aws.list_aliases(FunctionName="a", FunctionVersion=second)["Aliases"]], ["b"])
         self.assertEqual(drain(pages(aws, "list_aliases", FunctionName="a"), "Aliases", "Name",
                                lambda item: aws.delete_alias(FunctionName="a", Name=item["Name"])), NAMES)
         self.assertEqual(drain(pages(aws, "list_functions"), "Functions", "FunctionName",
@@ -126,6 +130,44 @@ class Listings(unittest.TestCase):
         self.assertEqual([rule["Name"] for rule in aws.list_rules(EventBusName="other")["Rules"]], ["elsewhere"])
         self.assertEqual(drain(pages(aws, "list_rules", EventBusName="default"), "Rules", "Name",
                                lambda item: aws.delete_rule(Name=item["Name"])), NAMES)
+
+    def test_a_call_for_another_bus_leaves_a_rule_alone(self):
+        aws = client(self.node, "events")
+        for own, other in (("default", "orders"), ("orders", "default")):
+            arn = aws.put_rule(Name="kept", EventPattern="{}", EventBusName=own)["RuleArn"]
+            self.assert_refused("ResourceNotFoundException", aws.list_targets_by_rule, Rule="kept", EventBusName=other)
+            self.assert_refused("ResourceNotFoundException", aws.disable_rule, Name="kept", EventBusName=other)
+            self.assert_refused("ValidationException", aws.put_rule, Name="kept", EventPattern="{}", EventBusName=other)
+            aws.delete_rule(Name="kept", EventBusName=other)
+            self.assertEqual(aws.describe_rule(Name="kept", EventBusName=own)["State"], "ENABLED")
+            self.assertEqual(aws.list_tags_for_resource(ResourceARN=arn)["Tags"], [])
+            aws.delete_rule(Name="kept", EventBusName=own)
+
+    def test_logging_configurations_by_their_owner(self):
+        aws = client(self.node, "wafv2")
+        visible = {"SampledRequestsEnabled": False, "CloudWatchMetricsEnabled": False, "MetricName": "acl"}
+        arn = aws.create_web_acl(Name="acl", Scope="REGIONAL", DefaultAction={"Allow": {}}, VisibilityConfig=visible)["Summary"]["ARN"]
+        aws.put_logging_configuration(LoggingConfiguration={
+            "ResourceArn": arn, "LogDestinationConfigs": ["arn:aws:logs:us-east-1:000000000000:log-group:aws-waf-logs-acl"]})
+        for operation in (aws.get_logging_configuration, aws.delete_logging_configuration):
+            self.assert_refused("WAFNonexistentItemException", operation, ResourceArn=arn, LogScope="SECURITY_LAKE")
+        self.assertEqual([len(aws.list_logging_configurations(Scope="REGIONAL", LogScope=scope)["LoggingConfigurations"])
+                          for scope in ("CUSTOMER", "SECURITY_LAKE")], [1, 0])
+
+    def test_shared_parameters(self):
+        aws = client(self.node, "ssm")
+        aws.put_parameter(Name="own", Value="x", Type="String")
+        self.assertEqual([len(aws.describe_parameters(Shared=shared)["Parameters"]) for shared in (False, True)], [1, 0])
+
+    def test_filters_that_cannot_be_applied_are_refused(self):
+        iam, metrics, rest = (client(self.node, name) for name in ("iam", "cloudwatch", "apigateway"))
+        api = rest.create_rest_api(name="documented")["id"]
+        for operation, name, value, others in (
+                (iam.list_policies, "Scope", "local", {}), (iam.list_policies, "PolicyUsageFilter", "Boundary", {}),
+                (metrics.list_metrics, "OwningAccount", "999999999999", {}), (metrics.list_metrics, "RecentlyActive", "PT1H", {}),
+                (rest.get_documentation_parts, "locationStatus", "undocumented", {"restApiId": api})):
+            with self.subTest(name), self.assertRaisesRegex(ClientError, name):
+                operation(**{name: value}, **others)
 
     def test_stack_resources_and_templates(self):
         aws = client(self.node, "cloudformation")

@@ -47,6 +47,8 @@ private struct WAFCall {
   let body: JSONValue
 
   private var call: ControlCall { store.call }
+  /// Whether the call asks for the logging configurations that another AWS service owns. There are none.
+  private var hasForeignLogScope: Bool { ![nil, "CUSTOMER"].contains(body[text: "LogScope"]) }
 
   func run() throws -> JSONValue {
     for kind in WAFResource.Kind.allCases {
@@ -77,6 +79,7 @@ private struct WAFCall {
   // MARK: Resources
 
   private func subject(_ kind: WAFResource.Kind, id: String? = nil) throws -> WAFARN {
+    if hasForeignLogScope { throw ControlError.waf("NonexistentItem", "Every logging configuration here has the LogScope CUSTOMER.") }
     if let text = body[text: "ARN"] ?? body[text: "ResourceArn"] { return try store.arn(text, of: kind == .logging ? .webACL : kind) }
     guard let name = body[text: "Name"], let id = id ?? body[text: "Id"] else {
       throw WAFError(path: [], reason: "Give Name and Id, or ARN.")
@@ -124,7 +127,7 @@ private struct WAFCall {
   }
 
   private func list(_ kind: WAFResource.Kind) throws -> JSONValue {
-    let records: [FirewallRecord] = body[text: "Scope"] == "CLOUDFRONT" ? [] : try store.all(kind)
+    let records: [FirewallRecord] = body[text: "Scope"] == "CLOUDFRONT" || hasForeignLogScope ? [] : try store.all(kind)
     let items: [JSONValue] = records.map { kind == .logging ? view(of: $0, kind)[at: kind.rawValue] : $0.summary }
     return try WAFService.page(items, as: kind.rawValue + "s", by: kind == .logging ? "ResourceArn" : "ARN", body)
   }

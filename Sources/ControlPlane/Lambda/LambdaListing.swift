@@ -24,8 +24,9 @@ struct LambdaListing {
 
   func aliases(of record: FunctionRecord) throws -> LocalResponse {
     let version: String? = call.parameter("FunctionVersion")
-    let aliases: [JSONValue] = record.json[at: "aliases"].members.map(\.value).filter {
-      version == nil || version == $0[text: "FunctionVersion"]
+    let aliases: [JSONValue] = record.json[at: "aliases"].members.map(\.value).filter { (alias: JSONValue) -> Bool in
+      guard let version else { return true }
+      return version == alias[text: "FunctionVersion"] || alias[at: "RoutingConfig"][at: "AdditionalVersionWeights"][version] != nil
     }
     return try page(aliases, as: "Aliases", key: { $0.string("Name") }, view: { $0 })
   }

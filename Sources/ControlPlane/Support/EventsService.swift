@@ -27,7 +27,7 @@ public struct EventsService: ControlService {
       throw DeclaredSchedules.refusal(toChange: declared)
     }
     func rule(_ reader: any RecordReader) throws -> JSONValue {
-      guard let rule = try declared ?? reader.read(key) else {
+      guard let rule = try declared ?? reader.read(key), isOnBus(rule, of: body) else {
         throw ControlError(400, "ResourceNotFoundException", "Rule \(name) does not exist.")
       }
       return rule
@@ -81,7 +81,7 @@ public struct EventsService: ControlService {
       return [:]
     case "DeleteRule":
       try call.change(key) { transaction in
-        guard let record = try transaction.read(key) else { return }
+        guard let record = try transaction.read(key), isOnBus(record, of: body) else { return }
         transaction.delete(key)
         try ScheduledRule(record: record, transaction: transaction, call: call).deleteTriggers(
           record[at: "Targets"].elements.map { $0.string("Id") })
@@ -91,9 +91,15 @@ public struct EventsService: ControlService {
     }
   }
 
-  /// The bus that a call names, directly or by its ARN. A rule's name is unique across buses, so only listings look at it.
+  /// The bus that a call names, directly or by its ARN.
   private func bus(_ body: JSONValue) -> String {
     body[text: "EventBusName"]?.split(separator: ":event-bus/").last.map(String.init) ?? "default"
+  }
+
+  /// A call by ARN names no bus. Release 0.2.0 stored rules without `Tags` and always as on `default`, so those match any bus.
+  private func isOnBus(_ rule: JSONValue, of body: JSONValue) -> Bool {
+    let recorded: String = rule.string("EventBusName")
+    return recorded == bus(body) || body["ResourceARN"] != nil || recorded == "default" && rule[at: "Tags"].isNull
   }
 
   /// Without `Limit`, one page has everything.
@@ -130,6 +136,10 @@ public struct EventsService: ControlService {
     )
     try call.change(key) { transaction in
       let stored: JSONValue? = try transaction.read(key)
+      if let stored, !isOnBus(stored, of: body) {
+        let other: String = Shown.text(stored.string("EventBusName"))
+        throw ControlError.invalidMember("The bus \(other) has a rule \(name). Choose another name; here it must be unique across buses.")
+      }
       guard stored != nil || call.store.keys(prefix: EventsService.prefix).count < EventsService.rulesMax else {
         throw ControlError.limitExceeded("There are at most \(EventsService.rulesMax) rules.")
       }

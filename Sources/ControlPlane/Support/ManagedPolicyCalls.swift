@@ -33,6 +33,7 @@ struct ManagedPolicyCalls {
         policy.json[at: "versions"][at: id] = .null
       }
     case "ListEntitiesForPolicy":
+      try checkFilters()
       let isAsked: Bool = [nil, "Role"].contains(query["EntityFilter"]) && query["PolicyUsageFilter"] != "PermissionsBoundary"
       let found: [JSONValue] = try roles(with: policy(), in: call.store).filter { isAsked && isUnderPath($0) }
       return try query.page(found.map { $0.picking(["RoleName", "RoleId"]) }, as: "PolicyRoles", by: "RoleName")
@@ -94,7 +95,18 @@ struct ManagedPolicyCalls {
     ])
   }
 
+  private func checkFilters() throws {
+    let choices: KeyValuePairs<String, [String]> = [
+      "Scope": ["All", "AWS", "Local"], "PolicyUsageFilter": ["PermissionsPolicy", "PermissionsBoundary"],
+      "EntityFilter": ["User", "Role", "Group", "LocalManagedPolicy", "AWSManagedPolicy"],
+    ]
+    for (name, values) in choices where query[name].map(values.contains) == false {
+      throw ControlError.validation("\(name) must be one of \(values.joined(separator: ", ")).")
+    }
+  }
+
   private func list() throws -> JSONValue {
+    try checkFilters()
     let own: [ManagedPolicy] = query["Scope"] == "AWS" ? [] : try call.store.readAll(prefix: ManagedPolicy.prefix).map(ManagedPolicy.init)
     let shown: [JSONValue] = try views(own + (query["Scope"] == "Local" ? [] : ManagedPolicy.published())).filter {
       isUnderPath($0) && query["PolicyUsageFilter"] != "PermissionsBoundary"

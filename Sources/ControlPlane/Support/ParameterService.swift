@@ -40,6 +40,8 @@ private struct ParameterCalls {
       let path: JSONValue = ["Key": "Path", "Option": body.isTrue("Recursive") ? "Recursive" : "OneLevel", "Values": [body[at: "Path"]]]
       return try list([path], value)
     case "DescribeParameters":
+      // No other account shares parameters with this one.
+      if body.isTrue("Shared") { return ["Parameters": []] }
       return try list(body[at: "Filters"].elements.map { $0.merging(["Option": $0["Key"] == "Name" ? "BeginsWith" : "Equals"]) }) {
         view($0).omitting(["Value"])
       }

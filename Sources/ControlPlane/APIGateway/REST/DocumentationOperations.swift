@@ -105,6 +105,9 @@ enum DocumentationOperations {
   private static func list(_ request: GatewayRequest) throws -> JSONValue {
     try request.requireAPI()
     let call: ControlCall = request.call
+    guard [nil, "DOCUMENTED", "UNDOCUMENTED"].contains(call.parameter("locationStatus")) else {
+      throw ControlError.badRequest("locationStatus must be DOCUMENTED or UNDOCUMENTED")
+    }
     return try request.page(
       request.parts("_documentation").filter { part in
         let location: JSONValue = part[at: "location"]

@@ -230,6 +230,8 @@ extension CloudWatchQuestion.List {
       dimensions.append((name, filter["Value"]?.string))
     }
     isRecent = input["RecentlyActive"] != nil
+    guard !isRecent || input["RecentlyActive"]?.string == "PT3H" else { throw .invalid("The parameter RecentlyActive must be PT3H.") }
+    guard input["OwningAccount"] == nil else { throw .invalid("There are no linked accounts here; leave out OwningAccount.") }
     guard let token = input["NextToken"] else { return }
     start = (token.string ?? "").split(separator: "-").compactMap { UInt64($0) }
     guard start.count == 3 else { throw .invalid("The parameter NextToken is not valid.") }
