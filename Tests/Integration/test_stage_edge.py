@@ -68,14 +68,16 @@ class Edge(StageTestCase):
         self.assertEqual(self.upstream.seen[-1].all("host"), ["inner.test"])
 
     def test_what_is_mapped_into_a_path_is_decoded_once_and_stays_below_it(self):
+        pid = self.gateway.serving_pid
         for target, sent in (("/files/%252e%252e/admin", "/public/%252e%252e/admin"), ("/query?p=100%25", "/public/100%25?p=100%25")):
             with self.subTest(target):
                 self.assertEqual(self.to("http", target).status, 200)
                 self.assertEqual(self.upstream.seen[-1].target, sent)
         for api, target in (("http", "/query?p=..%2Fadmin"), ("http", "/query?p=..%5Cadmin"), ("http", "/query?p=..;/admin"),
                             ("rest", "/dev/user?u=..%2F..%2Fadmin"), ("rest", "/dev/user?u=%252e%252e")):
-            with self.subTest(target):
-                self.assertEqual(self.to(api, target).status, 400)
+            with self.subTest(target), self.gateway.wire() as wire:
+                self.assertEqual([wire.request("GET", target, host=f"{api}.execute-api.localhost").status for _ in range(2)], [400, 400])
+        self.assertEqual(self.gateway.serving_pid, pid, "a refused request has crashed the serving process")
 
     def test_the_stage_cache_of_an_http_api_keeps_apart_what_its_mappings_do(self):
         self.upstream.on("/mapped", lambda x: x.respond(200, [], x.request.get("x-of", "").encode()))

@@ -32,9 +32,11 @@ enum MapRequestStep {
   /// Maps the head through the request's context, and leaves the body to the engine.
   @inline(never)
   private static func mapHead(_ request: RoutedRequest, for proxy: StreamingProxy) -> StepOutcome {
-    request.invocation.streamedBodyBytes = max(request.view.contentLength, 0)
+    // If the mapping fails, `map` responds. That ends the exchange, so `request` must not be used afterwards.
+    let invocation: Invocation = request.invocation
+    invocation.streamedBodyBytes = max(request.view.contentLength, 0)
     let outcome = map(request)
-    guard let mapped = request.invocation.mappedRequest.take() else { return outcome }
+    guard let mapped = invocation.mappedRequest.take() else { return outcome }
     return proxy.adopt(mapped, for: request) ? .next : .stop(request.fail(GatewayError(.apiConfigurationError)))
   }
 }
