@@ -2,7 +2,6 @@
 import Observability
 import Proxy
 import Runtime
-import Synchronization
 
 /// Writes at most one line every ten seconds for each upstream, and one for all clients together. Every worker calls it.
 final class HandshakeLog: Sendable {
@@ -16,7 +15,7 @@ final class HandshakeLog: Sendable {
   private static let windowsMax: Int = 1024
   private let log: NodeLog
   /// By upstream; nil for clients.
-  private let windows: Mutex<[String?: Window]> = Mutex([:])
+  private let windows: Locked<[String?: Window]> = Locked([:])
 
   init(_ log: NodeLog) { self.log = log }
 
