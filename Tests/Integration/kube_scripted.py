@@ -90,6 +90,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if self.command == "PUT" and self.path.endswith("/status") and api.conflicts:
             api.conflicts -= 1
             return 409, None
+        if self.command == "PUT":
+            if (resource, name) not in api.objects:
+                return 404, None
+            if body["metadata"].get("resourceVersion") != api.objects[resource, name]["metadata"]["resourceVersion"]:
+                return 409, None
         if self.command in ("PUT", "POST"):
             return 200, api.put(resource, body["metadata"]["name"], **body)
         if name:

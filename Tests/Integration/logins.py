@@ -6,6 +6,7 @@ import secrets
 import threading
 import urllib.parse
 
+from harness import free_port
 from issuers import Issuer, Key, encoded
 from serverless import get
 
@@ -22,6 +23,8 @@ class Provider(Issuer):
 
     def __init__(self, now):
         super().__init__(Key("first", "ES256"))
+        # Tests stop and start it. Meanwhile the kernel could give a port of its own range to another process.
+        self.port = free_port()
         self.now, self.grants, self.revoked, self.refreshes = now, {}, [], []
         self.userinfo, self.changes, self.responds = {}, {}, threading.Event()
         self.responds.set()
@@ -69,11 +72,12 @@ class Provider(Issuer):
         proof = (encoded(hashlib.sha256(form.get("code_verifier", "").encode()).digest()), form.get("redirect_uri"))
         if not asked or "code" in form and proof != (asked["code_challenge"], asked["redirect_uri"]):
             return self.send(exchange, 400, {"error": "invalid_grant"})
-        self.refresh_token, now = secrets.token_hex(8), int(self.now())
-        self.grants[self.refresh_token] = grant
+        # Grants run in several threads, so `self.refresh_token` can be another user's by the time of the response.
+        token, now = secrets.token_hex(8), int(self.now())
+        self.refresh_token, self.grants[token] = token, grant
         claims = self.claims(**{"aud": client, "nonce": asked["nonce"], "iat": now, "exp": now + 600, **claims, **self.changes})
         return self.send(exchange, 200, {"access_token": f"access-{secrets.token_hex(8)}", "token_type": "Bearer", "expires_in": 600,
-                                         "refresh_token": self.refresh_token, "id_token": key.sign(claims), **self.tokens})
+                                         "refresh_token": token, "id_token": key.sign(claims), **self.tokens})
 
 
 class User:
