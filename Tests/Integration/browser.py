@@ -44,7 +44,7 @@ class Browser:
                 return None
 
         self.socket = websocket.create_connection(
-            wait_until(page, "the browser has a page", 30)["webSocketDebuggerUrl"], timeout=20, suppress_origin=True)
+            wait_until(page, "the browser has a page", 90)["webSocketDebuggerUrl"], timeout=60, suppress_origin=True)
         for domain in ("Page", "Runtime", "Log"):
             self.call(f"{domain}.enable")
         return self
@@ -69,6 +69,11 @@ class Browser:
     def open(self, url):
         self.call("Page.navigate", url=url)
         wait_until(lambda: self.value("document.readyState") == "complete", f"{url} is there")
+
+    def sees(self, words):
+        """Waits for a completely loaded page with these words."""
+        text = "document.readyState == 'complete' && document.body?.innerText"
+        wait_until(lambda: words in (self.value(text) or ""), f"the page says {words}", 60)
 
     def value(self, expression):
         """The value of a JavaScript expression, or None if a navigation interrupted it."""

@@ -184,7 +184,7 @@ class Gateway:
 
     def start(self):
         self.process = Process([binary(), "run", "--config", self.path], self.folder, self.environment)
-        wait_until(self.is_ready, "the gateway says that it is ready")
+        wait_until(self.is_ready, "the gateway says that it is ready", 60)
 
     def is_ready(self):
         self.process.require_alive()

@@ -29,6 +29,11 @@ class IngressCase(ClusterTestCase):
     def setUp(self):
         self.host = self._testMethodName.replace("_", "-")[5:50].strip("-") + ".test"
 
+    def backend(self, name, **options):
+        pods = self.cluster.backend(name, **options)
+        self.cluster.await_known(self.node, "Service", "EndpointSlice")
+        return pods
+
     def ingress(self, name, path="/", kind="Prefix", service="shop", port="http", spec=None, **annotations):
         """Applies an Ingress, and waits for its status or an event, by which time a new one must be served."""
         name, backend = f"{name}.{self.host}", {"service": {"name": service, "port": {"name": port}}}

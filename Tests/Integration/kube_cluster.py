@@ -132,6 +132,13 @@ class Cluster(API):
             "node": {"name": f"node-{secrets.token_hex(2)}", "workers": 1, "data": "var"}, "admin": {"listen": loopback(free_port())},
             "kubernetes": {"kubeconfig": str(self.kubeconfig), **(kubernetes or {})}, **sections}, machine).start()
 
+    def await_known(self, node, *kinds):
+        """Waits until a node has seen the new objects of these kinds. Each kind has its own watch, so kinds arrive in any order."""
+        def knows_all():
+            metrics = node.metrics()
+            return all(metrics["tidegate_kubernetes_objects", (("kind", kind),)] == len(self.list(kind)) for kind in kinds)
+        eventually(knows_all, f"the node knows all objects of {kinds}")
+
     def traefik(self, *options):
         self.install_crds(["tlsroutes"])
         process = Process(

@@ -22,6 +22,7 @@ import time
 from certificates import Authority
 from harness import ROOT, Process
 from kube_api import API, APIError
+from wire import Truncated
 
 PROGRAMS = ROOT / "var/kubernetes/bin"
 HOST, PORT = "10.0.0.1", 6443
@@ -30,14 +31,14 @@ KEPT = (b"/registry/masterleases/", b"/registry/leases/kube-system/apiserver", b
 
 
 def eventually(check, what, deadline=60):
-    """Like `wait_until`, but asks less and less often, and also retries after an AssertionError or OSError."""
+    """Like `wait_until`, but asks less and less often, and also retries after an AssertionError or a failed connection."""
     end, pause = time.monotonic() + deadline, 0.02
     while True:
         try:
             value, problem = check(), ""
             if value:
                 return value
-        except (AssertionError, OSError) as error:
+        except (AssertionError, OSError, Truncated) as error:
             problem = f": {error}"
         if time.monotonic() > end:
             raise AssertionError(f"not within {deadline} s: {what}{problem}")

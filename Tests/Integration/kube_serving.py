@@ -65,7 +65,11 @@ class ServingTestCase(ClusterTestCase):
             return wire.request("GET", path, fields, host=options.get("server_name", "a.test"))
 
     def await_status(self, status, path="/", fields=(), **options):
-        eventually(lambda: self.assertEqual(self.get(path, fields, **options).status, status) or True, f"{path} responds with {status}")
+        def matching():
+            response = self.get(path, fields, **options)
+            self.assertEqual(response.status, status)
+            return response
+        return eventually(matching, f"{path} responds with {status}")
 
     def is_refused(self, **options):
         try:

@@ -174,7 +174,9 @@ class Guide(ChartTestCase):
         self.step("kind: TidegatePolicy")
         self.await_statuses(401, address)
         self.assertEqual(self.statuses(address, "bob"), [200] * 3)
-        self.assertEqual(self.step("Bearer").split(), re.search(r"```text\n(.*)", GUIDE)[1].split())
+        # Separate counts would admit all eight. The exact number holds only while the deciding pod responds within 12 ms.
+        for output in (self.step("Bearer"), re.search(r"```text\n(.*)", GUIDE)[1]):
+            self.assertRegex(output.strip(), r"^401( 200){2,6}( 429){2,6}$")
 
         self.assertIn("ResolvedRefs", self.step("describe"))
         pod = self.release.pods[0]

@@ -55,12 +55,13 @@ class IngressTests(IngressCase):
         self.assertEqual([self.get(each).status for each in ("/", "/b", "/plain", "/.well-known/acme-challenge/x")], [308, 308, 200, 200])
 
     def test_sizes_and_timeouts(self):
-        self.ingress("a", proxy_body_size="1k", proxy_read_timeout=2, proxy_connect_timeout=20, proxy_send_timeout=2)
+        self.ingress("a", proxy_body_size="1k")
+        self.ingress("b", "/slow", proxy_read_timeout=2, proxy_connect_timeout=20, proxy_send_timeout=2)
         self.assertEqual([self.get("/", "POST", b"x" * size).status for size in (1024, 1025)], [200, 413])
-        self.assertEqual(self.get("/?delay=20s", "POST", b"").status, 504)
+        self.assertEqual(self.get("/slow?delay=20s", "POST", b"").status, 504)
 
     def test_a_backend_that_stops_reading_times_out(self):
-        pod, = self.cluster.backend("stalled")
+        pod, = self.backend("stalled")
         released = threading.Event()
         self.addCleanup(released.set)
         pod.servers[0].handle = lambda _: released.wait()

@@ -18,7 +18,7 @@ class IngressTLSTests(IngressCase):
         """Only the pod has the host's certificate."""
         service = self.host.split(".")[0]
         tls = server_context(*self.authority.issue("pod", f"DNS:{self.host}"), self.authority.certificate)
-        self.pod, = self.cluster.backend(service, tls=tls)
+        self.pod, = self.backend(service, tls=tls)
         return self.ingress("a", service=service, port="https", ssl_passthrough="true", **annotations)
 
     def client(self):
@@ -94,8 +94,8 @@ class IngressTLSTests(IngressCase):
         old, new = (server_context(*self.authority.issue("pod")) for _ in range(2))
         old.maximum_version, new.minimum_version = ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3
         old.set_ciphers("ECDHE-ECDSA-AES128-SHA")
-        self.cluster.backend("old", tls=old)
-        self.cluster.backend("new", tls=new)
+        self.backend("old", tls=old)
+        self.backend("new", tls=new)
         for number, (service, ciphers, versions, status) in enumerate([
                 ("old", "HIGH:!aNULL", "TLSv1.2", 200), ("old", "AESGCM", "TLSv1.2", 502), ("old", "HIGH", "TLSv1.3", 502),
                 ("new", "HIGH", "TLSv1.3", 200), ("new", "HIGH", "TLSv1.2", 502), ("new", "NOTHING", "TLSv1.3", 503)]):
@@ -112,7 +112,7 @@ class IngressTLSTests(IngressCase):
                 "-CA", folder / f"{issuer}.pem", "-CAkey", folder / f"{issuer}.key", "-keyout", folder / f"{name}.key",
                 "-out", folder / f"{name}.pem")
         (folder / "chain.pem").write_text("".join((folder / f"{name}.pem").read_text() for name in names[:0:-1]))
-        self.cluster.backend("deep", tls=server_context(folder / "chain.pem", folder / "leaf.key"))
+        self.backend("deep", tls=server_context(folder / "chain.pem", folder / "leaf.key"))
         self.cluster.put({"kind": "Secret", "metadata": {"name": "root"}, "stringData": {"ca.crt": self.authority.certificate.read_text()}})
         for depth in (1, 2):
             self.ingress(

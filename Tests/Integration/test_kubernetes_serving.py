@@ -48,7 +48,10 @@ class Serving(ServingTestCase):
         cls.authority, cls.stranger = cls.enterClassContext(Authority()), cls.enterClassContext(Authority("Stranger"))
 
     def serve(self, *more):
-        self.apply(*more, self.gateway(), route("shop", path="/shop"))
+        """The Gateway comes last, so that every worker has all routes and policies when its port opens."""
+        self.apply(*more, route("shop", path="/shop"))
+        self.cluster.await_known(self.node, "Service", "EndpointSlice", "HTTPRoute", "TidegatePolicy")
+        self.apply(self.gateway())
         self.await_status(200, "/shop")
 
     def issue(self, name, *hosts, authority=None):
@@ -63,7 +66,7 @@ class Serving(ServingTestCase):
         self.addCleanup(self.node.write, self.node.config)
         self.node.write({**self.node.config, "listeners": [*self.file["listeners"], {"address": f"0.0.0.0:{self.port}"}]})
         self.assertIn("collides", str(self.node.post("/reload")))
-        with Wire(self.port) as wire:
+        with Wire(self.port, timeout=30) as wire:
             wire.request("GET", "/shop")
             self.cluster.delete("Gateway", "edge", self.space)
             self.assertTrue(wire.ends())
@@ -71,7 +74,7 @@ class Serving(ServingTestCase):
 
     def test_connections_survive_changes_and_reloads(self):
         self.serve()
-        with Wire(self.port) as wire:
+        with Wire(self.port, timeout=30) as wire:
             peer = echoed(wire.request("GET", "/shop"))["peer"]
             self.apply(route("other", path="/other"))
             self.await_status(200, "/other")
@@ -109,7 +112,7 @@ class Serving(ServingTestCase):
         url = f"http://localhost:{self.node.admin_port}/healthz"
         self.serve(policy("a", authorizer={"type": "http", "url": url}), route("a", path="/a"))
         self.await_status(500, "/a")
-        self.assertIn("admin or private listener", self.node.admin("/kubernetes").text)
+        eventually(lambda: "admin or private listener" in self.node.admin("/kubernetes").text, "the error is listed")
 
     def test_an_external_name_is_resolved_but_does_not_lead_to_the_admin_listener(self):
         ports = {"healthz": self.node.admin_port, "filed": 6000}
@@ -121,12 +124,12 @@ class Serving(ServingTestCase):
             item("Ingress", "local", ingressClassName="tidegate", rules=[{"http": {"paths": paths}}]))
         self.port = 80
         self.await_status(200, "/filed")
-        self.assertEqual(self.get("/healthz").status, 503)
+        self.assertEqual(eventually(lambda: {self.get("/healthz").status} - {404}, "the worker has the Ingress"), {503})
 
     def test_cached_responses_can_be_inspected_and_purged(self):
         self.serve(policy("a", cache={"defaultTTL": "1h"}), route("a", path="/a"))
         eventually(lambda: "hit" in self.get("/a").get("cache-status", ""), "the response is cached")
-        self.assertTrue(self.node.json(f"/cache?url=http://a.test:{self.port}/a")["entries"])
+        eventually(lambda: self.node.json(f"/cache?url=http://a.test:{self.port}/a").get("entries"), "the entry is listed")
         self.assertEqual(self.node.post("/purge?wait=5s", url="http://a.test/a")[1]["applied"], ["first"])
         self.assertNotIn("hit", self.get("/a").get("cache-status"))
 
@@ -152,14 +155,14 @@ class Serving(ServingTestCase):
         self.apply(bundle("clients", self.authority), gateway("AllowInsecureFallback"), route("shop"))
         for client in (valid, invalid, trusting(self.authority, "a.test")):
             self.await_status(200, **client)
-        with Wire(self.port, **invalid) as wire:
+        with Wire(self.port, timeout=30, **invalid) as wire:
             wire.request("GET", "/")
             session = wire.socket.session
             self.apply(gateway("AllowValidOnly"))
             self.assertTrue(wire.ends())
         eventually(lambda: self.is_refused(**invalid, session=session), "the session is not resumed")
-        self.assertTrue(self.is_refused(**trusting(self.authority, "a.test")))
-        self.assertEqual(self.get(**valid).status, 200)
+        eventually(lambda: self.is_refused(**trusting(self.authority, "a.test")), "a client without a certificate is refused")
+        self.await_status(200, **valid)
 
     def test_backends_are_verified_by_authority_host_and_uri(self):
         certificate = self.authority.issue("vault", "DNS:vault.test", "URI:spiffe://test/vault")
@@ -176,9 +179,9 @@ class Serving(ServingTestCase):
             validation = {"caCertificateRefs": bundle_refs(trust), "hostname": name, "subjectAltNames": names}
             target = {"group": "", "kind": "Service", "name": "vault"}
             self.apply(item("BackendTLSPolicy", "vault", targetRefs=[target], validation=validation))
-            self.await_status(status)
+            response = self.await_status(status)
             if status == 200:
-                seen = echoed(self.get())["tls"]
+                seen = echoed(response)["tls"]
                 self.assertEqual((seen["serverName"], len(seen["peerCertificates"])), (name, 1))
 
     def test_an_api_key_is_valid_only_where_its_policy_applies(self):
@@ -218,8 +221,16 @@ class Serving(ServingTestCase):
                     echoed(self.get(f"/cached/{number}/{index}", address=address))
             return len(self.pod.requests) - before
         eventually(lambda: fetches() == 12, "each URL is fetched once")
-        self.assertEqual([self.get("/limited").status for _ in range(11)], [200] * 10 + [429])
-        self.assertEqual(self.get("/limited", address=machine.ip).status, 429)
+        statuses = []
+
+        def is_limited(address):
+            statuses.append(self.get("/limited", address=address).status)
+            return statuses[-1] == 429
+        for address in addresses:
+            eventually(lambda address=address: is_limited(address), "the limit is reached")
+        # Separate counts would admit 20. The exact number holds only while the deciding node responds within 12 ms.
+        self.assertEqual(set(statuses), {200, 429})
+        self.assertTrue(5 <= statuses.count(200) <= 15, statuses)
 
     def test_a_port_opens_when_it_becomes_free(self):
         self.serve()

@@ -82,9 +82,12 @@ class SourceTests(unittest.TestCase):
         self.prepare().start()
         for old, new, event in [("first", "second", {"type": "ERROR", "object": {"code": 410}}), ("second", "third", "no event")]:
             eventually(lambda old=old: "status" in self.api.objects["ingresses", old], "the status is written")
-            del self.api.objects["ingresses", old]
-            self.ingress(new, announce=False)
-            self.api.send("ingresses", event)
+            self.watching("ingresses")
+            with self.api.lock:
+                self.api.requests.clear()
+                del self.api.objects["ingresses", old]
+                self.ingress(new, announce=False)
+                self.api.send("ingresses", event)
             self.expect(new)
             self.expect(old, 404)
 
@@ -109,7 +112,7 @@ class SourceTests(unittest.TestCase):
         self.api.refusals["tidegatepolicies"] = 403
         self.prepare().launch()
         eventually(lambda: len(self.api.queries("tidegatepolicies", watch=False)) > 3, "the list is retried")
-        self.assertEqual(self.node.admin("/readyz").status, 503)
+        self.assertEqual(eventually(lambda: self.node.admin("/readyz"), "the admin listener responds").status, 503)
         self.assertRaises(ConnectionError, self.status, "first")
         self.api.versions["tidegatepolicies"] = None
         self.expect("first")

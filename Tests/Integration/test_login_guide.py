@@ -43,11 +43,8 @@ class LoginGuide(unittest.TestCase):
                 return get(cls.ports[port], "/")
         wait_until(listens, f"`{line}` listens", 60)
 
-    def sees(self, words):
-        wait_until(lambda: words in (self.browser.value("document.body?.innerText") or ""), f"the page says {words}", 30)
-
     def click(self, label):
-        self.sees(label)
+        self.browser.sees(label)
         self.browser.value(f"[...document.querySelectorAll('button, a')].find(each => each.innerText == {json.dumps(label)}).click()")
 
     def test_the_example(self):
@@ -58,20 +55,20 @@ class LoginGuide(unittest.TestCase):
                 ["bash", "-c", line], cwd=self.folder, env={**os.environ, **self.path}, capture_output=True, text=True, check=True).stdout)
         self.browser.open(f"{site}/page?a=1")
         self.click("ada")
-        self.sees("Welcome")
+        self.browser.sees("Welcome")
         self.assertEqual(self.browser.value("[location.href, document.cookie]"), [f"{site}/page?a=1", ""])
         self.browser.open(f"{site}/oauth2/userinfo")
-        self.sees('"staff"')
+        self.browser.sees('"staff"')
         self.browser.open(f"{site}/oauth2/logout")
         self.click("End session")
-        self.sees("Goodbye")
+        self.browser.sees("Goodbye")
         self.browser.open(site)
-        self.sees("Authorize")
+        self.browser.sees("Authorize")
         self.browser.value("document.querySelector('input[name=sub]').value = 'stranger'")
         self.click("Authorize")
-        self.sees("Access denied")
+        self.browser.sees("Access denied")
         self.click("Log out")
-        self.sees("End session")
+        self.browser.sees("End session")
 
     def test_two_nodes(self):
         nodes, addresses = [], [loopback(free_port()) for _ in "ab"]
@@ -86,7 +83,7 @@ class LoginGuide(unittest.TestCase):
         first, second = (f"http://127.0.0.1:{node.port()}" for node in nodes)
         self.browser.open(first)
         self.click("ada")
-        self.sees("Welcome")
+        self.browser.sees("Welcome")
 
         def total(name):
             return sum(node.metrics()[f"tidegate_{name}_total", ()] for node in nodes)
@@ -94,12 +91,12 @@ class LoginGuide(unittest.TestCase):
         def browse():
             for site in (second, first):
                 self.browser.open(site)
-                self.sees("Welcome")
+                self.browser.sees("Welcome")
             return total("session_refreshes") >= 2
         wait_until(browse, "the session was refreshed twice", 60)
         self.assertEqual((total("logins"), total("session_refresh_failures")), (1, 0))
         self.browser.open(f"{second}/oauth2/logout")
         self.click("End session")
-        self.sees("Goodbye")
+        self.browser.sees("Goodbye")
         self.browser.open(first)
-        self.sees("Authorize")
+        self.browser.sees("Authorize")

@@ -1,12 +1,11 @@
 """Login in Chromium over HTTPS across hosts and sites, and in a cluster with a paused node."""
 import json
-import os
-import signal
 
 from browser import Browser
 from cache_cluster import KEY
 from certificates import Authority
 from harness import Gateway, alone, free_port, loopback, wait_until
+from test_cohorts import one_turn
 from test_login import LoginTestCase
 from test_requests import post
 from wire import head
@@ -29,9 +28,6 @@ class Sites(LoginTestCase):
         browser = self.enterContext(Browser(preferences={"profile": {"cookie_controls_mode": 0, "block_third_party_cookies": False}}))
         browser.call("Security.setIgnoreCertificateErrors", ignore=True)
 
-        def sees(words):
-            wait_until(lambda: words in (browser.value("document.body?.innerText") or ""), f"the page says {words}", 30)
-
         def fetch(page, url, method="GET"):
             browser.open(f"{page}/open")
             script = f"fetch({json.dumps(url)}, {{method: '{method}', credentials: 'include'}}).then(r => r.status, String)"
@@ -39,19 +35,19 @@ class Sites(LoginTestCase):
 
         for path in ("/page?a=1#part", "/shared", "/embedded"):
             browser.open(wiki + path)
-            sees("Welcome")
+            browser.sees("Welcome")
             self.assertEqual(browser.value("[location.href, document.cookie]"), [wiki + path, ""])
         self.clock.advance(600)
         cases = {(wiki, wiki, "PUT"): 200, (blog, blog): 401, (blog, f"{blog}/shared"): 200, (blog, f"{wiki}/shared", "PUT"): 403,
                  (app, wiki): 401, (app, f"{wiki}/embedded", "PUT"): 200, (stranger, f"{wiki}/embedded", "PUT"): 403}
         self.assertEqual({case: fetch(*case) for case in cases}, cases)
         browser.value(f"location = '{wiki}/oauth2/logout'")
-        sees("Do you want to log out?")
+        browser.sees("Do you want to log out?")
         browser.value("document.querySelector('button').click()")
-        sees("Logged out")
+        browser.sees("Logged out")
         self.assertEqual(browser.call("Storage.getCookies")["cookies"], [])
         browser.open(f"{app}/shared")
-        sees("not set up")
+        browser.sees("not set up")
 
 
 class PausedNode(LoginTestCase):
@@ -68,8 +64,8 @@ class PausedNode(LoginTestCase):
         users, pid = [self.user() for _ in range(16)], paused.serving_pid
         self.clock.advance(600)
         self.assertEqual({user.get("/").status for user in users}, {200})
-        os.kill(pid, signal.SIGSTOP)
-        try:
+        # SIGSTOP takes a moment to reach every thread. This waits for it, so that the node stops before the refreshes and not during one.
+        with one_turn(pid):
             self.clock.advance(600)
             wires = [(user, self.enterContext(node.wire(timeout=60))) for user in users for node in nodes[:2]]
             for user, wire in wires:
@@ -78,8 +74,6 @@ class PausedNode(LoginTestCase):
                 response = wire.read()
                 self.assertEqual(response.status, 200)
                 user.cookies.update([response.get("set-cookie").split(";")[0].split("=")])
-        finally:
-            os.kill(pid, signal.SIGCONT)
         wait_until(connected, "the node is back", 60)
         self.clock.advance(600)
         self.assertEqual({user.copy(paused).get("/").status for user in users}, {200})
