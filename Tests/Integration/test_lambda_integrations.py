@@ -3,6 +3,8 @@ import gzip
 import json
 import unittest
 
+import h2.settings
+
 import http2
 from harness import wait_until
 from serverless import AUTHORIZED, Project, command, node_settings, node_with
@@ -228,6 +230,21 @@ class Served(unittest.TestCase):
             wire.read_body(response)
         response = self.begin({"prelude": {"headers": {"Content-Length": "9"}}}).read()
         self.assertEqual((response.framing, response.body), ("length", b"firstlast"))
+
+    def test_a_stream_that_continues_after_its_response_gets_no_second_one_over_http2(self):
+        pid, window = self.gateway.serving_pid, h2.settings.SettingCodes.INITIAL_WINDOW_SIZE
+        for index, prelude in enumerate((None, {"statusCode": "none"})):
+            # The closed window keeps the HTTP/2 stream open after the response is complete.
+            with self.subTest(prelude), http2.Client(self.gateway.port(), timeout=60, settings={window: 0}) as client:
+                progress, stream = self.file(f"progress{index}"), client.start("POST", "/s/stream", end=False)
+                client.send(stream, json.dumps({"prelude": prelude, "mebibytes": 16, "progress": str(progress)}).encode(), end=True)
+                client.until(lambda stream=stream: client.streams[stream].fields, "the response's head")
+                wait_until(lambda path=progress: path.exists() and path.stat().st_size == 16, "the function has written everything")
+                client.h2.update_settings({window: 65535})
+                client.flush()
+                response = client.finish(stream)
+                self.assertEqual((response.status, response.reset, list(json.loads(response.body))), (500, None, ["message"]))
+        self.assertEqual(self.gateway.serving_pid, pid)
 
     def test_a_stream_without_a_prelude_gets_500(self):
         self.assertEqual((self.begin({}).read().status, self.ask("/s/unstreamed").status), (500, 500))

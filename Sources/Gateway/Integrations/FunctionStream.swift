@@ -5,14 +5,15 @@ import Runtime
 /// The state of one streamed response. Confined to its worker's thread.
 final class FunctionStream {
   private var prelude: StreamPrelude = StreamPrelude()
-  private var hasBegun: Bool = false
+  /// Whether the client has the head and waits for the body.
+  private(set) var isPassing: Bool = false
   /// The bytes that are still due, if the function has declared a length.
   private var remaining: Int?
   private var isPaused: Bool = false
 
   func add(_ piece: [UInt8], to request: MapResponseStep) {
-    guard request.reply.isOpen else { return }
-    if hasBegun { return write(piece[...], to: request) }
+    guard isWanted(by: request.reply) else { return }
+    if isPassing { return write(piece[...], to: request) }
     switch prelude.add(piece) {
     case .incomplete: break
     case .tooLong: refuse("the first \(StreamPrelude.bytesMax) bytes of the stream have no delimiter of 8 null bytes", request)
@@ -23,14 +24,17 @@ final class FunctionStream {
   }
 
   func end(isComplete: Bool, _ request: MapResponseStep) {
-    guard request.reply.isOpen else { return }
-    if !hasBegun {
+    guard isWanted(by: request.reply) else { return }
+    if !isPassing {
       if isComplete { return refuse("the stream has no metadata followed by a delimiter of 8 null bytes", request) }
       return request.fail(.error(GatewayError(.default5XX, status: 502)))
     }
     // The client must be able to tell a broken response from a complete one.
     if isComplete && (remaining ?? 0) == 0 { request.reply.finish() } else { request.reply.fail(.upstreamReset) }
   }
+
+  /// Over HTTP/2, a reply stays open after a complete response until the client has received it.
+  private func isWanted(by reply: LocalReply) -> Bool { reply.isOpen && (isPassing || !reply.hasBegun) }
 
   private func refuse(_ reason: String, _ request: MapResponseStep) {
     request.fail(.error(request.invocation.malformed(MalformedResult(reason), status: 500)))
@@ -45,16 +49,16 @@ final class FunctionStream {
     }
     if head.status == 204 || head.status == 304 { return request.send(head) }
     guard let text = ResponseHead.bytes(head.status, head.fields, reply.worker) else { return reply.fail(.internalError) }
-    hasBegun = true
+    isPassing = !ASCII.equals(invocation.text.method, "HEAD")
     invocation.execution?.answers(head)
     text.withUnsafeBytes { reply.begin($0, length: remaining) }
-    if ASCII.equals(invocation.text.method, "HEAD") { reply.finish() }
+    if !isPassing { reply.finish() }
   }
 
   // SAFETY: the engine copies or sends the bytes during the call.
   private func write(_ bytes: ArraySlice<UInt8>, to request: MapResponseStep) {
     let reply = request.reply
-    guard hasBegun, reply.isOpen, !bytes.isEmpty else { return }
+    guard isPassing, reply.isOpen, !bytes.isEmpty else { return }
     if let due = remaining {
       guard bytes.count <= due else {
         request.invocation.integrationError = "the function streamed more bytes than its Content-Length header declares"

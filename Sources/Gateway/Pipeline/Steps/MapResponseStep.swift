@@ -41,6 +41,8 @@ final class MapResponseStep {
 
   func send(_ answer: StageAnswer) {
     guard reply.isOpen else { return }
+    // A request gets one response. A stream that has begun can only be broken off.
+    if reply.hasBegun { return stream?.isPassing == true ? fail(Fault.upstreamReset) : () }
     invocation.execution?.answers(answer)
     var answer = answer
     answer.fields = withNoteForPeer(answer.fields)
