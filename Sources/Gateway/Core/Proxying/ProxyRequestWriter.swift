@@ -75,7 +75,7 @@ final class ProxyRequestWriter: @unchecked Sendable {
     ]
 
   private static let httpActions: [(name: ArraySlice<UInt8>, action: Action)] =
-    FieldName.connectionNames.map { (bytes($0), .drop) } + commonActions
+    (FieldName.connectionNames + ["Expect"]).map { (bytes($0), .drop) } + commonActions
 
   /// Room for the head that is made of a client's head of this size, unless its query or its list of proxies grows a lot.
   func bytesMax(forHeadOf clientBytes: Int) -> Int {

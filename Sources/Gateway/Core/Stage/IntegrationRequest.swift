@@ -253,7 +253,7 @@ extension Invocation {
       withoutSignature(fields).filter { field in
         !FieldName.isOfConnection(field.name) && !field.isNamed(Invocation.hostField)
           && !(isDecoded && field.isNamed(ContentCoding.encodingField)) && !field.isNamed(Invocation.traceField)
-          && !Invocation.isForwarding(field)
+          && !Invocation.isForwarding(field) && !field.isNamed("Expect")
       })
     // The client's own is gone, so that this one is a mapping's.
     let mappedHost = sent.value("Host")
