@@ -23,6 +23,7 @@ from wire import Wire
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 DEADLINE = 15.0
+CRASH_SIGNALS = {signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGTRAP, signal.SIGFPE, signal.SIGABRT}
 FULL = os.environ.get("TIDEGATE_FULL") == "1"
 # ops/testing/python_tests.py gives each of its processes a range of its own.
 FIRST_PORT, LAST_PORT = map(int, os.environ.get("TIDEGATE_PORTS", "15000-31999").split("-"))
@@ -145,6 +146,7 @@ class Process:
 
 class Gateway:
     """`tidegate run`, ready to serve inside a `with` block; leaving it drains the gateway and demands exit code 0."""
+    may_crash = False
 
     def __init__(self, config, environment=None, files=None):
         self.config = config
@@ -170,10 +172,19 @@ class Gateway:
             if self.process and self.process.child.poll() is None:
                 if kind is None:
                     self.stop()
+            if not self.may_crash:
+                self.require_no_crash()
         finally:
             if self.process:
                 self.process.kill()
             self._folder.cleanup()
+
+    def require_no_crash(self):
+        """The master restarts a crashed serving process, so all of a test's requests may succeed. SIGKILL does not count."""
+        for report in self.folder.glob("var/crash/*.txt"):
+            text = report.read_text(errors="replace")
+            if (end := re.search(r"^end +signal (\d+)", text, re.M)) and int(end[1]) in CRASH_SIGNALS:
+                raise AssertionError(f"the serving process crashed:\n{text[:4000]}")
 
     def write(self, config):
         """Replaces the configuration file in one step, as an operator's tool would; takes a mapping, or text as it stands."""

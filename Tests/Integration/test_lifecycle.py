@@ -236,6 +236,10 @@ def failed_reloads(gateway):
 
 
 class Crashing(LifecycleTestCase):
+    def setUp(self):
+        super().setUp()
+        self.enterContext(unittest.mock.patch.object(Gateway, "may_crash", True))
+
     def test_the_master_starts_a_dead_server_again_on_the_same_sockets(self):
         gateway = self.serve()
         for number in (signal.SIGKILL, signal.SIGSEGV, signal.SIGABRT):
@@ -267,6 +271,7 @@ class Crashing(LifecycleTestCase):
         text = self.reports(gateway)[0].read_text(errors="replace")
         self.assertIn("SIGSEGV", text)
         self.assertIn("/held", text, "the requests in flight are named")
+        self.assertRaisesRegex(AssertionError, "SIGSEGV", gateway.require_no_crash)
 
     def test_a_request_that_traps_costs_the_others_their_connection_and_no_more(self):
         """Debug builds trap on a path when they are told to; see GatewayApplication."""
