@@ -171,7 +171,11 @@ extension Worker {
     let o = ExchangeEdits.editRequest(of: x, in: scratch, count: putRequestHead(x, base, scratch, chunked: false))
     let limits = HeadLimits(targetBytesMax: 1 << 20, headBytesMax: 1 << 20, fieldsMax: MessageHead.capacity)
     let k = rewritten.pointee.parseRequest(scratch, o, limits)
-    precondition(k == o, "a request head made here does not parse")
+    // Mappings put clients' text into this head, so an invalid one must not stop the process.
+    guard k == o else {
+      fail(x, .internalError)
+      return 0
+    }
     let count = putRequestFields(x, rewritten.pointee, scratch, secure: u.pointee.tls != nil, trailers: request.pointee.has(FieldID.te))
     var source = nghttp2_data_provider()
     source.source.ptr = UnsafeMutableRawPointer(x)
