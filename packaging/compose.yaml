@@ -2,6 +2,8 @@
 #
 #   export CLUSTER_KEY=$(docker run --rm tidegate keys generate) ADMIN_TOKEN=$(docker run --rm tidegate keys generate)
 #   docker compose -f packaging/compose.yaml up
+#
+# If Docker does not find a loaded image, first run: docker tag localhost/tidegate tidegate
 x-node: &node
   image: ${TIDEGATE_IMAGE:-tidegate}
   read_only: true

@@ -1,4 +1,6 @@
 """Links the objects of a build into a binary that needs no Swift library, and lists the libraries that it does need."""
+from __future__ import annotations  # pip may load this with Python 3.9.
+
 import dataclasses
 import os
 import re

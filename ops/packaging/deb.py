@@ -4,7 +4,7 @@ import shutil
 from pathlib import Path
 
 from binary import ROOT, STATIC_LIBRARIES, SUMMARY, Binary, put, run
-from debian_root import own_release
+from debian_root import own_release, time_zone_packages
 from install import install
 
 SOURCE: Path = ROOT / "packaging/debian"
@@ -33,8 +33,8 @@ def build(binary: Binary, work: Path, dist: Path) -> Path:
     fields = {
         "Package": "tidegate", "Version": version, "Architecture": architecture, "Section": "httpd", "Priority": "optional",
         "Maintainer": "The Tidegate project", "Installed-Size": run("du", "-sk", tree).split()[0],
-        "Depends": f"{libraries}, ca-certificates, init-system-helpers, passwd", "Recommends": "bubblewrap, tzdata",
-        "Suggests": "nodejs, python3",
+        "Depends": f"{libraries}, ca-certificates, init-system-helpers, passwd",
+        "Recommends": ", ".join(["bubblewrap", *time_zone_packages()]), "Suggests": "nodejs, python3",
         "Description": f"{SUMMARY}\n Serves OpenAPI documents, SAM and CloudFormation templates and their Lambda\n"
                        " functions, as one node or as a cluster without a database."}
     put(tree / "DEBIAN/control", "".join(f"{name}: {value}\n" for name, value in fields.items()))
@@ -42,5 +42,5 @@ def build(binary: Binary, work: Path, dist: Path) -> Path:
     for script in ("postinst", "prerm", "postrm"):
         put(tree / "DEBIAN" / script, (SOURCE / script).read_text(), 0o755)
     package = dist / f"tidegate_{version}_{architecture}.deb"
-    run("dpkg-deb", "--root-owner-group", "-Zxz", "-z3", "--build", tree, package)
+    run("dpkg-deb", "--root-owner-group", "-Zzstd", "-z10", "--build", tree, package)
     return package

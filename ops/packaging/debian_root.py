@@ -18,6 +18,11 @@ def own_release() -> int | None:
     return next((number for number, name in CODENAMES.items() if f"VERSION_CODENAME={name}\n" in text), None)
 
 
+def time_zone_packages() -> list[str]:
+    """Debian 13 has names such as US/Eastern and Asia/Calcutta in a second package."""
+    return ["tzdata", "tzdata-legacy"] if own_release() == 13 else ["tzdata"]
+
+
 def bootstrap(root: Path, release: int, packages: list[str], variant: str = "essential") -> None:
     """On Debian, the host's mirrors are used. Elsewhere mmdebstrap chooses Debian's own."""
     root.parent.mkdir(parents=True, exist_ok=True)
@@ -27,7 +32,8 @@ def bootstrap(root: Path, release: int, packages: list[str], variant: str = "ess
             sources.append(root.with_name(path.name))
             put(sources[-1], re.sub("|".join(CODENAMES.values()), CODENAMES[release], path.read_text()))
     run("unshare", "--mount", "mmdebstrap", "--mode=root", f"--variant={variant}", f"--include={','.join(packages)}",
-        "--dpkgopt=path-exclude=/usr/share/man/*", "--dpkgopt=path-exclude=/usr/share/locale/*", CODENAMES[release], root, *sources)
+        "--dpkgopt=force-unsafe-io", "--dpkgopt=path-exclude=/usr/share/man/*", "--dpkgopt=path-exclude=/usr/share/locale/*",
+        CODENAMES[release], root, *sources)
 
 
 def copy_network_settings(root: Path) -> None:

@@ -7,14 +7,15 @@ from pathlib import Path
 from typing import Any
 
 from binary import ROOT, Binary, PackagingError, debian_package, put, put_notices, run, shared_libraries
-from debian_root import PYTHON_VERSIONS, bootstrap, own_release
+from debian_root import PYTHON_VERSIONS, bootstrap, own_release, time_zone_packages
 from python_wheel import TOOLS
 
 USER: int = 65532
-RUNTIMES: list[str] = ["nodejs", "python3", "bubblewrap", "ca-certificates", "tzdata"]
-# The name of the images in the OCI index. containerd stores it as it is written.
-REPOSITORY: str = "tidegate"
+RUNTIMES: list[str] = ["nodejs", "python3", "bubblewrap", "ca-certificates"]
+# containerd stores a name as it is written. Kubernetes and Docker find an image there only if its name has a host.
+REPOSITORIES: list[str] = ["tidegate", "localhost/tidegate"]
 CERTIFICATES: str = "etc/ssl/certs/ca-certificates.crt"
+TIME_ZONES: str = "usr/share/zoneinfo"
 
 
 def build_gateway(binary: Binary, work: Path, dist: Path) -> Path:
@@ -26,6 +27,8 @@ def build_gateway(binary: Binary, work: Path, dist: Path) -> Path:
     put(root / CERTIFICATES, "".join(path.read_text().rstrip() + "\n" for path in authorities))
     (root / "usr/lib/ssl").mkdir(parents=True)
     (root / "usr/lib/ssl/cert.pem").symlink_to(f"/{CERTIFICATES}")
+    # For schedules with a time zone.
+    shutil.copytree(f"/{TIME_ZONES}", root / TIME_ZONES, symlinks=True, ignore=shutil.ignore_patterns("right", "posix", "localtime"))
     for folder in ("dev", "proc", "sys", "tmp"):
         (root / folder).mkdir()
     return pack(binary, root, dist, "")
@@ -37,7 +40,7 @@ def build_functions(binary: Binary, work: Path, dist: Path) -> Path:
     release = own_release()
     if release is None:
         raise PackagingError("the image for functions needs a binary that was built on Debian 12 or 13; run make package")
-    bootstrap(root, release, RUNTIMES + libraries)
+    bootstrap(root, release, RUNTIMES + time_zone_packages() + libraries)
     add_python_packages(root, release)
     # These came from the build machine.
     for name in ("etc/apt", "var/lib/apt", "var/log"):
@@ -87,9 +90,9 @@ def pack(binary: Binary, root: Path, dist: Path, suffix: str) -> Path:
                 "label": f"org.opencontainers.image.revision={binary.commit}"}
     run("umoci", "config", "--image", image, *(f"--config.{name}={value}" for name, value in settings.items()))
     run("umoci", "gc", "--layout", layout)
-    tags = [tag, suffix.lstrip("-") or "latest"]
-    add_docker_manifest(layout, [f"tidegate:{name}" for name in tags])
-    name_in_index(layout, tags)
+    names = [f"{repository}:{each}" for repository in REPOSITORIES for each in (tag, suffix.lstrip("-") or "latest")]
+    add_docker_manifest(layout, names)
+    name_in_index(layout, names)
     package = dist / f"tidegate-{tag}.oci.tar"
     with tarfile.open(package, "w") as archive:
         for path in sorted(layout.iterdir()):
@@ -106,11 +109,11 @@ def add_docker_manifest(layout: Path, names: list[str]) -> None:
     put(layout / "manifest.json", json.dumps([entry]))
 
 
-def name_in_index(layout: Path, tags: list[str]) -> None:
+def name_in_index(layout: Path, names: list[str]) -> None:
     """containerd takes the image's names from the OCI index, one from each entry."""
     index = json.loads((layout / "index.json").read_text())
     [image] = index["manifests"]
     index["manifests"] = [
-        {**image, "annotations": {"io.containerd.image.name": f"{REPOSITORY}:{tag}", "org.opencontainers.image.ref.name": tag}}
-        for tag in tags]
+        {**image, "annotations": {"io.containerd.image.name": name, "org.opencontainers.image.ref.name": name.removeprefix("tidegate:")}}
+        for name in names]
     put(layout / "index.json", json.dumps(index))
