@@ -20,9 +20,13 @@ class Podman:
 
     def run(self, image, settings, arguments=()):
         """The command that runs an image as the guide does, with the folder `settings` as /etc/tidegate."""
+        return self.run_with(["--read-only", "--network=host", f"--volume={settings}:/etc/tidegate:ro"], image, arguments)
+
+    def run_with(self, options, image, arguments):
+        """As in Docker and Kubernetes, a read-only root includes /tmp."""
         # Podman's default limits are higher than some machines allow.
-        return [*self.command, "run", "--rm", "--pull=never", "--read-only", "--network=host",
-                "--ulimit=nofile=4096", "--ulimit=nproc=4096", f"--volume={settings}:/etc/tidegate:ro", image, *arguments]
+        return [*self.command, "run", "--rm", "--pull=never", "--read-only-tmpfs=false", "--ulimit=nofile=4096", "--ulimit=nproc=4096",
+                *options, image, *arguments]
 
 
 class Containerd:
@@ -51,7 +55,7 @@ class Containerd:
 
     def run(self, image, settings, arguments=()):
         """Unlike Podman, ctr creates no volumes, and its arguments replace the entry point."""
-        return [*self.command, "run", "--rm", "--snapshotter=native", "--read-only", "--net-host", "--cgroup=",
+        return [*self.command, "run", "--rm", "--snapshotter=native", "--read-only", "--net-host", "--cgroup=", "--seccomp",
                 f"--fifo-dir={self.folder}/fifo", f"--mount=type=bind,src={settings},dst=/etc/tidegate,options=rbind:ro",
                 "--mount=type=tmpfs,src=tmpfs,dst=/var/lib/tidegate,options=uid=65532:mode=700", image, image.rpartition(":")[2],
                 *(["tidegate", *arguments] if arguments else [])]

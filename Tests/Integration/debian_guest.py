@@ -11,6 +11,7 @@ import subprocess
 import sys
 import tempfile
 
+from debian_cache import cached
 from harness import ROOT
 
 sys.path.insert(0, str(ROOT / "ops/packaging"))
@@ -36,6 +37,11 @@ with open(port, "w", closefd=False) as replies:
 AGENT_UNIT = "[Unit]\nAfter=multi-user.target\n[Service]\nExecStart=/usr/bin/python3 /usr/local/lib/agent.py\nOOMScoreAdjust=-1000\n"
 
 
+def machine_with(packages):
+    recipe = [SYSTEM, packages, AGENT, AGENT_UNIT, (ROOT / "packaging/python-functions.txt").read_text()]
+    return cached("guest", recipe, lambda folder: prepare(folder, packages))
+
+
 def prepare(folder, packages):
     """Writes the kernel, the initial RAM disk and the root disk of a machine that has `packages` and those of Python functions."""
     root = folder / "root"
@@ -49,13 +55,12 @@ def prepare(folder, packages):
     for name in ("vmlinuz", "initrd.img"):
         [source] = (root / "boot").glob(f"{name}-*")
         shutil.copy(source, folder / name)
-    subprocess.run(["/usr/sbin/mke2fs", "-q", "-t", "ext4", "-d", root, folder / "disk.new", "4G"], check=True, stdout=subprocess.DEVNULL)
-    (folder / "disk.new").rename(folder / "disk")
+    subprocess.run(["/usr/sbin/mke2fs", "-q", "-t", "ext4", "-d", root, folder / "disk", "4G"], check=True, stdout=subprocess.DEVNULL)
     shutil.rmtree(root)
 
 
 def uncompressed(deb, folder):
-    """The bytes of the same package without compression. Under emulation, xz would take most of a test's time."""
+    """The bytes of the same package without compression. Under emulation, decompression would take much of a test's time."""
     with tempfile.TemporaryDirectory(dir=folder) as work:
         subprocess.run(["dpkg-deb", "--raw-extract", deb, f"{work}/tree"], check=True)
         subprocess.run(["dpkg-deb", "-Znone", "--build", f"{work}/tree", f"{work}/plain.deb"], check=True, stdout=subprocess.DEVNULL)

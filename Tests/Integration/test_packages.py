@@ -9,15 +9,16 @@ import shutil
 import signal
 import socket
 import subprocess
-import sys
 import tarfile
 import tempfile
 import unittest
 
+from debian_cache import fresh_root
 from harness import ROOT, Process, binary, free_port, loopback, wait_until
 from serverless import function, get, node_settings, returning, template, write
 
 DIST = pathlib.Path(os.environ.get("TIDEGATE_DIST", ROOT / "dist"))
+GATEWAY_IMAGE, FUNCTIONS_IMAGE = r"(?!.*functions).*\.oci\.tar", r".*functions\.oci\.tar"
 PROJECT = {"template.yaml": template(Hello=function()), "src/index.js": returning("from a function")}
 
 
@@ -62,6 +63,13 @@ class PackageCase(unittest.TestCase):
         finally:
             process.kill()
 
+    def install_deb(self, release, *shared):
+        """Installs the package in a fresh Debian, and returns the start of a command that runs there."""
+        inside = fresh_root(self.folder / "root", release, ["nodejs", "bubblewrap", "curl"], *shared)
+        shutil.copy(package(rf".*\+deb{release}_.*\.deb"), self.folder / "root/tidegate.deb")
+        run(*inside, "sh", "-ec", "apt-get update; apt-get install -y --no-install-recommends /tidegate.deb")
+        return inside
+
     def with_free_ports(self, path):
         port = free_port()
         path.write_text(re.sub(r"[\d.]+:8080", loopback(port), path.read_text()).replace("127.0.0.1:9901", loopback(free_port())))
@@ -69,8 +77,8 @@ class PackageCase(unittest.TestCase):
 
 
 class Packages(PackageCase):
-    def with_a_function(self, folder, **sections):
-        config = node_settings(stacks=[{"template": "template.yaml"}], **sections)
+    def with_a_function(self, folder):
+        config = node_settings(stacks=[{"template": "template.yaml"}])
         config["node"]["data"] = "/var/lib/tidegate"
         write(folder, {**PROJECT, "tidegate.yaml": config})
         return int(config["listeners"][0]["address"].split(":")[1])
@@ -87,12 +95,7 @@ class Packages(PackageCase):
         self.check_the_deb(13)
 
     def check_the_deb(self, release):
-        sys.path.insert(0, str(ROOT / "ops/packaging"))
-        import debian_root
-        root = debian_root.cached(self.folder / "root", release, ["bubblewrap", "nodejs"])
-        shutil.copy(package(rf".*deb{release}.*\.deb"), root / "tidegate.deb")
-        inside = debian_root.inside(root)
-        run(*inside, "sh", "-ec", "apt-get update; apt-get install -y --no-install-recommends /tidegate.deb")
+        root, inside = self.folder / "root", self.install_deb(release)
         self.assertEqual(list(root.rglob("libswift*")), [])
         self.assertRegex(run(*inside, "tidegate", "version"), r"\(commit [0-9a-f]{7}\)")
         self.assertTrue((root / "usr/share/bash-completion/completions/tidegate").stat().st_size)
@@ -116,31 +119,15 @@ class Packages(PackageCase):
         run(*inside, "dpkg", "--purge", "tidegate")
         self.assertFalse((root / "usr/bin/tidegate").exists())
 
-    def container(self, pattern):
-        """The root of an unpacked image, and the command that runs it as its user on a read-only root."""
-        with tarfile.open(package(pattern)) as archive:
-            archive.extractall(self.folder / "layout")
-        entry = json.loads((self.folder / "layout/index.json").read_text())["manifests"][0]
-        run("umoci", "unpack", "--image", f"{self.folder}/layout:{entry['annotations']['org.opencontainers.image.ref.name']}",
-            self.folder / "bundle")
-        root, process = self.folder / "bundle/rootfs", json.loads((self.folder / "bundle/config.json").read_text())["process"]
-        self.assertNotEqual(process["user"]["uid"], 0)
-        self.assertEqual((root / "var/lib/tidegate").stat().st_uid, process["user"]["uid"])
-        self.assertGreater((root / "etc/ssl/certs/ca-certificates.crt").read_text().count("BEGIN CERTIFICATE"), 50)
-        return root, ["bwrap", "--unshare-user", "--uid", process["user"]["uid"], "--gid", process["user"]["gid"], "--unshare-pid",
-                      "--as-pid-1", "--die-with-parent", "--ro-bind", root, "/", "--tmpfs", "/var/lib/tidegate", "--dev", "/dev",
-                      "--proc", "/proc", "--chdir", process["cwd"], "--clearenv", "--setenv", "PATH", "/usr/bin:/bin", *process["args"]]
-
-    def test_the_image_serves(self):
-        root, command = self.container(r"(?!.*functions).*\.oci\.tar")
-        with self.serving(command, self.with_free_ports(root / "etc/tidegate/tidegate.yaml"), b"Hello from Tidegate\n"):
-            pass
-
-    def test_the_image_for_functions_runs_one(self):
-        root, command = self.container(r".*functions\.oci\.tar")
-        self.assertTrue((root / "usr/bin/python3").is_symlink())
-        with self.serving(command, self.with_a_function(root / "etc/tidegate", function_host={"isolation": "none"}), b"from a function"):
-            pass
+    def test_the_images_have_their_user_authorities_and_time_zones(self):
+        for pattern in (GATEWAY_IMAGE, FUNCTIONS_IMAGE):
+            with self.subTest(pattern), tarfile.open(package(pattern)) as archive:
+                [manifest] = json.load(archive.extractfile("manifest.json"))
+                self.assertEqual(json.load(archive.extractfile(manifest["Config"]))["config"]["User"], "65532:65532")
+                layer = self.enterContext(tarfile.open(fileobj=archive.extractfile(manifest["Layers"][0])))
+                self.assertEqual(layer.getmember("var/lib/tidegate").uid, 65532)
+                self.assertGreater(layer.extractfile("etc/ssl/certs/ca-certificates.crt").read().count(b"BEGIN CERTIFICATE"), 50)
+                self.assertEqual(layer.extractfile("usr/share/zoneinfo/US/Eastern").read(4), b"TZif")
 
     def test_the_wheel_has_an_example_that_runs_with_its_table(self):
         run("/usr/bin/python3", "-m", "venv", self.folder / "venv")

@@ -1,6 +1,6 @@
 """The Debian package under a real systemd, in one boot of a virtual machine. `make test-packages` runs this, as root.
 
-TIDEGATE_RELEASE_DEB names the package of release 0.2.0. If TIDEGATE_GUEST names a folder, the machine's disk is stored there and reused.
+TIDEGATE_RELEASE_DEB names the package of release 0.2.0.
 """
 import json
 import os
@@ -58,11 +58,9 @@ class Service(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="tidegate-guest-")))
-        machine = pathlib.Path(os.environ.get("TIDEGATE_GUEST", folder))
-        debs = {"new": package(r".*deb12.*\.deb"), "release": pathlib.Path(os.environ["TIDEGATE_RELEASE_DEB"])}
-        if not (machine / "disk").exists():
-            libraries = {name for deb in debs.values() for name in dependencies(deb)}
-            debian_guest.prepare(machine, ["bubblewrap", "nodejs", "python3", *sorted(libraries)])
+        debs = {"new": package(r".*\+deb12_.*\.deb"), "release": pathlib.Path(os.environ["TIDEGATE_RELEASE_DEB"])}
+        libraries = {name for deb in debs.values() for name in dependencies(deb)}
+        machine = debian_guest.machine_with(["bubblewrap", "nodejs", "python3", *sorted(libraries)])
         cls.guest = cls.enterClassContext(debian_guest.Guest(machine, folder))
         for name, deb in debs.items():
             cls.guest.put(f"/root/{name}.deb", debian_guest.uncompressed(deb, folder))
