@@ -36,11 +36,12 @@ def commands(page):
 def follows(page, *headings):
     """The test must run each command of these sections with `step`. Lines that only set variables run before every command."""
     FOLLOWED.update((page, heading) for heading in headings)
+    # Read on import, so that a renamed section also fails a run that skips the test.
+    lines = [line for heading in headings for line in commands(page)[heading]]
 
     def decorate(test):
         @functools.wraps(test)
         def run(self):
-            lines = [line for heading in headings for line in commands(page)[heading]]
             self.variables = [line for line in lines if re.match(r"export |\w+=\(", line)]
             self.steps = dict.fromkeys((line for line in lines if line not in self.variables), False)
             test(self)

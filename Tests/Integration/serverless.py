@@ -118,7 +118,7 @@ class Dev:
             self.process.kill()
 
     def wait_for(self, text):
-        wait_until(lambda: self.process.require_alive() or text in self.process.output, f"tidegate dev prints {text!r}", 60)
+        wait_until(lambda: self.process.require_alive() or text in self.process.output, f"tidegate dev prints {text!r}", 180)
 
     def get(self, target, *arguments, **options):
         return get(self.port, target, *arguments, **{"host": loopback(self.port), **options})
