@@ -10,7 +10,7 @@ import unittest
 import zlib
 
 from certificates import Authority
-from harness import ROOT, Gateway, full_only, loopback, wait_until
+from harness import ROOT, Gateway, alone, full_only, loopback, wait_until
 from serverless import AUTHORIZED, Project, command, reload
 from signing import key_of, policy, send, sign, statement, user
 from sockets import BACKEND, BINARY, IAM, PING, PONG, TEXT, Socket, frame, manage, settings
@@ -251,6 +251,7 @@ class Extensions(WithBackend):
         self.assertEqual(self.kosoku(*[f"--include={case}" for case in cases]), 12)
 
     @full_only
+    @alone
     def test_kosoku_passes_on_large_and_compressed_messages(self):
         self.assertGreater(self.kosoku("-i", "9.*", "-i", "12.*", "-i", "13.*"), 200)
 
