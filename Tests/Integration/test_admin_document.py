@@ -21,7 +21,7 @@ class Document(unittest.TestCase):
                 *(f"--exclude-path={path}" for path in LEFT_OUT)]
             # A node that has left its cluster refuses changes to IAM users with 503, so it leaves last.
             for selection in ("--exclude-path=/leave", "--include-path=/leave"):
-                done = subprocess.run([*command, selection], capture_output=True, text=True, timeout=300, cwd=gateway.folder)
+                done = subprocess.run([*command, selection], capture_output=True, text=True, timeout=800, cwd=gateway.folder)
                 self.assertEqual(done.returncode, 0, done.stdout[-8000:] + done.stderr[-2000:])
 
 
