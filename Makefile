@@ -183,7 +183,7 @@ test-simulation: setup-run ## check that simulations are deterministic, and run 
 test-packages: setup build package $(RELEASE_DEB) ## run the packages under systemd, in container engines and from pip (as root)
 	@ops/setup test-packages
 	cd Tests/Integration && TIDEGATE_DIST=$(CURDIR)/dist TIDEGATE_BIN=$(CURDIR)/$(BINARY) TIDEGATE_RELEASE_DEB=$(abspath $(RELEASE_DEB)) \
-		$(PYTHON) -B -m unittest test_packages test_distributions test_container_images test_systemd
+		$(PYTHON) -B -m unittest -v test_packages test_distributions test_container_images test_systemd
 
 # Git must not find this repository from there, or the package would get a pre-release version.
 var/release-deb/tidegate.deb:

@@ -6,7 +6,7 @@ import unittest
 
 import http2
 from cache_cluster import FRESH, HUGE, Gated, all_of, settings, start_nodes, take_huge
-from harness import Gateway, wait_until
+from harness import Gateway, alone, wait_until
 from upstream import Upstream
 from wire import Truncated, head
 
@@ -129,6 +129,7 @@ class WaitingForOneAnother(Caching):
     def test_a_slow_leader_holds_nobody_up_for_a_body_that_outgrows_the_cache(self):
         self.check_slow_leader(24 << 20, chunked=True)
 
+    @alone  # A quick client that gets no CPU for 100 ms counts as slow too.
     def test_who_was_too_slow_for_the_others_gets_no_mixture(self):
         """What it goes on with is not what it began with."""
         gate = self.gated(b"a" * 1000, bytes(24 << 20), chunked=True)

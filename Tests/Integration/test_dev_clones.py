@@ -71,6 +71,8 @@ class Packaging(BuildCase):
         for version in ("1.0.0", "2.0.0"):
             self.npm.publish("left", version)
         # Yarn is installed only for `make test-full`. Without it, npm takes its place.
+        # Debian's Yarn needs this path if Node.js is not Debian's.
+        self.environment["NODE_PATH"] = "/usr/share/nodejs"
         for lock in ({}, {"yarn.lock": ""}):
             files = {**lock, "package.json": {"private": True, "workspaces": ["./packages/*"]},
                      "template.yaml": template(Hello=function(CodeUri="packages/api"),

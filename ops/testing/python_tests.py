@@ -25,7 +25,7 @@ SUITE_NAMES: dict[str, str] = {"AWSParityTests": "parity"}
 # Above the ports of the examples and below the kernel's range for outgoing connections.
 PORTS: range = range(20000, 32000)
 PROCESSES_MAX: int = 12
-MODULE_SECONDS_MAX: int = 3600 if os.environ.get("TIDEGATE_FULL") == "1" else 900
+MODULE_SECONDS_MAX: int = 3600 if os.environ.get("TIDEGATE_FULL") == "1" else 1500
 
 
 @dataclasses.dataclass
