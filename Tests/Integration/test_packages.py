@@ -158,7 +158,7 @@ class Packages(PackageCase):
         # Without a package index, pipx cannot fetch the pip that it shares between its environments.
         run("/usr/bin/python3", "-m", "venv", self.folder / "shared")
         user = ["env", "--ignore-environment", f"HOME={self.folder}", "PATH=/usr/bin:/bin", "PIP_NO_INDEX=1", "PIP_BREAK_SYSTEM_PACKAGES=1",
-                f"PIPX_SHARED_LIBS={self.folder}/shared", f"PIPX_BIN_DIR={self.folder}/pipx"]
+                f"PIPX_SHARED_LIBS={self.folder}/shared", f"PIPX_BIN_DIR={self.folder}/pipx", "AWS_EC2_METADATA_DISABLED=true"]
         run(*user, "python3", "-m", "pip", "install", "--user", wheel)
         run(*user, tools / "pipx", "install", wheel)
         write(self.folder, PROJECT)
