@@ -72,6 +72,7 @@ class Findings(unittest.TestCase):
                 ("Resources.Api.Properties.Tags.Auth", auth), ("Resources.Api.Properties.Models.Auth", auth),
                 ("Resources.Api.Properties.EndpointConfiguration", "PRIVAT"), ("Resources.Api.Properties.Type", "PRIVATE"),
                 ("Resources.Api.Properties.EndpointConfiguration.Typ", "PRIVATE"), ("Resources.Api.Properties.Auth.ApiKeyRequired", [True]),
+                ("Resources.Api.Properties.EndpointConfiguration.Type", []),
                 ("Resources.Api.Properties.MethodSettings.ThrottlingRateLimt", 1)]:
             with self.subTest(path):
                 self.assertRegex("\n".join(report(changed(sam(), path, value))["errors"]), rf"file\.json:\d+:\d+: {path} ")

@@ -148,7 +148,9 @@ final class PropertyAudit {
   // MARK: Values
 
   private func check(_ name: String, _ value: Node, _ property: PropertyTable.Property, isFree: Bool, at path: String) -> [String] {
-    guard fits(value, property) else {
+    // An endpoint's `Type` may be written as a list, but must name a type. Only `Types` may be empty.
+    let lacksType: Bool = path.hasSuffix(".EndpointConfiguration.Type") && value.isList && value.items.isEmpty
+    guard fits(value, property), !lacksType else {
       // SAM takes any text as the constraints of a parameter. Only `true` says that it is required.
       let isIdle: Bool = path.hasSuffix(".RequestParameters.*") && property.kinds == "o" && value.text != nil && value.flag != true
       let isGuard: Bool = property.role == .protects || property.role == .checked || property.role == .links && hasProtection && !isIdle
