@@ -55,6 +55,8 @@ DEBUG := .build-debug/debug
 BUILD_DEBUG := TIDEGATE_FUZZ=replay $(BUILD) --scratch-path .build-debug -debug-info-format none $(STRICT) -Xswiftc -use-ld=lld
 SWIFT_TESTS := $(PYTHON) -B ops/testing/swift_tests.py --build $(DEBUG)
 PYTHON_TESTS := $(PYTHON) -B ops/testing/python_tests.py $(if $(JOBS),--processes $(JOBS))
+PACKAGE_TESTS := cd Tests/Integration && TIDEGATE_DIST=$(CURDIR)/dist TIDEGATE_BIN=$(CURDIR)/$(BINARY) \
+	TIDEGATE_RELEASE_DEB=$(abspath $(RELEASE_DEB)) $(PYTHON) -B -m unittest -v
 RUN_STEPS := $(PYTHON) -B ops/testing/steps.py
 # The stages of `make test`. `|` separates lanes that run side by side, and `!` marks a step without which the run cannot go on. The
 # release build mostly uses one core, so the debug build and the unit tests use the other. The Python tests have the machine to themselves.
@@ -69,7 +71,7 @@ SANITIZED := test_http1 test_http2 test_malformed test_tls test_forwarding test_
 	test_cache_endings test_cache_replicas test_stage_hostile test_ring
 
 .PHONY: help setup setup-run resolve build build-tools build-tests run run-petstore run-serverless test test-full check lint format docs clean
-.PHONY: install package package-here test-packages test-upgrade
+.PHONY: install package package-here test-packages test-installs test-systemd test-upgrade
 .PHONY: test-unit test-python test-integration test-parity test-vectors test-budgets test-simulation test-kills test-asan test-tsan
 .PHONY: corpus fuzz simulate simulate-many simulate-records chaos bench bench-changes bench-gossip bench-steps bench-cache bench-throttle
 .PHONY: bench-kubernetes run-dynamodb run-product-page
@@ -182,8 +184,14 @@ test-simulation: setup-run ## check that simulations are deterministic, and run 
 
 test-packages: setup build package $(RELEASE_DEB) ## run the packages under systemd, in container engines and from pip (as root)
 	@ops/setup test-packages
-	cd Tests/Integration && TIDEGATE_DIST=$(CURDIR)/dist TIDEGATE_BIN=$(CURDIR)/$(BINARY) TIDEGATE_RELEASE_DEB=$(abspath $(RELEASE_DEB)) \
-		$(PYTHON) -B -m unittest -v test_packages test_distributions test_container_images test_systemd
+	@$(RUN_STEPS) 'make test-packages' 'test-installs | test-systemd'
+
+# These two use the packages that are in dist/.
+test-installs:
+	@$(PACKAGE_TESTS) test_packages test_distributions test_container_images
+
+test-systemd:
+	@$(PACKAGE_TESTS) test_systemd
 
 # Git must not find this repository from there, or the package would get a pre-release version.
 var/release-deb/tidegate.deb:

@@ -1,5 +1,6 @@
 """Podman and containerd, each with all its state in a folder of the test. Containers use the test's network."""
 import subprocess
+import uuid
 
 from harness import Process, wait_until
 
@@ -32,7 +33,7 @@ class Podman:
 class Containerd:
     def __init__(self, folder):
         self.folder = folder
-        self.command = ["ctr", f"--address={folder}/socket", f"--namespace={folder.parent.name}"]
+        self.command = ["ctr", f"--address={folder}/socket", f"--namespace=tidegate-{uuid.uuid4().hex}"]
 
     def __enter__(self):
         self.folder.mkdir()

@@ -76,7 +76,8 @@ def main(title: str, stages: list[str]) -> int:
     skipped = sum(len(results.having("skipped", found)) for found in suites.values())
     unfinished = [f"{step.target} {step.state.lower()}" for step in run.steps if step.state != "passed"]
     verdict = f"FAILED ({', '.join(unfinished)})" if unfinished else "passed"
-    print(f"{title}: {verdict} in {minutes(time.monotonic() - began)}; {skipped} tests skipped{', listed above' if skipped else ''}")
+    skips = f"; {skipped} tests skipped, listed above" if skipped else ""
+    print(f"{title}: {verdict} in {minutes(time.monotonic() - began)}{skips}")
     return 1 if unfinished else 0
 
 
