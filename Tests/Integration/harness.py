@@ -68,6 +68,15 @@ def wait_until(condition, what, deadline=DEADLINE):
         time.sleep(0.01)
 
 
+def suspend(pid):
+    """Sends SIGSTOP and waits until every thread has stopped. On a busy machine, threads can go on working after the signal."""
+    def is_stopped():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            return all(") T " in stat.read_text() for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat"))
+    os.kill(pid, signal.SIGSTOP)
+    wait_until(is_stopped, "every thread has stopped")
+
+
 _given = set()
 
 

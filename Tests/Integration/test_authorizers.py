@@ -9,7 +9,7 @@ import unittest
 import urllib.parse
 
 from cache_cluster import KEY, all_of
-from harness import Gateway, configuration, free_port, loopback, wait_until
+from harness import Gateway, configuration, free_port, loopback, suspend, wait_until
 from issuers import ECHO, bearer, calling, function_uri, guarded, inline, served
 from serverless import AUTHORIZED, TOKEN, Project, command, get, node_settings, node_with
 from upstream import Upstream
@@ -241,7 +241,7 @@ class Endpoints(unittest.TestCase):
         self.assertEqual(statuses("bob"), [200] * 3)
         self.revoked.add("bob")
         paused = nodes[2].serving_pid
-        os.kill(paused, signal.SIGSTOP)
+        suspend(paused)
         try:
             self.assertNotIn("c", flush()["applied"])
         finally:

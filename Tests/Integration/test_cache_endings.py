@@ -14,7 +14,7 @@ import h2.settings
 import http2
 from cache_nodes import Nodes, get
 from certificates import Authority
-from harness import Gateway, configuration, wait_until
+from harness import Gateway, configuration, suspend, wait_until
 from upstream import Upstream
 from wire import Truncated, chunk, head
 
@@ -203,7 +203,7 @@ class ThreeNodes(unittest.TestCase):
         wait_until(lambda: self.nodes.copies(owner) == 1, "this node has a copy")
         frozen = self.nodes[owner].serving_pid
         with http2.Client(self.nodes["a"].port(), settings={WINDOW: 0}) as client:
-            os.kill(frozen, signal.SIGSTOP)
+            suspend(frozen)
             try:
                 streams = [client.start("GET", path) for _ in range(4)]
                 client.until(lambda: all(client.streams[stream].fields for stream in streams), "all have their heads")

@@ -7,7 +7,7 @@ import threading
 import unittest
 
 from cache_nodes import Nodes, get
-from harness import Gateway, alone, configuration, wait_until
+from harness import Gateway, alone, configuration, suspend, wait_until
 from upstream import Upstream
 from wire import head
 
@@ -51,7 +51,7 @@ class OneReplica(ReplicaCase):
         body = get(self.nodes["a"], path)[0]
         pids = self.nodes[owner].serving_pids
         for pid in pids:
-            os.kill(pid, signal.SIGSTOP)
+            suspend(pid)
         try:
             for label in self.others(owner):
                 self.assertEqual(get(self.nodes[label], path)[0], body)

@@ -7,7 +7,7 @@ import unittest
 
 from cache_cluster import Gated
 from cache_nodes import Nodes, get
-from harness import wait_until
+from harness import suspend, wait_until
 from upstream import Upstream
 from wire import head
 
@@ -177,10 +177,10 @@ class WithReplica(unittest.TestCase):
         wait_until(lambda: nodes.waiting(owner) == 0 and sum(map(nodes.copies, "abc")) >= len(nodes.origin.numbers), "replicas have all")
         wires = [self.enterContext(nodes["a"].wire(timeout=30)) for _ in range(COUNT)]
         # So that they are all there at once, and the owner still counts as alive.
-        os.kill(asked := nodes["a"].serving_pid, signal.SIGSTOP)
+        suspend(asked := nodes["a"].serving_pid)
         for wire in wires:
             wire.send(head("GET", path))
-        os.kill(nodes[owner].serving_pid, signal.SIGSTOP)
+        suspend(nodes[owner].serving_pid)
         os.kill(asked, signal.SIGCONT)
         bodies = {wire.read().body for wire in wires}
         nodes.kill(owner)

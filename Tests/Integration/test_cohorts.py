@@ -2,13 +2,12 @@
 come, so that it finds them all in one turn."""
 import contextlib
 import os
-import pathlib
 import signal
 import socket
 import threading
 import unittest
 
-from harness import Gateway, configuration, wait_until
+from harness import Gateway, configuration, suspend, wait_until
 from upstream import Upstream
 from wire import head
 
@@ -18,9 +17,8 @@ CLIENTS = 40
 
 @contextlib.contextmanager
 def one_turn(pid):
-    os.kill(pid, signal.SIGSTOP)
+    suspend(pid)
     try:
-        wait_until(lambda: all(") T " in stat.read_text() for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat")), "it stands")
         yield
     finally:
         os.kill(pid, signal.SIGCONT)

@@ -4,10 +4,9 @@ import errno
 import json
 import os
 import shutil
-import signal
 import unittest
 
-from harness import ROOT, configuration, wait_until
+from harness import ROOT, configuration, suspend, wait_until
 from machines import Machine, Node
 from test_cluster import gossip_address, node, states
 from test_deployments import document
@@ -183,7 +182,7 @@ class Confirmation(unittest.TestCase):
         self.assertEqual((self.second.call(made["value"]), usage(self.second, "new")["added"]), (200, 5))
 
     def test_a_paused_node_is_named(self):
-        os.killpg(self.second.process.pid, signal.SIGSTOP)
+        suspend(self.second.serving_pid)
         body = self.first.post("/api-keys/create", name="new", plans=["gold"])[1]
         self.assertEqual((body["applied"], body["awaited"] + body["unreached"]), (["a"], ["b"]))
 

@@ -3,12 +3,11 @@ import contextlib
 import json
 import os
 import re
-import signal
 import subprocess
 import time
 import unittest
 
-from harness import ROOT, Gateway, Origin, configuration, parse_metrics, wait_until
+from harness import ROOT, Gateway, Origin, configuration, parse_metrics, suspend, wait_until
 from test_cluster import gossip_address, node, states
 from test_stages import document, serve, to
 from upstream import Upstream
@@ -273,7 +272,7 @@ class OfACluster(unittest.TestCase):
         # Two others have what it counted, soon after.
         known = lambda: all(reported(gateway, "&scope=node")["requests"] == 123 for gateway in nodes[:2])
         wait_until(known, "the others keep the third node's minutes")
-        os.kill(nodes[2].serving_pid, signal.SIGSTOP)
+        suspend(nodes[2].serving_pid)
         nodes[2].process.kill()
         for gateway in nodes[:2]:
             wait_until(lambda: states(gateway)["n2"] == "dead", "the third node is known to be dead")

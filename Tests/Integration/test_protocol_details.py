@@ -10,7 +10,7 @@ import threading
 import unittest
 
 import http2
-from harness import Gateway, GatewayTestCase, configuration, wait_until
+from harness import Gateway, GatewayTestCase, configuration, suspend, wait_until
 from test_http2_rules import request
 from test_proxy_protocol import version2
 from test_stages import REST, document, to
@@ -183,7 +183,7 @@ class ClosingUpstreams(DetailsTestCase):
         def all_threads_are(state):
             return all(f"({state})" in file.read_text() for file in pathlib.Path(f"/proc/{pid}/task").glob("*/status"))
         wait_until(lambda: all_threads_are("sleeping"), "the gateway is between two turns")
-        os.kill(pid, signal.SIGSTOP)
+        suspend(pid)
         try:
             wait_until(lambda: all_threads_are("stopped"), "the gateway is paused")
             stream = client.start("POST", "/plain", end=False)

@@ -11,7 +11,7 @@ import threading
 import time
 import unittest
 
-from harness import Gateway, binary, configuration, free_port, loopback, wait_until
+from harness import Gateway, binary, configuration, free_port, loopback, suspend, wait_until
 from test_cluster import KEY, gossip_address, states
 from upstream import Upstream
 
@@ -363,7 +363,7 @@ class ThreeNodes(PurgeCase):
     def test_a_node_that_was_frozen_drops_it_when_it_wakes(self):
         self.fill(self.nodes, "/a")
         os.killpg(self.nodes[2].process.pid, signal.SIGSTOP)
-        os.kill(self.nodes[2].serving_pid, signal.SIGSTOP)
+        suspend(self.nodes[2].serving_pid)
         try:
             wait_until(lambda: states(self.nodes[0])["c"] == "dead", "c is missed")
             self.assertEqual(self.ask(self.nodes[0], {"all": True})["awaited"], [])

@@ -10,7 +10,7 @@ import zipfile
 
 import deployers
 from deployers import ClientError, admin, alive, client, mock_api, text
-from harness import full_only, wait_until
+from harness import full_only, suspend, wait_until
 from machines import Machine, Node
 from serverless import command
 from test_cluster import gossip_address
@@ -186,7 +186,7 @@ class Replacing(RecordsCase):
     def test_a_paused_leader_overwrites_nothing_and_reads_nothing_stale(self):
         (leader, b, c), api = self.three()
         pid = leader.serving_pid
-        os.kill(pid, signal.SIGSTOP)
+        suspend(pid)
         try:
             create(b, "second")
             client(c).delete_rest_api(restApiId=api)

@@ -9,7 +9,7 @@ import deployers
 from browser import Browser
 from deployers import AUTHORIZED, TOKEN, admin
 from guides import commands
-from harness import Gateway, Process, binary, free_port, loopback, wait_until
+from harness import Gateway, Process, binary, free_port, loopback, suspend, wait_until
 from serverless import command, node_with, proxy_document
 from test_page_requests import PageTestCase
 from upstream import Upstream
@@ -77,7 +77,7 @@ class Cluster(unittest.TestCase):
         post(self.a, "/requests/capture")
         self.c.get("/items/1")
         pid = self.c.serving_pid
-        os.kill(pid, signal.SIGSTOP)
+        suspend(pid)
         try:
             wait_until(lambda: "dead" in json.dumps([each["state"] for each in admin(self.a, "/members")["members"]]), "c is dead", 60)
             self.assertEqual(post(self.a, "/requests/stop", clear=True)[1]["unreached"], ["c"])

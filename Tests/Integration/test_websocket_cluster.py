@@ -9,7 +9,7 @@ import threading
 import unittest
 import uuid
 
-from harness import Gateway, free_port, full_only, loopback, wait_until
+from harness import Gateway, free_port, full_only, loopback, suspend, wait_until
 from serverless import AUTHORIZED
 from sockets import Socket, manage, settings
 from upstream import Upstream
@@ -131,7 +131,7 @@ class Cluster(unittest.TestCase):
     def test_connections_of_a_node_that_was_declared_dead_close_when_it_returns(self):
         stalled = self.nodes[0]
         sockets, pid = self.connect(stalled, 4), stalled.serving_pid
-        os.kill(pid, signal.SIGSTOP)
+        suspend(pid)
         try:
             wait_until(lambda: self.events("/disconnect") >= set(sockets), "the connections are reported lost", 120)
         finally:
