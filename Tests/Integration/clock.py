@@ -1,12 +1,10 @@
 """A wall clock that a test sets, for gateways that are started with its environment. clock.c does the work."""
 import os
-import pathlib
 import struct
-import subprocess
 import tempfile
 import time
 
-from test_allocations import compiler
+from preload import preloading
 
 
 class Clock:
@@ -14,12 +12,9 @@ class Clock:
 
     def __enter__(self):
         self._folder = tempfile.TemporaryDirectory(prefix="clock-")
-        library, offset = f"{self._folder.name}/clock.so", f"{self._folder.name}/offset"
-        subprocess.run([compiler(), "-shared", "-fPIC", "-o", library, pathlib.Path(__file__).with_name("clock.c")], check=True)
+        offset = f"{self._folder.name}/offset"
         self._file = open(offset, "wb")
-        # AddressSanitizer otherwise refuses to start behind another preloaded library.
-        sanitizer = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
-        self.environment = {"LD_PRELOAD": library, "CLOCK_OFFSET": offset, "ASAN_OPTIONS": sanitizer}
+        self.environment = {**preloading("clock", self._folder.name), "CLOCK_OFFSET": offset}
         self._offset = 0
         self.advance(0)
         return self

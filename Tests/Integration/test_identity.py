@@ -5,6 +5,7 @@ import unittest
 
 from harness import free_port, loopback, wait_until
 from machines import Machine, Node
+from preload import preloading
 from test_cluster import gossip_address, members, states
 from test_durability import member, wait_for_each_other
 from test_keys import keyed, usage
@@ -68,7 +69,10 @@ class CopiedFolders(unittest.TestCase):
         copy.write(copy.config)
         self.original.start()
         wait_for_each_other(self.seed, self.original)
+        # The start fails while another thread is opening a RocksDB store.
+        copy.environment = preloading("slow_exit", copy.folder)
         self.assertEqual(copy.launch().wait(), 1)
+        copy.require_no_crash()
         self.assertIn("a running node has this node's identity and address", copy.process.output)
         self.assert_one_cluster(self.seed, self.original)
 
