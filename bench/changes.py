@@ -22,6 +22,7 @@ from pathlib import Path
 from typing import Any
 
 from gateways import Failure, free_ports
+from option_types import binary, positive
 from works_management import KEY_ID, SECRET, Deployer
 
 FEW: int = 10
@@ -189,9 +190,9 @@ def restart(title: str, node: Node, rounds: int) -> bool:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--binary', type=Path, default=Path(__file__).resolve().parents[1] / '.build/release/tidegate')
-    parser.add_argument('--apis', type=int, default=1000, help='how many APIs the larger node has')
-    parser.add_argument('--rounds', type=int, default=7)
+    parser.add_argument('--binary', type=binary, default=str(Path(__file__).resolve().parents[1] / '.build/release/tidegate'))
+    parser.add_argument('--apis', type=positive, default=1000, help='how many APIs the larger node has')
+    parser.add_argument('--rounds', type=positive, default=7)
     options = parser.parse_args()
     print(f'{"":<32}{FEW:6} APIs{options.apis:7} APIs')
     results: list[bool] = []

@@ -18,6 +18,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
+from option_types import binary, positive
+
 ROOT: Path = Path(__file__).resolve().parent.parent
 LATENCY_MS_MAX: float = 10
 MEMORY_MB_MAX: float = 40
@@ -251,13 +253,13 @@ class Bench:
 def main() -> int:
     parser: argparse.ArgumentParser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument('--parts', nargs='+', choices=PARTS, default=PARTS)
-    parser.add_argument('--binary', type=Path, default=ROOT / '.build/release/tidegate')
-    parser.add_argument('--routes', type=int, default=3000, help='routes that exist when the latency is measured')
-    parser.add_argument('--memory-routes', type=int, default=5000)
-    parser.add_argument('--services', type=int, default=sys.maxsize, help='Services that the routes share; by default each has its own')
+    parser.add_argument('--binary', type=binary, default=str(ROOT / '.build/release/tidegate'))
+    parser.add_argument('--routes', type=positive, default=3000, help='routes that exist when the latency is measured')
+    parser.add_argument('--memory-routes', type=positive, default=5000)
+    parser.add_argument('--services', type=positive, default=sys.maxsize, help='Services that the routes share (default: one each)')
     parser.add_argument('--one-host', action='store_true', help='all routes have the same host, instead of one each')
-    parser.add_argument('--changes', type=int, default=1000)
-    parser.add_argument('--samples', type=int, default=21)
+    parser.add_argument('--changes', type=positive, default=1000)
+    parser.add_argument('--samples', type=positive, default=21)
     options: argparse.Namespace = parser.parse_args()
     os.environ['TIDEGATE_BIN'] = str(options.binary.resolve())
     sys.setswitchinterval(0.0002)

@@ -23,6 +23,20 @@ TABLES = {
     'websocket': (('<!-- last websocket run -->', '<!-- end of last websocket run -->'), ('tidegate', 'nchan')),
     'management': (('<!-- last management run -->', '<!-- end of last management run -->'), ('tidegate',)),
 }
+# The workloads that fill each table. The figures of all others are copied into performance.md by hand.
+WORKLOADS = {
+    'proxy': ('1k', '64k', 'tls', 'h2', 'handshakes', 'idle', 'tail', 'workers'),
+    'newer': ('newer',),
+    'limits': ('limits', 'spread', 'overload', 'quota'),
+    'observe': ('log', 'scrape', 'counts', 'page'),
+    'cache': ('hit1k', 'hit64k', 'peerhit', 'collapse', 'purge', 'diskhit', 'restart', 'killratio'),
+    'routes': ('browser', 'rules', 'proxy1k', 'proxy64k'),
+    'access': ('jwt', 'jwtnew', 'sigv4'),
+    'waf': ('waf', 'waf-rate'),
+    'services': ('aggregate', 'signed', 's3'),
+    'websocket': ('ws-idle', 'ws-post', 'ws-broadcast'),
+    'management': ('create-deployment', 'many-apis'),
+}
 GUISES = ('', '-big', '-2', '-sendfile')
 
 
@@ -66,16 +80,16 @@ def table(row):
     for name, rounds in row.rounds.items():
         got = values(rounds)
         if not got:
-            lines.append(f'  {name:14}  answered too little' + (f' ({row.notes[name]})' if name in row.notes else ''))
+            lines.append(f'  {name:14}  too few responses' + (f' ({row.notes[name]})' if name in row.notes else ''))
             continue
         against = ratio(rounds, row.rounds.get(outcome['base'] or outcome['best'], []))
         failed = sum(sample['failed'] for sample in rounds if sample)
-        lines.append(f'  {name:14}{median(rounds):10.2f}{min(got):10.2f}{max(got):10.2f}{against or float("nan"):16.3f}'
+        lines.append(f'  {name:14}{median(rounds):10.2f}{min(got):10.2f}{max(got):10.2f}{f"{against:.3f}" if against else "-":>16}'
                      + (f'  {failed} failed' if failed else '') + (f'  ({row.notes[name]})' if name in row.notes else ''))
     lines += [f'  {name:14}  left out: {reason}' for name, reason in row.left_out.items()]
     if row.bar is not None:
         shown = 'not measured' if outcome['figure'] is None else f'{outcome["figure"]:.3f}'
-        unit = f' {row.unit}' if row.versus == 'value' else f' x {outcome["base"]}'
+        unit = f' {row.unit}' if row.versus == 'value' else f' x {outcome["base"] or "the best rival"}'
         lines.append(f'  target: <= {row.bar:g}{unit}; {row.subject}: {shown} {verdict(outcome)}')
     return '\n'.join(lines)
 
@@ -87,6 +101,11 @@ def verdict(outcome):
 def tables(rows):
     """The tables that these rows belong to."""
     return [name for name in TABLES if any(row.table == name for row in rows)]
+
+
+def missing_workloads(chosen):
+    """For each table that the chosen workloads contribute to, the other workloads that it needs."""
+    return {name: [w for w in needed if w not in chosen] for name, needed in WORKLOADS.items() if set(needed) & set(chosen)}
 
 
 def summary(rows, name):
@@ -103,7 +122,7 @@ def summary(rows, name):
             figures = [f for f in figures if f is not None]
             return f'{min(figures):.2f}' if figures else '–'
         figure = '–' if outcome['figure'] is None else f'{outcome["figure"]:.3f}'
-        against = '' if row.versus == 'value' else f' × {outcome["base"]}'
+        against = '' if row.versus == 'value' else f' × {outcome["base"] or "the best rival"}'
         bar = '–' if row.bar is None else f'≤ {row.bar:g}{against}'
         cells = [f'{row.title}, {row.unit}', *map(cell, columns), figure, bar, verdict(outcome)]
         lines.append('| ' + ' | '.join(cells) + ' |')
@@ -128,13 +147,17 @@ def circumstances(settings):
         'envoy': ([settings.find('envoy'), '--version'], r'\d+\.\d+\.\d+(?=/)'), 'caddy': ([settings.find('caddy'), 'version'], r'v[\d.]+'),
         'newer nginx': ([NEWER / 'nginx', '-v'], r'[\d.]+$'), 'newer haproxy': ([NEWER / 'haproxy', '-v'], r'\d[\d.]+'),
         'varnish': ([settings.find('varnish'), '-V'], r'(?<=varnish-)[\d.]+\d'),
-        'openssl': (['openssl', 'version'], r'\d[\d.]+'), 'tidegate': ([settings.find('tidegate'), 'version'], r'.*'),
+        'openssl': (['openssl', 'version'], r'\d[\d.]+'), 'tidegate': ([settings.find('tidegate'), 'version'], r'\d.*'),
         'h2load': (['h2load', '--version'], r'\d[\d.]+')}
     git = ['git', '-C', settings.root]
+    if settings.is_own_build:
+        commit = first_line([*git, 'rev-parse', '--short=12', 'HEAD'], r'^[0-9a-f]{12}$')
+    else:
+        commit = first_line([settings.binary, 'version'], r'(?<=commit )[0-9a-f]+')
     return dict(
         taken=datetime.datetime.now(datetime.timezone.utc).strftime('%Y-%m-%d %H:%M UTC'),
-        commit=first_line([*git, 'rev-parse', '--short=12', 'HEAD'], r'^[0-9a-f]{12}$'),
-        dirty=bool(first_line([*git, 'status', '--porcelain', '--untracked-files=no'], r'.+')),
+        commit=commit,
+        dirty=settings.is_own_build and bool(first_line([*git, 'status', '--porcelain', '--untracked-files=no'], r'.+')),
         cpu=model[1] if model else platform.machine(), cpus=os.cpu_count(), kernel=platform.release(),
         load=round(os.getloadavg()[0], 2), pinning=settings.pinning(), network=settings.network, rounds=settings.rounds, seconds=settings.seconds,
         versions={name: first_line(*how) for name, how in version.items() if how[0][0]})

@@ -129,7 +129,8 @@ def concurrent_calls(bench: Any) -> Iterator[Row]:
     # Calls that wait in a queue take little memory too.
     average: float = answered * 0.1 / seconds
     if average < CONCURRENT_CALLS / 2:
-        raise Failure(f"only {average:.0f} of {CONCURRENT_CALLS} calls were in the handler on average, with {peak:.0f} MB")
+        raise Failure(f"only {average:.0f} of {CONCURRENT_CALLS} calls were in the handler on average, "
+                      f"so {peak:.0f} MB is not a valid result; run call-memory on an idle machine")
     row: Row = Row("call-memory", f"node and function with {CONCURRENT_CALLS} concurrent calls of 100 ms", "MB", 300, "value", worst=True)
     row.rounds[SUBJECT] = [{"value": peak, "answered": answered, "failed": failed}]
     row.notes[SUBJECT] = f"{average:.0f} calls in the handler on average, {len(function_processes(node))} function processes"
