@@ -1,6 +1,7 @@
 // Put in front of the C library, it moves the wall clock of the program itself ahead by the seconds that the file CLOCK_OFFSET holds as
 // a long. Libraries keep the true time, since they hand it to the kernel as deadlines.
 #define _GNU_SOURCE
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <link.h>
 #include <stdlib.h>
@@ -8,9 +9,11 @@
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
+#include <unwind.h>
 
 static volatile long *offset;
 static ElfW(Addr) first, end;
+static int is_sanitized;
 
 // The program comes first.
 static int find_program(struct dl_phdr_info *program, size_t size, void *unused) {
@@ -29,11 +32,26 @@ __attribute__((constructor)) static void begin(void) {
   if (offset == MAP_FAILED) abort();
   close(file);
   dl_iterate_phdr(find_program, NULL);
+  is_sanitized = dlsym(RTLD_DEFAULT, "__interceptor_clock_gettime") != NULL;
+}
+
+struct frame {
+  int depth;
+  ElfW(Addr) address;
+};
+
+static _Unwind_Reason_Code find_frame(struct _Unwind_Context *context, void *argument) {
+  struct frame *frame = argument;
+  frame->address = _Unwind_GetIP(context);
+  return frame->depth-- ? _URC_NO_REASON : _URC_END_OF_STACK;
 }
 
 int clock_gettime(clockid_t clock, struct timespec *time) {
   int result = syscall(SYS_clock_gettime, clock, time);
-  ElfW(Addr) caller = (ElfW(Addr))__builtin_return_address(0);
-  if ((clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE) && caller >= first && caller < end) time->tv_sec += *offset;
+  if (clock != CLOCK_REALTIME && clock != CLOCK_REALTIME_COARSE) return result;
+  struct frame caller = {.depth = 2, .address = (ElfW(Addr))__builtin_return_address(0)};
+  // A sanitizer's interceptor is part of the program, and the libraries' calls pass through it too.
+  if (is_sanitized) _Unwind_Backtrace(find_frame, &caller);
+  if (caller.address >= first && caller.address < end) time->tv_sec += *offset;
   return result;
 }

@@ -101,7 +101,7 @@ class Documents(unittest.TestCase):
         self.assertEqual({entry["status"] for entries in found for entry in entries}, {200})
         ranks = json.loads(self.nodes[0].admin("/ring?scope=cluster&key=" + urllib.parse.quote(url, safe="")).text)["nodes"]
         self.assertEqual({name for name, view in ranks.items() if view}, set("abc"))
-        self.nodes[1].admin("/purge", "POST", {"Content-Type": "application/json"}, json.dumps({"url": url}))
+        self.nodes[1].admin("/purge?wait=5s", "POST", {"Content-Type": "application/json"}, json.dumps({"url": url}))
         wait_until(lambda: "1" not in self.bodies("/dev/plain/p?x=1"), "it is purged")
         kept = set(self.bodies("/dev/plain/p?x=1"))
         self.assertIn("purged", json.loads(self.nodes[2].get("/dev/plain/p?x=1", method="PURGE").body))

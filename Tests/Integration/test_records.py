@@ -295,7 +295,9 @@ class Disks(RecordsCase):
         with machine.network():
             api = deploy(a, "first")
             machine.run(f"cat /dev/zero > {full.data}/filler 2> /dev/null || true")
-            wait_until(lambda: mock_api(client(a), "x" * 200_000) and not full.is_ready(), "the reserved space is used", 120)
+            # A node that only lags is not ready either.
+            wait_until(lambda: mock_api(client(a), "x" * 200_000) and "cannot store" in full.admin("/readyz").text,
+                       "the reserved space is used", 120)
             client(b).delete_rest_api(restApiId=api)
             self.assertEqual(full.admin("/readyz").status, 503)
             machine.run(f"rm {full.data}/filler")

@@ -295,7 +295,7 @@ class ThreeNodes(unittest.TestCase):
         wait_until(lambda: not any(json.loads(n.admin("/cache").text)["copies_waiting"] for n in nodes), "the copies are made")
         nodes[2].stop()
         self.assertEqual(bodies(), first, "others have what it had")
-        self.assertEqual(nodes[0].admin("/purge", "POST", JSON, '{"tag": "stage:pets/dev"}').status, 200)
+        self.assertEqual(nodes[0].admin("/purge?wait=5s", "POST", JSON, '{"tag": "stage:pets/dev"}').status, 200)
         second = bodies()
         self.assertEqual(first & second, set())
         bodies(FRESH)
