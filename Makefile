@@ -64,11 +64,9 @@ TEST_STAGES := 'setup! setup-run! resolve!' 'build! build-tools! | lint build-te
 FUZZERS := $(notdir $(wildcard Tests/Fuzz/Corpus/*))
 FUZZ_FLAGS := --scratch-path .build-fuzz -debug-info-format $(DEBUG_INFO) --disable-index-store \
 	-Xswiftc -sanitize=fuzzer,address -Xswiftc -use-ld=lld
-# The parts of the integration tests that measure nothing, run once more against a sanitised gateway.
-LEAKS := LSAN_OPTIONS=suppressions=$(CURDIR)/ops/leaks.supp:print_suppressions=0
-SANITIZED := test_http1 test_http2 test_malformed test_tls test_forwarding test_upstreams test_failures test_clients test_proxy_protocol \
-	test_cluster test_cache test_cache_together test_cache_documents test_cohorts test_limits test_keys test_stage_cache test_metrics test_telemetry \
-	test_cache_endings test_cache_replicas test_stage_hostile test_ring
+# Unoptimized like the debug build. The release configuration compiles each module as a whole, which is much faster for a first build.
+BUILD_SANITIZED := $(BUILD_RELEASE) --build-tests $(addprefix -Xswiftc ,-Onone -disable-cmo -DDEBUG -enable-testing -use-ld=lld)
+SANITIZED_TESTS := $(PYTHON) -B ops/testing/sanitized.py $(if $(JOBS),--processes $(JOBS))
 
 .PHONY: help setup setup-run resolve build build-tools build-tests run run-petstore run-serverless test test-full check lint format docs clean
 .PHONY: install package package-here test-packages test-installs test-systemd test-upgrade
@@ -210,14 +208,13 @@ test-upgrade: setup build $(RELEASE)/.build/release/tidegate ## build the last r
 test-kills: build ## kill a node fifty times while it stores: nothing that is found afterwards may be mixed or cut short (ten minutes)
 	cd Tests/Integration && TIDEGATE_FULL=1 TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B -m unittest test_cache_disk.Kills
 
-test-asan: setup ## the tests under AddressSanitizer
-	$(LEAKS) $(SWIFT) test --disable-xctest --no-parallel --scratch-path .build-asan --sanitize=address
-	cd Tests/Integration && $(LEAKS) TIDEGATE_BIN=$(CURDIR)/.build-asan/debug/tidegate $(PYTHON) -B -m unittest $(SANITIZED)
+test-asan: setup ## unit and integration tests under AddressSanitizer and LeakSanitizer; T selects others
+	$(BUILD_SANITIZED) --scratch-path .build-asan --sanitize=address
+	@$(SANITIZED_TESTS) .build-asan/release '$(value T)'
 
-test-tsan: setup ## the tests under ThreadSanitizer
-	TSAN_OPTIONS="halt_on_error=1 $(TSAN_OPTIONS)" $(SWIFT) test --disable-xctest --no-parallel --scratch-path .build-tsan --sanitize=thread
-	cd Tests/Integration && TSAN_OPTIONS="halt_on_error=1 $(TSAN_OPTIONS)" \
-		TIDEGATE_BIN=$(CURDIR)/.build-tsan/debug/tidegate $(PYTHON) -B -m unittest $(SANITIZED)
+test-tsan: setup ## the same under ThreadSanitizer
+	$(BUILD_SANITIZED) --scratch-path .build-tsan --sanitize=thread
+	@$(SANITIZED_TESTS) .build-tsan/release '$(value T)'
 
 # libFuzzer writes what it learns to var/fuzz/<name> and starts from there and from Tests/Fuzz/Corpus/<name>. An input that fails
 # becomes var/fuzz/<name>-crash-*: put it into the corpus together with the fix. Swift's own backtracer and libFuzzer wait for each other.
@@ -255,7 +252,7 @@ chaos: build ## inject failures into real clusters, with and without cache load:
 	@ops/chaos --binary $(BINARY) $(CHAOS)
 	@ops/chaos cache --nodes 3 --disk 256MiB --binary $(BINARY) $(CHAOS)
 
-bench: build ## measure beside nginx, HAProxy, Envoy and Caddy (about twenty minutes; see bench/README.md)
+bench: build ## measure beside nginx, HAProxy, Envoy and Caddy (twenty minutes for the proxy alone; see bench/README.md)
 	@ops/setup bench
 	bench/run $(BENCH)
 

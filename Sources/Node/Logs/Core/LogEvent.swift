@@ -76,7 +76,8 @@ struct LogPage: Sendable {
 
   /// Joins the pages of several nodes. Beyond the end of an incomplete page, that node's events would be missing.
   static func merged(_ pages: [LogPage], for query: LogQuery) -> LogPage {
-    let end: LogPosition? = pages.filter(\.hasMore).compactMap(\.events.last?.position).min(by: query.precedes)
+    // Not a key path: Swift's runtime evaluates this one with an overlapping memcpy, which AddressSanitizer reports.
+    let end: LogPosition? = pages.filter(\.hasMore).compactMap { $0.events.last?.position }.min(by: query.precedes)
     var page: LogPage = LogPage(
       events: pages.flatMap(\.events).filter { event in end.map { !query.precedes($0, event.position) } ?? true }, hasMore: end != nil)
     page.trim(to: query)
