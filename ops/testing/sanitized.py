@@ -12,6 +12,8 @@ from results import ROOT
 
 # The runners' exit code if no test matches.
 NO_TESTS: int = 3
+# These need more throughput than an unoptimized build with a sanitizer has.
+TOO_SLOW: str = "LoadBound|test_h2load_loses_nothing|for_a_body_that_outgrows_the_cache|aFloodOfLogs"
 # Targets and suites that use threads, sockets, C libraries or raw memory. The others are mostly simulations and parsers on one thread.
 SWIFT_SUITES: list[str] = r"""
     ACME Auth Catalog ControlPlane DNS Functions Kubernetes MasterProcess WAF
@@ -25,7 +27,8 @@ SWIFT_SUITES: list[str] = r"""
     RecordsTests.(Change|Encoding|LibraryDefect|Membership)
     RuntimeTests.(BufferPool|ByteReader|EventLoop|LoopTimer|Mailbox|Metric|SocketAddress)
 """.split()
-SWIFT_TESTS: str = rf"^({'|'.join(SWIFT_SUITES)})Tests\b"
+# The parenthesis restricts the pattern to test functions; a matching suite would run all its tests.
+SWIFT_TESTS: str = rf"^({'|'.join(SWIFT_SUITES)})Tests\b(?!.*({TOO_SLOW})).*\("
 # Together these run every module of the serving process. They measure neither time nor memory.
 PYTHON_MODULES: list[str] = """
     http1 http2 malformed tls forwarding upstreams failures clients proxy_protocol ring grpc route_rules route_targets aggregation
@@ -37,8 +40,6 @@ PYTHON_MODULES: list[str] = """
     websocket websocket_cluster services name_server acme
     kubernetes_source kubernetes_routing kubernetes_policy kubernetes_writer ingress
 """.split()
-# These need more throughput than an unoptimized build with a sanitizer has.
-TOO_SLOW: str = "LoadBound|test_h2load_loses_nothing|for_a_body_that_outgrows_the_cache"
 PYTHON_TESTS: str = rf"^test_({'|'.join(PYTHON_MODULES)})\.(?!.*({TOO_SLOW}))"
 
 
