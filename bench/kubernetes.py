@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Measures Tidegate as a Gateway API controller: how soon a new route serves, memory with many routes, and failures during changes.
 
 README.md describes the method. Exit codes: 0 all targets are met, 1 one is missed."""
