@@ -75,7 +75,12 @@ def main() -> int:
         print(f"sanitizer: FAILED with {len(found)} reports in {reports}; the first is above")
         return 1
     shutil.rmtree(reports)
-    passed = codes - {NO_TESTS} == {0}
+    if options.pattern:
+        # A user's pattern may match tests of only one runner.
+        codes.discard(NO_TESTS)
+    else:
+        print(f"sanitizer: left out as too slow: {TOO_SLOW}")
+    passed = codes == {0}
     print(f"sanitizer: no report; the tests {'passed' if passed else 'FAILED'}")
     return 0 if passed else 1
 
