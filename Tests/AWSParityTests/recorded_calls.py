@@ -86,8 +86,9 @@ def lifecycle(bed, case):
             [actual] = bed.functions.list_event_source_mappings(EventSourceArn=source)["EventSourceMappings"]
         else:
             actual = bed.functions.delete_event_source_mapping(UUID=created["UUID"]) if recorded["State"] == "Deleting" else get()
-        # Unlike AWS, a node notices within a second that the function is gone.
-        if "delete_function" in case.name and actual["LastProcessingResult"] == "PROBLEM: the function does not exist":
+        # Unlike AWS, a node notices within a second that the function is gone. The poller and the shard's reader word it differently.
+        gone = ("PROBLEM: the function does not exist", f"PROBLEM: the function {name} does not exist")
+        if "delete_function" in case.name and actual["LastProcessingResult"].startswith(gone):
             actual["LastProcessingResult"] = "No records processed"
         require_same(recorded, actual, f"response {index + 2}")
 

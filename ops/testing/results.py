@@ -12,7 +12,7 @@ FOLDER: Path = ROOT / "var/test/results"
 # A test that lacks its vectors says in its skip reason which variable to set.
 MISSING_VECTORS: re.Pattern[str] = re.compile(r"TIDEGATE_(VECTORS|JSON_SCHEMA)")
 NAMES_SHOWN_MAX: int = 3
-CAUSE_LENGTH_MAX: int = 300
+CAUSE_LENGTH_MAX: int = 600
 
 Outcome = Literal["passed", "failed", "skipped"]
 
