@@ -62,10 +62,10 @@ RUN_STEPS := $(PYTHON) -B ops/testing/steps.py
 # release build mostly uses one core, so the debug build and the unit tests use the other. The Python tests have the machine to themselves.
 TEST_STAGES := 'setup! setup-run! resolve!' 'build! build-tools! | lint build-tests! test-unit' 'test-python test-budgets'
 FUZZERS := $(notdir $(wildcard Tests/Fuzz/Corpus/*))
-FUZZ_FLAGS := --scratch-path .build-fuzz -debug-info-format $(DEBUG_INFO) --disable-index-store \
-	-Xswiftc -sanitize=fuzzer,address -Xswiftc -use-ld=lld
 # Unoptimized like the debug build. The release configuration compiles each module as a whole, which is much faster for a first build.
-BUILD_SANITIZED := $(BUILD_RELEASE) --build-tests $(addprefix -Xswiftc ,-Onone -disable-cmo -DDEBUG -enable-testing -use-ld=lld)
+BUILD_UNOPTIMIZED := $(BUILD_RELEASE) $(addprefix -Xswiftc ,-Onone -disable-cmo -DDEBUG -enable-testing -use-ld=lld)
+BUILD_SANITIZED := $(BUILD_UNOPTIMIZED) --build-tests
+BUILD_FUZZER := TIDEGATE_FUZZ=1 $(BUILD_UNOPTIMIZED) --scratch-path .build-fuzz -Xswiftc -sanitize=fuzzer,address
 SANITIZED_TESTS := $(PYTHON) -B ops/testing/sanitized.py $(if $(JOBS),--processes $(JOBS))
 
 .PHONY: help setup setup-run resolve build build-tools build-tests run run-petstore run-serverless test test-full check lint format docs clean
@@ -220,10 +220,10 @@ test-tsan: setup ## the same under ThreadSanitizer
 # becomes var/fuzz/<name>-crash-*: put it into the corpus together with the fix. Swift's own backtracer and libFuzzer wait for each other.
 fuzz: setup-run ## fuzz each parser for FUZZ_SECONDS (default 300)
 	@for name in $(FUZZERS); do \
-		TIDEGATE_FUZZ=1 $(BUILD) $(FUZZ_FLAGS) --product fuzz-$$name || exit 1; \
+		$(BUILD_FUZZER) --product fuzz-$$name || exit 1; \
 		mkdir -p var/fuzz/$$name; \
 		echo "fuzz: $$name for $(FUZZ_SECONDS) s"; \
-		SWIFT_BACKTRACE=enable=no .build-fuzz/debug/fuzz-$$name -max_total_time=$(FUZZ_SECONDS) -timeout=10 -rss_limit_mb=2048 \
+		SWIFT_BACKTRACE=enable=no .build-fuzz/release/fuzz-$$name -max_total_time=$(FUZZ_SECONDS) -timeout=10 -rss_limit_mb=2048 \
 			-print_final_stats=1 -verbosity=0 -artifact_prefix=var/fuzz/$$name- var/fuzz/$$name Tests/Fuzz/Corpus/$$name || exit 1; \
 	done
 
