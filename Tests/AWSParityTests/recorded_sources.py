@@ -114,14 +114,16 @@ def delivery(bed, case):
     if "before-ingestion" in case.name or "discard_records" in case.name:
         produce(bed, source, [any_record()])
         time.sleep(request["MaximumRecordAgeInSeconds"] + 1)
-    if request.get("StartingPosition") != "LATEST":
+    is_new = not mappings or mappings[0]["State"] == "Creating"
+    # A mapping that is read back must not have called its function yet, because a failed call shows in `LastProcessingResult`.
+    is_input_first = is_new and request.get("StartingPosition") != "LATEST"
+    if is_input_first:
         produce(bed, source, inputs)
     created = case.exits.enter_context(bed.mapping(source, behavior_of(case, bool(reports)), **request))
-    if request.get("StartingPosition") == "LATEST":
-        produce(bed, source, inputs)
     for recorded in mappings[:1]:
-        is_new = recorded["State"] == "Creating"
         require_same(recorded, created if is_new else bed.functions.get_event_source_mapping(UUID=created["UUID"]), "mapping")
+    if not is_input_first:
+        produce(bed, source, inputs)
     if reports:
         require_same(reports[0], read_report(), "report")
     if ":sqs:" in source:
