@@ -67,6 +67,16 @@ class SecretsFile(unittest.TestCase):
         self.assertIn("secrets.env:3:1: this line is ignored", output)
         self.assertNotIn("hidden", output)
 
+    def test_an_unclosed_quote_is_named_without_its_value(self):
+        gateway = self.start()
+        for quote in "'\"":
+            set_secrets(gateway, f"V=a\nW={quote}hidden\nX=hidden\n")
+            output = run(gateway, "reload")[1]
+            self.assertIn("secrets.env:3:1: a quote is not closed", output)
+            self.assertNotIn("hidden", output)
+            set_secrets(gateway, f"V=a\nW={quote}two\nlines{quote}")
+            self.assertNotIn("not closed", run(gateway, "reload")[1])
+
     def test_an_upgrade_and_a_restart_after_a_crash_see_the_file(self):
         gateway = self.start()
         set_secrets(gateway, "")

@@ -4,6 +4,8 @@ struct EnvironmentFile: Equatable {
   private(set) var variables: [String: String] = [:]
   /// The numbers of the lines that are neither an assignment nor a comment. systemd ignores them too.
   private(set) var ignoredLines: [Int] = []
+  /// The line of the assignment whose quote is still open at the end of the file. systemd accepts the value too.
+  private(set) var unclosedLine: Int?
 
   init(_ bytes: [UInt8]) {
     var reader: Reader = Reader(rest: bytes[...])
@@ -18,6 +20,7 @@ struct EnvironmentFile: Equatable {
       } else {
         ignoredLines.append(line)
       }
+      if reader.isInQuotes { unclosedLine = line }
     }
   }
 
@@ -27,6 +30,7 @@ struct EnvironmentFile: Equatable {
 
     var rest: ArraySlice<UInt8>
     var line: Int = 1
+    var isInQuotes: Bool = false
 
     static func isBlank(_ byte: UInt8) -> Bool { byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") }
 
@@ -62,13 +66,14 @@ struct EnvironmentFile: Equatable {
       while true {
         _ = take(while: Reader.isBlank)
         guard let quote = next(if: { $0 == UInt8(ascii: "'") || $0 == UInt8(ascii: "\"") }) else { return value + unquoted() }
-        while let byte = next(), byte != quote {
+        while let byte = next(if: { $0 != quote }) {
           guard byte == Reader.backslash, quote == UInt8(ascii: "\"") else {
             value.append(byte)
             continue
           }
           if next(if: { $0 == Reader.newline }) == nil { value.append(next(if: { "\"\\`$".utf8.contains($0) }) ?? byte) }
         }
+        isInQuotes = next() == nil
       }
     }
 

@@ -36,6 +36,9 @@ public struct SecretsFile: Codable, Equatable {
       warnings = file.ignoredLines.prefix(SecretsFile.warningsMax).map {
         Warning(line: $0, reason: "this line is ignored; write NAME=value")
       }
+      if let line = file.unclosedLine {
+        warnings.append(Warning(line: line, reason: "a quote is not closed, so this value includes the rest of the file"))
+      }
     case .failure(let refusal):
       variables = nil
       warnings = [Warning(reason: "\(refusal.reason); until the node's user can read it, a change in it needs a restart")]
