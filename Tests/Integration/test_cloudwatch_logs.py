@@ -1,10 +1,13 @@
 """The CloudWatch Logs API, called by boto3: log groups, the logs of stages and functions across a cluster, limits, and the export."""
+import concurrent.futures
 import json
+import os
+import signal
 import time
 import unittest
 
-from deployers import KEY, SECRET, ClientError, call, client, cluster, endpoint, mock_api, replace, settings
-from harness import Gateway, wait_until
+from deployers import KEY, SECRET, ClientError, alive, call, client, cluster, endpoint, mock_api, replace, settings
+from harness import Gateway, suspend, wait_until
 from serverless import node_with
 
 PRINTING = "exports.handler = async (event) => { console.log(JSON.stringify({path: event.rawPath, n: +event.rawQueryString})); return 1; };"
@@ -110,6 +113,40 @@ class AcrossACluster(unittest.TestCase):
         wait_until(lambda: self.a.describe_log_groups(logGroupNamePrefix="shop-access")["logGroups"], "the access log has a line")
         self.assertEqual([json.loads(line) for line in messages(self.a, "shop-access")], [{"id": request, "status": 200}])
         self.assertIn(f"({request}) Method completed with status: 200", messages(self.a, f"API-Gateway-Execution-Logs_{api}/prod"))
+
+
+class WithAStalledNode(unittest.TestCase):
+    def setUp(self):
+        self.asked, self.stalled = cluster(self.enterContext, 2)
+        self.logs = client(self.asked, "logs")
+        self.logs.create_log_group(logGroupName="group")
+        put(client(self.stalled, "logs"), "group", "s", (1, "remote"))
+        put(self.logs, "group", "s", (2, "local"))
+
+    def search_with_a_pause_until(self, event):
+        """The messages found, and whether the paused node was declared dead."""
+        wait_until(lambda: len(alive(self.asked)) == 2, "both nodes are alive")
+        pid, start = self.stalled.serving_pid, len(self.asked.process.output)
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            suspend(pid)
+            try:
+                found = pool.submit(messages, self.logs, "group")
+                wait_until(lambda: event(self.asked.process.output[start:], found), "the pause has had its effect")
+            finally:
+                os.kill(pid, signal.SIGCONT)
+        wait_until(lambda: "member alive again" in self.asked.process.output[start:], "the node is back")
+        return found.result(), "member died" in self.asked.process.output[start:]
+
+    def test_a_search_waits_for_a_suspected_node(self):
+        # On a busy machine, the node can be declared dead before it resumes.
+        for _ in range(10):
+            found, has_died = self.search_with_a_pause_until(lambda log, _: "member suspected" in log or "member died" in log)
+            if not has_died:
+                break
+        self.assertEqual(found, ["remote", "local"])
+
+    def test_a_search_ends_without_a_dead_node(self):
+        self.assertEqual(self.search_with_a_pause_until(lambda _, search: search.done())[0], ["local"])
 
 
 class OnOneNode(unittest.TestCase):

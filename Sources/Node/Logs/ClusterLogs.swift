@@ -7,6 +7,8 @@ import Runtime
 
 struct ClusterLogs: Sendable {
   private static let responseBytesMax: Int = 32 << 20
+  /// Longer than the cluster needs to decide whether a suspected node is dead.
+  private static let retryNanoseconds: UInt64 = 5_000_000_000
 
   let collector: LogCollector
   let cache: CacheService
@@ -26,17 +28,32 @@ struct ClusterLogs: Sendable {
   private func ask(_ request: JSONValue) throws -> [JSONValue] {
     let responses: Locked<[[UInt8]]> = Locked([])
     let pending: DispatchGroup = DispatchGroup()
+    let retryEnd: MonotonicTime = SystemTime().monotonic() + .nanoseconds(min(Self.retryNanoseconds, timeoutNanoseconds))
     for peer in cache.peerNodes {
       pending.enter()
-      cache.ask(peer, .logs, about: "", body: request.serialized(), bytesMax: Self.responseBytesMax, within: timeoutNanoseconds) {
-        answer in
-        if let answer, answer.status == 200 { responses.withLock { $0.append(answer.body) } }
+      ask(peer, request.serialized(), retryingUntil: retryEnd) { body in
+        if let body { responses.withLock { $0.append(body) } }
         pending.leave()
       }
     }
     let own: JSONValue = try collector.respond(to: request)
     _ = pending.wait(timeout: .now() + .nanoseconds(Int(timeoutNanoseconds)))
     return [own] + responses.withLock { $0 }.compactMap { try? JSONValue.parse($0, limits: JSONLimits(bytesMax: Self.responseBytesMax)) }
+  }
+
+  /// Requests to a node fail as soon as it is suspected. Without retries, a page's token would skip the events of a node that only stalled.
+  private func ask(
+    _ peer: CacheMember, _ body: [UInt8], retryingUntil end: MonotonicTime, _ completion: @escaping @Sendable ([UInt8]?) -> Void
+  ) {
+    cache.ask(peer, .logs, about: "", body: body, bytesMax: Self.responseBytesMax, within: timeoutNanoseconds) { answer in
+      if let answer { return completion(answer.status == 200 ? answer.body : nil) }
+      DispatchQueue(label: "logs-retry").asyncAfter(deadline: .now() + .milliseconds(100)) {
+        guard SystemTime().monotonic() < end, let member = cache.peerNodes.first(where: { $0.node == peer.node }) else {
+          return completion(nil)
+        }
+        ask(member, body, retryingUntil: end, completion)
+      }
+    }
   }
 }
 
