@@ -49,13 +49,13 @@ class Runner:
 
     def _catch_up(self):
         """Waits until a new change is served, so that no request is answered by a route of the previous test."""
-        value, self._step = uuid.uuid4().hex, "the controller catches up"
-        header = {"type": "ResponseHeaderModifier", "responseHeaderModifier": {"set": [{"name": "marker", "value": value}]}}
-        rule = {"filters": [header], "backendRefs": [{"name": "infra-backend-v1", "port": 8080}]}
+        host, self._step = f"{uuid.uuid4().hex}.test", "the controller catches up"
+        # The route has no backend, because Traefik 3.7.1 mixes up the filters of rules that share a Service.
+        rule = {"filters": [{"type": "RequestRedirect", "requestRedirect": {"hostname": host}}]}
         spec = {"parentRefs": [{"name": "all-namespaces"}], "hostnames": ["marker.test"], "rules": [rule]}
         self.cluster.put({"kind": "HTTPRoute", "metadata": {"name": "marker"}, "spec": spec}, INFRA)
         self.gateway("all-namespaces")
-        self.send("GET /", host="marker.test", response={"marker": value})
+        self.send("GET /", host="marker.test", status=302, location={"host": host})
 
     def _read(self, manifest):
         text = (DATA / "gateway-api/conformance" / manifest).read_text()
