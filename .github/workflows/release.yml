@@ -29,7 +29,7 @@ jobs:
           persist-credentials: false
       - name: Check that the tag names this version
         if: github.ref_type == 'tag'
-        run: grep -F "\"${GITHUB_REF_NAME#v}\"" Sources/Runtime/Version.swift
+        run: grep -F "\"${GITHUB_REF_NAME#v}\"" Sources/Base/Runtime/Version.swift
       - name: Build the packages
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"

@@ -1,4 +1,4 @@
-"""AWS's Signature Version 4 test suite (file 18). The gateway's signing code runs in the program sign-request (Tests/SignRequest).
+"""AWS's Signature Version 4 test suite (file 18). The gateway's signing code runs in the program sign-request (Tests/Tools/SignRequest).
 
 A request signed in its headers must be accepted, refused after a change, and signed the same way by the gateway. A presigned URL must be
 accepted and refused likewise."""

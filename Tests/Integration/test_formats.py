@@ -129,7 +129,7 @@ class Formats(unittest.TestCase):
         self.assertEqual(get_record(data / "metrics", b"\0"), b"\1")
 
     def test_the_reference_lists_every_store_with_its_version(self):
-        source = (ROOT / "Sources/Config/Files/StoredFormat.swift").read_text()
+        source = (ROOT / "Sources/Inputs/Config/Files/StoredFormat.swift").read_text()
         versions = dict(re.findall(r'StoredFormat\(\s*name: "([^"]+)", version: (\d+)', source))
         listed = dict(re.findall(r"(?m)^\| `([^`]+?)/?` \| (\d+) \|", (ROOT / "docs/reference/formats.md").read_text()))
         self.assertLessEqual(MAKE_NEWER.keys(), versions.keys())

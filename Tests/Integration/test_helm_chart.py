@@ -43,7 +43,7 @@ class Templates(unittest.TestCase):
         return {each["kind"]: each for each in documents(result.stdout)}
 
     def test_the_defaults_are_the_nodes(self):
-        objects, reference = self.render(), (ROOT / "Sources/Runtime/Version.swift").read_text()
+        objects, reference = self.render(), (ROOT / "Sources/Base/Runtime/Version.swift").read_text()
         self.assertEqual(objects["GatewayClass"]["spec"]["controllerName"], "tidegate.dev/gateway-controller")
         self.assertEqual(objects["IngressClass"]["spec"]["controller"], "tidegate.dev/gateway-controller")
         image = objects["StatefulSet"]["spec"]["template"]["spec"]["containers"][0]["image"]

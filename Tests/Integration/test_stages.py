@@ -1,5 +1,5 @@
 """APIs out of OpenAPI documents over real sockets: what travels between client, gateway and backend. The rules of mappings and templates
-have tables of their own (Tests/GatewayTests/Stage)."""
+have tables of their own (Tests/Unit/GatewayTests/Stage)."""
 import json
 import math
 import ssl

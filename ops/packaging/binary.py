@@ -94,7 +94,7 @@ class Binary:
 
 
 def source_version() -> str:
-    return str(re.findall(r'let number: String = "(.+)"', (ROOT / "Sources/Runtime/Version.swift").read_text())[0])
+    return str(re.findall(r'let number: String = "(.+)"', (ROOT / "Sources/Base/Runtime/Version.swift").read_text())[0])
 
 
 def snapshot_of(version: str) -> str:
