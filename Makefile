@@ -53,11 +53,11 @@ STRICT := -Xswiftc -warnings-as-errors
 # SwiftPM needs to link a test bundle. TIDEGATE_FUZZ=replay adds the fuzzers, without libFuzzer, for the test that replays their corpora.
 DEBUG := .build-debug/debug
 BUILD_DEBUG := TIDEGATE_FUZZ=replay $(BUILD) --scratch-path .build-debug -debug-info-format none $(STRICT) -Xswiftc -use-ld=lld
-SWIFT_TESTS := $(PYTHON) -B ops/testing/swift_tests.py --build $(DEBUG)
-PYTHON_TESTS := $(PYTHON) -B ops/testing/python_tests.py $(if $(JOBS),--processes $(JOBS))
+SWIFT_TESTS := $(PYTHON) -B Tests/Runners/swift_tests.py --build $(DEBUG)
+PYTHON_TESTS := $(PYTHON) -B Tests/Runners/python_tests.py $(if $(JOBS),--processes $(JOBS))
 PACKAGE_TESTS := cd Tests/Integration && TIDEGATE_DIST=$(CURDIR)/dist TIDEGATE_BIN=$(CURDIR)/$(BINARY) \
 	TIDEGATE_RELEASE_DEB=$(abspath $(RELEASE_DEB)) $(PYTHON) -B -m unittest -v
-RUN_STEPS := $(PYTHON) -B ops/testing/steps.py
+RUN_STEPS := $(PYTHON) -B Tests/Runners/steps.py
 # The stages of `make test`. `|` separates lanes that run side by side, and `!` marks a step without which the run cannot go on. The
 # release build mostly uses one core, so the debug build and the unit tests use the other. The Python tests have the machine to themselves.
 TEST_STAGES := 'setup! setup-run! resolve!' 'build! build-tools! | lint build-tests! test-unit' 'test-python test-budgets'
@@ -66,7 +66,7 @@ FUZZERS := $(notdir $(wildcard Tests/Fuzz/Corpus/*))
 BUILD_UNOPTIMIZED := $(BUILD_RELEASE) $(addprefix -Xswiftc ,-Onone -disable-cmo -DDEBUG -enable-testing -use-ld=lld)
 BUILD_SANITIZED := $(BUILD_UNOPTIMIZED) --build-tests
 BUILD_FUZZER := TIDEGATE_FUZZ=1 $(BUILD_UNOPTIMIZED) --scratch-path .build-fuzz -Xswiftc -sanitize=fuzzer,address
-SANITIZED_TESTS := $(PYTHON) -B ops/testing/sanitized.py $(if $(JOBS),--processes $(JOBS))
+SANITIZED_TESTS := $(PYTHON) -B Tests/Runners/sanitized.py $(if $(JOBS),--processes $(JOBS))
 
 .PHONY: help setup setup-run resolve build build-tools build-tests run run-petstore run-serverless test test-full check lint format docs clean
 .PHONY: install package package-here test-packages test-installs test-systemd test-upgrade
@@ -93,12 +93,12 @@ build: setup-run ## build .build/release/tidegate
 	$(BUILD_RELEASE) --product tidegate
 
 install: build ## install a binary that needs no Swift library, with man page and completions: make install PREFIX=~/.local
-	@$(PYTHON) -B ops/packaging/package.py --install "$(DESTDIR)$(PREFIX)"
+	@$(PYTHON) -B packaging/scripts/package.py --install "$(DESTDIR)$(PREFIX)"
 
 package: ## write packages for Debian 12 and 13, a wheel and two container images to dist/ (as root)
 ifeq ($(shell id -u),0)
 	@ops/setup package
-	@$(PYTHON) -B ops/packaging/releases.py $(PACKAGES) --debian $(DEBIAN)
+	@$(PYTHON) -B packaging/scripts/releases.py $(PACKAGES) --debian $(DEBIAN)
 else
 	@echo "package: without root, the packages are built for this machine's distribution only"
 	@$(MAKE) package-here
@@ -106,7 +106,7 @@ endif
 
 package-here: build ## the same from this machine's own build, for its distribution only
 	@ops/setup package
-	@$(PYTHON) -B ops/packaging/package.py $(PACKAGES)
+	@$(PYTHON) -B packaging/scripts/package.py $(PACKAGES)
 
 # The programs that the tests run beside the release build.
 build-tools: build
@@ -149,7 +149,7 @@ check: setup ## the inner loop: an incremental debug build and the Swift and Pyt
 
 lint: ## check the format of Swift, and lint new Python and shell files (make test-unit holds the tidy rules)
 	@ops/setup lint
-	@$(PYTHON) -B ops/lint
+	@$(PYTHON) -B tools/lint
 	@$(SWIFT) format lint --strict --parallel --recursive Package.swift Sources Tests || { echo "lint: make format fixes most of these"; exit 1; }
 
 format: ## format the Swift sources
@@ -164,11 +164,11 @@ test-python: setup build-tools ## the integration tests and the recorded AWS cas
 test-integration: setup build ## drive the release build over real sockets
 	@$(PYTHON_TESTS) --binary $(BINARY) --suite integration
 
-test-parity: setup build-tools ## drive recorded AWS cases through the release build, where they are at hand (Tests/AWSParityTests)
+test-parity: setup build-tools ## drive recorded AWS cases through the release build, where they are at hand (Tests/Parity)
 	@$(PYTHON_TESTS) --binary $(BINARY) --suite parity
 
 test-vectors: build-tools ## the same for any folder of cases, with a count for each file: make test-vectors VECTORS=FOLDER
-	@TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B Tests/AWSParityTests/run.py "$(VECTORS)"
+	@TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B Tests/Parity/run.py "$(VECTORS)"
 
 corpus: setup build ## the shares of real documents and templates that `tidegate import` reads: make corpus CORPUS=FOLDER
 	@TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B Tests/Corpus/shares.py "$(CORPUS)"

@@ -13,7 +13,7 @@ FOLDER: Path = ROOT / "var/bench/newer"
 def install_haproxy() -> None:
     """The program runs through Debian 13's loader, with that release's libraries."""
     root = FOLDER / "debian-13"
-    subprocess.run([sys.executable, "-B", ROOT / "ops/packaging/debian_root.py", root, "13", "haproxy"], check=True)
+    subprocess.run([sys.executable, "-B", ROOT / "packaging/scripts/debian_root.py", root, "13", "haproxy"], check=True)
     [loader] = root.glob("usr/lib/*-linux-gnu/ld-linux-*")
     command = shlex.join(map(str, [loader, "--library-path", loader.parent, root / "usr/sbin/haproxy"]))
     (FOLDER / "haproxy").write_text(f'#!/bin/sh\nexec {command} "$@"\n')

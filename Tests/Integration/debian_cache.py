@@ -6,7 +6,7 @@ import time
 
 from harness import ROOT
 
-sys.path.insert(0, str(ROOT / "ops/packaging"))
+sys.path.insert(0, str(ROOT / "packaging/scripts"))
 import debian_root
 
 # The tests must see Debian's updates, which can break the sandbox.

@@ -14,7 +14,7 @@ import tempfile
 from debian_cache import cached
 from harness import ROOT
 
-sys.path.insert(0, str(ROOT / "ops/packaging"))
+sys.path.insert(0, str(ROOT / "packaging/scripts"))
 import debian_root
 import image
 

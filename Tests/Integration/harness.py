@@ -25,7 +25,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 DEADLINE = 15.0
 CRASH_SIGNALS = {signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGTRAP, signal.SIGFPE, signal.SIGABRT}
 FULL = os.environ.get("TIDEGATE_FULL") == "1"
-# ops/testing/python_tests.py gives each of its processes a range of its own.
+# Tests/Runners/python_tests.py gives each of its processes a range of its own.
 FIRST_PORT, LAST_PORT = map(int, os.environ.get("TIDEGATE_PORTS", "15000-31999").split("-"))
 
 # No process that a test starts may use the developer's AWS account or ask the instance metadata service.

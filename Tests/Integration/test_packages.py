@@ -170,7 +170,7 @@ class Packages(PackageCase):
 
     def test_an_installation_needs_nothing_of_the_build(self):
         build = os.environ.get("TIDEGATE_BUILD", ROOT / ".build/release")
-        run("/usr/bin/python3", "-B", ROOT / "ops/packaging/package.py", "--build", build, "--install", self.folder / "prefix")
+        run("/usr/bin/python3", "-B", ROOT / "packaging/scripts/package.py", "--build", build, "--install", self.folder / "prefix")
         program = self.folder / "prefix/bin/tidegate"
         self.assertNotRegex(run("ldd", program), f"swift|{ROOT}")
         self.assertIn("tidegate backup", run("zcat", self.folder / "prefix/share/man/man1/tidegate.1.gz"))

@@ -57,7 +57,7 @@ def report(content):
 
 class Table(unittest.TestCase):
     def test_the_table_of_published_properties_is_current(self):
-        result = subprocess.run([ROOT / "var/test/venv/bin/python3", "-B", ROOT / "ops/template-schema", "--check"],
+        result = subprocess.run([ROOT / "var/test/venv/bin/python3", "-B", ROOT / "tools/template-schema", "--check"],
                                 capture_output=True, text=True, check=False)
         self.assertEqual(result.returncode, 0, result.stderr)
 

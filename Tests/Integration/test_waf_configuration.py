@@ -71,7 +71,7 @@ class Errors(unittest.TestCase):
                     self.assertIn(f'"{member}"', files[file].splitlines()[int(found[1]) - 1])
 
     def test_the_table_of_shapes_is_that_of_botocore(self):
-        subprocess.run([deployers.TOOLS / "bin/python3", "-B", ROOT / "ops/waf-schema", "--check"], check=True)
+        subprocess.run([deployers.TOOLS / "bin/python3", "-B", ROOT / "tools/waf-schema", "--check"], check=True)
 
 
 class Serving(unittest.TestCase):

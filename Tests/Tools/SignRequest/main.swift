@@ -1,4 +1,4 @@
-// `sign-request JSON` prints what SignatureV4 makes of one signed request. Tests/AWSParityTests/signatures.py writes the input and checks
+// `sign-request JSON` prints what SignatureV4 makes of one signed request. Tests/Parity/signatures.py writes the input and checks
 // the output against AWS's signing test suite.
 import AWSWire
 import Glibc

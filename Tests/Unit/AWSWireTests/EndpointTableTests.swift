@@ -48,7 +48,7 @@ struct EndpointTableTests {
   @Test(.enabled(if: isFullRun, "runs with TIDEGATE_FULL=1")) func aSampleOfEveryService() throws { try compare([], atLeast: 900) }
 
   @Test(.enabled(if: isFullRun, "runs with TIDEGATE_FULL=1")) func theTableIsCurrent() throws {
-    #expect(try run("ops/aws-endpoints", ["--check"]).isEmpty)
+    #expect(try run("tools/aws-endpoints", ["--check"]).isEmpty)
   }
 
   @Test func noServiceHasAHostOutsideAPublicDomain() {

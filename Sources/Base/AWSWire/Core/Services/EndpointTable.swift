@@ -1,6 +1,6 @@
 // Finds the host, the signing name and the signing region of an AWS service, as botocore's endpoint rules give them.
 
-/// `ops/aws-endpoints` generates the data as text, because a large array literal is slow to compile. It is parsed on first use.
+/// `tools/aws-endpoints` generates the data as text, because a large array literal is slow to compile. It is parsed on first use.
 ///
 /// White space separates records, and commas separate fields:
 /// - `partitionData`: name, prefix of its regions, DNS suffix, dual-stack DNS suffix.

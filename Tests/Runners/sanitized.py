@@ -46,7 +46,7 @@ PYTHON_TESTS: str = rf"^test_({'|'.join(PYTHON_MODULES)})\.(?!.*({TOO_SLOW}))"
 def environment(reports: Path) -> dict[str, str]:
     options = {
         "ASAN_OPTIONS": f"log_path={reports}/address",
-        "LSAN_OPTIONS": f"suppressions={ROOT}/ops/leaks.supp:print_suppressions=0",
+        "LSAN_OPTIONS": f"suppressions={ROOT}/Tests/Runners/leaks.supp:print_suppressions=0",
         "TSAN_OPTIONS": f"log_path={reports}/thread",
     }
     return {**os.environ, **{name: f"{value}:{os.environ.get(name, '')}" for name, value in options.items()}}

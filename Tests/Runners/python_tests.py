@@ -21,7 +21,6 @@ import results
 from results import ROOT, Result
 
 WORKER: list[str] = [sys.executable, "-B", str(Path(__file__).with_name("python_worker.py"))]
-SUITE_NAMES: dict[str, str] = {"AWSParityTests": "parity"}
 # Above the ports of the examples and below the kernel's range for outgoing connections.
 PORTS: range = range(20000, 32000)
 PROCESSES_MAX: int = 12
@@ -42,7 +41,7 @@ class Job:
 
 
 def suite_name(folder: Path) -> str:
-    return SUITE_NAMES.get(folder.name, folder.name.lower())
+    return folder.name.lower()
 
 
 def find_jobs(folder: Path, pattern: re.Pattern[str]) -> list[Job]:
