@@ -2,7 +2,7 @@
 
 public enum Version {
   /// The release that this tree becomes (CHANGELOG.md).
-  public static let number: String = "0.3.0"
+  public static let number: String = "0.4.0"
 
   private static let storedCommit: Locked<String> = Locked("unknown")
 
@@ -12,7 +12,7 @@ public enum Version {
     set { storedCommit.withLock { $0 = newValue } }
   }
 
-  /// `tidegate 0.3.0 (commit 4ab49af)`, followed by `(debug)` in a debug build.
+  /// `tidegate 0.4.0 (commit 4ab49af)`, followed by `(debug)` in a debug build.
   public static var text: String {
     #if DEBUG
       "tidegate \(number) (commit \(commit)) (debug)"
