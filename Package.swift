@@ -61,6 +61,7 @@ let package = Package(
     .systemLibrary(name: "CDatagram", path: "Sources/System/CDatagram"),
     .systemLibrary(name: "CRocksDB", path: "Sources/System/CRocksDB", providers: [.apt(["librocksdb-dev"])]),
     .target(name: "CDiskHooks", path: "Sources/System/CDiskHooks", linkerSettings: [.linkedLibrary("rocksdb")]),
+    .target(name: "CSignalStacks", path: "Sources/System/CSignalStacks"),
     .target(name: "CProcess", path: "Sources/System/CProcess"),
     .target(name: "CBuildInfo", path: "Sources/System/CBuildInfo", cSettings: [.define("TIDEGATE_COMMIT", to: "\"\(commit)\"")]),
     .systemLibrary(name: "CLZ4", path: "Sources/System/CLZ4", providers: [.apt(["liblz4-dev"])]),
@@ -125,7 +126,9 @@ let package = Package(
     .target(
       name: "Gossip", dependencies: ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"], path: "Sources/Cluster/Gossip",
       swiftSettings: forSpeed),
-    .target(name: "MasterProcess", dependencies: ["CEpoll", "Runtime"], path: "Sources/Server/MasterProcess", swiftSettings: forSize),
+    .target(
+      name: "MasterProcess", dependencies: ["CEpoll", "CSignalStacks", "Runtime"], path: "Sources/Server/MasterProcess",
+      swiftSettings: forSize),
     .target(
       name: "Config",
       dependencies: [

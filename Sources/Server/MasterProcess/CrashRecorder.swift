@@ -1,6 +1,7 @@
 // Records a crash of the serving process. The signal, the address, the backtrace and the requests in flight go into the `CrashRegion`, from
 // which the master writes a report. Everything below `handler` runs inside a signal handler, so it must not allocate or lock.
 import CEpoll
+import CSignalStacks
 import Glibc
 import Synchronization
 
@@ -14,7 +15,6 @@ public enum CrashRecorder {
   static let framesMax = 64
   /// Request lines in one report.
   static let requestLinesMax = 256
-  static let alternateStackBytes = 64 << 10
   /// Seconds after which a handler that hangs (the dynamic linker's lock may be held) is ended by SIGALRM.
   static let handlerSecondsMax: UInt32 = 5
   static let signals = [SIGSEGV, SIGBUS, SIGILL, SIGTRAP, SIGFPE, SIGABRT]
@@ -28,7 +28,7 @@ public enum CrashRecorder {
   /// Thread that is writing, 0 for none: a second thread that crashes waits for the end, a second fault of the first one gives up.
   private static let writer = Atomic<Int32>(0)
 
-  /// Sets the handlers up for the whole process, and an alternate stack for the calling thread. Call once, early.
+  /// Sets the handlers up for the whole process, and a signal stack for this thread and all later ones. Call once, early.
   /// - Parameter descriptor: a CrashRegion; stays open for the life of the process.
   /// - Returns: false when the descriptor is no region; nothing is installed then.
   static func install(descriptor: Int32) -> Bool {
@@ -38,7 +38,7 @@ public enum CrashRecorder {
     frames = .allocate(capacity: framesMax)
     frames?.initialize(repeating: nil, count: framesMax)
     rehearse()
-    _ = setAlternateStack(makeStack())  // this thread's, as long as the process lives
+    tg_enable_signal_stacks()
     for signal in signals {
       var action = sigaction()
       action.__sigaction_handler.sa_sigaction = { signal, info, _ in CrashRecorder.handler(signal, info) }
@@ -47,27 +47,6 @@ public enum CrashRecorder {
       sigaction(signal, &action, nil)
     }
     return true
-  }
-
-  /// Runs `body` with a stack of its own for the handler, so that an overflow of the calling thread's leaves a report too. What was set
-  /// before, such as a sanitizer's, is set again afterwards.
-  public static func withAlternateStack(_ body: () -> Void) {
-    let memory = makeStack()
-    defer { memory.deallocate() }
-    var before = setAlternateStack(memory)
-    body()
-    sigaltstack(&before, nil)
-  }
-
-  private static func makeStack() -> UnsafeMutableRawPointer { .allocate(byteCount: alternateStackBytes, alignment: 16) }
-
-  private static func setAlternateStack(_ memory: UnsafeMutableRawPointer) -> stack_t {
-    var stack = stack_t()
-    var before = stack_t()
-    stack.ss_sp = memory
-    stack.ss_size = alternateStackBytes
-    sigaltstack(&stack, &before)
-    return before
   }
 
   /// - Parameter hook: see `InFlightHook`; nil takes it away.

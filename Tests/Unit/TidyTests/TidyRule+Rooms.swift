@@ -30,7 +30,7 @@ enum House {
     "ControlPlane": [
       "Runtime", "Proxy", "APIModel", "AWSWire", "Auth", "Catalog", "CloudFormation", "Dispatch", "Events", "Records", "WAF",
     ],
-    "MasterProcess": ["CEpoll", "Foundation", "Runtime"],
+    "MasterProcess": ["CEpoll", "CSignalStacks", "Foundation", "Runtime"],
     "Config": [
       "Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "WAF", "Yams", "CYaml", "CIDN2",
       "Foundation",
@@ -61,7 +61,7 @@ enum House {
   static let heartless: Set<String> = ["CEpoll", "CDatagram", "COpenSSL", "CNghttp2", "CCares", "CRocksDB", "CDiskHooks", "Foundation"]
 
   /// Targets of ours in another language, for what a library's C interface lacks.
-  static let bridges: Set<String> = ["CBuildInfo", "CDiskHooks", "CProcess"]
+  static let bridges: Set<String> = ["CBuildInfo", "CDiskHooks", "CProcess", "CSignalStacks"]
 
   static func isSystemLibrary(_ room: String) -> Bool {
     let name = Array(room.utf8)

@@ -7,7 +7,6 @@ import Dispatch
 import Gateway
 import Glibc
 import Gossip
-import MasterProcess
 import Observability
 import Proxy
 import Runtime
@@ -51,7 +50,7 @@ final class ClusterService: @unchecked Sendable {
   let keys: ManagedKeys
   let export: MetricExport
   private var health: ControlBox<ClusterHealth>?
-  private let onStandings = Locked<(@Sendable ([SharedStanding]) -> Void)?>(nil)
+  private let onStandings: LockedCallback<@Sendable ([SharedStanding]) -> Void> = LockedCallback()
 
   struct Fault: Error, CustomStringConvertible {
     let description: String
@@ -183,10 +182,10 @@ final class ClusterService: @unchecked Sendable {
   /// Keeps what connects the upstreams to the cluster, and tells it from now on.
   func hold(_ health: ControlBox<ClusterHealth>, hear: @escaping @Sendable ([SharedStanding]) -> Void) {
     self.health = health
-    onStandings.withLock { $0 = hear }
+    onStandings.set(hear)
   }
 
-  func hear(_ standings: [SharedStanding]) { onStandings.withLock { $0 }?(standings) }
+  func hear(_ standings: [SharedStanding]) { onStandings.function?(standings) }
 
   // MARK: life
 
@@ -199,7 +198,7 @@ final class ClusterService: @unchecked Sendable {
       { argument in
         let me = Unmanaged<ClusterService>.fromOpaque(argument!).takeRetainedValue()
         tg_name_thread("gossip")
-        CrashRecorder.withAlternateStack { me.loop.run() }
+        me.loop.run()
         return nil
       }, box.toOpaque())
     precondition(result == 0, "cannot start the gossip thread: \(String(cString: strerror(result)))")

@@ -6,7 +6,6 @@ import Dispatch
 import Gateway
 import Glibc
 import Gossip
-import MasterProcess
 import Observability
 import Runtime
 import Synchronization
@@ -62,7 +61,7 @@ final class PurgeService: PurgeSpreader, @unchecked Sendable {
       { argument in
         let me = Unmanaged<PurgeService>.fromOpaque(argument!).takeRetainedValue()
         tg_name_thread("purge")
-        CrashRecorder.withAlternateStack { me.cache.purges.run() }
+        me.cache.purges.run()
         return nil
       }, box.toOpaque())
     precondition(result == 0, "cannot start the purge thread: \(String(cString: strerror(result)))")

@@ -2,7 +2,6 @@
 import CEpoll
 import Dispatch
 import Glibc
-import MasterProcess
 import Proxy
 
 /// A worker and the thread that runs it.
@@ -26,7 +25,7 @@ final class WorkerThread: @unchecked Sendable {
       { argument in
         let me = Unmanaged<WorkerThread>.fromOpaque(argument!).takeRetainedValue()
         tg_name_thread(me.name)
-        CrashRecorder.withAlternateStack { me.worker.run() }
+        me.worker.run()
         return nil
       }, box.toOpaque())
     precondition(result == 0, "cannot start a thread for \(name): \(String(cString: strerror(result)))")
