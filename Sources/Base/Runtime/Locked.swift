@@ -2,7 +2,7 @@
 // ThreadSanitizer does not see on Linux (its runtime is not instrumented), so that every use would be reported as a race.
 import Glibc
 
-/// A value that one thread at a time may touch.
+/// A value that one thread at a time may touch. For a closure, use `LockedCallback`.
 ///
 /// SAFETY: (@unchecked Sendable) the value is reached through `withLock` alone; both allocations live as long as this.
 public struct Locked<Value>: ~Copyable, @unchecked Sendable {
@@ -10,6 +10,7 @@ public struct Locked<Value>: ~Copyable, @unchecked Sendable {
   private let value: UnsafeMutablePointer<Value>
 
   public init(_ initial: sending Value) {
+    if BareClosure.isIn(Value.self) { fatalError("Locked<\(Value.self)> would wrap its closure on each access; use LockedCallback") }
     mutex = .allocate(capacity: 1)
     mutex.initialize(to: pthread_mutex_t())
     pthread_mutex_init(mutex, nil)

@@ -10,12 +10,12 @@ public final class ThreadPool: Sendable {
 
   private final class Member: Sendable {
     let pool: ThreadPool
-    let job: Locked<Job?>
+    let job: LockedCallback<Job>
     let wake: DispatchSemaphore = DispatchSemaphore(value: 0)
 
     init(_ pool: ThreadPool, _ first: @escaping Job) {
       self.pool = pool
-      job = Locked(first)
+      job = LockedCallback(first)
     }
   }
 
@@ -37,7 +37,7 @@ public final class ThreadPool: Sendable {
   public func run(_ job: @escaping Job) {
     let needsThread: Bool = state.withLock { state in
       if let member = state.idle.popLast() {
-        member.job.withLock { $0 = job }
+        member.job.set(job)
         member.wake.signal()
         return false
       }
@@ -79,14 +79,14 @@ public final class ThreadPool: Sendable {
   }
 
   private func runJob(of member: Member) {
-    let job: Job? = member.job.withLock { $0.take() }
+    let job: Job? = member.job.take()
     job?()
     // Releasing the job frees its share of the budget. The call that gets the share should find this thread idle.
     withExtendedLifetime(job) {
       state.withLock { state in
         guard !state.queued.isEmpty else { return state.idle.append(member) }
         let next: Job = state.queued.removeFirst()
-        member.job.withLock { $0 = next }
+        member.job.set(next)
         member.wake.signal()
       }
     }

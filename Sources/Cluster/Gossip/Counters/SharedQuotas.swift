@@ -7,7 +7,7 @@ public final class SharedQuotas: Sendable {
   private let book: Locked<QuotaBook>
   private let wake: @Sendable () -> Void
   /// Called, on the thread that has changed something, when there is something to keep and was nothing before.
-  private let onUnsaved = Locked<(@Sendable () -> Void)?>(nil)
+  private let onUnsaved: LockedCallback<@Sendable () -> Void> = LockedCallback()
 
   /// - Parameter wake: called when the others are to be told earlier than the loop knows.
   public init(_ me: MemberID, wake: @escaping @Sendable () -> Void = {}) {
@@ -54,7 +54,7 @@ public final class SharedQuotas: Sendable {
       return (value, book.tellAt < due, book.hasUnsaved && !hadUnsaved)
     }
     if isDue { wake() }
-    if isUnsaved { onUnsaved.withLock { $0 }?() }
+    if isUnsaved { onUnsaved.function?() }
     return value
   }
 
@@ -63,7 +63,7 @@ public final class SharedQuotas: Sendable {
   /// Takes back what was kept, before anything is consumed, and says when there is more to keep.
   /// - Parameter now: wall nanoseconds.
   public func restore(_ facts: [QuotaFact], now: UInt64, onUnsaved: @escaping @Sendable () -> Void) {
-    self.onUnsaved.withLock { $0 = onUnsaved }
+    self.onUnsaved.set(onUnsaved)
     book.withLock { book in
       for var fact in facts {
         // Counted before this node had others.

@@ -33,7 +33,7 @@ extension FunctionHandle {
     guard target.id.origin.isConfigured || target.state.withLock({ $0.function?.version(version) != nil }) else {
       return completion(.rejected(.unavailable(reason: "there is no function \(target.id.name):\(version)")))
     }
-    guard let sink = registry.eventSink.withLock({ $0 }) else { return runUnqueued(request, completion: completion) }
+    guard let sink = registry.eventSink.function else { return runUnqueued(request, completion: completion) }
     sink(target.id, request, completion)
   }
 

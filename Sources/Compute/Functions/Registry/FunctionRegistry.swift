@@ -31,7 +31,7 @@ public final class FunctionRegistry: Sendable {
   public let uploaded: FunctionPreparer
   public let versionCalls: VersionCalls
   /// Takes the `Event` calls of local functions.
-  public let eventSink: Locked<EventSink?> = Locked(nil)
+  public let eventSink: LockedCallback<EventSink> = LockedCallback()
   private let catalog: SharedCatalog
   private let host: SharedFunctionHost
   private let state: Locked<State> = Locked(State())
@@ -281,7 +281,7 @@ public final class FunctionRegistry: Sendable {
 
   /// Stops all function processes and deletes the unpacked code. Call it when no worker serves any more.
   public func stop() {
-    eventSink.withLock { $0 = nil }
+    eventSink.set(nil)
     host.shutdown()
     client.withLock { $0.take() }?.shutdown()
     state.withLock { $0 = State() }

@@ -6,7 +6,7 @@ final class StackJournal {
   /// Adds to a service's transaction. It runs again if the transaction does.
   private typealias Entry = @Sendable (RecordTransaction) throws -> Void
 
-  private final class Slot: Sendable { let entry: Locked<Entry?> = Locked(nil) }
+  private final class Slot: Sendable { let entry: LockedCallback<Entry> = LockedCallback() }
 
   var stack: StackRecord
   /// Without a guard, so that the outcome can be stored whatever the deployer may do.
@@ -21,7 +21,7 @@ final class StackJournal {
     let slot = Slot()
     (self.stack, stored, self.slot) = (stack, stack.json, slot)
     records = store.unguarded.fenced(by: lease)
-    deployerRecords = store.fenced(by: lease) { transaction in try slot.entry.withLock { $0 }?(transaction) }
+    deployerRecords = store.fenced(by: lease) { transaction in try slot.entry.function?(transaction) }
   }
 
   /// Stores the stack if it has changed.
@@ -115,8 +115,8 @@ final class StackJournal {
   }
 
   private func run(_ call: () throws -> Void, adding added: @escaping Entry) throws {
-    slot.entry.withLock { $0 = added }
-    defer { slot.entry.withLock { $0 = nil } }
+    slot.entry.set(added)
+    defer { slot.entry.set(nil) }
     try call()
   }
 }

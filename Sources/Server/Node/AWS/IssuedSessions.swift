@@ -56,8 +56,8 @@ final class IssuedSessions: Sendable {
   func add(_ session: Session, completion: @escaping @Sendable () -> Void) {
     accept([session])
     guard let records = state.withLock({ $0.records }), records.header(session.key) == nil else { return completion() }
-    let pending: Locked<(@Sendable () -> Void)?> = Locked(completion)
-    let finish: @Sendable () -> Void = { pending.withLock { $0.take() }?() }
+    let pending: LockedCallback<@Sendable () -> Void> = LockedCallback(completion)
+    let finish: @Sendable () -> Void = { pending.take()?() }
     state.withLock { $0.unstored[session.key] = session }
     DispatchQueue.global().asyncAfter(deadline: .now() + IssuedSessions.sharingTimeout, execute: finish)
     queue.async { [self] in

@@ -72,7 +72,7 @@ final class AsyncService: Sendable {
       process.traffic.functions, log: process.log, console: functions.isDevelopment ? functions.log : nil)
     let prefix: String = "arn:aws:lambda:\(process.first.executeAPI.region):\(process.first.executeAPI.account):function:"
     calls.start(Environment(functionARNPrefix: prefix, link: link, registry: registry, aws: functions.aws, monitor: monitor))
-    registry.eventSink.withLock { [calls] in $0 = { calls.submit($1, to: $0, completion: $2) } }
+    registry.eventSink.set { [calls] in calls.submit($1, to: $0, completion: $2) }
     process.state.statistics.include({ [calls] in monitor.families(calls.status) })
   }
 

@@ -80,8 +80,8 @@ extension ServerState {
 
   /// Calls `work` once, on any thread, when requests see the keys as they are now.
   func whenKeysAreServed(_ work: @escaping @Sendable () -> Void) {
-    let pending = Locked<(@Sendable () -> Void)?>(work)
-    let once: @Sendable () -> Void = { pending.withLock { $0.take() }?() }
+    let pending = LockedCallback<@Sendable () -> Void>(work)
+    let once: @Sendable () -> Void = { pending.take()?() }
     published.withLock { $0.awaitingKeys.append(once) }
     wish(.keys)
     DispatchQueue.global().asyncAfter(deadline: .now() + ServerState.serveTimeout, execute: once)
