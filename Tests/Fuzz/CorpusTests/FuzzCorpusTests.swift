@@ -8,7 +8,7 @@ import Testing
 
   static let fuzzers: [String] = {
     let manifest = (try? String(contentsOf: root.appendingPathComponent("Package.swift"), encoding: .utf8)) ?? ""
-    return manifest.components(separatedBy: "name: \"fuzz-").dropFirst().map { String($0.prefix { $0 != "\"" }) }
+    return manifest.components(separatedBy: " fuzzer(\"").dropFirst().map { String($0.prefix { $0 != "\"" }) }
   }()
 
   @Test func everyCorpusHasAFuzzer() throws {
