@@ -55,8 +55,8 @@ DEBUG := .build-debug/debug
 BUILD_DEBUG := TIDEGATE_FUZZ=replay $(BUILD) --scratch-path .build-debug -debug-info-format none $(STRICT) -Xswiftc -use-ld=lld
 SWIFT_TESTS := $(PYTHON) -B Tests/Runners/swift_tests.py --build $(DEBUG)
 PYTHON_TESTS := $(PYTHON) -B Tests/Runners/python_tests.py $(if $(JOBS),--processes $(JOBS))
-PACKAGE_TESTS := cd Tests/Integration && TIDEGATE_DIST=$(CURDIR)/dist TIDEGATE_BIN=$(CURDIR)/$(BINARY) \
-	TIDEGATE_RELEASE_DEB=$(abspath $(RELEASE_DEB)) $(PYTHON) -B -m unittest -v
+PACKAGE_TESTS := TIDEGATE_DIST=$(CURDIR)/dist TIDEGATE_RELEASE_DEB=$(abspath $(RELEASE_DEB)) \
+	$(PYTHON_TESTS) --binary $(BINARY) --processes 1 --timeout 3600
 RUN_STEPS := $(PYTHON) -B Tests/Runners/steps.py
 # The stages of `make test`. `|` separates lanes that run side by side, and `!` marks a step without which the run cannot go on. The
 # release build mostly uses one core, so the debug build and the unit tests use the other. The Python tests have the machine to themselves.
@@ -168,7 +168,7 @@ test-parity: setup build-tools ## drive recorded AWS cases through the release b
 	@$(PYTHON_TESTS) --binary $(BINARY) --suite parity
 
 test-vectors: build-tools ## the same for any folder of cases, with a count for each file: make test-vectors VECTORS=FOLDER
-	@TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B Tests/Parity/run.py "$(VECTORS)"
+	@TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B Tests/Runners/python_program.py Tests/Parity/run.py "$(VECTORS)"
 
 corpus: setup build ## the shares of real documents and templates that `tidegate import` reads: make corpus CORPUS=FOLDER
 	@TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B Tests/Corpus/shares.py "$(CORPUS)"
@@ -186,10 +186,10 @@ test-packages: setup build package $(RELEASE_DEB) ## run the packages under syst
 
 # These two use the packages that are in dist/.
 test-installs:
-	@$(PACKAGE_TESTS) test_packages test_distributions test_container_images
+	@$(PACKAGE_TESTS) --results installs '^test_(packages|distributions|container_images)\.'
 
 test-systemd:
-	@$(PACKAGE_TESTS) test_systemd
+	@$(PACKAGE_TESTS) --results systemd '^test_systemd\.'
 
 # Git must not find this repository from there, or the package would get a pre-release version.
 var/release-deb/tidegate.deb:
@@ -206,7 +206,7 @@ test-upgrade: setup build $(RELEASE)/.build/release/tidegate ## build the last r
 		test_function_catalog.Cluster
 
 test-kills: build ## kill a node fifty times while it stores: nothing that is found afterwards may be mixed or cut short (ten minutes)
-	cd Tests/Integration && TIDEGATE_FULL=1 TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B -m unittest test_cache_disk.Kills
+	TIDEGATE_FULL=1 $(PYTHON_TESTS) --binary $(BINARY) test_cache_disk.Kills
 
 test-asan: setup ## unit and integration tests under AddressSanitizer and LeakSanitizer; T selects others
 	$(BUILD_SANITIZED) --scratch-path .build-asan --sanitize=address
@@ -282,7 +282,7 @@ bench-cache: build ## measure the cache beside nginx, HAProxy and Varnish, and o
 
 docs: build-tests build ## regenerate docs/reference from the code
 	TIDEGATE_WRITE_REFERENCE=1 $(SWIFT_TESTS) ReferenceTests
-	cd Tests/Integration && TIDEGATE_WRITE_REFERENCE=1 TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B -m unittest test_monitoring.Monitoring.test_the_reference_has_every_metric
+	TIDEGATE_WRITE_REFERENCE=1 $(PYTHON_TESTS) --binary $(BINARY) test_monitoring.Monitoring.test_the_reference_has_every_metric
 
 clean: ## remove what was built (var/, which holds data, stays)
 	rm -rf .build .build-debug .build-asan .build-tsan .build-fuzz

@@ -263,9 +263,8 @@ def main() -> int:
     options: argparse.Namespace = parser.parse_args()
     os.environ['TIDEGATE_BIN'] = str(options.binary.resolve())
     sys.setswitchinterval(0.0002)
-    sys.path.insert(0, str(ROOT / 'Tests/Integration'))
-    harness: Any = importlib.import_module('harness')
-    with importlib.import_module('kube_cluster').Cluster() as cluster:
+    harness: Any = importlib.import_module('support.harness')
+    with importlib.import_module('support.kube_cluster').Cluster() as cluster:
         (cluster.folder / 'nginx.conf').write_text(ORIGIN)
         with cluster.pod_machine.network():
             origin: Any = harness.Process([harness.Nginx.path(), '-p', cluster.folder, '-c', 'nginx.conf', '-e', 'stderr'], cluster.folder)

@@ -4,7 +4,6 @@ import json
 import os
 import signal
 import subprocess
-import sys
 import threading
 import time
 
@@ -104,7 +103,7 @@ class Clients:
         question['Dimensions'] += [{'Name': name, 'Value': value} for name, value in route]
         call = json.dumps({'service': 'cloudwatch', 'endpoint': f'http://127.0.0.1:{node.admin}', 'operation': 'get_metric_statistics',
                            'parameters': {**question, **self.statistic(statistic)}})
-        done = subprocess.run([f'{self.bin}/python3', f'{self.root}/Tests/Integration/aws_client.py'], input=call, capture_output=True, text=True)
+        done = subprocess.run([f'{self.bin}/python3', f'{self.root}/Tests/Integration/support/aws_client.py'], input=call, capture_output=True, text=True)
         return self.value(json.loads(done.stdout), statistic)
 
     def awscli(self, node, metric, statistic):
@@ -127,7 +126,7 @@ class Clients:
             dict(Name=name, Value=value) for name, value in zip(('Stage', 'Method', 'Resource'), ('$default', *route.split(' ', 1)))]
         call = json.dumps({'service': 'cloudwatch', 'endpoint': endpoint, 'operation': 'get_metric_statistics',
                            'parameters': {**question, 'Namespace': 'Tidegate', 'Statistics': ['Sum'], 'Period': 3600}})
-        done = subprocess.run([f'{self.bin}/python3', f'{self.root}/Tests/Integration/aws_client.py'], input=call, capture_output=True,
+        done = subprocess.run([f'{self.bin}/python3', f'{self.root}/Tests/Integration/support/aws_client.py'], input=call, capture_output=True,
                               text=True)
         answer = json.loads(done.stdout) if done.stdout else {}
         return sum(point['Sum'] for point in answer.get('Datapoints', []))
@@ -217,8 +216,7 @@ def killed(bench, clients, nodes):
 
 def page(bench):
     """How soon the web page of one node shows in a real browser that another one was killed."""
-    sys.path.insert(0, f'{bench.settings.root}/Tests/Integration')
-    from browser import Browser
+    from support.browser import Browser
     nodes = bench.house.cluster(5, apis=api('counted', 'localhost', {'GET /ok': 'mock: 200'}))
     row = Row('page', 'time until the web page shows a killed node', 's', 3, 'value', worst=True, table='observe')
     row.rounds[SUBJECT] = []

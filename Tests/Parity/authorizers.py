@@ -5,7 +5,7 @@ import re
 import handlers
 from cases import Fields
 from documents import document, mock, operation
-from issuers import AUDIENCE, Issuer, Key
+from support.issuers import AUDIENCE, Issuer, Key
 from testbed import Request
 
 # Allows everything, and hands its own event to the integration.

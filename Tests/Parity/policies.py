@@ -7,7 +7,7 @@ import urllib.parse
 
 from cases import Fields, Later, Unclear
 from documents import document, mock, operation
-from signing import SIGNED, SIGV4, message, policy, statement
+from support.signing import SIGNED, SIGV4, message, policy, statement
 from testbed import Request
 
 OTHER_ACCOUNT = "999999999999"

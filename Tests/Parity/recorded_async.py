@@ -3,12 +3,11 @@ import json
 import re
 import threading
 
-import testbed  # noqa: F401 (it adds Tests/Integration to the path)
-from deployers import ClientError, client
-from event_sources import unique
-from harness import wait_until
-from isolated_cluster import ROLE, zipped
 from snapshots import objects_with, require_same
+from support.deployers import ClientError, client
+from support.event_sources import unique
+from support.harness import wait_until
+from support.isolated_cluster import ROLE, zipped
 
 ARN = "arn:aws:lambda:us-east-1:000000000000:function:"
 OPEN_POLICY = json.dumps({"Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sqs:SendMessage", "Resource": "*"}]})

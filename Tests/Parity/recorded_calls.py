@@ -3,11 +3,11 @@ import json
 import re
 import uuid
 
-from deployers import ClientError
-from event_sources import unique
-from harness import wait_until
 from recorded_sources import any_record, new_source, produce
 from snapshots import objects_with, require_same, settings_of
+from support.deployers import ClientError
+from support.event_sources import unique
+from support.harness import wait_until
 
 QUEUE = "arn:aws:sqs:us-east-1:000000000000:absent"
 INVALID_FILTERS = {"None": None, "invalid_filter2": {"eventSource": "aws:sqs"}, "invalid_filter3": {"eventSource": []}}

@@ -5,10 +5,10 @@ import re
 import time
 
 from cases import Later
-from deployers import ClientError
-from event_sources import FAILURE, failures, metric, text, unique, values
-from harness import wait_until
 from snapshots import objects_with, require_same, settings_of
+from support.deployers import ClientError
+from support.event_sources import FAILURE, failures, metric, text, unique, values
+from support.harness import wait_until
 
 # What the function returns, by a part of the case's name.
 RESULTS = {

@@ -9,11 +9,10 @@ import re
 import traceback
 
 import recorded_async
-import testbed  # noqa: F401 (it adds Tests/Integration to the path)
 from cases import ROOT, Later
-from event_sources import SourceBed
 from recorded_calls import function_names, lifecycle, refusals, refused_mapping, update
 from recorded_sources import delivery, pattern, two_functions
+from support.event_sources import SourceBed
 
 # The first pattern that is found in a case's id gives its replay, or the reason why it has none.
 REPLAYS = [

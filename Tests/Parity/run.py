@@ -1,5 +1,4 @@
-#!/usr/bin/env python3
-"""Drives recorded cases of AWS API Gateway through the gateway: run.py FOLDER.
+"""Drives recorded cases of AWS API Gateway through the gateway: `make test-vectors VECTORS=FOLDER`.
 
 For each file of the folder it prints `NAME.json PASSED/TOTAL`, a line `fail ID: reason` for each case that does not hold, and a line
 `later (reason): IDS` for those that need what the gateway does not have yet. Exit codes: 0 if every case passed, 1 if not, 2 without

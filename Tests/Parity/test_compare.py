@@ -5,8 +5,8 @@ from cases import Fields, Unclear
 from compare import ControlPlaneRecording, Recording
 from expected import Expected
 from shapes import translate
+from support.wire import Response
 from testbed import Request, Testbed
-from wire import Response
 
 
 class Values(unittest.TestCase):

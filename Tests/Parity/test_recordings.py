@@ -1,10 +1,9 @@
 """The recordings of AWS's event sources. They are no part of this repository."""
 import unittest
 
-import testbed  # noqa: F401 (it adds Tests/Integration to the path)
 from cases import Later
-from harness import full_only
 from recordings import open_recordings, recordings, replayed
+from support.harness import full_only
 
 
 def is_delivery(case):

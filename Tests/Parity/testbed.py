@@ -6,18 +6,15 @@ import json
 import pathlib
 import ssl
 import subprocess
-import sys
 import tempfile
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "Integration"))
-
-import handlers  # noqa: E402
-from certificates import Authority  # noqa: E402
-from documents import written  # noqa: E402
-from harness import Gateway, binary, configuration, free_port, loopback  # noqa: E402
-from moto_server import KEYS, Moto  # noqa: E402
-from upstream import Upstream  # noqa: E402
-from wire import head  # noqa: E402
+import handlers
+from documents import written
+from support.certificates import Authority
+from support.harness import Gateway, binary, configuration, free_port, loopback
+from support.moto_server import KEYS, Moto
+from support.upstream import Upstream
+from support.wire import head
 
 # What the recorded client (Python's requests) sends of its own accord.
 CLIENT = {"User-Agent": "python-requests/2.32.3", "Accept-Encoding": "gzip, deflate", "Accept": "*/*", "Connection": "keep-alive"}

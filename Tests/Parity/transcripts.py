@@ -6,9 +6,8 @@ import uuid
 
 from cases import Unclear
 from compare import ControlPlaneRecording
+from support import deployers
 from testbed import ACCOUNT
-
-import deployers  # isort: skip  (testbed puts its folder on the path)
 
 REFERENCE = re.compile(r"\$\{(\d+)\.([\w.]+)\}")
 # The recorder replaced the time of each line of an execution log.

@@ -4,7 +4,7 @@ import re
 
 from cases import Unclear
 from documents import ANY, INTEGRATION
-from sockets import TEXT, Socket, frame
+from support.sockets import TEXT, Socket, frame
 from testbed import Refused
 
 EXTENSION = "x-tidegate-websocket"

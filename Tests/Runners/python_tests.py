@@ -5,25 +5,29 @@ Tests marked `@alone` run afterwards, one module at a time. No test is retried.
 Exit codes: 0 passed, 1 failed, 2 wrong usage, 3 no test matched."""
 import argparse
 import concurrent.futures
+import contextlib
 import dataclasses
 import json
 import os
-import queue
 import re
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterator
 from pathlib import Path
 
 import results
 from results import ROOT, Result
 
 WORKER: list[str] = [sys.executable, "-B", str(Path(__file__).with_name("python_worker.py"))]
+MODULES: tuple[str, ...] = ("Tests/*/test_*.py", "Tests/Integration/*/test_*.py")
 # Above the ports of the examples and below the kernel's range for outgoing connections.
 PORTS: range = range(20000, 32000)
-PROCESSES_MAX: int = 12
+PORTS_PER_PROCESS: int = 1000
+PROCESSES_MAX: int = len(PORTS) // PORTS_PER_PROCESS
 MODULE_SECONDS_MAX: int = 3600 if os.environ.get("TIDEGATE_FULL") == "1" else 1500
 
 
@@ -41,7 +45,7 @@ class Job:
 
 
 def suite_name(folder: Path) -> str:
-    return folder.name.lower()
+    return folder.relative_to(ROOT / "Tests").parts[0].lower()
 
 
 def find_jobs(folder: Path, pattern: re.Pattern[str]) -> list[Job]:
@@ -65,10 +69,10 @@ def longest_first(jobs: list[Job]) -> list[Job]:
     return sorted(jobs, key=length, reverse=True)
 
 
-def wait_for(process: subprocess.Popen[bytes]) -> str:
+def wait_for(process: subprocess.Popen[bytes], seconds: int) -> str:
     """Returns what went wrong with the process itself, if anything."""
     try:
-        return f"the test process exited with code {process.returncode}" if process.wait(MODULE_SECONDS_MAX) != 0 else ""
+        return f"the test process exited with code {process.returncode}" if process.wait(seconds) != 0 else ""
     except subprocess.TimeoutExpired:
         # An interrupt shows where the test hangs and lets it stop the processes that it started.
         process.send_signal(signal.SIGINT)
@@ -77,22 +81,36 @@ def wait_for(process: subprocess.Popen[bytes]) -> str:
         except subprocess.TimeoutExpired:
             process.kill()
             process.wait()
-        return f"the module did not finish within {MODULE_SECONDS_MAX} s"
+        return f"the module did not finish within {seconds} s"
 
 
-def run_job(job: Job, port_ranges: queue.Queue[str]) -> list[Result]:
-    began, ports = time.monotonic(), port_ranges.get()
-    try:
+@contextlib.contextmanager
+def port_range() -> Iterator[str]:
+    """Reserves a range of ports that no other test process uses, also none of another run. Waits if all are reserved."""
+    while True:
+        for first in PORTS[::PORTS_PER_PROCESS]:
+            # The kernel releases the name of an abstract socket when its process ends.
+            with socket.socket(socket.AF_UNIX) as lock:
+                try:
+                    lock.bind(f"\0tidegate-test-ports-{first}")
+                except OSError:
+                    continue
+                yield f"{first}-{first + PORTS_PER_PROCESS - 1}"
+                return
+        time.sleep(0.5)
+
+
+def run_job(job: Job, timeout_seconds: int) -> list[Result]:
+    with port_range() as ports:
+        began = time.monotonic()
         with tempfile.TemporaryDirectory(prefix="tests-") as name:
             listing, log = Path(name, "tests"), Path(name, "output")
             listing.write_text(json.dumps([(job.module, test, job.alone) for test in job.tests]))
             with log.open("wb") as out:
                 problem = wait_for(subprocess.Popen(
                     [*WORKER, "run", job.folder, listing], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=out, stderr=out,
-                    env={**os.environ, "TIDEGATE_PORTS": ports}))
+                    env={**os.environ, "TIDEGATE_PORTS": ports}), timeout_seconds)
             found, output = results.read(listing.with_suffix(".results")), log.read_text(errors="replace")
-    finally:
-        port_ranges.put(ports)
     reported = {result.name for result in found}
     found += [Result(test, "failed", detail=problem or "the test did not run") for test in job.tests if test not in reported]
     if problem and not results.having("failed", found):
@@ -106,44 +124,43 @@ def run_job(job: Job, port_ranges: queue.Queue[str]) -> list[Result]:
     return found
 
 
-def run_jobs(jobs: list[Job], processes: int, suites: dict[str, list[Result]]) -> None:
-    port_ranges: queue.Queue[str] = queue.Queue()
-    size = len(PORTS) // processes
-    for index in range(processes):
-        port_ranges.put(f"{PORTS[index * size]}-{PORTS[(index + 1) * size - 1]}")
+def run_jobs(jobs: list[Job], processes: int, timeout_seconds: int, suites: dict[str, list[Result]]) -> None:
     pool = concurrent.futures.ThreadPoolExecutor(processes)
     try:
-        for job, found in zip(jobs, pool.map(lambda job: run_job(job, port_ranges), jobs)):
+        for job, found in zip(jobs, pool.map(lambda job: run_job(job, timeout_seconds), jobs)):
             suites[job.suite] += found
     finally:
         pool.shutdown(cancel_futures=True)
 
 
 def main() -> int:
-    folders = {suite_name(path.parent): path.parent for path in sorted(ROOT.glob("Tests/*/test_*.py"))}
+    folders = sorted({path.parent for pattern in MODULES for path in ROOT.glob(pattern)})
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("pattern", nargs="?", default="", type=re.compile, help="regular expression to find in module.Class.test_name")
     parser.add_argument("--binary", type=Path, help="the gateway to test (default: $TIDEGATE_BIN, else the release or the debug build)")
-    parser.add_argument("--suite", choices=folders, action="append", help="default: all")
+    parser.add_argument("--suite", choices=sorted(set(map(suite_name, folders))), action="append", help="default: all")
     parser.add_argument(
         "-j", "--processes", type=int, choices=range(1, PROCESSES_MAX + 1), metavar="N", help="default: two per core",
         default=min(2 * len(os.sched_getaffinity(0)), PROCESSES_MAX))
     parser.add_argument("--slowest", type=int, default=0, metavar="N", help="list the N slowest tests")
+    parser.add_argument("--timeout", type=int, default=MODULE_SECONDS_MAX, metavar="SECONDS", help="the time that one module may take")
+    parser.add_argument("--results", metavar="NAME", help="store the results as SUITE-NAME, so that they replace no others")
     options = parser.parse_args()
     if options.binary:
         if not options.binary.is_file():
             parser.error(f"{options.binary} does not exist; run `make build` first")
         os.environ["TIDEGATE_BIN"] = str(options.binary.resolve())
-    jobs = longest_first([job for suite in options.suite or folders for job in find_jobs(folders[suite], options.pattern)])
+    chosen = [folder for folder in folders if not options.suite or suite_name(folder) in options.suite]
+    jobs = longest_first([job for folder in chosen for job in find_jobs(folder, options.pattern)])
     if not jobs:
         print(f"no Python test matches {options.pattern.pattern!r}")
         return 3
     suites: dict[str, list[Result]] = {suite: [] for suite in sorted({job.suite for job in jobs})}
-    run_jobs([job for job in jobs if not job.alone], options.processes, suites)
-    run_jobs([job for job in jobs if job.alone], 1, suites)
+    run_jobs([job for job in jobs if not job.alone], options.processes, options.timeout, suites)
+    run_jobs([job for job in jobs if job.alone], 1, options.timeout, suites)
     for result in sorted((each for found in suites.values() for each in found), key=lambda each: -each.seconds)[:options.slowest]:
         print(f"slow   {result.seconds:6.1f} s  {result.name}")
-    return results.finish(suites)
+    return results.finish({f"{suite}-{options.results}" if options.results else suite: found for suite, found in suites.items()})
 
 
 if __name__ == "__main__":

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import results
+from python_program import set_import_path
 from results import Result
 
 
@@ -92,7 +93,7 @@ def run_tests(folder: Path, listing: Path) -> None:
 if __name__ == "__main__":
     command, folder, file = sys.argv[1], Path(sys.argv[2]), Path(sys.argv[3])
     # The tests must not find this folder's modules instead of their own.
-    sys.path[0] = str(folder)
+    set_import_path(folder)
     del sys.modules["results"]
     if command == "list":
         file.write_text(json.dumps(list_tests(folder)))

@@ -7,7 +7,7 @@ import time
 import urllib.request
 from collections import Counter
 
-import content
+from . import content
 
 SHOWN_MAX = 20
 CLOCKS_SECONDS = 0.02    # between a node's wall clock and the origin's monotonic one, over the lifetime of an answer

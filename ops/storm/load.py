@@ -6,8 +6,8 @@ import random
 import threading
 import time
 
-import content
-from client import Broken, Client
+from . import content
+from .client import Broken, Client
 
 EXPONENT = 0.9
 UNSAFE_SHARE, FROZEN_SHARE = 0.025, 0.1

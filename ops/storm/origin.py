@@ -17,8 +17,7 @@ import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
-import content  # noqa: E402
+import content
 
 REMEMBERED = 400    # answers of one path
 HEAD_MAX = 65536

@@ -9,12 +9,11 @@ import threading
 import time
 from collections import Counter
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent))
-import content  # noqa: E402
-from cluster import Cluster  # noqa: E402
-from judge import Judge  # noqa: E402
-from load import Load  # noqa: E402
-from network import open_network  # noqa: E402
+from . import content
+from .cluster import Cluster
+from .judge import Judge
+from .load import Load
+from .network import open_network
 
 BLOWS = ("kill", "kill", "freeze", "freeze", "crash", "drain", "two", "part", "part", "deaf", "mute", "define", "origin")
 HARMLESS, PARTITIONS = ("origin", "define"), ("part", "deaf", "mute")

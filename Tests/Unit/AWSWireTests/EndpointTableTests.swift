@@ -25,7 +25,7 @@ struct EndpointTableTests {
   }
 
   private func compare(_ clients: [String], atLeast count: Int) throws {
-    let lines: [String] = try run("Tests/Integration/botocore_endpoints.py", clients)
+    let lines: [String] = try run("Tests/Integration/support/botocore_endpoints.py", clients)
     #expect(lines.count >= count)
     for line in lines {
       let fields: [String] = line.split(separator: " ").map(String.init)

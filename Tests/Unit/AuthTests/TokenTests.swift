@@ -1,4 +1,4 @@
-// Tokens, their rules and the limits around them. Tests/Integration/test_jwt.py covers all algorithms with an independent signer.
+// Tokens, their rules and the limits around them. Tests/Integration/auth/test_jwt.py covers all algorithms with an independent signer.
 import Auth
 import Runtime
 import Testing

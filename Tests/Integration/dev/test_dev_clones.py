@@ -1,0 +1,173 @@
+"""`tidegate dev` in fresh clones, which lack what their authors have: build output, variables, and old packages."""
+import json
+import subprocess
+import unittest
+
+from support.harness import full_only
+from support.registries import PYTHON, BuildCase, wheel
+from support.serverless import Dev, command, function, template, write
+from test_build import GO, python, requiring, versions
+from test_dev_projects import CODE, application, seen
+
+
+class Packaging(BuildCase):
+    def test_source_stands_in_for_absent_build_output_only_where_it_is_unambiguous(self):
+        wheel(self.wheels, "top", "1.0")
+        layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "dist/common.zip"}}
+        dev = self.serve({
+            "template.yaml": template(
+                Common=layer, Hello=python(CodeUri="build", Handler="shop.api.handler", Layers=[{"Ref": "Common"}]),
+                Named=python("/named", CodeUri="dist/orders.zip"), Unclear=python("/unclear", CodeUri="build"),
+                Typo=python("/typo", CodeUri="scr", Handler="shop.api.handler")),
+            "src/shop/api.py": versions("top", "own"), "common/python/own.py": "VERSION = 'a'", "common/requirements.txt": "top",
+            "orders/index.py": versions("near"), "orders/near.py": "VERSION = 'orders'", "users/index.py": ""})
+        self.assert_body(dev, "1.0 a")
+        self.assert_body(dev, "orders", "/named")
+        self.assertEqual([dev.get(path).status for path in ("/unclear", "/typo")], [501, 501])
+        self.assertIn("build has not been built, so its functions run from src", dev.process.output)
+        write(self.folder, {"common/python/own.py": "VERSION = 'b'"})
+        self.assert_body(dev, "1.0 b")
+        self.assertIn("does not exist", command("build", folder=self.folder, environment=self.environment).stderr)
+
+    def test_requirements_that_no_longer_work_are_repaired_but_not_for_production(self):
+        wheel(self.wheels, "pandas", "1.5", requires="numpy")
+        for name, version in (("numpy", "1.26"), ("numpy", "2.0"), ("pandas", "2.2"), ("top", "2.0")):
+            wheel(self.wheels, name, version)
+        dev = self.serve({"template.yaml": template(Hello=python()), "src/index.py": versions("pandas", "numpy", "top"),
+                          "src/requirements.txt": "json\ntop==0.1\npandas==1.5"})
+        self.assert_body(dev, "1.5 1.26 2.0")
+        self.assertRegex(dev.process.output, "need numpy<2.*\n.*with another version of top, without json")
+        self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
+
+    def test_the_handler_of_absent_build_output_may_be_in_a_package(self):
+        dev = self.serve({"template.yaml": template(Hello=python(CodeUri="bundle.zip", Handler="shop.handler")),
+                          "shop/__init__.py": versions("own"), "own.py": "VERSION = 'a'"})
+        self.assert_body(dev, "a")
+
+    def test_only_an_old_botocore_in_a_layer_keeps_its_urllib3(self):
+        for version in ("1.26", "2.0"):
+            wheel(self.wheels, "urllib3", version)
+        files, resources = {"src/index.py": versions("urllib3"), "src/requirements.txt": "urllib3"}, {}
+        for name, version in (("old", "1.15"), ("new", "1.34")):
+            wheel(self.wheels, "botocore", version)
+            files[name + "/requirements.txt"] = "botocore==" + version
+            resources[name + "Layer"] = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": name}}
+            resources[name] = python("/" + name, Layers=[{"Ref": name + "Layer"}])
+        dev = self.serve({**files, "template.yaml": template(**resources)})
+        self.assert_body(dev, "1.26", "/old")
+        self.assert_body(dev, "2.0", "/new")
+        self.assertIn("needs urllib3<2", dev.process.output)
+
+    def test_a_failed_import_of_a_cdk_application_names_the_requirement(self):
+        folder = self.project({"cdk.json": {"app": "python app.py"}})
+        subprocess.run([PYTHON, "-m", "venv", "--without-pip", folder / ".venv"], check=True)
+        (folder / ".venv/lib" / PYTHON / "site-packages/aws_cdk").mkdir()
+        for code, advice in {"from aws_cdk import aws_sqs": "add aws-cdk.aws-sqs to", "import aws_cdk.core": "written for CDK 1",
+                             "from aws_cdk import Stack": "has no Stack: pin", "import dotenv": "if dotenv comes from a package"}.items():
+            write(folder, {"app.py": code})
+            self.assertIn(advice, command("dev", folder=folder, environment=self.environment).stderr)
+
+    def test_a_workspace_is_installed_outside_the_project_and_its_packages_stay_editable(self):
+        for version in ("1.0.0", "2.0.0"):
+            self.npm.publish("left", version)
+        # Yarn is installed only for `make test-full`. Without it, npm takes its place.
+        # Debian's Yarn needs this path if Node.js is not Debian's.
+        self.environment["NODE_PATH"] = "/usr/share/nodejs"
+        for lock in ({}, {"yarn.lock": ""}):
+            files = {**lock, "package.json": {"private": True, "workspaces": ["./packages/*"]},
+                     "template.yaml": template(Hello=function(CodeUri="packages/api"),
+                                               Typed=function("/typed", CodeUri="packages/api", Handler="typed.handler")),
+                     "packages/api/package.json": {"name": "api", "version": "1.0.0", "dependencies": {"@shop/words": "*"}},
+                     "packages/api/index.js": requiring("@shop/words"), "packages/api/typed.ts": requiring("@shop/words"),
+                     "packages/words/package.json": {"name": "@shop/words", "version": "1.0.0", "dependencies": {"left": "1"}},
+                     "packages/words/index.js": "exports.id = require('left').id;"}
+            dev = self.serve(files)
+            for expected in ("left@1.0.0", "edited"):
+                self.assert_body(dev, expected)
+                self.assert_body(dev, expected, "/typed")
+                write(self.folder, {"packages/words/index.js": "exports.id = 'edited';"})
+            self.assert_only_files(files)
+
+    def test_a_python_cdk_application_is_synthesized_although_its_packaging_step_fails(self):
+        synthesizer = """import json, os, shutil, stack
+shutil.copy(stack.FILE, os.environ["CDK_OUTDIR"] + "/A.template.json")
+with open(os.environ["CDK_OUTDIR"] + "/manifest.json", "w") as file:
+    json.dump({"artifacts": {"A": {"properties": {"templateFile": "A.template.json"}}}}, file)"""
+        folder = self.project({"cdk.json": {"app": "python app.py", "build": "absent-packager"}, "app.py": synthesizer,
+                               "stack.py": "FILE = 'one.json'", "api/index.py": "import os\ndef handler(*_): return os.environ['WORD']"})
+        subprocess.run([PYTHON, "-m", "venv", "--without-pip", folder / ".venv"], check=True, env=self.environment)
+        (folder / ".venv/lib" / PYTHON / "site-packages/aws_cdk").mkdir()
+        for word, file in (("first", "one.json"), ("second", "one.json"), ("third", "other.json")):
+            write(folder, {file: {"Resources": {"Hello": {"Type": "AWS::Lambda::Function", "Properties": {
+                "Code": f"{folder}/.build", "Runtime": PYTHON, "Handler": "index.handler",
+                "Environment": {"Variables": {"WORD": word}}}}}}})
+            # The second run loads this module from its bytecode, and must notice its edit all the same.
+            if word == "third":
+                write(folder, {"stack.py": "FILE = 'other.json'"})
+            done = command("invoke", "Hello", folder=folder, environment=self.environment)
+            self.assertEqual(done.stdout.strip(), json.dumps(word), done.stderr)
+
+    @full_only
+    def test_the_requirements_beside_a_cdk_application_in_a_subfolder_are_installed(self):
+        for version in ("1.0", "2.0"):
+            wheel(self.wheels, "aws_cdk_lib", version)
+        folder = self.project({"cdk.json": {"app": "python3 infra/app.py"}, "infra/requirements.txt": "aws-cdk-lib==1.0",
+                               "infra/app.py": "import aws_cdk_lib\nraise SystemExit('has ' + aws_cdk_lib.VERSION)"})
+        self.assertIn("has 1.0", command("dev", folder=folder, environment=self.environment).stderr)
+
+    @full_only
+    def test_a_go_folder_with_one_program_in_each_file(self):
+        dev = self.serve({"template.yaml": template(Hello=function(Runtime="go1.x", Handler="bin/list")), "src/go.mod": "module shop",
+                          "src/todos/list.go": GO.replace("NUMBER", "1"), "src/todos/create.go": GO.replace("NUMBER", "2")})
+        self.assert_body(dev, "1")
+
+
+class Values(BuildCase):
+    def test_a_template_beside_the_service_exports_under_any_stack_name(self):
+        shared = {**template(Log={"Type": "AWS::Logs::LogGroup"}),
+                  "Outputs": {"A": {"Value": "admins", "Export": {"Name": {"Fn::Sub": "${AWS::StackName}-Group"}}}}}
+        self.project({".git/HEAD": "", "shared/users.yaml": shared,
+                      "api/template.yaml": application(A={"Fn::ImportValue": "shop-login-Group"})})
+        with Dev(self.folder / "api") as dev:
+            self.assertEqual(seen(dev, "A"), ["admins"])
+        write(self.folder, {"shared/other.yaml": shared})
+        with Dev(self.folder / "api") as dev:
+            self.assertEqual(dev.get("/hello").status, 501)
+
+    def test_unset_variables_get_placeholders_but_never_decide_a_protection(self):
+        variables = {"A": "${env:JWT_SECRET}", "B": "${ssm:/shop/api-token}", "C": "${sls:stage}", "D": "${cf:data-dev.Name}"}
+        events = [{"httpApi": "GET /hello"}, {"httpApi": {"method": "GET", "path": "/closed", "authorizer": "${env:GUARD}"}}]
+        dev = self.serve({"index.js": CODE, "serverless.yml": {
+            "service": "shop", "provider": {"name": "aws", "stage": "${env:SHOP_STAGE}", "environment": variables},
+            "functions": {"hello": {"handler": "index.handler", "events": events}}},
+            "data/serverless.yml": {"service": "data", "provider": {"name": "aws"}, "resources": {
+                "Resources": {"Log": {"Type": "AWS::Logs::LogGroup"}}, "Outputs": {"Name": {"Value": "joined"}}}}})
+        self.assertEqual(seen(dev, *variables), ["jwt-secret", "api-token", "dev", "joined"])
+        self.assertIn("env:JWT_SECRET is not set, so functions get a placeholder", dev.process.output)
+        self.assertEqual(dev.get("/closed").status, 501)
+
+    def test_the_stage_parameter_is_dev_although_a_condition_reads_it(self):
+        body = {**application(A={"Fn::If": ["Live", "live", {"Ref": "Stage"}]}),
+                "Parameters": {"Stage": {"Type": "String", "AllowedValues": ["prod", "dev"]}},
+                "Conditions": {"Live": {"Fn::Equals": [{"Ref": "Stage"}, "prod"]}}}
+        self.assertEqual(seen(self.serve({"template.yaml": body}), "A"), ["dev"])
+
+    def test_only_an_edge_optimized_api_capitalizes_cookie(self):
+        code = "exports.handler = async (e) => ({statusCode: 200, body: Object.keys(e.headers).filter((n) => /cookie/i.test(n)) + ''});"
+        for kind, name in (("REGIONAL", b"cookie"), ("EDGE", b"Cookie")):
+            dev = self.serve({"template.yaml": {**template(Hello=function(kind="Api", InlineCode=code)),
+                                                "Globals": {"Api": {"EndpointConfiguration": kind}}}})
+            self.assertEqual(dev.get("/Prod/hello", [("cookie", "a=b")]).body, name)
+
+    def test_the_line_of_a_failed_request_names_a_malformed_result(self):
+        dev = self.serve({"template.yaml": template(Hello=function(kind="Api", InlineCode="exports.handler = async () => ({a: 1});"))})
+        self.assertEqual(dev.get("/Prod/hello").status, 502)
+        dev.wait_for("GET /Prod/hello 502")
+        self.assertRegex(dev.process.output, r"502 \d+ ms: .*Malformed")
+
+    def test_another_tool_is_named(self):
+        self.assertIn("Terraform projects are not supported", command("dev", folder=self.project({"infra/main.tf": ""})).stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()

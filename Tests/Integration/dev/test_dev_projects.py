@@ -1,0 +1,179 @@
+"""How `tidegate dev` finds a project and its settings, what it says, and how other commands find it."""
+import json
+import os
+import pty
+import re
+import signal
+import subprocess
+import unittest
+
+from support.harness import binary, free_port
+from support.serverless import WITH_FRAMEWORKS, Dev, Project, command, function, template, write
+
+CODE = "exports.handler = async () => ({statusCode: 200, body: JSON.stringify(process.env)});"
+SAMCONFIG = r'''version = 0.1  # a comment
+[default.deploy.parameters]
+stack_name = "shop"
+region = "us-west-1"
+parameter_overrides = "A=\"deploy\""
+image_repositories = []
+[default.global.parameters]
+region = 'eu-west-1'
+[default."local_start_api".parameters]
+parameter_overrides = """
+  A=\"two words\" \
+  B="x=1#2" Gone="1""""
+[other]
+deploy.parameters = { parameter_overrides = [
+  "ParameterKey=A,ParameterValue=l\u00f6ng", # the form of the AWS CLI
+  "B=it's",
+] }
+'''
+
+
+def application(*parameters, **variables):
+    variables.update({name: {"Ref": name} for name in parameters})
+    return {**template(Hello=function(InlineCode=CODE, Environment={"Variables": variables})),
+            "Parameters": {name: {"Type": "String"} for name in parameters}}
+
+
+def seen(dev, *names):
+    response = dev.get("/hello")
+    assert response.status == 200, dev.process.output
+    return [json.loads(response.body).get(name) for name in names]
+
+
+class Search(unittest.TestCase):
+    def test_a_template_is_found_by_its_content_and_build_output_is_skipped(self):
+        copies = dict.fromkeys((".aws-sam/build/template.yaml", "node_modules/a/template.yaml", "env/lib/t.json"), application())
+        root = template(Child={"Type": "AWS::Serverless::Application", "Properties": {"Location": "child.yml"}})
+        files = {**copies, "env/pyvenv.cfg": "", "my app/main.template": root, "my app/child.yml": application(A="found"),
+                 "ci/pipeline.yaml": template(Bucket={"Type": "AWS::S3::Bucket"}), "notes.txt": "Resources: [AWS::"}
+        with Project(files) as folder, Dev(folder) as dev:
+            self.assertEqual(seen(dev, "A", "AWS_LAMBDA_FUNCTION_NAME"), ["found", "Child-Hello"])
+
+    def test_the_user_chooses_between_unrelated_applications(self):
+        folder = self.enterContext(Project({"a/api.yaml": application(A="a"), "b/api.yaml": application(A="b")}))
+        done = command("dev", folder=folder)
+        self.assertEqual((done.returncode, re.findall("tidegate dev (.*)", done.stderr)), (1, ["a/api.yaml", "b/api.yaml"]))
+        keyboard, terminal = pty.openpty()
+        for descriptor in (keyboard, terminal):
+            self.addCleanup(os.close, descriptor)
+        os.write(keyboard, b"2\n")
+        result = subprocess.check_output([binary(), "invoke", "Hello"], cwd=folder, stdin=terminal, stderr=terminal, timeout=60)
+        self.assertEqual(json.loads(json.loads(result)["body"])["A"], "b")
+
+    def test_the_error_of_the_only_template_is_shown(self):
+        with Project({"app/api.yaml": "Resources:\n  A: {Type: AWS::Serverless::Function\n"}) as folder:
+            self.assertRegex(command("dev", folder=folder).stderr, r"app/api.yaml:\d+")
+
+    def test_exports_and_ssm_parameters_join_templates(self):
+        api = application("Stored", TABLE={"Fn::ImportValue": "table"})
+        api["Parameters"]["Stored"] = {"Type": "AWS::SSM::Parameter::Value<String>", "Default": "/shop/colour"}
+        data = {**template(Table={"Type": "AWS::Serverless::SimpleTable"}),
+                "Outputs": {"Name": {"Value": {"Ref": "Table"}, "Export": {"Name": "table"}}}}
+        parameter = {"Type": "AWS::SSM::Parameter", "Properties": {"Name": "/shop/colour", "Type": "String", "Value": {"Ref": "Colour"}}}
+        settings = {**template(Setting=parameter), "Parameters": {"Colour": {"Type": "String"}}}
+        files = {"api.yaml": api, "infra/data.yaml": data, "infra/settings.yaml": settings}
+        with Project(files) as folder, Dev(folder, "--parameter", "Colour=red") as dev:
+            self.assertEqual(seen(dev, "Stored", "TABLE"), ["red", "data-Table"])
+
+
+class Settings(unittest.TestCase):
+    def test_samconfig_supplies_what_the_options_leave_open(self):
+        folder = self.enterContext(Project({"template.yaml": application("A", "B", STACK={"Ref": "AWS::StackName"}),
+                                            "samconfig.toml": "\ufeff" + SAMCONFIG.replace("\n", "\r\n")}))
+        with Dev(folder, "--config-env", "other") as dev:
+            self.assertEqual(seen(dev, "A", "B", "AWS_REGION"), ["löng", "it's", "us-east-1"])
+        with Dev(folder, "--parameter", "A=1", "--value", "B=2", "--region", "sa-east-1") as dev:
+            self.assertEqual(seen(dev, "A", "B", "AWS_REGION"), ["1", "2", "sa-east-1"])
+        with Dev(folder) as dev:
+            self.assertEqual(seen(dev, "A", "B", "AWS_REGION", "STACK"), ["two words", "x=1#2", "eu-west-1", "shop"])
+            write(folder, {"samconfig.toml": 'version = 1\nname = "open\n'})
+            dev.wait_for("samconfig.toml:2: ")
+            self.assertEqual(seen(dev, "A"), ["a"])
+
+    def test_env_wins_over_the_file_which_wins_over_the_template(self):
+        overrides = {"Parameters": {"A": "all", "B": "all", "Other": "x"}, "Hello": {"B": 2, "C": "own"}}
+        files = {"template.yaml": application(A={"Fn::ImportValue": "absent"}, B="t", C="t", D="t"), "env.json": overrides,
+                 "flat.json": {"A": "1"}}
+        with Project(files) as folder, Dev(folder, "--env-vars", "env.json", "--env", "C=${option}") as dev:
+            self.assertEqual(seen(dev, "A", "B", "C", "D", "Other"), ["all", "2", "${option}", "t", None])
+            self.assertIn("Parameters.Other", dev.process.output)
+            for arguments in (["--env-vars", "flat.json"], ["--env-vars", "absent.json"], ["--aws-endpoint", "nowhere"],
+                              ["--resources", "absent.yaml"]):
+                done = command("dev", "--listen", str(free_port()), *arguments, folder=folder)
+                self.assertEqual(done.returncode, 1)
+                self.assertIn(arguments[1], done.stderr)
+
+    def test_a_parameter_that_decides_access_gets_no_placeholder(self):
+        body = application("Address")
+        policy = {"ResourcePolicy": {"IpRangeBlacklist": [{"Ref": "Address"}]}}
+        body["Resources"]["Hello"] = function(kind="Api", InlineCode=CODE, event={"Auth": policy})
+        with Project({"template.yaml": body}) as folder, Dev(folder) as dev:
+            self.assertEqual(dev.get("/Prod/hello").status, 501)
+            dev.wait_for("GET /Prod/hello 501")
+            self.assertRegex(dev.process.output, r"501 \d+ ms: .*Address")
+
+    def test_a_parameter_in_an_included_file_gets_no_placeholder(self):
+        include = {"Fn::Transform": {"Name": "AWS::Include", "Parameters": {"Location": "auth.json"}}}
+        body = application("Address")
+        body["Resources"]["Hello"] = function(kind="Api", InlineCode=CODE, event={"Auth": include})
+        files = {"template.yaml": body, "auth.json": {"ResourcePolicy": {"SourceVpcBlacklist": [{"Fn::Sub": "vpc-${Address}"}]}}}
+        with Project(files) as folder, Dev(folder) as dev:
+            self.assertEqual(dev.get("/Prod/hello").status, 501)
+
+    def test_a_placeholder_that_the_template_refuses_does_not_prevent_the_start(self):
+        body = {**application(), "Parameters": {"Memory": {"Type": "Number"}}}
+        body["Resources"]["Sized"] = function("/sized", InlineCode=CODE, MemorySize={"Ref": "Memory"})
+        with Project({"template.yaml": body}) as folder, Dev(folder) as dev:
+            self.assertEqual((dev.get("/hello").status, dev.get("/sized").status), (200, 501))
+
+
+class Reports(unittest.TestCase):
+    def test_protections_keys_and_refusals_are_printed(self):
+        def route(path, **auth):
+            return function(path, "Api", InlineCode=CODE, event={"RestApiId": {"Ref": "Api"}, "Auth": auth})
+        api = {"StageName": "s", "Policy": "", "Auth": {"UsagePlan": {"CreateUsagePlan": "PER_API"}}}
+        firewall = {"WebACLArn": "arn:acl", "ResourceArn": {"Fn::Sub": "arn:aws:apigateway:us-east-1::/restapis/${Api}/stages/s"}}
+        body = template(Api={"Type": "AWS::Serverless::Api", "Properties": api}, Keyed=route("/keyed", ApiKeyRequired=True),
+                        Signed=route("/signed", Authorizer="AWS_IAM"),
+                        Waf={"Type": "AWS::WAFv2::WebACLAssociation", "Properties": firewall})
+        with Project({"template.yaml": body}) as folder, Dev(folder) as dev:
+            self.assertRegex(dev.process.output, r"(?s)warning: [^\n]*web ACL.*Keyed +\[API key\].*Signed +\[IAM\]")
+            self.assertEqual(dev.get("/s/keyed", [("x-api-key", re.search(r"x-api-key: (\w+)", dev.process.output)[1])]).status, 200)
+            for path, advice in (("/s/keyed", "in x-api-key"), ("/s/signed", "--aws-sigv4"), ("/s/x", "no route has"),
+                                 ("/keyed", "--stage")):
+                self.assertEqual(dev.get(path).status, 403)
+                dev.wait_for(advice)
+
+    def test_ctrl_c_ends_a_set_up_command(self):
+        dev = Dev(self.enterContext(Project({"template.yaml": application()})), "--setup", "sleep 600")
+        self.addCleanup(dev.process.kill)
+        dev.wait_for("$ sleep")
+        os.killpg(dev.process.pid, signal.SIGINT)
+        self.assertEqual(dev.process.wait(), 0)
+
+    def test_other_commands_find_the_running_process(self):
+        body = application(A="template")
+        body["Resources"]["Unbuilt"] = function("/unbuilt")
+        folder = self.enterContext(Project({"template.yaml": body, "below/file": ""}))
+        with Dev(folder, "--env", "A=running"):
+            results = [command(*words, folder=folder / "below")
+                       for words in (["status"], ["explain", "GET", "/hello"], ["invoke", "Hello"])]
+            self.assertEqual([done.returncode for done in results], [0, 0, 0], results)
+            self.assertIn("function:Hello", results[1].stdout)
+            self.assertEqual(json.loads(json.loads(results[2].stdout)["body"])["A"], "running")
+        self.assertIn("tidegate.yaml", command("status", folder=folder).stderr)
+
+
+class Example(unittest.TestCase):
+    def test_the_notes_example_is_copied_once_and_stores_notes(self):
+        folder = self.enterContext(Project({}))
+        self.assertEqual([command("init", "--example", name, folder=folder).returncode for name in ("notes", "notes", "../docs")],
+                         [0, 1, 1])
+        with Dev(folder / "notes", environment=WITH_FRAMEWORKS) as dev:
+            path = "/notes/" + json.loads(dev.get("/notes", (), "POST", b'{"text": "a"}').body)["id"]
+            self.assertEqual([dev.get(path, (), "PUT", body).status for body in (b'{"text": "b"}', b"[]")], [200, 400])
+            self.assertEqual(json.loads(dev.get(path).body)["text"], "b")
+            self.assertEqual((dev.get(path, (), "DELETE").status, dev.get(path).status, dev.get("/notes").body), (204, 404, b"[]\n"))

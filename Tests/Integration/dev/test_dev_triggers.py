@@ -1,0 +1,98 @@
+"""Workers under the bare `tidegate dev`: queues, streams, buckets, topics and event buses."""
+import json
+import re
+import subprocess
+
+from support.event_sources import Puppet
+from support.harness import ROOT, wait_until
+from support.serverless import Project, function
+from test_dev_resources import PROBE, Case, project, resource
+
+TABLE = resource("DynamoDB::Table", BillingMode="PAY_PER_REQUEST", KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
+                 AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}], StreamSpecification={"StreamViewType": "KEYS_ONLY"})
+IMAGES = [{"Name": "suffix", "Value": ".png"}]
+PATTERN, POLICY = {"detail-type": ["wanted"]}, {"kind": ["wanted"]}
+# Each source first gets what its filter must drop.
+SEND = """[(
+    aws('s3').put_object(Bucket=env['Bucket'], Key=kind + suffix, Body=b''),
+    aws('sns').publish(TopicArn=env['Topic'], Message=kind, MessageAttributes={'kind': {'DataType': 'String', 'StringValue': kind}}),
+    aws('events').put_events(Entries=[{'EventBusName': env['Bus'], 'Source': 'shop', 'DetailType': kind, 'Detail': '{}'}]),
+    table().put_item(Item={'id': kind})) for kind, suffix in (('other', '.txt'), ('wanted', '.png'))]"""
+CHANGE = {"dynamodb": {"Keys": {"id": {"S": ["wanted"]}}}}
+STREAM = {"StartingPosition": "LATEST", "FilterCriteria": {"Filters": [{"Pattern": json.dumps(CHANGE)}]}}
+
+
+def ref(name):
+    return {"Fn::GetAtt": name.split(".")} if "." in name else {"Ref": name}
+
+
+def sam_events():
+    events = {"S3": {"Bucket": ref("Bucket"), "Events": "s3:ObjectCreated:*", "Filter": {"S3Key": {"Rules": IMAGES}}},
+              "SNS": {"Topic": ref("Topic"), "FilterPolicy": POLICY}, "EventBridgeRule": {"EventBusName": ref("Bus"), "Pattern": PATTERN},
+              "DynamoDB": {"Stream": ref("Table.StreamArn"), **STREAM}}
+    return {kind: {"Type": kind, "Properties": properties} for kind, properties in events.items()}
+
+
+def sources():
+    return {"Bucket": resource("S3::Bucket"), "Topic": resource("SNS::Topic"), "Bus": resource("Events::EventBus", Name="shop"),
+            "Table": TABLE}
+
+
+class Workers(Case):
+    def check(self, files):
+        puppet = self.enterContext(Puppet())
+        dev = self.serve({**files, "src/index.js": puppet.code})
+        self.probe(SEND)
+        stream = self.probe("table().latest_stream_arn")
+        [[upload], [message], [change]] = [puppet.wait(source)[0]["Records"] for source in ("aws:s3", "aws:sns", stream)]
+        self.assertEqual([upload["s3"]["object"]["key"], message["Sns"]["Message"], change["dynamodb"]["Keys"]["id"]["S"],
+                          puppet.wait("shop")[0]["detail-type"]], ["wanted.png", "wanted", "wanted", "wanted"])
+        self.assertEqual([len(events) for events in puppet.events.values()], [1] * 4)
+        self.assertNotRegex(dev.process.output, "missing:|not supported|the trigger|cannot create|sends no events")
+
+    def test_sam_events(self):
+        self.check(project(Worker=function(Events=sam_events()), **sources()))
+
+    def test_the_resources_that_the_cdk_generates(self):
+        files, worker = project(Worker=function(Events={}), **sources()), ref("Worker.Arn")
+        notification = {"LambdaFunctionArn": worker, "Events": ["s3:ObjectCreated:*"], "Filter": {"Key": {"FilterRules": IMAGES}}}
+        files["template.yaml"]["Resources"] |= {
+            "Notifications": {"Type": "Custom::S3BucketNotifications", "Properties": {
+                "BucketName": ref("Bucket"), "NotificationConfiguration": {"LambdaFunctionConfigurations": [notification]}}},
+            "Subscription": resource("SNS::Subscription", TopicArn=ref("Topic"), Protocol="lambda", Endpoint=worker, FilterPolicy=POLICY),
+            "Rule": resource("Events::Rule", EventBusName=ref("Bus"), EventPattern=PATTERN, Targets=[{"Id": "a", "Arn": worker}]),
+            "Mapping": resource("Lambda::EventSourceMapping", FunctionName=ref("Worker"), EventSourceArn=ref("Table.StreamArn"), **STREAM)}
+        self.check(files)
+
+    def test_serverless_yml(self):
+        events = [{"s3": {"bucket": "photos", "rules": [{"suffix": ".png"}]}}, {"sns": {"topicName": "news", "filterPolicy": POLICY}},
+                  {"eventBridge": {"eventBus": "shop", "pattern": PATTERN}},
+                  {"stream": {"type": "dynamodb", "arn": ref("Table.StreamArn"), "filterPatterns": [CHANGE]}}]
+        probe = {"handler": "src/probe.handler", "runtime": "python3.11", "timeout": 29, "events": [{"httpApi": "POST /probe"}],
+                 "environment": {"Bucket": "photos", "Topic": ref("SNSTopicNews"), "Bus": "shop", "Table": ref("Table")}}
+        service = {"service": "shop", "provider": {"name": "aws"}, "resources": {"Resources": {"Table": TABLE}},
+                   "functions": {"probe": probe, "worker": {"handler": "src/index.handler", "events": events}}}
+        self.check({"serverless.yml": service, "src/probe.py": PROBE})
+
+    def test_a_restart_continues_a_stream_where_it_was(self):
+        puppet = self.enterContext(Puppet())
+        events = {"In": {"Type": "Kinesis", "Properties": {"Stream": ref("Stream.Arn"), "StartingPosition": "TRIM_HORIZON"}}}
+        files = project(Worker=function(Events=events), Stream=resource("Kinesis::Stream", Name="clicks", ShardCount=1))
+        self.folder = self.enterContext(Project({**files, "src/index.js": puppet.code}))
+        stream = "arn:aws:kinesis:us-east-1:000000000000:stream/clicks"
+        for number in 1, 2:
+            with self.start():
+                self.probe(f"aws('kinesis').put_record(StreamName='clicks', Data='{number}', PartitionKey='a')")
+                puppet.wait(stream, number)
+        self.assertEqual(puppet.values(stream), [1, 2])
+
+    def test_the_orders_example_as_the_guide_runs_it(self):
+        example = ROOT / "examples/orders"
+        dev = self.serve({name: (example / name).read_text() for name in ("template.yaml", "src/orders.py")})
+        place, read = re.findall(r"^curl .*", (ROOT / "docs/guides/event-sources.md").read_text(), re.M)
+
+        def run(line):
+            return json.loads(subprocess.run(re.sub(r":\d+/", f":{dev.port}/", line), shell=True, capture_output=True, check=True).stdout)
+        order = run(place)
+        wait_until(lambda: "confirmed " + order["id"] in dev.process.output, "the worker has run", 60)
+        self.assertEqual(run(read.replace("ID", order["id"])), {**order, "status": "confirmed"})

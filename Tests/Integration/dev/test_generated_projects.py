@@ -1,0 +1,157 @@
+"""CDK, Chalice and Zappa projects under `tidegate dev`, and the notes example for each framework."""
+import json
+import os
+import unittest
+
+from support.harness import ROOT, full_only
+from support.registries import PYTHON, BuildCase, wheel
+from support.serverless import FRAMEWORKS, Dev, command, returning, write
+
+# Writes what the CDK would, so that the tests of the protocol need no CDK.
+SYNTHESIZER = """
+const fs = require('fs'), env = process.env, context = JSON.parse(env.CDK_CONTEXT_JSON), artifacts = {};
+fs.appendFileSync('runs.log', 'x');
+for (const name of ['Pipeline/Prod', 'First', 'Second']) {
+  const SEEN = [name, require('./word'), require('left').id, context.a, context.b, env.CDK_DEFAULT_ACCOUNT, process.env.FLAVOUR].join(' ');
+  const templateFile = name.replace('/', '') + '.template.json';
+  artifacts[name] = {type: 'aws:cloudformation:stack', environment: 'aws://unknown-account/eu-west-2', properties: {templateFile}};
+  fs.writeFileSync(`${env.CDK_OUTDIR}/${templateFile}`, JSON.stringify({Resources: {
+    Api: {Type: 'AWS::ApiGatewayV2::Api', Properties: {ProtocolType: 'HTTP', Target: {'Fn::GetAtt': ['Hello', 'Arn']}}},
+    Hello: {Type: 'AWS::Lambda::Function', Metadata: {'aws:asset:path': __dirname + '/src'}, Properties: {
+      Code: {S3Key: 'a'}, Runtime: 'nodejs20.x', Handler: 'index.handler', Timeout: 20, Environment: {Variables: {SEEN}}}}}}));
+}
+fs.writeFileSync(env.CDK_OUTDIR + '/manifest.json', JSON.stringify({artifacts}));
+"""
+SEEN = "exports.handler = async () => ({statusCode: 200, body: process.env.SEEN + ' ' + process.env.AWS_REGION});"
+CDK = """
+import aws_cdk as cdk
+from aws_cdk import aws_apigateway as gateway, aws_lambda as functions, aws_lambda_nodejs as nodejs, aws_s3, aws_s3_deployment, aws_sqs
+from routes import NAME
+
+app = cdk.App()
+data, stack = cdk.Stack(app, "Data"), cdk.Stack(app, "Api")
+bucket = aws_s3.Bucket(data, "Site")
+aws_s3_deployment.BucketDeployment(data, "Upload", destination_bucket=bucket, sources=[aws_s3_deployment.Source.asset("not-built")])
+runtime, timeout = functions.Runtime("RUNTIME", functions.RuntimeFamily.PYTHON), cdk.Duration.seconds(20)
+docker = cdk.BundlingOptions(image=cdk.DockerImage.from_build("layer"), command=["false"])
+layer = functions.LayerVersion(stack, "Layer", code=functions.Code.from_asset("layer", bundling=docker))
+python = functions.Function(stack, "Python", runtime=runtime, handler="main.handler", code=functions.Code.from_asset("."), timeout=timeout,
+                            layers=[layer], environment={"QUEUE": aws_sqs.Queue(data, "Queue", queue_name="jobs").queue_name})
+typed = nodejs.NodejsFunction(stack, "Typed", entry="web/typed.ts", runtime=functions.Runtime.NODEJS_20_X, timeout=timeout)
+api = gateway.RestApi(stack, "Rest")
+for path, target in ((NAME, python), ("typed", typed)):
+    api.root.add_resource(path).add_method("GET", gateway.LambdaIntegration(target))
+app.synth()
+""".replace("RUNTIME", PYTHON)
+CHALICE = """
+import os, chalice, bundled
+app = chalice.Chalice("shop")
+app.route("/hello")(lambda: os.environ["WORD"] + bundled.WORD)
+"""
+FLASK = "import flask, os\napp = flask.Flask('shop')\napp.get('/hello')(lambda: os.environ['WORD'] + '1')"
+
+
+class Protocol(BuildCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.npm.publish("left", "1.0.0")
+        self.project({"infra/" + name: content for name, content in {
+            "cdk.json": {"build": "echo built >build.log", "app": "node app.js", "context": {"a": "own"}}, "app.js": SYNTHESIZER,
+            "cdk.context.json": {"a": "lost", "b": "stored"}, "word.js": "module.exports = 'one';", "src/index.js": SEEN,
+            "package.json": {"devDependencies": {"left": "1"}}}.items()})
+
+    def runs(self) -> int:
+        return len((self.folder / "infra/runs.log").read_text())
+
+    def test_only_what_the_application_reads_synthesizes_again(self) -> None:
+        with Dev(self.folder, environment=self.environment) as dev:
+            self.assert_body(dev, "First one left@1.0.0 own stored 000000000000  eu-west-2")
+            self.assertRegex(dev.process.output, r"\$ echo built >build.log\n\$ node app.js\n")
+            write(self.folder, {"infra/src/index.js": returning("edited")})
+            self.assert_body(dev, "edited")
+            self.assertEqual(self.runs(), 1)
+            write(self.folder, {"infra/word.js": "throw new Error('broken');"})
+            self.assert_body(dev, "edited")
+            write(self.folder, {"infra/src/index.js": SEEN, "infra/word.js": "module.exports = 'two';"})
+            self.assertIn("First two", dev.get("/").body.decode())
+        before = self.runs()
+        self.assertIn("First two", command("invoke", "Hello", folder=self.folder, environment=self.environment).stdout)
+        self.assertEqual(self.runs(), before)
+        self.assertIn("mint", command("invoke", "Hello", folder=self.folder, environment={**self.environment, "FLAVOUR": "mint"}).stdout)
+
+    def test_values_choose_the_stack_and_the_context(self) -> None:
+        with Dev(self.folder, "infra/cdk.json", "--value", "cdk:stack=Second", "--value", "context:a=given",
+                 environment=self.environment) as dev:
+            self.assertIn("Second one left@1.0.0 given", dev.get("/").body.decode())
+        done = command("dev", "--value", "cdk:stack=Third", folder=self.folder, environment=self.environment)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn("First, Second, Pipeline/Prod", done.stderr)
+
+
+class Tools(BuildCase):
+    @full_only
+    def test_cdk_assets_are_built_without_docker_and_stacks_are_joined(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/cdk/venv")
+        wheel(self.wheels, "top", "1.0")
+        code = "import os, own, top\ndef handler(*_): return {'statusCode': 200, 'body': own.WORD + top.VERSION + os.environ['QUEUE']}"
+        files = {"cdk.json": {"app": "uv run app.py"}, "app.py": CDK, "routes.py": "NAME = 'python'", "main.py": code,
+                 "requirements.txt": "aws-cdk-lib", "layer/requirements.txt": "top", "layer/own.py": "WORD = 'w'", "layer/Dockerfile": "",
+                 "web/typed.ts": returning("typed"), "package-lock.json": {}}
+        dev = self.serve(files)
+        self.assert_body(dev, "w1.0jobs", "/prod/python")
+        write(self.folder, {"main.py": code.replace("own.WORD", "'v'"), "web/typed.ts": returning("edited")})
+        self.assert_body(dev, "edited", "/prod/typed")
+        self.assertEqual(dev.process.output.count("$ python app.py"), 1)
+        write(self.folder, {"routes.py": "NAME = 'moved'"})
+        dev.wait_for("/prod/moved")
+        self.assert_body(dev, "v1.0jobs", "/prod/moved")
+        self.assert_only_files(files)
+
+    @full_only
+    def test_chalice(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
+        stages = {"beta": {"api_gateway_stage": "api", "environment_variables": {"WORD": "a"}}}
+        files = {".chalice/config.json": {"version": "2.0", "app_name": "shop", "stages": stages}, "app.py": CHALICE,
+                 "vendor/bundled.py": "WORD = 'b'"}
+        dev = self.serve(files, "--value", "chalice:stage=beta")
+        self.assert_body(dev, "ab", "/api/hello")
+        write(self.folder, {"app.py": CHALICE.replace("/hello", "/moved")})
+        self.assert_body(dev, "ab", "/api/moved")
+        self.assert_only_files(files)
+
+    def test_zappa(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
+        stage = {"app_function": "shop.app", "project_name": "shop", "profile_name": "absent", "slim_handler": True,
+                 "aws_region": "eu-west-1", "environment_variables": {"WORD": "v"}}
+        files = {"zappa_settings.json": {"dev": {}, "live": stage}, "shop.py": FLASK}
+        dev = self.serve(files, "--value", "zappa:stage=live", "--stage", "live")
+        self.assert_body(dev, "v1")
+        write(self.folder, {"shop.py": FLASK.replace("'1'", "'2'")})
+        self.assert_body(dev, "v2")
+        write(self.folder, {"zappa_settings.json": {"live": {**stage, "api_key_required": True}}})
+        self.assertEqual(dev.get("/hello").status, 403)
+        self.assert_only_files(files)
+
+
+class Examples(BuildCase):
+    def check(self, name: str) -> None:
+        self.assertEqual(command("init", "--example", name, folder=self.project({})).returncode, 0)
+        dev = self.enterContext(Dev(self.folder / name, environment=self.environment))
+        created = dev.get("/notes", method="POST", body=b'{"text": "a"}')
+        self.assertEqual(created.status, 201, dev.process.output)
+        path = "/notes/" + json.loads(created.body)["id"]
+        self.assertEqual(dev.get(path, method="PUT", body=b'{"text": "b"}').status, 200)
+        self.assertEqual(json.loads(dev.get("/notes").body), [{"id": os.path.basename(path), "text": "b"}])
+        self.assertEqual((dev.get(path, method="DELETE").status, dev.get(path).status), (204, 404))
+
+    def test_serverless(self) -> None:
+        self.check("notes-serverless")
+
+    @full_only
+    def test_cdk(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/cdk/venv")
+        self.check("notes-cdk")
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,59 @@
+"""`tidegate import` for files of Kubernetes manifests."""
+import json
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+import yaml
+
+from support.harness import binary
+
+INGRESS = """apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  name: {}
+  annotations:
+    nginx.ingress.kubernetes.io/{}
+spec:
+  rules: [{{host: a.test, http: {{paths: [{{path: /a, pathType: Prefix, backend: {{service: {{name: shop, port: {{number: 80}}}}}}}}]}}}}]
+"""
+DOCUMENTS = [
+    INGRESS.format("snippet", "server-snippet: deny all;"), "apiVersion: v1\nkind: Service\n",
+    INGRESS.format("guarded", "auth-url: http://auth.test/"), INGRESS.format("tuned", "proxy-buffer-size: 8k")]
+
+
+class ManifestImportTests(unittest.TestCase):
+    def report(self, text, code=0, encoding="utf-8"):
+        with tempfile.TemporaryDirectory() as folder:
+            (pathlib.Path(folder) / "all.yaml").write_text(text, encoding)
+            done = subprocess.run([binary(), "import", "--json", "all.yaml"], cwd=folder, capture_output=True, text=True, timeout=60)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return json.loads(done.stdout)
+
+    def test_documents_and_lists_give_the_same_report(self):
+        listed = {"apiVersion": "v1", "kind": "List", "items": [yaml.safe_load(each) for each in DOCUMENTS]}
+        for text in ("---\n# a comment\n---\n".join(DOCUMENTS), yaml.dump(listed), json.dumps(listed, indent="\t")):
+            report = self.report(text)
+            self.assertEqual(self.report(text, encoding="utf-16"), report)
+            routes = {
+                api["name"]: [(each["host"], each["path"], each["authorization"]) for each in api["routes"]] for api in report["apis"]}
+            self.assertEqual(routes, {"snippet": [], "guarded": [("a.test", "/a", "CUSTOM")], "tuned": [("a.test", "/a", "NONE")]})
+            self.assertRegex("\n".join(report["unsupported"]), r"^all.yaml:\d+:\d+: Ingress snippet is refused: .*/server-snippet .*$")
+            self.assertRegex("\n".join(report["warnings"]), r"^.*Ingress tuned: .*/proxy-buffer-size has no effect.*$")
+
+    def test_errors_name_their_place(self):
+        for text, error in [
+                (INGRESS.format("a", "limit-rps: many"), "all.yaml:15:5: .*limit-rps must be a whole number"),
+                (DOCUMENTS[2].replace("networking.k8s.io/v1", "extensions/v1beta1"), "all.yaml:10:1: .*convert it"),
+                (DOCUMENTS[2].replace("annotations", "annotation"), "all.yaml:14:3: .*no field `metadata.annotation`"),
+                (DOCUMENTS[2].replace("http: {", "htp: {"), "no field `spec.rules.0.htp`"),
+                (DOCUMENTS[2].replace("{number: 80}", "80"), "needs a `port`"),
+                (DOCUMENTS[2].replace("Ingress", "ingress"), "all.yaml:11:1: `kind` must be"),
+                ("a: [\n", "all.yaml:11:1: is not YAML"), ("a: b\n", "all.yaml:10:1: .*no `kind`")]:
+            self.assertRegex(self.report(DOCUMENTS[3] + "---\n" + text, code=1)["errors"][0], error)
+
+    def test_a_protection_under_another_prefix_is_refused_unless_it_is_a_repetition(self):
+        for prefix, ranges, refusals in [("ingress.kubernetes", 8, 0), ("ingress.kubernetes", 16, 1), ("nginx.ingres.kubernetes", 8, 1)]:
+            lines = f"whitelist-source-range: 10.0.0.0/8\n    {prefix}.io/whitelist-source-range: 10.0.0.0/{ranges}"
+            self.assertEqual(len(self.report(INGRESS.format("a", lines))["unsupported"]), refusals, lines)

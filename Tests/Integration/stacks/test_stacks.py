@@ -1,0 +1,190 @@
+"""Stacks under `tidegate run`: deployment to a cluster with function code, revisions that are refused, and what a template declares."""
+import concurrent.futures
+import hashlib
+import io
+import json
+import os
+import shutil
+import socket
+import stat
+import unittest
+import zipfile
+
+from support.cluster_nodes import KEY
+from support.harness import free_port, loopback, wait_until
+from support.serverless import AUTHORIZED, Project, command, function, get, node_settings, node_with, reload, returning, template, write
+
+STACK = [{"template": "app/template.yaml"}]
+
+
+def archive(entries):
+    """A zip file. An entry whose content is a tuple is a symbolic link."""
+    buffer = io.BytesIO()
+    with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as out:
+        for name, content in entries.items():
+            info = zipfile.ZipInfo(name)
+            info.compress_type = zipfile.ZIP_DEFLATED
+            info.external_attr = ((stat.S_IFLNK | 0o777) if isinstance(content, tuple) else (stat.S_IFREG | 0o644)) << 16
+            out.writestr(info, content[0] if isinstance(content, tuple) else content)
+    return buffer.getvalue()
+
+
+def body(gateway, path="/hello"):
+    response = get(gateway.port(), path)
+    return response.body.decode() if response.status == 200 else response.status
+
+
+class Cluster(unittest.TestCase):
+    def member(self, name, seeds, files=None, **sections):
+        config = node_settings(cluster={"listen": loopback(free_port()), "seeds": seeds, "keys": [KEY]}, **sections)
+        config["node"]["name"] = name
+        return config, files or {}
+
+    def start(self, member):
+        return self.enterContext(node_with(*member))
+
+    def test_a_stack_reaches_nodes_that_have_neither_template_nor_code_and_survives_their_restart(self):
+        data = os.urandom(9 << 20)  # several pieces on the peer link
+        code = ("exports.handler = async () => ({statusCode: 200, body: require('crypto').createHash('sha256')"
+                ".update(require('fs').readFileSync('data.bin')).digest('hex') + require('shared')});")
+        layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer.zip"}}
+        first = self.start(self.member("a", [], {
+            "app/template.yaml": template(Hello=function(Layers=[{"Ref": "Shared"}]), Shared=layer), "app/src/index.js": code,
+            "app/src/data.bin": data, "app/layer.zip": archive({"nodejs/node_modules/shared/index.js": "module.exports = '!';"})},
+            stacks=STACK))
+        expected = hashlib.sha256(data).hexdigest() + "!"
+        second = self.start(self.member("b", [first.config["cluster"]["listen"]]))
+        wait_until(lambda: body(second) == expected, "the second node runs the function", 60)
+        write(first.folder, {"app/src/index.js": returning("two")})
+        self.assertEqual(reload(first)[0], 200)
+        wait_until(lambda: body(second) == "two", "the second node runs the new code", 60)
+        first.stop()
+        second.stop()
+        second.start()
+        self.assertEqual(body(second), "two")
+
+    def test_a_node_without_an_admin_token_does_not_run_functions_that_others_deploy(self):
+        first = self.start(self.member("a", [], {"app/template.yaml": template(Hello=function()), "app/src/index.js": returning("hi")},
+                                       stacks=STACK))
+        config, files = self.member("b", [first.config["cluster"]["listen"]])
+        del config["admin"]["token"]
+        second = self.start((config, files))
+        wait_until(lambda: "admin.token" in second.admin("/deployments").text, "the second node reports why it refuses the stack")
+        self.assertEqual((body(first), body(second)), ("hi", 404))
+
+
+class Revisions(unittest.TestCase):
+    def start(self, files, **sections):
+        return self.enterContext(node_with(node_settings(**{"stacks": STACK, **sections}), files))
+
+    def test_a_call_in_flight_finishes_on_the_old_code(self):
+        with socket.create_server(("127.0.0.1", 0)) as barrier, concurrent.futures.ThreadPoolExecutor() as pool:
+            barrier.settimeout(30)
+            waiting = ("exports.handler = async () => { await new Promise(done => "
+                       f"require('net').connect({barrier.getsockname()[1]}, '127.0.0.1').on('close', done).resume());"
+                       "return {statusCode: 200, body: require('fs').readFileSync('version', 'utf8')}; };")
+            gateway = self.start({"app/template.yaml": template(Hello=function()), "app/src/index.js": waiting, "app/src/version": "old"})
+            slow = pool.submit(body, gateway)
+            connection, _ = barrier.accept()
+            write(gateway.folder, {"app/src/index.js": returning("new"), "app/src/version": "new"})
+            self.assertEqual(reload(gateway)[0], 200)
+            self.assertEqual(body(gateway), "new")
+            connection.close()
+            self.assertEqual(slow.result(), "old")
+
+    def test_a_broken_revision_is_refused_and_the_old_one_serves_also_after_a_restart(self):
+        good = template(Hello=function(), Rest=function("/rest", "Api"))
+        hosts = {"ServerlessHttpApi": {"hosts": ["*"]}, "ServerlessRestApi": {"hosts": ["rest.test"]}}
+        gateway = self.start({"app/template.yaml": good, "app/src/index.js": returning("good")}, stacks=[{**STACK[0], "apis": hosts}])
+        for broken, cause in (
+                ("Resources: [", "template.yaml"),
+                ({**good, "Resources": {**good["Resources"], "Hello": function(CodeUri="absent")}}, "absent"),
+                ({**good, "Resources": {**good["Resources"], "Rest": function("/rest", "Api",
+                    event={"Auth": {"Authorizer": "Undefined"}})}}, "Undefined"),
+                ({**good, "Resources": {**good["Resources"], "Hello": function(
+                    Environment={"Variables": {"A": {"Fn::ImportValue": "shared-topic"}}})}}, "shared-topic")):
+            write(gateway.folder, {"app/template.yaml": broken})
+            status, text = reload(gateway)
+            self.assertNotEqual(status, 200, cause)
+            self.assertIn(cause, text)
+            self.assertEqual(body(gateway), "good")
+        gateway.stop()
+        shutil.rmtree(gateway.folder / "app")
+        gateway.start()
+        self.assertEqual((body(gateway), get(gateway.port(), "/Prod/rest", host="rest.test").body), ("good", b"good"))
+
+    def test_two_stacks_of_one_template_both_survive_its_loss(self):
+        stacks = [{**STACK[0], "name": name, "apis": {"ServerlessHttpApi": {"hosts": [f"{name}.test"]}}} for name in ("one", "two")]
+        gateway = self.start({"app/template.yaml": template(Hello=function()), "app/src/index.js": returning("good")}, stacks=stacks)
+        gateway.stop()
+        shutil.rmtree(gateway.folder / "app")
+        gateway.start()
+        self.assertEqual([get(gateway.port(), "/hello", host=host).body for host in ("one.test", "two.test")], [b"good", b"good"])
+
+    def test_unchanged_code_is_the_same_revision_and_withdrawn_code_is_deleted(self):
+        gateway = self.start({"app/template.yaml": template(Hello=function()), "app/src/index.js": returning("same")})
+        write(gateway.folder, {"app/src/index.js": returning("same")})
+        self.assertEqual([api["outcome"] for api in json.loads(reload(gateway)[1])["deployments"]], ["unchanged"])
+        archives = gateway.folder / "var/functions/archives"
+        self.assertEqual(len(list(archives.iterdir())), 1)
+        gateway.write({**gateway.config, "stacks": []})
+        self.assertEqual(reload(gateway)[0], 200)
+        self.assertEqual((body(gateway), list(archives.iterdir())), (404, []))
+
+    def test_keys_usage_plans_and_domains_of_a_template_are_served(self):
+        secret = "a-key-of-twenty-or-more-characters"
+        api = {"Ref": "Api"}
+        gateway = self.start({"app/src/index.js": returning("in"), "app/template.yaml": template(
+            Api={"Type": "AWS::Serverless::Api", "Properties": {"StageName": "live", "Auth": {"ApiKeyRequired": True}}},
+            Hello=function("/hello", "Api", event={"RestApiId": api}),
+            Key={"Type": "AWS::ApiGateway::ApiKey", "Properties": {"Enabled": True, "Value": secret}},
+            Plan={"Type": "AWS::ApiGateway::UsagePlan",
+                  "Properties": {"ApiStages": [{"ApiId": api, "Stage": "live"}], "Quota": {"Limit": 2, "Period": "MONTH"}}},
+            Link={"Type": "AWS::ApiGateway::UsagePlanKey",
+                  "Properties": {"KeyId": {"Ref": "Key"}, "KeyType": "API_KEY", "UsagePlanId": {"Ref": "Plan"}}},
+            Domain={"Type": "AWS::ApiGateway::DomainName", "Properties": {"DomainName": "shop.test"}},
+            Mapping={"Type": "AWS::ApiGateway::BasePathMapping",
+                     "Properties": {"DomainName": {"Ref": "Domain"}, "BasePath": "v1", "RestApiId": api, "Stage": "live"}})})
+        key = [("x-api-key", secret)]
+        statuses = [get(gateway.port(), "/live/hello").status, get(gateway.port(), "/live/hello", key).status,
+                    get(gateway.port(), "/v1/hello", key, host="shop.test").status, get(gateway.port(), "/live/hello", key).status]
+        self.assertEqual(statuses, [403, 200, 200, 429])
+        self.assertNotIn(secret, gateway.admin("/config", fields=AUTHORIZED).text)
+
+
+class Packages(unittest.TestCase):
+    def validate(self, files, code, prepare=None):
+        config = node_settings(functions={"f": {"runtime": "nodejs20.x", "handler": "index.handler", "code": code}})
+        with Project({"tidegate.yaml": config, **files}) as folder:
+            if prepare:
+                prepare(folder)
+            result = command("validate", folder=folder)
+            self.assertFalse((folder / "var").exists(), "validate must not write to the data folder")
+            return result
+
+    def test_entries_that_leave_the_folder_are_refused(self):
+        for entries in ({"../out": "x"}, {"/etc/out": "x"}, {"a/../../out": "x"}, {"link": ("/etc",)}, {"a/link": ("../..",)},
+                        {"here": (".",), "link": ("here/..",)}):
+            result = self.validate({"code.zip": archive({"index.js": "", **entries})}, "code.zip")
+            self.assertEqual(result.returncode, 1, entries)
+            self.assertIn("function's folder", result.stderr)
+        self.assertEqual(self.validate({"code.zip": archive({"index.js": "", "bin/tool": ("../index.js",)})}, "code.zip").returncode, 0)
+        linked = self.validate({"src/index.js": ""}, "src", lambda folder: (folder / "src/secret").symlink_to("../tidegate.yaml"))
+        self.assertIn("the link secret", linked.stderr)
+
+    def test_code_that_is_too_large_absent_or_no_zip_is_refused(self):
+        too_large = self.validate({"src/big": ""}, "src", lambda folder: os.truncate(folder / "src/big", 251 << 20))
+        for result, cause in ((too_large, "250 MiB"), (self.validate({}, "absent"), "absent"),
+                              (self.validate({"code.zip": "text"}, "code.zip"), "as a zip file")):
+            self.assertEqual(result.returncode, 1)
+            self.assertIn(cause, result.stderr)
+            self.assertIn("functions.f", result.stderr)
+
+    def test_a_file_is_never_written_through_a_link(self):
+        code = archive({"index.js": returning(""), "real/keep": "", "link": ("real",), "link/file": "x"})
+        config = node_settings(stacks=STACK)
+        with Project({"tidegate.yaml": config, "app/template.yaml": template(Hello=function(CodeUri="c.zip")),
+                      "app/c.zip": code}) as folder:
+            result = command("run", folder=folder)
+            self.assertEqual(result.returncode, 1)
+            self.assertIn("cannot unpack into link", result.stderr)

@@ -1,0 +1,1 @@
+"""What the integration tests, the parity tests and the benchmarks share. ../README.md lists the main modules."""
