@@ -15,7 +15,8 @@ class Client:
 
     def __enter__(self):
         self.process = subprocess.Popen(
-            [ENVIRONMENT / "python3", ROOT / "Tests/Integration/aws_client.py"], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+            [ENVIRONMENT / "python3", ROOT / "Tests/Integration/support/aws_client.py"],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         return self
 
     def __exit__(self, *_):
