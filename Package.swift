@@ -31,7 +31,7 @@ func settings(_ level: Level) -> [SwiftSetting] {
     case (.command, false): ["-Onone", "-disable-cmo", "-assert-config", "Release", unchecked]
     case (.background, true), (.command, true): ["-Onone", "-disable-cmo"]
     }
-  flags += ["-Xfrontend", "-disable-llvm-verify"]
+  flags += ["-Xfrontend", "-disable-llvm-verify", "-no-emit-module-separately-wmo"]
   if isQuick {
     // The unit tests link these modules.
     flags += ["-enable-testing", "-assert-config", "Debug", "-DTEST_HOOKS"]
@@ -111,10 +111,11 @@ let product: [Target] = [
     "DataPlane/Gateway", .requestPath,
     ["Runtime", "Proxy", "Cache", "VTL", "JSONSchema", "APIModel", "AWSWire", "Auth", "WAF", "CPCRE2", "CZlib", "CBrotli"]),
 
+  module("Inputs/OpenAPI", .background, ["Runtime", "VTL", "JSONSchema", "APIModel"]),
   module("Inputs/CloudFormation", .background, ["Runtime", "APIModel"]),
   module(
     "Inputs/Config", .background,
-    ["Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "WAF", "Yams", "CIDN2"]),
+    ["Runtime", "Proxy", "VTL", "APIModel", "OpenAPI", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "WAF", "Yams", "CIDN2"]),
   module("Inputs/Kubernetes", .background, ["Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "Catalog", "Config", "CPCRE2"]),
 
   module("Cluster/Records", .background, ["Runtime", "CRaft"]),
@@ -134,7 +135,7 @@ let product: [Target] = [
 
   module(
     "Management/ControlPlane", .command,
-    ["Runtime", "Proxy", "APIModel", "AWSWire", "Auth", "Catalog", "CloudFormation", "Events", "Records", "WAF"]),
+    ["Runtime", "Proxy", "APIModel", "OpenAPI", "AWSWire", "Auth", "Catalog", "CloudFormation", "Events", "Records", "WAF"]),
   module(
     "Management/Admin", .command,
     [
@@ -146,7 +147,8 @@ let product: [Target] = [
   module(
     "Server/Node", .background,
     [
-      "ACME", "APIModel", "AWSWire", "Admin", "Auth", "Cache", "Catalog", "CloudFormation", "Config", "ControlPlane", "DNS", "Functions",
+      "ACME", "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "Cache", "Catalog", "CloudFormation", "Config", "ControlPlane", "DNS",
+      "Functions",
       "Events", "Gateway", "Gossip", "MasterProcess", "Observability", "Proxy", "Records", "Runtime", "Storage", "Telemetry", "VTL",
       "Kubernetes", "WAF", "Yams",
     ]),
@@ -160,7 +162,8 @@ let product: [Target] = [
   module(
     "CLI/DevTools", .background,
     [
-      "APIModel", "AWSWire", "Admin", "Auth", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Functions", "Gateway", "Events",
+      "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Functions",
+      "Gateway", "Events",
       "Kubernetes", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
     ]),
   .executableTarget(
@@ -173,11 +176,11 @@ let tests: [Target] = [
   unitTests("ProxyTests", ["Proxy"]),
   unitTests("CacheTests", ["Cache", "disk-writer"]),
   unitTests("FunctionsTests", ["Functions"]),
-  unitTests("GatewayTests", ["Gateway", "Cache"]),
+  unitTests("GatewayTests", ["Gateway", "OpenAPI", "Cache"]),
   unitTests("GossipTests", ["Gossip", "SimulationKit"]),
   unitTests("RecordsTests", ["Records", "RecordSimulation", "Runtime"]),
   unitTests("VTLTests", ["VTL", "Runtime"]),
-  unitTests("CloudFormationTests", ["CloudFormation", "APIModel", "Runtime"]),
+  unitTests("CloudFormationTests", ["CloudFormation", "OpenAPI", "APIModel", "Runtime"]),
   unitTests("AWSWireTests", ["AWSWire", "Runtime"]),
   unitTests("CatalogTests", ["Catalog", "APIModel", "Runtime"]),
   unitTests("EventsTests", ["Events", "RecordSimulation"]),
@@ -199,7 +202,7 @@ let tests: [Target] = [
   testProgram("simulate-records", "Simulation/SimulateRecords", .command, ["RecordSimulation", "Records"]),
 
   .target(name: "AllocationCount", path: "Tests/Tools/AllocationCount"),
-  testProgram("measure", "Tools/Measure", .requestPath, ["Runtime", "VTL", "Proxy", "Gateway", "AllocationCount"]),
+  testProgram("measure", "Tools/Measure", .requestPath, ["Runtime", "VTL", "Proxy", "Gateway", "OpenAPI", "AllocationCount"]),
   testProgram("disk-writer", "Tools/DiskWriter", .command, ["Cache", "Runtime"]),
   testProgram("sign-request", "Tools/SignRequest", .command, ["AWSWire", "Runtime"]),
 ]
@@ -215,7 +218,7 @@ let fuzzers: [Target] = [
   fuzzer("templates", "Templates", ["VTL"]),
   fuzzer("paths", "Paths", ["VTL"]),
   fuzzer("schemas", "Schemas", ["Gateway"]),
-  fuzzer("definitions", "Definitions", ["Gateway", "Runtime"]),
+  fuzzer("definitions", "Definitions", ["Gateway", "OpenAPI", "Runtime"]),
   fuzzer("stacks", "Stacks", ["CloudFormation", "APIModel", "Runtime"]),
   fuzzer("frames", "Frames", ["Gateway", "Proxy"]),
   fuzzer("tokens", "Tokens", ["Auth", "Runtime"]),

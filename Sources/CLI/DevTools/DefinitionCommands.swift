@@ -6,6 +6,7 @@ import Config
 import Foundation
 import Gateway
 import Node
+import OpenAPI
 import Runtime
 
 public enum DefinitionCommands {

@@ -2,6 +2,7 @@
 import APIModel
 import Gateway
 import Glibc
+import OpenAPI
 import Runtime
 
 @_silgen_name("LLVMFuzzerRunDriver")

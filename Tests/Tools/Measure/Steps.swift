@@ -2,6 +2,7 @@
 import APIModel
 import Gateway
 import JSONSchema
+import OpenAPI
 import Runtime
 import VTL
 

@@ -1,5 +1,6 @@
 // Tests that every property which AWS publishes has a role, and that the roles match what the readers do.
 import APIModel
+import OpenAPI
 import Testing
 
 @testable import CloudFormation

@@ -2,6 +2,7 @@
 import APIModel
 import Foundation
 import Gateway
+import OpenAPI
 import Testing
 
 @testable import Config

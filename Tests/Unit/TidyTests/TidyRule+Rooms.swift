@@ -17,6 +17,7 @@ enum House {
     "Records": ["Runtime", "CRaft", "Dispatch"],
     "JSONSchema": ["Runtime", "VTL", "CPCRE2", "CIDN2"],
     "APIModel": ["Runtime", "VTL", "JSONSchema"],
+    "OpenAPI": ["Runtime", "VTL", "JSONSchema", "APIModel"],
     "AWSWire": ["Runtime", "Proxy", "CEpoll", "COpenSSL", "CZlib", "Dispatch"],
     "Auth": ["Runtime", "Proxy", "AWSWire", "APIModel", "COpenSSL"],
     "WAF": ["Runtime", "Proxy", "VTL", "APIModel", "CPCRE2", "CVector", "COpenSSL", "CInjection", "CMaxMind"],
@@ -28,11 +29,11 @@ enum House {
     "Events": ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "Records", "Dispatch"],
     "Telemetry": ["Runtime", "Proxy", "APIModel"],
     "ControlPlane": [
-      "Runtime", "Proxy", "APIModel", "AWSWire", "Auth", "Catalog", "CloudFormation", "Dispatch", "Events", "Records", "WAF",
+      "Runtime", "Proxy", "APIModel", "OpenAPI", "AWSWire", "Auth", "Catalog", "CloudFormation", "Dispatch", "Events", "Records", "WAF",
     ],
     "MasterProcess": ["CEpoll", "CSignalStacks", "Foundation", "Runtime"],
     "Config": [
-      "Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "WAF", "Yams", "CYaml", "CIDN2",
+      "Runtime", "Proxy", "VTL", "APIModel", "OpenAPI", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "WAF", "Yams", "CYaml", "CIDN2",
       "Foundation",
     ],
     "Observability": ["CEpoll", "Config", "Dispatch", "Gateway", "Proxy", "Runtime", "Telemetry"],
@@ -42,7 +43,8 @@ enum House {
       "Events", "Observability", "Proxy", "Runtime", "Telemetry",
     ],
     "Node": [
-      "ACME", "APIModel", "AWSWire", "Admin", "Auth", "CEpoll", "COpenSSL", "Cache", "Catalog", "CloudFormation", "Config", "ControlPlane",
+      "ACME", "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "CEpoll", "COpenSSL", "Cache", "Catalog", "CloudFormation", "Config",
+      "ControlPlane",
       "DNS", "Dispatch", "Foundation", "Functions", "Gateway", "Gossip", "JSONSchema", "MasterProcess", "Observability", "Proxy", "Runtime",
       "Events", "Kubernetes", "Records", "Storage", "Telemetry", "VTL", "WAF", "Yams",
     ],
@@ -51,7 +53,8 @@ enum House {
       "Proxy", "Runtime", "Storage",
     ],
     "DevTools": [
-      "APIModel", "AWSWire", "Admin", "Auth", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Foundation", "Functions",
+      "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Foundation",
+      "Functions",
       "Events", "Gateway", "Kubernetes", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
     ],
     "tidegate": ["DevTools", "Commands", "Node", "Config", "Runtime", "CBuildInfo", "ArgumentParser", "Foundation"],
@@ -81,14 +84,14 @@ enum House {
     if file.room == "RecordSimulation" { return Set(["Runtime", "Records"]).union(toolchain) }
     if file.room == "SimulateRecords" { return Set(["Records", "RecordSimulation"]).union(toolchain) }
     if file.room == "Measure" {
-      return Set(["Runtime", "VTL", "JSONSchema", "APIModel", "Proxy", "Gateway", "AllocationCount"]).union(toolchain)
+      return Set(["Runtime", "VTL", "JSONSchema", "APIModel", "Proxy", "Gateway", "OpenAPI", "AllocationCount"]).union(toolchain)
     }
     if file.room == "DiskWriter" { return Set(["Runtime", "Cache", "Dispatch"]).union(toolchain) }
     if file.room == "TidyTests" { return ["Testing", "Foundation"] }
     guard file.room.hasSuffix("Tests"), let below = rooms[String(file.room.dropLast(5))] else { return nil }
     let usesRecords: Bool = ["RecordsTests", "ControlPlaneTests", "EventsTests"].contains(file.room)
     let simulation: Set<String> = usesRecords ? ["RecordSimulation"] : file.room == "GossipTests" ? ["SimulationKit"] : []
-    return below.union(toolchain).union(simulation).union(["Testing", "Foundation", String(file.room.dropLast(5))])
+    return below.union(toolchain).union(simulation).union(["Testing", "Foundation", "OpenAPI", String(file.room.dropLast(5))])
   }
 }
 

@@ -4,6 +4,7 @@ import Auth
 import CloudFormation
 import Config
 import Gateway
+import OpenAPI
 import Runtime
 
 struct APIInspection {

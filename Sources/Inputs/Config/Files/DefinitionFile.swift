@@ -1,5 +1,6 @@
 // Parses a definition file, YAML or JSON, into a document, and imports the document as an API definition.
 import APIModel
+import OpenAPI
 import Runtime
 
 /// Why a file holds no document, and where.

@@ -98,3 +98,13 @@ extension APIDefinition {
     }
   }
 }
+
+extension APIDefinition {
+  /// API Gateway developer guide, "Amazon API Gateway quotas": integration timeout.
+  public static func defaultTimeoutMilliseconds(_ kind: Kind) -> Int {
+    switch kind {
+    case .rest: 29_000
+    case .http: 30_000
+    }
+  }
+}

@@ -65,7 +65,7 @@ public struct MappingAction: Hashable, Sendable {
   }
 
   /// RFC 9110 section 5.6.2.
-  static func isToken(_ name: String) -> Bool {
+  package static func isToken(_ name: String) -> Bool {
     !name.isEmpty
       && name.utf8.allSatisfy { byte in
         switch byte {

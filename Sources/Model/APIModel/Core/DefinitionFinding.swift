@@ -63,7 +63,7 @@ public struct DefinitionFindings {
 
   public init() {}
 
-  func count(_ severity: DefinitionFinding.Severity) -> Int { counts[severity.rawValue] }
+  package func count(_ severity: DefinitionFinding.Severity) -> Int { counts[severity.rawValue] }
 
   public mutating func add(_ severity: DefinitionFinding.Severity, _ pointer: DocumentPointer, _ message: String, suggestion: String? = nil)
   {

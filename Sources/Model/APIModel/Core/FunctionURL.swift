@@ -60,7 +60,7 @@ public struct FunctionURL: Hashable, Sendable {
   }
 
   /// The API that serves the content of a document.
-  static func definition(_ content: JSONValue) throws(Invalid) -> APIDefinition {
+  package static func definition(_ content: JSONValue) throws(Invalid) -> APIDefinition {
     let url: FunctionURL = try FunctionURL(function: content["function"]?.stringValue ?? "", settings: content["settings"] ?? .null)
     var integration: APIDefinition.Integration = APIDefinition.Integration(kind: .awsProxy)
     (integration.uri, integration.httpMethod, integration.payloadFormatVersion) = (url.function, "POST", "2.0")

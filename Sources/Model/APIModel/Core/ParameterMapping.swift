@@ -100,7 +100,9 @@ public enum MappingSource: Hashable, Sendable {
   }
 
   /// Behind the prefix, if the text has it.
-  static func rest(_ text: String, _ prefix: String) -> String? { text.hasPrefix(prefix) ? String(text.dropFirst(prefix.count)) : nil }
+  package static func rest(_ text: String, _ prefix: String) -> String? {
+    text.hasPrefix(prefix) ? String(text.dropFirst(prefix.count)) : nil
+  }
 
   /// Behind the dot of that number.
   static func dots(_ text: String, _ count: Int) -> String.Index? {
@@ -118,7 +120,7 @@ public enum MappingSource: Hashable, Sendable {
   }
 
   /// Stage variable names (API Gateway developer guide, "Amazon API Gateway stage variables reference"): letters, digits, underscore.
-  static func isVariable(_ name: String) -> Bool {
+  package static func isVariable(_ name: String) -> Bool {
     !name.isEmpty
       && name.utf8.allSatisfy { byte in
         switch byte {

@@ -221,3 +221,22 @@ private struct RouteKeyParser {
     }
   }
 }
+
+extension RouteKey.Segment {
+  /// The name under which a request's value is found.
+  public var parameterName: String? {
+    switch self {
+    case .literal: nil
+    case .parameter(let name), .greedy(let name): name
+    }
+  }
+
+  /// As it stands in a path.
+  public var text: String {
+    switch self {
+    case .literal(let text): text
+    case .parameter(let name): "{\(name)}"
+    case .greedy(let name): "{\(name)+}"
+    }
+  }
+}

@@ -4,7 +4,7 @@ import Runtime
 
 public enum SchemaReferences {
   /// What stands under a keyword.
-  enum Holding {
+  package enum Holding {
     case schema
     case schemas
     /// One schema, or several: `items`.
@@ -15,7 +15,7 @@ public enum SchemaReferences {
     case data
   }
 
-  static func holding(_ keyword: String) -> Holding {
+  package static func holding(_ keyword: String) -> Holding {
     switch keyword {
     case "$ref": .reference
     case "properties", "patternProperties", "definitions", "$defs", "dependentSchemas", "dependencies": .named
@@ -29,7 +29,7 @@ public enum SchemaReferences {
   }
 
   /// The schema with each reference replaced. It has been read before, so its depth is bounded.
-  static func mapped(_ schema: JSONValue, _ replace: (String) -> String) -> JSONValue {
+  package static func mapped(_ schema: JSONValue, _ replace: (String) -> String) -> JSONValue {
     rewritten(schema) { name, value in
       guard name == "$ref", case .string(let text) = value else { return value }
       return .string(replace(text))
@@ -37,7 +37,7 @@ public enum SchemaReferences {
   }
 
   /// The names of the models that a schema refers to.
-  static func models(in schema: JSONValue) -> [String] {
+  package static func models(in schema: JSONValue) -> [String] {
     var names: [String] = []
     _ = mapped(schema) { reference in
       if let rest = MappingSource.rest(reference, APIDefinition.schemaPrefix) { names.append(String(rest.prefix { $0 != "/" })) }
@@ -75,4 +75,9 @@ public enum SchemaReferences {
 extension SchemaError {
   /// The steps from its schema to its place.
   public var way: [String] { DocumentPointer(fragment: "#" + pointer.replacing("%", with: "%25"))?.tokens ?? [] }
+}
+
+extension APIDefinition {
+  /// What stands before a model's name where a schema refers to it.
+  public static let schemaPrefix = "#/components/schemas/"
 }

@@ -9,6 +9,7 @@ import Events
 import Foundation
 import Functions
 import Gateway
+import OpenAPI
 import Proxy
 import Runtime
 

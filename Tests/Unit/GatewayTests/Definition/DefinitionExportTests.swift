@@ -3,6 +3,7 @@ import Testing
 
 @testable import APIModel
 @testable import Gateway
+@testable import OpenAPI
 
 @Suite struct DefinitionExportTests {
   @Test(arguments: [

@@ -4,6 +4,7 @@ import Testing
 
 @testable import APIModel
 @testable import Gateway
+@testable import OpenAPI
 
 /// Changes a document at random: values take each other's places, members go, come twice, or get another's name.
 private struct Mutation {

@@ -5,6 +5,7 @@ import Testing
 
 @testable import APIModel
 @testable import Gateway
+@testable import OpenAPI
 
 enum Sample {
   /// A document of Tests/Vectors/definitions.

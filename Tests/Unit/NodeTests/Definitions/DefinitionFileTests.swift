@@ -1,5 +1,6 @@
 import APIModel
 import Gateway
+import OpenAPI
 import Runtime
 import Testing
 

@@ -3,6 +3,7 @@
 import APIModel
 import Foundation
 import Gateway
+import OpenAPI
 import Runtime
 import Testing
 

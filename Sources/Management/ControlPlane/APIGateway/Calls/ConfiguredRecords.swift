@@ -1,6 +1,7 @@
 // Shows the catalog as records, so that the same Get calls read the resources of other origins and the stored ones.
 import APIModel
 import Catalog
+import OpenAPI
 import Runtime
 
 final class ConfiguredRecords: RecordReader {

@@ -1,5 +1,6 @@
 // Imports OpenAPI documents into REST APIs, and exports the deployment of a stage.
 import APIModel
+import OpenAPI
 import Proxy
 import Runtime
 

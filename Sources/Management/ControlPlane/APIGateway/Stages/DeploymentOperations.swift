@@ -1,5 +1,6 @@
 // The deployments of a REST API. Edits to the API take effect only through one.
 import APIModel
+import OpenAPI
 import Runtime
 
 enum DeploymentOperations {

@@ -1,5 +1,6 @@
 // The records of stages and deployments, which both versions of the API share.
 import APIModel
+import OpenAPI
 import Runtime
 
 extension GatewayRequest {

@@ -1,5 +1,6 @@
 // Imports the OpenAPI document of a call, and checks that the API's record keeps what the document asks for.
 import APIModel
+import OpenAPI
 import Runtime
 
 /// An OpenAPI document from a call. It is imported from memory, so no `$ref` or include can name a file of the node.

@@ -1,5 +1,6 @@
 // Creates, reads, updates, deletes, imports and exports HTTP and WebSocket APIs.
 import APIModel
+import OpenAPI
 import Proxy
 import Runtime
 

@@ -1,5 +1,6 @@
 // Turns the record of an HTTP or WebSocket API into the document that is deployed.
 import APIModel
+import OpenAPI
 import Runtime
 
 struct V2Definition {

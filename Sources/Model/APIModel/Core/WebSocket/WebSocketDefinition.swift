@@ -27,6 +27,8 @@ public struct WebSocketDefinition: Hashable, Sendable {
   /// By route key.
   public var routes: [String: Route] = [:]
 
+  public init(routeSelection: SelectionExpression) { self.routeSelection = routeSelection }
+
   /// The media type under which an operation stores a model. Keys are free text, and validators look models up by media type.
   public static func modelType(_ index: Int) -> String { "model/\(index)" }
 

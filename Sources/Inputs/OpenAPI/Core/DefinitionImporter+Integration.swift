@@ -1,4 +1,5 @@
 // Owns the reading of an integration and its responses. What may be mapped is checked in DefinitionImporter+Mappings.swift.
+import APIModel
 import Runtime
 
 extension DefinitionImporter {
@@ -197,15 +198,5 @@ extension DefinitionImporter {
     // The default answers what no pattern takes.
     integration.responses =
       integration.responses.filter { $0.selectionPattern != nil } + integration.responses.filter { $0.selectionPattern == nil }
-  }
-}
-
-extension APIDefinition {
-  /// API Gateway developer guide, "Amazon API Gateway quotas": integration timeout.
-  public static func defaultTimeoutMilliseconds(_ kind: Kind) -> Int {
-    switch kind {
-    case .rest: 29_000
-    case .http: 30_000
-    }
   }
 }

@@ -1,4 +1,5 @@
 // Owns the reading of a document's outermost object: its format, what it says about the API as a whole, and the order of the rest.
+import APIModel
 import Runtime
 
 extension DefinitionImporter {

@@ -1,5 +1,6 @@
 // Owns the reading of security schemes, and of what each operation requires: an authorizer, IAM, an API key. What is required is also
 // listed as a protection, so that nobody serves it open who cannot enforce it.
+import APIModel
 import Runtime
 
 extension DefinitionImporter {

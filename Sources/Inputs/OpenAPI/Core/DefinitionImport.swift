@@ -1,35 +1,5 @@
-// Owns the import of an OpenAPI or Swagger document as its caller sees it: what can be chosen, and what comes out.
-
-/// How a document is read.
-public struct DefinitionImportOptions: Sendable {
-  /// What to make of the base path of a document (API Gateway developer guide, "Set the OpenAPI basePath property").
-  public enum BasePath: String, Sendable, CaseIterable {
-    /// Paths are as written.
-    case ignore
-    /// The base path stands before each.
-    case prepend
-    /// As `prepend`, without the base path's first part.
-    case split
-  }
-
-  /// What to make of an API that exists (same guide, "Import an OpenAPI file to update an existing API definition").
-  public enum Mode: Sendable {
-    case overwrite
-    /// The document's methods, models and so on replace those of the same name; all others stay.
-    case merge(into: APIDefinition)
-  }
-
-  public var kind: APIDefinition.Kind
-  public var basePath = BasePath.ignore
-  public var mode = Mode.overwrite
-  public var failsOnWarnings = false
-  /// The document belongs to a revision that was accepted earlier. It keeps serving, so a protection that an earlier release ignored
-  /// with a warning is still a warning.
-  public var isStored: Bool = false
-  public var limits = DefinitionLimits()
-
-  public init(kind: APIDefinition.Kind) { self.kind = kind }
-}
+// Owns the import of an OpenAPI or Swagger document as its caller sees it.
+import APIModel
 
 /// What a definition asks to be protected by, and where: a build that does not enforce it must not serve it.
 public struct DefinitionProtection: Hashable, Sendable {

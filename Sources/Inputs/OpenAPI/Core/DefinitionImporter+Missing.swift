@@ -1,4 +1,5 @@
 // Traces values that the user has yet to supply to the operations that depend on them, so that those operations are never served.
+import APIModel
 import Runtime
 
 extension DefinitionImporter {

@@ -1,4 +1,5 @@
 // Decides whether a member that the importer would ignore is a misspelled or misplaced protection.
+import APIModel
 import Runtime
 
 extension DefinitionImporter {

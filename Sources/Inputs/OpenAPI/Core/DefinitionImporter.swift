@@ -1,5 +1,6 @@
 // Owns the state of one import and how values are taken out of a document: the right type or a finding, no key unread. What stands where
 // is in DefinitionImporter+*.swift.
+import APIModel
 import Runtime
 
 /// A value of a document and its place.

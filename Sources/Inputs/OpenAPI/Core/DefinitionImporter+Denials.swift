@@ -1,4 +1,5 @@
 // Finds the `Deny` statements of a resource policy that a slip keeps from matching any request.
+import APIModel
 import Runtime
 
 extension DefinitionImporter {

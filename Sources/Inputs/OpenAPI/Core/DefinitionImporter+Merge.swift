@@ -1,5 +1,6 @@
 // Owns the merging of a document into an API that exists (API Gateway developer guide, "Import an OpenAPI file to update an existing API
 // definition"): what the document defines replaces what bears the same name; all else stays.
+import APIModel
 
 extension DefinitionImporter {
   /// The existing API with the document's in it; where both cannot live together, a finding.

@@ -1,4 +1,5 @@
 // Owns the writing of security: the schemes of a document and what each operation requires.
+import APIModel
 import Runtime
 
 extension DefinitionExporter {

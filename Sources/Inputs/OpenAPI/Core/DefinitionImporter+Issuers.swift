@@ -1,4 +1,5 @@
 // Reads and writes the list of issuers that a JWT authorizer has in a REST API (API Gateway API reference, "JwtIssuerInput").
+import APIModel
 import Runtime
 
 extension ObjectRules {

@@ -1,4 +1,5 @@
 // Remembers the imports of the last few documents that the management API has deployed.
+import APIModel
 import Runtime
 
 /// An upload's check, the deployment, the review of its grants and the compiler all need the import of the same bytes. The compiler

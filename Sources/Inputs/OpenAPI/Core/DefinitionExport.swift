@@ -1,5 +1,6 @@
 // Owns the export of a definition: an OpenAPI 3.0 or Swagger 2.0 document, worded as AWS's GetExport words it. What was imported from an
 // export with all extensions is the definition again.
+import APIModel
 import Runtime
 
 /// What a document is to contain.
@@ -52,28 +53,6 @@ extension APIDefinition {
   public func exported(_ options: DefinitionExportOptions) -> JSONValue {
     var exporter = DefinitionExporter(self, options)
     return exporter.document()
-  }
-}
-
-/// Members in the order in which they were added.
-struct MemberList {
-  private(set) var members: [JSONMember] = []
-
-  var object: JSONValue { .object(members) }
-  var isEmpty: Bool { members.isEmpty }
-
-  mutating func add(_ name: String, _ value: JSONValue?) {
-    if let value { members.append(JSONMember(name, value)) }
-  }
-
-  mutating func add(_ name: String, _ text: String?) { add(name, text.map { .string($0) }) }
-
-  mutating func add(_ name: String, _ texts: [String]) {
-    if !texts.isEmpty { add(name, .array(texts.map { .string($0) })) }
-  }
-
-  mutating func add(_ name: String, texts values: NamedValues<String>) {
-    if !values.isEmpty { add(name, .object(values.map { JSONMember($0.name, .string($0.value)) })) }
   }
 }
 

@@ -1,4 +1,5 @@
 // Decides which mistakes in a document are warnings and which are errors. A mistake that could remove a protection is always an error.
+import APIModel
 import Runtime
 
 extension DefinitionImporter {

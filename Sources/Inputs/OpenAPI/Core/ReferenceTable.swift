@@ -1,4 +1,5 @@
 // Owns the following of references within a document, without searching a large object twice.
+import APIModel
 import Runtime
 
 /// Finds values by pointer and keeps the names of the objects that it went through.

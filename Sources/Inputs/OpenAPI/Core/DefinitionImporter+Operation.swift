@@ -1,5 +1,6 @@
 // Owns the reading of one operation: what a request has to bring and what a response may be. Its security and its integration are read
 // in files of their own.
+import APIModel
 
 import Runtime
 

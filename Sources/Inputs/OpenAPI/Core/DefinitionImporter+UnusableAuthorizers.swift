@@ -1,4 +1,5 @@
 // Warns about authorizers that can be enforced, but that some or all callers can never pass.
+import APIModel
 import Runtime
 
 extension DefinitionImporter {

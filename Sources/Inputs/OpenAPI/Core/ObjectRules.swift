@@ -1,5 +1,6 @@
 // Owns which members the objects of OpenAPI 3.0 and 3.1, Swagger 2.0 and AWS's extensions have. A member that is listed and that nothing
 // reads describes the API to people (summaries, examples, tags) and needs no finding.
+import APIModel
 
 /// What may stand in one kind of object.
 struct ObjectRules {
@@ -19,45 +20,6 @@ struct ObjectRules {
   }
 
   func knows(_ name: String) -> Bool { known.contains(name) }
-}
-
-/// AWS's extensions (API Gateway developer guide, "OpenAPI extensions for API Gateway").
-enum AWSExtension {
-  static let integration = "x-amazon-apigateway-integration"
-  static let anyMethod = "x-amazon-apigateway-any-method"
-  static let auth = "x-amazon-apigateway-auth"
-  static let authorizer = "x-amazon-apigateway-authorizer"
-  static let authType = "x-amazon-apigateway-authtype"
-  static let requestValidator = "x-amazon-apigateway-request-validator"
-  static let requestValidators = "x-amazon-apigateway-request-validators"
-  static let gatewayResponses = "x-amazon-apigateway-gateway-responses"
-  static let binaryMediaTypes = "x-amazon-apigateway-binary-media-types"
-  static let apiKeySource = "x-amazon-apigateway-api-key-source"
-  static let minimumCompressionSize = "x-amazon-apigateway-minimum-compression-size"
-  static let policy = "x-amazon-apigateway-policy"
-  static let cors = "x-amazon-apigateway-cors"
-  static let documentation = "x-amazon-apigateway-documentation"
-  static let endpointConfiguration = "x-amazon-apigateway-endpoint-configuration"
-  static let importExportVersion = "x-amazon-apigateway-importexport-version"
-  static let integrations = "x-amazon-apigateway-integrations"
-  static let tagValue = "x-amazon-apigateway-tag-value"
-  static let securityPolicy = "x-amazon-apigateway-security-policy"
-  static let endpointAccessMode = "x-amazon-apigateway-endpoint-access-mode"
-
-  /// Each with the object that it belongs to.
-  static let homes: [String: String] = [
-    integration: "an operation", anyMethod: "a path", auth: "an operation", authorizer: "a security scheme", authType: "a security scheme",
-    requestValidator: "the document or an operation", requestValidators: "the document", gatewayResponses: "the document",
-    binaryMediaTypes: "the document", apiKeySource: "the document", minimumCompressionSize: "the document", policy: "the document",
-    cors: "the document", documentation: "the document", endpointConfiguration: "the document or a server",
-    importExportVersion: "the document", integrations: "the components", tagValue: "a tag", securityPolicy: "the document",
-    endpointAccessMode: "the document",
-  ]
-
-  static let names = homes.keys.sorted()
-
-  /// Those of the document as a whole.
-  static let ofRoot = homes.filter { $0.value.hasPrefix("the document") }.keys.sorted().joined(separator: " ")
 }
 
 extension ObjectRules {

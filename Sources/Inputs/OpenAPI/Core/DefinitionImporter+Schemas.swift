@@ -1,5 +1,6 @@
 // Owns the reading of models: the schemas of a document, their references to each other, and the naming of schemas that stand inline.
 // What a schema accepts is compiled elsewhere.
+import APIModel
 import JSONSchema
 import Runtime
 
@@ -320,9 +321,4 @@ extension DefinitionImporter {
       cleared.formUnion(chain)
     }
   }
-}
-
-extension APIDefinition {
-  /// What stands before a model's name where a schema refers to it.
-  public static let schemaPrefix = "#/components/schemas/"
 }

@@ -1,4 +1,5 @@
 // Rewrites the document of a WebSocket API into the form of a REST API's, so that one importer and one pipeline serve both.
+import APIModel
 import Runtime
 
 /// A document with `x-tidegate-websocket`: each path is a slash and a route key, and has one operation with AWS's own values.

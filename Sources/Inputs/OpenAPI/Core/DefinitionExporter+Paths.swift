@@ -1,4 +1,5 @@
 // Owns the writing of paths, operations and integrations.
+import APIModel
 import Runtime
 
 extension DefinitionExporter {

@@ -1,4 +1,5 @@
 // Owns the base path of a document: `basePath` of Swagger, the servers of OpenAPI, and what an import makes of it.
+import APIModel
 
 extension DefinitionImporter {
   /// What stands before every path: empty, or a path that begins with a slash and ends without one.

@@ -1,4 +1,5 @@
 // Owns the reading of `paths`: into the resources of a REST API, or into the routes of an HTTP API.
+import APIModel
 import Runtime
 
 extension DefinitionImporter {
@@ -164,25 +165,6 @@ extension DefinitionImporter {
     } catch {
       fail(operation, error.description)
       return nil
-    }
-  }
-}
-
-extension RouteKey.Segment {
-  /// The name under which a request's value is found.
-  public var parameterName: String? {
-    switch self {
-    case .literal: nil
-    case .parameter(let name), .greedy(let name): name
-    }
-  }
-
-  /// As it stands in a path.
-  public var text: String {
-    switch self {
-    case .literal(let text): text
-    case .parameter(let name): "{\(name)}"
-    case .greedy(let name): "{\(name)+}"
     }
   }
 }

@@ -1,5 +1,6 @@
 // Owns the checks of parameter mappings: their targets, their sources, and whether a source is declared. Messages that AWS gives in the
 // same case begin with AWS's words.
+import APIModel
 import Runtime
 
 extension DefinitionImporter {
