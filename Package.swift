@@ -160,14 +160,19 @@ let product: [Target] = [
       "Storage",
     ]),
   module(
+    "CLI/Builds", .background,
+    [
+      "APIModel", "AWSWire", "Admin", "CEpoll", "CloudFormation", "Commands", "Config", "Functions", "Gateway", "MasterProcess", "Node",
+      "Proxy", "Runtime",
+    ]),
+  module(
     "CLI/DevTools", .background,
     [
-      "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Functions",
-      "Gateway", "Events",
-      "Kubernetes", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
+      "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "Builds", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Functions",
+      "Gateway", "Events", "Kubernetes", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
     ]),
   .executableTarget(
-    name: "tidegate", dependencies: ["DevTools", "Commands", "Node", "CBuildInfo", argumentParser], path: "Sources/CLI/tidegate",
+    name: "tidegate", dependencies: ["DevTools", "Builds", "Commands", "Node", "CBuildInfo", argumentParser], path: "Sources/CLI/tidegate",
     swiftSettings: settings(.command)),
 ]
 

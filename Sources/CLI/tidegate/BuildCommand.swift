@@ -1,6 +1,6 @@
 // The command `build`, with the texts of `--help`.
 import ArgumentParser
-import DevTools
+import Builds
 
 struct Build: ParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(

@@ -1,5 +1,6 @@
 // The commands for local development, `dev` and `invoke`, with the texts of `--help`.
 import ArgumentParser
+import Builds
 import DevTools
 import Foundation
 

@@ -26,7 +26,7 @@ HELLO = {"GET /hello": {"mock": {"status": 200, "body": "hello"}}}
 
 class Recipes(unittest.TestCase):
     def test_the_extra_has_what_the_binary_would_install(self):
-        server = re.search(r"let packages: .* = (.*)", (ROOT / "Sources/CLI/DevTools/LocalAWS/LocalServer.swift").read_text())[1]
+        server = re.search(r"let packages: .* = (.*)", (ROOT / "Sources/CLI/Builds/LocalAWS/LocalServer.swift").read_text())[1]
         runtime = re.findall(r'"\w+": "(\w+>=[^"]+)"', (ROOT / "Sources/Compute/Functions/Launch/PythonPackages.swift").read_text())
         self.assertCountEqual((ROOT / "packaging/python-dev.txt").read_text().splitlines()[1:], json.loads(server) + runtime)
 

@@ -52,12 +52,15 @@ enum House {
       "APIModel", "AWSWire", "Admin", "CZip", "Cache", "Config", "Dispatch", "Foundation", "Functions", "Gateway", "MasterProcess", "Node",
       "Proxy", "Runtime", "Storage",
     ],
-    "DevTools": [
-      "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Foundation",
-      "Functions",
-      "Events", "Gateway", "Kubernetes", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
+    "Builds": [
+      "APIModel", "AWSWire", "Admin", "CEpoll", "CloudFormation", "Commands", "Config", "Foundation", "Functions", "Gateway",
+      "MasterProcess", "Node", "Proxy", "Runtime",
     ],
-    "tidegate": ["DevTools", "Commands", "Node", "Config", "Runtime", "CBuildInfo", "ArgumentParser", "Foundation"],
+    "DevTools": [
+      "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "Builds", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config",
+      "Foundation", "Functions", "Events", "Gateway", "Kubernetes", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
+    ],
+    "tidegate": ["DevTools", "Builds", "Commands", "Node", "Config", "Runtime", "CBuildInfo", "ArgumentParser", "Foundation"],
   ]
 
   /// What a pure heart may import: nothing that reaches a socket, a file or a clock by design.

@@ -1,4 +1,5 @@
 // Wraps the gateway under `tidegate dev`: a request waits until earlier edits are served, and is printed when it ends.
+import Builds
 import Node
 import Proxy
 import Runtime

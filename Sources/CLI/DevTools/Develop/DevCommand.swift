@@ -1,5 +1,6 @@
 // `tidegate dev`: runs a node with a generated configuration and a temporary data folder.
 import APIModel
+import Builds
 import Commands
 import Config
 import Foundation
@@ -97,24 +98,11 @@ public enum DevCommand {
   private static func freePort(on host: String) -> UInt16 {
     let keeper = SocketKeeper()
     guard let socket = try? keeper.listen(HostPort(host: host, port: 0).description, count: 1).first else { return 0 }
-    return withExtendedLifetime(keeper) { (try? OriginServer.boundAddress(socket))?.port ?? 0 }
+    return withExtendedLifetime(keeper) { (try? LoopbackSocket.boundAddress(socket))?.port ?? 0 }
   }
 
   private static func refuse(_ reason: String) -> Int32 {
     NodeCommands.complain("tidegate: \(reason)")
     return MasterExit.badStart
   }
-}
-
-/// A private folder that is deleted with this object.
-final class TemporaryFolder {
-  let path: String
-
-  init?(prefix: String) {
-    var name: [CChar] = Array((NSTemporaryDirectory() + prefix + "-XXXXXX").utf8CString)
-    guard mkdtemp(&name) != nil else { return nil }
-    path = String(decoding: name.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
-  }
-
-  deinit { try? FileManager.default.removeItem(atPath: path) }
 }

@@ -2,6 +2,7 @@
 // cross-site request.
 import APIModel
 import Admin
+import Builds
 import Gateway
 import Runtime
 

@@ -1,5 +1,6 @@
 // The command-line options of `tidegate dev` and `tidegate invoke`.
 import APIModel
+import Builds
 import CloudFormation
 import Config
 import Foundation
@@ -8,53 +9,7 @@ import Node
 import Proxy
 import Runtime
 
-/// Values and settings that complete a template or a document when there is no configuration file.
-public struct ProjectOptions: Codable, Equatable, Sendable {
-  public var parameters: [String: String] = [:]
-  public var values: [String: String] = [:]
-  /// By a function's logical id.
-  public var code: [String: String] = [:]
-  /// By a function's logical id: a shell command.
-  public var commands: [String: String] = [:]
-  /// Set for every function, whatever the template says.
-  public var environment: [String: String] = [:]
-  public var variablesFile: String?
-  public var givenRegion: String?
-  /// The environment of samconfig.toml.
-  public var configurationEnvironment: String?
-  /// Templates besides those that are found.
-  public var resourceFiles: [String] = []
-  public var awsEndpoint: String?
-  public var callsAWS: Bool = false
-
-  var region: String { givenRegion ?? "us-east-1" }
-
-  public init() {}
-
-  /// The files that are looked for in the current folder when none is named.
-  static let conventionalFiles: [String] =
-    [
-      "template.yaml", "template.yml", "template.json", "cdk.out", ".serverless/cloudformation-template-update-stack.json", "openapi.yaml",
-      "openapi.yml", "openapi.json", "swagger.yaml", "swagger.json", "serverless.yml", "serverless.yaml", "serverless.json",
-    ] + FrameworkProject.markers.map(\.name)
-
-  static var conventionalFile: String? { conventionalFiles.first { access($0, F_OK) == 0 } }
-
-  func stack(template: String) -> Configuration.Stack {
-    let absolute: String = URL(fileURLWithPath: template).standardizedFileURL.path
-    var stack = Configuration.Stack(name: Configuration.Stack.defaultName(forTemplate: absolute), template: template)
-    (stack.parameters, stack.values) = (parameters, values)
-    if let service = service(in: template) {
-      stack.name = Configuration.Stack.plainName(service.stackName)
-      stack.values.merge(service.values) { given, _ in given }
-    }
-    for (id, path) in code { stack.functions[id, default: .init()].code = path }
-    for (id, command) in commands { stack.functions[id, default: .init()].command = ["/bin/sh", "-c", command] }
-    return stack
-  }
-}
-
-public struct DevOptions: Codable, Sendable {
+public struct DevOptions: Codable, LocalAWSOptions, Sendable {
   /// A template or an OpenAPI document. Nil searches for one.
   public var file: String?
   public var listen: String = "127.0.0.1:3000"
@@ -79,14 +34,14 @@ public struct DevOptions: Codable, Sendable {
   public var project: ProjectOptions = ProjectOptions()
 
   // The command fills these in before it starts the serving process.
-  var dataFolder: String = ""
+  public var dataFolder: String = ""
   var adminPort: UInt16 = 0
   /// The templates that are served together with `file`.
   var siblings: [String] = []
   /// The absolute path that identifies the project's stored data.
-  var projectFolder: String = ""
+  public var projectFolder: String = ""
   /// Why the local AWS server could not be installed.
-  var serverFailure: String?
+  public var serverFailure: String?
   /// The project that generates `file` and `siblings`.
   var framework: FrameworkProject?
   var onlyGenerates: Bool = false
@@ -124,7 +79,7 @@ public struct DevOptions: Codable, Sendable {
   var isLoopback: Bool { SocketAddress(host: firstAddress.host, port: 0)?.isLoopback == true }
 
   /// Whether the node may need this port later. Until it listens, the kernel considers the port free.
-  func willListen(on port: UInt16) -> Bool { port == adminPort || port &- firstAddress.port < 32 }
+  public func willListen(on port: UInt16) -> Bool { port == adminPort || port &- firstAddress.port < 32 }
 
   /// Where programs on this machine reach an API.
   func localAddress(ofAPI index: Int) -> String {

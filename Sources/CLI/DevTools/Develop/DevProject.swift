@@ -1,5 +1,6 @@
 // Reads the file that `tidegate dev` serves, and generates the node's configuration for it.
 import APIModel
+import Builds
 import CloudFormation
 import Config
 import Foundation
@@ -169,11 +170,5 @@ struct DevProject {
       return "not supported: \(parts[0])pass `--value \(parts[1].dropLast(": ignore }`".count))=ignore`"
     case .missing: return "missing: " + DevelopmentMode.naming(optionIn: finding.description)
     }
-  }
-}
-
-extension JSONValue {
-  init(texts: [String: String]) {
-    self = .object(texts.sorted { $0.key < $1.key }.map { JSONMember($0.key, .string($0.value)) })
   }
 }

@@ -1,5 +1,6 @@
 // The state of `tidegate dev` in the serving process: it supplies the configuration and prints what is served.
 import APIModel
+import Builds
 import CloudFormation
 import Config
 import Foundation

@@ -1,6 +1,7 @@
 // `tidegate invoke`: calls one function with one event, in a running `tidegate dev` or without a node.
 import AWSWire
 import APIModel
+import Builds
 import Catalog
 import CloudFormation
 import Commands

@@ -1,4 +1,5 @@
 // Lets other commands find the `tidegate dev` of the current project.
+import Builds
 import Config
 import Foundation
 import Functions

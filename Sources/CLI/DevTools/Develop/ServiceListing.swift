@@ -1,5 +1,6 @@
 // The lines in which `tidegate dev` says which AWS resources the routes expect, and where it looks for them.
 import AWSWire
+import Builds
 import CloudFormation
 import Gateway
 

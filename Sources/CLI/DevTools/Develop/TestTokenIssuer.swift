@@ -2,6 +2,7 @@
 import APIModel
 import Admin
 import Auth
+import Builds
 import Foundation
 import Functions
 import Gateway

@@ -1,4 +1,5 @@
 // `tidegate origin`: listens on one socket, runs one worker on the calling thread, and shuts down gracefully.
+import Builds
 import CEpoll
 import Glibc
 import MasterProcess
@@ -39,7 +40,7 @@ public struct OriginServer {
   }
 
   private static func serve(_ socket: Int32, _ signalDescriptor: Int32, quiet: Bool) throws -> Int32 {
-    let address = try boundAddress(socket)
+    let address = try LoopbackSocket.boundAddress(socket)
     var random = SeededRandom.fromSystem()
     let worker = try Worker(
       WorkerOptions(
@@ -64,16 +65,6 @@ public struct OriginServer {
     }
     worker.run()
     return received > 1 ? 2 : 0
-  }
-
-  static func boundAddress(_ socket: Int32) throws(SystemFault) -> SocketAddress {
-    var storage = sockaddr_storage()
-    var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
-    let answer = withUnsafeMutablePointer(to: &storage) { pointer in
-      pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(socket, $0, &length) }
-    }
-    guard answer == 0, let address = SocketAddress(storage) else { throw SystemFault(call: "getsockname") }
-    return address
   }
 
   private static func refuse(_ reason: String) -> Int32 {

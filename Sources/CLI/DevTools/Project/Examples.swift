@@ -1,4 +1,5 @@
 // `tidegate init --example`: copies one of the examples that are installed with the program.
+import Builds
 import Commands
 import Foundation
 import Functions

@@ -1,5 +1,6 @@
 // Values that `tidegate dev` makes up where neither the user nor the local server has one.
 import APIModel
+import Builds
 import CloudFormation
 import Config
 import Foundation

@@ -1,4 +1,5 @@
 // Finds the files of the application in the current folder.
+import Builds
 import CloudFormation
 import Commands
 import Config

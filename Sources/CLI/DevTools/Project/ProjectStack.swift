@@ -1,5 +1,6 @@
 // One template of a project, with the settings that it is expanded with.
 import APIModel
+import Builds
 import CloudFormation
 import Config
 import Foundation

@@ -1,5 +1,6 @@
 // Expands a project's templates, creates their data resources, and gives each template the values that it lacks.
 import APIModel
+import Builds
 import CloudFormation
 import Config
 import Foundation

@@ -1,4 +1,5 @@
 // The region, stack name and parameters that the SAM CLI's configuration file gives a template.
+import Builds
 import Foundation
 import Functions
 import Runtime

@@ -1,4 +1,5 @@
 // The file of `--env-vars`, in the format of `sam local`.
+import Builds
 import CloudFormation
 import Functions
 import Runtime

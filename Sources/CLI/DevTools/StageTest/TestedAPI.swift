@@ -1,5 +1,6 @@
 // Loads the API that a file of `tidegate test` names: an OpenAPI document, or one API of a template.
 import APIModel
+import Builds
 import CloudFormation
 import Config
 import Foundation

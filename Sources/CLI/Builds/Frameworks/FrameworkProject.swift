@@ -6,32 +6,32 @@ import Functions
 import Runtime
 
 /// What a framework's tool has generated.
-struct GeneratedProject: Codable {
+public struct GeneratedProject: Codable {
   /// The first has the API.
-  var templates: [String]
-  var region: String?
-  var notices: [String] = []
+  public var templates: [String]
+  public var region: String?
+  public var notices: [String] = []
   /// The files and variables that the templates depend on.
   var inputs: [String] = []
 }
 
-struct FrameworkProject: Codable, Sendable {
-  enum Kind: String, Codable, Sendable { case cdk, chalice, zappa }
+public struct FrameworkProject: Codable, Sendable {
+  public enum Kind: String, Codable, Sendable { case cdk, chalice, zappa }
 
   /// The files that mark a project, relative to its folder.
-  static let markers: [(name: String, kind: Kind)] =
+  public static let markers: [(name: String, kind: Kind)] =
     [("cdk.json", .cdk), (".chalice/config.json", .chalice)] + ["json", "yml", "yaml", "toml"].map { ("zappa_settings." + $0, .zappa) }
 
   let kind: Kind
   /// Absolute, like `folder`.
-  let file: String
-  let folder: String
+  public let file: String
+  public let folder: String
   let defaultRegion: String
   /// The user's values whose names start with `cdk:`, `context:`, `chalice:` or `zappa:`.
   let settings: [String: String]
 
   /// Nil unless `path` is a marker.
-  init?(marker path: String, options: ProjectOptions) {
+  public init?(marker path: String, options: ProjectOptions) {
     let file: String = BuildFiles.absolute(path)
     guard let marker = FrameworkProject.markers.first(where: { file.hasSuffix("/" + $0.name) }) else { return nil }
     (kind, self.file, folder, defaultRegion) = (marker.kind, file, String(file.dropLast(marker.name.count + 1)), options.region)
@@ -45,21 +45,21 @@ struct FrameworkProject: Codable, Sendable {
   /// A link to the last result, so that the paths of the templates stay the same.
   private var currentFolder: String { BuildCache().path("generated", key: identity) }
 
-  func lastResult() throws -> GeneratedProject {
+  public func lastResult() throws -> GeneratedProject {
     var result: GeneratedProject = try JSONDecoder().decode(
       GeneratedProject.self, from: Data((BuildFiles.text(currentFolder + "/project.json") ?? "").utf8))
     result.templates = result.templates.map { "\(currentFolder)/\($0)" }
     return result
   }
 
-  func isCurrent(in context: BuildContext) -> Bool {
+  public func isCurrent(in context: BuildContext) -> Bool {
     let output: String? = try? context.result(of: identity, inputs: [file]) { _ in throw FunctionError("it is outdated") }
     return output != nil && output == (try? FileManager.default.destinationOfSymbolicLink(atPath: currentFolder))
   }
 
   /// Runs the framework's tool, unless nothing that it read the last time has changed.
   /// - Parameter aws: the variables that lead the project's code to the local AWS server.
-  func generate(in context: BuildContext, aws: [String: String]) throws -> GeneratedProject {
+  public func generate(in context: BuildContext, aws: [String: String]) throws -> GeneratedProject {
     let output: String = try context.result(of: identity, inputs: [file]) { output in
       var tools: FrameworkTools = FrameworkTools(project: self, context: context, aws: aws)
       var result: GeneratedProject =

@@ -5,30 +5,42 @@ import Config
 import Foundation
 import Runtime
 
-final class LocalAWS: Sendable {
-  static let testKeys: [String: String] = ["AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test"]
+/// What `LocalAWS` needs from the options of `tidegate dev` and `tidegate invoke`.
+public protocol LocalAWSOptions {
+  var project: ProjectOptions { get }
+  var stage: String? { get }
+  var allowedOrigins: [String] { get }
+  var dataFolder: String { get }
+  var projectFolder: String { get }
+  var serverFailure: String? { get }
+
+  func willListen(on port: UInt16) -> Bool
+}
+
+public final class LocalAWS: Sendable {
+  public static let testKeys: [String: String] = ["AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test"]
   /// The services for which a user's own endpoint is looked for.
   private static let services: [String] = [
     "dynamodb", "s3", "sqs", "sns", "kinesis", "firehose", "events", "states", "sts", "lambda", "ssm", "secretsmanager", "appconfig",
     "logs",
   ]
 
-  let target: AWSTarget
-  let server: LocalServer
+  public let target: AWSTarget
+  public let server: LocalServer
   /// The `aws` section of the node's configuration. Nil if the environment already leads all integrations to a server.
-  let configuration: JSONValue?
+  public let configuration: JSONValue?
   /// Whether all integrations call MiniStack, whose STS issues keys for a role that does not exist.
-  let assumesAnyRole: Bool
+  public let assumesAnyRole: Bool
   private let proxy: RefusingProxy
   private let hooks: String
   private let region: String
   private let lambdaURL: String?
 
-  var url: String { target.url ?? server.plain.url }
+  public var url: String { target.url ?? server.plain.url }
 
   /// Nil if the user has chosen AWS itself.
   /// - Parameter lambdaURL: where Tidegate takes `Invoke`.
-  init?(_ options: DevOptions, lambdaURL: String?, report: @escaping @Sendable (String) -> Void) throws {
+  public init?(_ options: some LocalAWSOptions, lambdaURL: String?, report: @escaping @Sendable (String) -> Void) throws {
     target = AWSTarget(options.project)
     guard target != .aws else { return nil }
     (region, self.lambdaURL, hooks) = (options.project.region, lambdaURL, options.dataFolder + "/hooks")
@@ -52,7 +64,7 @@ final class LocalAWS: Sendable {
   }
 
   /// Gives service integrations keys to sign with, so that none are fetched from AWS. Call it before threads exist.
-  static func provideKeys(for options: ProjectOptions) {
+  public static func provideKeys(for options: ProjectOptions) {
     let target: AWSTarget = AWSTarget(options)
     guard target.createsResources, getenv("AWS_ACCESS_KEY_ID") == nil else { return }
     guard target == .local ? AWSTarget.configuredEndpoints(of: services).isEmpty : getenv("AWS_PROFILE") == nil else { return }
@@ -60,7 +72,7 @@ final class LocalAWS: Sendable {
   }
 
   /// The variables for a command of the project. The server starts when the command connects to it.
-  var commandEnvironment: [String: String] {
+  public var commandEnvironment: [String: String] {
     var variables: [String: String] = environment(for: FunctionDefinition(name: ""), usesProxy: false)
     let paths: [String?] = [variables.removeValue(forKey: "TIDEGATE_PYTHON_PATH"), ProcessInfo.processInfo.environment["PYTHONPATH"]]
     variables["PYTHONPATH"] = paths.compactMap { $0 }.joined(separator: ":")
@@ -69,7 +81,7 @@ final class LocalAWS: Sendable {
   }
 
   /// The variables to add to a function. An endpoint or a proxy that it already has stays.
-  func environment(for function: FunctionDefinition, usesProxy: Bool = true) -> [String: String] {
+  public func environment(for function: FunctionDefinition, usesProxy: Bool = true) -> [String: String] {
     var variables: [String: String] = ["AWS_ENDPOINT_URL": url, "TIDEGATE_PYTHON_PATH": hooks]
     variables["AWS_ENDPOINT_URL_LAMBDA"] = lambdaURL
     variables["TIDEGATE_AWS_REDIRECT"] = "\(server.plain.port) \(server.secure.port) \(AWSTarget.hostPattern)"

@@ -4,19 +4,19 @@ import CloudFormation
 import Foundation
 import Runtime
 
-struct DataResource: Equatable {
+public struct DataResource: Equatable {
   /// Properties for operating a resource at AWS. They often refer to resources that do not exist here.
   private static let operational: Set<String> = [
     "Tags", "UserPoolTags", "Replicas", "ReplicaRegions", "ReplicationConfiguration", "LoggingConfiguration", "Logging", "Tracing",
     "Policies", "Events", "Role", "DefinitionUri", "WriteProvisionedThroughputSettings", "EmailConfiguration", "CustomDomainConfig",
   ]
 
-  let logicalID: String
+  public let logicalID: String
   /// Without `AWS::`.
   let type: String
-  let label: String
-  let isAttachment: Bool
-  private(set) var name: String?
+  public let label: String
+  public let isAttachment: Bool
+  public private(set) var name: String?
   /// Whether the template sends its events to a function or to an address, which is left out.
   private(set) var dropsTargets: Bool = false
   private var properties: JSONValue
@@ -25,7 +25,7 @@ struct DataResource: Equatable {
 
   /// Nil for any other resource.
   /// - Parameter givenName: the user's value for its `Ref`.
-  init?(_ entry: StackInventory.Entry, stack: String, givenName: String? = nil) {
+  public init?(_ entry: StackInventory.Entry, stack: String, givenName: String? = nil) {
     let written: String = String(entry.type.trimmingPrefix("AWS::"))
     let kind: DataResourceKind? = DataResourceKind(entry.type)
     // A cluster keeps schedule groups itself. Under `dev`, functions create their schedules in the local server.

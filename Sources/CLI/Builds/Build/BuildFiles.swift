@@ -4,54 +4,56 @@ import Foundation
 import Functions
 import Runtime
 
-enum BuildFiles {
+public enum BuildFiles {
   private static let manifestBytesMax: Int = 64 << 20
 
-  static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
-  static func isFolder(_ path: String) -> Bool { FunctionPackager.isFolder(path) }
-  static func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
-  static func names(in folder: String) -> [String] { ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted() }
-  static func remove(_ path: String) { try? FileManager.default.removeItem(atPath: path) }
+  public static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
+  public static func isFolder(_ path: String) -> Bool { FunctionPackager.isFolder(path) }
+  public static func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
+  public static func names(in folder: String) -> [String] {
+    ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted()
+  }
+  public static func remove(_ path: String) { try? FileManager.default.removeItem(atPath: path) }
 
   /// - Parameter path: absolute.
-  static func parent(_ path: String) -> String { "/" + path.split(separator: "/").dropLast().joined(separator: "/") }
+  public static func parent(_ path: String) -> String { "/" + path.split(separator: "/").dropLast().joined(separator: "/") }
 
-  static func absolute(_ path: String, in folder: String = FileManager.default.currentDirectoryPath) -> String {
+  public static func absolute(_ path: String, in folder: String = FileManager.default.currentDirectoryPath) -> String {
     URL(fileURLWithPath: path.hasPrefix("/") ? path : folder + "/" + path).standardizedFileURL.path
   }
 
   /// The path for a message: relative to the current folder if it is inside it.
-  static func shown(_ path: String) -> String {
+  public static func shown(_ path: String) -> String {
     let current: String = FileManager.default.currentDirectoryPath
     return path == current ? "." : path.hasPrefix(current + "/") ? String(path.dropFirst(current.count + 1)) : path
   }
 
   /// `folder` and its parents up to `top`, or `folder` alone if it is outside `top`.
-  static func folders(from folder: String, upTo top: String) -> [String] {
+  public static func folders(from folder: String, upTo top: String) -> [String] {
     Array(sequence(first: folder) { $0.hasPrefix(top + "/") ? parent($0) : nil })
   }
 
   /// The root of the Git repository that has this folder.
-  static func repository(of folder: String) -> String? {
+  public static func repository(of folder: String) -> String? {
     sequence(first: folder) { $0 == "/" ? nil : parent($0) }.first { exists($0 + "/.git") }
   }
 
   /// PowerShell writes `pip freeze > requirements.txt` as UTF-16, so a byte order mark is honoured.
-  static func text(_ path: String) -> String? {
+  public static func text(_ path: String) -> String? {
     guard let bytes = try? NamedFile.read(path, bytesMax: manifestBytesMax).get() else { return nil }
     if bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF]) { return String(data: Data(bytes), encoding: .utf16) }
     return String(decoding: bytes.dropFirst(bytes.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0), as: UTF8.self)
   }
 
   /// A JSON or YAML file.
-  static func document(_ path: String) throws(FunctionError) -> JSONValue {
+  public static func document(_ path: String) throws(FunctionError) -> JSONValue {
     do throws(DefinitionFileFault) { return try DefinitionFile.document(try DefinitionFile.bytes(of: path), file: shown(path)).root } catch
     { throw FunctionError(error.description) }
   }
 
   /// Changes when the file, or a file in the folder, is written, added or removed.
   /// - Parameter skipped: the names of files and folders that do not count.
-  static func fingerprint(_ path: String, skipping skipped: Set<String> = []) -> String {
+  public static func fingerprint(_ path: String, skipping skipped: Set<String> = []) -> String {
     var status: stat = stat()
     guard stat(path, &status) == 0 else { return "absent" }
     return String((try? list(path, skipping: skipped))?.fingerprint ?? CodeFolder.fingerprint(status, seed: 0), radix: 36)
@@ -69,12 +71,12 @@ enum BuildFiles {
     }
   }
 
-  static func makeFolder(_ path: String) throws(FunctionError) {
+  public static func makeFolder(_ path: String) throws(FunctionError) {
     try attempt("create \(path)") { try FileManager.default.createDirectory(atPath: path, withIntermediateDirectories: true) }
   }
 
   /// Replaces the file in one step, and leaves it alone if it has this content already.
-  static func write(_ content: String, to path: String) throws(FunctionError) {
+  public static func write(_ content: String, to path: String) throws(FunctionError) {
     guard text(path) != content else { return }
     try makeFolder(parent(path))
     try attempt("write \(path)") { try Data(content.utf8).write(to: URL(fileURLWithPath: path), options: .atomic) }
@@ -103,7 +105,7 @@ enum BuildFiles {
     }
   }
 
-  static func copy(_ path: String, to target: String) throws(FunctionError) {
+  public static func copy(_ path: String, to target: String) throws(FunctionError) {
     try makeFolder(parent(target))
     try attempt("copy \(shown(path))") { try FileManager.default.copyItem(atPath: path, toPath: target) }
   }
@@ -117,7 +119,7 @@ enum BuildFiles {
     }
   }
 
-  static func attempt(_ action: String, _ body: () throws -> Void) throws(FunctionError) {
+  public static func attempt(_ action: String, _ body: () throws -> Void) throws(FunctionError) {
     do { try body() } catch {
       throw error as? FunctionError
         ?? FunctionError("cannot \(action): \((error as? CodeError)?.description ?? error.localizedDescription)")

@@ -5,20 +5,20 @@ import Proxy
 import Runtime
 
 /// Functions sign with their roles' keys, which the management APIs do not accept.
-final class LambdaRelay: Sendable {
+public final class LambdaRelay: Sendable {
   /// On the listeners of `tidegate dev`.
-  static let path: String = "/.tidegate/lambda"
+  public static let path: String = "/.tidegate/lambda"
 
   private let client: HTTPClient = HTTPClient()
   private let authority: String
   private let secret: String
   private let region: String
 
-  init(adminPort: UInt16, secret: String, region: String) {
+  public init(adminPort: UInt16, secret: String, region: String) {
     (authority, self.secret, self.region) = ("127.0.0.1:\(adminPort)", secret, region)
   }
 
-  func relay(_ request: LocalRequest, _ reply: LocalReply) {
+  public func relay(_ request: LocalRequest, _ reply: LocalReply) {
     guard request.field("origin") == nil, request.field("x-forwarded-for") == nil else {
       return reply.send(.message(403, "Only programs on this machine can call functions directly."))
     }

@@ -3,9 +3,9 @@ import Glibc
 import MasterProcess
 import Runtime
 
-enum ConnectionOwner {
+public enum ConnectionOwner {
   /// False for a connection from another machine or network namespace, and if the table cannot be read.
-  static func isThisUser(client: SocketAddress, serverPort: UInt16) -> Bool {
+  public static func isThisUser(client: SocketAddress, serverPort: UInt16) -> Bool {
     let tables: [String] = ["/proc/net/tcp", "/proc/net/tcp6"].compactMap(ProcFile.read).map { String(decoding: $0, as: UTF8.self) }
     return Set(tables.flatMap { users(in: $0, client: client, serverPort: serverPort) }) == [geteuid()]
   }

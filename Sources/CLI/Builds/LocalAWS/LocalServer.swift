@@ -5,7 +5,7 @@ import Functions
 import Runtime
 
 /// An application that calls no AWS service never pays for the server. One that has died is started by the next connection.
-final class LocalServer: Sendable {
+public final class LocalServer: Sendable {
   private struct State: Sendable {
     var settings: JSONValue
     var process: ServiceProcess?
@@ -18,7 +18,7 @@ final class LocalServer: Sendable {
   private static let packages: [String] = ["ministack==1.5.33", "cryptography"]
   private static let retryDelay: Duration = .seconds(60)
 
-  let plain: LoopbackSocket
+  public let plain: LoopbackSocket
   /// For connections to AWS's own host names.
   let secure: LoopbackSocket
   private let programFolder: String
@@ -44,7 +44,7 @@ final class LocalServer: Sendable {
 
   /// Installs the server ahead of its start, while Ctrl-C still ends this process at once.
   /// - Returns: why that failed.
-  static func install(report: @escaping (String) -> Void) -> String? {
+  public static func install(report: @escaping (String) -> Void) -> String? {
     do { _ = try python(report) } catch { return warn(of: error, report) }
     return nil
   }
@@ -61,13 +61,13 @@ final class LocalServer: Sendable {
   }
 
   /// Whether the last attempt to start failed. That has been reported.
-  var hasFailed: Bool { state.withLock { $0.failure != nil } }
+  public var hasFailed: Bool { state.withLock { $0.failure != nil } }
   /// Whether it has run for this project, now or earlier.
   var hasData: Bool { BuildFiles.exists(dataFolder + "/state") || state.withLock { $0.process != nil } }
   /// The folder with its data, once it has started.
-  var lockedFolder: String? { state.withLock { $0.data?.folder } }
+  public var lockedFolder: String? { state.withLock { $0.data?.folder } }
 
-  func set(_ name: String, _ value: JSONValue) {
+  public func set(_ name: String, _ value: JSONValue) {
     state.withLock { state in
       state.settings = state.settings.setting(name, value)
       try? BuildFiles.write(state.settings.text(), to: programFolder + "/settings.json")
@@ -75,7 +75,7 @@ final class LocalServer: Sendable {
   }
 
   /// Calls an operation of `control` in the server's program, and waits for the result.
-  func call(_ operation: String, _ argument: JSONValue) throws(FunctionError) -> JSONValue {
+  public func call(_ operation: String, _ argument: JSONValue) throws(FunctionError) -> JSONValue {
     let request = HTTPClient.Request(
       method: "POST", url: "\(plain.url)/_tidegate/\(operation)", fields: [("Connection", "close")], body: argument.serialized(),
       timeout: .seconds(900))
@@ -87,7 +87,7 @@ final class LocalServer: Sendable {
   }
 
   /// Returns when the server has saved its data.
-  func stop() {
+  public func stop() {
     state.withLock { state in
       state.isStopping = true
       state.process?.requestStop()

@@ -4,9 +4,9 @@ import Foundation
 import Functions
 import Runtime
 
-struct ProjectData: Sendable {
+public struct ProjectData: Sendable {
   /// `$XDG_STATE_HOME/tidegate`, or `~/.local/state/tidegate`.
-  static var root: String {
+  public static var root: String {
     let environment: [String: String] = ProcessInfo.processInfo.environment
     let given: String? = environment["XDG_STATE_HOME"].flatMap { $0.hasPrefix("/") ? $0 : nil }
     return (given ?? (environment["HOME"] ?? NSHomeDirectory()) + "/.local/state") + "/tidegate"
@@ -21,7 +21,7 @@ struct ProjectData: Sendable {
     "\(root)/projects/\(Configuration.Stack.plainName(BuildFiles.name(project)))-\(String(StableHash.hash(project), radix: 36))"
   }
 
-  static func makePrivateFolder(_ path: String) throws(FunctionError) {
+  public static func makePrivateFolder(_ path: String) throws(FunctionError) {
     try BuildFiles.makeFolder(path)
     chmod(path, 0o700)
   }
@@ -40,7 +40,7 @@ struct ProjectData: Sendable {
   }
 
   /// Deletes the data of a project that is not running.
-  static func reset(_ project: String) throws(FunctionError) {
+  public static func reset(_ project: String) throws(FunctionError) {
     guard BuildFiles.exists(folder(of: project)) else { return }
     let data: ProjectData = try ProjectData(locking: folder(of: project))
     defer { close(data.lock) }

@@ -2,7 +2,7 @@
 import AWSWire
 import Foundation
 
-enum AWSTarget: Equatable {
+public enum AWSTarget: Equatable, Sendable {
   /// MiniStack, with the template's resources.
   case local
   /// The server of `--aws-endpoint`, in which the template's resources are created.
@@ -20,11 +20,11 @@ enum AWSTarget: Equatable {
   /// A regular expression for Python and JavaScript that finds what `isAtAWS` accepts.
   static let hostPattern: String = "[.](" + domains.joined(separator: "|").replacingOccurrences(of: ".", with: "[.]") + ")[.]?$"
 
-  static func isAtAWS(_ host: String) -> Bool {
+  public static func isAtAWS(_ host: String) -> Bool {
     domains.contains { host.lowercased().hasSuffix("." + $0) || host.lowercased().hasSuffix(".\($0).") }
   }
 
-  init(_ options: ProjectOptions) {
+  public init(_ options: ProjectOptions) {
     let hasCredentials: Bool =
       AWSTarget.credentialVariables.contains { options.environment[$0] != nil }
       || options.environment["AWS_EC2_METADATA_DISABLED"]?.lowercased() == "false"
@@ -54,7 +54,7 @@ enum AWSTarget: Equatable {
     return urls
   }
 
-  var createsResources: Bool {
+  public var createsResources: Bool {
     switch self {
     case .local, .server: true
     case .existing, .aws: false

@@ -5,22 +5,32 @@ import MasterProcess
 import Runtime
 
 /// Stays open until the process ends.
-struct LoopbackSocket: Sendable {
+public struct LoopbackSocket: Sendable {
   private static let headBytesMax: Int = 16 << 10
 
   let descriptor: Int32
   let port: UInt16
 
-  var url: String { "http://127.0.0.1:\(port)" }
+  public var url: String { "http://127.0.0.1:\(port)" }
 
   /// Takes any free port if `preferred` is in use.
   init(preferring preferred: UInt16 = 0, avoiding isReserved: (UInt16) -> Bool) throws {
     let keeper: SocketKeeper = SocketKeeper()
     let sockets: [Int32] = try (try? keeper.listen("127.0.0.1:\(preferred)", count: 1)) ?? keeper.listen("127.0.0.1:0", count: 1)
     defer { withExtendedLifetime(keeper) {} }
-    let bound: UInt16 = try OriginServer.boundAddress(sockets[0]).port
+    let bound: UInt16 = try LoopbackSocket.boundAddress(sockets[0]).port
     let other: LoopbackSocket? = isReserved(bound) ? try LoopbackSocket(avoiding: isReserved) : nil
     (descriptor, port) = (other?.descriptor ?? fcntl(sockets[0], F_DUPFD_CLOEXEC, 0), other?.port ?? bound)
+  }
+
+  public static func boundAddress(_ socket: Int32) throws(SystemFault) -> SocketAddress {
+    var storage = sockaddr_storage()
+    var length = socklen_t(MemoryLayout<sockaddr_storage>.size)
+    let answer = withUnsafeMutablePointer(to: &storage) { pointer in
+      pointer.withMemoryRebound(to: sockaddr.self, capacity: 1) { getsockname(socket, $0, &length) }
+    }
+    guard answer == 0, let address = SocketAddress(storage) else { throw SystemFault(call: "getsockname") }
+    return address
   }
 
   /// Waits until some of the descriptors can be read, and returns those.

@@ -2,7 +2,7 @@
 import Foundation
 import Functions
 
-final class BuildContext {
+public final class BuildContext {
   /// Installed packages and the output of other tools. Edits in them start no build.
   static let generatedNames: Set<String> = ["node_modules", "cdk.out", ".serverless"]
   /// Marks an input that is an environment variable.
@@ -23,10 +23,10 @@ final class BuildContext {
   /// Each stores the current fingerprints for a result of this pass.
   private var refreshers: [() -> Void] = []
 
-  var watchedPaths: [String] { inputs.filter { !$0.hasPrefix(BuildContext.variablePrefix) }.sorted() }
+  public var watchedPaths: [String] { inputs.filter { !$0.hasPrefix(BuildContext.variablePrefix) }.sorted() }
   var isProduction: Bool { sessionFolder == nil }
 
-  init(root: String, sessionFolder: String?, progress: @escaping (String) -> Void) {
+  public init(root: String, sessionFolder: String?, progress: @escaping (String) -> Void) {
     (self.root, self.sessionFolder, self.progress) = (root, sessionFolder, progress)
   }
 

@@ -5,27 +5,32 @@ import Functions
 import Node
 
 /// Holds no state but its folder, so the master process and the serving process can each have one.
-struct ProjectBuilder {
-  struct Outcome {
+public struct ProjectBuilder {
+  public struct Outcome {
     /// The value for the stack's `build` key.
-    var folder: String?
-    var notices: [String]
+    public var folder: String?
+    public var notices: [String]
     /// Files and folders to watch.
-    var inputs: [String]
+    public var inputs: [String]
   }
 
   /// Lasts as long as the command runs.
   let sessionFolder: String
   let progress: (String) -> Void
 
+  public init(sessionFolder: String, progress: @escaping (String) -> Void) {
+    self.sessionFolder = sessionFolder
+    self.progress = progress
+  }
+
   /// Lets the function host find the interpreters that builds choose. Call it before the host starts and before threads exist.
-  func extendSearchPath() {
+  public func extendSearchPath() {
     let inherited: String = ProcessInfo.processInfo.environment["PATH"] ?? "/usr/local/bin:/usr/bin:/bin"
     setenv("PATH", "\(sessionFolder)/\(PythonInterpreter.launcherFolderName):\(inherited)", 1)
   }
 
   /// Does only the work that edits have made necessary. A function that cannot be built carries the reason.
-  func build(_ recipes: [BuildRecipe], stack: String) -> Outcome {
+  public func build(_ recipes: [BuildRecipe], stack: String) -> Outcome {
     let context: BuildContext = BuildContext(root: ProjectBuilder.root(of: recipes), sessionFolder: sessionFolder, progress: progress)
     var manifest: BuildManifest = BuildManifest()
     for recipe in recipes {

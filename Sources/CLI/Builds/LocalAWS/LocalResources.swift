@@ -2,24 +2,24 @@
 import Functions
 import Runtime
 
-final class LocalResources {
-  struct Outcome {
-    let resource: DataResource
+public final class LocalResources {
+  public struct Outcome {
+    public let resource: DataResource
     /// By attribute, with `Ref`. Empty if the resource does not exist.
-    var attributes: [String: String] = [:]
-    var warning: String?
+    public var attributes: [String: String] = [:]
+    public var warning: String?
 
     /// By the names that templates use: `Table`, `Table.Arn`.
-    var values: [(String, String)] { attributes.map { (resource.logicalID + ($0.key == "Ref" ? "" : "." + $0.key), $0.value) } }
+    public var values: [(String, String)] { attributes.map { (resource.logicalID + ($0.key == "Ref" ? "" : "." + $0.key), $0.value) } }
   }
 
   private let aws: LocalAWS
   /// By the name of the resource's own stack in the server.
   private var outcomes: [String: Outcome] = [:]
 
-  init(_ aws: LocalAWS) { self.aws = aws }
+  public init(_ aws: LocalAWS) { self.aws = aws }
 
-  func apply(_ resource: DataResource) -> Outcome {
+  public func apply(_ resource: DataResource) -> Outcome {
     let subject: String = "the \(resource.label) \(Shown.text(resource.logicalID))"
     var outcome: Outcome = Outcome(resource: resource)
     if let name = resource.unresolved.first {
@@ -48,7 +48,7 @@ final class LocalResources {
   }
 
   /// The value of a dynamic reference, if the server has it. A server without data is not started for this.
-  func lookUp(_ name: String) -> String? {
+  public func lookUp(_ name: String) -> String? {
     guard ["ssm:", "ssm-secure:", "secretsmanager:"].contains(where: name.hasPrefix), aws.server.hasData || aws.target != .local,
       !aws.server.hasFailed
     else { return nil }

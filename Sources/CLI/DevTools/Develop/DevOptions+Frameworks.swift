@@ -1,4 +1,5 @@
 // What `dev` and `invoke` do for a framework's project before they read its templates.
+import Builds
 import CloudFormation
 import Commands
 import Config
@@ -61,18 +62,5 @@ extension DevOptions {
     project.givenRegion = project.givenRegion ?? project.service(in: file)?.region
     // An HTTP API has no stage in its paths.
     if stage != nil, (try? ProjectStack(file, options: project))?.definition.apis.allSatisfy({ $0.kind == .http }) == true { stage = nil }
-  }
-}
-
-extension ProjectOptions {
-  /// Nil unless the file is a `serverless.yml`. Its `${env:NAME}` reads this shell's variables and those of `--env`.
-  func service(in file: String) -> ServerlessSummary? {
-    guard let bytes = try? DefinitionFile.bytes(of: file), Data(bytes).range(of: Data("provider".utf8)) != nil,
-      let document = try? DefinitionFile.document(bytes, file: file)
-    else { return nil }
-    var inputs: TemplateInputs = TemplateInputs(stackName: "service")
-    (inputs.region, inputs.parameters, inputs.values) = (region, parameters, values)
-    inputs.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
-    return ServerlessSummary(document, inputs: inputs)
   }
 }
