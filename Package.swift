@@ -44,7 +44,11 @@ func settings(_ level: Level) -> [SwiftSetting] {
 func lastPart(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
 
 func module(_ path: String, _ level: Level, _ dependencies: [Target.Dependency]) -> Target {
-  .target(name: lastPart(path), dependencies: dependencies, path: "Sources/" + path, swiftSettings: settings(level))
+  // CPrograms embeds the files in the Programs folder of each module that depends on it.
+  let hasPrograms: Bool = dependencies.contains { if case .byNameItem("CPrograms", _) = $0 { true } else { false } }
+  return .target(
+    name: lastPart(path), dependencies: dependencies, path: "Sources/" + path, exclude: hasPrograms ? ["Programs"] : [],
+    swiftSettings: settings(level))
 }
 
 func systemLibrary(_ name: String, pkgConfig: String? = nil, apt: String? = nil) -> Target {
@@ -89,6 +93,7 @@ let system: [Target] = [
   systemLibrary("CCares", pkgConfig: "libcares", apt: "libc-ares-dev"),
   .target(name: "CDiskHooks", path: "Sources/System/CDiskHooks", linkerSettings: [.linkedLibrary("rocksdb")]),
   .target(name: "CProcess", path: "Sources/System/CProcess"),
+  .target(name: "CPrograms", path: "Sources/System/CPrograms"),
   .target(name: "CSignalStacks", path: "Sources/System/CSignalStacks"),
   .target(name: "CBuildInfo", path: "Sources/System/CBuildInfo", cSettings: [.define("TIDEGATE_COMMIT", to: "\"\(commit)\"")]),
 ]
@@ -109,7 +114,7 @@ let product: [Target] = [
     "DataPlane/WAF", .requestPath, ["Runtime", "Proxy", "VTL", "APIModel", "CPCRE2", "CVector", "COpenSSL", "CInjection", "CMaxMind"]),
   module(
     "DataPlane/Gateway", .requestPath,
-    ["Runtime", "Proxy", "Cache", "VTL", "JSONSchema", "APIModel", "AWSWire", "Auth", "WAF", "CPCRE2", "CZlib", "CBrotli"]),
+    ["Runtime", "Proxy", "Cache", "VTL", "JSONSchema", "APIModel", "AWSWire", "Auth", "WAF", "CPCRE2", "CZlib", "CBrotli", "CPrograms"]),
 
   module("Inputs/OpenAPI", .background, ["Runtime", "VTL", "JSONSchema", "APIModel"]),
   module("Inputs/CloudFormation", .background, ["Runtime", "APIModel"]),
@@ -124,7 +129,8 @@ let product: [Target] = [
     "Cluster/Storage", .background, ["CDiskHooks", "CRocksDB", "Cache", "Config", "Gossip", "Observability", "Proxy", "Records", "Runtime"]),
 
   module(
-    "Compute/Functions", .requestPath, ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CEpoll", "COpenSSL", "CZip", "CProcess"]),
+    "Compute/Functions", .requestPath,
+    ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CEpoll", "COpenSSL", "CZip", "CProcess", "CPrograms"]),
   module("Compute/Events", .background, ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "Records"]),
 
   module("Edge/ACME", .command, ["Runtime", "Proxy", "AWSWire", "COpenSSL"]),
@@ -140,7 +146,7 @@ let product: [Target] = [
     "Management/Admin", .command,
     [
       "APIModel", "AWSWire", "Cache", "Catalog", "Config", "ControlPlane", "Gateway", "Gossip", "MasterProcess", "Observability", "Proxy",
-      "Events", "Runtime", "Telemetry",
+      "Events", "Runtime", "Telemetry", "CPrograms",
     ]),
 
   module("Server/MasterProcess", .small, ["CEpoll", "CSignalStacks", "Runtime"]),
@@ -163,7 +169,7 @@ let product: [Target] = [
     "CLI/Builds", .background,
     [
       "APIModel", "AWSWire", "Admin", "CEpoll", "CloudFormation", "Commands", "Config", "Functions", "Gateway", "MasterProcess", "Node",
-      "Proxy", "Runtime",
+      "Proxy", "Runtime", "CPrograms",
     ]),
   module(
     "CLI/DevTools", .background,

@@ -24,8 +24,12 @@ enum House {
     "Kubernetes": ["Runtime", "Proxy", "VTL", "APIModel", "AWSWire", "Auth", "Catalog", "Config", "CPCRE2", "Dispatch"],
     "Catalog": ["Runtime", "APIModel"],
     "CloudFormation": ["Runtime", "APIModel"],
-    "Functions": ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CEpoll", "COpenSSL", "CZip", "CProcess", "Foundation"],
-    "Gateway": ["Runtime", "Proxy", "Cache", "VTL", "JSONSchema", "APIModel", "AWSWire", "CPCRE2", "CZlib", "CBrotli", "Auth", "WAF"],
+    "Functions": [
+      "Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "CEpoll", "COpenSSL", "CZip", "CProcess", "Foundation", "CPrograms",
+    ],
+    "Gateway": [
+      "Runtime", "Proxy", "Cache", "VTL", "JSONSchema", "APIModel", "AWSWire", "CPCRE2", "CZlib", "CBrotli", "Auth", "WAF", "CPrograms",
+    ],
     "Events": ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "Records", "Dispatch"],
     "Telemetry": ["Runtime", "Proxy", "APIModel"],
     "ControlPlane": [
@@ -40,7 +44,7 @@ enum House {
     "Storage": ["CDiskHooks", "CRocksDB", "Cache", "Config", "Foundation", "Gossip", "Observability", "Proxy", "Records", "Runtime"],
     "Admin": [
       "APIModel", "AWSWire", "Cache", "Catalog", "Config", "ControlPlane", "Dispatch", "Foundation", "Gateway", "Gossip", "MasterProcess",
-      "Events", "Observability", "Proxy", "Runtime", "Telemetry",
+      "Events", "Observability", "Proxy", "Runtime", "Telemetry", "CPrograms",
     ],
     "Node": [
       "ACME", "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "CEpoll", "COpenSSL", "Cache", "Catalog", "CloudFormation", "Config",
@@ -54,7 +58,7 @@ enum House {
     ],
     "Builds": [
       "APIModel", "AWSWire", "Admin", "CEpoll", "CloudFormation", "Commands", "Config", "Foundation", "Functions", "Gateway",
-      "MasterProcess", "Node", "Proxy", "Runtime",
+      "MasterProcess", "Node", "Proxy", "Runtime", "CPrograms",
     ],
     "DevTools": [
       "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "Builds", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config",
@@ -67,7 +71,7 @@ enum House {
   static let heartless: Set<String> = ["CEpoll", "CDatagram", "COpenSSL", "CNghttp2", "CCares", "CRocksDB", "CDiskHooks", "Foundation"]
 
   /// Targets of ours in another language, for what a library's C interface lacks.
-  static let bridges: Set<String> = ["CBuildInfo", "CDiskHooks", "CProcess", "CSignalStacks"]
+  static let bridges: Set<String> = ["CBuildInfo", "CDiskHooks", "CProcess", "CPrograms", "CSignalStacks"]
 
   static func isSystemLibrary(_ room: String) -> Bool {
     let name = Array(room.utf8)

@@ -58,6 +58,17 @@ extension TidyRule {
       }.map { TidyFault(line: $0.offset + 1, found: "a sleep in a test") }
     },
     TidyRule(
+      name: "program-in-string",
+      instead: "Move the program to a file in the module's Programs folder; see Embedded programs in CONTRIBUTING.md."
+    ) { file in
+      guard file.isSource else { return [] }
+      let lines = file.source.lines
+      let openings = lines.indices.filter { isProgramText(lines[$0]) }.compactMap { index in
+        lines[..<index].lastIndex { $0.raw.contains("\"\"\"") }
+      }
+      return Set(openings).sorted().map { TidyFault(line: $0 + 1, found: "a program in a string") }
+    },
+    TidyRule(
       name: "tidy-comment",
       instead: "Write `// tidy: allow <rule>: <reason>` with the name of a rule and a reason that convinces a stranger."
     ) { file in
@@ -69,7 +80,17 @@ extension TidyRule {
     },
   ]
 
+  /// Whether the line is inside a multi-line string and starts like a line of Python, JavaScript, CSS or shell.
+  private static func isProgramText(_ line: SourceText.Line) -> Bool {
+    guard line.words.isEmpty else { return false }
+    let text = line.raw.drop { $0 == " " }
+    let starts = ["import ", "def ", "const ", "function ", "'use strict'", ":root ", "@media ", "#!/", "if [ ", "while [ ", "exec "]
+    return starts.contains { text.hasPrefix($0) }
+  }
+
   /// The names that a comment may lift, `tidy-comment` itself not among them.
   private static var names: Set<String> { Set((rooms + hearts + safety).map(\.name) + liftableShapes) }
-  private static let liftableShapes = ["file-length", "line-length", "opening-comment", "file-name", "marker", "bare-sleep"]
+  private static let liftableShapes = [
+    "file-length", "line-length", "opening-comment", "file-name", "marker", "bare-sleep", "program-in-string",
+  ]
 }

@@ -1,4 +1,5 @@
 // Installs the dependencies of Python functions and layers, for the interpreter that will run them.
+import CPrograms
 import CloudFormation
 import Foundation
 import Functions
@@ -48,8 +49,12 @@ struct PythonBuilder {
     guard source.property("SkipManifest") != true else { return product }
     product.packages += try packages(in: folders, fileName: source.property("RequirementsFile")?.stringValue)
     if let application = source.property("WSGIApplication")?.stringValue {
-      let adapter: String = PythonBuilder.wsgiModule(application, textTypes: source.property("TextMimeTypes") ?? [])
-      let module: String = try context.cache.entry("python", key: [adapter]) { try BuildFiles.write(adapter, to: $0 + "/tidegate_wsgi.py") }
+      let adapter: String = String(cString: tg_program_wsgi_handler)
+      let settings: String = JSONValue.array([.string(application), source.property("TextMimeTypes") ?? []]).text()
+      let module: String = try context.cache.entry("python", key: [adapter, settings]) { folder in
+        try BuildFiles.write(adapter, to: folder + "/tidegate_wsgi.py")
+        try BuildFiles.write(settings, to: folder + "/tidegate_wsgi.json")
+      }
       product.packages += [module] + (try context.tolerating { [try install(["serverless-wsgi>=3,<4"])] } ?? [])
       product.handler = "tidegate_wsgi.handler"
     }
@@ -92,26 +97,5 @@ struct PythonBuilder {
       return own + [installed]
     }
     return []
-  }
-
-  /// - Parameter application: `FOLDER/MODULE.VARIABLE`, where the folder is optional.
-  private static func wsgiModule(_ application: String, textTypes: JSONValue) -> String {
-    """
-    import importlib, json, os, sys
-    import serverless_wsgi
-
-    path, text_types = json.loads(\(JSONValue.string(JSONValue.array([.string(application), textTypes]).text()).text()))
-    folder, _, name = path.rpartition("/")
-    if folder:
-        sys.path.insert(0, os.path.join(os.environ["LAMBDA_TASK_ROOT"], folder))
-    module, _, variable = name.rpartition(".")
-    application = getattr(importlib.import_module(module), variable)
-    serverless_wsgi.TEXT_MIME_TYPES.extend(text_types)
-
-
-    def handler(event, context):
-        return serverless_wsgi.handle_request(application, event, context)
-
-    """
   }
 }

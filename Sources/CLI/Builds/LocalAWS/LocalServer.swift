@@ -14,7 +14,7 @@ public final class LocalServer: Sendable {
     var failure: String?
   }
 
-  /// `ServerProgram.emulator` depends on this exact version. ops/setup installs the same for the tests.
+  /// Programs/server/emulator.py depends on this exact version. ops/setup installs the same for the tests.
   private static let packages: [String] = ["ministack==1.5.33", "cryptography"]
   private static let retryDelay: Duration = .seconds(60)
 
@@ -28,7 +28,7 @@ public final class LocalServer: Sendable {
   private let running: DispatchGroup = DispatchGroup()
   private let client: HTTPClient = HTTPClient()
 
-  /// - Parameter settings: what `ServerProgram.settings` reads.
+  /// - Parameter settings: what Programs/server/settings.py reads.
   /// - Parameter failure: what `install` returned.
   init(
     settings: JSONValue, programFolder: String, dataFolder: String, failure: String?, avoiding isReserved: (UInt16) -> Bool,

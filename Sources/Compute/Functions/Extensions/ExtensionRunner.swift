@@ -1,4 +1,5 @@
 // Starts the external extensions and then the runtime, inside the sandbox, so that they share /tmp and the memory limit.
+import CPrograms
 import Glibc
 import Proxy
 import Runtime
@@ -13,28 +14,7 @@ final class ExtensionRunner {
 
   /// Its arguments are the extensions, `--` and the runtime's command. It reads commands from descriptor 5, and reports each exit there
   /// as the extension's index, or -1 for the runtime, and the status. Extensions log to descriptor 6. It runs until the guardian kills it.
-  private static let script: String = #"""
-    _index=0
-    while [ "$1" != -- ]; do
-      (
-        unset _HANDLER AWS_EXECUTION_ENV AWS_LAMBDA_LOG_GROUP_NAME AWS_LAMBDA_LOG_STREAM_NAME AWS_XRAY_CONTEXT_MISSING
-        unset LAMBDA_RUNTIME_DIR LAMBDA_TASK_ROOT
-        "$1" >&6 2>&6 5<&- 6>&-
-        echo "$_index $?" >&5
-      ) &
-      _index=$((_index + 1))
-      shift
-    done
-    shift
-    read -r _command <&5 || exit
-    "$@" 5<&- 6>&- &
-    _runtime=$!
-    exec 2>/dev/null
-    while read -r _command; do kill -s "$_command" "$_runtime"; done <&5 &
-    wait "$_runtime"
-    echo "-1 $?" >&5
-    wait
-    """#
+  private static let script: String = String(cString: tg_program_extension_runner)
 
   /// The node holds this end too, so its own end never reports a hang-up.
   let scriptEnd: OwnedDescriptor

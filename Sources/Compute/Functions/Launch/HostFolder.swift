@@ -22,7 +22,7 @@ final class HostFolder: Sendable {
     lock = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     flock(lock, LOCK_EX | LOCK_NB)
     for (name, source) in [(NodeBootstrap.fileName, NodeBootstrap.source), (PythonBootstrap.fileName, PythonBootstrap.source)] {
-      guard Files.write(source + "\n", to: "\(path)/\(name)", mode: 0o644) else {
+      guard Files.write(source, to: "\(path)/\(name)", mode: 0o644) else {
         throw FunctionError("cannot write \(path)/\(name), which functions need: \(String(cString: strerror(errno)))")
       }
     }

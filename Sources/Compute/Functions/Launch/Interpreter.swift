@@ -1,4 +1,5 @@
 // Finds the real Node.js or Python behind PATH entries, which are often shims of a version manager.
+import CPrograms
 import Foundation
 import Runtime
 
@@ -20,19 +21,7 @@ struct Interpreter: Sendable {
 
   private static let nodeProbe: String =
     "console.log(JSON.stringify({executable: process.execPath, version: process.versions.node.split('.')[0]}))"
-  private static let pythonProbe: String = """
-    import importlib.util, json, os, sys, sysconfig
-    sys.path = [path for path in sys.path if path]
-    found = {}
-    for names in (("awslambdaric", "runtime_client", "simplejson"), ("boto3", "botocore"), ("debugpy",)):
-        specs = [importlib.util.find_spec(name) for name in names]
-        if all(spec and spec.origin for spec in specs):
-            found[names[0]] = os.path.dirname(os.path.dirname(specs[0].origin))
-    print(json.dumps({
-        "executable": sys.executable if sys.prefix != sys.base_prefix else os.path.realpath(sys.executable),
-        "version": "%d.%d" % sys.version_info[:2], "prefixes": [sys.prefix, sys.base_prefix],
-        "abi": sysconfig.get_config_var("SOABI"), "packages": found}))
-    """
+  private static let pythonProbe: String = String(cString: tg_program_python_probe)
 
   /// Describes a program that is no known interpreter, such as `java` or `dotnet`.
   init(program: String) {

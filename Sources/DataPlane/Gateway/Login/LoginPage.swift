@@ -1,4 +1,5 @@
 // The pages that the gateway shows during login and logout. Only the link comes from the request.
+import CPrograms
 import Runtime
 
 struct LoginPage {
@@ -28,6 +29,8 @@ struct LoginPage {
     MessageField("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'"),
   ]
 
+  private static let style: String = String(cString: tg_program_login_style)
+
   func html(link: String) -> [UInt8] {
     let target: String = link.unicodeScalars.map { "&<>\"'".unicodeScalars.contains($0) ? "&#\($0.value);" : String($0) }.joined()
     let control: String =
@@ -35,7 +38,7 @@ struct LoginPage {
     let page: String = """
       <!doctype html>
       <html lang="en"><meta name="viewport" content="width=device-width"><title>\(title)</title>
-      <style>html { color-scheme: light dark; font: 1rem/1.5 system-ui; max-width: 32rem; margin: 20vh auto }</style>
+      <style>\(LoginPage.style)</style>
       <h1>\(title)</h1><p>\(text)</p>\(control)</html>
 
       """

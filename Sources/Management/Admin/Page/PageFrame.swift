@@ -1,8 +1,12 @@
 // The frame of the web page. Everything is in the one response, and without scripts the page reloads itself.
+import CPrograms
 import Proxy
 import Runtime
 
 enum PageFrame {
+  private static let script: String = String(cString: tg_program_page_script)
+  private static let style: String = String(cString: tg_program_page_style)
+
   /// - Parameter parts: elements that the script replaces have an `id` and `data-live`.
   static func response(title: String, _ parts: Markup, status: Int = 200, refreshSeconds: Int = 5, query: String) -> LocalResponse {
     let reload: Markup = status == 200 ? "<noscript><meta http-equiv=\"refresh\" content=\"\(max(5, refreshSeconds))\"></noscript>" : ""
@@ -16,11 +20,11 @@ enum PageFrame {
       <link rel="icon" href="data:,">
       \(reload)
       <title>\(title)</title>
-      <style>\(Markup(stringLiteral: PageStyle.text))</style>
+      <style>\(Markup(stringLiteral: style))</style>
       </head>
       <body>
       \(parts)
-      <script>\(Markup(stringLiteral: PageScript.text))</script>
+      <script>\(Markup(stringLiteral: script))</script>
       </body>
       </html>
 
@@ -34,7 +38,7 @@ enum PageFrame {
 
   /// Only the page's own script may run.
   private static let policy: String = {
-    let hash = Base64Text.string(SHA256Hasher().digest(PageScript.text).bytes)
+    let hash = Base64Text.string(SHA256Hasher().digest(script).bytes)
     return "default-src 'none'; style-src 'unsafe-inline'; img-src data:; base-uri 'none'; form-action 'self'; "
       + "frame-ancestors 'none'; script-src 'sha256-\(hash)'"
   }()

@@ -1,0 +1,93 @@
+"""Leads connections to AWS's host names to the local server of `tidegate dev`."""
+import importlib.machinery
+import importlib.util
+import os
+import re
+import socket
+import ssl
+import sys
+
+PLAIN, SECURE, HOSTS = os.environ.get("TIDEGATE_AWS_REDIRECT", "0 0 (?!)").split(" ")
+PORTS = {"80": int(PLAIN), "http": int(PLAIN), "443": int(SECURE), "https": int(SECURE)}
+resolve, wrap_socket, wrap_bio = socket.getaddrinfo, ssl.SSLContext.wrap_socket, ssl.SSLContext.wrap_bio
+redirected = set()
+
+
+def text(host: object) -> str:
+    return (host.decode("latin-1") if isinstance(host, bytes) else str(host)).lower().rstrip(".")
+
+
+def getaddrinfo(host: object, port: object, *arguments: int, **named: int) -> list:
+    if text(port) in PORTS and re.search(HOSTS, text(host)):
+        redirected.add(text(host))
+        host, port = "127.0.0.1", PORTS[text(port)]
+    return resolve(host, port, *arguments, **named)
+
+
+def trust(context: ssl.SSLContext, host: object) -> None:
+    if text(host) not in redirected:
+        return
+    import http.client
+    import json
+    connection = http.client.HTTPConnection("127.0.0.1", int(PLAIN))
+    try:
+        connection.request("POST", "/_tidegate/certificate", json.dumps({"host": text(host)}).encode())
+        result = json.load(connection.getresponse())
+    finally:
+        connection.close()
+    if "pem" not in result:
+        raise ConnectionRefusedError(result["message"])
+    context.load_verify_locations(cadata=result["pem"])
+
+
+def trusting_socket(self: ssl.SSLContext, *arguments: object, **named: object) -> ssl.SSLSocket:
+    trust(self, named.get("server_hostname"))
+    return wrap_socket(self, *arguments, **named)
+
+
+def trusting_bio(self: ssl.SSLContext, *arguments: object, **named: object) -> ssl.SSLObject:
+    trust(self, arguments[3] if len(arguments) > 3 else named.get("server_hostname"))
+    return wrap_bio(self, *arguments, **named)
+
+
+def local_url(url: str) -> str:
+    """A presigned URL is used outside the function, where nothing redirects it."""
+    parts = re.fullmatch(r"https?://((?:([^/]+)[.])?s3[.-][^/:]+)(?::443)?(/.*)?", url)
+    if not parts or not re.search(HOSTS, parts[1]):
+        return url
+    return "http://127.0.0.1:" + PLAIN + ("/" + parts[2] if parts[2] else "") + (parts[3] or "")
+
+
+class SignerFinder:
+    """Changes botocore's signers when the function imports them."""
+
+    def find_spec(self, name: str, path: list = None, target: object = None) -> object:
+        spec = importlib.machinery.PathFinder.find_spec(name, path) if name == "botocore.signers" else None
+        if spec and isinstance(spec.loader, importlib.machinery.SourceFileLoader):
+            spec.loader = SignerLoader(name, spec.origin)
+        return spec
+
+
+class SignerLoader(importlib.machinery.SourceFileLoader):
+    def exec_module(self, module: object) -> None:
+        super().exec_module(module)
+        url, post = module.RequestSigner.generate_presigned_url, module.S3PostPresigner.generate_presigned_post
+
+        def local_post(*arguments: object, **named: object) -> dict:
+            form = post(*arguments, **named)
+            return dict(form, url=local_url(form["url"]))
+
+        module.RequestSigner.generate_presigned_url = lambda *arguments, **named: local_url(url(*arguments, **named))
+        module.S3PostPresigner.generate_presigned_post = local_post
+
+
+if os.environ.get("TIDEGATE_AWS_PROXY"):
+    # Native libraries and child processes see this, but Python's own clients do not.
+    if os.environ.get("HTTPS_PROXY") == os.environ["TIDEGATE_AWS_PROXY"]:
+        del os.environ["HTTPS_PROXY"]
+    os.putenv("HTTPS_PROXY", os.environ.get("HTTPS_PROXY") or os.environ["TIDEGATE_AWS_PROXY"])
+sys.meta_path.insert(0, SignerFinder())
+socket.getaddrinfo, ssl.SSLContext.wrap_socket, ssl.SSLContext.wrap_bio = getaddrinfo, trusting_socket, trusting_bio
+shadowed = importlib.machinery.PathFinder.find_spec(__name__, [path for path in sys.path if path != os.path.dirname(__file__)])
+if shadowed and shadowed.loader:
+    shadowed.loader.exec_module(importlib.util.module_from_spec(shadowed))

@@ -1,0 +1,161 @@
+"""Runs MiniStack in this process. It replaces some of MiniStack's private functions, so it fits only the pinned version."""
+import asyncio
+import contextvars
+import json
+import logging
+import os
+import re
+import sys
+import time
+import types
+import urllib.parse
+from collections.abc import Callable
+from typing import Any
+
+from settings import SETTINGS, fetch, warn
+
+os.environ.update(
+    GATEWAY_PORT=str(SETTINGS["port"]), MINISTACK_HOST="127.0.0.1", BIND_HOST="127.0.0.1", MINISTACK_REGION=SETTINGS["region"],
+    MINISTACK_ACCOUNT_ID=SETTINGS["account"], PERSIST_STATE="1", S3_PERSIST="1", STATE_DIR=SETTINGS["data"] + "/state",
+    S3_DATA_DIR=SETTINGS["data"] + "/s3", LOG_LEVEL="ERROR", SFTP_ENABLED="0", IOT_MTLS_ENABLED="0")
+# With this package, MiniStack would start and remove containers.
+sys.modules["docker"] = None
+
+from ministack import app
+from ministack.core import persistence
+from ministack.services import cognito, lambda_svc, s3, sqs
+
+SAVE_SECONDS: int = 5
+# What a response says if a resource does not exist, the resource's kind, and the request's member that names it.
+ABSENCES: list[tuple[bytes, str, str]] = [
+    (b"ResourceNotFound", "table", "TableName|RequestItems"), (b"NonExistentQueue|QueueDoesNotExist", "queue", "QueueUrl|QueueName"),
+    (b"NotFound", "topic", "TopicArn"), (b"ParameterNotFound", "parameter", "Name"), (b"ResourceNotFound", "secret", "SecretId")]
+POLLS: tuple[bytes, ...] = (b".ReceiveMessage", b".GetQueueAttributes", b".GetRecords", b".ListShards", b".DescribeStream")
+TRACE: contextvars.ContextVar[str] = contextvars.ContextVar("trace", default="")
+is_changed: bool = False
+
+
+class StorageErrors(logging.Handler):
+    def emit(self, record: logging.LogRecord) -> None:
+        if "persist" in record.getMessage().lower():
+            warn(f"the local AWS server cannot save or load its data: {record.getMessage()}")
+
+
+def invoke(function: dict[str, Any], event: object) -> dict[str, Any]:
+    """Triggers and state machines call Tidegate's functions."""
+    if not SETTINGS["lambda"]:
+        return {"error": True, "body": "triggers run only while `tidegate dev` runs"}
+    path = f"/2015-03-31/functions/{urllib.parse.quote(function['config']['FunctionName'], '')}/invocations"
+    status, body, headers = fetch("POST", SETTINGS["lambda"], path, json.dumps(event).encode(), {})
+    failed = status != 200 or any(name.lower() == "x-amz-function-error" for name, _ in headers)
+    return {"error": failed, "body": json.loads(body or "null")}
+
+
+def find_function(reference: str) -> tuple[dict[str, Any], dict[str, str], str]:
+    name = reference.split(":function:")[-1].split(":")[0]
+    config = {"FunctionName": name, "FunctionArn": f"arn:aws:lambda:{SETTINGS['region']}:{SETTINGS['account']}:function:{name}"}
+    return {"config": config}, config, name
+
+
+def with_post_confirmation(action: Callable[[dict[str, Any]], Any]) -> Callable[[dict[str, Any]], Any]:
+    """MiniStack has no PostConfirmation trigger."""
+    def confirm(request: dict[str, Any]) -> Any:
+        response = action(request)
+        if response[0] != 200 or json.loads(response[2]).get("UserConfirmed") is False:
+            return response
+        for pool_id, pool in list(cognito._user_pools.items()):
+            trigger = (pool.get("LambdaConfig") or {}).get("PostConfirmation")
+            if trigger and (pool_id == request.get("UserPoolId") or request.get("ClientId") in pool["_clients"]):
+                user = cognito._resolve_user(pool, request["Username"])[0]
+                attributes = {item["Name"]: item["Value"] for item in user["Attributes"]} | {"cognito:user_status": "CONFIRMED"}
+                result = invoke(find_function(trigger)[0], {
+                    "version": "1", "triggerSource": "PostConfirmation_ConfirmSignUp", "region": SETTINGS["region"],
+                    "userPoolId": pool_id, "userName": user["Username"],
+                    "callerContext": {"awsSdkVersion": "unknown", "clientId": request.get("ClientId")},
+                    "request": {"userAttributes": attributes, "clientMetadata": request.get("ClientMetadata")}, "response": {}})
+                if result["error"]:
+                    reason = f"PostConfirmation failed: {result['body']}"
+                    return cognito.error_response_json("UserLambdaValidationException", reason, 400)
+        return response
+    return confirm
+
+
+def pass_trace_ids() -> None:
+    """As at AWS, a message has the trace id of the request that caused it."""
+    sent, delivered = sqs._build_send_sys_attrs, sqs._ensure_msg_fields
+
+    def deliver(message: dict[str, Any]) -> None:
+        is_new = "sys" not in message
+        delivered(message)
+        if is_new:
+            message["sys"]["AWSTraceHeader"] = TRACE.get()
+
+    sqs._build_send_sys_attrs = lambda *arguments: {"AWSTraceHeader": TRACE.get(), **sent(*arguments)}
+    sqs._ensure_msg_fields = deliver
+
+
+def start(loop: asyncio.AbstractEventLoop) -> None:
+    logging.getLogger().addHandler(StorageErrors())
+    app._MAIN_LOOP = loop
+    # Code often names the region that its author deployed to, and must find the resources all the same.
+    app.extract_region = lambda *_: SETTINGS["region"]
+    lambda_svc._get_func_record_for_ref = find_function
+    lambda_svc._get_func_record_for_qualifier = lambda name, _: find_function(name)[:2]
+    lambda_svc._execute_function = invoke
+    # Functions presign URLs with their roles' keys, which MiniStack does not know.
+    s3.resolve_credential = lambda *_: types.SimpleNamespace(secret_access_key="", account_id=SETTINGS["account"])
+    s3.signatures_match = lambda *_: True
+    for name in ("_sign_up", "_confirm_sign_up", "_admin_confirm_sign_up"):
+        setattr(cognito, name, with_post_confirmation(getattr(cognito, name)))
+    pass_trace_ids()
+    app._load_persisted_state()
+
+    def save_regularly() -> None:
+        began = time.monotonic()
+        if is_changed:
+            save()
+        loop.call_later(max(SAVE_SECONDS, 10 * (time.monotonic() - began)), save_regularly)
+
+    save_regularly()
+
+
+def save() -> None:
+    global is_changed
+    is_changed = False
+    persistence.save_all(app._build_persistence_save_dict())
+
+
+def name_absent_resource(host: str, path: str, request: bytes, response: bytes) -> None:
+    found = None
+    if b"<Code>NoSuchBucket<" in response:
+        found = "bucket " + (app._extract_s3_vhost_bucket(host) or path.split("/")[1])
+    for sign, kind, member in ABSENCES:
+        named = re.search(rf'\b(?:{member})(?:":[\s{{]*"|=)([^"&]+)', request.decode("latin-1"))
+        if named and re.search(sign, response):
+            found = f"{kind} {urllib.parse.unquote(named[1])}"
+    if found:
+        warn(f"the code uses the {found}, which does not exist; "
+             "declare it in a template (--resources FILE) or create it (--setup COMMAND)")
+
+
+async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callable[[Any], Any], host: str) -> None:
+    request, status, fields = b"", 0, dict(scope["headers"])
+    is_poll = fields.get(b"x-amz-target", b"").endswith(POLLS)
+    TRACE.set(fields.get(b"x-amzn-trace-id", b"").decode("latin-1"))
+    is_own = any(name == b"user-agent" and value.startswith(b"tidegate-dev") for name, value in scope["headers"])
+
+    async def receiving() -> dict[str, Any]:
+        nonlocal request
+        message = await receive()
+        request = request or message.get("body", b"")
+        return message
+
+    async def sending(message: dict[str, Any]) -> None:
+        global is_changed
+        nonlocal status
+        status, is_changed = message.get("status", status), is_changed or not is_poll
+        if status in (400, 404) and not is_own:
+            name_absent_resource(host, scope["path"], request, message.get("body", b""))
+        await send(message)
+
+    await app.app(scope, receiving, sending)

@@ -1,0 +1,141 @@
+"""Creates resources through CloudFormation's API. Each has a stack of its own, so that a failure affects no other."""
+import contextlib
+import functools
+import json
+import threading
+import time
+from typing import Any
+
+import botocore.session
+from botocore.config import Config
+from botocore.exceptions import ClientError
+from settings import SETTINGS
+
+SESSION: botocore.session.Session = botocore.session.Session()
+LOCK: threading.Lock = threading.Lock()
+REGION: str = SETTINGS["region"]
+STACK_SECONDS: int = 60
+
+
+@functools.cache
+def client(service: str) -> Any:
+    config = Config(retries={"max_attempts": 0}, proxies={}, connect_timeout=5, user_agent="tidegate-dev")
+    with LOCK:
+        return SESSION.create_client(
+            service, REGION, endpoint_url=SETTINGS["upstream"] or f"http://127.0.0.1:{SETTINGS['port']}", config=config)
+
+
+def settled_status(stack: str) -> str | None:
+    deadline = time.monotonic() + STACK_SECONDS
+    while time.monotonic() < deadline:
+        try:
+            status = client("cloudformation").describe_stacks(StackName=stack)["Stacks"][0]["StackStatus"]
+        except ClientError:
+            return None
+        if not status.endswith("IN_PROGRESS"):
+            return None if status == "DELETE_COMPLETE" else status
+        time.sleep(0.02)
+    raise RuntimeError(f"the server did not finish within {STACK_SECONDS} seconds")
+
+
+def deploy(stack: str, resource: dict[str, Any], is_lost: bool) -> None:
+    formation = client("cloudformation")
+    template = {"Resources": {"Resource": {**resource, "UpdateReplacePolicy": "Retain", "DeletionPolicy": "Retain"}}}
+    status = settled_status(stack)
+    if status and (is_lost or status in ("ROLLBACK_COMPLETE", "CREATE_FAILED")):
+        formation.delete_stack(StackName=stack)
+        status = settled_status(stack)
+    if status and json.dumps(formation.get_template(StackName=stack)["TemplateBody"]) == json.dumps(template):
+        return
+    (formation.update_stack if status else formation.create_stack)(StackName=stack, TemplateBody=json.dumps(template))
+    if (status := settled_status(stack)) not in ("CREATE_COMPLETE", "UPDATE_COMPLETE"):
+        events = formation.describe_stack_events(StackName=stack)["StackEvents"]
+        reasons = (item.get("ResourceStatusReason") for item in events if item["ResourceStatus"].endswith("FAILED"))
+        raise RuntimeError(next(reasons, status))
+
+
+def attributes(request: dict[str, Any]) -> dict[str, str | None]:
+    """`Ref` and the attributes. They come from each service, because the servers' own Fn::GetAtt is incomplete."""
+    def arn(service: str, resource: str) -> str:
+        return f"arn:aws:{service}:{REGION}:{SETTINGS['account']}:{resource}"
+
+    def physical_id() -> str:
+        [resource] = client("cloudformation").describe_stack_resources(StackName=request["stack"])["StackResources"]
+        if not resource["ResourceStatus"].startswith(("CREATE_COMPLETE", "UPDATE")):
+            raise LookupError(resource["ResourceStatus"])
+        return resource["PhysicalResourceId"]
+
+    name = request["name"] or physical_id()
+    match request["type"].removeprefix("AWS::"):
+        case "DynamoDB::Table":
+            table = client("dynamodb").describe_table(TableName=name)["Table"]
+            return {"Ref": name, "Arn": table["TableArn"], "StreamArn": table.get("LatestStreamArn"), "TableId": table.get("TableId")}
+        case "S3::Bucket":
+            client("s3").head_bucket(Bucket=name)
+            return {"Ref": name, "Arn": f"arn:aws:s3:::{name}", "DomainName": f"{name}.s3.amazonaws.com",
+                    "RegionalDomainName": f"{name}.s3.{REGION}.amazonaws.com",
+                    "DualStackDomainName": f"{name}.s3.dualstack.{REGION}.amazonaws.com",
+                    "WebsiteURL": f"http://{name}.s3-website-{REGION}.amazonaws.com"}
+        case "SQS::Queue":
+            # The stored URL may have the port of an earlier start.
+            account = client("sqs").get_queue_url(QueueName=name)["QueueUrl"].split("/")[-2]
+            url = f"{client('sqs').meta.endpoint_url}/{account}/{name}"
+            return {"Ref": url, "QueueUrl": url, "QueueName": name, "Arn": f"arn:aws:sqs:{REGION}:{account}:{name}"}
+        case "SNS::Topic":
+            topics = client("sns").get_paginator("list_topics").paginate().search("Topics[].TopicArn")
+            [topic] = [topic for topic in topics if topic.endswith(":" + name)]
+            return {"Ref": topic, "TopicArn": topic, "TopicName": name}
+        case "Kinesis::Stream":
+            return {"Ref": name, "Arn": client("kinesis").describe_stream(StreamName=name)["StreamDescription"]["StreamARN"]}
+        case "Events::EventBus":
+            return {"Ref": name, "Name": name, "Arn": client("events").describe_event_bus(Name=name)["Arn"]}
+        case "Events::Rule":
+            return {"Ref": name, "Arn": arn("events", "rule/" + name.replace("|", "/"))}
+        case "Scheduler::ScheduleGroup":
+            return {"Ref": name, "Arn": client("scheduler").get_schedule_group(Name=name)["Arn"]}
+        case "SSM::Parameter":
+            parameter = client("ssm").get_parameter(Name=name)["Parameter"]
+            return {"Ref": name, "Type": parameter["Type"], "Value": parameter["Value"]}
+        case "SecretsManager::Secret":
+            return dict.fromkeys(("Ref", "Id"), client("secretsmanager").describe_secret(SecretId=name)["ARN"])
+        case "StepFunctions::StateMachine":
+            machines = client("stepfunctions").list_state_machines(maxResults=1000)["stateMachines"]
+            [machine] = [machine["stateMachineArn"] for machine in machines if machine["name"] == name]
+            return {"Ref": machine, "Arn": machine, "Name": name}
+        case "KMS::Key":
+            return {"Ref": name, "KeyId": name, "Arn": client("kms").describe_key(KeyId=name)["KeyMetadata"]["Arn"]}
+        case "Cognito::UserPool":
+            provider = f"cognito-idp.{REGION}.amazonaws.com/{name}"
+            return {"Ref": name, "Arn": client("cognito-idp").describe_user_pool(UserPoolId=name)["UserPool"]["Arn"],
+                    "UserPoolId": name, "ProviderName": provider, "ProviderURL": "https://" + provider}
+        case "Cognito::UserPoolClient":
+            found = client("cognito-idp").describe_user_pool_client(UserPoolId=request["properties"]["UserPoolId"], ClientId=name)
+            return {"Ref": name, "ClientId": name, "ClientSecret": found["UserPoolClient"].get("ClientSecret")}
+        case other:
+            return {"Ref": name, "Id": name, other.split("::")[1] + "Id": name}
+
+
+def apply(request: dict[str, Any]) -> dict[str, Any]:
+    """A resource whose update fails stays in use. One that was deleted is created again."""
+    problem = None
+    for is_lost in (False, True):
+        try:
+            deploy(request["stack"], {"Type": request["type"], "Properties": request["properties"]}, is_lost)
+        except (ClientError, RuntimeError) as error:
+            problem = str(error)[:400]
+        with contextlib.suppress(ClientError, LookupError, ValueError):
+            return {"values": attributes(request), "message": problem}
+        if problem:
+            break
+    raise RuntimeError(problem or "the server does not create resources of this type")
+
+
+def lookup(request: dict[str, str]) -> dict[str, str]:
+    """The value of a dynamic reference, such as `ssm:/shop/url` or `secretsmanager:login:SecretString:password`."""
+    service, *parts = request["name"].split(":")
+    length = 7 if parts[0] == "arn" else 1
+    if service != "secretsmanager":
+        return {"value": client("ssm").get_parameter(Name=":".join(parts), WithDecryption=True)["Parameter"]["Value"]}
+    text = client(service).get_secret_value(SecretId=":".join(parts[:length]))["SecretString"]
+    key = "".join(parts[length + 1:length + 2])
+    return {"value": str(json.loads(text)[key]) if key else text}

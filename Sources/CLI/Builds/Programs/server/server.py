@@ -1,0 +1,150 @@
+"""Serves descriptors 3 (HTTP) and 4 (HTTPS) until standard input ends. Each line of standard output is shown to the user."""
+import asyncio
+import gc
+import http.client
+import json
+import os
+import re
+import socket
+import ssl
+import sys
+import urllib.parse
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+import certificates
+from settings import SETTINGS, current, fetch, warn
+
+Message = dict[str, Any]
+Receive = Callable[[], Awaitable[Message]]
+Send = Callable[[Message], Awaitable[None]]
+HOP_HEADERS: set[str] = {"connection", "transfer-encoding", "expect", "keep-alive", "date", "server"}
+LOOPBACK: re.Pattern[str] = re.compile(r"127\.0\.0\.1|::1|(.*\.)?localhost")
+# The start creates many objects and frees few, so frequent collections would only delay it.
+gc.set_threshold(100_000)
+if not SETTINGS["upstream"]:
+    import emulator
+
+
+def is_trusted_user(scope: Message) -> bool:
+    """The server checks no signatures, so it serves only this user and root."""
+    ends = tuple(f":{scope[end][1]:04X}" for end in ("client", "server"))
+    for table in filter(os.path.exists, ("/proc/net/tcp", "/proc/net/tcp6")):
+        with open(table) as lines:
+            for fields in (line.split() for line in lines if ends[0] in line):
+                if (fields[1][-5:], fields[2][-5:]) == ends and fields[1][:-5].endswith("0100007F") and fields[9] != "0":
+                    return scope["client"][0] == "127.0.0.1" and int(fields[7]) in (0, os.geteuid())
+    return False
+
+
+def refusal(scope: Message, host: str, origin: str | None) -> str | None:
+    if not (LOOPBACK.fullmatch(host) or re.search(SETTINGS["hosts"], host)):
+        return "the local AWS server does not answer to this host name"
+    if origin and not ({origin, "*"} & set(SETTINGS["origins"]) or LOOPBACK.fullmatch(urllib.parse.urlsplit(origin).hostname or "")):
+        return "the local AWS server does not accept this page's origin; to allow it, pass --allow-origin"
+    # The kernel's table can skip a line while it changes.
+    if not any(is_trusted_user(scope) for _ in range(3)):
+        return "the local AWS server accepts only the user who runs `tidegate dev`"
+    return None
+
+
+async def read_body(receive: Receive) -> bytes:
+    parts = [await receive()]
+    while parts[-1].get("more_body"):
+        parts.append(await receive())
+    if parts[-1]["type"] == "http.disconnect":
+        raise ConnectionResetError("the client left before its request was complete")
+    return b"".join(part.get("body", b"") for part in parts)
+
+
+async def respond(send: Send, status: int, body: bytes, headers: list[tuple[str, str]]) -> None:
+    fields = [(name.encode(), value.encode("latin-1")) for name, value in headers if name.lower() not in HOP_HEADERS]
+    await send({"type": "http.response.start", "status": status, "headers": fields})
+    await send({"type": "http.response.body", "body": body})
+
+
+async def respond_json(send: Send, status: int, value: object) -> None:
+    await respond(send, status, json.dumps(value).encode(), [("content-type", "application/json")])
+
+
+async def refuse(send: Send, reason: str) -> None:
+    warn(reason)
+    await respond_json(send, 403, {"__type": "AccessDeniedException", "message": reason})
+
+
+def control(name: str, request: Message) -> tuple[int, object]:
+    """The calls of `tidegate` and of the hook in Python functions."""
+    try:
+        if name == "certificate":
+            return 200, {"pem": certificates.issue(request["host"])[0]}
+        import resources
+        import users
+        return 200, {"apply": resources.apply, "lookup": resources.lookup, "token": users.token}[name](request)
+    except Exception as error:
+        return 400, {"message": str(error)}
+
+
+async def application(scope: Message, receive: Receive, send: Send) -> None:
+    if scope["type"] != "http":
+        return
+    headers = {name.decode(): value.decode("latin-1") for name, value in scope["headers"]}
+    host = headers.get("host", "").lower().split(":")[0].rstrip(".")
+    if reason := refusal(scope, host, headers.get("origin")):
+        return await refuse(send, reason)
+    if scope["path"].startswith("/_tidegate/"):
+        request = json.loads(await read_body(receive))
+        return await respond_json(send, *await asyncio.to_thread(control, scope["path"].split("/")[2], request))
+    target = (scope["raw_path"] + b"?" + scope["query_string"]).decode("latin-1").removesuffix("?")
+    if ".execute-api." in host:
+        base = current()["apis"].get(host.split(".")[0])
+        if not base:
+            return await refuse(send, f"a call to {host} was refused, because that API is not served here; to call AWS, pass --aws")
+        if SETTINGS["stage"]:
+            target = re.sub(rf"^/{re.escape(SETTINGS['stage'])}(/|$|(?=\?))", "/", target)
+    elif re.search(r"Credential=[^,]*/lambda/aws4_request", headers.get("authorization", "")):
+        base = SETTINGS["lambda"]
+        if not base:
+            return await refuse(send, "a function can call another one only while `tidegate dev` runs")
+        del headers["host"]
+    elif not (base := SETTINGS["upstream"]):
+        return await emulator.serve(scope, receive, send, host)
+    passed = {name: value for name, value in headers.items() if name not in HOP_HEADERS}
+    try:
+        await respond(send, *await asyncio.to_thread(fetch, scope["method"], base, target, await read_body(receive), passed))
+    except (OSError, http.client.HTTPException) as error:
+        await respond_json(send, 502, {"message": f"no response from {base}: {error}"})
+
+
+async def main() -> None:
+    from concurrent.futures import ThreadPoolExecutor
+
+    from hypercorn.asyncio import serve
+    from hypercorn.config import Config, Sockets
+
+    class Listeners(Config):
+        ssl_enabled = True
+        keep_alive_timeout = 75
+        loglevel = "ERROR"
+
+        def create_ssl_context(self) -> ssl.SSLContext:
+            return certificates.server_context()
+
+        def create_sockets(self) -> Sockets:
+            return Sockets([socket.socket(fileno=4)], [socket.socket(fileno=3)], [])
+
+    def stop() -> None:
+        if not SETTINGS["upstream"]:
+            emulator.save()
+        os._exit(0)
+
+    loop = asyncio.get_running_loop()
+    loop.set_default_executor(ThreadPoolExecutor(256))
+    loop.add_reader(sys.stdin, stop)
+    loop.add_signal_handler(15, stop)
+    if not SETTINGS["upstream"]:
+        emulator.start(loop)
+    print("ready", flush=True)
+    await serve(application, Listeners(), shutdown_trigger=asyncio.Event().wait)
+
+
+asyncio.run(main())

@@ -1,0 +1,53 @@
+"""Signs a user of a pool up and in, for `tidegate token --user`."""
+import base64
+import contextlib
+import hmac
+from typing import Any
+
+from resources import client
+
+PASSWORD: str = "Tidegate-local-password-1"
+
+
+def token(request: dict[str, Any]) -> dict[str, str]:
+    cognito, pool_id, name = client("cognito-idp"), request["pool"], request["user"]
+    pool = cognito.describe_user_pool(UserPoolId=pool_id)["UserPool"]
+    clients = [item["ClientId"] for item in cognito.list_user_pool_clients(UserPoolId=pool_id, MaxResults=60)["UserPoolClients"]]
+    if not clients:
+        clients = [cognito.create_user_pool_client(UserPoolId=pool_id, ClientName="tidegate")["UserPoolClient"]["ClientId"]]
+    client_id = request["client"] if request["client"] in clients else clients[0]
+    secret = cognito.describe_user_pool_client(UserPoolId=pool_id, ClientId=client_id)["UserPoolClient"].get("ClientSecret")
+    email = name if "@" in name else name + "@example.com"
+    if "email" in (pool.get("UsernameAttributes") or []) and not name.startswith("+"):
+        name = email
+    proof = secret and base64.b64encode(hmac.digest(secret.encode(), (name + client_id).encode(), "sha256")).decode()
+    user, password = {"UserPoolId": pool_id, "Username": name}, request.get("password") or PASSWORD
+
+    def listed(attributes: dict[str, str]) -> list[dict[str, str]]:
+        return [{"Name": key, "Value": value} for key, value in attributes.items()]
+
+    try:
+        is_confirmed = cognito.admin_get_user(**user)["UserStatus"] != "UNCONFIRMED"
+        if request["attributes"]:
+            cognito.admin_update_user_attributes(**user, UserAttributes=listed(request["attributes"]))
+    except cognito.exceptions.UserNotFoundException:
+        required = {item["Name"]: "+15555550100" if item["Name"] == "phone_number" else request["user"]
+                    for item in pool.get("SchemaAttributes", []) if item.get("Required") in (True, "true") and item["Name"] != "sub"}
+        is_confirmed = cognito.sign_up(
+            ClientId=client_id, Username=name, Password=password, **({"SecretHash": proof} if proof else {}),
+            UserAttributes=listed({**required, "email": email, **request["attributes"]}))["UserConfirmed"]
+    if not is_confirmed:
+        cognito.admin_confirm_sign_up(**user)
+    for group in request["groups"]:
+        with contextlib.suppress(cognito.exceptions.GroupExistsException):
+            cognito.create_group(UserPoolId=pool_id, GroupName=group)
+        cognito.admin_add_user_to_group(**user, GroupName=group)
+    try:
+        result = cognito.admin_initiate_auth(
+            UserPoolId=pool_id, ClientId=client_id, AuthFlow="ADMIN_USER_PASSWORD_AUTH",
+            AuthParameters={"USERNAME": name, "PASSWORD": password, **({"SECRET_HASH": proof} if proof else {})})
+    except cognito.exceptions.NotAuthorizedException as error:
+        raise RuntimeError(f"{error} If the user has another password, pass it with --password.") from error
+    if "AuthenticationResult" not in result:
+        raise RuntimeError(f"the pool responds with the challenge {result['ChallengeName']}; use a test token, without --user")
+    return {"token": result["AuthenticationResult"]["AccessToken" if request["access"] else "IdToken"]}

@@ -1,0 +1,45 @@
+"""Writes the template and the settings of a Zappa application. ZappaGenerator.swift runs it."""
+import contextlib, io, json, os, sys, sysconfig
+import boto3
+from zappa.cli import ZappaCLI
+
+file, stage, output, account = sys.argv[1:]
+cli = ZappaCLI()
+cli.load_settings_file(file)
+cli.api_stage = stage = stage or ("dev" if "dev" in cli.zappa_settings else next(iter(cli.zappa_settings)))
+if stage not in cli.zappa_settings:
+    sys.exit("there is no stage %s; the stages are %s" % (stage, ", ".join(cli.zappa_settings)))
+region = cli.stage_config.get("aws_region") or os.environ["AWS_REGION"]
+cli.load_settings(file, session=boto3.Session("unused", "unused", region_name=region))
+
+os.mkdir(output + "/settings")
+with open(output + "/settings/zappa_settings.py", "w") as stream:
+    # With slim_handler, the handler would download the project from S3.
+    stream.write(cli.get_zappa_settings_string() + "\nARCHIVE_PATH = None\nSLIM_HANDLER = False\n")
+name = cli.lambda_name + ".template.json"
+with contextlib.redirect_stdout(io.StringIO()):
+    function = "arn:aws:lambda:%s:%s:function:%s" % (region, account, cli.lambda_name)
+    cli.template(function, "arn:aws:iam::%s:role/zappa" % account, output=output + "/" + name)
+with open(output + "/" + name) as stream:
+    resources = json.load(stream)["Resources"]
+
+if resources.get("Api", {}).get("Type") == "AWS::ApiGateway::RestApi":
+    resources["Api"]["Properties"]["BinaryMediaTypes"] = ["*/*"] if cli.binary_support else []
+    resources["Deployment"] = {"Type": "AWS::ApiGateway::Deployment", "Properties": {"RestApiId": {"Ref": "Api"}, "StageName": stage}}
+    if cli.api_key_required:
+        stages = [{"ApiId": {"Ref": "Api"}, "Stage": stage}]
+        resources["Plan"] = {"Type": "AWS::ApiGateway::UsagePlan", "Properties": {"ApiStages": stages}}
+resources["Function"] = {
+    "Type": "AWS::Lambda::Function",
+    "Metadata": {"BuildProperties": {"PackageFolders": [output + "/settings", sysconfig.get_path("purelib")], "SkipManifest": True}},
+    "Properties": {
+        "FunctionName": cli.lambda_name, "Code": os.getcwd(), "Runtime": "python3.%d" % sys.version_info[1],
+        "Handler": ("zappa." if cli.lambda_handler == "handler.lambda_handler" else "") + cli.lambda_handler,
+        "Timeout": cli.timeout_seconds, "MemorySize": cli.memory_size, "Layers": cli.stage_config.get("layers", []),
+        "Environment": {"Variables": cli.aws_environment_variables}}}
+notices = ["warning: Zappa's `events` are skipped; only APIs invoke functions here"] if cli.stage_config.get("events") else []
+inputs = [os.path.abspath(path) for path in [cli.stage_config.get("apigateway_policy")] if path]
+project = {"templates": [name], "region": region, "notices": notices, "inputs": inputs}
+for path, content in [(name, {"Resources": resources}), ("project.json", project)]:
+    with open(output + "/" + path, "w") as stream:
+        json.dump(content, stream, indent=1)

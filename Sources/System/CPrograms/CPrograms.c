@@ -1,0 +1,88 @@
+// Embeds the files of the modules' Programs folders. The compiler lists them as dependencies, so an edit to one compiles this file again.
+#include "CPrograms.h"
+
+#pragma clang diagnostic ignored "-Wc23-extensions"
+
+const unsigned char *const tg_program_node_bootstrap = (const unsigned char[]){
+#embed "../../Compute/Functions/Programs/lambda-bootstrap.cjs"
+  , 0};
+
+const unsigned char *const tg_program_python_bootstrap = (const unsigned char[]){
+#embed "../../Compute/Functions/Programs/lambda_bootstrap.py"
+  , 0};
+
+const unsigned char *const tg_program_python_probe = (const unsigned char[]){
+#embed "../../Compute/Functions/Programs/python_probe.py"
+  , 0};
+
+const unsigned char *const tg_program_guardian = (const unsigned char[]){
+#embed "../../Compute/Functions/Programs/guardian.sh"
+  , 0};
+
+const unsigned char *const tg_program_extension_runner = (const unsigned char[]){
+#embed "../../Compute/Functions/Programs/extension-runner.sh"
+  , 0};
+
+const unsigned char *const tg_program_login_style = (const unsigned char[]){
+#embed "../../DataPlane/Gateway/Programs/login.css"
+  , 0};
+
+const unsigned char *const tg_program_page_script = (const unsigned char[]){
+#embed "../../Management/Admin/Programs/page.js"
+  , 0};
+
+const unsigned char *const tg_program_page_style = (const unsigned char[]){
+#embed "../../Management/Admin/Programs/page.css"
+  , 0};
+
+const unsigned char *const tg_program_python_manifest = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/python_manifest.py"
+  , 0};
+
+const unsigned char *const tg_program_wsgi_handler = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/tidegate_wsgi.py"
+  , 0};
+
+const unsigned char *const tg_program_zappa_template = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/zappa_template.py"
+  , 0};
+
+const unsigned char *const tg_program_cdk_node_hook = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/cdk/cdk.cjs"
+  , 0};
+
+const unsigned char *const tg_program_cdk_python_hook = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/cdk/sitecustomize.py"
+  , 0};
+
+const unsigned char *const tg_program_redirect_python_hook = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/redirect/sitecustomize.py"
+  , 0};
+
+const unsigned char *const tg_program_redirect_node_hook = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/redirect/redirect.cjs"
+  , 0};
+
+const unsigned char *const tg_program_aws_server = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/server/server.py"
+  , 0};
+
+const unsigned char *const tg_program_aws_settings = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/server/settings.py"
+  , 0};
+
+const unsigned char *const tg_program_aws_certificates = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/server/certificates.py"
+  , 0};
+
+const unsigned char *const tg_program_aws_emulator = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/server/emulator.py"
+  , 0};
+
+const unsigned char *const tg_program_aws_resources = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/server/resources.py"
+  , 0};
+
+const unsigned char *const tg_program_aws_users = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/server/users.py"
+  , 0};

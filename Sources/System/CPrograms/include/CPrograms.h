@@ -1,0 +1,34 @@
+// The JavaScript, Python, CSS and shell programs that the binary contains. Each is the UTF-8 text of one file, followed by a zero byte.
+#ifndef TIDEGATE_PROGRAMS_H
+#define TIDEGATE_PROGRAMS_H
+
+// Sources/Compute/Functions/Programs
+extern const unsigned char *_Nonnull const tg_program_node_bootstrap;
+extern const unsigned char *_Nonnull const tg_program_python_bootstrap;
+extern const unsigned char *_Nonnull const tg_program_python_probe;
+extern const unsigned char *_Nonnull const tg_program_guardian;
+extern const unsigned char *_Nonnull const tg_program_extension_runner;
+
+// Sources/DataPlane/Gateway/Programs
+extern const unsigned char *_Nonnull const tg_program_login_style;
+
+// Sources/Management/Admin/Programs
+extern const unsigned char *_Nonnull const tg_program_page_script;
+extern const unsigned char *_Nonnull const tg_program_page_style;
+
+// Sources/CLI/Builds/Programs
+extern const unsigned char *_Nonnull const tg_program_python_manifest;
+extern const unsigned char *_Nonnull const tg_program_wsgi_handler;
+extern const unsigned char *_Nonnull const tg_program_zappa_template;
+extern const unsigned char *_Nonnull const tg_program_cdk_node_hook;
+extern const unsigned char *_Nonnull const tg_program_cdk_python_hook;
+extern const unsigned char *_Nonnull const tg_program_redirect_python_hook;
+extern const unsigned char *_Nonnull const tg_program_redirect_node_hook;
+extern const unsigned char *_Nonnull const tg_program_aws_server;
+extern const unsigned char *_Nonnull const tg_program_aws_settings;
+extern const unsigned char *_Nonnull const tg_program_aws_certificates;
+extern const unsigned char *_Nonnull const tg_program_aws_emulator;
+extern const unsigned char *_Nonnull const tg_program_aws_resources;
+extern const unsigned char *_Nonnull const tg_program_aws_users;
+
+#endif
