@@ -1,10 +1,17 @@
 """Converts pyproject.toml, Pipfile and their lock files into a requirements file. PythonManifestScript.swift has the arguments."""
-import importlib, os, re, sys
+import importlib
+import os
+import re
+import sys
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any
 
 output, with_groups = sys.argv[1], sys.argv[2] == "groups"
 
 
-def load(file):
+def load(file: str) -> "Any":
     if not os.path.exists(file):
         return {}
     for parser in ["json"] if file == "Pipfile.lock" else ["tomllib", "pip._vendor.tomli", "pip._vendor.toml"]:
@@ -18,25 +25,25 @@ def load(file):
     sys.exit("this Python has no TOML parser; install pip for it")
 
 
-def normalized(name):
+def normalized(name: str) -> str:
     return re.sub(r"[-_.]+", "-", name).lower()
 
 
-def version_range(text):
+def version_range(text: str) -> str:
     """Poetry's notation as PEP 440 writes it. Of alternatives, the last one is taken."""
     clauses = []
     for operator, version in re.findall(r"([<>=!~^]*)\s*(\d[^\s,]*)", text.split("|")[-1]):
         if operator not in ("^", "~"):
             clauses.append(("==" if operator in ("", "=") else operator) + version)
             continue
-        numbers = [int(part) for part in re.match(r"\d+(\.\d+)*", version).group().split(".")]
+        numbers = [int(part) for part in re.findall(r"\d+(?:\.\d+)*", version)[0].split(".")]
         last = len(numbers) - 1
         index = min(1, last) if operator == "~" else next((at for at, number in enumerate(numbers) if number), last)
         clauses += [">=" + version.rstrip(".*"), "<" + ".".join(map(str, numbers[:index] + [numbers[index] + 1]))]
     return ",".join(clauses)
 
 
-def requirement(name, entry):
+def requirement(name: str, entry: "Any") -> str:
     entry = {"version": entry} if isinstance(entry, str) else entry
     extras = "[%s]" % ",".join(entry["extras"]) if entry.get("extras") else ""
     place = entry.get("path") or entry.get("url") or entry.get("file")
@@ -54,14 +61,14 @@ def requirement(name, entry):
     return line + (" ; " + " and ".join(markers) if markers else "")
 
 
-def table(packages):
+def table(packages: "dict[str, Any]") -> "list[str]":
     entries = [(name, each) for name, entry in packages.items() for each in (entry if isinstance(entry, list) else [entry])]
     return [requirement(name, entry) for name, entry in entries
             if name != "python" and not (isinstance(entry, dict) and entry.get("optional"))]
 
 
-def with_source(line):
-    name, extras = re.match(r"\s*([\w.-]*)\s*(?:\[(.*?)\])?", line).groups()
+def with_source(line: str) -> str:
+    name, extras = re.findall(r"\s*([\w.-]*)\s*(?:\[(.*?)\])?", line)[0]
     source = {normalized(key): value for key, value in uv.get("sources", {}).items()}.get(normalized(name))
     if source is None or isinstance(source, dict) and "index" in source:
         return line
@@ -70,7 +77,7 @@ def with_source(line):
     return requirement(name, dict(source, extras=extras and [extras], markers=line.partition(";")[2]))
 
 
-def refuse_private_indexes(indexes):
+def refuse_private_indexes(indexes: "list[dict[str, str]]") -> None:
     """An installer that also asks PyPI could take a stranger's package of the same name."""
     names = [index.get("name", "?") for index in indexes
              if "url" in index and not re.match(r"https?://(www\.)?pypi\.(python\.)?org(/|$)", index["url"])]
@@ -81,7 +88,8 @@ def refuse_private_indexes(indexes):
 document = load("pyproject.toml")
 project, tools = document.get("project", {}), document.get("tool", {})
 poetry, uv = tools.get("poetry", {}), tools.get("uv", {})
-commits, versions = {}, {}
+commits: "dict[str, str]" = {}
+versions: "dict[str, list[tuple[str, str]]]" = {}
 for package in (load("uv.lock") or load("poetry.lock")).get("package", []):
     name, source = normalized(package["name"]), package.get("source", {})
     commits[name] = source.get("resolved_reference") or source.get("git", "").partition("#")[2]

@@ -1,5 +1,11 @@
 """Writes the template and the settings of a Zappa application. ZappaGenerator.swift runs it."""
-import contextlib, io, json, os, sys, sysconfig
+import contextlib
+import io
+import json
+import os
+import sys
+import sysconfig
+
 import boto3
 from zappa.cli import ZappaCLI
 

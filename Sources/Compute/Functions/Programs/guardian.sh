@@ -1,4 +1,4 @@
-# shellcheck shell=sh
+# shellcheck shell=dash
 # The guardian, a shell script that `tg_spawn` makes a subreaper. Orphans, even those that call setsid, become its children.
 #
 # Its arguments are a scratch folder, a cgroup folder, the cgroup's limit, the limit of open files and the command.
@@ -32,8 +32,10 @@ fi
   exec env -i "$@" 2>&1 4<&-
 )
 status=$?
+# shellcheck disable=SC2086 # A list of words.
 children && kill -9 $pids
 wait
+# shellcheck disable=SC2086
 while children; do kill -9 $pids; sleep 0.005; done
 [ -z "$scratch" ] || rm -rf "$scratch"
 [ -z "$cgroup" ] || grep -q '^oom_kill [1-9]' "$cgroup/memory.events" || rmdir "$cgroup"

@@ -463,7 +463,7 @@ class ResponseStream extends Writable {
     return super.write(isBytes ? chunk : JSON.stringify(chunk), ...rest);
   }
 
-  _write(chunk, encoding, done) {
+  _write(chunk, _encoding, done) {
     if (this.#invocation.isDone) return done();
     this.#begin();
     this.#sendChunk(chunk, done);

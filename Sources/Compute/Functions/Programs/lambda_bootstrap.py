@@ -3,11 +3,15 @@ import os
 import site
 import sys
 
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any, Callable
+
 sys.path[:] = [path for path in sys.path if path != os.path.dirname(__file__)]
 sys.path += [path for path in sys.argv[1].split(":") if path and path not in sys.path]
 # The client is loaded before the function's folders are added, so that the function's files cannot shadow its imports.
-from awslambdaric.__main__ import main
-from awslambdaric.lambda_runtime_client import LambdaRuntimeClient
+from awslambdaric.__main__ import main  # noqa: E402
+from awslambdaric.lambda_runtime_client import LambdaRuntimeClient  # noqa: E402
 
 # The client repeats an error in a header for X-Ray, which a long message would make larger than the node accepts.
 post_error = LambdaRuntimeClient.post_invocation_error
@@ -16,21 +20,25 @@ LambdaRuntimeClient.post_invocation_error = lambda self, call, error, cause, *re
 
 
 # The C library never frees a value that `setenv` has stored, so a busy process would run out of memory. `putenv` takes a buffer.
-def reuse_trace_variable():
+def reuse_trace_variable() -> None:
     import ctypes
     from awslambdaric import bootstrap
 
-    variables, putenv, assign = os.environ._data, ctypes.PyDLL(None).putenv, bootstrap.update_xray_env_variable
+    variables = os.environ._data  # type: ignore[attr-defined]
+    putenv = ctypes.PyDLL(None).putenv
+    assign = bootstrap.update_xray_env_variable
     entry = ctypes.create_string_buffer(8192)
 
-    def update(trace_id):
+    def update(trace_id: "str | None") -> None:
         if trace_id is None:
-            return assign(None)
+            assign(None)
+            return
         value = variables[b"_X_AMZN_TRACE_ID"] = trace_id.encode()
         entry.value = b"_X_AMZN_TRACE_ID=" + value
         putenv(entry)
 
     bootstrap.update_xray_env_variable = update
+
 
 try:
     reuse_trace_variable()
@@ -39,7 +47,7 @@ except (ImportError, AttributeError, OSError):
 
 
 # The other end of `EventPipe` and `ChannelDecoder`. ProgramTests checks that the sizes agree.
-def use_channel(marker):
+def use_channel(marker: bytes) -> None:
     from os import read, write
     from struct import Struct
     from time import monotonic_ns
@@ -49,26 +57,27 @@ def use_channel(marker):
     unpack, pack = Struct("<III").unpack_from, Struct("<8sIIHH").pack
     os.set_inheritable(events, False)
     os.set_inheritable(frames, False)
-    number = began = None
+    number: "int | None" = None
+    began = 0
     # A forked child that leaves the handler must neither respond for its parent nor take its events.
-    forks = []
+    forks: "list[bool]" = []
     os.register_at_fork(after_in_child=lambda: forks.append(True))
 
     class Request:
         content_type = "application/json"
         cognito_identity = tenant_id = invocation_id = None
 
-        def __getattr__(self, name):
+        def __getattr__(self, name: str) -> None:
             return None  # A header that a later awslambdaric knows.
 
-    def read_exactly(count):
+    def read_exactly(count: int) -> bytes:
         pieces = []
         while count:
             pieces.append(read(events, min(count, 65536)) or sys.exit(1))
             count -= len(pieces[-1])
         return b"".join(pieces)
 
-    def receive(client):
+    def receive(client: object) -> object:
         nonlocal number, began
         if forks:
             os._exit(0)
@@ -81,14 +90,14 @@ def use_channel(marker):
         length, number, offset = unpack(data)
         if length > slot:
             data += read_exactly(length - slot)
-        request = Request()
+        request: "Any" = Request()
         fields = data[12:offset].decode(errors="replace").split("\n")
         request.invoke_id, deadline, request.invoked_function_arn, request.x_amzn_trace_id, context, _ = fields
         request.deadline_time_in_ms, request.client_context, request.event_body = int(deadline), context or None, data[offset:length]
         return request
 
-    def sender(kind):
-        def send(client, call, body, *rest, **named):
+    def sender(kind: int) -> "Callable[..., None]":
+        def send(client: object, call: str, body: "bytes | str", *rest: object, **named: object) -> None:
             if forks:
                 os._exit(int(kind == error))
             body, start = body if isinstance(body, bytes) else body.encode(), 0
@@ -101,6 +110,7 @@ def use_channel(marker):
 
     LambdaRuntimeClient.wait_next_invocation = receive
     LambdaRuntimeClient.post_invocation_result, LambdaRuntimeClient.post_invocation_error = sender(result), sender(error)
+
 
 if "_TIDEGATE_MARKER" in os.environ:
     use_channel(bytes.fromhex(os.environ.pop("_TIDEGATE_MARKER")))

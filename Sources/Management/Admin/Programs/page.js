@@ -45,7 +45,7 @@ function update(part, next) {
   part.innerHTML = next.innerHTML;
   received.set(part.id, next.innerHTML);
   all('details').forEach((each, index) => { each.open = opened[index] ?? each.open; });
-  all(scrolling).forEach((each, index) => each.scrollTo(...positions[index] ?? [0, 0]));
+  all(scrolling).forEach((each, index) => { each.scrollTo(...positions[index] ?? [0, 0]); });
   showLastLines(part);
   if (focused >= 0) (all('a').find(a => a.href === target) ?? all(focusable)[target ? 0 : focused])?.focus({ preventScroll: true });
 }
@@ -85,7 +85,7 @@ async function refresh() {
       if (next.innerHTML !== (part.id === 'state' ? part.innerHTML : received.get(part.id))) update(part, next);
     }
     filterRoutes();
-  } catch (error) {
+  } catch {
     lost();
   } finally {
     clearTimeout(late);

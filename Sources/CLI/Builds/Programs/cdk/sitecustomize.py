@@ -1,16 +1,24 @@
 """Loaded into a CDK application in Python: records the files that it reads."""
-import atexit, importlib.machinery, importlib.util, os, sys
+import atexit
+import importlib.machinery
+import importlib.util
+import os
+import sys
 
-opened = set()
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any
+
+opened: "set[str]" = set()
 
 
-def notice(event, arguments):
+def notice(event: str, arguments: "tuple[Any, ...]") -> None:
     if event == "open" and isinstance(arguments[0], (str, os.PathLike)) and not arguments[2] & os.O_ACCMODE:
         opened.add(os.path.abspath(arguments[0]))
 
 
 @atexit.register
-def report(project=os.environ["TIDEGATE_PROJECT"] + "/", output=os.environ["CDK_OUTDIR"]):
+def report(project: str = os.environ["TIDEGATE_PROJECT"] + "/", output: str = os.environ["CDK_OUTDIR"]) -> None:
     # The source of a module is not opened if its bytecode is current.
     modules = [vars(each) for each in list(sys.modules.values()) if type(each) is type(sys)]
     files = [file for file in [*opened, *(str(each.get("__file__")) for each in modules)] if file.startswith(project)]
@@ -23,6 +31,6 @@ def report(project=os.environ["TIDEGATE_PROJECT"] + "/", output=os.environ["CDK_
 sys.addaudithook(notice)
 hidden = importlib.machinery.PathFinder.find_spec(__name__, [path for path in sys.path if path != os.path.dirname(__file__)])
 sys.path.remove(os.path.dirname(__file__))
-if hidden:
+if hidden and hidden.loader:
     module = importlib.util.module_from_spec(hidden)
     hidden.loader.exec_module(module)

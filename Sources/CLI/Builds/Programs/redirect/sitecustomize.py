@@ -7,17 +7,21 @@ import socket
 import ssl
 import sys
 
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any, Sequence
+
 PLAIN, SECURE, HOSTS = os.environ.get("TIDEGATE_AWS_REDIRECT", "0 0 (?!)").split(" ")
 PORTS = {"80": int(PLAIN), "http": int(PLAIN), "443": int(SECURE), "https": int(SECURE)}
 resolve, wrap_socket, wrap_bio = socket.getaddrinfo, ssl.SSLContext.wrap_socket, ssl.SSLContext.wrap_bio
-redirected = set()
+redirected: "set[str]" = set()
 
 
 def text(host: object) -> str:
     return (host.decode("latin-1") if isinstance(host, bytes) else str(host)).lower().rstrip(".")
 
 
-def getaddrinfo(host: object, port: object, *arguments: int, **named: int) -> list:
+def getaddrinfo(host: "Any", port: "Any", *arguments: int, **named: int) -> "Any":
     if text(port) in PORTS and re.search(HOSTS, text(host)):
         redirected.add(text(host))
         host, port = "127.0.0.1", PORTS[text(port)]
@@ -40,12 +44,12 @@ def trust(context: ssl.SSLContext, host: object) -> None:
     context.load_verify_locations(cadata=result["pem"])
 
 
-def trusting_socket(self: ssl.SSLContext, *arguments: object, **named: object) -> ssl.SSLSocket:
+def trusting_socket(self: ssl.SSLContext, *arguments: "Any", **named: "Any") -> ssl.SSLSocket:
     trust(self, named.get("server_hostname"))
     return wrap_socket(self, *arguments, **named)
 
 
-def trusting_bio(self: ssl.SSLContext, *arguments: object, **named: object) -> ssl.SSLObject:
+def trusting_bio(self: ssl.SSLContext, *arguments: "Any", **named: "Any") -> ssl.SSLObject:
     trust(self, arguments[3] if len(arguments) > 3 else named.get("server_hostname"))
     return wrap_bio(self, *arguments, **named)
 
@@ -61,19 +65,19 @@ def local_url(url: str) -> str:
 class SignerFinder:
     """Changes botocore's signers when the function imports them."""
 
-    def find_spec(self, name: str, path: list = None, target: object = None) -> object:
+    def find_spec(self, name: str, path: "Sequence[str] | None" = None, target: object = None) -> "Any":
         spec = importlib.machinery.PathFinder.find_spec(name, path) if name == "botocore.signers" else None
-        if spec and isinstance(spec.loader, importlib.machinery.SourceFileLoader):
+        if spec and spec.origin and isinstance(spec.loader, importlib.machinery.SourceFileLoader):
             spec.loader = SignerLoader(name, spec.origin)
         return spec
 
 
 class SignerLoader(importlib.machinery.SourceFileLoader):
-    def exec_module(self, module: object) -> None:
+    def exec_module(self, module: "Any") -> None:
         super().exec_module(module)
         url, post = module.RequestSigner.generate_presigned_url, module.S3PostPresigner.generate_presigned_post
 
-        def local_post(*arguments: object, **named: object) -> dict:
+        def local_post(*arguments: object, **named: object) -> "dict[str, Any]":
             form = post(*arguments, **named)
             return dict(form, url=local_url(form["url"]))
 
@@ -87,7 +91,9 @@ if os.environ.get("TIDEGATE_AWS_PROXY"):
         del os.environ["HTTPS_PROXY"]
     os.putenv("HTTPS_PROXY", os.environ.get("HTTPS_PROXY") or os.environ["TIDEGATE_AWS_PROXY"])
 sys.meta_path.insert(0, SignerFinder())
-socket.getaddrinfo, ssl.SSLContext.wrap_socket, ssl.SSLContext.wrap_bio = getaddrinfo, trusting_socket, trusting_bio
+socket.getaddrinfo = getaddrinfo
+ssl.SSLContext.wrap_socket = trusting_socket  # type: ignore[method-assign]
+ssl.SSLContext.wrap_bio = trusting_bio  # type: ignore[method-assign]
 shadowed = importlib.machinery.PathFinder.find_spec(__name__, [path for path in sys.path if path != os.path.dirname(__file__)])
 if shadowed and shadowed.loader:
     shadowed.loader.exec_module(importlib.util.module_from_spec(shadowed))

@@ -19,11 +19,11 @@ os.environ.update(
     MINISTACK_ACCOUNT_ID=SETTINGS["account"], PERSIST_STATE="1", S3_PERSIST="1", STATE_DIR=SETTINGS["data"] + "/state",
     S3_DATA_DIR=SETTINGS["data"] + "/s3", LOG_LEVEL="ERROR", SFTP_ENABLED="0", IOT_MTLS_ENABLED="0")
 # With this package, MiniStack would start and remove containers.
-sys.modules["docker"] = None
+sys.modules["docker"] = None  # type: ignore[assignment]
 
-from ministack import app
-from ministack.core import persistence
-from ministack.services import cognito, lambda_svc, s3, sqs
+from ministack import app  # noqa: E402
+from ministack.core import persistence  # noqa: E402
+from ministack.services import cognito, lambda_svc, s3, sqs  # noqa: E402
 
 SAVE_SECONDS: int = 5
 # What a response says if a resource does not exist, the resource's kind, and the request's member that names it.
@@ -146,7 +146,7 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
 
     async def receiving() -> dict[str, Any]:
         nonlocal request
-        message = await receive()
+        message: dict[str, Any] = await receive()
         request = request or message.get("body", b"")
         return message
 

@@ -29,7 +29,7 @@ def settled_status(stack: str) -> str | None:
     deadline = time.monotonic() + STACK_SECONDS
     while time.monotonic() < deadline:
         try:
-            status = client("cloudformation").describe_stacks(StackName=stack)["Stacks"][0]["StackStatus"]
+            status: str = client("cloudformation").describe_stacks(StackName=stack)["Stacks"][0]["StackStatus"]
         except ClientError:
             return None
         if not status.endswith("IN_PROGRESS"):
@@ -63,7 +63,7 @@ def attributes(request: dict[str, Any]) -> dict[str, str | None]:
         [resource] = client("cloudformation").describe_stack_resources(StackName=request["stack"])["StackResources"]
         if not resource["ResourceStatus"].startswith(("CREATE_COMPLETE", "UPDATE")):
             raise LookupError(resource["ResourceStatus"])
-        return resource["PhysicalResourceId"]
+        return str(resource["PhysicalResourceId"])
 
     name = request["name"] or physical_id()
     match request["type"].removeprefix("AWS::"):

@@ -121,7 +121,7 @@ async def main() -> None:
     from hypercorn.asyncio import serve
     from hypercorn.config import Config, Sockets
 
-    class Listeners(Config):
+    class Listeners(Config):  # type: ignore[misc]
         ssl_enabled = True
         keep_alive_timeout = 75
         loglevel = "ERROR"

@@ -10,7 +10,8 @@ from typing import Any
 
 def current() -> dict[str, Any]:
     """The file changes when an API is added."""
-    return json.loads(pathlib.Path(__file__).with_name("settings.json").read_text())
+    settings: dict[str, Any] = json.loads(pathlib.Path(__file__).with_name("settings.json").read_text())
+    return settings
 
 
 SETTINGS: dict[str, Any] = current()
