@@ -2,7 +2,7 @@
 import Runtime
 
 /// A function that any node with its archives can run.
-public struct PackagedFunction: Hashable, Sendable {
+public struct PackagedFunction: Equatable, Sendable {
   /// A code folder that `tidegate dev` uses in place, instead of an archive.
   public struct WorkingCopy: Hashable, Sendable {
     public var folder: String

@@ -1,7 +1,7 @@
 // Owns what answers an operation: the request that is made of the client's, and the responses that are made of the backend's.
 
 extension APIDefinition {
-  public struct Integration: Hashable, Sendable {
+  public struct Integration: Equatable, Sendable {
     public enum Kind: String, Hashable, Sendable, CaseIterable {
       case http
       case httpProxy = "http_proxy"
@@ -36,13 +36,13 @@ extension APIDefinition {
       case stream = "STREAM"
     }
 
-    public enum Connection: Hashable, Sendable {
+    public enum Connection: Equatable, Sendable {
       case internet
       /// A VPC link at AWS, an upstream pool by its name here; may hold stage variables.
       case vpcLink(String)
     }
 
-    public struct TLS: Hashable, Sendable {
+    public struct TLS: Equatable, Sendable {
       public var skipsVerification = false
       public var serverNameToVerify: String?
 
@@ -82,7 +82,7 @@ extension APIDefinition {
     public init(kind: Kind) { self.kind = kind }
   }
 
-  public struct IntegrationResponse: Hashable, Sendable {
+  public struct IntegrationResponse: Equatable, Sendable {
     /// A regular expression that has to match as a whole; nil for the default.
     public var selectionPattern: String?
     public var statusCode: String

@@ -1,7 +1,7 @@
 // Owns what an API does for one method of one path: who may call it, what a request must have, what answers it.
 
 extension APIDefinition {
-  public struct Operation: Hashable, Sendable {
+  public struct Operation: Equatable, Sendable {
     /// OpenAPI's `operationId`.
     public var name: String?
     public var authorization = Authorization()
@@ -27,7 +27,7 @@ extension APIDefinition {
   }
 
   /// Who may call an operation.
-  public struct Authorization: Hashable, Sendable {
+  public struct Authorization: Equatable, Sendable {
     public enum Kind: String, Hashable, Sendable, CaseIterable {
       case none = "NONE"
       case iam = "AWS_IAM"
@@ -45,7 +45,7 @@ extension APIDefinition {
     public init() {}
   }
 
-  public struct RequestParameter: Hashable, Sendable {
+  public struct RequestParameter: Equatable, Sendable {
     public enum Location: String, Hashable, Sendable, CaseIterable {
       case path
       case querystring
@@ -68,7 +68,7 @@ extension APIDefinition {
   }
 
   /// A response that a method declares.
-  public struct MethodResponse: Hashable, Sendable {
+  public struct MethodResponse: Equatable, Sendable {
     /// Header fields that an integration response may set, and whether each is required.
     public var headers: NamedValues<Bool> = [:]
     /// Media type to the name of a model.
@@ -78,7 +78,7 @@ extension APIDefinition {
   }
 
   /// Who decides about callers.
-  public struct Authorizer: Hashable, Sendable {
+  public struct Authorizer: Equatable, Sendable {
     public enum Kind: String, Hashable, Sendable, CaseIterable {
       case token
       case request

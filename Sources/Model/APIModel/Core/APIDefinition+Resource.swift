@@ -2,7 +2,7 @@
 
 extension APIDefinition {
   /// A node of a REST API's path tree.
-  public struct Resource: Hashable, Sendable {
+  public struct Resource: Equatable, Sendable {
     /// From the root; empty for "/".
     public let segments: [PathPart]
     /// The index of the resource above it; nil for the root alone.
@@ -26,7 +26,7 @@ extension APIDefinition {
   public typealias PathPart = RouteKey.Segment
 
   /// What a REST resource does with one HTTP method, or with ANY that has none of its own.
-  public struct Method: Hashable, Sendable {
+  public struct Method: Equatable, Sendable {
     public let method: RouteMethod
     public var operation: Operation
 
@@ -37,7 +37,7 @@ extension APIDefinition {
   }
 
   /// A route of an HTTP API.
-  public struct Route: Hashable, Sendable {
+  public struct Route: Equatable, Sendable {
     public let key: RouteKey
     public var operation: Operation
 

@@ -4,7 +4,7 @@ import Runtime
 
 /// A REST or HTTP API. Every list has one order for one meaning: resources and routes by path, methods as `RouteMethod` lists them, the
 /// rest as the document has it, because the order of templates and mappings counts.
-public struct APIDefinition: Hashable, Sendable {
+public struct APIDefinition: Equatable, Sendable {
   public enum Kind: String, Hashable, Sendable, CaseIterable {
     case rest = "REST"
     case http = "HTTP"
@@ -57,7 +57,7 @@ public struct APIDefinition: Hashable, Sendable {
 
 extension APIDefinition {
   /// Where clients reach the API at AWS. Here, hosts are configuration; kept so that an export gives back what was imported.
-  public struct Endpoint: Hashable, Sendable {
+  public struct Endpoint: Equatable, Sendable {
     public enum Scope: String, Hashable, Sendable, CaseIterable {
       case edge = "EDGE"
       case regional = "REGIONAL"
@@ -92,7 +92,7 @@ extension APIDefinition {
   }
 
   /// A body's schema.
-  public struct Model: Hashable, Sendable {
+  public struct Model: Equatable, Sendable {
     public var contentType: String
     public var description: String?
     /// JSON Schema. References to other models of the API have the form `#/components/schemas/NAME`.
@@ -105,7 +105,7 @@ extension APIDefinition {
     }
   }
 
-  public struct RequestValidator: Hashable, Sendable {
+  public struct RequestValidator: Equatable, Sendable {
     public var validatesBody: Bool
     public var validatesParameters: Bool
 
@@ -116,7 +116,7 @@ extension APIDefinition {
   }
 
   /// What the gateway answers by itself in one kind of case (API Gateway developer guide, "Gateway response types").
-  public struct GatewayResponse: Hashable, Sendable {
+  public struct GatewayResponse: Equatable, Sendable {
     /// Nil for the default of the type.
     public var statusCode: Int?
     /// `gatewayresponse.header.NAME` and what it is mapped from.

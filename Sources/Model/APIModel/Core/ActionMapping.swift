@@ -2,7 +2,7 @@
 // "Transforming API requests and responses"). What a request makes of them is compiled elsewhere.
 
 /// What an HTTP API's mapping does to one part of a request or response.
-public struct MappingAction: Hashable, Sendable {
+public struct MappingAction: Equatable, Sendable {
   public enum Verb: String, Hashable, Sendable, CaseIterable {
     case append, overwrite, remove
   }
@@ -84,7 +84,7 @@ public struct MappingRefusal: Error, Equatable, Sendable, CustomStringConvertibl
 }
 
 /// A value that an HTTP API's mapping assigns: text with variables in it, as `$request.header.a` or `x-${context.stage}-y`.
-public struct MappingValue: Hashable, Sendable {
+public struct MappingValue: Equatable, Sendable {
   public enum Piece: Hashable, Sendable {
     case text(String)
     case header(String)

@@ -16,7 +16,7 @@ public struct DefinitionImportOptions: Sendable {
   public enum Mode: Sendable {
     case overwrite
     /// The document's methods, models and so on replace those of the same name; all others stay.
-    case merge(into: APIDefinition)
+    indirect case merge(into: APIDefinition)
   }
 
   public var kind: APIDefinition.Kind

@@ -1,8 +1,8 @@
 // Owns a list of names with values that keeps the order of its document and finds by name without a search.
 
 /// Names, each once, and what stands under them, in order. Two are equal when their entries are equal in order.
-public struct NamedValues<Value: Hashable & Sendable>: Hashable, Sendable, RandomAccessCollection, ExpressibleByDictionaryLiteral {
-  public struct Entry: Hashable, Sendable {
+public struct NamedValues<Value: Equatable & Sendable>: Equatable, Sendable, RandomAccessCollection, ExpressibleByDictionaryLiteral {
+  public struct Entry: Equatable, Sendable {
     public let name: String
     public var value: Value
   }
@@ -55,6 +55,10 @@ public struct NamedValues<Value: Hashable & Sendable>: Hashable, Sendable, Rando
   }
 
   public static func == (left: NamedValues, right: NamedValues) -> Bool { left.entries == right.entries }
+}
 
+extension NamedValues.Entry: Hashable where Value: Hashable {}
+
+extension NamedValues: Hashable where Value: Hashable {
   public func hash(into hasher: inout Hasher) { hasher.combine(entries) }
 }

@@ -2,7 +2,7 @@
 // Gateway API request and response data mapping reference"). What a request makes of them is compiled elsewhere.
 
 /// Where a mapped value goes.
-public enum MappingTarget: Hashable, Sendable {
+public enum MappingTarget: Equatable, Sendable {
   case integrationRequest(APIDefinition.RequestParameter.Location, String)
   case methodResponseHeader(String)
   case gatewayResponse(APIDefinition.RequestParameter.Location, String)
@@ -33,7 +33,7 @@ public enum MappingTarget: Hashable, Sendable {
 }
 
 /// Where a mapped value comes from.
-public enum MappingSource: Hashable, Sendable {
+public enum MappingSource: Equatable, Sendable {
   /// The last value of a parameter, or, as `multivalue…`, all of them.
   case methodRequest(APIDefinition.RequestParameter.Location, String, isMultivalue: Bool)
   /// JSON path without `$.`; nil for the whole body.

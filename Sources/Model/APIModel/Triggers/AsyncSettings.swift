@@ -2,7 +2,7 @@
 import Runtime
 
 /// Lambda's `EventInvokeConfig` and `DeadLetterConfig`. Nil means Lambda's default.
-public struct AsyncSettings: Hashable, Sendable {
+public struct AsyncSettings: Equatable, Sendable {
   public enum Destination: Sendable {
     case onSuccess, onFailure, deadLetter
 

@@ -1,7 +1,7 @@
 // EventBridge's event patterns, which the filters of event source mappings use.
 import Runtime
 
-public struct EventPattern: Hashable, Sendable {
+public struct EventPattern: Equatable, Sendable {
   private indirect enum Rule: Sendable {
     case all([Rule])
     case any([Rule])
@@ -24,8 +24,6 @@ public struct EventPattern: Hashable, Sendable {
   }
 
   public static func == (left: EventPattern, right: EventPattern) -> Bool { left.text == right.text }
-
-  public func hash(into hasher: inout Hasher) { hasher.combine(text) }
 
   public func matches(_ event: JSONValue) -> Bool { EventPattern.matches(root, [event]) }
 

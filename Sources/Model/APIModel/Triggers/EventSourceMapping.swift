@@ -2,7 +2,7 @@
 import Runtime
 
 /// Every source translates its own format into the members of `CreateEventSourceMapping`, so all have the same rules and defaults.
-public struct EventSourceMapping: Hashable, Sendable {
+public struct EventSourceMapping: Equatable, Sendable {
   public enum Service: String, Hashable, Sendable { case sqs, dynamodb, kinesis }
 
   public enum StartingPosition: String, Hashable, Sendable {

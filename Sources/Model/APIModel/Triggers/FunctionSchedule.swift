@@ -1,7 +1,7 @@
 // When a function is called by the clock, and with which event.
 import Runtime
 
-public struct FunctionSchedule: Hashable, Sendable {
+public struct FunctionSchedule: Equatable, Sendable {
   /// The AWS service whose syntax and events apply: EventBridge's rules, or EventBridge Scheduler.
   public enum Service: String, Hashable, Sendable { case events, scheduler }
 

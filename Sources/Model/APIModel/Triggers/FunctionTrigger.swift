@@ -2,8 +2,8 @@
 import Runtime
 
 /// A trigger is a resource of its own, as at AWS, so changing one restarts no process and makes no revision.
-public struct FunctionTrigger: Hashable, Sendable {
-  public enum Kind: Hashable, Sendable {
+public struct FunctionTrigger: Equatable, Sendable {
+  public enum Kind: Equatable, Sendable {
     case mapping(EventSourceMapping)
     case notification(QueuedNotification)
     case schedule(FunctionSchedule)

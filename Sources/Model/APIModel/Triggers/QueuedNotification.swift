@@ -2,7 +2,7 @@
 import Runtime
 
 /// The service applies its own filters and input transformations before it writes to the queue.
-public struct QueuedNotification: Hashable, Sendable {
+public struct QueuedNotification: Equatable, Sendable {
   public enum Service: String, Hashable, Sendable, CaseIterable { case s3, sns, events }
 
   public var service: Service

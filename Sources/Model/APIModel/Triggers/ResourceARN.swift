@@ -1,6 +1,6 @@
 // The ARN of a queue, stream, topic or other resource, in its parts.
 
-public struct ResourceARN: Hashable, Sendable, CustomStringConvertible {
+public struct ResourceARN: Equatable, Sendable, CustomStringConvertible {
   public let partition: String
   public let service: String
   public let region: String

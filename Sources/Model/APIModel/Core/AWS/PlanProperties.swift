@@ -1,6 +1,6 @@
 // A usage plan in AWS's terms, from a template or from the management API.
 
-public struct PlanProperties: Hashable, Sendable {
+public struct PlanProperties: Equatable, Sendable {
   public struct Quota: Hashable, Sendable {
     public var limit: UInt32
     public var period: QuotaPeriod

@@ -1,7 +1,7 @@
 // AWS's rate and burst limits, and the throttle that they stand for.
 
 /// The limits of a stage, a method or a usage plan. A negative value means that there is no such limit.
-public struct RateProperties: Hashable, Sendable {
+public struct RateProperties: Equatable, Sendable {
   /// AWS's limits for a whole account. The rate applies where only a burst is given.
   public static let account: RateProperties = RateProperties(rate: 10_000, burst: 5_000)
 

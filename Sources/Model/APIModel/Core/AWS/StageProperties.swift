@@ -1,9 +1,9 @@
 // A stage in AWS's terms, and its translation into a `StageDefinition`. Templates and the management APIs both use this translation.
 import Runtime
 
-public struct StageProperties: Hashable, Sendable {
+public struct StageProperties: Equatable, Sendable {
   /// AWS's `MethodSetting` or `RouteSettings`. Nil inherits from the stage.
-  public struct Method: Hashable, Sendable {
+  public struct Method: Equatable, Sendable {
     public var limits: RateProperties = RateProperties()
     /// True if `limits` only repeats what the management API fills in, so that they create no throttle.
     public var hasFilledInLimits: Bool = false

@@ -1,7 +1,7 @@
 // The ARN of a web ACL, a rule group or a set.
 import Runtime
 
-public struct WAFARN: Hashable, Sendable {
+public struct WAFARN: Equatable, Sendable {
   public let kind: WAFResource.Kind
   public let name: String
   public let id: String

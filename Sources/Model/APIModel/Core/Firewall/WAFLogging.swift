@@ -1,6 +1,6 @@
 // Which requests a web ACL logs, and which of their parts it hides.
 
-public struct WAFLogging: Hashable, Sendable {
+public struct WAFLogging: Equatable, Sendable {
   public struct Filter: Hashable, Sendable {
     public var keeps: Bool
     public var needsAll: Bool
@@ -28,7 +28,7 @@ public struct WAFLogging: Hashable, Sendable {
 }
 
 /// Hides a part of requests in logs and samples.
-public struct WAFDataProtection: Hashable, Sendable {
+public struct WAFDataProtection: Equatable, Sendable {
   public enum Field: String, CaseIterable, Sendable {
     case singleHeader = "SINGLE_HEADER"
     case singleCookie = "SINGLE_COOKIE"

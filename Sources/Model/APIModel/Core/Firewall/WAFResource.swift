@@ -1,7 +1,7 @@
 // A checked resource of AWS WAF. The configuration, templates, the management API and stored revisions are all read through this type.
 import Runtime
 
-public struct WAFResource: Hashable, Sendable {
+public struct WAFResource: Equatable, Sendable {
   /// The raw values are AWS's names. A kind refers only to earlier ones.
   public enum Kind: String, CaseIterable, Sendable {
     case ipSet = "IPSet"
@@ -11,7 +11,7 @@ public struct WAFResource: Hashable, Sendable {
     case logging = "LoggingConfiguration"
   }
 
-  public enum Content: Hashable, Sendable {
+  public enum Content: Equatable, Sendable {
     case ipSet([AddressRange])
     case patternSet([String])
     case ruleGroup(WAFRuleGroup)
@@ -19,14 +19,14 @@ public struct WAFResource: Hashable, Sendable {
     case logging(WAFLogging)
   }
 
-  public struct Reference: Hashable, Sendable {
+  public struct Reference: Equatable, Sendable {
     public let kind: Kind
     /// In a configuration, it can also be a name.
     public let arn: String
     public let path: [String]
   }
 
-  public struct Pattern: Hashable, Sendable {
+  public struct Pattern: Equatable, Sendable {
     public let text: String
     public let path: [String]
   }

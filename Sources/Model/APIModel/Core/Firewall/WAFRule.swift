@@ -1,6 +1,6 @@
 // A rule of a web ACL or rule group, and its action.
 
-public struct WAFRule: Hashable, Sendable {
+public struct WAFRule: Equatable, Sendable {
   public var name: String
   public var priority: Int
   public var statement: WAFStatement
@@ -18,7 +18,7 @@ public struct WAFRule: Hashable, Sendable {
   }
 }
 
-public struct WAFVisibility: Hashable, Sendable {
+public struct WAFVisibility: Equatable, Sendable {
   public var metricName: String
   public var hasMetrics: Bool
   public var samplesRequests: Bool
@@ -28,7 +28,7 @@ public struct WAFVisibility: Hashable, Sendable {
   }
 }
 
-public struct WAFAction: Hashable, Sendable {
+public struct WAFAction: Equatable, Sendable {
   public enum Kind: String, CaseIterable, Sendable {
     case allow = "Allow"
     case block = "Block"

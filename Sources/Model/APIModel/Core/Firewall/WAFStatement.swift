@@ -1,6 +1,6 @@
 // The condition of a WAF rule.
 
-public indirect enum WAFStatement: Hashable, Sendable {
+public indirect enum WAFStatement: Equatable, Sendable {
   case byteMatch(WAFInspection, search: [UInt8], position: Position)
   case sqlInjection(WAFInspection, isHighSensitivity: Bool)
   case xss(WAFInspection)
@@ -43,7 +43,7 @@ public indirect enum WAFStatement: Hashable, Sendable {
   }
 
   /// Takes the client's address from a header.
-  public struct ForwardedIP: Hashable, Sendable {
+  public struct ForwardedIP: Equatable, Sendable {
     /// In lower case.
     public var header: String
     /// The result for a header without a valid address.
@@ -56,7 +56,7 @@ public indirect enum WAFStatement: Hashable, Sendable {
   }
 
   /// Names of headers and query arguments are in lower case.
-  public enum RateKey: Hashable, Sendable {
+  public enum RateKey: Equatable, Sendable {
     case ip
     case forwardedIP
     case asn
@@ -71,7 +71,7 @@ public indirect enum WAFStatement: Hashable, Sendable {
     case ja4(fallbackMatches: Bool)
   }
 
-  public struct Rate: Hashable, Sendable {
+  public struct Rate: Equatable, Sendable {
     public var limit: Int
     public var windowSeconds: Int
     /// The key type IP is `[.ip]`, FORWARDED_IP is `[.forwardedIP]`, and CONSTANT is empty.
@@ -84,7 +84,7 @@ public indirect enum WAFStatement: Hashable, Sendable {
   }
 
   /// Changes to a group's rules, by their names.
-  public struct Overrides: Hashable, Sendable {
+  public struct Overrides: Equatable, Sendable {
     public var actions: [String: WAFAction]
     /// `ExcludedRules`, which only count.
     public var excluded: [String]
@@ -94,7 +94,7 @@ public indirect enum WAFStatement: Hashable, Sendable {
     }
   }
 
-  public struct ManagedGroup: Hashable, Sendable {
+  public struct ManagedGroup: Equatable, Sendable {
     public var vendor: String
     public var name: String
     public var version: String?

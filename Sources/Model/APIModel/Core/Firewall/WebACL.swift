@@ -1,7 +1,7 @@
 // A web ACL of AWS WAF, and the rule groups and sets that its rules refer to (AWS WAFV2 API reference, "Data Types").
 import Runtime
 
-public struct WebACL: Hashable, Sendable {
+public struct WebACL: Equatable, Sendable {
   public var name: String
   public var arn: String
   /// Allow or Block.
@@ -21,7 +21,7 @@ public struct WebACL: Hashable, Sendable {
   public var labelNamespace: String { "awswaf:\(account(of: arn)):webacl:\(name):" }
 }
 
-public struct WAFRuleGroup: Hashable, Sendable {
+public struct WAFRuleGroup: Equatable, Sendable {
   public var name: String
   public var arn: String
   /// Sorted by priority. None refers to a rule group.
@@ -41,7 +41,7 @@ private func account(of arn: String) -> Substring {
 }
 
 /// A web ACL with everything that its rules refer to. The keys are the references as the statements spell them.
-public struct ResolvedWebACL: Hashable, Sendable {
+public struct ResolvedWebACL: Equatable, Sendable {
   public var acl: WebACL
   public var ruleGroups: [String: WAFRuleGroup] = [:]
   public var ipSets: [String: [AddressRange]] = [:]
@@ -51,7 +51,7 @@ public struct ResolvedWebACL: Hashable, Sendable {
 }
 
 /// An error in a web ACL, a rule group or a set.
-public struct WAFError: Error, Hashable, Sendable, CustomStringConvertible {
+public struct WAFError: Error, Equatable, Sendable, CustomStringConvertible {
   /// Member names and list indices from the resource's root, such as `Rules`, `2`, `Statement`.
   public var path: [String]
   public var reason: String

@@ -1,7 +1,7 @@
 // A web ACL with everything that it refers to. A revision carries it as text, so that every node enforces the same rules.
 import Runtime
 
-public struct WebACLBundle: Hashable, Sendable {
+public struct WebACLBundle: Equatable, Sendable {
   /// Finds a resource by a reference. A logging configuration is found by the ARN of its web ACL.
   public typealias Lookup = (WAFResource.Kind, String) -> WAFResource?
 

@@ -1,7 +1,7 @@
 // The parts of a WebSocket API that a REST API lacks. Its routes, integrations, models and authorizers use the REST model.
 
 /// How a WebSocket API selects routes, models and templates (API Gateway developer guide, "WebSocket selection expressions").
-public struct WebSocketDefinition: Hashable, Sendable {
+public struct WebSocketDefinition: Equatable, Sendable {
   /// The member of a document's root, and of its operations, that holds these settings.
   public static let documentKey: String = "x-tidegate-websocket"
   public static let connectKey: String = "$connect"
