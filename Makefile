@@ -32,35 +32,42 @@ PREFIX ?= /usr/local
 PACKAGES ?=
 # The Debian releases that `make package` builds for.
 DEBIAN ?= 12 13
-# Release 0.2.0, which `make test-upgrade` starts from.
-RELEASE_COMMIT := 5cfb8e1
+# The commit that `make test-changed` compares with.
+BASE ?= HEAD
+# Release 0.3.0, which `make test-upgrade` starts from.
+RELEASE_COMMIT := d2c0018c
 RELEASE := var/release-$(RELEASE_COMMIT)
-# The Debian package that `make test-packages` upgrades from: release 0.2.0, built from its commit unless you name a ready-made one.
-RELEASE_DEB ?= var/release-deb/tidegate.deb
+# The Debian package that `make test-packages` upgrades from: release 0.3.0, built from its commit unless you name a ready-made one.
+RELEASE_DEB ?= $(RELEASE)-deb/tidegate.deb
 
 # For `tidegate version`.
 export TIDEGATE_COMMIT ?= $(shell git rev-parse HEAD 2>/dev/null | cut -c1-7 | grep . || echo unknown)
 
-BINARY := .build/release/tidegate
 # Backtraces and profiles name functions without debug information, and packages strip it. For a debugger: `make build DEBUG_INFO=dwarf`.
 DEBUG_INFO ?= none
 # The compiler spends an eighth of its time in malloc.
 BUILD := GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=1000:glibc.malloc.top_pad=67108864 $(SWIFT) build
 BUILD_RELEASE := $(BUILD) -c release -debug-info-format $(DEBUG_INFO)
-# Debug builds, which compile the tests too, take no warning. Release builds, which users make with compilers we have not seen, do.
-STRICT := -Xswiftc -warnings-as-errors
-# The debug build has its own folder, because SwiftPM locks a folder and `make test` builds both at once. It keeps the index store, which
-# SwiftPM needs to link a test bundle. TIDEGATE_FUZZ=replay adds the fuzzers, without libFuzzer, for the test that replays their corpora.
+# docs/internals/building.md compares the three builds. The quick build serves `make run` and `make test`, with the same flags.
+BINARY := .build/release/tidegate
+BUILD_QUICK := TIDEGATE_BUILD=quick $(BUILD_RELEASE) -Xswiftc -use-ld=lld
+# The optimized build serves `make install`, the packages and the benchmarks.
+OPTIMIZED := .build-optimized/release
+BUILD_OPTIMIZED := TIDEGATE_BUILD=optimized $(BUILD_RELEASE) --scratch-path .build-optimized
+# The debug build serves `make check`, because it compiles only the files that changed.
 DEBUG := .build-debug/debug
-BUILD_DEBUG := TIDEGATE_FUZZ=replay $(BUILD) --scratch-path .build-debug -debug-info-format none $(STRICT) -Xswiftc -use-ld=lld
-SWIFT_TESTS := $(PYTHON) -B Tests/Runners/swift_tests.py --build $(DEBUG)
+BUILD_DEBUG := $(BUILD) --scratch-path .build-debug -debug-info-format none -Xswiftc -warnings-as-errors -Xswiftc -use-ld=lld
+SWIFT_TESTS := $(PYTHON) -B Tests/Runners/swift_tests.py
 PYTHON_TESTS := $(PYTHON) -B Tests/Runners/python_tests.py $(if $(JOBS),--processes $(JOBS))
-PACKAGE_TESTS := TIDEGATE_DIST=$(CURDIR)/dist TIDEGATE_RELEASE_DEB=$(abspath $(RELEASE_DEB)) \
-	$(PYTHON_TESTS) --binary $(BINARY) --processes 1 --timeout 3600
+PACKAGE_TESTS := TIDEGATE_BUILD=optimized TIDEGATE_DIST=$(CURDIR)/dist TIDEGATE_RELEASE_DEB=$(abspath $(RELEASE_DEB)) \
+	$(PYTHON_TESTS) --binary $(OPTIMIZED)/tidegate --processes 1 --timeout 3600
 RUN_STEPS := $(PYTHON) -B Tests/Runners/steps.py
-# The stages of `make test`. `|` separates lanes that run side by side, and `!` marks a step without which the run cannot go on. The
-# release build mostly uses one core, so the debug build and the unit tests use the other. The Python tests have the machine to themselves.
-TEST_STAGES := 'setup! setup-run! resolve!' 'build! build-tools! | lint build-tests! test-unit' 'test-python test-budgets'
+# The stages of `make test`. `|` separates lanes that run side by side, and `!` marks a step without which the run cannot go on. The build
+# often leaves a core idle, and so do the Python tests, so each has a second lane. Tests that load would disturb run last.
+TEST_STAGES := 'setup-run! resolve!' 'build! build-tools! | setup! lint' 'test-python-shared | build-tests! test-unit' \
+	'test-python-alone test-budgets'
+# Combines the exit codes of the two runners. A runner exits with 3 when no test matches, which only one of them may do.
+VERDICT = case $$swift$$python in 00 | 03 | 30) echo "make $(1): passed" ;; *) echo "make $(1): FAILED"; exit 1 ;; esac
 FUZZERS := $(notdir $(wildcard Tests/Fuzz/Corpus/*))
 # Unoptimized like the debug build. The release configuration compiles each module as a whole, which is much faster for a first build.
 BUILD_UNOPTIMIZED := $(BUILD_RELEASE) $(addprefix -Xswiftc ,-Onone -disable-cmo -DDEBUG -enable-testing -use-ld=lld)
@@ -68,11 +75,11 @@ BUILD_SANITIZED := $(BUILD_UNOPTIMIZED) --build-tests
 BUILD_FUZZER := TIDEGATE_FUZZ=1 $(BUILD_UNOPTIMIZED) --scratch-path .build-fuzz -Xswiftc -sanitize=fuzzer,address
 SANITIZED_TESTS := $(PYTHON) -B Tests/Runners/sanitized.py $(if $(JOBS),--processes $(JOBS))
 
-.PHONY: help setup setup-run resolve build build-tools build-tests run run-petstore run-serverless test test-full check lint format docs clean
+.PHONY: help setup setup-run resolve build build-optimized build-tools build-tests run run-petstore run-serverless test test-full check lint format docs clean
 .PHONY: install package package-here test-packages test-installs test-systemd test-upgrade
 .PHONY: test-unit test-python test-integration test-parity test-vectors test-budgets test-simulation test-kills test-asan test-tsan
 .PHONY: corpus fuzz simulate simulate-many simulate-records chaos bench bench-changes bench-gossip bench-steps bench-cache bench-throttle
-.PHONY: bench-kubernetes run-dynamodb run-product-page
+.PHONY: test-python-shared test-python-alone test-changed bench-kubernetes run-dynamodb run-product-page
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
@@ -85,14 +92,16 @@ setup: ## install what building and testing needs (as root), or say what is miss
 setup-run:
 	@ops/setup run
 
-# Before the two builds of `make test` start, so that they do not both fetch the dependencies and write Package.resolved.
 resolve: setup-run
 	$(SWIFT) package resolve
 
-build: setup-run ## build .build/release/tidegate
-	$(BUILD_RELEASE) --product tidegate
+build: setup-run ## build .build/release/tidegate, with the request path optimized
+	$(BUILD_QUICK) --product tidegate
 
-install: build ## install a binary that needs no Swift library, with man page and completions: make install PREFIX=~/.local
+build-optimized: setup-run ## build .build-optimized/release/tidegate, for production
+	$(BUILD_OPTIMIZED) --product tidegate
+
+install: build-optimized ## install a binary that needs no Swift library, with man page and completions: make install PREFIX=~/.local
 	@$(PYTHON) -B packaging/scripts/package.py --install "$(DESTDIR)$(PREFIX)"
 
 package: ## write packages for Debian 12 and 13, a wheel and two container images to dist/ (as root)
@@ -104,17 +113,17 @@ else
 	@$(MAKE) package-here
 endif
 
-package-here: build ## the same from this machine's own build, for its distribution only
+package-here: build-optimized ## the same from this machine's own build, for its distribution only
 	@ops/setup package
 	@$(PYTHON) -B packaging/scripts/package.py $(PACKAGES)
 
-# The programs that the tests run beside the release build.
+# The program that the recorded AWS cases run beside the gateway.
 build-tools: build
-	$(BUILD_RELEASE) --product measure
-	$(BUILD_RELEASE) --product sign-request
+	$(BUILD_QUICK) --product sign-request
 
-build-tests: setup ## the debug build with the unit tests, with warnings as errors
-	$(BUILD_DEBUG) --build-tests
+# At the lowest priority, because the Python tests run at the same time.
+build-tests: setup ## build the unit tests, the fuzzers' replays and the simulators against the modules of make build
+	$(subst $(SWIFT) build,nice -n 19 $(SWIFT) build,$(BUILD_QUICK)) --build-tests
 
 run: build ## build, then start the quickstart: three nodes, two upstreams, a status line a second
 	@ops/quickstart --binary $(BINARY) $(QUICKSTART)
@@ -139,13 +148,20 @@ test: ## everything that must pass: lint, unit tests, integration tests, AWS cas
 test-full: ## make test with storms and longer runs, then the simulations, the packages and a short run of each fuzzer
 	@TIDEGATE_FULL=1 FUZZ_SECONDS=$(FUZZ_SECONDS_IN_TEST) $(RUN_STEPS) 'make test-full' $(TEST_STAGES) test-simulation 'test-packages | fuzz'
 
-# A pattern that starts with `test_` names Python tests, so the Swift tests are not built. A runner exits with 3 when nothing matches.
+# A pattern that starts with `test_` names Python tests, so the Swift tests are not built.
 check: setup ## the inner loop: an incremental debug build and the Swift and Python tests that match: make check T=Freshness
 	@$(if $(value T),,echo 'make check: name the tests to run, for example: make check T=Freshness' >&2; exit 2)
 	$(BUILD_DEBUG) $(if $(filter test_%,$(value T)),--product tidegate,--build-tests)
-	@swift=3; $(if $(filter test_%,$(value T)),,$(SWIFT_TESTS) '$(value T)'; swift=$$?;) \
+	@swift=3; $(if $(filter test_%,$(value T)),,$(SWIFT_TESTS) --build $(DEBUG) '$(value T)'; swift=$$?;) \
 		$(PYTHON_TESTS) --binary $(DEBUG)/tidegate '$(value T)'; python=$$?; \
-		case $$swift$$python in 00 | 03 | 30) echo "make check: passed" ;; *) echo "make check: FAILED"; exit 1 ;; esac
+		$(call VERDICT,check)
+
+test-changed: setup ## the tests for the folders that differ from a commit: make test-changed BASE=main
+	@pattern=$$($(PYTHON) -B Tests/Runners/changed.py '$(value BASE)'); code=$$?; \
+		if [ $$code = 3 ]; then exit 0; elif [ $$code != 0 ]; then exit $$code; fi; \
+		$(MAKE) --no-print-directory build-tests || exit 1; \
+		$(SWIFT_TESTS) "$$pattern"; swift=$$?; $(PYTHON_TESTS) --binary $(BINARY) "$$pattern"; python=$$?; \
+		$(call VERDICT,test-changed)
 
 lint: ## check the format of Swift, and lint new Python and shell files (make test-unit holds the tidy rules)
 	@ops/setup lint
@@ -161,6 +177,9 @@ test-unit: build-tests ## the unit and tidy tests, and the fuzzers' corpora
 test-python: setup build-tools ## the integration tests and the recorded AWS cases together
 	@$(PYTHON_TESTS) --binary $(BINARY) --slowest 5
 
+test-python-shared test-python-alone: test-python-%: setup build-tools
+	@$(PYTHON_TESTS) --binary $(BINARY) --phase $* --slowest 5
+
 test-integration: setup build ## drive the release build over real sockets
 	@$(PYTHON_TESTS) --binary $(BINARY) --suite integration
 
@@ -174,13 +193,13 @@ corpus: setup build ## the shares of real documents and templates that `tidegate
 	@TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B Tests/Corpus/shares.py "$(CORPUS)"
 
 test-simulation: setup-run ## check that simulations are deterministic, and run their scenarios on real processes
-	@$(BUILD_RELEASE) --product simulate
+	@$(BUILD_QUICK) --product simulate
 	@mkdir -p var; for run in 1 2; do \
 		for seed in 1 2 3 4 5; do .build/release/simulate life --seed $$seed --steps 120; done > var/simulation-$$run || exit 1; done
 	@cmp var/simulation-1 var/simulation-2 && echo "simulation: five seeds gave the same output in two processes"
 	@.build/release/simulate real scenarios
 
-test-packages: setup build package $(RELEASE_DEB) ## run the packages under systemd, in container engines and from pip (as root)
+test-packages: setup build-optimized package $(RELEASE_DEB) ## run the packages under systemd, in container engines and from pip (as root)
 	@ops/setup test-packages
 	@$(RUN_STEPS) 'make test-packages' 'test-installs | test-systemd'
 
@@ -192,9 +211,9 @@ test-systemd:
 	@$(PACKAGE_TESTS) --results systemd '^test_systemd\.'
 
 # Git must not find this repository from there, or the package would get a pre-release version.
-var/release-deb/tidegate.deb:
+$(RELEASE)-deb/tidegate.deb:
 	mkdir -p $(@D) && git archive $(RELEASE_COMMIT) | tar -x -C $(@D)
-	GIT_CEILING_DIRECTORIES=$(CURDIR)/var $(MAKE) -C $(@D) package PACKAGES=deb TIDEGATE_COMMIT=$(RELEASE_COMMIT)
+	GIT_CEILING_DIRECTORIES=$(CURDIR)/var $(MAKE) -C $(@D) package PACKAGES=deb DEBIAN=12 TIDEGATE_COMMIT=$(RELEASE_COMMIT)
 	cp $(@D)/dist/tidegate_*.deb $@
 
 $(RELEASE)/.build/release/tidegate:
@@ -228,62 +247,62 @@ fuzz: setup-run ## fuzz each parser for FUZZ_SECONDS (default 300)
 	done
 
 simulate: setup-run ## one simulated run of a cluster: make simulate SEED=7 NODES=12 STEPS=200
-	@$(BUILD_RELEASE) --product simulate
+	@$(BUILD_QUICK) --product simulate
 	@.build/release/simulate life $(if $(SEED),--seed $(SEED)) $(if $(NODES),--nodes $(NODES)) $(if $(STEPS),--steps $(STEPS))
 
 simulate-many: setup-run ## simulate SEEDS (default 1000) random runs, until one fails
-	@$(BUILD_RELEASE) --product simulate
+	@$(BUILD_QUICK) --product simulate
 	@.build/release/simulate many --count $(SEEDS)
 
 simulate-records: setup-run ## simulate the Raft record store under faults for SEEDS seeds: make simulate-records SEED=7 SEEDS=1
-	@$(BUILD_RELEASE) --product simulate-records
-	@.build/release/simulate-records $(or $(SEED),1) $(SEEDS)
+	@$(BUILD_OPTIMIZED) --product simulate-records
+	@$(OPTIMIZED)/simulate-records $(or $(SEED),1) $(SEEDS)
 
 bench-gossip: setup-run ## the figures of gossip, simulated and on real processes (about twenty minutes; see bench/README.md)
-	@$(BUILD_RELEASE) --product simulate
-	@.build/release/simulate consume
-	@.build/release/simulate real limits
-	@.build/release/simulate real deaths
-	@.build/release/simulate real limits --kill
-	@.build/release/simulate figures
+	@$(BUILD_OPTIMIZED) --product simulate
+	@$(OPTIMIZED)/simulate consume
+	@$(OPTIMIZED)/simulate real limits
+	@$(OPTIMIZED)/simulate real deaths
+	@$(OPTIMIZED)/simulate real limits --kill
+	@$(OPTIMIZED)/simulate figures
 
 chaos: build ## inject failures into real clusters, with and without cache load: make chaos CHAOS="--seed 7 --rounds 50"
 	@ops/setup bench
 	@ops/chaos --binary $(BINARY) $(CHAOS)
 	@ops/chaos cache --nodes 3 --disk 256MiB --binary $(BINARY) $(CHAOS)
 
-bench: build ## measure beside nginx, HAProxy, Envoy and Caddy (twenty minutes for the proxy alone; see bench/README.md)
+bench: build-optimized ## measure beside nginx, HAProxy, Envoy and Caddy (twenty minutes for the proxy alone; see bench/README.md)
 	@ops/setup bench
-	bench/run $(BENCH)
+	bench/run --tidegate $(OPTIMIZED)/tidegate $(BENCH)
 
-test-budgets: build-tools ## the steps of a request take no more allocations and instructions than they may
+test-budgets: build-tests ## the steps of a request take no more allocations and instructions than they may
 	@.build/release/measure --budgets
 
-bench-changes: build ## the CPU of one change with 1,000 APIs against 10, and the time of a restart (a few minutes; see bench/README.md)
-	bench/changes.py $(BENCH)
+bench-changes: build-optimized ## the CPU of one change with 1,000 APIs against 10, and the time of a restart (a few minutes; see bench/README.md)
+	bench/changes.py --binary $(OPTIMIZED)/tidegate $(BENCH)
 
-bench-kubernetes: build ## a new route's delay beside Traefik, memory, and failures during changes (needs root; see bench/README.md)
+bench-kubernetes: build-optimized ## a new route's delay beside Traefik, memory, and failures during changes (needs root; see bench/README.md)
 	@ops/setup test
-	/usr/bin/python3 bench/kubernetes.py $(BENCH)
+	/usr/bin/python3 bench/kubernetes.py --binary $(OPTIMIZED)/tidegate $(BENCH)
 
 bench-steps: setup-run ## what the steps of a request to an OpenAPI definition cost, without sockets
-	@$(BUILD_RELEASE) --product measure
-	@.build/release/measure
+	@$(BUILD_OPTIMIZED) --product measure
+	@$(OPTIMIZED)/measure
 
-bench-throttle: build ## measure limits, quotas and overload on real clusters (some eight minutes; see bench/README.md)
+bench-throttle: build-optimized ## measure limits, quotas and overload on real clusters (some eight minutes; see bench/README.md)
 	@ops/setup bench
-	bench/run limits spread overload quota $(BENCH)
+	bench/run limits spread overload quota --tidegate $(OPTIMIZED)/tidegate $(BENCH)
 
-bench-cache: build ## measure the cache beside nginx, HAProxy and Varnish, and over nodes (a quarter of an hour; see bench/README.md)
+bench-cache: build-optimized ## measure the cache beside nginx, HAProxy and Varnish, and over nodes (a quarter of an hour; see bench/README.md)
 	@ops/setup bench
-	@$(BUILD_RELEASE) --product simulate
-	@.build/release/simulate placement
-	bench/run hit1k hit64k peerhit collapse purge diskhit restart killratio $(BENCH)
+	@$(BUILD_OPTIMIZED) --product simulate
+	@$(OPTIMIZED)/simulate placement
+	bench/run hit1k hit64k peerhit collapse purge diskhit restart killratio --tidegate $(OPTIMIZED)/tidegate $(BENCH)
 
 docs: build-tests build ## regenerate docs/reference from the code
 	TIDEGATE_WRITE_REFERENCE=1 $(SWIFT_TESTS) ReferenceTests
 	TIDEGATE_WRITE_REFERENCE=1 $(PYTHON_TESTS) --binary $(BINARY) test_monitoring.Monitoring.test_the_reference_has_every_metric
 
 clean: ## remove what was built (var/, which holds data, stays)
-	rm -rf .build .build-debug .build-asan .build-tsan .build-fuzz
+	rm -rf .build .build-optimized .build-debug .build-asan .build-tsan .build-fuzz
 	find Tests bench ops -name __pycache__ -type d -exec rm -rf {} +

@@ -34,7 +34,7 @@ func settings(_ level: Level) -> [SwiftSetting] {
   flags += ["-Xfrontend", "-disable-llvm-verify", "-no-emit-module-separately-wmo"]
   if isQuick {
     // The unit tests link these modules.
-    flags += ["-enable-testing", "-assert-config", "Debug", "-DTEST_HOOKS"]
+    flags += ["-enable-testing", "-assert-config", "Debug", "-DQUICK_BUILD"]
     // With one LLVM module for each file, every file would get its own copy of the generated helper functions.
     flags += ["-Xfrontend", "-enable-single-module-llvm-emission"]
   }

@@ -4,15 +4,20 @@
   steps.py TITLE STAGE...
 
 Stages run one after the other. A stage is one argument: lanes that run side by side, separated by `|`, each a list of targets. A target
-that ends in `!` is needed by what follows, so its failure ends the run. After any other failure the run goes on and fails at the end."""
+that ends in `!` is needed by what follows, so its failure ends the run. After any other failure the run goes on and fails at the end.
+A compiler warning about the project's Swift code fails the run too."""
 import concurrent.futures
 import dataclasses
 import os
+import re
 import subprocess
 import sys
 import time
 
 import results
+
+# Users build with compilers that we have not seen, and `make run` shares its build with the tests, so no flag may make warnings errors.
+WARNING: re.Pattern[str] = re.compile(re.escape(str(results.ROOT)) + r"/(Sources|Tests)/\S+\.swift:\d+:\d+: \S*warning: ")
 
 
 @dataclasses.dataclass
@@ -21,6 +26,7 @@ class Step:
     is_needed: bool
     state: str = "not run"
     seconds: float = 0.0
+    warnings: set[str] = dataclasses.field(default_factory=set)
 
 
 class Run:
@@ -53,6 +59,8 @@ class Run:
         ) as process:
             for line in process.stdout or []:
                 print(f"[{step.target}] {line.rstrip()}\n", end="", flush=True)
+                if WARNING.search(line):
+                    step.warnings.add(line.strip())
         step.state, step.seconds = "passed" if process.returncode == 0 else "FAILED", time.monotonic() - began
         print(f"[{step.target}] {step.state} after {minutes(step.seconds)}\n", end="", flush=True)
         if step.is_needed and process.returncode != 0:
@@ -75,6 +83,10 @@ def main(title: str, stages: list[str]) -> int:
     results.print_summary(suites)
     skipped = sum(len(results.having("skipped", found)) for found in suites.values())
     unfinished = [f"{step.target} {step.state.lower()}" for step in run.steps if step.state != "passed"]
+    for step in run.steps:
+        if step.warnings:
+            print(*sorted(step.warnings), sep="\n")
+            unfinished.append(f"{step.target} had compiler warnings")
     verdict = f"FAILED ({', '.join(unfinished)})" if unfinished else "passed"
     skips = f"; {skipped} tests skipped, listed above" if skipped else ""
     print(f"{title}: {verdict} in {minutes(time.monotonic() - began)}{skips}")

@@ -79,7 +79,7 @@ def run(bundle: Path, selection: list[str]) -> list[Result]:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("pattern", nargs="?", default="", help="regular expression to find in Target.Suite/test")
-    parser.add_argument("--build", type=Path, default=ROOT / ".build-debug/debug", help="the folder that holds the test bundle")
+    parser.add_argument("--build", type=Path, default=ROOT / ".build/release", help="the folder that holds the test bundle")
     parser.add_argument("--slowest", type=int, default=0, metavar="N", help="list the N slowest tests")
     options = parser.parse_args()
     bundle = options.build.resolve() / "tidegatePackageTests.xctest"

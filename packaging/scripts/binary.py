@@ -72,7 +72,7 @@ class Binary:
         """SwiftPM's --static-swift-stdlib would compile everything a second time, so this only repeats the link step."""
         objects = build / "tidegate.product/Objects.LinkFileList"
         if not objects.is_file():
-            raise PackagingError(f"{objects} does not exist; run make build first")
+            raise PackagingError(f"{objects} does not exist; run make build-optimized first")
         needed = re.findall(r"\(NEEDED\).*\[(.*)\]", run("readelf", "--dynamic", build / "tidegate"))
         system = [f":{name}" for name in needed if not re.match(r"lib(swift|_?Foundation|dispatch|BlocksRuntime|c\.)|ld-linux", name)]
         foundation = ["Foundation", "FoundationEssentials", "FoundationInternationalization", "CoreFoundation", "_FoundationICU",

@@ -52,7 +52,7 @@ def publish(finished: Path, dist: Path) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("kinds", nargs="*", metavar="KIND", help=f"any of {', '.join(BUILDERS)}; by default all")
-    parser.add_argument("--build", type=Path, default=ROOT / ".build/release", help="the folder of the build")
+    parser.add_argument("--build", type=Path, default=ROOT / ".build-optimized/release", help="the folder of the build")
     parser.add_argument("--dist", type=Path, default=ROOT / "dist", help="where the packages go")
     parser.add_argument("--install", type=Path, metavar="PREFIX", help="install here instead of making packages")
     options = parser.parse_args()

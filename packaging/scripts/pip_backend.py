@@ -29,11 +29,11 @@ def build_wheel(wheel_directory: str, config_settings: object = None, metadata_d
     get_requires_for_build_wheel()
     # pip's build isolation would also apply to the system's Python, which the package manager runs.
     environment = {name: value for name, value in os.environ.items() if name != "PYTHONPATH"}
-    if subprocess.run(["make", "build"], cwd=ROOT, env=environment, check=False).returncode != 0:
+    if subprocess.run(["make", "build-optimized"], cwd=ROOT, env=environment, check=False).returncode != 0:
         sys.exit("Tidegate could not be built. The cause is above.")
     try:
         with tempfile.TemporaryDirectory() as work:
-            binary = Binary.link((ROOT / ".build/release").resolve(), Path(work, "tidegate"))
+            binary = Binary.link((ROOT / ".build-optimized/release").resolve(), Path(work, "tidegate"))
             return python_wheel.pack(binary, Path(work), Path(wheel_directory), Path(sys.executable)).name
     except PackagingError as error:
         sys.exit(str(error))

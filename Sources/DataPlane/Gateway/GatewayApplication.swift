@@ -28,7 +28,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
   let hasLogins: Bool
   /// By route number.
   private let records: UnsafeMutableBufferPointer<UnsafePointer<RouteRecord>?>
-  #if DEBUG || TEST_HOOKS
+  #if DEBUG || QUICK_BUILD
     /// Builds that are tested can be told to trap on `/.poison`, so that tests see what a crash does. Packages cannot.
     private let trapsOnPoison: Bool = getenv("TIDEGATE_DEBUG_TRAP") != nil
   #endif
@@ -117,7 +117,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
 
   public override func decide(_ request: RequestView) -> Step {
     if request.listener == peerListener && peerListener >= 0 { return decideForPeer(request) }
-    #if DEBUG || TEST_HOOKS
+    #if DEBUG || QUICK_BUILD
       if trapsOnPoison && request.path.text == "/.poison" { fatalError("poisoned request") }
     #endif
     if groupSockets.indices.contains(request.listener), let socket = groupSockets[request.listener] { return decide(request, at: socket) }

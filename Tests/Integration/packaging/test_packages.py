@@ -169,7 +169,7 @@ class Packages(PackageCase):
                 pass
 
     def test_an_installation_needs_nothing_of_the_build(self):
-        build = os.environ.get("TIDEGATE_BUILD", ROOT / ".build/release")
+        build = os.path.dirname(binary())
         run("/usr/bin/python3", "-B", ROOT / "packaging/scripts/package.py", "--build", build, "--install", self.folder / "prefix")
         program = self.folder / "prefix/bin/tidegate"
         self.assertNotRegex(run("ldd", program), f"swift|{ROOT}")

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Cache
 
-/// What the hit ratio of S3-FIFO is beside a plain LRU of the same bytes. In release builds each run has 1,000,000 requests and is printed.
+/// What the hit ratio of S3-FIFO is beside a plain LRU of the same bytes. In optimized builds each run has 1,000,000 requests and is printed.
 @Suite struct EvictionRatioTests {
   struct Row: Sendable, CustomStringConvertible {
     let name: String
@@ -27,7 +27,7 @@ import Testing
 
   @Test("a proved object outlives what is asked for once", arguments: rows)
   func ratio(row: Row) {
-    #if DEBUG
+    #if DEBUG || QUICK_BUILD
       let requests = 150_000
     #else
       let requests = 1_000_000
@@ -36,7 +36,7 @@ import Testing
     let bytesMax = EvictionWorkload.allBytes / 1000 * row.fits
     let queues = perMille(hitsByQueues(keys, bytesMax: bytesMax), of: requests)
     let recency = perMille(hitsByRecency(keys, bytesMax: bytesMax), of: requests)
-    #if !DEBUG
+    #if !DEBUG && !QUICK_BUILD
       print("| \(row) | \(queues) | \(recency) |")
     #endif
     #expect(queues >= recency + row.lead)
