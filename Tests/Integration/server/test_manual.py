@@ -16,7 +16,7 @@ from support.serverless import WITH_FRAMEWORKS
 
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```\n", re.M | re.S)
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md"), *ROOT.glob("bench/*.md"), *ROOT.glob("ops/*/*.md"),
-                *ROOT.glob("examples/*/*.md"), *ROOT.glob("Tests/*/*.md"), *ROOT.glob("Tests/Vectors/*/*.md")])
+                *ROOT.glob("examples/*.md"), *ROOT.glob("Tests/*/*.md"), *ROOT.glob("Tests/Vectors/*/*.md")])
 CERTIFICATE = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=example",
                "-keyout", "key.pem", "-out", "cert.pem"]
 
@@ -59,6 +59,10 @@ class Links(unittest.TestCase):
         linked = {(ROOT / target.partition("#")[0]).resolve() for target in links(ROOT / "README.md")}
         missing = [str(page) for page in ROOT.glob("docs/**/*.md") if not {page.resolve(), page.parent.resolve()} & linked]
         self.assertEqual(missing, [])
+
+    def test_the_index_of_the_examples_links_to_each(self):
+        folders = {path.name for path in (ROOT / "examples").iterdir() if path.is_dir()}
+        self.assertEqual(folders - set(links(ROOT / "examples/README.md")), set())
 
 
 class Configurations(unittest.TestCase):
