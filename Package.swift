@@ -127,6 +127,10 @@ let product: [Target] = [
   module("Cluster/Gossip", .requestPath, ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"]),
   module(
     "Cluster/Storage", .background, ["CDiskHooks", "CRocksDB", "Cache", "Config", "Gossip", "Observability", "Proxy", "Records", "Runtime"]),
+  module("Cluster/RateLimits", .requestPath, ["APIModel", "Cache", "Config", "Gateway", "Gossip", "Observability", "Runtime", "Storage"]),
+  module(
+    "Cluster/ClusterServices", .background,
+    ["APIModel", "CEpoll", "Cache", "Config", "Gateway", "Gossip", "Observability", "Proxy", "Runtime"]),
 
   module(
     "Compute/Functions", .requestPath,
@@ -135,9 +139,24 @@ let product: [Target] = [
 
   module("Edge/ACME", .command, ["Runtime", "Proxy", "AWSWire", "COpenSSL"]),
   module("Edge/DNS", .background, ["Runtime", "CEpoll", "CLDNS"]),
+  module(
+    "Edge/Certificates", .command,
+    ["ACME", "AWSWire", "ClusterServices", "Config", "DNS", "Gossip", "Observability", "Proxy", "Runtime", "Storage"]),
+  module("Edge/ClusterDNS", .command, ["ACME", "ClusterServices", "Config", "DNS", "Gossip", "Observability", "Runtime"]),
 
   module("Monitoring/Telemetry", .background, ["Runtime", "Proxy", "APIModel"]),
   module("Monitoring/Observability", .requestPath, ["CEpoll", "Config", "Gateway", "Proxy", "Runtime", "Telemetry"]),
+  module(
+    "Monitoring/Logs", .requestPath, ["AWSWire", "Cache", "Config", "Gateway", "Observability", "Proxy", "Runtime", "Storage", "VTL"]),
+  module(
+    "Monitoring/Instrumentation", .requestPath,
+    ["APIModel", "AWSWire", "Functions", "Gateway", "Logs", "Observability", "Proxy", "Runtime", "Telemetry", "WAF"]),
+  module(
+    "Monitoring/Metrics", .background,
+    [
+      "APIModel", "AWSWire", "CEpoll", "Cache", "ClusterServices", "Config", "Gateway", "Gossip", "Instrumentation", "Logs",
+      "Observability", "Proxy", "Runtime", "Storage", "Telemetry",
+    ]),
 
   module(
     "Management/ControlPlane", .command,
@@ -148,6 +167,13 @@ let product: [Target] = [
       "APIModel", "AWSWire", "Cache", "Catalog", "Config", "ControlPlane", "Gateway", "Gossip", "MasterProcess", "Observability", "Proxy",
       "Events", "Runtime", "Telemetry", "CPrograms",
     ]),
+  module(
+    "Management/APIKeys", .background,
+    [
+      "APIModel", "Admin", "Catalog", "ClusterServices", "Config", "ControlPlane", "Gateway", "Gossip", "Observability", "Proxy",
+      "RateLimits", "Runtime", "Storage",
+    ]),
+  module("Management/LogsAPI", .command, ["ControlPlane", "Gateway", "Logs", "Proxy", "Runtime"]),
 
   module("Server/MasterProcess", .small, ["CEpoll", "CSignalStacks", "Runtime"]),
   module(
@@ -156,7 +182,8 @@ let product: [Target] = [
       "ACME", "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "Cache", "Catalog", "CloudFormation", "Config", "ControlPlane", "DNS",
       "Functions",
       "Events", "Gateway", "Gossip", "MasterProcess", "Observability", "Proxy", "Records", "Runtime", "Storage", "Telemetry", "VTL",
-      "Kubernetes", "WAF", "Yams",
+      "Kubernetes", "WAF", "Yams", "APIKeys", "Certificates", "ClusterDNS", "ClusterServices", "Instrumentation", "Logs", "LogsAPI",
+      "Metrics", "RateLimits",
     ]),
 
   module(
@@ -175,7 +202,7 @@ let product: [Target] = [
     "CLI/DevTools", .background,
     [
       "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "Builds", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config", "Functions",
-      "Gateway", "Events", "Kubernetes", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
+      "Gateway", "Events", "Kubernetes", "Logs", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
     ]),
   .executableTarget(
     name: "tidegate", dependencies: ["DevTools", "Builds", "Commands", "Node", "CBuildInfo", argumentParser], path: "Sources/CLI/tidegate",

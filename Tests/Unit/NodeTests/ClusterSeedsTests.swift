@@ -4,6 +4,7 @@ import Proxy
 import Runtime
 import Testing
 
+@testable import ClusterServices
 @testable import Node
 
 /// Seeds by name: asked of a name server that the test is.

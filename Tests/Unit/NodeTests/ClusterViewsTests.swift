@@ -3,6 +3,7 @@ import Gossip
 import Runtime
 import Testing
 
+@testable import ClusterServices
 @testable import Node
 @testable import Proxy
 

@@ -5,6 +5,7 @@ import Gossip
 import Runtime
 import Testing
 
+@testable import APIKeys
 @testable import Admin
 @testable import Config
 @testable import Node

@@ -6,6 +6,7 @@ import Runtime
 import Testing
 
 @testable import Config
+@testable import Instrumentation
 @testable import Node
 @testable import Observability
 @testable import Proxy
@@ -92,9 +93,9 @@ struct LineSinkTests {
 /// A collector that says what it is told to.
 private final class ScriptedCollector: Sendable {
   let messages = Locked<[JSONValue]>([])
-  let answers: Locked<[Collector.Answer?]>
+  let answers: Locked<[CollectorAnswer?]>
 
-  init(_ answers: [Collector.Answer?]) { self.answers = Locked(answers) }
+  init(_ answers: [CollectorAnswer?]) { self.answers = Locked(answers) }
 
   func sink(_ time: ManualTime) -> SpanSink {
     SpanSink(name: "collector", TelemetryResource(service: "edge", node: "a", version: "1"), time: time) { [self] message, tell in

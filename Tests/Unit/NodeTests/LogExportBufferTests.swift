@@ -2,6 +2,7 @@
 import Runtime
 import Testing
 
+@testable import Logs
 @testable import Node
 
 struct LogExportBufferTests {

@@ -46,11 +46,33 @@ enum House {
       "APIModel", "AWSWire", "Cache", "Catalog", "Config", "ControlPlane", "Dispatch", "Foundation", "Gateway", "Gossip", "MasterProcess",
       "Events", "Observability", "Proxy", "Runtime", "Telemetry", "CPrograms",
     ],
+    "RateLimits": ["APIModel", "Cache", "Config", "Dispatch", "Foundation", "Gateway", "Gossip", "Observability", "Runtime", "Storage"],
+    "ClusterServices": [
+      "APIModel", "CEpoll", "Cache", "Config", "Dispatch", "Foundation", "Gateway", "Gossip", "Observability", "Proxy", "Runtime",
+    ],
+    "Certificates": [
+      "ACME", "AWSWire", "ClusterServices", "Config", "DNS", "Dispatch", "Gossip", "Observability", "Proxy", "Runtime", "Storage",
+    ],
+    "ClusterDNS": ["ACME", "ClusterServices", "Config", "DNS", "Dispatch", "Gossip", "Observability", "Runtime"],
+    "Logs": ["AWSWire", "Cache", "Config", "Dispatch", "Foundation", "Gateway", "Observability", "Proxy", "Runtime", "Storage", "VTL"],
+    "Instrumentation": [
+      "APIModel", "AWSWire", "Dispatch", "Functions", "Gateway", "Logs", "Observability", "Proxy", "Runtime", "Telemetry", "WAF",
+    ],
+    "Metrics": [
+      "APIModel", "AWSWire", "CEpoll", "Cache", "ClusterServices", "Config", "Dispatch", "Foundation", "Gateway", "Gossip",
+      "Instrumentation", "Logs", "Observability", "Proxy", "Runtime", "Storage", "Telemetry",
+    ],
+    "LogsAPI": ["ControlPlane", "Dispatch", "Gateway", "Logs", "Proxy", "Runtime"],
+    "APIKeys": [
+      "APIModel", "Admin", "Catalog", "ClusterServices", "Config", "ControlPlane", "Dispatch", "Foundation", "Gateway", "Gossip",
+      "Observability", "Proxy", "RateLimits", "Runtime", "Storage",
+    ],
     "Node": [
       "ACME", "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "CEpoll", "COpenSSL", "Cache", "Catalog", "CloudFormation", "Config",
       "ControlPlane",
       "DNS", "Dispatch", "Foundation", "Functions", "Gateway", "Gossip", "JSONSchema", "MasterProcess", "Observability", "Proxy", "Runtime",
-      "Events", "Kubernetes", "Records", "Storage", "Telemetry", "VTL", "WAF", "Yams",
+      "Events", "Kubernetes", "Records", "Storage", "Telemetry", "VTL", "WAF", "Yams", "APIKeys", "Certificates", "ClusterDNS",
+      "ClusterServices", "Instrumentation", "Logs", "LogsAPI", "Metrics", "RateLimits",
     ],
     "Commands": [
       "APIModel", "AWSWire", "Admin", "CZip", "Cache", "Config", "Dispatch", "Foundation", "Functions", "Gateway", "MasterProcess", "Node",
@@ -62,7 +84,7 @@ enum House {
     ],
     "DevTools": [
       "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "Builds", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config",
-      "Foundation", "Functions", "Events", "Gateway", "Kubernetes", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
+      "Foundation", "Functions", "Events", "Gateway", "Kubernetes", "Logs", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
     ],
     "tidegate": ["DevTools", "Builds", "Commands", "Node", "Config", "Runtime", "CBuildInfo", "ArgumentParser", "Foundation"],
   ]

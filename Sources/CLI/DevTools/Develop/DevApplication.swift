@@ -1,5 +1,6 @@
 // Wraps the gateway under `tidegate dev`: a request waits until earlier edits are served, and is printed when it ends.
 import Builds
+import Logs
 import Node
 import Proxy
 import Runtime

@@ -6,6 +6,7 @@ import Config
 import Foundation
 import Functions
 import Gateway
+import Logs
 import Node
 import Proxy
 import Runtime

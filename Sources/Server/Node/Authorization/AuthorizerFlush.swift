@@ -1,5 +1,6 @@
 // Flushes the cached authorizer results of all nodes. Live nodes are asked directly. A register entry reaches the others by gossip.
 import Admin
+import ClusterServices
 import Gateway
 import Gossip
 import Proxy

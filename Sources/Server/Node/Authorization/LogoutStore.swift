@@ -1,5 +1,6 @@
 // Stores the sessions that have logged out in the file `logouts`, and shares them through the cluster's register.
 import Auth
+import ClusterServices
 import Config
 import Dispatch
 import Foundation

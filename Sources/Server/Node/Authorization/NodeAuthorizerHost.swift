@@ -2,6 +2,7 @@
 import Config
 import Dispatch
 import Gateway
+import Logs
 import Observability
 import Runtime
 

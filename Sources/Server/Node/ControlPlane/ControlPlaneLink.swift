@@ -1,4 +1,5 @@
 // Connects the record store to the cluster: gossip for the membership, and the peer link for requests.
+import ClusterServices
 import Gateway
 import Gossip
 import Records

@@ -1,5 +1,6 @@
 // Registers the AWS services that the admin listener provides.
 import ControlPlane
+import LogsAPI
 
 extension ControlPlaneNode {
   /// On the main thread.

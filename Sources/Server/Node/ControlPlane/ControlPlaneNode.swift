@@ -3,6 +3,8 @@ import Config
 import ControlPlane
 import Dispatch
 import Events
+import Logs
+import LogsAPI
 import Observability
 import Proxy
 import Records
@@ -56,7 +58,7 @@ final class ControlPlaneNode: Sendable {
     store = RecordStore(replica)
     events = try AsyncService(configuration, catalog: server.catalog, records: store)
     collector = BlobCollector(store)
-    logs.attach(store, node: configuration.node, log: log)
+    logs.attach(StoredLogGroups(store), node: configuration.node, log: log)
     dispatcher = ControlDispatcher(store: store)
     managed = ManagedAPIs(store: store, log: log)
     keys = AWSKeySource(store: store, catalog: server.catalog, log: log)

@@ -1,4 +1,5 @@
 // Gives the API Gateway service what it needs of this node: its parsers, the APIs of its configuration, quotas and backends.
+import APIKeys
 import APIModel
 import Admin
 import Auth

@@ -2,6 +2,7 @@
 // deployed. Compiling and publishing are the main thread's, which asks here first and says afterwards what it serves. What other nodes say
 // comes by DeploymentService+Cluster.
 import Admin
+import ClusterServices
 import Config
 import Dispatch
 import Functions

@@ -1,4 +1,5 @@
 // Joins the compiled revisions of APIs, and the domains that lead to them, into what a node serves.
+import APIKeys
 import APIModel
 import AWSWire
 import Auth

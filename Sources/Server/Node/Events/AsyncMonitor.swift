@@ -1,6 +1,8 @@
 // The metrics and log lines of asynchronous calls.
 import Catalog
 import Events
+import Instrumentation
+import Logs
 import Observability
 import Runtime
 import Telemetry

@@ -6,6 +6,7 @@ import Config
 import ControlPlane
 import Events
 import Functions
+import Metrics
 import Proxy
 import Records
 import Runtime

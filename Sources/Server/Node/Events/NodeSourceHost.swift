@@ -4,6 +4,9 @@ import AWSWire
 import Catalog
 import Events
 import Functions
+import Instrumentation
+import Logs
+import Metrics
 import Observability
 import Records
 import Runtime

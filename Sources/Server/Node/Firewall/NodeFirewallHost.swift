@@ -6,6 +6,8 @@ import Config
 import ControlPlane
 import Dispatch
 import Gateway
+import Instrumentation
+import Logs
 import Observability
 import Runtime
 import Telemetry

@@ -3,6 +3,7 @@ import APIModel
 import Catalog
 import Config
 import Gateway
+import Instrumentation
 import Runtime
 import WAF
 

@@ -1,8 +1,7 @@
 // What a compiled API knows about functions. It tells whether the API can be kept when functions change.
 import APIModel
 import AWSWire
-import Proxy
-import Runtime
+import Functions
 
 struct FunctionBindings: Sendable {
   /// A function as one revision of a stack has it.
@@ -34,18 +33,5 @@ struct FunctionBindings: Sendable {
   func hold(with names: FunctionNames) -> Bool { lookups.allSatisfy { names[$0.key] == $0.value } }
 
   /// Makes the routes call this revision's functions. Call it when the revision is published.
-  func activate() { for entry in pinned.values { entry.slot.target.withLock { $0 = entry.invoker } } }
-}
-
-/// What a route holds to call a function of its stack. Revisions with the same routes share it.
-final class FunctionSlot: FunctionInvoker {
-  fileprivate let target: Locked<any FunctionInvoker>
-
-  init(_ target: any FunctionInvoker) { self.target = Locked(target) }
-
-  var isDebugged: Bool { target.withLock { $0 }.isDebugged }
-
-  func invoke(_ request: FunctionRequest, on worker: Worker, handler: @escaping (FunctionEvent) -> Void) -> any FunctionCall {
-    target.withLock { $0 }.invoke(request, on: worker, handler: handler)
-  }
+  func activate() { for entry in pinned.values { entry.slot.point(at: entry.invoker) } }
 }

@@ -7,6 +7,8 @@ import ControlPlane
 import Foundation
 import Functions
 import Gateway
+import Instrumentation
+import Logs
 import Observability
 import Proxy
 import Runtime

@@ -2,6 +2,7 @@
 // brings the news.
 import APIModel
 import Admin
+import ClusterServices
 import Gateway
 import Observability
 import Proxy

@@ -9,6 +9,8 @@ import Events
 import Foundation
 import Functions
 import Gateway
+import Logs
+import LogsAPI
 import OpenAPI
 import Proxy
 import Runtime

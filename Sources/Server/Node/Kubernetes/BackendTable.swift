@@ -1,6 +1,7 @@
 // The upstreams of Kubernetes Services. A name keeps its index while it is defined or a route uses it, so that a change of a backend
 // compiles no route.
 import APIModel
+import ClusterServices
 import Proxy
 import Runtime
 

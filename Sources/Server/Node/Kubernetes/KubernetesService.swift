@@ -3,6 +3,7 @@
 import APIModel
 import COpenSSL  // tidy: allow arrow: its header declares malloc_trim, which Glibc does not export
 import Catalog
+import ClusterServices
 import Config
 import Gateway
 import Glibc

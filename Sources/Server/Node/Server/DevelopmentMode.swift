@@ -2,6 +2,7 @@
 import Config
 import Foundation
 import Gateway
+import Logs
 import Proxy
 
 /// The settings of a serving process that runs under `tidegate dev`.

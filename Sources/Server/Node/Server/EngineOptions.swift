@@ -152,7 +152,3 @@ extension TLSClientOptions {
     (minVersion, maxVersion) = (settings.offersTLS12 ? .tls12 : .tls13, settings.offersTLS13 ? .tls13 : .tls12)
   }
 }
-
-extension ServiceURL {
-  var server: Backend.Server { Backend.Server(isSecure: isSecure, host: host.lowercased(), port: port) }
-}

@@ -1,4 +1,5 @@
 // Serves an application to this node's functions, on a loopback port and a thread of its own.
+import ClusterServices
 import Proxy
 import Runtime
 

@@ -1,13 +1,21 @@
 // Owns the life of the serving process: from the configuration to workers that serve, through reloads, to the end of the drain. It runs
 // on the main thread and waits for the master's commands; requests are the workers' business.
+import APIKeys
 import Admin
 import CEpoll
+import Certificates
+import ClusterDNS
+import ClusterServices
 import Config
 import Foundation
 import Gateway
+import Instrumentation
+import Logs
 import MasterProcess
+import Metrics
 import Observability
 import Proxy
+import RateLimits
 import Runtime
 import Telemetry
 
@@ -330,9 +338,10 @@ final class ServingProcess {
   private func prepareCluster(_ configuration: Configuration) throws {
     guard let settings = configuration.cluster else { return }
     let client = configuration.listeners.first.flatMap { SocketAddress($0.address.description) }
+    let clients = NodeRegisterClients(deployments: deployments, keys: keys, export: export, authorizers: state.authorizers)
     let service = try ClusterService(
-      configuration, settings, client: client, tickets: compiler.clusterTickets, purges: purges, deployments: deployments, keys: keys,
-      export: export, authorizers: state.authorizers, control: control, log: log)
+      configuration, settings, client: client, tickets: compiler.clusterTickets, purges: purges, clients: clients,
+      control: control, log: log)
     cluster = service
     limiters.join(service.loop)
     state.setCluster(service)

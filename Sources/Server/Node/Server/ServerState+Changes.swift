@@ -1,13 +1,16 @@
 // The way of an operator's change to keys or quotas: applied here, stored, served, and confirmed by the other nodes. Also the receiving
 // side, and the problems that keep changes from lasting.
+import APIKeys
 import APIModel
 import Admin
 import Catalog
+import ClusterServices
 import Dispatch
 import Gateway
 import Glibc
 import Gossip
 import Proxy
+import RateLimits
 import Runtime
 
 extension ServerState {

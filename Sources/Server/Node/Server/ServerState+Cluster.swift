@@ -4,6 +4,8 @@ import Config
 import Dispatch
 import ControlPlane
 import Gateway
+import LogsAPI
+import Metrics
 import Proxy
 import Runtime
 import Telemetry

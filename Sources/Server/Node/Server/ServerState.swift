@@ -1,17 +1,23 @@
 // Owns what the admin endpoint may know and ask of the serving process: the state that the main thread publishes, and the wishes that
 // it wakes up for.
+import APIKeys
 import APIModel
 import Admin
 import CEpoll
 import Cache
 import Catalog
+import Certificates
+import ClusterDNS
+import ClusterServices
 import Config
 import ControlPlane
 import Dispatch
 import Gateway
 import Glibc
+import Metrics
 import Observability
 import Proxy
+import RateLimits
 import Runtime
 import Synchronization
 
@@ -307,7 +313,9 @@ final class ServerState: AdminSource, @unchecked Sendable {
 
   func setCluster(_ service: ClusterService) { clusterService.withLock { $0 = service } }
 
-  func cluster() -> ClusterView? { clusterService.withLock { $0 }?.view }
+  func cluster() -> ClusterView? {
+    clusterService.withLock { $0 }.map { ClusterView(name: $0.name, status: $0.loop.status, keys: $0.keyIDs) }
+  }
 
   func requestLeave(_ completion: @escaping @Sendable () -> Void) {
     guard let service = clusterService.withLock({ $0 }) else { return completion() }

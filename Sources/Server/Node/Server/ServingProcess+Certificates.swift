@@ -1,4 +1,6 @@
 // Connects TLS to the serving process: logs failed handshakes, and takes renewed certificate files into use without a reload.
+import Certificates
+import ClusterServices
 import Config
 import Proxy
 import Runtime

@@ -1,4 +1,7 @@
 // Connects automatic certificates and DNS to the life of the serving process.
+import Certificates
+import ClusterDNS
+import ClusterServices
 import Config
 import DNS
 import MasterProcess

@@ -2,6 +2,7 @@
 import Config
 import Foundation
 import Functions
+import Logs
 import Observability
 import Proxy
 import Runtime

@@ -2,6 +2,7 @@
 import APIModel
 import Catalog
 import Gateway
+import RateLimits
 
 extension ServingProcess {
   /// Puts a configuration into the catalog.

@@ -2,6 +2,7 @@
 // start, at a reload, and when another node has deployed something. Which revision counts is DeploymentService's to say.
 import APIModel
 import Admin
+import ClusterServices
 import Config
 import Foundation
 import Gateway

@@ -1,8 +1,12 @@
 // The two ways in which the serving process ends: a drain, which stops the node, and a hand-over to the next binary.
+import APIKeys
+import ClusterServices
 import Foundation
 import Gateway
 import MasterProcess
+import Metrics
 import Proxy
+import RateLimits
 import Runtime
 
 extension ServingProcess {

@@ -2,8 +2,12 @@
 // Publishing it is Server's.
 import APIModel
 import Catalog
+import Certificates
+import ClusterServices
 import Config
 import Gateway
+import Instrumentation
+import Metrics
 import Proxy
 import Runtime
 

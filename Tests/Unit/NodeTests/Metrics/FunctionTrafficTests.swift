@@ -3,6 +3,7 @@ import Gateway
 import Runtime
 import Testing
 
+@testable import Instrumentation
 @testable import Node
 @testable import Telemetry
 

@@ -4,6 +4,7 @@ import Gateway
 import Runtime
 import Testing
 
+@testable import Metrics
 @testable import Node
 @testable import Observability
 @testable import Telemetry

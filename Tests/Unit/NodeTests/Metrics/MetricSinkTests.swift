@@ -3,6 +3,7 @@ import Foundation
 import Glibc
 import Testing
 
+@testable import Metrics
 @testable import Node
 
 @Suite("Where embedded metrics go")

@@ -5,6 +5,7 @@ import Runtime
 import Testing
 
 @testable import Admin
+@testable import Metrics
 @testable import Node
 @testable import Observability
 @testable import Telemetry

@@ -1,0 +1,84 @@
+// Searches the log stores of all live nodes. Each node stores only its own events.
+import ControlPlane
+import Dispatch
+import Gateway
+import Logs
+import Proxy
+import Runtime
+
+public struct ClusterLogs: Sendable {
+  private static let responseBytesMax: Int = 32 << 20
+  /// Longer than the cluster needs to decide whether a suspected node is dead.
+  private static let retryNanoseconds: UInt64 = 5_000_000_000
+
+  let collector: LogCollector
+  let cache: CacheService
+  public var timeoutNanoseconds: UInt64 = 20_000_000_000
+
+  public init(collector: LogCollector, cache: CacheService) {
+    self.collector = collector
+    self.cache = cache
+  }
+
+  public func search(_ query: LogQuery) throws -> LogPage {
+    LogPage.merged(try ask(["search": query.json]).map(LogPage.init(json:)), for: query)
+  }
+
+  /// The streams by group.
+  /// - Parameter group: nil for all groups.
+  func streams(of group: String?) throws -> [String: [LogStreamSummary]] {
+    let parts: [LogStreamSummary] = try ask(["streams": group.map(JSONValue.string) ?? .null]).flatMap(\.elements).compactMap(
+      LogStreamSummary.init)
+    return Dictionary(grouping: parts, by: \.group).mapValues(LogStreamSummary.joined)
+  }
+
+  /// This node's response, and those of the others that arrive in time.
+  private func ask(_ request: JSONValue) throws -> [JSONValue] {
+    let responses: Locked<[[UInt8]]> = Locked([])
+    let pending: DispatchGroup = DispatchGroup()
+    let retryEnd: MonotonicTime = SystemTime().monotonic() + .nanoseconds(min(Self.retryNanoseconds, timeoutNanoseconds))
+    for peer in cache.peerNodes {
+      pending.enter()
+      ask(peer, request.serialized(), retryingUntil: retryEnd) { body in
+        if let body { responses.withLock { $0.append(body) } }
+        pending.leave()
+      }
+    }
+    let own: JSONValue = try collector.respond(to: request)
+    _ = pending.wait(timeout: .now() + .nanoseconds(Int(timeoutNanoseconds)))
+    return [own] + responses.withLock { $0 }.compactMap { try? JSONValue.parse($0, limits: JSONLimits(bytesMax: Self.responseBytesMax)) }
+  }
+
+  /// Requests to a node fail as soon as it is suspected. Without retries, a page's token would skip the events of a node that only stalled.
+  private func ask(
+    _ peer: CacheMember, _ body: [UInt8], retryingUntil end: MonotonicTime, _ completion: @escaping @Sendable ([UInt8]?) -> Void
+  ) {
+    cache.ask(peer, .logs, about: "", body: body, bytesMax: Self.responseBytesMax, within: timeoutNanoseconds) { answer in
+      if let answer { return completion(answer.status == 200 ? answer.body : nil) }
+      DispatchQueue(label: "logs-retry").asyncAfter(deadline: .now() + .milliseconds(100)) {
+        guard SystemTime().monotonic() < end, let member = cache.peerNodes.first(where: { $0.node == peer.node }) else {
+          return completion(nil)
+        }
+        ask(member, body, retryingUntil: end, completion)
+      }
+    }
+  }
+}
+
+extension LogCollector {
+  /// Responds to `TIDEGATE-LOGS` on the peer link.
+  public func respond(to body: [UInt8], _ completion: @escaping @Sendable (LocalResponse) -> Void) {
+    // Their number is bounded by the calls that the other nodes admit.
+    DispatchQueue(label: "logs-peer").async { [self] in
+      let response: JSONValue? = try? respond(to: try JSONValue.parse(body))
+      completion(response.map { LocalResponse(status: 200, body: $0.serialized()) } ?? LocalResponse(status: 503))
+    }
+  }
+
+  fileprivate func respond(to request: JSONValue) throws -> JSONValue {
+    let store: LogStore? = currentStore()
+    guard let search = request["search"] else { return .array(try store?.streams(of: request[text: "streams"]).map(\.json) ?? []) }
+    let query: LogQuery = LogQuery(json: search)
+    return (try store?.search(query, filter: try LogFilter(query.pattern)) ?? LogPage()).json
+  }
+}
