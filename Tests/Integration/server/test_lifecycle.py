@@ -10,7 +10,7 @@ import threading
 import unittest
 import unittest.mock
 
-from support.harness import ROOT, Gateway, binary, configuration, free_port, loopback, wait_until
+from support.harness import Gateway, binary, configuration, free_port, loopback, wait_until
 from support.load import Load
 from support.upstream import Upstream
 from support.wire import Wire, head
@@ -273,12 +273,10 @@ class Crashing(LifecycleTestCase):
         self.assertIn("/held", text, "the requests in flight are named")
         self.assertRaisesRegex(AssertionError, "SIGSEGV", gateway.require_no_crash)
 
+    @unittest.skipIf(os.environ.get("TIDEGATE_BUILD") == "optimized", "the fully optimized build has no test hooks")
     def test_a_request_that_traps_costs_the_others_their_connection_and_no_more(self):
-        """Debug builds trap on a path when they are told to; see GatewayApplication."""
-        debug = ROOT / ".build-debug/debug/tidegate"
-        self.assertTrue(debug.exists(), "make test-unit builds it")
-        with unittest.mock.patch.dict(os.environ, TIDEGATE_BIN=str(debug)):
-            gateway = self.enterContext(Gateway(configuration(self.upstream.port), {"TIDEGATE_DEBUG_TRAP": "1"}))
+        """With TIDEGATE_DEBUG_TRAP, a build that has test hooks traps on one path; see GatewayApplication."""
+        gateway = self.enterContext(Gateway(configuration(self.upstream.port), {"TIDEGATE_DEBUG_TRAP": "1"}))
         others = [self.enterContext(gateway.wire()) for _ in range(20)]
         for wire in others:
             self.assertEqual(wire.request("GET", "/").status, 200)
