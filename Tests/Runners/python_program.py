@@ -11,13 +11,15 @@ from pathlib import Path
 ROOT: Path = Path(__file__).resolve().parents[2]
 # AWS's clients, which ops/setup installs. They come before the system's packages, some of which are too old for them.
 INSTALLED: list[Path] = sorted(ROOT.glob("var/test/venv/lib/python3*/site-packages"))
+# The standard library and the system's packages. The first entry is the runners' folder.
+STANDARD: list[str] = sys.path[1:]
 # The package `support`, and the programs whose parts the tests import. These come last, so that they hide no installed package.
 OURS: list[Path] = [ROOT / folder for folder in ("Tests/Integration", "Tests/Corpus", "ops", "packaging/scripts")]
 
 
 def set_import_path(folder: Path) -> None:
     """Replaces the runners' folder with `folder`, whose modules are then imported by their bare names."""
-    sys.path[:] = [str(path) for path in (folder, *INSTALLED, *sys.path[1:], *OURS)]
+    sys.path[:] = [str(path) for path in (folder, *INSTALLED, *STANDARD, *OURS)]
 
 
 if __name__ == "__main__":

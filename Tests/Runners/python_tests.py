@@ -7,6 +7,7 @@ import argparse
 import concurrent.futures
 import contextlib
 import dataclasses
+import itertools
 import json
 import os
 import re
@@ -15,6 +16,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -24,6 +26,9 @@ from results import ROOT, Result
 
 WORKER: list[str] = [sys.executable, "-B", str(Path(__file__).with_name("python_worker.py"))]
 MODULES: tuple[str, ...] = ("Tests/*/test_*.py", "Tests/Integration/*/test_*.py")
+# Orders the modules when no earlier run has measured them.
+SLOWEST: Path = ROOT / "Tests/Integration/slowest.txt"
+USUAL_TEST_SECONDS: float = 0.5
 # Above the ports of the examples and below the kernel's range for outgoing connections.
 PORTS: range = range(20000, 32000)
 PORTS_PER_PROCESS: int = 1000
@@ -34,39 +39,50 @@ MODULE_SECONDS_MAX: int = 3600 if os.environ.get("TIDEGATE_FULL") == "1" else 15
 @dataclasses.dataclass
 class Job:
     """The tests of one module that run in one process."""
-    folder: Path
-    module: str
+    path: Path
     alone: bool
     tests: list[str]
 
     @property
+    def module(self) -> str:
+        return self.path.stem
+
+    @property
     def suite(self) -> str:
-        return suite_name(self.folder)
+        return suite_name(self.path)
 
 
-def suite_name(folder: Path) -> str:
-    return folder.relative_to(ROOT / "Tests").parts[0].lower()
+def suite_name(module: Path) -> str:
+    return module.relative_to(ROOT / "Tests").parts[0].lower()
 
 
-def find_jobs(folder: Path, pattern: re.Pattern[str]) -> list[Job]:
+def find_jobs(modules: list[Path], pattern: re.Pattern[str]) -> list[Job]:
     with tempfile.NamedTemporaryFile() as file:
-        subprocess.run([*WORKER, "list", folder, file.name], check=True)
+        subprocess.run([*WORKER, "list", file.name, *modules], check=True)
         entries = json.loads(Path(file.name).read_text())
     jobs: dict[tuple[str, bool], Job] = {}
-    for module, name, alone in entries:
+    for path, name, alone in entries:
         # A module that cannot be imported may contain matching tests, so it always runs, and fails.
         if pattern.search(name) or name.startswith("unittest.loader._FailedTest"):
-            jobs.setdefault((module, alone), Job(folder, module, alone, [])).tests.append(name)
+            jobs.setdefault((path, alone), Job(Path(path), alone, [])).tests.append(name)
     return list(jobs.values())
 
 
-def longest_first(jobs: list[Job]) -> list[Job]:
-    """By the durations of the previous run, or else by the size of the module."""
-    known = {result.name: result.seconds for path in results.FOLDER.glob("*.json") for result in results.read(path)}
+def batches(jobs: list[Job]) -> list[list[Job]]:
+    """Lists of jobs that run one after the other, the longest list first.
 
-    def length(job: Job) -> tuple[float, int]:
-        return sum(known.get(name, 0) for name in job.tests), (job.folder / f"{job.module}.py").stat().st_size
-    return sorted(jobs, key=length, reverse=True)
+    Each Kubernetes module needs an API server to itself, and one takes long to start. In one list, they all use the same."""
+    measured = {result.name: result.seconds for path in results.FOLDER.glob("*.json") for result in results.read(path)}
+    lines = [line.split() for line in SLOWEST.read_text().splitlines() if line and not line.startswith("#")]
+    listed = {module: float(seconds) for seconds, module in lines}
+
+    def seconds(job: Job) -> float:
+        if all(name in measured for name in job.tests):
+            return sum(measured[name] for name in job.tests)
+        return listed.get(job.module, len(job.tests) * USUAL_TEST_SECONDS)
+    kubernetes = [job for job in jobs if job.path.parent.name == "kubernetes"]
+    found = [kubernetes, *([job] for job in jobs if job not in kubernetes)]
+    return sorted(found, key=lambda batch: sum(map(seconds, batch)), reverse=True)
 
 
 def wait_for(process: subprocess.Popen[bytes], seconds: int) -> str:
@@ -105,10 +121,10 @@ def run_job(job: Job, timeout_seconds: int) -> list[Result]:
         began = time.monotonic()
         with tempfile.TemporaryDirectory(prefix="tests-") as name:
             listing, log = Path(name, "tests"), Path(name, "output")
-            listing.write_text(json.dumps([(job.module, test, job.alone) for test in job.tests]))
+            listing.write_text(json.dumps(job.tests))
             with log.open("wb") as out:
                 problem = wait_for(subprocess.Popen(
-                    [*WORKER, "run", job.folder, listing], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=out, stderr=out,
+                    [*WORKER, "run", listing, job.path], cwd=ROOT, stdin=subprocess.DEVNULL, stdout=out, stderr=out,
                     env={**os.environ, "TIDEGATE_PORTS": ports}), timeout_seconds)
             found, output = results.read(listing.with_suffix(".results")), log.read_text(errors="replace")
     reported = {result.name for result in found}
@@ -125,23 +141,29 @@ def run_job(job: Job, timeout_seconds: int) -> list[Result]:
 
 
 def run_jobs(jobs: list[Job], processes: int, timeout_seconds: int, suites: dict[str, list[Result]]) -> None:
+    is_stopped = threading.Event()
+
+    def run_batch(batch: list[Job]) -> list[tuple[Job, list[Result]]]:
+        return [(job, run_job(job, timeout_seconds)) for job in batch if not is_stopped.is_set()]
     pool = concurrent.futures.ThreadPoolExecutor(processes)
     try:
-        for job, found in zip(jobs, pool.map(lambda job: run_job(job, timeout_seconds), jobs)):
+        for job, found in itertools.chain.from_iterable(pool.map(run_batch, batches(jobs))):
             suites[job.suite] += found
     finally:
+        is_stopped.set()
         pool.shutdown(cancel_futures=True)
 
 
 def main() -> int:
-    folders = sorted({path.parent for pattern in MODULES for path in ROOT.glob(pattern)})
+    modules = sorted(path for pattern in MODULES for path in ROOT.glob(pattern))
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("pattern", nargs="?", default="", type=re.compile, help="regular expression to find in module.Class.test_name")
     parser.add_argument("--binary", type=Path, help="the gateway to test (default: $TIDEGATE_BIN, else the release or the debug build)")
-    parser.add_argument("--suite", choices=sorted(set(map(suite_name, folders))), action="append", help="default: all")
+    parser.add_argument("--suite", choices=sorted(set(map(suite_name, modules))), action="append", help="default: all")
     parser.add_argument(
         "-j", "--processes", type=int, choices=range(1, PROCESSES_MAX + 1), metavar="N", help="default: two per core",
         default=min(2 * len(os.sched_getaffinity(0)), PROCESSES_MAX))
+    parser.add_argument("--phase", choices=("shared", "alone"), help="only the tests without, or only those with @alone (default: both)")
     parser.add_argument("--slowest", type=int, default=0, metavar="N", help="list the N slowest tests")
     parser.add_argument("--timeout", type=int, default=MODULE_SECONDS_MAX, metavar="SECONDS", help="the time that one module may take")
     parser.add_argument("--results", metavar="NAME", help="store the results as SUITE-NAME, so that they replace no others")
@@ -150,8 +172,8 @@ def main() -> int:
         if not options.binary.is_file():
             parser.error(f"{options.binary} does not exist; run `make build` first")
         os.environ["TIDEGATE_BIN"] = str(options.binary.resolve())
-    chosen = [folder for folder in folders if not options.suite or suite_name(folder) in options.suite]
-    jobs = longest_first([job for folder in chosen for job in find_jobs(folder, options.pattern)])
+    jobs = find_jobs([path for path in modules if not options.suite or suite_name(path) in options.suite], options.pattern)
+    jobs = [job for job in jobs if not options.phase or job.alone == (options.phase == "alone")]
     if not jobs:
         print(f"no Python test matches {options.pattern.pattern!r}")
         return 3
@@ -160,7 +182,8 @@ def main() -> int:
     run_jobs([job for job in jobs if job.alone], 1, options.timeout, suites)
     for result in sorted((each for found in suites.values() for each in found), key=lambda each: -each.seconds)[:options.slowest]:
         print(f"slow   {result.seconds:6.1f} s  {result.name}")
-    return results.finish({f"{suite}-{options.results}" if options.results else suite: found for suite, found in suites.items()})
+    suffix = [word for word in (options.results, "alone" if options.phase == "alone" else None) if word]
+    return results.finish({"-".join([suite, *suffix]): found for suite, found in suites.items()})
 
 
 if __name__ == "__main__":

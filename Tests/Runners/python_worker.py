@@ -1,7 +1,9 @@
-"""One process of python_tests.py. It imports the tests of one folder, because folders have modules of the same name.
+"""One process of python_tests.py.
 
-  python_worker.py list FOLDER FILE      writes [module, test, runs alone] for every test to FILE
-  python_worker.py run FOLDER FILE       runs the tests that FILE lists in that form, and writes their results to FILE.results"""
+  python_worker.py list FILE MODULE...   writes [module, test, runs alone] for every test in these files to FILE
+  python_worker.py run FILE MODULE       runs the tests that FILE names, and writes their results to FILE.results"""
+import gc
+import itertools
 import json
 import re
 import sys
@@ -23,9 +25,9 @@ def flattened(suite: unittest.TestSuite) -> Iterator[unittest.TestCase]:
             yield member
 
 
-def tests_of(folder: Path, module: str) -> list[unittest.TestCase]:
+def tests_of(module: Path) -> list[unittest.TestCase]:
     """A module that cannot be imported yields one test that fails with the import error."""
-    return list(flattened(unittest.TestLoader().discover(str(folder), f"{module}.py")))
+    return list(flattened(unittest.TestLoader().discover(str(module.parent), module.name)))
 
 
 def runs_alone(test: unittest.TestCase) -> bool:
@@ -34,13 +36,23 @@ def runs_alone(test: unittest.TestCase) -> bool:
     return any(getattr(marked, "runs_alone", False) for marked in (test, method))
 
 
-def list_tests(folder: Path) -> list[tuple[str, str, bool]]:
+def forget_modules_of(folder: Path) -> None:
+    """Another folder may have modules of the same names."""
+    for path in folder.glob("*.py"):
+        if getattr(sys.modules.get(path.stem), "__file__", None) == str(path):
+            del sys.modules[path.stem]
+
+
+def list_tests(modules: list[Path]) -> list[tuple[str, str, bool]]:
     found: dict[str, tuple[str, str, bool]] = {}
-    for path in sorted(folder.glob("test_*.py")):
-        for test in tests_of(folder, path.stem):
-            # A test class that another module imports runs only once, with its own module.
-            if test.id() not in found or type(test).__module__ == path.stem:
-                found[test.id()] = (path.stem, test.id(), runs_alone(test))
+    for folder, paths in itertools.groupby(sorted(modules), key=lambda path: path.parent):
+        set_import_path(folder)
+        for path in paths:
+            for test in tests_of(path):
+                # A test class that another module imports runs only once, with its own module.
+                if test.id() not in found or type(test).__module__ == path.stem:
+                    found[test.id()] = (str(path), test.id(), runs_alone(test))
+        forget_modules_of(folder)
     return list(found.values())
 
 
@@ -81,21 +93,27 @@ class Recorder(unittest.TestResult):
         results.write(self.path, list(self.recorded.values()))
 
 
-def run_tests(folder: Path, listing: Path) -> None:
-    entries = json.loads(listing.read_text())
-    wanted = {name for _, name, _ in entries}
-    tests = {test.id(): test for test in tests_of(folder, entries[0][0]) if test.id() in wanted}
+def run_tests(module: Path, listing: Path) -> None:
+    set_import_path(module.parent)
+    wanted = set(json.loads(listing.read_text()))
+    tests = {test.id(): test for test in tests_of(module) if test.id() in wanted}
+    gc.freeze()
+    gc.enable()
     recorder = Recorder(listing.with_suffix(".results"))
     unittest.TestSuite(tests.values()).run(recorder)
     recorder.save([name for name in tests if name not in recorder.recorded])
 
 
 if __name__ == "__main__":
-    command, folder, file = sys.argv[1], Path(sys.argv[2]), Path(sys.argv[3])
+    file = Path(sys.argv[2])
+    files = [Path(name) for name in sys.argv[3:]]
     # The tests must not find this folder's modules instead of their own.
-    set_import_path(folder)
     del sys.modules["results"]
-    if command == "list":
-        file.write_text(json.dumps(list_tests(folder)))
+    # Some 200 processes import the same files. The listing compiles them once, and the others only load them.
+    sys.dont_write_bytecode = False
+    # Imports make many objects and no garbage.
+    gc.disable()
+    if sys.argv[1] == "list":
+        file.write_text(json.dumps(list_tests(files)))
     else:
-        run_tests(folder, file)
+        run_tests(files[0], file)
