@@ -145,7 +145,7 @@ let product: [Target] = [
   module("Edge/ClusterDNS", .command, ["ACME", "ClusterServices", "Config", "DNS", "Gossip", "Observability", "Runtime"]),
 
   module("Monitoring/Telemetry", .background, ["Runtime", "Proxy", "APIModel"]),
-  module("Monitoring/Observability", .requestPath, ["CEpoll", "Config", "Gateway", "Proxy", "Runtime", "Telemetry"]),
+  module("Monitoring/Observability", .requestPath, ["CEpoll", "Config", "Gateway", "Proxy", "Runtime"]),
   module(
     "Monitoring/Logs", .requestPath, ["AWSWire", "Cache", "Config", "Gateway", "Observability", "Proxy", "Runtime", "Storage", "VTL"]),
   module(

@@ -4,7 +4,6 @@
 import Dispatch
 import Observability
 import Runtime
-import Telemetry
 
 public final class SpanSink: LineSink {
   public typealias Post = @Sendable (_ message: [UInt8], _ completion: @escaping @Sendable (CollectorAnswer) -> Void) -> Void

@@ -2,7 +2,6 @@
 import Proxy
 import Runtime
 import Synchronization
-import Telemetry
 
 /// Takes the log lines of completed requests for the log groups. It is a class, so that a worker reads `isOn` without a call.
 ///

@@ -40,7 +40,7 @@ enum House {
       "Runtime", "Proxy", "VTL", "APIModel", "OpenAPI", "AWSWire", "Auth", "ACME", "DNS", "Gossip", "WAF", "Yams", "CYaml", "CIDN2",
       "Foundation",
     ],
-    "Observability": ["CEpoll", "Config", "Dispatch", "Gateway", "Proxy", "Runtime", "Telemetry"],
+    "Observability": ["CEpoll", "Config", "Dispatch", "Gateway", "Proxy", "Runtime"],
     "Storage": ["CDiskHooks", "CRocksDB", "Cache", "Config", "Foundation", "Gossip", "Observability", "Proxy", "Records", "Runtime"],
     "Admin": [
       "APIModel", "AWSWire", "Cache", "Catalog", "Config", "ControlPlane", "Dispatch", "Foundation", "Gateway", "Gossip", "MasterProcess",

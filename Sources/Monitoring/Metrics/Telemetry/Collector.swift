@@ -7,7 +7,6 @@ import Instrumentation
 import Observability
 import Proxy
 import Runtime
-import Telemetry
 
 /// Its settings follow the configuration.
 public final class Collector: Sendable {

@@ -1,7 +1,6 @@
 // Counts and logs the spans and data points that a collector rejects within messages that it otherwise accepts.
 import Observability
 import Runtime
-import Telemetry
 
 public final class CollectorRejections: Sendable {
   private struct Tally: Sendable {

@@ -5,7 +5,6 @@ import Dispatch
 import Instrumentation
 import Observability
 import Runtime
-import Telemetry
 
 /// SAFETY: (@unchecked Sendable) what changes is used on the queue only.
 public final class MetricReports: @unchecked Sendable {
