@@ -126,7 +126,8 @@ let product: [Target] = [
   module("Cluster/Records", .background, ["Runtime", "CRaft"]),
   module("Cluster/Gossip", .requestPath, ["Runtime", "CEpoll", "CDatagram", "COpenSSL", "CLZ4"]),
   module(
-    "Cluster/Storage", .background, ["CDiskHooks", "CRocksDB", "Cache", "Config", "Gossip", "Observability", "Proxy", "Records", "Runtime"]),
+    "Cluster/Storage", .background,
+    ["CDiskHooks", "CRocksDB", "Cache", "Config", "Gossip", "Observability", "Proxy", "Records", "Runtime"]),
   module("Cluster/RateLimits", .requestPath, ["APIModel", "Cache", "Config", "Gateway", "Gossip", "Observability", "Runtime", "Storage"]),
   module(
     "Cluster/ClusterServices", .background,
@@ -138,7 +139,7 @@ let product: [Target] = [
   module("Compute/Events", .background, ["Runtime", "Proxy", "APIModel", "AWSWire", "Catalog", "Records"]),
 
   module("Edge/ACME", .command, ["Runtime", "Proxy", "AWSWire", "COpenSSL"]),
-  module("Edge/DNS", .background, ["Runtime", "CEpoll", "CLDNS"]),
+  module("Edge/DNS", .small, ["Runtime", "CEpoll", "CLDNS"]),
   module(
     "Edge/Certificates", .command,
     ["ACME", "AWSWire", "ClusterServices", "Config", "DNS", "Gossip", "Observability", "Proxy", "Runtime", "Storage"]),

@@ -164,7 +164,7 @@ extension TidyRule {
   ]
 
   /// The modules that a file imports, with their lines.
-  private static func imports(_ file: TidyFile) -> [(line: Int, module: String)] {
+  static func imports(_ file: TidyFile) -> [(line: Int, module: String)] {
     let kinds: Set<String> = ["struct", "class", "enum", "protocol", "typealias", "func", "var", "let"]
     return file.source.lines.enumerated().compactMap { index, line in
       let words = line.words.map(\.text)
