@@ -6,7 +6,8 @@
 /// and stores the result, so each access would leave two more wrappers around the closure, until calling it overflows the stack. Here the
 /// closure is inside a struct, which is never converted.
 public struct LockedCallback<Function: Sendable>: ~Copyable, Sendable {
-  private struct Slot { var function: Function? }
+  /// Swift 6.3 cannot compile the users of a noncopyable type whose field has a private type.
+  public struct Slot { var function: Function? }
 
   private let slot: Locked<Slot>
 

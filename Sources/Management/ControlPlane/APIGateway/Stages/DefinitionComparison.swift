@@ -34,12 +34,13 @@ struct DefinitionComparison {
   }
 
   /// The path to the first field in which two values differ. Reflection only finds the name.
-  private static func difference<Value: Hashable>(_ one: Value, _ other: Value) -> String? {
+  private static func difference<Value: Equatable>(_ one: Value, _ other: Value) -> String? {
+    func differs<Field: Equatable>(_ field: Field, from other: Any) -> Bool { field != other as? Field }
     func path(_ one: Any, _ other: Any) -> [String] {
       let mirror = Mirror(reflecting: one)
       guard mirror.displayStyle == .struct || mirror.displayStyle == .optional, !(one is any Collection) else { return [] }
       for (left, right) in zip(mirror.children, Mirror(reflecting: other).children)
-      where left.value as? AnyHashable != right.value as? AnyHashable {
+      where (left.value as? any Equatable).map({ differs($0, from: right.value) }) == true {
         return (mirror.displayStyle == .optional ? [] : [left.label ?? ""]) + path(left.value, right.value)
       }
       return []
