@@ -1,19 +1,13 @@
 """Deploys one of everything through the management APIs and a stack file, and later checks that a node still has all of it.
 
-To record a release, run this with its binary and commit the new files:
-
-    TIDEGATE_BIN=RELEASE_BINARY Tests/Runners/python_program.py \\
-        Tests/Integration/support/deployed_fixture.py Tests/Vectors/upgrade/VERSION"""
+cluster/record_release.py records such a node for each release."""
 import base64
 import io
 import json
-import pathlib
-import sys
-import tarfile
 import time
 import zipfile
 
-from support import deployers
+from support import deployers, release_fixture
 from support.deployers import client, text
 from support.harness import wait_until
 from support.serverless import command, function, node_with, returning, template
@@ -194,14 +188,5 @@ def record(fixture):
         contents = fill(gateway)
         command("backup", str(fixture.resolve() / "deployed-backup.zip"), folder=gateway.folder).check_returncode()
         gateway.stop()
-        with tarfile.open(fixture / "deployed.tar.gz", "w:gz") as data:
-            # Unpacked code and sockets are not stores.
-            data.add(gateway.folder / "var", "var", filter=lambda entry: (
-                None if entry.name.startswith("var/functions/") and not entry.name.startswith("var/functions/archives") else entry))
+        release_fixture.pack(gateway, fixture / "deployed.tar.gz")
     (fixture / "deployed.json").write_text(json.dumps(contents, indent=1) + "\n")
-
-
-if __name__ == "__main__":
-    if len(sys.argv) != 2:
-        sys.exit(__doc__)
-    record(pathlib.Path(sys.argv[1]))

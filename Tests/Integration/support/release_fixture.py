@@ -1,16 +1,11 @@
 """Records and restores what a release promises to later builds: a data folder that it wrote, and its public names.
 
-To record a release, run this in its checkout and commit the new folder:
-
-    TIDEGATE_BIN=.build/release/tidegate Tests/Runners/python_program.py \\
-        Tests/Integration/support/release_fixture.py Tests/Vectors/upgrade/VERSION"""
+cluster/record_release.py records a new release."""
 import base64
 import contextlib
 import json
-import pathlib
 import re
 import subprocess
-import sys
 import tarfile
 
 from support.clock import Clock
@@ -36,6 +31,16 @@ def settings(upstream_port, clustered=True):
     if clustered:
         config["cluster"] = node("only", [], keys=[CLUSTER_KEY])["cluster"]
     return config
+
+
+def pack(gateway, path):
+    """Archives the data folder of a gateway that has stopped."""
+    def if_stored(entry):
+        # Unpacked code and sockets are not stores.
+        is_temporary = entry.name.startswith("var/functions/") and not entry.name.startswith("var/functions/archives")
+        return None if is_temporary else entry
+    with tarfile.open(path, "w:gz") as archive:
+        archive.add(gateway.folder / "var", "var", filter=if_stored)
 
 
 def restore(fixture, gateway, name="data.tar.gz"):
@@ -116,7 +121,6 @@ def fill_stores(gateway):
 
 
 def record(fixture):
-    fixture.mkdir(parents=True)
     with contextlib.ExitStack() as stack:
         upstream, clock = stack.enter_context(Upstream()), stack.enter_context(Clock())
         upstream.on(None, lambda exchange: exchange.respond(200, [("Cache-Control", "max-age=86400")], CACHED_BODY))
@@ -130,14 +134,7 @@ def record(fixture):
             "commands": command_names(), "admin-paths": admin_path_names(gateway), "metrics": metric_names(gateway),
             "configuration-keys": key_names(json.loads((ROOT / "docs/reference/configuration.schema.json").read_text()))}
         gateway.stop()
-        with tarfile.open(fixture / "data.tar.gz", "w:gz") as archive:
-            archive.add(gateway.folder / "var", "var")
+        pack(gateway, fixture / "data.tar.gz")
     (fixture / "contents.json").write_text(json.dumps(contents, indent=2) + "\n")
     for kind, found in names.items():
         (fixture / f"{kind}.txt").write_text("".join(f"{name}\n" for name in sorted(set(found))))
-
-
-if __name__ == "__main__":
-    if len(sys.argv) != 2:
-        sys.exit(__doc__)
-    record(pathlib.Path(sys.argv[1]))
