@@ -258,7 +258,7 @@ class Cluster(Case):
         uploads, deployed = {"before": self.upload(old, "before")}, self.deploy(old)
         new = self.join()
         self.assert_all_run(uploads, deployed)
-        self.refused("ServiceUnavailableException", "upgraded", self.upload, new, "new")
+        uploads["new"] = self.upload(new, "new")
         deployed = self.deploy(new)
         self.join(RELEASE)
         self.assert_all_run(uploads, deployed)

@@ -1,6 +1,6 @@
 """The Debian package under a real systemd, in one boot of a virtual machine. `make test-packages` runs this, as root.
 
-TIDEGATE_RELEASE_DEB names the package of release 0.2.0.
+TIDEGATE_RELEASE_DEB names the Debian 12 package of the last release.
 """
 import json
 import os
@@ -17,6 +17,9 @@ from test_packages import package, run
 
 CONFIGURATION, SECRETS = "/etc/tidegate/tidegate.yaml", "/etc/tidegate/secrets.env"
 CGROUP = "/sys/fs/cgroup/system.slice/tidegate.service"
+DROP_INS = "/run/systemd/system/tidegate.service.d"
+# The restrictions of release 0.2.0's unit. A node keeps them through every upgrade in place.
+OLDER_UNIT = "[Service]\nDelegate=no\nProtectControlGroups=yes\nRestrictSUIDSGID=yes\n"
 HELLO = "Hello from Tidegate"
 LOAD = "until [ -e /root/enough ]; do curl -s -o /dev/null -w '%{http_code}\\n' http://127.0.0.1:8080/hello; sleep 0.5; done"
 FUNCTIONS = {
@@ -145,7 +148,7 @@ class Service(unittest.TestCase):
         guest.put("/root/load", LOAD)
         guest.run("systemd-run --unit=load --property=StandardOutput=file:/root/statuses sh /root/load")
 
-        self.assertIn("systemctl restart tidegate", self.install("new"))
+        self.assertNotIn("systemctl restart", self.install("new"))
         guest.wait_until(f"[ /proc/{master}/exe -ef /usr/bin/tidegate ]")
         guest.run("touch /root/enough")
         guest.wait_until("! systemctl is-active load")
@@ -154,6 +157,22 @@ class Service(unittest.TestCase):
         guest.run(f"echo GREETING=Newer >{SECRETS}; systemctl reload tidegate")
         self.assertEqual((self.get("/hello"), self.state("MainPID")), ("Newer from Tidegate", master))
 
+        for path, content in with_functions().items():
+            guest.put(path, content)
+        guest.run("systemctl restart tidegate")
+        self.assert_functions_run()
+
+    def test_an_upgrade_asks_for_a_restart_if_an_older_unit_started_the_node(self):
+        guest = self.guest
+        self.addCleanup(guest.run, f"rm -rf {DROP_INS}")
+        guest.put(f"{DROP_INS}/older.conf", OLDER_UNIT)
+        self.install("release")
+        self.assertEqual(self.get("/hello"), HELLO)
+        master = self.state("MainPID")
+        guest.run(f"rm -r {DROP_INS}")
+
+        self.assertIn("systemctl restart tidegate", self.install("new"))
+        guest.wait_until(f"[ /proc/{master}/exe -ef /usr/bin/tidegate ]")
         for path, content in with_functions().items():
             guest.put(path, content)
         guest.run(f"kill -HUP {master}")

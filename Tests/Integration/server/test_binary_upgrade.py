@@ -205,9 +205,11 @@ class FromTheRelease(UpgradeCase):
             nodes.append(self.enterContext(gateway))
         wait_until(lambda: all(len(deployers.alive(n)) == 3 for n in nodes), "all nodes see each other")
         contents = deployed_fixture.fill(nodes[0])
-        # The test deploys the file's stack again, which changes its response and its date in the list of APIs.
+        # The test deploys the file's stack again, which changes its response, its date in the list of APIs and its code.
         host, target, _, _ = contents["requests"].pop(0)
         contents["reads"] = [read for read in contents["reads"] if read[1] != "get_rest_apis"]
+        [functions] = [result["Functions"] for _, operation, _, result in contents["reads"] if operation == "list_functions"]
+        del next(listed for listed in functions if listed["FunctionName"] == "Filed")["CodeSha256"]
 
         def assert_all_serve(host, target, body):
             wait_until(lambda: all(deployers.text(n, None, target, host=host) == body for n in nodes), f"all nodes serve {body}")
@@ -224,12 +226,8 @@ class FromTheRelease(UpgradeCase):
                 write(source.folder, {"stack/src/index.js": returning(name)})
                 self.assertEqual(reload_with_token(source)[0], 200)
                 assert_all_serve(host, target, name)
-            # An old node still makes the changes that an old node orders.
-            for number in range(12):
-                try:
-                    acknowledged.add(deployers.client(nodes[-1]).create_rest_api(name=f"during-{number}")["id"])
-                except deployers.ClientError as error:
-                    self.assertEqual((error.response["Error"]["Code"], upgraded is nodes[-1]), ("ServiceUnavailableException", False))
+            for gateway in nodes:
+                acknowledged.add(deployers.client(gateway).create_rest_api(name=f"during-{len(acknowledged)}")["id"])
         for gateway in nodes:
             self.assertEqual(deployed_fixture.losses(gateway, contents), [])
             self.assertLessEqual(acknowledged, {api["id"] for api in deployers.client(gateway).get_rest_apis(limit=500)["items"]})
