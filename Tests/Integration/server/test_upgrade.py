@@ -1,5 +1,6 @@
 """The two compatibility promises, for every release in Tests/Vectors/upgrade: its data opens whole, and its public names still exist."""
 import collections
+import functools
 import json
 import os
 import pathlib
@@ -71,7 +72,7 @@ class Upgrade:
         self.assert_still_has("metrics", fixtures.metric_names(gateway))
 
     def test_commands_and_flags_still_exist(self):
-        self.assert_still_has("commands", fixtures.command_names())
+        self.assert_still_has("commands", current_commands())
 
     def test_configuration_keys_are_still_known(self):
         sections = collections.defaultdict(list)
@@ -81,7 +82,7 @@ class Upgrade:
         for path, names in sections.items():
             with self.subTest(".".join(path)):
                 # The invented key shows that validation reached this section.
-                self.assertEqual(unknown_keys(path, [*names, "invented"]), ["invented"])
+                self.assertEqual(unknown_keys(path, (*names, "invented")), ["invented"])
 
 
 class UpgradeOfDeployments(Upgrade):
@@ -107,6 +108,13 @@ class UpgradeOfDeployments(Upgrade):
         self.assert_has_the_deployments(restore, without="logs")
 
 
+# Releases share most of their names, and each result takes a process.
+@functools.cache
+def current_commands():
+    return frozenset(fixtures.command_names())
+
+
+@functools.cache
 def unknown_keys(path, names):
     """Which of the names `tidegate validate` reports as unknown in the section at `path`."""
     value = dict.fromkeys(names, "x")
