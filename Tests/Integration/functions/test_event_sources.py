@@ -121,7 +121,7 @@ class Streams(Case):
         """The environment of a node that reads from `Resharded`."""
         server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Resharded))
         server.errors = errors
-        threading.Thread(target=server.serve_forever, daemon=True).start()
+        threading.Thread(target=server.serve_forever, args=(0.05,), daemon=True).start()
         self.addCleanup(server.shutdown)
         return {**KEYS, "AWS_ENDPOINT_URL": f"http://127.0.0.1:{server.server_port}"}
 

@@ -127,7 +127,7 @@ class Puppet(http.server.ThreadingHTTPServer):
             if (result === '{FAILURE}') throw new Error(result);
             return result;
         }};"""
-        threading.Thread(target=self.serve_forever, daemon=True).start()
+        threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def __exit__(self, *_):
         self.shutdown()

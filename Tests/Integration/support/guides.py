@@ -86,7 +86,7 @@ class GuideTestCase(DeployerTestCase):
         super().cluster(count, permissions)
         relay = self.enterContext(socketserver.ThreadingTCPServer(("127.0.0.1", 9901), Rotation))
         relay.daemon_threads, relay.ports = True, itertools.cycle([node.admin_port for node in self.nodes])
-        threading.Thread(target=relay.serve_forever, daemon=True).start()
+        threading.Thread(target=relay.serve_forever, args=(0.05,), daemon=True).start()
         self.addCleanup(relay.shutdown)
 
     def shell(self, command, **environment):

@@ -61,14 +61,16 @@ def binary():
 
 def wait_until(condition, what, deadline=DEADLINE):
     """Asks until `condition()` is true and returns its value; fails with `what` when the deadline has passed."""
-    end = time.monotonic() + deadline
+    began = time.monotonic()
     while True:
         value = condition()
         if value:
             return value
-        if time.monotonic() > end:
+        waited = time.monotonic() - began
+        if waited > deadline:
             raise AssertionError(f"not within {deadline} s: {what}")
-        time.sleep(0.01)
+        # Most conditions cost a request. The pause grows with the wait, so that a long wait leaves the CPU to other tests.
+        time.sleep(min(max(waited / 10, 0.01), 0.1))
 
 
 def suspend(pid):
