@@ -1,6 +1,7 @@
 """The response cache between its clients and an origin that takes its time, on one node and on three: who waits for whom, what a change
 makes stale, what is shared with whom. The rules of RFC 9111 are test_cache_table.py's, nodes that come and go test_cache_members.py's."""
 import contextlib
+import random
 import threading
 import unittest
 
@@ -114,7 +115,7 @@ class WaitingForOneAnother(Caching):
             self.assertEqual(gate.asked(), 1)
 
     def check_slow_leader(self, size, chunked):
-        rest = b"".join(b"%07d " % i for i in range(size // 8))
+        rest = random.Random(size).randbytes(size)
         gate = self.gated(b"a" * 1000, rest, path=f"{self.path}/{size}", chunked=chunked)
         slow = self.begun(gate, 0, receive_buffer=4096)
         others = [self.begun(gate, i, timeout=3) for i in range(4)]

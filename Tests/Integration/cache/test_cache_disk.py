@@ -29,7 +29,7 @@ def settings(port, name="under-test", gossip=None, seeds=(), disk="256MiB", data
 @functools.lru_cache(maxsize=128)
 def content(path, version, size):
     """The bytes of one version of what is at a path; each block of 64 bytes is unlike all others."""
-    return b"".join(hashlib.sha256(f"{path} {version} {i}".encode()).hexdigest().encode() for i in range(-(-size // 64)))[:size]
+    return hashlib.shake_128(f"{path} {version}".encode()).hexdigest(-(-size // 2)).encode()[:size]
 
 
 def reads_cached(folder):

@@ -136,7 +136,7 @@ class Streaming(unittest.TestCase):
             if not client.pump():
                 self.fail(f"the connection ended after {count} bytes")
             count += len(result.body)
-            result.body = b""
+            result.parts.clear()
         client.h2.reset_stream(stream)
         client.flush()
         self.assertEqual(client.request("GET", "/after").status, 200)

@@ -23,8 +23,15 @@ class Stream:
     """What a client has got of one stream."""
 
     def __init__(self):
-        self.informational, self.fields, self.body, self.trailers = [], None, b"", None
+        self.informational, self.fields, self.trailers = [], None, None
         self.ended, self.reset = False, None
+        # Appending to one string would copy a long body again for each frame.
+        self.parts = []
+
+    @property
+    def body(self):
+        self.parts[:] = [b"".join(self.parts)]
+        return self.parts[0]
 
     @property
     def status(self):
@@ -129,7 +136,7 @@ class Client:
         elif isinstance(event, h2.events.ResponseReceived):
             stream.fields = event.headers
         elif isinstance(event, h2.events.DataReceived):
-            stream.body += event.data
+            stream.parts.append(event.data)
             self.h2.acknowledge_received_data(event.flow_controlled_length, event.stream_id)
         elif isinstance(event, h2.events.TrailersReceived):
             stream.trailers = event.headers

@@ -13,7 +13,13 @@ class Request:
 
     def __init__(self, method, target, version, fields, connection):
         self.method, self.target, self.version, self.fields, self.connection = method, target, version, fields, connection
-        self.body, self.trailers, self.framing, self.complete = b"", [], "none", False
+        self.trailers, self.framing, self.complete = [], "none", False
+        # Appending to one string would copy a long body again for each part.
+        self.parts = []
+
+    @property
+    def body(self):
+        return b"".join(self.parts)
 
     def get(self, name, default=None):
         values = self.all(name)
@@ -45,7 +51,7 @@ class Exchange:
         """The body as it arrives; whole parts are kept in `request.body` too, unless the upstream only counts."""
         for part in self._connection.body(self.request):
             if self._upstream.keeps_bodies:
-                self.request.body += part
+                self.request.parts.append(part)
             yield part
         self._upstream.completed(self.request)
 
