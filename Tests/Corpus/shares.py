@@ -115,17 +115,17 @@ def share(results):
     return 100 * sum(not problems for problems in results.values()) / max(1, len(results))
 
 
-def main():
+def main(command_line, binary):
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("corpus", type=pathlib.Path)
     parser.add_argument("--only", choices=list(TARGETS))
     parser.add_argument("--verbose", action="store_true", help="list each file that fails, with its first problems")
-    arguments = parser.parse_args()
+    arguments = parser.parse_args(command_line)
     if not (arguments.corpus / "openapi").is_dir():
-        sys.exit(f"corpus: {arguments.corpus} has no folder openapi; name the corpus with `make corpus CORPUS=FOLDER`")
+        return f"corpus: {arguments.corpus} has no folder openapi; name the corpus with `make corpus CORPUS=FOLDER`"
     is_met = True
     for kind in [arguments.only] if arguments.only else TARGETS:
-        results = measure(os.environ.get("TIDEGATE_BIN", ".build/release/tidegate"), arguments.corpus, kind)
+        results = measure(binary, arguments.corpus, kind)
         failed = {path: problems for path, problems in results.items() if problems}
         for path, problems in failed.items() if arguments.verbose else []:
             print(path.name, *[problem.replace(str(path), "")[:300] for problem in problems[:4]], sep="\n    ")
@@ -135,4 +135,4 @@ def main():
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(sys.argv[1:], os.environ.get("TIDEGATE_BIN", ".build/release/tidegate")))

@@ -1,19 +1,20 @@
 """`tidegate import` reads the target share of real documents and templates. Tests/Corpus/shares.py does the counting."""
-import os
-import subprocess
-import sys
+import contextlib
+import io
 import unittest
 
+import shares
 from support.corpus import CORPUS
-from support.harness import ROOT, binary
+from support.harness import binary
 
 
 @unittest.skipUnless(CORPUS.is_dir(), f"no corpus at {CORPUS}; set TIDEGATE_CORPUS")
 class Corpus(unittest.TestCase):
     def check(self, kind):
-        command = [sys.executable, "-B", ROOT / "Tests/Corpus/shares.py", CORPUS, "--only", kind, "--verbose"]
-        result = subprocess.run(command, env={**os.environ, "TIDEGATE_BIN": binary()}, capture_output=True, text=True, check=False)
-        self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+        """The tests share one process, so that each file is imported once."""
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            code = shares.main([str(CORPUS), "--only", kind, "--verbose"], binary())
+        self.assertEqual(code, 0, output.getvalue())
 
     def test_documents(self):
         self.check("documents")
