@@ -10,6 +10,13 @@ import websocket
 
 from support.harness import Process, free_port, wait_until
 
+# Services and pages of Chromium's own. They take half of the CPU of a start, and some of them call its makers' servers.
+WITHOUT_EXTRAS = [
+    "--disable-background-networking", "--disable-component-update", "--disable-extensions", "--disable-sync", "--disable-default-apps",
+    "--disable-component-extensions-with-background-pages", "--disable-software-rasterizer",
+    "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,InitialWebUI,WebUIReloadButton,SpareRendererForSitePerProcess,"
+    "PreloadTopChromeWebUI"]
+
 
 class Browser:
     """Chromium with one page; ready inside a `with` block."""
@@ -33,7 +40,7 @@ class Browser:
         self.process = Process(
             [program, "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars", "--no-first-run",
              f"--window-size={self.size[0]},{self.size[1]}", f"--remote-debugging-port={port}", f"--user-data-dir={self.folder.name}",
-             "about:blank"], self.folder.name)
+             *WITHOUT_EXTRAS, "about:blank"], self.folder.name)
 
         def page():
             self.process.require_alive()
