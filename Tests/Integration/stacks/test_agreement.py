@@ -14,7 +14,7 @@ from servable_templates import TRUST_STORE, UPSTREAM, made_up, servable
 from support import deployers
 from support.certificates import Authority
 from support.corpus import CORPUS
-from support.harness import ROOT, free_port, loopback, wait_until
+from support.harness import ROOT, free_port, full_only, loopback, wait_until
 from support.machines import Machine, Node
 from support.serverless import reload, write
 from support.wire import Wire
@@ -223,10 +223,12 @@ class Agreement(unittest.TestCase):
     def test_the_templates_of_this_project(self):
         self.check(OWN, len(OWN))
 
+    @full_only
     @unittest.skipUnless(CORPUS.is_dir(), f"no corpus at {CORPUS}; set TIDEGATE_CORPUS")
     def test_the_templates_of_the_corpus(self):
         self.check(sorted(CORPUS.glob("templates/*")), 75)
 
+    @full_only
     @unittest.skipUnless(CORPUS.is_dir(), f"no corpus at {CORPUS}; set TIDEGATE_CORPUS")
     def test_the_inputs_of_the_sam_translator(self):
         self.check(sorted(CORPUS.glob("sam/input/*")), 90)
