@@ -37,9 +37,10 @@ MODULES: dict[str, str] = {
     "WAF": "auth",
 }
 TIDY: str = "TidyTests"
-# Settings of tools that no test runs. Only the tidy rules apply to them.
+# Tools and settings that no test depends on. Only the tidy rules apply to them.
 UNTESTED: tuple[str, ...] = (
-    ".ci/", ".github/", "bench/", ".editorconfig", ".gitignore", ".swift-format", "LICENSE", "mypy.ini", "ruff.toml", "tools/lint")
+    ".ci/", ".github/", "bench/", ".editorconfig", ".gitignore", ".swift-format", "LICENSE", "mypy.ini", "ruff.toml", "tools/lint",
+    "Tests/Integration/slowest.txt")
 NAMES_SHOWN_MAX: int = 6
 
 # Names of Swift test targets, and of Python test modules, which start with `test_`.

@@ -28,10 +28,12 @@ WORKER: list[str] = [sys.executable, "-B", str(Path(__file__).with_name("python_
 MODULES: tuple[str, ...] = ("Tests/*/test_*.py", "Tests/Integration/*/test_*.py")
 # Orders the modules when no earlier run has measured them.
 SLOWEST: Path = ROOT / "Tests/Integration/slowest.txt"
-USUAL_TEST_SECONDS: float = 0.5
+USUAL_TEST_SECONDS: float = 1
 # Above the ports of the examples and below the kernel's range for outgoing connections.
 PORTS: range = range(20000, 32000)
 PORTS_PER_PROCESS: int = 1000
+# Most tests spend more time waiting for timers than computing.
+PROCESSES_PER_CORE: int = 4
 PROCESSES_MAX: int = len(PORTS) // PORTS_PER_PROCESS
 MODULE_SECONDS_MAX: int = 3600 if os.environ.get("TIDEGATE_FULL") == "1" else 1500
 
@@ -161,8 +163,8 @@ def main() -> int:
     parser.add_argument("--binary", type=Path, help="the gateway to test (default: $TIDEGATE_BIN, else the release or the debug build)")
     parser.add_argument("--suite", choices=sorted(set(map(suite_name, modules))), action="append", help="default: all")
     parser.add_argument(
-        "-j", "--processes", type=int, choices=range(1, PROCESSES_MAX + 1), metavar="N", help="default: two per core",
-        default=min(2 * len(os.sched_getaffinity(0)), PROCESSES_MAX))
+        "-j", "--processes", type=int, choices=range(1, PROCESSES_MAX + 1), metavar="N", help="default: four per core",
+        default=min(PROCESSES_PER_CORE * len(os.sched_getaffinity(0)), PROCESSES_MAX))
     parser.add_argument("--phase", choices=("shared", "alone"), help="only the tests without, or only those with @alone (default: both)")
     parser.add_argument("--slowest", type=int, default=0, metavar="N", help="list the N slowest tests")
     parser.add_argument("--timeout", type=int, default=MODULE_SECONDS_MAX, metavar="SECONDS", help="the time that one module may take")
