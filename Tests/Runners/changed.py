@@ -103,9 +103,11 @@ class Tree:
             case _ if path.startswith(UNTESTED):
                 return parts[0], Tests({TIDY})
             case ["docs", *_]:
-                # ReferenceTests is the suite that compares the generated pages with the code.
-                generated = self.mentioning("ReferenceTests") if parts[1] == "reference" else Tests()
-                return "docs", generated | self.mentioning(f'{parts[-1]}"') | {"test_manual", TIDY}
+                # A test names a page by its file, or in a call to support.guides.
+                names = [f'{parts[-1]}"', *(f'{call}("{Path(path).stem}"' for call in ("follows", "commands", "blocks"))]
+                # This suite compares the generated pages with the code.
+                names += ["ReferenceTests"] if parts[1] == "reference" else []
+                return "docs", Tests({"test_manual", TIDY}).union(*map(self.mentioning, names))
             case [*_, name] if name.endswith(".md"):
                 return "docs", Tests({"test_manual", TIDY})
             case ["Tests", "Unit", target, *_]:

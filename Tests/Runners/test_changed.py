@@ -17,7 +17,7 @@ FILES: dict[str, str] = {
     "Tests/Unit/TidyTests/TidyTests.swift": "",
     "Tests/Integration/support/harness.py": "",
     "Tests/Integration/cache/origin.py": 'CASES = "Vectors/cache"\n',
-    "Tests/Integration/cache/test_cache.py": "",
+    "Tests/Integration/cache/test_cache.py": '@follows("purge", "By tag")\n',
     "Tests/Integration/cache/test_cache_disk.py": "",
     "Tests/Integration/cache/test_purge.py": "from test_cache_disk import Case\n",
     "Tests/Integration/monitoring/test_metrics.py": 'PAGE = "metrics.md"\n',
@@ -72,6 +72,7 @@ class Changed(unittest.TestCase):
             "Tests/Vectors/unknown/cases.json": SWIFT | PYTHON,
             "docs/guides/cache.md": {"test_manual", "TidyTests"},
             "docs/guides/metrics.md": {"test_manual", "test_metrics", "TidyTests"},
+            "docs/guides/purge.md": {"test_manual", "test_cache", "TidyTests"},
             "bench/run": {"TidyTests"},
             "Package.swift": SWIFT | PYTHON,
         }
