@@ -4,7 +4,7 @@ import Proxy
 import Runtime
 
 struct PlainBlueprints {
-  private let api: HTTPAPI
+  @Boxed private var api: HTTPAPI
   private let upstreamIndex: (String) -> Int32?
   /// By entry.
   private let policies: [CORSPolicy?]
@@ -16,7 +16,9 @@ struct PlainBlueprints {
   private let hasCache: Bool
 
   init(_ api: HTTPAPI, upstreamIndex: @escaping (String) -> Int32?) {
-    (self.api, self.upstreamIndex, hasCache) = (api, upstreamIndex, api.caches)
+    _api = Boxed(wrappedValue: api)
+    self.upstreamIndex = upstreamIndex
+    hasCache = api.caches
     let shared = api.unmatchedOptions.cors.map { CORSPolicy($0) }
     let policies = api.options.map { $0.cors == api.unmatchedOptions.cors ? shared : $0.cors.map { CORSPolicy($0) } }
     (self.policies, unmatchedPolicy) = (policies, shared)

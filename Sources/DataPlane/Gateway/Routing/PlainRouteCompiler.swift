@@ -5,11 +5,11 @@ import Runtime
 
 /// Builds the plans of one API of plain routes.
 struct PlainRouteCompiler {
-  private let api: HTTPAPI
+  @Boxed private var api: HTTPAPI
   private let compiler: RoutePlanCompiler
 
   init(_ api: HTTPAPI, _ compiler: RoutePlanCompiler) {
-    self.api = api
+    _api = Boxed(wrappedValue: api)
     self.compiler = compiler
   }
 

@@ -4,13 +4,13 @@ import Runtime
 
 /// A REST API in the words of `apigateway` version 2015-07-09.
 public struct ControlPlaneView {
-  public let definition: APIDefinition
+  @Boxed public var definition: APIDefinition
   public let apiID: String
   /// What stands before `/restapis/` where a model refers to another.
   public let modelBase: String
 
   public init(_ definition: APIDefinition, apiID: String, modelBase: String = "https://apigateway.amazonaws.com") {
-    self.definition = definition
+    _definition = Boxed(wrappedValue: definition)
     self.apiID = apiID
     self.modelBase = modelBase
   }

@@ -8,14 +8,14 @@ import Runtime
 import VTL
 
 struct StageCompiler {
-  let definition: APIDefinition
-  let stage: StageDefinition
-  let api: APISettings
+  @Boxed var definition: APIDefinition
+  @Boxed var stage: StageDefinition
+  @Boxed var api: APISettings
   let identity: StageIdentity
   /// Names the documents together with their settings: another revision may send the same request to another backend.
   let revision: String
   let variables: NamedValues<String>
-  let environment: APICompiler
+  @Boxed var environment: APICompiler
   /// Further reasons why routes cannot be served, by operation. The empty key applies to all operations.
   var blockedOperations: [String: String] = [:]
   /// In a tolerant stage, the errors in settings that all routes share.
@@ -35,8 +35,13 @@ struct StageCompiler {
     _ definition: APIDefinition, _ stage: StageDefinition, of api: APISettings, _ identity: StageIdentity, revision: String,
     isCanary: Bool?, _ environment: APICompiler
   ) {
-    (self.definition, self.stage, self.api, self.identity) = (definition, stage, api, identity)
-    (self.revision, self.isCanary, self.environment) = (revision, isCanary, environment)
+    _definition = Boxed(wrappedValue: definition)
+    _stage = Boxed(wrappedValue: stage)
+    _api = Boxed(wrappedValue: api)
+    self.identity = identity
+    self.revision = revision
+    self.isCanary = isCanary
+    _environment = Boxed(wrappedValue: environment)
     variables = stage.variables(inCanary: isCanary == true)
     for model in definition.models { registry.add(model.value.schema, named: model.name) }
   }
