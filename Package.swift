@@ -55,8 +55,8 @@ func systemLibrary(_ name: String, pkgConfig: String? = nil, apt: String? = nil)
   .systemLibrary(name: name, path: "Sources/System/" + name, pkgConfig: pkgConfig, providers: apt.map { [.apt([$0])] })
 }
 
-func unitTests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-  .testTarget(name: name, dependencies: dependencies, path: "Tests/Unit/" + name, swiftSettings: settings(.command))
+func unitTests(_ name: String, _ dependencies: [Target.Dependency], _ level: Level = .command) -> Target {
+  .testTarget(name: name, dependencies: dependencies, path: "Tests/Unit/" + name, swiftSettings: settings(level))
 }
 
 func testLibrary(_ path: String, _ level: Level, _ dependencies: [Target.Dependency]) -> Target {
@@ -232,7 +232,7 @@ let tests: [Target] = [
   unitTests("MasterProcessTests", ["MasterProcess"]),
   unitTests("DevToolsTests", ["DevTools"]),
   unitTests("NodeTests", ["Node"]),
-  unitTests("TidyTests", []),
+  unitTests("TidyTests", [], .small),
 
   testLibrary("Simulation/SimulationKit", .requestPath, ["Runtime", "Gossip"]),
   testLibrary("Simulation/RecordSimulation", .background, ["Runtime", "Records"]),

@@ -15,7 +15,7 @@ import Testing
       guard CrashRecorder.install(descriptor: open(path, O_RDWR)) else { return }
       if kind == "dispatch" {
         // The pool's idle threads are older than the recorder. A queue of its own gets a new thread once they are busy.
-        for _ in 0..<64 { DispatchQueue(label: "busy").async { sleep(30) } }
+        for _ in 0..<64 { DispatchQueue(label: "busy").async { pause() } }
         DispatchQueue(label: "overflow").async { _ = recurse(0) }
       } else {
         var all = sigset_t()
@@ -23,7 +23,7 @@ import Testing
         pthread_sigmask(SIG_BLOCK, &all, nil)
         Thread.detachNewThread { _ = recurse(0) }
       }
-      sleep(30)
+      _ = DispatchSemaphore(value: 0).wait(timeout: .now() + 30)
     }
     let record = CrashRegion.text(region)
     let frames = record.split(separator: "\n").filter { $0.contains("[0x") }

@@ -79,12 +79,11 @@ struct AdminGateTests {
 
   @Test("a comparison of secrets is right for every length")
   func comparison() {
-    #expect(AdminGate.isEqual([1, 2, 3], [1, 2, 3]))
-    #expect(!AdminGate.isEqual([1, 2], [1, 2, 3]))
-    #expect(!AdminGate.isEqual([1, 2, 3, 1, 2, 3], [1, 2, 3]))
-    #expect(!AdminGate.isEqual([], [1]))
-    #expect(!AdminGate.isEqual([0], []))
-    #expect(AdminGate.isEqual([], []))
+    let cases: [([UInt8], [UInt8], Bool)] = [
+      ([1, 2, 3], [1, 2, 3], true), ([1, 2], [1, 2, 3], false), ([1, 2, 3, 1, 2, 3], [1, 2, 3], false), ([], [1], false), ([0], [], false),
+      ([], [], true),
+    ]
+    for (given, known, isEqual) in cases { #expect(AdminGate.isEqual(given, known) == isEqual, "\(given), \(known)") }
   }
 
   @Test("a client certificate counts only where such are verified")

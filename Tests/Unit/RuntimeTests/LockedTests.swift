@@ -9,7 +9,8 @@ import Testing
   private struct Holder { let callback: Callback }
 
   @Test func readingACallbackLeavesItsCallAsDeepAsBefore() {
-    let shared = LockedCallback<Callback> {
+    let shared = LockedCallback<Callback>()
+    shared.set {
       var frames = [UnsafeMutableRawPointer?](repeating: nil, count: 4096)
       return backtrace(&frames, 4096)
     }

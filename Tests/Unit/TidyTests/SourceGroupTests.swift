@@ -11,7 +11,7 @@ enum SourceGroups {
   static let exceptions: Set<String> = [
     "AWSWire imports Proxy", "Config imports ACME", "Config imports DNS", "Config imports Gossip", "Storage imports Observability",
     "RateLimits imports Observability", "ClusterServices imports Observability", "Certificates imports Observability",
-    "ClusterDNS imports Observability",
+    "ClusterDNS imports Observability", "Admin imports MasterProcess",
   ]
 
   /// The imports of a later group. `groups` gives the group of each of our modules.

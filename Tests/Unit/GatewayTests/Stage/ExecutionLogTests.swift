@@ -53,13 +53,12 @@ struct ExecutionLogTests {
 
   @Test func dataIsToldWhereItIsAskedForAndSecretsNever() throws {
     let events = try #require(try events(ExecutionLogging(level: .info, tracesData: true)))
-    #expect(events.contains("Method request path: {id=7}"))
-    #expect(events.contains("Method request query string: {a=b}"))
-    #expect(events.contains(#"Method request body before transformations: {"name":"Rex"}"#))
-    #expect(events.contains("Endpoint request URI: https://pets.internal/v1/pets"))
-    #expect(events.contains(#"Endpoint request body after transformations: {"name":"Rex"}"#))
-    #expect(events.contains("Endpoint response body before transformations: woof"))
-    #expect(events.contains("Method response body after transformations: woof"))
+    let lines: [String] = [
+      "Method request path: {id=7}", "Method request query string: {a=b}", #"Method request body before transformations: {"name":"Rex"}"#,
+      "Endpoint request URI: https://pets.internal/v1/pets", #"Endpoint request body after transformations: {"name":"Rex"}"#,
+      "Endpoint response body before transformations: woof", "Method response body after transformations: woof",
+    ]
+    for line in lines { #expect(events.contains(line)) }
     #expect(events.contains { $0.hasPrefix("Method request headers: {") && $0.contains("Authorization=**************") })
     #expect(!events.contains { $0.contains("a-secret") || $0.contains("0123456789") })
   }

@@ -99,7 +99,7 @@ import Testing
     var (bytes, heard) = (0, Set<UInt64>())
     let seconds: UInt64 = 200
     for now in stride(from: ms, to: seconds * 1_000 * ms, by: 10 * Int(ms)) {
-      for key in 0..<keys where key % 100 == UInt64(now) / ms / 10 % 100 { _ = exchange.begin(key, limit: .max) }
+      for key in stride(from: UInt64(now) / ms / 10 % 100, to: keys, by: 100) { _ = exchange.begin(key, limit: .max) }
       let bodies = exchange.advance(now: now)
       bytes += bodies.reduce(0) { $0 + ($1.count + ConcurrencyExchange.datagramOverhead) * peers }
       heard.formUnion(shares(bodies).map(\.key))

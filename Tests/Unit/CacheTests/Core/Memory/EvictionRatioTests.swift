@@ -2,7 +2,7 @@ import Testing
 
 @testable import Cache
 
-/// What the hit ratio of S3-FIFO is beside a plain LRU of the same bytes. In optimized builds each run has 1,000,000 requests and is printed.
+/// What the hit ratio of S3-FIFO is beside a plain LRU of the same bytes. Fully optimized, a run has 1,000,000 requests and is printed.
 @Suite struct EvictionRatioTests {
   struct Row: Sendable, CustomStringConvertible {
     let name: String
