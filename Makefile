@@ -4,7 +4,7 @@ SWIFT ?= swift
 PYTHON ?= /usr/bin/python3
 # The tests that `make check` runs, as a regular expression: `make check T=Freshness`, `make check T=test_routing`.
 T ?=
-# Processes for the Python tests; by default two per core.
+# Processes for the Python tests; by default four per core.
 JOBS ?=
 # Seconds that each fuzzer gets: `make fuzz FUZZ_SECONDS=3600`. Within `make test-full` it is a short, fixed budget.
 FUZZ_SECONDS ?= 300
