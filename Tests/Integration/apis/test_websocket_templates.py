@@ -158,20 +158,14 @@ class Services(unittest.TestCase):
                 self.assertRegex(service.last().get("authorization"), "Credential=AKIDEXAMPLE/.*/dynamodb/")
 
 
-def adjacent_ports():
-    while True:
-        first, second = free_port(), free_port()
-        if second == first + 1:
-            return first, second
-
-
 class ChatExample(unittest.TestCase):
     def setUp(self):
         self.folder = self.enterContext(Project({}))
         shutil.copytree(ROOT / "examples/chat", self.folder, dirs_exist_ok=True)
 
     def test_tidegate_dev_serves_it(self):
-        page, sockets = adjacent_ports()
+        page = free_port(adjacent=2)
+        sockets = page + 1
         with Dev(self.folder, environment=WITH_FRAMEWORKS, port=page) as dev, Socket(sockets, host=loopback(sockets)) as socket:
             self.assertIn(b"<title>Chat</title>", dev.get("/").body)
             self.assertIn(f"ws://127.0.0.1:{sockets}/live", dev.process.output)
@@ -181,7 +175,8 @@ class ChatExample(unittest.TestCase):
     def test_two_browsers_on_different_nodes_talk(self):
         def configure():
             apis = {"ServerlessHttpApi": {"name": "page"}, "Chat": {"name": "chat"}}
-            listeners = [{"address": loopback(port), "api": api} for port, api in zip(adjacent_ports(), ("page", "chat"), strict=True)]
+            page = free_port(adjacent=2)
+            listeners = [{"address": loopback(page), "api": "page"}, {"address": loopback(page + 1), "api": "chat"}]
             stacks = [{"template": str(self.folder / "template.yaml"), "name": "chat", "apis": apis}]
             return node_settings(stacks=stacks, listeners=listeners)
 

@@ -85,22 +85,28 @@ def suspend(pid):
 _given = set()
 
 
-def free_port():
-    """A TCP port that nobody listens on, below the range from which the kernel takes ports for outgoing connections."""
-    count = LAST_PORT - FIRST_PORT + 1
-    start = random.randrange(count)
-    for step in range(count):
-        port = FIRST_PORT + (start + step) % count
-        if port in _given:
-            continue
-        with socket.socket() as s:
-            try:
-                s.bind(("127.0.0.1", port))
-            except OSError:
-                continue
-        _given.add(port)
-        return port
-    raise RuntimeError(f"all ports from {FIRST_PORT} to {LAST_PORT} are used; run fewer test processes or split the module")
+def free_port(adjacent=1):
+    """A TCP port that nobody listens on, below the range from which the kernel takes ports for outgoing connections.
+
+    With `adjacent`, it is the first of that many free ports in a row."""
+    candidates = range(FIRST_PORT, LAST_PORT + 2 - adjacent)
+    start = random.randrange(len(candidates))
+    for step in range(len(candidates)):
+        first = candidates[(start + step) % len(candidates)]
+        ports = range(first, first + adjacent)
+        if all(port not in _given and _can_bind(port) for port in ports):
+            _given.update(ports)
+            return first
+    raise RuntimeError(f"all ports from {FIRST_PORT} to {LAST_PORT} are used; split the module")
+
+
+def _can_bind(port):
+    with socket.socket() as s:
+        try:
+            s.bind(("127.0.0.1", port))
+        except OSError:
+            return False
+    return True
 
 
 def loopback(port):
