@@ -44,6 +44,17 @@ import Testing
     #expect(survey(other, a, b).betterCluster == nil && survey(a, b, other).members.map(\.id) == [2, 1])
   }
 
+  @Test func aStandbyThatJoinedAnotherClusterIsRemovedAtOnce() {
+    func step(whenIn cluster: UInt64) -> VoterPlan.Step? {
+      let outsiders = survey(status(1, cluster: 1), status(2, cluster: cluster)).outsiders
+      let configuration = RaftConfiguration(voters: [1]).setting(2, isVoter: false)
+      return VoterPlan(leader: 1, configuration: configuration, members: [:], outsiders: outsiders, settings: ReplicationSettings()) { _ in
+        VoterPlan.Contact()
+      }.nextStep
+    }
+    #expect([0, 1, 2].map(step) == [nil, nil, .reconfigure(RaftConfiguration(voters: [1]))])
+  }
+
   @Test func aLostNodeJoinsTheRecoveredClusterUnlessItMayHaveLaterChanges() {
     let recovered = status(3, cluster: 2) {
       $0.origins = [ClusterOrigin(cluster: 1, appliedIndex: 10, last: $0.last), ClusterOrigin(cluster: 9, appliedIndex: 20, last: $0.last)]

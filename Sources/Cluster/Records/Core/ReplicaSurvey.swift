@@ -52,6 +52,9 @@ struct ReplicaSurvey: Sendable {
 
   // MARK: two clusters
 
+  /// The peers that belong to another cluster.
+  var outsiders: Set<ReplicaID> { Set(peers.map(\.status).filter { $0.cluster != 0 && $0.cluster != own.cluster }.map(\.id)) }
+
   private static func areSeparate(_ one: ReplicaStatus, _ other: ReplicaStatus) -> Bool {
     if one.cluster != 0 && other.cluster != 0 { return one.cluster != other.cluster }
     let (member, outsider): (ReplicaStatus, ReplicaStatus) = one.cluster == 0 ? (other, one) : (one, other)

@@ -37,6 +37,7 @@ public final class ReplicatedStore {
   private var uploads: SnapshotUploads = SnapshotUploads()
   private var download: SnapshotDownload?
   private var members: [ReplicaID: ReplicaMember] = [:]
+  private var outsiders: Set<ReplicaID> = []
   private var nextChoresTime: Milliseconds = 0
   private var hasStopped: Bool = false
 
@@ -105,7 +106,11 @@ public final class ReplicatedStore {
   }
 
   /// The live nodes, this one included. The leader adds, promotes, demotes and removes nodes to match them.
-  public func setMembers(_ list: [ReplicaMember]) { members = Dictionary(list.map { ($0.id, $0) }) { _, last in last } }
+  /// - Parameter outsiders: the live nodes that belong to another cluster.
+  public func setMembers(_ list: [ReplicaMember], outsiders: Set<ReplicaID> = []) {
+    members = Dictionary(list.map { ($0.id, $0) }) { _, last in last }
+    self.outsiders = outsiders
+  }
 
   // MARK: requests
 
@@ -210,7 +215,7 @@ public final class ReplicatedStore {
   }
 
   private var voterPlan: VoterPlan {
-    VoterPlan(leader: id, configuration: server.log.configuration, members: members, settings: settings) { [self] in
+    VoterPlan(leader: id, configuration: server.log.configuration, members: members, outsiders: outsiders, settings: settings) { [self] in
       VoterPlan.Contact(silence: server.silence(of: $0), isResponsive: server.isResponsive($0), isCaughtUp: isCaughtUp($0))
     }
   }

@@ -33,6 +33,8 @@ struct VoterPlan {
   let leader: ReplicaID
   let configuration: RaftConfiguration
   let members: [ReplicaID: ReplicaMember]
+  /// Two leaders may both add a node that has no cluster. It joins one, and its place in the other would keep the clusters from merging.
+  var outsiders: Set<ReplicaID> = []
   let settings: ReplicationSettings
   let contact: (ReplicaID) -> Contact
 
@@ -43,7 +45,8 @@ struct VoterPlan {
     {
       return .reconfigure(configuration.setting(new, isVoter: false))
     }
-    return voterStep ?? configuration.standbys.first(where: isForgotten).map { .reconfigure(configuration.removing($0)) }
+    let unwanted: ReplicaID? = configuration.standbys.first { isForgotten($0) || outsiders.contains($0) }
+    return voterStep ?? unwanted.map { .reconfigure(configuration.removing($0)) }
   }
 
   /// Whether there is no step now, and none that only waits for a silent voter to count as dead.

@@ -118,7 +118,7 @@ final class ReplicaDirectory: Sendable {
     driver.post { [self] store in
       let survey: ReplicaSurvey = survey
       route(survey)
-      if survey.own.isLeader { store?.setMembers(survey.members) }
+      if survey.own.isLeader { store?.setMembers(survey.members, outsiders: survey.outsiders) }
       var own: ReplicaStatus = survey.own
       (own.hasSettledVoters, own.confirmedIndex) = (store?.hasSettledVoters ?? false, store?.confirmedIndex(of: other.id) ?? 0)
       completion(own.encoded)
@@ -147,7 +147,7 @@ final class ReplicaDirectory: Sendable {
     let survey: ReplicaSurvey = survey
     guard survey.hasCluster else { return survey }
     route(survey)
-    driver.post { [members = survey.members] in $0?.setMembers(members) }
+    driver.post { [members = survey.members, outsiders = survey.outsiders] in $0?.setMembers(members, outsiders: outsiders) }
     return survey
   }
 
