@@ -17,8 +17,8 @@ from results import ROOT, Result
 SECONDS_MAX: int = 3600
 # EX_UNAVAILABLE, with which Swift Testing reports that it found no test.
 NO_TESTS: int = 69
-# This target takes about half of the time, so a run of all tests gives it a process of its own.
-HEAVIEST: str = r"^GossipTests\."
+# These targets take about half of the time, so a run of all tests gives them a process of their own.
+HEAVIEST: str = r"^(Gossip|Proxy|Events)Tests\."
 
 
 def read_events(lines: list[str]) -> list[Result]:
