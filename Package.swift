@@ -199,6 +199,7 @@ let product: [Target] = [
       "APIModel", "AWSWire", "Admin", "CEpoll", "CloudFormation", "Commands", "Config", "Functions", "Gateway", "MasterProcess", "Node",
       "Proxy", "Runtime", "CPrograms",
     ]),
+  module("CLI/OriginService", .small, ["Builds", "CEpoll", "MasterProcess", "Proxy", "Runtime"]),
   module(
     "CLI/DevTools", .background,
     [
@@ -206,7 +207,8 @@ let product: [Target] = [
       "Gateway", "Events", "Kubernetes", "Logs", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
     ]),
   .executableTarget(
-    name: "tidegate", dependencies: ["DevTools", "Builds", "Commands", "Node", "CBuildInfo", argumentParser], path: "Sources/CLI/tidegate",
+    name: "tidegate", dependencies: ["DevTools", "Builds", "OriginService", "Commands", "Node", "CBuildInfo", argumentParser],
+    path: "Sources/CLI/tidegate",
     swiftSettings: settings(.command)),
 ]
 
@@ -231,6 +233,7 @@ let tests: [Target] = [
   unitTests("ControlPlaneTests", ["ControlPlane", "RecordSimulation", "Runtime"]),
   unitTests("MasterProcessTests", ["MasterProcess"]),
   unitTests("DevToolsTests", ["DevTools"]),
+  unitTests("OriginServiceTests", ["OriginService"]),
   unitTests("NodeTests", ["Node"]),
   unitTests("TidyTests", [], .small),
 

@@ -3,6 +3,7 @@ import ArgumentParser
 import Commands
 import DevTools
 import Node
+import OriginService
 import Runtime
 
 struct Tidegate: ParsableCommand {

@@ -82,11 +82,14 @@ enum House {
       "APIModel", "AWSWire", "Admin", "CEpoll", "CloudFormation", "Commands", "Config", "Foundation", "Functions", "Gateway",
       "MasterProcess", "Node", "Proxy", "Runtime", "CPrograms",
     ],
+    "OriginService": ["Builds", "CEpoll", "Foundation", "MasterProcess", "Proxy", "Runtime"],
     "DevTools": [
       "APIModel", "OpenAPI", "AWSWire", "Admin", "Auth", "Builds", "CEpoll", "Catalog", "CloudFormation", "Commands", "Config",
       "Foundation", "Functions", "Events", "Gateway", "Kubernetes", "Logs", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
     ],
-    "tidegate": ["DevTools", "Builds", "Commands", "Node", "Config", "Runtime", "CBuildInfo", "ArgumentParser", "Foundation"],
+    "tidegate": [
+      "DevTools", "OriginService", "Builds", "Commands", "Node", "Config", "Runtime", "CBuildInfo", "ArgumentParser", "Foundation",
+    ],
   ]
 
   /// What a pure heart may import: nothing that reaches a socket, a file or a clock by design.

@@ -1,7 +1,7 @@
 import Runtime
 import Testing
 
-@testable import DevTools
+@testable import OriginService
 @testable import Proxy
 
 private func request(
