@@ -2,7 +2,7 @@
 import threading
 import unittest
 
-from support.harness import Gateway, alone, configuration, wait_until
+from support.harness import Gateway, alone, configuration
 from support.stages import REST, document, serve, to
 from support.upstream import Upstream
 from support.wire import head
@@ -42,6 +42,7 @@ class Shedding(unittest.TestCase):
 
     def test_uploads_count_from_when_they_are_whole(self):
         self.start(Gateway(configuration(self.upstream.port, upstream={"limits": {"adaptive": True}}, node={"workers": 1})), "/")
+        self.upstream.on("/held", lambda x: (x.read(), self.go.wait(60), x.respond(200, [], b"")))
         for _ in range(USUAL):
             self.wires.append(self.enterContext(self.gateway.wire()))
             self.wires[-1].send(head("POST", "/held", [("Content-Length", "2")]) + b"a")
@@ -49,7 +50,9 @@ class Shedding(unittest.TestCase):
         self.assertEqual(self.gateway.get("/").status, 200)
         for wire in self.wires:
             wire.send(b"b")
-        wait_until(lambda: self.gateway.get("/").status == 503, "the backend has as much as it can do")
+        # Responses that arrive while the last uploads are still in flight could raise the limit.
+        self.upstream.wait_for(lambda u: sum(r.target == "/held" and r.complete for r in u.seen) == USUAL, "the backend has all bodies")
+        self.assertEqual(self.gateway.get("/").status, 503)
         self.release()
 
     def test_backends_that_documents_name(self):
