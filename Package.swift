@@ -44,7 +44,7 @@ func settings(_ level: Level) -> [SwiftSetting] {
 func lastPart(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
 
 func module(_ path: String, _ level: Level, _ dependencies: [Target.Dependency]) -> Target {
-  // CPrograms embeds the files in the Programs folder of each module that depends on it.
+  // CProgramFiles embeds the Programs folder of each module that depends on CPrograms.
   let hasPrograms: Bool = dependencies.contains { if case .byNameItem("CPrograms", _) = $0 { true } else { false } }
   return .target(
     name: lastPart(path), dependencies: dependencies, path: "Sources/" + path, exclude: hasPrograms ? ["Programs"] : [],
@@ -64,7 +64,7 @@ func testLibrary(_ path: String, _ level: Level, _ dependencies: [Target.Depende
 }
 
 func testProgram(_ name: String, _ path: String, _ level: Level, _ dependencies: [Target.Dependency]) -> Target {
-  .executableTarget(name: name, dependencies: dependencies, path: "Tests/" + path, swiftSettings: settings(level))
+  .executableTarget(name: name, dependencies: dependencies + ["CProgramFiles"], path: "Tests/" + path, swiftSettings: settings(level))
 }
 
 func fuzzer(_ name: String, _ folder: String, _ dependencies: [Target.Dependency]) -> Target {
@@ -93,7 +93,9 @@ let system: [Target] = [
   systemLibrary("CCares", pkgConfig: "libcares", apt: "libc-ares-dev"),
   .target(name: "CDiskHooks", path: "Sources/System/CDiskHooks", linkerSettings: [.linkedLibrary("rocksdb")]),
   .target(name: "CProcess", path: "Sources/System/CProcess"),
-  .target(name: "CPrograms", path: "Sources/System/CPrograms"),
+  // Modules import only the declarations, and executables link the contents. So an edit to a program recompiles no large module.
+  systemLibrary("CPrograms"),
+  .target(name: "CProgramFiles", path: "Sources/System/CProgramFiles"),
   .target(name: "CSignalStacks", path: "Sources/System/CSignalStacks"),
   .target(name: "CBuildInfo", path: "Sources/System/CBuildInfo", cSettings: [.define("TIDEGATE_COMMIT", to: "\"\(commit)\"")]),
 ]
@@ -207,7 +209,8 @@ let product: [Target] = [
       "Gateway", "Events", "Kubernetes", "Logs", "MasterProcess", "Node", "Proxy", "Runtime", "VTL",
     ]),
   .executableTarget(
-    name: "tidegate", dependencies: ["DevTools", "Builds", "OriginService", "Commands", "Node", "CBuildInfo", argumentParser],
+    name: "tidegate",
+    dependencies: ["DevTools", "Builds", "OriginService", "Commands", "Node", "CBuildInfo", "CProgramFiles", argumentParser],
     path: "Sources/CLI/tidegate",
     swiftSettings: settings(.command)),
 ]
@@ -251,7 +254,8 @@ let tests: [Target] = [
 
 let fuzzers: [Target] = [
   .target(name: "FuzzReplay", path: "Tests/Fuzz/Replay", swiftSettings: settings(.command)),
-  .testTarget(name: "FuzzCorpusTests", path: "Tests/Fuzz/CorpusTests", swiftSettings: settings(.command)),
+  // All unit tests are linked into one executable, which gets the programs through this target.
+  .testTarget(name: "FuzzCorpusTests", dependencies: ["CProgramFiles"], path: "Tests/Fuzz/CorpusTests", swiftSettings: settings(.command)),
   fuzzer("http1", "HTTP1", ["Proxy"]),
   fuzzer("configuration", "Configuration", ["Node"]),
   fuzzer("packets", "Packets", ["Gossip"]),

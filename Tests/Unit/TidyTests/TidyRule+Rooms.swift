@@ -96,7 +96,7 @@ enum House {
   static let heartless: Set<String> = ["CEpoll", "CDatagram", "COpenSSL", "CNghttp2", "CCares", "CRocksDB", "CDiskHooks", "Foundation"]
 
   /// Targets of ours in another language, for what a library's C interface lacks.
-  static let bridges: Set<String> = ["CBuildInfo", "CDiskHooks", "CProcess", "CPrograms", "CSignalStacks"]
+  static let bridges: Set<String> = ["CBuildInfo", "CDiskHooks", "CProcess", "CProgramFiles", "CSignalStacks"]
 
   static func isSystemLibrary(_ room: String) -> Bool {
     let name = Array(room.utf8)
@@ -131,15 +131,15 @@ extension TidyRule {
   static let rooms: [TidyRule] = [
     TidyRule(
       name: "room",
-      instead: "Move the file into a room that docs/internals/architecture.md knows, or add the room there and to TidyRule+Rooms.swift."
+      instead: "Move the file into a module of docs/internals/architecture.md, or add the module there and to TidyRule+Rooms.swift."
     ) { file in
       guard file.isSource || file.isTest else { return [] }
       let known = House.imports(of: file) != nil
-      return known ? [] : [TidyFault(line: 0, found: "'\(file.room)' is no room that holds Swift")]
+      return known ? [] : [TidyFault(line: 0, found: "'\(file.room)' is not a known Swift module")]
     },
     TidyRule(
       name: "arrow",
-      instead: "Arrows point down only: move the code to the room that may know both, or let the lower room declare a protocol."
+      instead: "Imports point down only: move the code to a module that may import both, or let the lower module declare a protocol."
     ) { file in
       guard let allowed = House.imports(of: file) else { return [] }
       return imports(file).filter { !allowed.contains($0.module) }.map {

@@ -1,5 +1,5 @@
 // Embeds the files of the modules' Programs folders. The compiler lists them as dependencies, so an edit to one compiles this file again.
-#include "CPrograms.h"
+#include "../CPrograms/shim.h"
 
 #pragma clang diagnostic ignored "-Wc23-extensions"
 

@@ -1,0 +1,1 @@
+// This target only defines what CPrograms declares. SwiftPM requires a header here.
