@@ -38,7 +38,7 @@ def build_in_root(release: int, kinds: list[str]) -> Path:
     root, source = debian_root.cached(folder / "root", release, TOOLCHAIN_PACKAGES), folder / "source"
     copy_sources(source)
     # On the host, whose Git settings may name mirrors or credentials.
-    run("swift", "package", "resolve", cwd=source)
+    run("swift", "package", "--scratch-path", ".build-optimized", "resolve", cwd=source)
     # Mounted under a path of its own, because a toolchain may be installed in /usr.
     mounted = folder / "toolchain/usr"
     mounted.mkdir(parents=True, exist_ok=True)
