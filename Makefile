@@ -113,7 +113,7 @@ else
 	@$(MAKE) package-here
 endif
 
-package-here: build-optimized ## the same from this machine's own build, for its distribution only
+package-here: build-optimized ## make those packages from this machine's own build, for its distribution only
 	@ops/setup package
 	@$(PYTHON) -B packaging/scripts/package.py $(PACKAGES)
 
@@ -156,11 +156,14 @@ check: setup ## the inner loop: an incremental debug build and the Swift and Pyt
 		$(PYTHON_TESTS) --binary $(DEBUG)/tidegate '$(value T)'; python=$$?; \
 		$(call VERDICT,check)
 
-test-changed: setup ## the tests for the folders that differ from a commit: make test-changed BASE=main
-	@pattern=$$($(PYTHON) -B Tests/Runners/changed.py '$(value BASE)'); code=$$?; \
+test-changed: export CHANGED_BASE := $(value BASE)
+test-changed: setup ## run the tests for the folders that differ from a commit: make test-changed BASE=main
+	@pattern=$$($(PYTHON) -B Tests/Runners/changed.py "$$CHANGED_BASE"); code=$$?; \
 		if [ $$code = 3 ]; then exit 0; elif [ $$code != 0 ]; then exit $$code; fi; \
-		$(MAKE) --no-print-directory build-tests || exit 1; \
-		$(SWIFT_TESTS) "$$pattern"; swift=$$?; $(PYTHON_TESTS) --binary $(BINARY) "$$pattern"; python=$$?; \
+		case $$pattern in *Tests*) target=build-tests ;; *) target=build-tools ;; esac; \
+		$(MAKE) --no-print-directory $$target || exit 1; \
+		swift=3; if [ $$target = build-tests ]; then $(SWIFT_TESTS) "$$pattern"; swift=$$?; fi; \
+		$(PYTHON_TESTS) --binary $(BINARY) "$$pattern"; python=$$?; \
 		$(call VERDICT,test-changed)
 
 lint: ## check the format of Swift, and lint new Python and shell files (make test-unit holds the tidy rules)
@@ -180,13 +183,13 @@ test-python: setup build-tools ## the integration tests and the recorded AWS cas
 test-python-shared test-python-alone: test-python-%: setup build-tools
 	@$(PYTHON_TESTS) --binary $(BINARY) --phase $* --slowest 5
 
-test-integration: setup build ## drive the release build over real sockets
+test-integration: setup build ## drive the quick build over real sockets
 	@$(PYTHON_TESTS) --binary $(BINARY) --suite integration
 
-test-parity: setup build-tools ## drive recorded AWS cases through the release build, where they are at hand (Tests/Parity)
+test-parity: setup build-tools ## drive recorded AWS cases through the quick build, where they are at hand (Tests/Parity)
 	@$(PYTHON_TESTS) --binary $(BINARY) --suite parity
 
-test-vectors: build-tools ## the same for any folder of cases, with a count for each file: make test-vectors VECTORS=FOLDER
+test-vectors: build-tools ## run any folder of recorded AWS cases, with a count for each file: make test-vectors VECTORS=FOLDER
 	@TIDEGATE_BIN=$(CURDIR)/$(BINARY) $(PYTHON) -B Tests/Runners/python_program.py Tests/Parity/run.py "$(VECTORS)"
 
 corpus: setup build ## the shares of real documents and templates that `tidegate import` reads: make corpus CORPUS=FOLDER
@@ -275,7 +278,7 @@ bench: build-optimized ## measure beside nginx, HAProxy, Envoy and Caddy (twenty
 	@ops/setup bench
 	bench/run --tidegate $(OPTIMIZED)/tidegate $(BENCH)
 
-test-budgets: build-tests ## the steps of a request take no more allocations and instructions than they may
+test-budgets: build-tests ## check that the steps of a request take no more allocations and instructions than they may
 	@.build/release/measure --budgets
 
 bench-changes: build-optimized ## the CPU of one change with 1,000 APIs against 10, and the time of a restart (a few minutes; see bench/README.md)

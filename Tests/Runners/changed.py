@@ -40,7 +40,7 @@ TIDY: str = "TidyTests"
 # Tools and settings that no test depends on. Only the tidy rules apply to them.
 UNTESTED: tuple[str, ...] = (
     ".ci/", ".github/", "bench/", ".editorconfig", ".gitignore", ".swift-format", "LICENSE", "mypy.ini", "ruff.toml", "tools/lint",
-    "Tests/Integration/slowest.txt")
+    "biome.jsonc", "Tests/Integration/slowest.txt")
 NAMES_SHOWN_MAX: int = 6
 
 # Names of Swift test targets, and of Python test modules, which start with `test_`.
