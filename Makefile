@@ -160,7 +160,7 @@ test-changed: export CHANGED_BASE := $(value BASE)
 test-changed: setup ## run the tests for the folders that differ from a commit: make test-changed BASE=main
 	@pattern=$$($(PYTHON) -B Tests/Runners/changed.py "$$CHANGED_BASE"); code=$$?; \
 		if [ $$code = 3 ]; then exit 0; elif [ $$code != 0 ]; then exit $$code; fi; \
-		case $$pattern in *Tests*) target=build-tests ;; *) target=build-tools ;; esac; \
+		case $$pattern in . | *Tests*) target=build-tests ;; *) target=build-tools ;; esac; \
 		$(MAKE) --no-print-directory $$target || exit 1; \
 		swift=3; if [ $$target = build-tests ]; then $(SWIFT_TESTS) "$$pattern"; swift=$$?; fi; \
 		$(PYTHON_TESTS) --binary $(BINARY) "$$pattern"; python=$$?; \
