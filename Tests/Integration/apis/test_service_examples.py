@@ -3,10 +3,12 @@ import json
 import signal
 import unittest
 
-from support.harness import ROOT, Process, binary, wait_until
+from support.harness import ROOT, Process, alone, binary, wait_until
 from support.serverless import Project, get
 
 
+# ops/quickstart tries the default ports first, so two runs at once can take the same one.
+@alone
 class Examples(unittest.TestCase):
     def start(self, name):
         """Returns a function that sends a request to the example, and gives the status and the JSON of its response."""

@@ -7,7 +7,7 @@ import signal
 import subprocess
 import unittest
 
-from support.harness import ROOT, binary, wait_until
+from support.harness import ROOT, alone, binary, wait_until
 
 # What differs from one request to the next.
 VARIABLE = re.compile(r"^(Date|x-amzn-RequestId|x-amz-apigw-id|X-Amzn-Trace-Id): .*$", re.M)
@@ -20,6 +20,8 @@ def shown(heading):
     return [(line, output) for block in blocks for line, output in re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", block, re.M)]
 
 
+# ops/quickstart tries the default ports first, so two runs at once can take the same one.
+@alone
 class Petstore(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
