@@ -4,7 +4,6 @@ import ssl
 import unittest
 import urllib.parse
 
-from logins import PAGE, SECRET, Provider, User, query
 from support import http2
 from support.cache_cluster import KEY
 from support.captures import post, recorded
@@ -13,6 +12,7 @@ from support.clock import Clock
 from support.deployers import AUTHORIZED, TOKEN
 from support.harness import ROOT, Gateway, configuration, free_port, loopback, wait_until
 from support.issuers import AUDIENCE, ECHO, Key, bearer, calling, guarded, served
+from support.logins import PAGE, SECRET, Provider, User, query
 from support.serverless import Project, command, node_with
 from support.sockets import Socket
 from support.upstream import Upstream

@@ -3,10 +3,10 @@ import json
 import unittest
 import uuid
 
-from logins import PAGE, Provider, User, query
 from support.clock import Clock
 from support.harness import Gateway, configuration
 from support.issuers import Key
+from support.logins import PAGE, Provider, User, query
 from support.upstream import Upstream
 
 REASON = {"X-Reason": "$$context.authorizer.error"}

@@ -5,10 +5,10 @@ import ssl
 import subprocess
 import unittest
 
-from kube_scripted import ScriptedAPI
 from support.certificates import Authority
 from support.harness import free_port, loopback
 from support.kube_control_plane import eventually
+from support.kube_scripted import ScriptedAPI
 from support.machines import Node
 from support.wire import Wire
 
