@@ -9,6 +9,74 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is down"
           description: "Prometheus cannot scrape it. Run `tidegate members` on another node to see its state."
+      - alert: TidegateNoLeader
+        expr: tidegate_problems{kind="no_leader"} > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} has no leader, so management calls, schedules and streams have stopped"
+          description: "`tidegate status` names the nodes that it waits for."
+      - alert: TidegateFunctionFailing
+        expr: >
+          sum by (function) (rate(tidegate_function_errors_total[15m]))
+            / sum by (function) (rate(tidegate_function_invocations_total[15m])) > 0.1
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.function }}: {{ $value | humanizePercentage }} of its calls fail"
+          description: "This includes calls by queues, streams, schedules and events. The function's log has the errors."
+      - alert: TidegateSourceRecordsFailing
+        expr: >
+          sum by (function) (rate(tidegate_source_records_total{step="failed"}[10m]))
+            / sum by (function) (rate(tidegate_source_records_total{step="invoked"}[10m])) > 0.1
+        for: 10m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.function }} fails {{ $value | humanizePercentage }} of the records of its queues and streams"
+          description: "This includes items that it reports as failed. The function's log has the errors."
+      - alert: TidegateSourceFailing
+        expr: max by (function, mapping) (tidegate_source_failing) > 0
+        for: 10m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.function }} cannot process its queue or stream"
+          description: "`/functions/state` shows the reason."
+      - alert: TidegateEventsFailed
+        expr: >
+          sum by (function) (tidegate_async_events_failed) > 0
+            or sum by (function) (increase(tidegate_async_events_dropped_total[15m])) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "Asynchronous or scheduled calls of {{ $labels.function }} have failed for good"
+          description: "`tidegate events --failed` lists those that you can retry or delete."
+      - alert: TidegateEventsOld
+        expr: max by (function) (tidegate_async_oldest_event_seconds) > 900
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "An event of {{ $labels.function }} has waited for {{ $value | humanizeDuration }}"
+          description: "`tidegate events --waiting` lists them. The function may fail, or need more concurrency."
+      - alert: TidegateTriggersPaused
+        expr: max by (job) (tidegate_triggers_paused) > 0
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: "Triggers and schedules are still paused after a restore"
+          description: "Run `tidegate resume`."
+      - alert: TidegateBackupOld
+        expr: time() - (max by (job) (tidegate_backup_last_success_timestamp_seconds) > 0) > 26 * 3600
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The last backup is {{ $value | humanizeDuration }} old"
+          description: "Check the job that runs `tidegate backup`."
+      - alert: TidegateBackupMissing
+        expr: max by (job) (tidegate_backup_last_success_timestamp_seconds) == 0
+        for: 26h
+        labels: { severity: ticket }
+        annotations:
+          summary: "No running node has taken a backup"
+          description: "Run `tidegate backup` daily on one node."
       - alert: TidegateErrors
         expr: >
           sum by (api, stage) (rate(tidegate_api_errors_total{class="5xx"}[5m]))

@@ -1,6 +1,37 @@
 rule_files: [alerts.yml]
 evaluation_interval: 1m
 tests:
+  # An election, one failed call and a short backlog raise nothing.
+  - interval: 1m
+    input_series:
+      - { series: 'tidegate_problems{kind="no_leader", job="lost"}', values: "1x30" }
+      - { series: 'tidegate_problems{kind="no_leader", job="election"}', values: "0x19 1 0x10" }
+      - { series: 'tidegate_function_invocations_total{function="bad"}', values: "0+10x30" }
+      - { series: 'tidegate_function_errors_total{function="bad"}', values: "0+5x30" }
+      - { series: 'tidegate_function_invocations_total{function="good"}', values: "0+10x30" }
+      - { series: 'tidegate_function_errors_total{function="good"}', values: "0x9 1x20" }
+      - { series: 'tidegate_source_records_total{function="bad", step="invoked"}', values: "0+10x30" }
+      - { series: 'tidegate_source_records_total{function="bad", step="failed"}', values: "0+5x30" }
+      - { series: 'tidegate_source_failing{function="bad"}', values: "1x30" }
+      - { series: 'tidegate_source_failing{function="good"}', values: "0x18 1 1 0" }
+      - { series: 'tidegate_async_events_failed{function="bad"}', values: "0x9 1x20" }
+      - { series: 'tidegate_async_events_dropped_total{function="forwarded"}', values: "0x9 1x20" }
+      - { series: 'tidegate_async_oldest_event_seconds{function="bad"}', values: "600+60x30" }
+      - { series: 'tidegate_async_oldest_event_seconds{function="good"}', values: "180x30" }
+    promql_expr_test:
+      - expr: count by (alertname, function, job) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: []
+      - expr: count by (alertname, function, job) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="TidegateNoLeader", job="lost"}', value: 1 }
+          - { labels: '{alertname="TidegateFunctionFailing", function="bad"}', value: 1 }
+          - { labels: '{alertname="TidegateSourceRecordsFailing", function="bad"}', value: 1 }
+          - { labels: '{alertname="TidegateSourceFailing", function="bad"}', value: 1 }
+          - { labels: '{alertname="TidegateEventsFailed", function="bad"}', value: 1 }
+          - { labels: '{alertname="TidegateEventsOld", function="bad"}', value: 1 }
+          - { labels: '{alertname="TidegateEventsFailed", function="forwarded"}', value: 1 }
   - interval: 1m
     input_series:
       - { series: 'up{job="tidegate", instance="a"}', values: "1 1 0 0 0" }

@@ -28,7 +28,7 @@ def everything(folder):
 class Monitoring(unittest.TestCase):
     def test_prometheus_takes_the_rules_and_they_fire_when_they_should(self):
         for command in (["check", "config", "prometheus.yml"], ["check", "rules", "alerts.yml", "rules.yml"],
-                        ["test", "rules", "alerts_test.yml"]):
+                        ["test", "rules", "alerts_test.yml", "alerts_hourly_test.yml"]):
             done = subprocess.run(["promtool", *command], cwd=FOLDER, capture_output=True, text=True, timeout=60)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
