@@ -12,6 +12,7 @@ import zipfile
 from support.data_servers import MiniStack
 from support.deployers import AUTHORIZED, boto3, botocore, client, settings
 from support.harness import Gateway, parse_metrics, wait_until
+from support.strict_sources import StrictSources
 
 KEYS = {"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test"}
 FAILURE = "the function fails"
@@ -19,8 +20,12 @@ FAILURE = "the function fails"
 
 @contextlib.contextmanager
 def ministack():
-    with MiniStack() as server:
-        yield Services(server.url)
+    """Nodes reach the server through `strict`, which enforces AWS's limits. The test's own clients call it directly."""
+    with MiniStack() as server, StrictSources(server) as strict:
+        services = Services(server.url)
+        services.strict = strict
+        services.environment["AWS_ENDPOINT_URL"] = strict.url
+        yield services
 
 
 def unique():
@@ -92,8 +97,12 @@ def text(value):
 
 
 def values(event):
-    """The JSON in the messages or Kinesis records of an event."""
-    return [json.loads(item["body"] if "body" in item else base64.b64decode(item["kinesis"]["data"])) for item in event["Records"]]
+    """The JSON in the messages, Kinesis records or changed keys of an event."""
+    def content(item):
+        if "dynamodb" in item:
+            return item["dynamodb"]["Keys"]["id"]["S"]
+        return item["body"] if "body" in item else base64.b64decode(item["kinesis"]["data"])
+    return [json.loads(content(item)) for item in event["Records"]]
 
 
 def failures(records):
