@@ -13,7 +13,9 @@ struct MemoryNode {
     func check(_ function: PackagedFunction, zip: (any ByteSource)?) {}
     func check(layer zip: any ByteSource, digest: String) {}
     func discard(_ function: PackagedFunction) {}
-    func invoke(_ name: String, from origin: ResourceOrigin, _ request: FunctionRequest) -> FunctionEvent { .rejected(.throttled) }
+    func invoke(
+      _ name: String, from origin: ResourceOrigin, _ request: FunctionRequest, completion: @escaping @Sendable (FunctionEvent) -> Void
+    ) { completion(.rejected(.throttled)) }
     func warmCapacity(of name: String, qualifier: String) -> (calls: Int, failure: String?) { (0, nil) }
     func zip(source: String, of definition: FunctionDefinition) -> [UInt8] { Array(source.utf8) }
   }

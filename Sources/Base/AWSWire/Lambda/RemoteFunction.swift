@@ -23,6 +23,15 @@ public final class RemoteFunction: FunctionInvoker {
     return call
   }
 
+  /// Starts a call that is not streamed. `completion` runs on any thread, and must not block.
+  public func invoke(_ request: FunctionRequest, completion: @escaping @Sendable (FunctionEvent) -> Void) {
+    let invocation = RemoteInvocation(request, to: reference, provider: provider) { invocation, events in
+      invocation.consumed(events)
+      if let last = events.first(where: \.endsRemoteCall) { completion(last) }
+    }
+    invocation.start()
+  }
+
   /// Calls the function and blocks until the call has ended. For commands; never call it on a worker.
   public func invokeAndWait(_ request: FunctionRequest) -> [FunctionEvent] {
     let collected: Locked<[FunctionEvent]> = Locked([])

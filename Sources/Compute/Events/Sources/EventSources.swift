@@ -55,7 +55,11 @@ public final class EventSources: Sendable {
     let function: FunctionID = FunctionID(trigger.function, from: origin)
     let client: SourceClient = SourceClient(arn) { try host.caller(for: function, service: $0, region: arn.region) }
     do {
-      if arn.service == "sqs" { _ = try client.attribute("VisibilityTimeout") } else { _ = try client.shards() }
+      if arn.service == "sqs" {
+        _ = try client.call("GetQueueAttributes", ["AttributeNames": ["VisibilityTimeout"]])
+      } else {
+        _ = try client.shards()
+      }
     } catch {
       let code: String = (error as? ServiceCaller.Failure)?.response?.code ?? ""
       if code == "ResourceNotFoundException" { throw SourceError("Stream not found: \(arn)") }
@@ -80,9 +84,10 @@ public final class EventSources: Sendable {
         }
         let source: RunningSource = RunningSource(entry, environment)
         state.running[entry.id] = source
-        environment.readers.run {
-          if let queue = entry.value.queue { return QueuePoller.run(source, queue: queue) }
-          if let mapping = entry.value.mapping { StreamPoller(source, mapping: mapping).run() }
+        if let queue = entry.value.queue {
+          SourceThreads.steps.run { QueueMonitor(client: QueueClient(queue, for: source)).start() }
+        } else if let mapping = entry.value.mapping {
+          environment.readers.run { StreamPoller(source, mapping: mapping).run() }
         }
       }
       for source in former.values { source.signal.stop() }

@@ -3,57 +3,74 @@ import APIModel
 import AWSWire
 import Runtime
 
-struct QueueDelivery {
-  let source: RunningSource
-  let client: SourceClient
+struct QueueDelivery: Sendable {
+  private let client: QueueClient
+  private let completion: Completion<Void>
 
-  func deliver(_ messages: [SourceRecord]) throws {
-    let trigger: FunctionTrigger = source.trigger
-    source.count(.polled, messages.count)
-    if let mapping = trigger.mapping { try deliver(messages, by: mapping) }
-    if let notification = trigger.notification { try forward(messages, from: notification.service) }
+  /// - Parameter completion: gets an error if the function could not be called.
+  init(_ client: QueueClient, then completion: @escaping Completion<Void>) {
+    self.client = client
+    self.completion = completion
   }
 
-  private func deliver(_ messages: [SourceRecord], by mapping: EventSourceMapping) throws {
+  private var source: RunningSource { client.source }
+
+  func deliver(_ messages: [SourceRecord]) {
+    let trigger: FunctionTrigger = source.trigger
+    source.count(.polled, messages.count)
+    if let notification = trigger.notification { return forward(messages[...], from: notification.service, done: []) }
+    guard let mapping = trigger.mapping else { preconditionFailure("the trigger \(trigger.id) has no queue") }
     source.check(mapping.filters, against: messages)
-    var (wanted, filtered): ([SourceRecord], [SourceRecord]) = ([], [])
+    var wanted: [SourceRecord] = []
+    var filtered: [SourceRecord] = []
     for message in messages { if message.passes(mapping.filters) { wanted.append(message) } else { filtered.append(message) } }
     source.count(.filtered, filtered.count)
-    delete(filtered)
-    var blockedGroups: Set<String> = []
-    for whole in SourceRecord.batches(wanted, countMax: mapping.batchSize) {
-      let batch: [SourceRecord] = whole.filter { !blockedGroups.contains($0.key) }
-      guard let first = batch.first else { continue }
-      let result: FunctionResult = try source.invoke(SourceRecord.event(batch), traceID: traceID(of: first))
+    let batches: [[SourceRecord]] = SourceRecord.batches(wanted, countMax: mapping.batchSize)
+    client.delete(filtered) { invoke(batches, by: mapping) }
+  }
+
+  private func invoke(_ batches: [[SourceRecord]], by mapping: EventSourceMapping) {
+    guard let batch = batches.first else { return completion(.success(())) }
+    let event: [UInt8] = SourceRecord.event(batch)
+    let began: MonotonicTime = SystemTime().monotonic()
+    source.invoke(event, traceID: traceID(of: batch[0])) { response in
+      let result: FunctionResult
+      do { result = try response.get() } catch { return completion(.failure(error)) }
       let outcome: BatchOutcome = BatchOutcome(result, of: batch, reportsItemFailures: mapping.reportsItemFailures)
       source.note(outcome, of: batch, in: "function")
-      if mapping.isFIFO { blockedGroups.formUnion(batch.indices.filter(outcome.hasFailed).map { batch[$0].key }) }
-      delete(batch.indices.filter { !outcome.hasFailed($0) }.map { batch[$0] })
+      if let failure = MessageFailure(outcome, of: batch, result: result, queue: mapping.source.resource) {
+        source.report(failure, event: event, result: result.payload, duration: SystemTime().monotonic() - began)
+      }
+      let blockedGroups: Set<String> = mapping.isFIFO ? Set(batch.indices.filter(outcome.hasFailed).map { batch[$0].key }) : []
+      let rest: [[SourceRecord]] = batches.dropFirst().map { $0.filter { !blockedGroups.contains($0.key) } }
+      client.delete(batch.indices.filter { !outcome.hasFailed($0) }.map { batch[$0] }) { invoke(rest.filter { !$0.isEmpty }, by: mapping) }
     }
   }
 
   /// These services call functions asynchronously, so a message is done when its event is stored.
-  private func forward(_ messages: [SourceRecord], from service: QueuedNotification.Service) throws {
-    var done: [SourceRecord] = []
-    defer { delete(done) }
-    for message in messages {
-      switch NotificationEvent(body: message.json[text: "body"] ?? "", from: service, subscription: source.trigger.id) {
-      case .test: done.append(message)
-      case .foreign:
-        let hint: String = service == .sns ? "; raw message delivery must be off" : ""
-        source.count(.failed, 1)
-        source.report(
-          SourceError("the message \(Shown.text(message.id)) is not from \(service) and stays in the queue\(hint)"), in: "function")
-      case .event(let payload):
-        let isStored: Bool = try !source.invoke(payload, mode: .event, traceID: traceID(of: message)).isFunctionError
-        source.note(isStored ? .succeeded : .failed, of: [message], in: "function")
-        if isStored { done.append(message) }
+  private func forward(_ messages: ArraySlice<SourceRecord>, from service: QueuedNotification.Service, done: [SourceRecord]) {
+    guard let message = messages.first else { return client.delete(done) { completion(.success(())) } }
+    let next: @Sendable (_ isDone: Bool) -> Void = { isDone in
+      SourceThreads.steps.run { forward(messages.dropFirst(), from: service, done: isDone ? done + [message] : done) }
+    }
+    switch NotificationEvent(body: message.json[text: "body"] ?? "", from: service, subscription: source.trigger.id) {
+    case .test: next(true)
+    case .foreign:
+      let hint: String = service == .sns ? "; raw message delivery must be off" : ""
+      source.count(.failed, 1)
+      source.report(
+        SourceError("the message \(Shown.text(message.id)) is not from \(service) and stays in the queue\(hint)"), in: "function")
+      next(false)
+    case .event(let payload):
+      source.invoke(payload, mode: .event, traceID: traceID(of: message)) { response in
+        switch response {
+        case .failure(let error): client.delete(done) { completion(.failure(error)) }
+        case .success(let result):
+          source.note(result.isFunctionError ? .failed : .succeeded, of: [message], in: "function")
+          next(!result.isFunctionError)
+        }
       }
     }
-  }
-
-  private func delete(_ messages: [SourceRecord]) {
-    if !messages.isEmpty, source.attempt("deletion", { try client.delete(messages) }) != nil { source.count(.deleted, messages.count) }
   }
 
   /// The sender chooses it, and it becomes a header field.

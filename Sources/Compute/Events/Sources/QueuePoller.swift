@@ -1,145 +1,150 @@
-// Receives batches from a queue, on as many threads as its backlog needs and its function can take.
+// Receives batches from a queue, as many at a time as its backlog needs and its function can take.
 import APIModel
-import Catalog
 import Dispatch
 import Runtime
 
-/// The queue hides a received message from other pollers and locks its FIFO group, so every node polls without a lease. Only a limit
-/// for the whole cluster needs one.
+/// Each batch is a chain of callbacks from `poll` to `end`. An idle queue has one, which waits in a long poll.
 final class QueuePoller: Sendable {
-  private static let backlogInterval: Int = 15
+  private struct Batches {
+    var all: Int = 0
+    var receiving: Int = 0
+  }
 
-  private let source: RunningSource
-  private let client: SourceClient
+  /// Each long poll holds a connection, and deletions need connections too.
+  private static let receivingMax: Int = 64
+  /// In case the server does not wait.
+  private static let emptyPollInterval: Duration = .milliseconds(200)
+
+  private let client: QueueClient
   private let lease: SourceLease?
-  private let signal: StopSignal
-  private let threads: Locked<(all: Int, receiving: Int)> = Locked((1, 0))
+  private let batches: Locked<Batches> = Locked(Batches())
   private let deliveries: DispatchGroup = DispatchGroup()
 
-  private init(_ source: RunningSource, _ client: SourceClient, lease: SourceLease?) {
-    (self.source, self.client, self.lease, signal) = (source, client, lease, lease?.signal ?? source.signal)
+  init(_ client: QueueClient, lease: SourceLease?) {
+    self.client = client
+    self.lease = lease
   }
 
-  /// Returns when the source is stopped.
-  static func run(_ source: RunningSource, queue: ResourceARN) {
-    let (client, leases): (SourceClient, SourceLeases) = (SourceClient(queue, for: source), SourceLeases(source))
-    defer { leases.stop() }
-    let isLimited: Bool = source.trigger.isLimited
-    if !isLimited { QueuePoller(source, client, lease: nil).start() }
-    checkVisibility(source, client)
-    for second in 0... {
-      if isLimited {
-        source.attempt("leases") {
-          try leases.balance((try? source.capacity()) == nil ? [] : ["queue"]) { QueuePoller(source, client, lease: $1).runWhileLeased() }
-          _ = try source.capacity()
-        }
-      }
-      if second % backlogInterval == 0 {
-        let backlog: Int? = try? client.attribute("ApproximateNumberOfMessages")
-        source.status.withLock { $0.backlog = backlog }
-      }
-      guard (try? source.signal.pause(.seconds(1))) != nil else { return }
-    }
+  private var source: RunningSource { client.source }
+  private var signal: StopSignal { lease?.signal ?? source.signal }
+
+  func start() { begin(expectsMore: false) }
+
+  /// Runs `step` when the poller is stopped and holds no messages.
+  func onEnd(_ step: @escaping Step) {
+    signal.onStop { [deliveries] in deliveries.notify(queue: SourceThreads.timers) { SourceThreads.steps.run(step) } }
   }
 
-  /// Lambda refuses such a mapping.
-  private static func checkVisibility(_ source: RunningSource, _ client: SourceClient) {
-    guard source.trigger.mapping != nil, let seconds = try? client.attribute("VisibilityTimeout"),
-      let version = source.catalogFunction?.version(source.trigger.qualifier ?? CatalogFunction.latest),
-      version.definition.timeoutMilliseconds / 1_000 > seconds
-    else { return }
-    source.host.warn(
-      "the queue's visibility timeout of \(seconds) s is below the function's timeout, so a slow call's messages are delivered again",
-      about: source.trigger)
-  }
-
-  private func runWhileLeased() {
-    start()
-    while (try? signal.pause(.seconds(60))) != nil {}
-    deliveries.wait()
-    source.status.withLock { $0.problems = [:] }
-  }
-
-  /// The first thread stays. Others come and go with the load.
-  private func start() {
-    source.environment.readers.run { [self] in
-      var failures: Int = 0
-      while (try? signal.pause(BatchRetries.delay(after: failures))) != nil {
-        failures = source.attempt("queue", poll) == nil ? min(failures + 1, 5) : 0
-      }
-    }
-  }
-
-  private func limit() throws -> Int { min(try source.capacity(), source.trigger.mapping?.concurrencyMax ?? .max) }
-
-  /// Adds a thread if more messages are likely, or if no other thread would receive them.
-  private func grow(afterFullBatch isFull: Bool, limit: Int) {
-    let isAdded: Bool = threads.withLock { threads in
-      guard threads.all < limit, isFull || threads.receiving == 0 else { return false }
-      threads.all += 1
+  /// Begins a batch if more messages are likely, or if nothing else would receive them.
+  /// - Parameter failures: of the attempts before this one, in a row.
+  private func begin(expectsMore: Bool, failures: Int = 0) {
+    guard !signal.isStopped else { return }
+    let limit: Int = min((try? source.capacity()) ?? 1, source.trigger.mapping?.concurrencyMax ?? .max)
+    let slots: DispatchSemaphore = source.environment.batchSlots
+    let isAdded: Bool = batches.withLock { batches in
+      let isWanted: Bool = batches.all < limit && batches.receiving < (expectsMore ? QueuePoller.receivingMax : 1)
+      guard batches.all == 0 || isWanted && slots.wait(timeout: .now()) == .success else { return false }
+      batches.all += 1
+      batches.receiving += 1
       return true
     }
-    guard isAdded else { return }
-    source.environment.helpers.run { [self] in
-      while !signal.isStopped, let wasFull = source.attempt("queue", poll), let limit = try? self.limit(),
-        threads.withLock({ $0.all <= limit && (wasFull || $0.receiving == 0) })
-      {}
-      threads.withLock { $0.all -= 1 }
+    if isAdded { poll(failures: failures) }
+  }
+
+  private func end(wasReceiving: Bool) {
+    let heldSlot: Bool = batches.withLock { batches in
+      batches.all -= 1
+      if wasReceiving { batches.receiving -= 1 }
+      return batches.all > 0
+    }
+    if heldSlot { source.environment.batchSlots.signal() }
+  }
+
+  /// Ends a batch without messages.
+  private func retry(after delay: Duration, failures: Int) {
+    signal.after(delay) { [self] in
+      end(wasReceiving: true)
+      begin(expectsMore: false, failures: failures)
     }
   }
 
-  /// Receives one batch and delivers it.
-  /// - Returns: whether the batch was full.
-  private func poll() throws -> Bool {
-    let limit: Int = try limit()
-    try lease?.confirm()
-    let size: Int = source.trigger.mapping?.batchSize ?? SourceClient.messagesPerCall
-    let began: MonotonicTime = SystemTime().monotonic()
-    // AWS charges for each call. Other servers may not notice that a waiting client has gone, and still assign messages to it.
-    let first: [SourceRecord] = try receiving { try client.receive(atMost: size, waitSeconds: client.isAWS ? 20 : 2) }
-    guard !first.isEmpty else {
-      // In case the server does not wait.
-      try signal.pause(began + .milliseconds(200) - SystemTime().monotonic())
-      return false
-    }
-    let groups: [DispatchGroup] = [deliveries, source.environment.busy]
-    for group in groups { group.enter() }
-    defer { for group in groups { group.leave() } }
-    let messages: [SourceRecord] = receiving { fill(first, to: size) }
-    guard !signal.isStopped, lease == nil || (try? lease?.confirm()) != nil else {
-      try client.release(messages)
-      return false
-    }
-    grow(afterFullBatch: messages.count >= size, limit: limit)
-    try QueueDelivery(source: source, client: client).deliver(messages)
-    return messages.count >= size
+  private func backOff(from error: any Error, failures: Int) {
+    source.report(error, in: "queue")
+    let count: Int = min(failures + 1, 5)
+    retry(after: BatchRetries.delay(after: count), failures: count)
   }
 
-  private func receiving<Value>(_ body: () throws -> Value) rethrows -> Value {
-    threads.withLock { $0.receiving += 1 }
-    defer { threads.withLock { $0.receiving -= 1 } }
-    return try body()
+  private func confirmLease(_ completion: @escaping Completion<Void>) {
+    if let lease { lease.confirm(then: completion) } else { SourceThreads.steps.run { completion(.success(())) } }
   }
 
-  /// Adds messages until the batch is full or its window ends.
-  private func fill(_ first: [SourceRecord], to size: Int) -> [SourceRecord] {
-    let end: MonotonicTime = SystemTime().monotonic() + .seconds(source.trigger.mapping?.windowSeconds ?? 0)
-    var (messages, indices, bytes, received): ([SourceRecord], [String: Int], Int, [SourceRecord]) = ([], [:], 0, first)
-    while true {
-      for message in received {
-        // A message whose visibility timeout ends within the window arrives again. Only its last receipt handle is valid.
-        if let index = indices[message.id] {
-          messages[index] = message
-          continue
-        }
-        (indices[message.id], bytes) = (messages.count, bytes + message.bytes.count)
-        messages.append(message)
+  private func poll(failures: Int) {
+    confirmLease { [self] confirmation in
+      do {
+        _ = try source.capacity()
+        try confirmation.get()
+      } catch { return backOff(from: error, failures: failures) }
+      let size: Int = source.trigger.mapping?.batchSize ?? EntryRetries.entriesPerCall
+      let began: MonotonicTime = SystemTime().monotonic()
+      // AWS charges for each call. Other servers may not notice that a waiting client has gone, and still assign messages to it.
+      client.receive(atMost: size, waitSeconds: client.service.isAWS ? 20 : 2) { [self] result in
+        let first: [SourceRecord]
+        do { first = try result.get() } catch { return backOff(from: error, failures: failures) }
+        source.status.withLock { $0.problems["queue"] = nil }
+        let now: MonotonicTime = SystemTime().monotonic()
+        if first.isEmpty { return retry(after: began + QueuePoller.emptyPollInterval - now, failures: 0) }
+        for group in [deliveries, source.environment.busy] { group.enter() }
+        BatchWindow(client, signal: signal, size: size) { [self] in deliver($0, failures: failures) }.add(first)
       }
-      guard messages.count < size, bytes < SourceRecord.batchBytesMax, SystemTime().monotonic() < end,
-        (try? signal.pause(received.isEmpty ? .milliseconds(50) : .zero)) != nil,
-        let more = try? client.receive(atMost: size - messages.count, waitSeconds: 1)
-      else { return messages }
-      received = more
     }
   }
+
+  private func deliver(_ batch: QueueBatch, failures: Int) {
+    let finish: Completion<Void> = { [self, isFull = batch.isFull] result in
+      for group in [deliveries, source.environment.busy] { group.leave() }
+      if case .failure(let error) = result {
+        // The pause counts as receiving, so that no other batch takes its place.
+        batches.withLock { $0.receiving += 1 }
+        return backOff(from: error, failures: failures)
+      }
+      end(wasReceiving: false)
+      begin(expectsMore: isFull)
+    }
+    confirmLease { [self] confirmation in
+      batches.withLock { $0.receiving -= 1 }
+      guard !signal.isStopped, case .success = confirmation else { return client.release(batch.messages) { finish(confirmation) } }
+      begin(expectsMore: batch.isFull)
+      QueueDelivery(client, then: finish).deliver(batch.messages)
+    }
+  }
+}
+
+/// Receives more messages until a batch is full or its window ends.
+private final class BatchWindow: Sendable {
+  private let client: QueueClient
+  private let signal: StopSignal
+  private let end: MonotonicTime
+  private let batch: Locked<QueueBatch>
+  private let completion: @Sendable (QueueBatch) -> Void
+
+  init(_ client: QueueClient, signal: StopSignal, size: Int, then completion: @escaping @Sendable (QueueBatch) -> Void) {
+    self.client = client
+    self.signal = signal
+    self.completion = completion
+    end = SystemTime().monotonic() + .seconds(client.source.trigger.mapping?.windowSeconds ?? 0)
+    batch = Locked(QueueBatch(size: size))
+  }
+
+  func add(_ received: [SourceRecord]) {
+    batch.withLock { $0.add(received) }
+    if batch.withLock({ $0.isFull }) || SystemTime().monotonic() >= end { return close() }
+    signal.after(received.isEmpty ? .milliseconds(50) : .zero) { [self] in
+      guard !signal.isStopped else { return close() }
+      client.receive(atMost: batch.withLock { $0.missing }, waitSeconds: 1) { [self] result in
+        if case .success(let more) = result { add(more) } else { close() }
+      }
+    }
+  }
+
+  private func close() { completion(batch.withLock { $0 }) }
 }

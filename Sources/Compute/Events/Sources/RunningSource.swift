@@ -1,4 +1,4 @@
-// What all threads that work for one trigger share: its settings, its function, its status and the signal to stop.
+// What all callbacks that work for one trigger share: its settings, its function, its status and the signal to stop.
 import APIModel
 import AWSWire
 import Catalog
@@ -20,6 +20,8 @@ struct SourceEnvironment: Sendable {
   /// The work that a stopping node waits for. A long poll is not part of it.
   let busy: DispatchGroup = DispatchGroup()
   let leaseSlots: DispatchSemaphore = DispatchSemaphore(value: SourceEnvironment.shardsMax)
+  /// For each queue's batches beyond its first. It bounds the memory of received messages.
+  let batchSlots: DispatchSemaphore = DispatchSemaphore(value: 1_024)
 }
 
 final class RunningSource: Sendable {
@@ -31,6 +33,7 @@ final class RunningSource: Sendable {
   let status: Locked<SourceStatus> = Locked(SourceStatus())
   private let entry: Locked<CatalogEntry<FunctionTrigger>>
   private let lastWarning: Locked<MonotonicTime?> = Locked(nil)
+  private let lastFailureWarning: Locked<MonotonicTime?> = Locked(nil)
   private let checkedFilters: Locked<[EventPattern]> = Locked([])
 
   init(_ entry: CatalogEntry<FunctionTrigger>, _ environment: SourceEnvironment) {
@@ -64,11 +67,30 @@ final class RunningSource: Sendable {
     return min(version.definition.concurrencyMax * version.definition.callsPerProcess, version.definition.reservedCalls ?? .max)
   }
 
-  /// Throws if the function was not called.
-  func invoke(_ payload: [UInt8], mode: FunctionRequest.Mode = .buffered, traceID: String? = nil) throws(SourceError) -> FunctionResult {
+  /// Blocks.
+  func invoke(_ payload: [UInt8]) throws -> FunctionResult {
+    let done: DispatchSemaphore = DispatchSemaphore(value: 0)
+    let outcome: Locked<Result<FunctionResult, any Error>> = Locked(.failure(StopSignal.Stopped()))
+    invoke(payload) { result in
+      outcome.withLock { $0 = result }
+      done.signal()
+    }
+    done.wait()
+    return try outcome.withLock { $0 }.get()
+  }
+
+  /// `completion` gets an error if the function was not called.
+  func invoke(
+    _ payload: [UInt8], mode: FunctionRequest.Mode = .buffered, traceID: String? = nil,
+    then completion: @escaping Completion<FunctionResult>
+  ) {
     var request: FunctionRequest = FunctionRequest(payload: payload, mode: mode)
     (request.qualifier, request.traceID) = (trigger.qualifier, traceID)
-    switch host.invoke(function, request) {
+    host.invoke(function, request) { event in SourceThreads.steps.run { completion(Result { try RunningSource.result(of: event) }) } }
+  }
+
+  private static func result(of event: FunctionEvent) throws -> FunctionResult {
+    switch event {
     case .completed(let result): return result
     case .rejected(.payloadTooLarge): return FunctionResult(status: 413, payload: [], isFunctionError: true, requestID: "")
     case .rejected(.throttled): throw SourceError("the function is throttled")
@@ -113,14 +135,24 @@ final class RunningSource: Sendable {
 
   func report(_ error: any Error, in activity: String) {
     guard !(error is StopSignal.Stopped), !signal.isStopped else { return }
-    let now: MonotonicTime = SystemTime().monotonic()
     let isNew: Bool = status.withLock { $0.problems.updateValue("\(error)", forKey: activity) } != "\(error)"
-    let isDue: Bool = lastWarning.withLock { last in
-      if let last, now - last < (isNew ? .seconds(1) : RunningSource.warningInterval) { return false }
+    if RunningSource.isDue(lastWarning, every: isNew ? .seconds(1) : RunningSource.warningInterval) {
+      host.warn("\(error)", about: trigger)
+    }
+  }
+
+  func report(_ failure: MessageFailure, event: [UInt8], result: [UInt8], duration: Duration) {
+    let isPrinted: Bool = host.show(failure, of: trigger.function, event: event, result: result, duration: duration)
+    if !isPrinted, RunningSource.isDue(lastFailureWarning, every: .seconds(1)) { host.warn(failure.summary, about: trigger) }
+  }
+
+  private static func isDue(_ time: borrowing Locked<MonotonicTime?>, every interval: Duration) -> Bool {
+    let now: MonotonicTime = SystemTime().monotonic()
+    return time.withLock { last in
+      if let last, now - last < interval { return false }
       last = now
       return true
     }
-    if isDue { host.warn("\(error)", about: trigger) }
   }
 }
 

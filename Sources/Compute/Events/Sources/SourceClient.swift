@@ -3,9 +3,7 @@ import APIModel
 import AWSWire
 import Runtime
 
-/// Every method blocks.
 struct SourceClient: Sendable {
-  static let messagesPerCall: Int = 10
   private static let listedShardsMax: Int = 50_000
 
   let arn: ResourceARN
@@ -25,8 +23,22 @@ struct SourceClient: Sendable {
   /// It is looked up for each call, so that a permission that is withdrawn takes effect.
   func caller() throws -> ServiceCaller { try makeCaller(arn.service == "dynamodb" ? "streams.dynamodb" : arn.service) }
 
-  private func call(_ action: String, _ parameters: JSONValue) throws -> JSONValue {
+  func call(_ action: String, _ parameters: JSONValue, then completion: @escaping Completion<JSONValue>) {
+    do {
+      let caller: ServiceCaller = try caller()
+      caller.send(request(action, parameters, through: caller)) { outcome in
+        SourceThreads.steps.run { completion(Result { try SourceClient.parse(outcome.get()) }) }
+      }
+    } catch { SourceThreads.steps.run { completion(.failure(error)) } }
+  }
+
+  /// Blocks.
+  func call(_ action: String, _ parameters: JSONValue) throws -> JSONValue {
     let caller: ServiceCaller = try caller()
+    return try SourceClient.parse(caller.sendAndWait(request(action, parameters, through: caller)))
+  }
+
+  private func request(_ action: String, _ parameters: JSONValue, through caller: ServiceCaller) -> ServiceCaller.Request {
     var (body, api): (JSONValue, String) = (parameters, isKinesis ? "Kinesis_20131202" : "DynamoDBStreams_20120810")
     if arn.service == "sqs" {
       (api, body[text: "QueueUrl"]) = ("AmazonSQS", "\(caller.url)/\(arn.account)/\(arn.resource)")
@@ -34,41 +46,11 @@ struct SourceClient: Sendable {
     var request: ServiceCaller.Request = .json(target: "\(api).\(action)", body, version: isKinesis ? "1.1" : "1.0")
     // Ten messages of 1 MiB, with every character escaped.
     request.bodyBytesMax = 64 << 20
-    return try JSONValue.parse(try caller.sendAndWait(request).body, limits: JSONLimits(bytesMax: .max), surrogates: .replace)
+    return request
   }
 
-  // MARK: Queues
-
-  func receive(atMost count: Int, waitSeconds: Int) throws -> [SourceRecord] {
-    let request: JSONValue = [
-      "MaxNumberOfMessages": JSONValue(min(count, SourceClient.messagesPerCall)), "WaitTimeSeconds": JSONValue(waitSeconds),
-      "AttributeNames": ["All"], "MessageAttributeNames": ["All"],
-    ]
-    return try call("ReceiveMessage", request)[at: "Messages"].elements.map { SourceRecord(message: $0, queue: arn) }
-  }
-
-  func delete(_ messages: [SourceRecord]) throws { try change("DeleteMessageBatch", messages, [:]) }
-
-  /// Makes messages visible again at once.
-  func release(_ messages: [SourceRecord]) throws { try change("ChangeMessageVisibilityBatch", messages, ["VisibilityTimeout": 0]) }
-
-  func attribute(_ name: String) throws -> Int? {
-    try call("GetQueueAttributes", ["AttributeNames": [.string(name)]])[at: "Attributes"][text: name].flatMap { Int($0) }
-  }
-
-  private func change(_ action: String, _ messages: [SourceRecord], _ settings: JSONValue) throws {
-    var failed: [JSONValue] = []
-    for batch in SourceRecord.batches(messages, countMax: SourceClient.messagesPerCall, bytesMax: .max) {
-      let entries: [JSONValue] = batch.enumerated().map {
-        settings.merging(["Id": .string("\($0)"), "ReceiptHandle": $1.json[at: "receiptHandle"]])
-      }
-      // Both actions can be repeated, and a lost deletion would run the function again.
-      let request: JSONValue = ["Entries": .array(entries)]
-      failed += try ((try? call(action, request)) ?? call(action, request))[at: "Failed"].elements
-    }
-    if let first = failed.first {
-      throw SourceError("\(action) failed for \(failed.count) messages: \(Shown.text(first[text: "Code"] ?? ""))")
-    }
+  private static func parse(_ response: HTTPClient.Response) throws -> JSONValue {
+    try JSONValue.parse(response.body, limits: JSONLimits(bytesMax: .max), surrogates: .replace)
   }
 
   // MARK: Streams

@@ -15,8 +15,11 @@ public protocol SourceHost: Sendable {
 
   /// Calls a service with the function's identity.
   func caller(for function: FunctionID, service: String, region: String?) throws -> ServiceCaller
-  /// Blocks until the call has ended.
-  func invoke(_ function: FunctionID, _ request: FunctionRequest) -> FunctionEvent
+  /// Does not block. `completion` runs on any thread.
+  func invoke(_ function: FunctionID, _ request: FunctionRequest, completion: @escaping @Sendable (FunctionEvent) -> Void)
+  /// Shows failed messages among the recorded calls and, under `tidegate dev`, in the terminal.
+  /// - Returns: whether the terminal has them, so that they need no warning.
+  func show(_ failure: MessageFailure, of function: String, event: [UInt8], result: [UInt8], duration: Duration) -> Bool
   func count(_ counter: SourceCounter, _ amount: Int, for trigger: FunctionTrigger)
   func record(iteratorAge milliseconds: Int, for trigger: FunctionTrigger)
   func warn(_ problem: String, about trigger: FunctionTrigger)

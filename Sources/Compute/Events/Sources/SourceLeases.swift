@@ -3,7 +3,7 @@ import APIModel
 import Records
 import Runtime
 
-/// A lease as its holder's threads use it.
+/// A lease as its holder uses it.
 final class SourceLease: Sendable {
   /// Well below the ten seconds after which another node may take over.
   private static let confirmationLifetime: Duration = .seconds(2)
@@ -20,10 +20,19 @@ final class SourceLease: Sendable {
   /// Throws on a node that was paused or is cut off, so that it calls no function while its successor does.
   func confirm() throws {
     let now: MonotonicTime = SystemTime().monotonic()
-    if let last = confirmed.withLock({ $0 }), now - last < SourceLease.confirmationLifetime { return }
+    if isConfirmed { return }
     try replica.requireCurrent()
     _ = try draft()
     confirmed.withLock { $0 = now }
+  }
+
+  func confirm(then completion: @escaping Completion<Void>) {
+    if isConfirmed { return SourceThreads.steps.run { completion(.success(())) } }
+    SourceThreads.blocking({ try self.confirm() }, then: completion)
+  }
+
+  private var isConfirmed: Bool {
+    confirmed.withLock { $0 }.map { SystemTime().monotonic() - $0 < SourceLease.confirmationLifetime } ?? false
   }
 
   /// Stores a record if the lease is still held.
@@ -45,15 +54,28 @@ final class SourceLease: Sendable {
 }
 
 final class SourceLeases: Sendable {
+  /// Runs as a step. Call `done` once, when the part is finished or the lease's signal has stopped it.
+  typealias Start = @Sendable (_ part: String, SourceLease, _ done: @escaping Step) -> Void
+
   private let source: RunningSource
   private let placements: Locked<[String: LeasePlacement]> = Locked([:])
   private let held: Locked<[String: SourceLease]> = Locked([:])
 
   init(_ source: RunningSource) { self.source = source }
 
-  /// Takes and releases leases. Call it about once a second, from one thread.
-  /// - Parameter work: runs on a thread of its own, and returns when the part is done or the lease's signal stops it.
   func balance(_ parts: [String], work: @escaping @Sendable (_ part: String, SourceLease) -> Void) throws {
+    try balance(
+      parts,
+      start: { [source] part, lease, done in
+        source.environment.readers.run {
+          work(part, lease)
+          done()
+        }
+      })
+  }
+
+  /// Takes and releases leases. It blocks. Call it about once a second, one call at a time.
+  func balance(_ parts: [String], start: @escaping Start) throws {
     let (wanted, membership): (Set<String>, RecordMembership) = (Set(parts), source.host.membership)
     let running: [String: SourceLease] = held.withLock { $0 }
     for (part, lease) in running where !wanted.contains(part) { lease.signal.stop() }
@@ -67,14 +89,14 @@ final class SourceLeases: Sendable {
       if let lease = running[part] {
         if placement.shouldRelease(now: now) { lease.signal.stop() }
       } else if placement.shouldClaim(now: now) {
-        try claim(part, as: placement.lease, work: work)
+        try claim(part, as: placement.lease, start: start)
       }
     }
   }
 
   func stop() { for lease in held.withLock({ $0 }).values { lease.signal.stop() } }
 
-  private func claim(_ part: String, as name: String, work: @escaping @Sendable (String, SourceLease) -> Void) throws {
+  private func claim(_ part: String, as name: String, start: @escaping Start) throws {
     let environment: SourceEnvironment = source.environment
     guard environment.leaseSlots.wait(timeout: .now()) == .success else {
       throw SourceError("this node reads \(SourceEnvironment.shardsMax) shards, which is its limit; add nodes")
@@ -86,12 +108,15 @@ final class SourceLeases: Sendable {
     held.withLock { $0[part] = lease }
     isStarted = true
     environment.busy.enter()
-    environment.readers.run { [self] in
-      work(part, lease)
-      granted.release()
-      held.withLock { $0[part] = nil }
-      environment.leaseSlots.signal()
-      environment.busy.leave()
+    let done: Step = { [self] in
+      SourceThreads.blocking {
+        granted.release()
+      } then: { [self] _ in
+        held.withLock { $0[part] = nil }
+        environment.leaseSlots.signal()
+        environment.busy.leave()
+      }
     }
+    SourceThreads.steps.run { start(part, lease, done) }
   }
 }

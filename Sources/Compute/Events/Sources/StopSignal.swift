@@ -1,26 +1,55 @@
-// Tells threads that block to end, and wakes those that pause.
+// Tells a poller's chains of callbacks to end, and fires their timers early.
 import Dispatch
 import Runtime
 
 final class StopSignal: Sendable {
   struct Stopped: Error {}
 
-  private let flag: Locked<Bool> = Locked(false)
-  private let wake: DispatchSemaphore = DispatchSemaphore(value: 0)
-  private let parent: StopSignal?
-
-  /// - Parameter parent: also stops this one, but does not end its pauses.
-  init(parent: StopSignal? = nil) { self.parent = parent }
-
-  var isStopped: Bool { flag.withLock { $0 } || parent?.isStopped == true }
-
-  func stop() {
-    if !flag.withLock({ exchange(&$0, with: true) }) { wake.signal() }
+  private final class Waiter: Sendable {
+    let step: LockedCallback<Step> = LockedCallback()
   }
 
+  /// Nil after the stop.
+  private let waiters: Locked<[ObjectIdentifier: Waiter]?> = Locked([:])
+  private let parent: StopSignal?
+
+  /// - Parameter parent: also stops this one.
+  init(parent: StopSignal? = nil) { self.parent = parent }
+
+  var isStopped: Bool { waiters.withLock { $0 == nil } || parent?.isStopped == true }
+
+  func stop() {
+    for waiter in (waiters.withLock { $0.take() } ?? [:]).values { SourceThreads.steps.run { self.fire(waiter) } }
+  }
+
+  /// Runs `step` once: after the duration, or at the stop if that is earlier.
+  func after(_ duration: Duration, _ step: @escaping Step) {
+    guard duration > .zero else { return SourceThreads.steps.run(step) }
+    let waiter: Waiter = add(step)
+    SourceThreads.after(duration) { self.fire(waiter) }
+  }
+
+  func onStop(_ step: @escaping Step) { _ = add(step) }
+
   func pause(_ duration: Duration) throws(Stopped) {
-    // Each thread that wakes up wakes the next.
-    if duration > .zero, wake.wait(timeout: .now() + .nanoseconds(Int(duration.wholeNanoseconds))) == .success { wake.signal() }
+    let wake: DispatchSemaphore = DispatchSemaphore(value: 0)
+    after(duration) { wake.signal() }
+    wake.wait()
     if isStopped { throw Stopped() }
+  }
+
+  private var lineage: [StopSignal] { (parent?.lineage ?? []) + [self] }
+
+  private func add(_ step: @escaping Step) -> Waiter {
+    let waiter: Waiter = Waiter()
+    waiter.step.set(step)
+    for signal in lineage { signal.waiters.withLock { $0?[ObjectIdentifier(waiter)] = waiter } }
+    if isStopped { SourceThreads.steps.run { self.fire(waiter) } }
+    return waiter
+  }
+
+  private func fire(_ waiter: Waiter) {
+    for signal in lineage { signal.waiters.withLock { $0?[ObjectIdentifier(waiter)] = nil } }
+    waiter.step.take()?()
   }
 }

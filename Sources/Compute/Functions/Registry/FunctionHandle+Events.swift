@@ -26,7 +26,7 @@ extension FunctionHandle {
     return events.withLock { $0 }
   }
 
-  private func enqueue(_ given: FunctionRequest, completion: @escaping @Sendable (FunctionEvent) -> Void) {
+  func enqueue(_ given: FunctionRequest, completion: @escaping @Sendable (FunctionEvent) -> Void) {
     var request: FunctionRequest = given
     request.qualifier = target.id.origin.isConfigured ? nil : given.qualifier ?? qualifier
     let version: String = request.qualifier ?? CatalogFunction.latest

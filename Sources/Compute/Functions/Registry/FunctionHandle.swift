@@ -80,8 +80,9 @@ public final class FunctionHandle: FunctionInvoker {
     return call
   }
 
-  /// Starts a buffered call without blocking. `completion` runs on any thread, and must not block.
+  /// Starts a buffered or an `event` call without blocking. `completion` runs on any thread, and must not block.
   public func invoke(_ request: FunctionRequest, completion: @escaping @Sendable (FunctionEvent) -> Void) {
+    if request.mode == .event { return enqueue(request, completion: completion) }
     let version: String = target.version(for: request.qualifier ?? qualifier)
     if case .success(let function)? = target.ready(version) { return function.invoke(request) { completion($0.executed(by: version)) } }
     registry.preparer(of: target.id.origin).queue.async { [self] in

@@ -102,10 +102,20 @@ public final class FunctionRegistry: Sendable {
     }
   }
 
+  /// Starts a call that is not streamed. `completion` runs on any thread, and must not block.
+  public func invoke(_ id: FunctionID, _ request: FunctionRequest, completion: @escaping @Sendable (FunctionEvent) -> Void) {
+    if let remote = remote(id) { return remote.invoke(request, completion: completion) }
+    handle(id).invoke(request, completion: completion)
+  }
+
   /// Calls a function of the catalog, and blocks until the call has ended.
   public func invokeAndWait(_ id: FunctionID, _ request: FunctionRequest) -> [FunctionEvent] {
-    let remote: FunctionReference? = catalog.read { $0.functions[id.name, from: id.origin]?.remote }.flatMap { FunctionReference($0) }
-    return remote.map { function(atAWS: $0).invokeAndWait(request) } ?? handle(id).invokeAndWait(request)
+    remote(id)?.invokeAndWait(request) ?? handle(id).invokeAndWait(request)
+  }
+
+  private func remote(_ id: FunctionID) -> RemoteFunction? {
+    let reference: FunctionReference? = catalog.read { $0.functions[id.name, from: id.origin]?.remote }.flatMap { FunctionReference($0) }
+    return reference.map { function(atAWS: $0) }
   }
 
   /// Calls a function in a process of its own, which has further variables unless the function sets them. Blocks until the call has ended.

@@ -126,9 +126,7 @@ public final class RequestRecorder: Sendable {
     let (root, now): (String, WallTime) = (RequestRecorder.root(of: trace), time.wall())
     return withState { state in
       let cause: UInt64? = state.buffer.key(ofTrace: root)
-      var own = RecordedRequest(
-        .init(method: RecordedRequest.callMethod, path: function), id: String(UInt64.random(in: 0...(.max))), time: now)
-      own.requestID = requestID
+      let own: RecordedRequest = RequestRecorder.record(ofCall: requestID, to: function, at: now)
       guard let key = cause ?? (recordsEverything ? state.buffer.open(own, trace: root) : nil) else { return nil }
       let body: RecordedBody = RecordedBody(event, isStored: state.capture?.hasBodies ?? recordsEverything)
       var call: RecordedCall = RecordedCall(function: function, requestID: requestID, time: now, event: body)
@@ -141,6 +139,54 @@ public final class RequestRecorder: Sendable {
       }
       return handle
     }
+  }
+
+  private static func record(ofCall requestID: String, to function: String, at time: WallTime) -> RecordedRequest {
+    var record = RecordedRequest(
+      .init(method: RecordedRequest.callMethod, path: function), id: String(UInt64.random(in: 0...(.max))), time: time)
+    record.requestID = requestID
+    return record
+  }
+
+  /// Lists a call that has ended as failed, for a reason that only its caller knows. It gets a record of its own if it has none, because
+  /// the request that caused it has long been listed as a success.
+  public func failCall(function: String, requestID: String, reason: String, event: [UInt8], result: [UInt8], nanoseconds: UInt64) {
+    guard isFollowingCalls else { return }
+    var own: RecordedRequest = RequestRecorder.record(ofCall: requestID, to: function, at: time.wall())
+    own.status = 500
+    own.reason = RecordedRequest.shortened(reason)
+    own.nanoseconds = nanoseconds
+    if mark(&own) { return }
+    guard let hasBodies = wantsBodies(of: own.subject) else { return }
+    if own.calls.isEmpty {
+      var call: RecordedCall = RecordedCall(
+        function: function, requestID: requestID, time: own.time, event: RecordedBody(event, isStored: hasBodies))
+      call.end(result: result[...], failure: nil, nanoseconds: nanoseconds)
+      call.failure = own.reason
+      own.calls = [call]
+    }
+    if let key = open(own, trace: "") { close(key, as: own) }
+  }
+
+  /// Marks the call of `failed` where it is recorded already, and copies it into `failed`.
+  /// - Returns: whether it has a record of its own.
+  private func mark(_ failed: inout RecordedRequest) -> Bool {
+    var standsAlone: Bool = false
+    withState { state in
+      guard let key = state.buffer.key(ofCall: failed.requestID) else { return }
+      state.buffer.update(key) { record in
+        guard let index = record.calls.lastIndex(where: { $0.requestID == failed.requestID }) else { return }
+        record.calls[index].failure = record.calls[index].failure ?? failed.reason
+        failed.calls = [record.calls[index]]
+        standsAlone = record.requestID == failed.requestID
+        guard standsAlone else { return }
+        // `tidegate tail` prints each id once, and may have seen this one as a success.
+        if record.status != failed.status { record.id = failed.id }
+        record.status = failed.status
+        record.reason = failed.reason
+      }
+    }
+    return standsAlone
   }
 
   public func log(_ line: String, of call: CallHandle) { withState { $0.buffer.update(call.key) { $0.calls[call.index].add(line: line) } } }

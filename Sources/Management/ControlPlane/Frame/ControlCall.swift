@@ -69,6 +69,8 @@ public final class ControlCall {
   var access: ControlDispatcher.Access?
   /// Set it to send these bytes instead of the response's body.
   var download: Download?
+  /// Set by `Invoke`. Whoever has called the service must start it, and send its response instead of the service's.
+  var invocation: PendingInvocation?
   /// For a stack's call of API Gateway: runs instead of the operation's handler, with the same transaction and permissions.
   var handler: ((GatewayRequest) throws -> JSONValue)?
   /// For a stack's import: the parsed document, instead of a body.

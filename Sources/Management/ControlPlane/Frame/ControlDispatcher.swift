@@ -35,8 +35,9 @@ public final class ControlDispatcher: Sendable {
     public var audit: AuditEntry?
   }
 
-  /// The calls that run or wait for a thread.
+  /// The calls that run or wait for a thread, other than `Invoke`.
   public static let concurrentCallsMax: Int = 128
+  private static let invocationsMax: Int = 1_024
 
   public let store: RecordStore
   /// Shared with the rest of the admin listener. It outlasts reloads.
@@ -44,7 +45,8 @@ public final class ControlDispatcher: Sendable {
   public let strangerAudit: AuditLimiter = AuditLimiter()
   private let services: Locked<[ServiceName: any ControlService]> = Locked([:])
   private let threads: CallThreads = CallThreads()
-  private let running: Locked<Int> = Locked(0)
+  private let calls: CallLimit = CallLimit(ControlDispatcher.concurrentCallsMax)
+  private let invocations: CallLimit = CallLimit(ControlDispatcher.invocationsMax)
 
   public init(store: RecordStore) { self.store = store }
 
@@ -61,31 +63,37 @@ public final class ControlDispatcher: Sendable {
     _ request: SignedRequest, from keyID: String, to name: ServiceName, access: Access, transfer: CallTransfer,
     completion: @escaping @Sendable (Outcome) -> Void
   ) {
-    let isAdmitted: Bool = running.withLock { count in
-      guard count < ControlDispatcher.concurrentCallsMax else { return false }
-      count += 1
-      return true
-    }
-    guard isAdmitted else {
-      let error: ControlError = name.throttled("\(ControlDispatcher.concurrentCallsMax) calls are in progress on this node.")
+    let limit: CallLimit = CallThreads.isInvocation(request, name) ? invocations : calls
+    guard limit.enter() else {
+      let error: ControlError = name.throttled("\(limit.maximum) calls are in progress on this node.")
       return completion(ControlDispatcher.refusal(error, of: ControlCall(request, keyID: keyID, scope: access.scope, store: store), name))
     }
     threads.run(request, name) { [self] in
-      let call = ControlCall(request, keyID: keyID, scope: access.scope, store: store)
+      // SAFETY: the call passes from one thread to the next, and only one uses it at a time.
+      nonisolated(unsafe) let call = ControlCall(request, keyID: keyID, scope: access.scope, store: store)
       (call.transfer, call.sessions) = (transfer, DeployerSessions(access))
       call.access = access
-      let outcome: Outcome = run(call, name, access)
-      running.withLock { $0 -= 1 }
-      completion(outcome)
+      let finish: @Sendable (Result<LocalResponse, any Error>) -> Void = { result in
+        let outcome: Outcome = ControlDispatcher.conclude(call, name, with: result)
+        limit.leave()
+        completion(outcome)
+      }
+      let handled: Result<LocalResponse, any Error> = Result { try run(call, name) }
+      guard let invocation = call.invocation.take() else { return finish(handled) }
+      invocation.start { [threads] result in threads.invocations.run { finish(result) } }
     }
   }
 
-  private func run(_ call: ControlCall, _ name: ServiceName, _ access: Access) -> Outcome {
+  private func run(_ call: ControlCall, _ name: ServiceName) throws -> LocalResponse {
+    guard let service = service(name) else { throw ControlError(501, "NotImplemented", "This node does not provide \(name.rawValue).") }
+    try call.requireDistinctParameters(of: name)
+    if ControlDispatcher.needsCurrentRecords(call, name) { try store.requireCurrent() }
+    return try service.handle(call)
+  }
+
+  private static func conclude(_ call: ControlCall, _ name: ServiceName, with result: Result<LocalResponse, any Error>) -> Outcome {
     do {
-      guard let service = service(name) else { throw ControlError(501, "NotImplemented", "This node does not provide \(name.rawValue).") }
-      try call.requireDistinctParameters(of: name)
-      if ControlDispatcher.needsCurrentRecords(call, name) { try store.requireCurrent() }
-      var response: LocalResponse = try service.handle(call)
+      var response: LocalResponse = try result.get()
       // A client that reads slowly must not hold a large response in memory. If the disk is full, it has to.
       if response.body.count > Download.inMemoryBytesMax, let file = try? call.makeSpoolFile(), (try? file.append(response.body)) != nil {
         (response.body, call.download) = ([], Download(file))

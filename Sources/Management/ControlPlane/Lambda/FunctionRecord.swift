@@ -121,7 +121,7 @@ extension PackagedFunction {
   }
 }
 
-/// Checks and runs functions on this node. Every method blocks.
+/// Checks and runs functions on this node. Every method but `invoke` blocks.
 public protocol FunctionRunner: Sendable {
   /// Throws the reason why the function cannot run. It starts no process of the function.
   /// - Parameter zip: the function's code, if that is not in the `BlobStore` yet.
@@ -130,7 +130,8 @@ public protocol FunctionRunner: Sendable {
   func check(layer zip: any ByteSource, digest: String) throws
   /// Deletes what `check` has unpacked for a change that was not made.
   func discard(_ function: PackagedFunction)
-  func invoke(_ name: String, from origin: ResourceOrigin, _ request: FunctionRequest) -> FunctionEvent
+  func invoke(
+    _ name: String, from origin: ResourceOrigin, _ request: FunctionRequest, completion: @escaping @Sendable (FunctionEvent) -> Void)
   /// How many calls an uploaded function can take on this node without a cold start, and why it cannot start.
   func warmCapacity(of name: String, qualifier: String) -> (calls: Int, failure: String?)
   /// The zip file for a template's inline code.

@@ -166,8 +166,10 @@ public struct LambdaService: ControlService {
     (request.qualifier, request.clientContext) = (target.configured == nil ? target.qualifier : nil, call.header("x-amz-client-context"))
     if call.header("x-amz-log-type") == "Tail" { call.warning = "LogType Tail has no effect; the response has no LogResult" }
     request.traceID = call.header("x-amzn-trace-id")
-    let event: FunctionEvent = runner.invoke(target.name, from: target.configured?.origin ?? .awsAPI, request)
-    return try LambdaService.response(to: event, version: version[text: "Version"] ?? "", hidesReason: target.configured != nil)
+    call.invocation = PendingInvocation(
+      runner: runner, function: FunctionID(target.name, from: target.configured?.origin ?? .awsAPI), request: request,
+      version: version[text: "Version"] ?? "")
+    return LocalResponse(status: 202)
   }
 
   /// The event in the body of `Invoke`.

@@ -24,19 +24,26 @@ public struct HookServices: Sendable {
   /// The deployer's view.
   let store: RecordStore
 
-  /// Blocks. The caller has checked that the request comes from the hook.
-  public func respond(to request: SignedRequest) -> LocalResponse {
-    let call: ControlCall = ControlCall(request, keyID: keyID, scope: scope, store: store)
+  /// May block, but not for a function. The caller has checked that the request comes from the hook.
+  public func respond(to request: SignedRequest, completion: @escaping @Sendable (LocalResponse) -> Void) {
+    // SAFETY: the call passes from one thread to the next, and only one uses it at a time.
+    nonisolated(unsafe) let call: ControlCall = ControlCall(request, keyID: keyID, scope: scope, store: store)
     let service: ServiceName = call.segments.isEmpty ? .codedeploy : .lambda
-    do {
-      switch (service, ControlOperation(call, service).name) {
-      case (.codedeploy, CodeDeployService.reportOperation): return try CodeDeployService().handle(call)
-      case (.lambda, "Invoke") where functions.contains(FunctionReference(call.segments[2])?.name ?? ""): return try lambda.handle(call)
-      case _: throw ControlError(403, "AccessDeniedException", "A hook can only report its status and invoke the functions of its stack.")
+    let finish: @Sendable (Result<LocalResponse, any Error>) -> Void = { result in
+      do { completion(try result.get()) } catch {
+        let failure: ControlError = error as? ControlError ?? ControlError(500, "InternalFailure", "\(error)")
+        completion(ControlDispatcher.refusal(failure, of: call, service).response)
       }
-    } catch {
-      return ControlDispatcher.refusal(error as? ControlError ?? ControlError(500, "InternalFailure", "\(error)"), of: call, service)
-        .response
+    }
+    let handled: Result<LocalResponse, any Error> = Result { try handle(call, service) }
+    if let invocation = call.invocation.take() { invocation.start(completion: finish) } else { finish(handled) }
+  }
+
+  private func handle(_ call: ControlCall, _ service: ServiceName) throws -> LocalResponse {
+    switch (service, ControlOperation(call, service).name) {
+    case (.codedeploy, CodeDeployService.reportOperation): return try CodeDeployService().handle(call)
+    case (.lambda, "Invoke") where functions.contains(FunctionReference(call.segments[2])?.name ?? ""): return try lambda.handle(call)
+    case _: throw ControlError(403, "AccessDeniedException", "A hook can only report its status and invoke the functions of its stack.")
     }
   }
 }

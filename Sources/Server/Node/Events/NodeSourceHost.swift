@@ -4,6 +4,7 @@ import AWSWire
 import Catalog
 import Events
 import Functions
+import Gateway
 import Instrumentation
 import Logs
 import Metrics
@@ -20,6 +21,7 @@ struct NodeSourceHost: SourceHost {
   private let registry: FunctionRegistry
   private let aws: FunctionAWS
   private let traffic: FunctionTraffic
+  private let recorder: RequestRecorder
   private let log: NodeLog
   /// Under `tidegate dev`.
   private let console: FunctionLog?
@@ -31,7 +33,8 @@ struct NodeSourceHost: SourceHost {
     let host: NodeSourceHost = NodeSourceHost(
       region: process.first.executeAPI.region, account: process.first.executeAPI.account,
       checkpointArchive: functions.localDataFolder.map { CheckpointFiles(folder: $0) }, link: plane.link, registry: registry,
-      aws: functions.aws, traffic: process.traffic.functions, log: process.log, console: functions.isDevelopment ? functions.log : nil)
+      aws: functions.aws, traffic: process.traffic.functions, recorder: functions.recorder, log: process.log,
+      console: functions.isDevelopment ? functions.log : nil)
     plane.sources.start(host: host, catalog: functions.catalog, replica: plane.store.replica)
   }
 
@@ -41,8 +44,16 @@ struct NodeSourceHost: SourceHost {
     try aws.caller(for: function, service: service, region: region)
   }
 
-  func invoke(_ function: FunctionID, _ request: FunctionRequest) -> FunctionEvent {
-    registry.invokeAndWait(function, request).last ?? .rejected(.unavailable(reason: "the call had no result"))
+  func invoke(_ function: FunctionID, _ request: FunctionRequest, completion: @escaping @Sendable (FunctionEvent) -> Void) {
+    registry.invoke(function, request, completion: completion)
+  }
+
+  func show(_ failure: MessageFailure, of function: String, event: [UInt8], result: [UInt8], duration: Duration) -> Bool {
+    recorder.failCall(
+      function: function, requestID: failure.requestID, reason: failure.detail, event: event, result: result,
+      nanoseconds: UInt64(duration.wholeNanoseconds))
+    console?.write(function: function, "ERROR \(failure.detail)")
+    return console != nil
   }
 
   func count(_ counter: SourceCounter, _ amount: Int, for trigger: FunctionTrigger) {

@@ -113,9 +113,11 @@ final class UploadedFunctions: FunctionRunner {
     }
   }
 
-  func invoke(_ name: String, from origin: ResourceOrigin, _ request: FunctionRequest) -> FunctionEvent {
-    (try? current())?.registry.invokeAndWait(FunctionID(name, from: origin), request).last
-      ?? .rejected(.unavailable(reason: "the call had no result"))
+  func invoke(
+    _ name: String, from origin: ResourceOrigin, _ request: FunctionRequest, completion: @escaping @Sendable (FunctionEvent) -> Void
+  ) {
+    guard let registry = try? current().registry else { return completion(.rejected(.unavailable(reason: "the node is stopping"))) }
+    registry.invoke(FunctionID(name, from: origin), request, completion: completion)
   }
 
   func warmCapacity(of name: String, qualifier: String) -> (calls: Int, failure: String?) {

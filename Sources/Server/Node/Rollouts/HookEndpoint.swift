@@ -43,9 +43,10 @@ final class HookEndpoint: Application, @unchecked Sendable {
       method: request.method, path: String(request.path.dropFirst(prefix.count)), query: request.query, fields: request.fields,
       body: request.body)
     DispatchQueue(label: "hook-call").async { [self, respond = reply.sender] in
-      let response: LocalResponse = services.respond(to: call)
-      slots.signal()
-      respond(response)
+      services.respond(to: call) { [slots] response in
+        slots.signal()
+        respond(response)
+      }
     }
   }
 }

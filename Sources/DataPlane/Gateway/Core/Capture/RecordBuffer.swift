@@ -28,6 +28,8 @@ struct RecordBuffer: Sendable {
 
   func key(ofTrace trace: String) -> UInt64? { traces[trace] }
 
+  func key(ofCall requestID: String) -> UInt64? { entries.first { $0.value.record.calls.contains { $0.requestID == requestID } }?.key }
+
   /// Adds a request that is in flight. End it with `list` or `remove`.
   mutating func open(_ record: RecordedRequest, trace: String) -> UInt64? {
     guard entries.count - listed.count < RecordBuffer.openMax else {

@@ -93,7 +93,7 @@ public struct RecordedRequest: Sendable {
   static let callsMax: Int = 32
 
   public var subject: Subject
-  public let id: String
+  public internal(set) var id: String
   let time: WallTime
   /// `$context.requestId`, which the client and the logs have.
   public var requestID: String = ""
