@@ -1,4 +1,4 @@
-// `tidegate status --can-stop` and `tidegate recover`.
+// `tidegate status --can-stop`, `recover`, `resume` and `members forget`.
 import Runtime
 
 public enum RecordCommands {
@@ -22,6 +22,21 @@ public enum RecordCommands {
     if !broken.isEmpty { print("The code or content of these is missing; upload it again:") }
     for key in broken { print("  \(key.debugDescription)") }
     print("A lost node that returns joins by itself, unless it has later changes. `tidegate status` then reports it.")
+    return 0
+  }
+
+  public static func resume(configuration path: String) -> Int32 {
+    guard let result = call(path, { client throws(AdminClient.Failure) in try client.post("/resume") }) else { return 1 }
+    print(result["was_paused"]?.boolValue == true ? "resumed: triggers and schedules run again" : "triggers and schedules already run")
+    return 0
+  }
+
+  public static func forget(member name: String, configuration path: String) -> Int32 {
+    let body: JSONValue = ["name": .string(name)]
+    guard case .some = call(path, { client throws(AdminClient.Failure) in try client.post("/members/forget", json: body.text()) }) else {
+      return 1
+    }
+    print("forgot \(name). If cluster.seeds has its address, remove it there too.")
     return 0
   }
 

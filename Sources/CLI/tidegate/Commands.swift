@@ -21,7 +21,7 @@ struct Tidegate: ParsableCommand {
       Run.self, Dev.self, Import.self, Invoke.self, Build.self, Token.self, Serve.self, Validate.self, Explain.self, Test.self, Reload.self,
       Healthcheck.self, Tail.self,
       Status.self, Top.self, Stats.self, ListFunctions.self, Members.self, Leave.self, Keys.self, Upgrade.self, CheckUpgrade.self,
-      Backup.self, Restore.self, Recover.self, EventsCommand.self, SchedulesCommand.self, ListKubernetes.self,
+      Backup.self, Restore.self, Resume.self, Recover.self, EventsCommand.self, SchedulesCommand.self, ListKubernetes.self,
       Purge.self, CacheCommand.self, DeploymentsCommand.self, DefinitionCommand.self, TemplateCommand.self,
       OriginCommand.self, VersionCommand.self, Completions.self,
     ])
@@ -101,7 +101,8 @@ struct Healthcheck: ParsableCommand {
 struct Members: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "List the nodes of the cluster as a running node sees them.",
-    discussion: "Connects to the admin address in the configuration file. States: alive, suspect, dead, left.")
+    discussion: "Connects to the admin address in the configuration file. States: alive, suspect, dead, left.",
+    subcommands: [ForgetMember.self])
   @OptionGroup var options: ConfigurationOption
   @Flag(help: "Print JSON.") var json = false
 

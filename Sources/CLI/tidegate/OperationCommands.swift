@@ -29,12 +29,14 @@ struct Backup: ParsableCommand {
     abstract: "Write an archive of the cluster's deployments, function code, keys, quota usage and certificates.",
     discussion: """
       Run it on the machine of any one node; it reads that node's data folder and does not disturb the node. The archive holds secrets. \
-      The configuration file, the cache and the metrics history are not in it.
+      The configuration file, the cache, the metrics history and waiting asynchronous events are not in it. The command prints how \
+      current the archive is, and fails if the node is cut off from its cluster or behind it.
       """)
   @OptionGroup var options: ConfigurationOption
   @Argument(help: "The zip file to create.") var archive: String
+  @Flag(help: "Write the archive anyway if the node is cut off or behind, as after the loss of a majority.") var allowStale: Bool = false
 
-  func run() throws { throw ExitCode(BackupCommand.run(configuration: options.file, archive: archive)) }
+  func run() throws { throw ExitCode(BackupCommand.run(configuration: options.file, archive: archive, allowsStale: allowStale)) }
 }
 
 struct Restore: ParsableCommand {
@@ -48,10 +50,32 @@ struct Restore: ParsableCommand {
   @Argument(help: "A file that `tidegate backup` wrote.") var archive: String
   @Flag(help: "Move existing stores into a subfolder instead of refusing.") var replace: Bool = false
   @Flag(help: "Only check the archive. Needs no configuration.") var verify: Bool = false
+  @Flag(help: "Start with triggers and schedules paused, until `tidegate resume`.") var pauseTriggers: Bool = false
+
+  func validate() throws { if verify && pauseTriggers { throw ValidationError("--verify restores nothing, so it cannot pause triggers.") } }
 
   func run() throws {
-    throw ExitCode(RestoreCommand.run(configuration: options.file, archive: archive, replaces: replace, onlyVerifies: verify))
+    throw ExitCode(
+      RestoreCommand.run(configuration: options.file, archive: archive, replaces: replace, onlyVerifies: verify, pauses: pauseTriggers))
   }
+}
+
+struct Resume: ParsableCommand {
+  static let configuration: CommandConfiguration = CommandConfiguration(
+    abstract: "Resume the triggers and schedules that a restore has paused, on all nodes.")
+  @OptionGroup var options: ConfigurationOption
+
+  func run() throws { throw ExitCode(RecordCommands.resume(configuration: options.file)) }
+}
+
+struct ForgetMember: ParsableCommand {
+  static let configuration: CommandConfiguration = CommandConfiguration(
+    commandName: "forget", abstract: "Remove a dead node from the cluster for good.",
+    discussion: "Run it on any one node. A node that is alive is refused, and one that starts again under this name joins as usual.")
+  @OptionGroup var options: ConfigurationOption
+  @Argument(help: "The node's name.") var name: String
+
+  func run() throws { throw ExitCode(RecordCommands.forget(member: name, configuration: options.file)) }
 }
 
 struct Recover: ParsableCommand {

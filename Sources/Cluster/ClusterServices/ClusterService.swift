@@ -43,6 +43,7 @@ public final class ClusterService: @unchecked Sendable {
   private var thread = pthread_t()
   private var seeds: ControlBox<ClusterSeeds>?
   public let store: ClusterStore
+  public let forgotten: ForgottenMembers
   let tickets: ClusterTickets
   let purges: PurgeService
   let clients: any RegisterClients
@@ -62,12 +63,13 @@ public final class ClusterService: @unchecked Sendable {
   ///   - control: resolves the seeds.
   public init(
     _ configuration: Configuration, _ cluster: Configuration.Cluster, client: SocketAddress?, tickets: TLSTicketKeyRing,
-    purges: PurgeService, clients: any RegisterClients, control: WorkerThread, log: NodeLog
+    purges: PurgeService, clients: any RegisterClients, mirror: RegisterMirror, control: WorkerThread, log: NodeLog
   ) throws {
     self.clients = clients
     self.log = log
     self.purges = purges
     name = cluster.name
+    forgotten = ForgottenMembers(mirror, ownName: configuration.node.name)
     var random = SeededRandom.fromSystem()
     guard let bind = SocketAddress(cluster.listen.description) else {
       throw Fault(description: "cluster.listen: \(cluster.listen) is not an address")
@@ -231,7 +233,29 @@ public final class ClusterService: @unchecked Sendable {
   public var otherSeeds: ClusterSeeds.Answers { state.withLock { $0.otherSeeds } }
 
   /// The names of members that should be there and are not.
-  public func missingPeers(_ status: GossipStatus) -> [String] { state.withLock { $0.known }.missing(from: status.members) }
+  public func missingPeers(_ status: GossipStatus) -> [String] {
+    state.withLock { $0.known }.missing(from: status.members).filter { !forgotten.contains($0) }
+  }
+
+  /// Blocks until the shared state, which is otherwise written once a second, is on disk.
+  /// - Returns: why it is not.
+  public func storeState() -> String? {
+    let done: DispatchSemaphore = DispatchSemaphore(value: 0)
+    loop.post { [purges, store] loop in
+      loop.keepFacts()
+      purges.after { store.after { done.signal() } }
+    }
+    return done.wait(timeout: .now() + .seconds(10)) == .success ? store.fault : "the cluster's state was not written in time"
+  }
+
+  /// The name of a running node among the seeds and the last known peers. It blocks, and does not join the cluster.
+  public static func runningMember(_ cluster: Configuration.Cluster, data: String) throws -> String? {
+    let known: KnownPeers = KnownPeers(try DataFile.read(data + "/" + KnownPeers.fileName, bytesMax: 64 << 20) ?? [])
+    let addresses: [SocketAddress] = known.peers.map(\.address) + cluster.seeds.compactMap { SocketAddress($0) }
+    let members: [MemberStatement]? = ClusterScout.members(
+      at: Array(addresses.prefix(64)), ring: try ring(cluster), cluster: cluster.name, within: 3_000_000_000)
+    return members?.first?.record.name
+  }
 
   func remember(_ status: GossipStatus) {
     if let known = state.withLock({ $0.known.update(status.members) ? $0.known : nil }) { store.keep(known) }

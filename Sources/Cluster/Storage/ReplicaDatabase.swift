@@ -51,10 +51,12 @@ public final class ReplicaDatabase: RecordDisk, @unchecked Sendable {
   }
 
   /// Makes the node found a cluster with the restored records in `data` when it starts.
-  public static func markRestored(data: String, keys: StorageKeys) throws {
+  public static func markRestored(data: String, keys: StorageKeys, pausesTriggers: Bool) throws {
     let disk: ReplicaDatabase = try ReplicaDatabase(.controlPlane, data: data, keys: keys)
     defer { disk.close() }
-    if disk.database != nil { try disk.write(.restoreMark) }
+    guard disk.database != nil || pausesTriggers else { return }
+    try disk.write(.restoreMark)
+    try disk.write(RestorePause.batch(isPaused: pausesTriggers, for: disk.view()))
   }
 
   public func close() {

@@ -112,7 +112,7 @@ extension AdminApplication {
       JSONMember("certificates", certificates),
       JSONMember("changes", .array(source.recentChanges().map(AdminViews.change))),
       JSONMember("problems", ChangeViews.problems(source.problems())),
-      JSONMember("warnings", ChangeViews.list(controlPlane?.warnings ?? [])),
+      JSONMember("warnings", ChangeViews.list((source.maintenance?.warnings ?? []) + (controlPlane?.warnings ?? []))),
     ])
   }
 }

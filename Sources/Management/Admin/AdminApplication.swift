@@ -254,6 +254,7 @@ public final class AdminApplication: Application, @unchecked Sendable {
       return .now(ClusterViews.members(identity, source.cluster(), format))
     case .records: return .later { [source] send in source.offload { send(AdminViews.response(source.recordReport(), format)) } }
     case .recover: return .later { [source] send in source.offload { send(source.recoverRecords()) } }
+    case .forgetMember, .prepareBackup, .resume: return MaintenanceAPI.answer(path, request, source)
     case .ring:
       guard let key = AdminPath.value(of: "key", in: request.query) else {
         return .now(ClusterViews.shares(source.placement(of: []), source.cluster(), identity, format))

@@ -55,6 +55,9 @@ extension AdminPath {
     case .records:
       [("leader", "string?"), ("voters", "array"), ("followers", "array"), ("can_stop", "boolean"), ("reasons_not_to_stop", "array")]
     case .recover: [("lost_voters", "integer"), ("records_without_upload", "array")]
+    case .forgetMember: [("forgotten", "string")]
+    case .prepareBackup: [("current", "boolean"), ("unreachable", "array")]
+    case .resume: [("was_paused", "boolean")]
     case .leave: [("left", "boolean")]
     case .purge: [("purged", "object"), ("id", "string"), ("applied", "array"), ("awaited", "array")]
     case .createKey, .changeKey, .rotateKey: [("name", "string"), ("enabled", "boolean"), ("plans", "array"), ("in_file", "boolean")]

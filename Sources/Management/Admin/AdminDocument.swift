@@ -84,7 +84,7 @@ extension AdminPath {
     case .changeKey: return object(["name": text, "plans": plans, "enabled": ["type": "boolean"]], needed: ["name"])
     case .putIdentity, .deleteIdentity, .createAccessKey, .createSession: return IdentityRequests.schema(of: self)
     case .retryEvents, .deleteEvents, .runSchedule: return EventViews.schema(of: self)
-    case .rotateKey, .deleteKey: return object(["name": text], needed: ["name"])
+    case .rotateKey, .deleteKey, .forgetMember: return object(["name": text], needed: ["name"])
     case _: return InspectionSchemas.body(of: self)
     }
   }

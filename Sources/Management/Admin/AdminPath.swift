@@ -18,6 +18,9 @@ public enum AdminPath: String, CaseIterable, Sendable {
   case upstreams = "/upstreams"
   case connections = "/connections"
   case members = "/members"
+  case forgetMember = "/members/forget"
+  case prepareBackup = "/backup/prepare"
+  case resume = "/resume"
   case records = "/records"
   case recover = "/records/recover"
   case ring = "/ring"
@@ -80,7 +83,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
     case .requests, .functionStates, .stacks, .stageDocument, .firewall, .firewallSamples: false
     case .logLevel, .reload, .drain, .upgrade, .leave, .purge, .extendQuota, .createKey, .changeKey, .rotateKey, .deleteKey, .importKeys,
       .putIdentity, .deleteIdentity, .createAccessKey, .createSession, .flushAuthorizers, .retryEvents, .deleteEvents, .runSchedule,
-      .recover:
+      .recover, .forgetMember, .prepareBackup, .resume:
       true
     case .index, .document, .health, .readiness, .metrics, .statistics, .upstreams, .connections, .members, .ring, .keys, .cache, .limits,
       .usage, .configuration, .deployments, .apis, .stages, .functions, .certificates, .errors, .overview, .page, .authorizers, .identities,
@@ -109,6 +112,9 @@ public enum AdminPath: String, CaseIterable, Sendable {
     case .upstreams: "Every endpoint in detail."
     case .connections: "Client connections, those with the longest-running requests first: /connections?limit=100."
     case .members: "Every node known to this one, with its state."
+    case .forgetMember: "Removes a dead member on all nodes: {\"name\":…}."
+    case .prepareBackup: "Brings this node's data folder up to date with the cluster, or returns why it cannot."
+    case .resume: "Starts the triggers and schedules that a restore has paused, on all nodes."
     case .records: "The leader and the voters of the management APIs' records, and whether this node can be stopped safely."
     case .recover: "After most voters are lost for good, makes the cluster take changes again with the records of this node."
     case .ring: "Each node's share of the keys. With ?key= and a URL or a key from /cache, the nodes for that key, owner first."

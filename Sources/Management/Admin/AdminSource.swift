@@ -72,6 +72,7 @@ public protocol AdminSource: AnyObject, Sendable {
   func functions() -> CatalogTable<CatalogFunction>
   var asyncCalls: AsyncCalls? { get }
   var scheduler: Scheduler? { get }
+  var maintenance: (any Maintenance)? { get }
 
   /// The routes that are served, with their pipeline steps.
   func routeOutlines() -> [RouteOutline]
@@ -187,6 +188,7 @@ public protocol AdminSource: AnyObject, Sendable {
 extension AdminSource {
   public var asyncCalls: AsyncCalls? { nil }
   public var scheduler: Scheduler? { nil }
+  public var maintenance: (any Maintenance)? { nil }
 }
 
 /// A change that collects the other nodes' confirmations by itself.

@@ -110,6 +110,7 @@ private struct StandaloneLink: RecordLink {
   let membership: RecordMembership = RecordMembership(own: RecordNode(id: 0, name: "memory"))
   let notice: [UInt8]? = nil
 
+  func publish(voterNames: [String]) {}
   func publish(notice: [UInt8]) {}
 
   func send(_: RecordRequest, _: [UInt8], to: UInt64, timeout: Duration, completion: @escaping @Sendable (RecordResponse) -> Void) {

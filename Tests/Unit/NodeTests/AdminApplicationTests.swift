@@ -31,7 +31,7 @@ struct AdminApplicationTests {
     "answers have the members that the OpenAPI document names",
     arguments: AdminPath.allCases.filter {
       $0.answerMembers != nil && !$0.isProbe && !needingNode.contains($0)
-        && ![.createAccessKey, .createSession, .records, .recover].contains($0)
+        && ![.createAccessKey, .createSession, .records, .recover, .forgetMember, .prepareBackup, .resume].contains($0)
     })
   func answers(_ path: AdminPath) throws {
     let fixture = AdminFixture()

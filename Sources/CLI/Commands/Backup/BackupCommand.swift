@@ -2,13 +2,15 @@
 import Config
 import Foundation
 import Functions
+import Node
 import Storage
 
 public enum BackupCommand {
-  public static func run(configuration path: String, archive: String) -> Int32 {
+  /// - Parameter allowsStale: write the archive even if the node is cut off or behind.
+  public static func run(configuration path: String, archive: String, allowsStale: Bool) -> Int32 {
     guard let (configuration, _) = NodeCommands.load(path) else { return 1 }
     do {
-      let manifest: BackupManifest = try write(configuration, to: archive)
+      let manifest: BackupManifest = try write(configuration, to: archive, allowsStale: allowsStale)
       print("wrote \(archive): \(manifest.summary)")
       print("The archive holds secrets. The configuration, the cluster keys and the storage keys are not in it; back them up separately.")
       return 0
@@ -17,7 +19,7 @@ public enum BackupCommand {
 
   static func message(of error: any Error) -> String { error is CocoaError ? error.localizedDescription : "\(error)" }
 
-  private static func write(_ configuration: Configuration, to archive: String) throws -> BackupManifest {
+  private static func write(_ configuration: Configuration, to archive: String, allowsStale: Bool) throws -> BackupManifest {
     let data: String = configuration.node.data
     guard try DataFile.status(data) != nil else {
       throw BackupError("the data folder \(data) does not exist; run this command on the machine of a node that has been started")
@@ -29,21 +31,26 @@ public enum BackupCommand {
       throw BackupError(
         "\(pending.joined(separator: ", ")) in \(data) would not be encrypted with the first of node.storage_keys; restart the node first")
     }
-    // A node that is starting or excluded from its cluster may lack recent changes.
-    if let readiness = try? AdminClient(configuration).get("/readyz"), readiness.status != 200 {
-      NodeCommands.complain("warning: the node is not ready, so it may lack the cluster's latest changes")
+    let assessment: BackupAssessment = try BackupAssessment(configuration)
+    if case .stale(let reason) = assessment.state, !allowsStale {
+      throw BackupError(
+        "this node is cut off or behind: \(reason)\nRun the command on another node, or pass --allow-stale to back up what this one has.")
     }
     let work: String = "\(archive).partial-\(getpid())"
     guard mkdir(work, 0o700) == 0 else { throw DataFile.Fault(cannot: "create", archive) }
     defer { try? FileManager.default.removeItem(atPath: work) }
     try PrivateFiles.createFolder(work + "/data")
     let manifest = BackupManifest(
-      node: configuration.node.name, time: Date().ISO8601Format(), entries: try DataSnapshot(source: data, target: work + "/data").take())
+      node: configuration.node.name, time: Date().ISO8601Format(), entries: try DataSnapshot(source: data, target: work + "/data").take(),
+      notes: assessment.notes)
     let packed: String = work + "/archive.zip"
     try BackupArchive.write(manifest, from: work + "/data", to: packed)
     try CodeFile.sync(packed)
     guard chmod(packed, 0o600) == 0, rename(packed, archive) == 0 else { throw DataFile.Fault(cannot: "create", archive) }
     try CodeFile.sync(PrivateFiles.parent(of: archive))
+    do { if case .current = assessment.state { try BackupSite.recordSuccess(data: data) } } catch {
+      NodeCommands.complain("warning: the node's metrics will not show this backup: \(error)")
+    }
     return manifest
   }
 }
@@ -54,5 +61,10 @@ extension BackupManifest {
     BackupManifest.stores.filter { store in entries.contains { $0.path == store || $0.path.hasPrefix(store + "/") } }
   }
 
-  var summary: String { "node \(node) at \(time), " + (entries.isEmpty ? "no stored state" : presentStores.joined(separator: ", ")) }
+  /// An archive's texts must not control the terminal.
+  var summary: String {
+    let contents: String = "node \(node) at \(time), " + (entries.isEmpty ? "no stored state" : presentStores.joined(separator: ", "))
+    let lines: [String] = [contents] + (notes ?? [])
+    return lines.map { EventCommands.cell(.string($0)) }.joined(separator: "\n")
+  }
 }

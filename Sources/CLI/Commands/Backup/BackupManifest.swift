@@ -38,6 +38,8 @@ struct BackupManifest: Codable {
   var node: String
   var time: String
   var entries: [Entry]
+  /// How current the backup is, and what it leaves out. Releases up to 0.3.0 wrote none.
+  var notes: [String]?
 
   /// Checks what a restore relies on, above all that no path leaves its store.
   func validate() throws(BackupError) {

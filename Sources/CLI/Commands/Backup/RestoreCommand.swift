@@ -8,11 +8,12 @@ public enum RestoreCommand {
   /// - Parameters:
   ///   - replaces: move existing stores aside instead of refusing.
   ///   - onlyVerifies: check the archive and change nothing.
-  public static func run(configuration path: String, archive: String, replaces: Bool, onlyVerifies: Bool) -> Int32 {
+  ///   - pauses: keep triggers and schedules paused until `tidegate resume`.
+  public static func run(configuration path: String, archive: String, replaces: Bool, onlyVerifies: Bool, pauses: Bool) -> Int32 {
     let configuration: Configuration? = onlyVerifies ? nil : NodeCommands.load(path)?.0
     guard onlyVerifies || configuration != nil else { return 1 }
     do {
-      if let configuration { try restore(archive, configuration, replaces: replaces) } else { try verify(archive) }
+      if let configuration { try restore(archive, configuration, replaces: replaces, pauses: pauses) } else { try verify(archive) }
       return 0
     } catch { return NodeCommands.fail(BackupCommand.message(of: error)) }
   }
@@ -24,7 +25,7 @@ public enum RestoreCommand {
     for key in StorageEncryption(folder: work).neededKeys { print("A restore needs the storage key \(key).") }
   }
 
-  private static func restore(_ archive: String, _ configuration: Configuration, replaces: Bool) throws {
+  private static func restore(_ archive: String, _ configuration: Configuration, replaces: Bool, pauses: Bool) throws {
     let data: String = configuration.node.data
     let client = AdminClient(configuration, timeoutSeconds: 3)
     if (try? client.get("/healthz")) != nil { throw BackupError("a node is running at \(client.address); stop it before a restore") }
@@ -48,14 +49,20 @@ public enum RestoreCommand {
       throw BackupError("cannot restore from \(archive): it is \(reason). Nothing was changed. Add the missing key to node.storage_keys.")
     }
     try encryption.convert(to: configuration.node.storage)
-    try ReplicaDatabase.markRestored(data: work, keys: configuration.node.storage)
+    try ReplicaDatabase.markRestored(data: work, keys: configuration.node.storage, pausesTriggers: pauses)
+    // The pause may have created a store that the archive lacks.
+    let restored: [String] = try BackupManifest.stores.filter { try DataFile.status(work + "/" + $0) != nil }
     let aside: String = "\(data)/before-restore-\(Int(Date().timeIntervalSince1970))"
     for store in displaced { try move(store, from: data, to: aside) }
-    for store in manifest.presentStores { try move(store, from: work, to: data) }
-    if let folder, geteuid() == 0 { try giveToOwner(of: folder, manifest.presentStores, in: data) }
+    for store in restored { try move(store, from: work, to: data) }
+    if let folder, geteuid() == 0 { try giveToOwner(of: folder, restored, in: data) }
     try CodeFile.sync(data)
     print("restored into \(data): \(manifest.summary)")
     if !displaced.isEmpty { print("The previous stores are in \(aside).") }
+    print(
+      pauses
+        ? "Triggers and schedules are paused on all nodes until you run `tidegate resume`."
+        : "Triggers and schedules run as soon as the node starts. To prevent that, restore with --pause-triggers.")
     print("Start this node first. Then start the others with empty data folders; they copy the state from this one.")
   }
 

@@ -24,10 +24,15 @@ public struct RecordMembership: Sendable {
   public var silentSeeds: [String] = []
   /// The addresses of members that have left on purpose, in the form of `silentSeeds`.
   public var departedSeeds: [String] = []
+  /// The names of the voters, as a leader last published them. They outlast a restart.
+  public var voterNames: [String] = []
   /// Why this node must take no part at all, such as that it has left its cluster.
   public var exclusion: String?
 
   public init(own: RecordNode) { self.own = own }
+
+  /// The voters that are not running, even if they were stopped on purpose.
+  var absentVoters: [String] { voterNames.filter { name in name != own.name && !peers.contains { $0.name == name } } }
 
   /// Why the live nodes may be only a minority of the cluster, so that others could found it too. Nil if they are a majority.
   var minorityReason: String? {

@@ -44,6 +44,8 @@ public protocol RecordLink: Sendable {
   /// A short value that gossip spreads, so that it also reaches a node whose peer link is broken.
   var notice: [UInt8]? { get }
   func publish(notice: [UInt8])
+  /// Sets `RecordMembership.voterNames` on all nodes.
+  func publish(voterNames: [String])
   /// Has another node run `RecordReplica.respond`.
   func send(
     _ request: RecordRequest, _ body: [UInt8], to node: UInt64, timeout: Duration, completion: @escaping @Sendable (RecordResponse) -> Void)

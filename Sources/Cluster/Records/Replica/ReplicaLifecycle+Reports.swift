@@ -27,9 +27,10 @@ extension ReplicaLifecycle {
     return "This node cannot read or change the cluster's records: \(ReplicaLifecycle.leaderlessness(survey)). Nothing was changed."
   }
 
-  private static func leaderlessness(_ survey: ReplicaSurvey) -> String {
+  static func leaderlessness(_ survey: ReplicaSurvey) -> String {
     let present: Int = survey.voters.count { survey.name(of: $0) != nil }
-    let missing: String = survey.membership.missing.isEmpty ? "" : " (no contact with \(survey.membership.missing.joined(separator: ", ")))"
+    let absent: [String] = survey.membership.absentVoters.isEmpty ? survey.membership.missing : survey.membership.absentVoters
+    let missing: String = absent.isEmpty ? "" : " (waiting for \(absent.joined(separator: ", ")))"
     // If most voters seem to be here, this node's list of them is out of date.
     let count: String =
       2 * present > survey.voters.count || survey.voters.isEmpty ? "" : ", and \(present) of \(survey.voters.count) voters are reachable"
@@ -108,7 +109,14 @@ extension ReplicaLifecycle {
     ]
   }
 
-  private var lastChange: JSONValue {
+  /// Why this node lacks uploads. It waits a few seconds for those that are being fetched.
+  public func uploadLag() -> String? {
+    records.observers.flush()
+    Waiting.until(within: .seconds(10), every: .milliseconds(50)) { uploads.isComplete }
+    return uploads.missingCount == 0 ? nil : "this node lacks \(uploads.missingCount) of the cluster's uploads"
+  }
+
+  public var lastChange: JSONValue {
     guard let stamp = try? records.value(ClusterRecord.changed.description)?.stamp else { return .null }
     return ["time": .string(stamp.time.rfc3339), "node": .string(stamp.nodeName)]
   }

@@ -14,6 +14,8 @@ public final class ReplicaLifecycle: Sendable {
     var rivals: String = ""
     var leader: ReplicaID = 0
     var leaderTime: MonotonicTime = Waiting.now
+    /// What this node has published since it became the leader.
+    var voterNames: [String] = []
   }
 
   /// How long a start waits for a leader. With the wait for the seeds before it, that is under ten seconds.
@@ -68,7 +70,10 @@ public final class ReplicaLifecycle: Sendable {
     }
     guard survey.hasCluster else { return }
     guard waitForRecords(isCancelled) else {
-      if !isCancelled() { log(.warning, "cannot get the cluster's current records; serving the stored ones until that is possible") }
+      let reason: String? = directory.survey.leader == nil ? ReplicaLifecycle.leaderlessness(directory.survey) : nil
+      if !isCancelled() {
+        log(.warning, "cannot get the cluster's current records; serving the stored ones until that is possible", reason)
+      }
       // A node without records is about to borrow some, which must be compiled before it listens.
       Waiting.until(within: .seconds(30)) { directory.survey.lender == nil || driver.summary.failure != nil || isCancelled() }
       return
@@ -153,6 +158,16 @@ public final class ReplicaLifecycle: Sendable {
     }
     if before.rivals != rivals && !rivals.isEmpty { log(.error, "two clusters have met", ReplicaLifecycle.separation(survey)) }
     if before.leader != own.leader && own.isLeader { log(.info, "this node leads the record store") }
+    publishVoterNames(survey)
+  }
+
+  /// The log has only the voters' IDs. Their names let a node that starts without a majority report which nodes it needs.
+  private func publishVoterNames(_ survey: ReplicaSurvey) {
+    guard survey.own.isLeader else { return state.withLock { $0.voterNames = [] } }
+    let running: [String] = survey.voters.compactMap(survey.name)
+    let earlier: [String] = running.count < survey.voters.count ? survey.membership.voterNames.filter { !running.contains($0) } : []
+    let names: [String] = (running + earlier).prefix(2 * VoterPlan.votersMax).sorted()
+    if state.withLock({ exchange(&$0.voterNames, with: names) }) != names { directory.link.publish(voterNames: names) }
   }
 
   // MARK: stopping

@@ -116,6 +116,10 @@ public final class Scheduler: Sendable {
 
   private func tick(_ previous: FiringPlanner) {
     guard let observer = state.withLock({ $0.observer }) else { return }
+    // The records stay as they are, so that missed times catch up as they do after an outage.
+    if driver.catalog.read({ $0.areTriggersPaused }) {
+      return thread.asyncAfter(deadline: .now() + .seconds(1)) { [self] in tick(FiringPlanner()) }
+    }
     var planner: FiringPlanner = previous
     let (records, now): (FiringRecords, Int) = (driver.firings, now)
     let enabled: [String: Item] = Dictionary(items.filter(\.entry.value.isEnabled).map { ($0.key, $0) }) { first, _ in first }

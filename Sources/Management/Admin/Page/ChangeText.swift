@@ -9,7 +9,7 @@ enum ChangeText {
     .deleteKey: "API key deleted", .importKeys: "API keys imported", .flushAuthorizers: "Authorizer results dropped",
     .putIdentity: "IAM change", .deleteIdentity: "IAM deletion", .createAccessKey: "Access key created",
     .createSession: "Temporary credentials", .recover: "Records recovered", .startCapture: "Capture started",
-    .stopCapture: "Capture stopped",
+    .stopCapture: "Capture stopped", .forgetMember: "Member forgotten", .prepareBackup: "Backup", .resume: "Triggers resumed",
   ]
 
   /// - Parameters:

@@ -22,6 +22,8 @@ final class ControlPlaneLink: RecordLink {
 
   func publish(notice: [UInt8]) { mirror.write("records", notice) }
 
+  func publish(voterNames: [String]) { mirror.write("voters", Array(voterNames.joined(separator: "\n").utf8)) }
+
   func connect(_ cluster: ClusterService, _ cache: CacheService) {
     own.withLock { ($0.id, $0.generation) = (StableHash.avalanche(cluster.identity.id.value), cluster.identity.generation) }
     services.withLock { $0 = (cluster, cache) }
@@ -49,6 +51,7 @@ final class ControlPlaneLink: RecordLink {
     membership.answeredSeeds = seeds.addresses.filter(addresses.contains).map(\.description)
     membership.silentSeeds = seeds.addresses.filter { !addresses.contains($0) }.map(\.description) + seeds.unresolved
     membership.departedSeeds = status.members.filter { $0.state == .left }.map(\.record.peer.description)
+    membership.voterNames = (mirror["voters"] ?? []).split(separator: UInt8(ascii: "\n")).map { String(decoding: $0, as: UTF8.self) }
     membership.missing = cluster.missingPeers(status)
     membership.exclusion = membership.exclusion ?? cluster.exclusion(status)
     if membership.exclusion != nil { membership.peers = [] }

@@ -56,6 +56,8 @@ final class ControlPlaneNode: Sendable {
       try RecordReplica(disk: disks[0], uploadDisk: disks[1], link: link, log: recordLog)
     }
     store = RecordStore(replica)
+    // Before the observers that add triggers to the catalog.
+    NodeMaintenance.followPause(replica.records, catalog: server.catalog, log: log)
     events = try AsyncService(configuration, catalog: server.catalog, records: store)
     collector = BlobCollector(store)
     logs.attach(StoredLogGroups(store), node: configuration.node, log: log)
@@ -71,6 +73,9 @@ final class ControlPlaneNode: Sendable {
     managed.follow(process.state)
     keys.follow(process.state)
     registerServices(process)
+    process.state.statistics.include({ [catalog = process.state.catalog, data = process.first.node.data] in
+      NodeMaintenance.families(catalog, data: data)
+    })
     retries.withLock { [own = process.compiler.functions.uploaded.retries] in $0 = own }
   }
 

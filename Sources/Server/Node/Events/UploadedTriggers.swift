@@ -13,7 +13,7 @@ enum UploadedTriggers {
       order.withLock { _ in
         for key in keys {
           let trigger: FunctionTrigger? = (try? records?.read(key)).flatMap(FunctionTrigger.init(json:))
-          catalog.update { $0.triggers.set(trigger, id: String(key.dropFirst(TriggerRecord.prefix.count)), from: .awsAPI) }
+          catalog.update { $0.setTrigger(trigger, id: String(key.dropFirst(TriggerRecord.prefix.count)), from: .awsAPI) }
         }
       }
     }

@@ -267,7 +267,7 @@ public final class FunctionService {
       calledThrough: compiled.deployments.localFunctions.compactMap { $0 as? FunctionHandle }, context: context)
     uploaded.use(compiled)
     let filed: [CatalogEntry<FunctionTrigger>] = node.configuration.functions.triggers.map { .init(id: $0.id, origin: .file, value: $0) }
-    catalog.update { $0.triggers.replace(from: { $0.isConfigured && !kept.contains($0) }, with: filed + node.stacks.triggers) }
+    catalog.update { $0.replaceTriggers(from: { $0.isConfigured && !kept.contains($0) }, with: filed + node.stacks.triggers) }
   }
 
   /// The code of the configuration's functions, including the workers that a refused stack keeps.

@@ -314,7 +314,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
   func setCluster(_ service: ClusterService) { clusterService.withLock { $0 = service } }
 
   func cluster() -> ClusterView? {
-    clusterService.withLock { $0 }.map { ClusterView(name: $0.name, status: $0.loop.status, keys: $0.keyIDs) }
+    clusterService.withLock { $0 }.map { ClusterView(name: $0.name, status: $0.forgotten.removed(from: $0.loop.status), keys: $0.keyIDs) }
   }
 
   func requestLeave(_ completion: @escaping @Sendable () -> Void) {

@@ -321,7 +321,7 @@ final class ServingProcess {
     let client = configuration.listeners.first.flatMap { SocketAddress($0.address.description) }
     let clients = NodeRegisterClients(deployments: deployments, keys: keys, export: export, authorizers: state.authorizers)
     let service = try ClusterService(
-      configuration, settings, client: client, tickets: compiler.clusterTickets, purges: purges, clients: clients,
+      configuration, settings, client: client, tickets: compiler.clusterTickets, purges: purges, clients: clients, mirror: state.mirror,
       control: control, log: log)
     cluster = service
     limiters.join(service.loop)
