@@ -6,7 +6,7 @@ public enum Shown {
     var shown = ""
     for (count, scalar) in text.unicodeScalars.enumerated() {
       if count == 80 { return shown + "…" }
-      if scalar.value < 0x20 || scalar.value == 0x7F || scalar.properties.generalCategory == .control {
+      if TerminalText.isControl(scalar) {
         shown += "\\u{\(String(scalar.value, radix: 16))}"
       } else {
         shown.unicodeScalars.append(scalar)

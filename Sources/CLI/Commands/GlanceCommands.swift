@@ -9,7 +9,7 @@ extension NodeCommands {
     guard let (configuration, _) = load(path) else { return 1 }
     do throws(AdminClient.Failure) {
       let glance = try glance(AdminClient(configuration))
-      print(glance.text(), terminator: "")
+      Terminal.output.write(glance.text(), isStyled: glance.isColoured)
       return glance.isWell ? 0 : 1
     } catch { return fail(error.description) }
   }
@@ -41,7 +41,8 @@ extension NodeCommands {
         text = "\(error.description)\n"
       }
       // Written at once: a pipe would keep it back.
-      FileHandle.standardOutput.write(Data(((isTerminal ? "\u{1B}[H\u{1B}[J" : looks > 0 ? "\n" : "") + text).utf8))
+      let separator: String = isTerminal ? "\u{1B}[H\u{1B}[J" : looks > 0 ? "\n" : ""
+      guard Terminal.output.write(separator + text, isStyled: isTerminal) else { return 1 }
       looks += 1
       if let count, looks >= count { return 0 }
       usleep(UInt32(seconds * 1_000_000))

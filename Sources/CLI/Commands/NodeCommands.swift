@@ -232,6 +232,6 @@ public enum NodeCommands {
     return 1
   }
 
-  public static func complain(_ text: String) { FileHandle.standardError.write(Data((text + "\n").utf8)) }
+  public static func complain(_ text: String) { Terminal.error.write(text + "\n") }
   private static func count(_ n: Int, _ what: String) -> String { "\(n) \(what)\(n == 1 ? "" : "s")" }
 }

@@ -4,18 +4,13 @@ import Admin
 import Runtime
 
 enum RecordText {
-  /// Clients choose much of the text, so control characters must not reach the terminal.
-  static func plain(_ text: String) -> String {
-    String(String.UnicodeScalarView(text.unicodeScalars.map { $0.properties.generalCategory == .control && $0 != "\t" ? " " : $0 }))
-  }
-
   static func line(_ request: JSONValue, namesNode: Bool) -> String {
     let parts: [String?] = [
       request[text: "time"].map { String($0.dropFirst(11).prefix(12)) }, namesNode ? request[text: "node"] : nil, request[text: "method"],
       request[text: "path"], request[at: "status"] == 0 ? "aborted" : request[at: "status"].text(), duration(request),
       request[text: "reason"],
     ]
-    return plain(parts.compactMap(\.self).filter { !$0.isEmpty }.joined(separator: " "))
+    return TerminalText.singleLine(parts.compactMap(\.self).filter { !$0.isEmpty }.joined(separator: " "))
   }
 
   static func details(_ request: JSONValue, bodies: Bool) -> [String] {
@@ -44,7 +39,7 @@ enum RecordText {
   }
 
   private static func block(_ label: String, _ texts: [String]) -> [String] {
-    texts.flatMap { $0.split(whereSeparator: \.isNewline) }.map { "  \(label) \(plain(String($0)))" }
+    texts.flatMap { $0.split(whereSeparator: \.isNewline) }.map { "  \(label) \(TerminalText.singleLine(String($0)))" }
   }
 
   private static func duration(_ value: JSONValue) -> String { Figures.milliseconds(value["duration_ms"]?.doubleValue) }

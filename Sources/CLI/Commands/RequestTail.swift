@@ -53,9 +53,9 @@ public struct RequestTail {
           !wanted.members.isEmpty && other.picking(Capture.filterNames).members.contains { wanted[$0.name] != $0.value }
         let hasEndedSomewhere: Bool = nodes.contains { $0[at: "recording"][text: "mode"] == "off" }
         if isNarrower || hasEndedSomewhere || capture.isTrue("bodies") && !other.isTrue("bodies") {
-          return NodeCommands.fail("the running capture \(RecordText.plain(other.text())) does not record all of that; pass --replace")
+          return NodeCommands.fail("the running capture \(other.text()) does not record all of that; pass --replace")
         }
-        NodeCommands.complain("Following the capture that is running, within its own limits: \(RecordText.plain(other.text()))")
+        NodeCommands.complain("Following the capture that is running, within its own limits: \(other.text())")
       } else if running == nil {
         own = try start(client)
       } else {

@@ -1,5 +1,6 @@
 // `tidegate keys storage`: shows how the data folder is encrypted, and which storage keys it still needs.
 import Config
+import Runtime
 import Storage
 
 public enum StorageKeysCommand {

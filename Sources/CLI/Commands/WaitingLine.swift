@@ -2,6 +2,7 @@
 import Dispatch
 import Foundation
 import Glibc
+import Runtime
 
 /// Counts the seconds on standard error, where that is a terminal, and leaves nothing behind.
 final class WaitingLine {
@@ -34,5 +35,5 @@ final class WaitingLine {
     }
   }
 
-  private static func write(_ text: String) { FileHandle.standardError.write(Data(text.utf8)) }
+  private static func write(_ text: String) { Terminal.error.write(text, isStyled: true) }
 }

@@ -25,7 +25,7 @@ public enum TemplateCommands {
       let template = try Template(source, dialect: rules)
       do throws(RenderError) {
         let rendered = try template.render(with: scope)
-        FileHandle.standardOutput.write(Data(rendered.bytes))
+        Terminal.output.write(data: Array(rendered.bytes))
         for (name, value) in [("requestOverride", rendered.overrides.request), ("responseOverride", rendered.overrides.response)] {
           if let value { NodeCommands.complain("$context.\(name) = \(value.text())") }
         }

@@ -74,7 +74,7 @@ public struct OriginServer {
 
   /// A line at once, past any buffer.
   private static func say(_ line: String, _ descriptor: Int32) {
-    let bytes = Array((line + "\n").utf8)
+    let bytes = TerminalText.escaped(Array((line + "\n").utf8))
     _ = write(descriptor, bytes, bytes.count)
   }
 }

@@ -2,6 +2,7 @@
 import ArgumentParser
 import DevTools
 import Foundation
+import Runtime
 
 struct InitCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
@@ -68,7 +69,7 @@ struct InitCommand: ParsableCommand {
         exists
         ? "\(Self.fileName) already exists and was not changed; move it away or run `tidegate init` in another folder\n"
         : "cannot write \(Self.fileName) in the current folder: \(error.localizedDescription)\n"
-      FileHandle.standardError.write(Data(message.utf8))
+      Terminal.error.write(message)
       throw ExitCode.failure
     }
     print(Self.nextSteps)

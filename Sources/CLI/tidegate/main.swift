@@ -22,5 +22,8 @@ do {
 } catch let code as ExitCode {
   exitImmediately(code.rawValue)
 } catch {
-  Tidegate.exit(withError: error)
+  let code: ExitCode = Tidegate.exitCode(for: error)
+  if code.isSuccess { Tidegate.exit(withError: error) }
+  Terminal.error.write(Tidegate.fullMessage(for: error) + "\n")
+  exitImmediately(code.rawValue)
 }

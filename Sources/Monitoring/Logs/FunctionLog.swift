@@ -41,23 +41,27 @@ public final class FunctionLog: @unchecked Sendable {
   /// Adds a line that starts with the function's name. Lambda's runtimes separate the lines of one message with carriage returns.
   public func write(function: String, _ line: String) {
     var line: String = line
-    guard line.withUTF8(FunctionLog.hasControlCharacters) else { return append(line, of: function) }
+    guard line.withUTF8(FunctionLog.mayHaveControls) else { return append(line, of: function) }
     for (index, part) in line.utf8.split(separator: 0x0D).enumerated() {
       write("[\(function)] \(index == 0 ? "" : "  ")\(String(decoding: part, as: UTF8.self))")
     }
   }
 
   /// Adds one line. Control characters other than tabs are replaced, so that a function's output cannot fake or hide other lines.
-  public func write(_ line: String) { append(String(decoding: line.utf8.map { $0 == 0x09 ? $0 : max($0, 0x20) }, as: UTF8.self), of: nil) }
+  public func write(_ line: String) {
+    let spaced: [UInt8] = line.utf8.map { $0 == 0x09 ? $0 : max($0, 0x20) }
+    append(String(decoding: TerminalText.escaped(spaced), as: UTF8.self), of: nil)
+  }
 
-  /// Tabs do not count. Every call of a function logs three lines, so this checks 16 bytes at a time.
-  private static func hasControlCharacters(_ line: UnsafeBufferPointer<UInt8>) -> Bool {
-    guard line.count >= 16 else { return line.contains { $0 < 0x20 && $0 != 0x09 } }
+  /// False for printable ASCII and tabs. Every call of a function logs three lines, so this checks 16 bytes at a time.
+  private static func mayHaveControls(_ line: UnsafeBufferPointer<UInt8>) -> Bool {
+    guard line.count >= 16 else { return line.contains { $0 &- 0x20 >= 0x5F && $0 != 0x09 } }
     var found: SIMDMask<SIMD16<Int8>> = SIMDMask(repeating: false)
     for start in stride(from: 0, to: line.count, by: 16) {
       let bytes: SIMD16<UInt8> = UnsafeRawBufferPointer(line).loadUnaligned(
         fromByteOffset: min(start, line.count - 16), as: SIMD16<UInt8>.self)
-      found .|= (bytes .< SIMD16(repeating: 0x20)) .& (bytes .!= SIMD16(repeating: 0x09))
+      let shifted: SIMD16<UInt8> = bytes &- SIMD16(repeating: 0x20)
+      found .|= (shifted .>= SIMD16(repeating: 0x5F)) .& (bytes .!= SIMD16(repeating: 0x09))
     }
     return any(found)
   }

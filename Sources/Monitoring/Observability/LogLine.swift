@@ -24,7 +24,7 @@ enum LogLine {
     line.write(quoted: from)
     line.write(raw: ",\"message\":")
     line.write(.string(cut(message)))
-    var result = line.bytes
+    var result = TerminalText.escaped(line.bytes)
     let end: StaticString = ",\"cut\":true}\n"
     var isCut = false
     for (key, value) in fields {
@@ -33,7 +33,8 @@ enum LogLine {
       field.write(quoted: key)
       field.write(raw: ":")
       field.write(cut(value))
-      if result.count + field.bytes.count + end.utf8CodeUnitCount > bytesMax { isCut = true } else { result += field.bytes }
+      let shown: [UInt8] = TerminalText.escaped(field.bytes)
+      if result.count + shown.count + end.utf8CodeUnitCount > bytesMax { isCut = true } else { result += shown }
     }
     result += Array((isCut ? end.description : "}\n").utf8)
     return result

@@ -15,7 +15,7 @@ enum MasterLog {
     let time = CrashReport.timestamp(tg_now(CLOCK_REALTIME))
     var text = "{\"time\":\"\(time)\",\"level\":\"\(level.rawValue)\",\"from\":\"master\",\"message\":\(quoted(event))"
     for (name, value) in fields { text += ",\(quoted(name)):\(quoted(value))" }
-    _ = CrashReport.writeAll(STDERR_FILENO, Array((text + "}\n").utf8))
+    _ = CrashReport.writeAll(STDERR_FILENO, TerminalText.escaped(Array((text + "}\n").utf8)))
   }
 
   private static func quoted(_ text: String) -> String { JSONValue.string(text).text() }

@@ -127,7 +127,7 @@ public final class DemoCommand {
     return sigtimedwait(&mask, nil, &timeout) > 0
   }
 
-  private func output(_ text: String) { FileHandle.standardOutput.write(Data((text + "\n").utf8)) }
+  private func output(_ text: String) { Terminal.output.write(text + "\n") }
   private func file(of node: DemoConfiguration) -> String { "\(folder)/\(node.name).yaml" }
   private func pid(of node: DemoConfiguration) -> Int32 { children.first { $0.name == node.name }?.pid ?? 0 }
   private func log(of name: String) -> String { (try? String(contentsOfFile: "\(folder)/\(name).log", encoding: .utf8)) ?? "" }

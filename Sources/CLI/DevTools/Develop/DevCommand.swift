@@ -83,7 +83,7 @@ public enum DevCommand {
   }
 
   /// Prints at once. The node's log starts only when the project has been read.
-  @Sendable static func report(_ line: String) { try? FileHandle.standardOutput.write(contentsOf: Data((line + "\n").utf8)) }
+  @Sendable static func report(_ line: String) { Terminal.output.write(line + "\n") }
 
   /// Accepts a port alone, `localhost`, and port 0 for any free port.
   private static func address(_ text: String) throws(Quantities.Refusal) -> HostPort {

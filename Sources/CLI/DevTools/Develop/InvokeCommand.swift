@@ -1,6 +1,6 @@
 // `tidegate invoke`: calls one function with one event, in a running `tidegate dev` or without a node.
-import AWSWire
 import APIModel
+import AWSWire
 import Builds
 import Catalog
 import CloudFormation
@@ -93,7 +93,7 @@ public struct InvokeCommand {
       let response: HTTPClient.Response = try client.sendAndWait(
         HTTPClient.Request(method: "POST", url: url, body: request.payload, timeout: .seconds(910), bodyBytesMax: 8 << 20))
       guard response.status == 200 else { throw AWSFailure(String(decoding: response.body, as: UTF8.self)) }
-      FileHandle.standardOutput.write(Data(response.body + [0x0A]))
+      Terminal.output.write(data: response.body + [0x0A])
       return response.field("x-amz-function-error") == nil ? 0 : 1
     } catch { throw CompileFault(faults: ["cannot call \(name): \(error)"]) }
   }
@@ -209,7 +209,7 @@ public struct InvokeCommand {
   private func report(_ events: [FunctionEvent]) throws(CompileFault) -> Int32 {
     switch events.last {
     case .completed(let result)?:
-      FileHandle.standardOutput.write(Data(result.payload + [0x0A]))
+      Terminal.output.write(data: result.payload + [0x0A])
       return result.isFunctionError ? 1 : 0
     case .rejected(.throttled)?: throw CompileFault(faults: ["the call was throttled"])
     case .rejected(.payloadTooLarge)?: throw CompileFault(faults: ["the event is larger than Lambda's limit of 6 MB"])

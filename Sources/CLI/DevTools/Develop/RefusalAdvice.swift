@@ -3,6 +3,7 @@ import APIModel
 import Gateway
 import Node
 import Proxy
+import Runtime
 
 struct RefusalAdvice: Sendable {
   let region: String
@@ -20,7 +21,7 @@ struct RefusalAdvice: Sendable {
   /// - Parameter route: the name of the matched route.
   func text(for exchange: ExchangeRef, route: String) -> String? {
     if exchange.pointee.status >= 500, exchange.pointee.status != 501, case let cause = exchange.failureSummary, !cause.isEmpty {
-      return String(cause.map { $0.unicodeScalars.contains { $0.properties.generalCategory == .control } ? " " : $0 })
+      return TerminalText.singleLine(cause)
     }
     guard [401, 403, 501].contains(exchange.pointee.status) else { return nil }
     guard let (error, reason) = exchange.gatewayError else {

@@ -33,7 +33,7 @@ public struct ExternalCommand: Sendable, CustomStringConvertible {
   /// The command as one would type it.
   public var description: String {
     let isScript: Bool = arguments.count == 3 && arguments.starts(with: ["/bin/sh", "-c"])
-    return ExternalCommand.printable(isScript ? arguments[2] : arguments.map(ExternalCommand.quoted).joined(separator: " "))
+    return TerminalText.singleLine(isScript ? arguments[2] : arguments.map(ExternalCommand.quoted).joined(separator: " "))
   }
 
   /// - Parameter progress: gets each line of standard output and standard error that is not empty.
@@ -47,7 +47,7 @@ public struct ExternalCommand: Sendable, CustomStringConvertible {
     if status == 0 { return result.output }
     let lines: [String] = result.output.split(whereSeparator: \.isNewline).map { $0.trimmingCharacters(in: .whitespaces) }
     let last: String = lines.filter { !$0.isEmpty }.suffix(6).joined(separator: " ")
-    throw FunctionError("exit code \(status)" + (last.isEmpty ? "" : ": " + ExternalCommand.printable(String(last.suffix(600)))))
+    throw FunctionError("exit code \(status)" + (last.isEmpty ? "" : ": " + TerminalText.singleLine(String(last.suffix(600)))))
   }
 
   private func execute(_ progress: (String) -> Void) throws(SystemFault) -> (status: Int?, output: String) {
@@ -60,7 +60,7 @@ public struct ExternalCommand: Sendable, CustomStringConvertible {
     let start: MonotonicTime = SystemTime().monotonic()
     var (output, line, buffer): ([UInt8], [UInt8], [UInt8]) = ([], [], [UInt8](repeating: 0, count: 16 << 10))
     func endLine() {
-      if !line.isEmpty { progress(ExternalCommand.printable(String(decoding: line, as: UTF8.self))) }
+      if !line.isEmpty { progress(TerminalText.singleLine(String(decoding: line, as: UTF8.self))) }
       line = []
     }
     while SystemTime().monotonic() - start < Duration.seconds(timeoutSeconds) {
@@ -80,10 +80,5 @@ public struct ExternalCommand: Sendable, CustomStringConvertible {
     }
     _ = ChildProcess.reap(pid)
     return (nil, "")
-  }
-
-  /// Control characters could hide a part of a command from the user.
-  private static func printable(_ text: String) -> String {
-    String(String.UnicodeScalarView(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 }))
   }
 }

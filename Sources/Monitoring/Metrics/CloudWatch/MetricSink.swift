@@ -45,6 +45,7 @@ final class MetricSink {
   /// Takes lines to be written.
   /// - Returns: false where too many wait already; these are not taken.
   func add(_ text: String) -> Bool {
+    let text: String = TerminalText.escaped(text)
     if waiting.count - sent + text.utf8.count > MetricSink.bytesMax { return false }
     waiting += text.utf8
     return true

@@ -3,6 +3,7 @@ import Config
 import Foundation
 import MasterProcess
 import Proxy
+import Runtime
 
 /// `tidegate serve`, the process that the master starts and starts again.
 public enum Server {
@@ -13,7 +14,7 @@ public enum Server {
   public static func run(configuration path: String, development: DevelopmentMode? = nil) -> Int32 {
     TLSMemory.install()
     guard let link = MasterLink.fromEnvironment() else {
-      FileHandle.standardError.write(Data("tidegate: `serve` is started by `tidegate run`, not by hand\n".utf8))
+      Terminal.error.write("tidegate: `serve` is started by `tidegate run`, not by hand\n")
       return MasterExit.badStart
     }
     if development == nil { SecretsFile(besides: path).applyToProcess() }

@@ -78,7 +78,7 @@ extension TextBuffer {
   private mutating func append(escapedSlowly text: ByteView) {
     var writer = JSONWriter()
     writer.write(quoted: text.bytes)
-    append(writer.bytes.dropFirst().dropLast())
+    append(TerminalText.escaped(writer.bytes).dropFirst().dropLast())
   }
 
   /// Whether one of eight bytes may not stand in a JSON string as it is, or is no ASCII (S. E. Anderson, "Bit Twiddling Hacks": "Determine

@@ -194,6 +194,7 @@ struct ExecutionLines {
     let text = secrets.reduce(text) { $0.replacing($1, with: "***".utf8) }
     let shown = ExecutionLines.cut(text)
     bytes += prefix.utf8
+    let start: Int = bytes.count
     for byte in shown {
       switch byte {
       case 0x0A: bytes += "\\n".utf8
@@ -203,6 +204,7 @@ struct ExecutionLines {
       default: bytes.append(byte)
       }
     }
+    bytes.replaceSubrange(start..., with: TerminalText.escaped(Array(bytes[start...])))
     if shown.count < text.count { bytes += " [TRUNCATED]".utf8 }
     bytes.append(0x0A)
   }
