@@ -33,6 +33,7 @@ public struct FunctionHostOptions: Sendable {
   public var limits: FunctionLimits = FunctionLimits()
   /// Whether functions without isolation also find their files in `/var/task` and `/opt`, if bubblewrap works.
   public var showsLambdaPaths: Bool = false
+  public var startsExtensions: Bool = true
   public var debugger: FunctionDebugger?
 
   public init(isolation: Isolation, stateFolder: String) {

@@ -19,7 +19,15 @@ func testOneInput(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
   checkFaults(result.warnings, input)
   require(load(input) == result, "a second load gives something else")
   if let configuration = result.configuration { check(configuration) }
+  checkSecrets(input)
   return 0
+}
+
+/// As `secrets.env`: each value is read the same when it is quoted and a comment follows it.
+func checkSecrets(_ input: [UInt8]) {
+  for (name, value) in EnvironmentFile(input).variables where !value.utf8.contains(UInt8(ascii: "'")) {
+    require(EnvironmentFile(Array("\(name)='\(value)' # it's a note\n".utf8)).variables == [name: value], "\(name) has changed")
+  }
 }
 
 /// LeakSanitizer does not see references with Swift's own bits in them, such as those in a String, and would report every lazy global.

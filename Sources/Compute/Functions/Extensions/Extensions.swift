@@ -39,12 +39,18 @@ final class Extensions {
 
   var areWaiting: Bool { members.allSatisfy { $0.waiting != nil } }
 
+  /// Ends the message of a failure. Empty if the layers have no extensions.
+  var advice: String {
+    guard runner != nil else { return "" }
+    return "; to run without extensions, set `function_host.extensions: false`, or TIDEGATE_EXTENSIONS=false in the function's environment"
+  }
+
   /// Which extension holds up the process, for the log of a timeout.
   var obstacle: String? {
     if let member = members.first(where: { $0.identifier == nil }) {
-      return "the extension \(Shown.text(member.name)) has not registered under its file name"
+      return "the extension \(Shown.text(member.name)) has not registered under its file name\(advice)"
     }
-    return members.first { $0.waiting == nil }.map { "the extension \(Shown.text($0.name)) has not requested its next event" }
+    return members.first { $0.waiting == nil }.map { "the extension \(Shown.text($0.name)) has not requested its next event\(advice)" }
   }
 
   private var worker: Worker { process.supervisor.worker }
@@ -121,7 +127,7 @@ final class Extensions {
   private func exited(index: Int, status: Int) {
     if members.indices.contains(index) {
       members[index].wantsShutdown = false
-      process.fail(.platform(type: "Extension.Crash", message: "Extension \(members[index].name) exited with status \(status)"))
+      process.fail(.platform(type: "Extension.Crash", message: "Extension \(members[index].name) exited with status \(status)\(advice)"))
     } else {
       runtime = .ended
       process.runtimeExited(status: status)

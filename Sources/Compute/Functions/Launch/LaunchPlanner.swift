@@ -111,7 +111,9 @@ struct LaunchPlanner: Sendable {
   }
 
   private mutating func extensions(_ draft: Draft) throws(FunctionError) -> [String] {
-    guard let place = draft.layout.locate("/opt/extensions") else { return [] }
+    let choice: String = draft.environment.variables["TIDEGATE_EXTENSIONS"] ?? "true"
+    guard let isWanted = Bool(choice) else { throw FunctionError("its variable TIDEGATE_EXTENSIONS must be true or false") }
+    guard options.startsExtensions, isWanted, let place = draft.layout.locate("/opt/extensions") else { return [] }
     var programs: [String] = []
     for name in Files.names(in: place.host).sorted() where name != WebSettings.adapterName && !Files.isFolder("\(place.host)/\(name)") {
       if Files.isExecutable("\(place.host)/\(name)") {

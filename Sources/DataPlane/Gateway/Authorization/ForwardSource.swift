@@ -3,8 +3,9 @@ import APIModel
 import AWSWire
 import Auth
 import Runtime
+import Synchronization
 
-struct ForwardSource: AuthorizerSource {
+final class ForwardSource: AuthorizerSource {
   private static let responseBytesMax: Int = 256 << 10
   private static let cookiesMax: Int = 16
   private static let cookieBytesMax: Int = 32 << 10
@@ -20,6 +21,7 @@ struct ForwardSource: AuthorizerSource {
   let kind: String = "http"
   let takesBearerToken: Bool = false
   private let settings: AuthorizerSettings.Forward
+  private let hasReportedCookies: Atomic<Bool> = Atomic(false)
 
   init(_ settings: AuthorizerSettings.Forward) { self.settings = settings }
 
@@ -36,14 +38,24 @@ struct ForwardSource: AuthorizerSource {
       url: settings.endpoint.url, fields: ForwardSource.headers(of: call.request), timeout: call.timeout,
       bodyBytesMax: ForwardSource.responseBytesMax)
     settings.subrequest?.adapt(&request, to: call.request)
-    call.service.client(trustPath: settings.endpoint.trustPath, pem: settings.endpoint.trustPEM).send(request) { outcome in
+    let service: AuthorizerService = call.service
+    service.client(trustPath: settings.endpoint.trustPath, pem: settings.endpoint.trustPEM).send(request) { [self] outcome in
       switch outcome {
       case .failure(let error): completion(.failed(error.description), nil)
       case .success(let response):
-        let (result, bytes) = result(of: response)
+        let (result, bytes) = self.result(of: response)
+        if case .refreshed = result { reportCookies(to: service) }
         completion(result, settings.subrequest?.cachedStatuses.contains(response.status) == false ? nil : bytes)
       }
     }
+  }
+
+  private func reportCookies(to service: AuthorizerService) {
+    guard settings.reportsCookies, !hasReportedCookies.exchange(true, ordering: .relaxed) else { return }
+    service.warn(
+      "set `pass_cookies: false` on the authorizer to drop them, or `true` to end this warning",
+      subject: "the http authorizer at \(HTTPClient.host(of: settings.endpoint.url) ?? "")",
+      reason: "its Set-Cookie headers are passed to the client")
   }
 
   func response(_ denial: GatewayAnswer, to request: RoutedRequest) -> GatewayAnswer {

@@ -1,13 +1,14 @@
 // Parses variables in the syntax of systemd's `EnvironmentFile=` (systemd.exec(5)), so that a reload sees the same values as a start.
+// Unlike systemd and like a shell, it takes a `#` after an unquoted blank for the start of a comment.
 
-struct EnvironmentFile: Equatable {
-  private(set) var variables: [String: String] = [:]
+package struct EnvironmentFile: Equatable {
+  package private(set) var variables: [String: String] = [:]
   /// The numbers of the lines that are neither an assignment nor a comment. systemd ignores them too.
   private(set) var ignoredLines: [Int] = []
   /// The line of the assignment whose quote is still open at the end of the file. systemd accepts the value too.
   private(set) var unclosedLine: Int?
 
-  init(_ bytes: [UInt8]) {
+  package init(_ bytes: [UInt8]) {
     var reader: Reader = Reader(rest: bytes[...])
     while true {
       _ = reader.take { Reader.isBlank($0) || Reader.isLineEnd($0) }
@@ -64,7 +65,7 @@ struct EnvironmentFile: Equatable {
     private mutating func value() -> [UInt8] {
       var value: [UInt8] = []
       while true {
-        _ = take(while: Reader.isBlank)
+        if !take(while: Reader.isBlank).isEmpty, skipComment() { return value }
         guard let quote = next(if: { $0 == UInt8(ascii: "'") || $0 == UInt8(ascii: "\"") }) else { return value + unquoted() }
         while let byte = next(if: { $0 != quote }) {
           guard byte == Reader.backslash, quote == UInt8(ascii: "\"") else {
@@ -77,6 +78,8 @@ struct EnvironmentFile: Equatable {
       }
     }
 
+    private mutating func skipComment() -> Bool { rest.first == UInt8(ascii: "#") && !take(while: { !Reader.isLineEnd($0) }).isEmpty }
+
     private mutating func unquoted() -> [UInt8] {
       var value: [UInt8] = []
       var lengthWithoutBlanks: Int = 0
@@ -86,7 +89,7 @@ struct EnvironmentFile: Equatable {
         } else if let escaped = next(), !Reader.isLineEnd(escaped) {
           value.append(escaped)
         }
-        if !Reader.isBlank(byte) { lengthWithoutBlanks = value.count }
+        if !Reader.isBlank(byte) { lengthWithoutBlanks = value.count } else if skipComment() { break }
       }
       return Array(value.prefix(lengthWithoutBlanks))
     }

@@ -1,5 +1,6 @@
 // The optional file `secrets.env` beside a configuration file. It is read whenever the configuration is, unlike a process's environment.
 import Foundation
+import Runtime
 
 public struct SecretsFile: Codable, Equatable {
   public struct Warning: Codable, Equatable {
@@ -16,22 +17,29 @@ public struct SecretsFile: Codable, Equatable {
   private static let startupPrefixes: [String] = ["AWS_", "SSL_CERT_", "OPENSSL_", "PIP_", "LD_"]
   private static let startupNames: Set<String> = ["PATH", "HOME", "TZ", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"]
   private static let warningsMax: Int = 10
+  /// The environment that this process was started with. Reading the file sets it, before the file can change the environment.
+  private static let inherited: [String: String] = ProcessInfo.processInfo.environment
 
   public let path: String
   /// Empty if there is no file. Nil if it cannot be read; systemd may still have read it, as root.
-  public let variables: [String: String]?
+  public private(set) var variables: [String: String]?
   public private(set) var warnings: [Warning] = []
 
   public init(besides configuration: String) {
     let path: String = NamedFile.resolve("secrets.env", besides: configuration)
     self.path = path
+    read()
+    resolveConflicts(with: SecretsFile.inherited, configuration: configuration)
+  }
+
+  private mutating func read() {
     guard access(path, F_OK) == 0 else {
       variables = [:]
       return
     }
     switch NamedFile.read(path, bytesMax: NamedFile.bytesMax) {
     case .success(let bytes):
-      let file: EnvironmentFile = EnvironmentFile(bytes)
+      let file: EnvironmentFile = EnvironmentFile((try? SourceText.utf8(bytes)) ?? bytes)
       variables = file.variables
       warnings = file.ignoredLines.prefix(SecretsFile.warningsMax).map {
         Warning(line: $0, reason: "this line is ignored; write NAME=value")
@@ -43,6 +51,39 @@ public struct SecretsFile: Codable, Equatable {
       variables = nil
       warnings = [Warning(reason: "\(refusal.reason); until the node's user can read it, a change in it needs a restart")]
     }
+  }
+
+  /// Applies `node.secrets_precedence` to the variables that the environment sets to another value.
+  private mutating func resolveConflicts(with environment: [String: String], configuration: String) {
+    guard let filed = variables else { return }
+    let names: Set<String> = SecretsFile.names(in: ProcessInfo.processInfo.environment).union(filed.keys)
+    let conflicts: [String] = names.filter { environment[$0] != nil && environment[$0] != filed[$0] }.sorted()
+    guard !conflicts.isEmpty else { return }
+    if let precedence = SecretsFile.precedence(in: configuration, environment: applied(to: environment)) {
+      for name in conflicts where precedence == "environment" { variables?[name] = environment[name] }
+      return
+    }
+    let copied: Set<String> = SecretsFile.names(in: environment)
+    let overridden: [String] = conflicts.filter { !copied.contains($0) && differs($0, in: environment) }
+    guard !overridden.isEmpty else { return }
+    let advice: String = "set `node.secrets_precedence` to `environment` to reverse that, or to `file` to end this warning"
+    warnings.append(Warning(reason: "overrides the environment's value of \(overridden.joined(separator: ", ")); \(advice)"))
+  }
+
+  /// Whether the environment has a value that is no copy of the file's. In systemd's copy, a comment follows the value.
+  private func differs(_ name: String, in environment: [String: String]) -> Bool {
+    guard let filed = variables?[name], let value = environment[name], value != filed else { return false }
+    return !value.hasPrefix(filed) || value.dropFirst(filed.count).first(where: { !$0.isWhitespace }) != "#"
+  }
+
+  /// The key is needed before the configuration can be loaded, which then reports an invalid value.
+  private static func precedence(in configuration: String, environment: [String: String]) -> String? {
+    guard let bytes = try? NamedFile.read(configuration, bytesMax: Configuration.fileBytesMax).get(),
+      let tree = try? YAMLTree.compose(bytes, limits: YAMLLimits()), let root = try? YAMLValue.json(tree),
+      let written = root["node"]?["secrets_precedence"]?.stringValue,
+      case .text(let value) = Interpolation.expand(written, environment: environment)
+    else { return nil }
+    return value
   }
 
   /// The environment with this file's variables in place of those of an earlier version of it.
@@ -62,9 +103,10 @@ public struct SecretsFile: Codable, Equatable {
     }
   }
 
-  /// Records that this process's variables of the file's names came from the file. Call it before threads start.
+  /// Records which of this process's variables came from the file. Call it before threads start.
   public func markInProcess() {
-    let names: Set<String> = SecretsFile.names(in: ProcessInfo.processInfo.environment).union((variables ?? [:]).keys)
+    let environment: [String: String] = ProcessInfo.processInfo.environment
+    let names: Set<String> = SecretsFile.names(in: environment).union((variables ?? [:]).keys.filter { !differs($0, in: environment) })
     if !names.isEmpty { setenv(SecretsFile.namesVariable, names.sorted().joined(separator: ","), 1) }
   }
 

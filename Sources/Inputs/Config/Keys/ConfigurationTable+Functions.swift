@@ -46,6 +46,7 @@ extension ConfigurationTable {
       .init(
         "code_disk", .size(zero: nil), "10GiB",
         "The disk space for the unpacked code and layers of all functions. A function that does not fit is refused."),
+      extensionsKey,
     ])
 
   public static let stack = SectionTable(

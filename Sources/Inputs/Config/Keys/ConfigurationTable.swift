@@ -55,6 +55,7 @@ public enum ConfigurationTable {
         "weight", .number(0.1...100), "1",
         "This node's share of the cluster's cache and counters, relative to other nodes. A change needs a restart."),
       .init("data", .text(.path), "var", "Folder for persistent state."),
+      secretsPrecedenceKey,
       .optional(
         "storage_keys", .list(.text(.base64Key), atLeast: 1), secret: true,
         "Keys that encrypt function environments, stack parameters and API key values in `data` and in backups, each 32 bytes in base64 "
@@ -166,7 +167,7 @@ public enum ConfigurationTable {
       .init(
         "deployers", .list(.text(.nonEmpty), atLeast: 0), "[]",
         "Ids from `access_keys` that may call AWS's management APIs, and so run code on every node. Empty turns those APIs off."),
-      permissionsKey,
+      permissionsKey, listConfiguredKey, publicACLsKey, importPayloadFormatKey,
     ])
 
   public static let api = SectionTable(

@@ -79,6 +79,11 @@ extension Configuration.Access {
       deployer.companion = section.section("companion").map { .init(role: $0.text("role"), functionRole: $0.text("function_role")) }
       deployers[member.key] = deployer
     }
+    for id in admin.texts("deployers") {
+      deployers[id]?.compatibility.listsConfigured = admin.needFlag("list_configured")
+      deployers[id]?.compatibility.ignoresPublicACLs = admin.text("public_acls") == "ignore"
+      deployers[id]?.compatibility.importPayloadFormat = admin.gives("import_payload_format") ? admin.text("import_payload_format") : nil
+    }
     let ofStacks: [ConfigurationSection] = root.sections("stacks").flatMap { $0["apis"]?.map ?? [] }.compactMap(\.value.section)
     reservesEveryHost = (root.sections("apis") + ofStacks).contains { $0.gives("hosts") && $0.texts("hosts").contains("*") }
   }

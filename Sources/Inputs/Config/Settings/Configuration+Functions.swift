@@ -16,6 +16,7 @@ extension Configuration {
     public var codeDiskBytes: Int
     /// A file, `stdout` or a syslog address. Nil if function logs are off.
     public var log: String?
+    public var startsExtensions: Bool = true
     public var triggers: [FunctionTrigger] = []
     /// The patterns of `aws.function_roles`.
     public var awsRoles: [String] = []

@@ -55,6 +55,9 @@ enum ObjectAttributes {
   /// - Parameter declared: the value of `Content-MD5`.
   static func md5(of content: any ByteSource, declared: String? = nil) throws -> [UInt8] {
     guard let hasher = MD5Hasher() else { throw ControlError(501, "NotImplemented", "S3 needs MD5, which this node's OpenSSL lacks.") }
+    if let declared, Base64Text.decode(declared)?.count != 16 {
+      throw ControlError(400, "InvalidDigest", "The Content-MD5 you specified is not 16 bytes in Base64.")
+    }
     try content.forEachPiece(hasher.update)
     let digest: [UInt8] = hasher.finish()
     guard declared.map({ Base64Text.decode($0) == digest }) != false else {

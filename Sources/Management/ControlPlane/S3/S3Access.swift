@@ -4,8 +4,15 @@ import Proxy
 import Runtime
 
 enum S3Access {
-  private static let shared: ControlError = ControlError(
-    400, "AccessControlListNotSupported", "Only deployers can use this S3 store, so an ACL must be private.")
+  /// Refuses a call whose ACL is not private, unless the operator has chosen to ignore such ACLs.
+  private static func declineSharing(_ call: ControlCall) throws {
+    guard call.deployer.compatibility.ignoresPublicACLs else {
+      throw ControlError(
+        400, "AccessControlListNotSupported",
+        "Only deployers can use this S3 store, so an ACL must be private. With `admin.public_acls: ignore`, the ACL is ignored instead.")
+    }
+    call.warning = "the ACL is ignored because of `admin.public_acls`; only deployers can use this S3 store"
+  }
 
   private static func ownerID(_ call: ControlCall) -> String { SHA256Hasher().digest(call.scope.account).description }
 
@@ -14,7 +21,7 @@ enum S3Access {
   static func requirePrivate(_ call: ControlCall) throws {
     guard [nil, "private", "bucket-owner-read", "bucket-owner-full-control"].contains(call.header("x-amz-acl")),
       !call.request.fields.contains(where: { $0.name.lowercased().hasPrefix("x-amz-grant-") })
-    else { throw shared }
+    else { return try declineSharing(call) }
   }
 
   /// The subresource `acl` of a bucket or an object.
@@ -29,7 +36,7 @@ enum S3Access {
     case "PUT":
       try requirePrivate(call)
       let grants: [ResponseElement] = call.request.body.isEmpty ? [] : try call.xmlBody()["AccessControlList"]?.children ?? []
-      guard grants.allSatisfy({ $0["Grantee"]?["ID"]?.text == ownerID(call) }) else { throw shared }
+      if !grants.allSatisfy({ $0["Grantee"]?["ID"]?.text == ownerID(call) }) { try declineSharing(call) }
       return LocalResponse(status: 200)
     case _: throw S3Service.unsupported(call)
     }

@@ -14,6 +14,7 @@ public struct S3Service: ControlService {
   public init() {}
 
   public func handle(_ call: ControlCall) throws -> LocalResponse {
+    try verifyDigest(call)
     if S3Tagging.isControl(call) { return try S3Tagging(call: call).control() }
     guard [nil, call.scope.account].contains(call.header("x-amz-expected-bucket-owner")) else {
       throw ControlError(403, "AccessDenied", "All buckets here belong to the account \(call.scope.account).")
@@ -32,6 +33,14 @@ public struct S3Service: ControlService {
     try call.store.recordGuard?.requireAccess(to: S3Service.bucketPrefix + bucket)
     guard parts.count == 2 else { return try handle(call, bucket: bucket) }
     return try ObjectCalls(call: call, object: StoredObject(bucket: bucket, key: parts[1])).handle()
+  }
+
+  /// The content of an object or a part is verified later, together with the computation of its ETag.
+  private func verifyDigest(_ call: ControlCall) throws {
+    guard let declared = call.header("content-md5"), ["PUT", "POST"].contains(call.request.method) else { return }
+    let isSetting: Bool = call.parameter("tagging") != nil || call.parameter("acl") != nil
+    let isContent: Bool = call.request.method == "PUT" && S3Service.bucketAndKey(call).count == 2 && !isSetting
+    if !isContent { _ = try ObjectAttributes.md5(of: call.body, declared: declared) }
   }
 
   /// Empty for the service itself, and only the bucket for a call on a bucket.

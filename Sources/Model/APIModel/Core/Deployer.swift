@@ -53,6 +53,14 @@ public struct Deployer: Hashable, Sendable {
     public init(role: String?, functionRole: String?) { (self.role, self.functionRole) = (role, functionRole) }
   }
 
+  /// The settings of `admin` that restore what the management APIs did in release 0.2.0.
+  public struct Compatibility: Hashable, Sendable {
+    public var listsConfigured: Bool = true
+    public var ignoresPublicACLs: Bool = false
+    /// For imported function integrations that name none. Nil if the operator has not chosen one.
+    public var importPayloadFormat: String?
+  }
+
   /// The member in which a record names the deployer whose permissions apply to it. Records of release 0.2.0 have none.
   public static let authorMember: String = "_deployer"
 
@@ -63,6 +71,7 @@ public struct Deployer: Hashable, Sendable {
   /// Names, which may begin or end with `*`. A flag that is set has the name `*`.
   public var grants: [Grant: [String]] = [:]
   public var companion: Companion?
+  public var compatibility: Compatibility = Compatibility()
 
   public init(keyID: String) { self.keyID = keyID }
 

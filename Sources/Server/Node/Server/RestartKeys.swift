@@ -11,6 +11,7 @@ enum RestartKeys {
       ("cluster.listen", before.cluster?.listen != after.cluster?.listen), ("cluster.name", before.cluster?.name != after.cluster?.name),
       ("cache.ram", before.cache.ramBytes != after.cache.ramBytes), ("cache.disk", before.cache.diskBytes != after.cache.diskBytes),
       ("function_host.isolation", before.functions.isolation != after.functions.isolation),
+      ("function_host.extensions", before.functions.startsExtensions != after.functions.startsExtensions),
       ("dns.listen", before.dns?.listen ?? [] != after.dns?.listen ?? []),
       ("node.storage_keys", before.node.storage.keys != after.node.storage.keys),
       ("node.decrypt_storage", before.node.storage.decrypts != after.node.storage.decrypts),

@@ -3,6 +3,7 @@ node:
   name: edge-1
   zone: a
   weight: 2
+  secrets_precedence: environment
   data: /var/lib/tidegate
   workers: 3
   drain: 1m
@@ -70,6 +71,9 @@ kubernetes:
   ingress: { http_port: 8000, https_port: 8001, default_certificate: gateways/wildcard, ssl_redirect: false, without_class: true }
 admin:
   listen: 10.0.0.1:9901
+  list_configured: false
+  public_acls: ignore
+  import_payload_format: 1.0
   token: a-token-that-nobody-guesses
   read_token: a-token-that-nobody-guesses-either
   operators: [CN=ann, "CN=bob,O=Acme"]
@@ -358,7 +362,7 @@ authorizers:
   sso: { type: http, url: "http://127.0.0.1:4180/auth", context_headers: [X-User], cache_by: caller, pass_cookies: false }
 issuers:
   https://login.example.com: { address: "http://127.0.0.1:9400", jwks_uri: "http://127.0.0.1:9400/k", trust: ca.pem, refresh: 1m, leeway: 1s }
-function_host: { isolation: none, code_disk: 5GiB }
+function_host: { isolation: none, code_disk: 5GiB, extensions: false }
 stacks:
   - template: orders/template.yaml
     name: shop

@@ -64,6 +64,8 @@ public struct AuthorizerSettings: Hashable, Sendable {
     public var cachesByURL: Bool = true
     /// Whether `Set-Cookie` of an allowing response goes to the client.
     public var passesCookies: Bool = true
+    /// Whether the log reports that cookies are passed, because the configuration does not say if they should be.
+    public var reportsCookies: Bool = false
     /// Set for the `auth-url` of an Ingress.
     public var subrequest: AuthSubrequest?
 

@@ -33,7 +33,7 @@ struct UploadedDocument {
     try Constraint.oneOf(basePath, DefinitionImportOptions.BasePath.allCases.map(\.rawValue), at: "basepath")
     options.basePath = .init(rawValue: basePath) ?? .ignore
     let imported = DefinitionImport(document, options)
-    guard let definition = imported.definition else { throw UploadedDocument.error("Errors found during import", imported.errors) }
+    guard var definition = imported.definition else { throw UploadedDocument.error("Errors found during import", imported.errors) }
     guard (definition.webSocket != nil) == request.isWebSocket else {
       throw ControlError.badRequest(
         "The document's protocol is not the API's. Create a WebSocket API with CreateApi before you reimport it.")
@@ -44,8 +44,26 @@ struct UploadedDocument {
       throw UploadedDocument.error("Warnings found during import", imported.warnings)
     }
     root = document.root
+    warnings = imported.warnings.map(\.message) + UploadedDocument.choosePayloadFormats(in: &definition, request.call)
     self.definition = definition
-    warnings = imported.warnings.map(\.message)
+  }
+
+  /// Applies `admin.import_payload_format`, or returns a warning. `failOnWarnings` ignores it, as release 0.3.0 accepted such imports.
+  private static func choosePayloadFormats(in definition: inout APIDefinition, _ call: ControlCall) -> [String] {
+    let unstated: [Int] = definition.routes.indices.filter { index in
+      guard let integration = definition.routes[index].operation.integration else { return false }
+      return integration.payloadFormatVersion == nil && integration.effectivePayloadFormat == "2.0"
+    }
+    guard definition.kind == .http, let first = unstated.first else { return [] }
+    if let format = call.deployer.compatibility.importPayloadFormat {
+      for index in unstated { definition.routes[index].operation.integration?.payloadFormatVersion = format }
+      return []
+    }
+    let routes: String = Shown.text(definition.routes[first].key.text) + (unstated.count > 1 ? " and \(unstated.count - 1) more" : "")
+    let warning: String =
+      "\(routes): a function integration without payloadFormatVersion gets 2.0; add the property, or set `admin.import_payload_format: 1.0`"
+    call.warning = warning
+    return [warning]
   }
 
   /// Whether the document says if the default endpoint is disabled. If it does not, an API keeps its setting.
