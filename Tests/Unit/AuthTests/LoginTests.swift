@@ -21,7 +21,7 @@ import Testing
   @Test func returnAddressesStayOnTheSite() {
     let browser = BrowserRequest(settings, host: "A.test:443", isSecure: true) { _ in nil }
     let foreign = ["", "x", "//b.test", "/\\b.test", "/\t/b.test", "https://a.test.b.test/", "https://a.test@b.test", "https://a.test//b"]
-    let own = ["/": "/", "https://a.test/x?y": "/x?y", "/ä \"": "/%C3%A4%20%22", "/x?" + String(repeating: "y", count: 3000): "/x"]
+    let own = ["/": "/", "https://a.test/x?y": "/x?y", "/ä \"": "/%C3%A4%20%22", "/x?" + String(repeating: "y", count: 17_000): "/x"]
     for target in foreign + own.keys { #expect(browser.returnAddress(target.utf8) == own[target], "\(target)") }
   }
 

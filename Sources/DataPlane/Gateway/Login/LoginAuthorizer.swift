@@ -25,8 +25,9 @@ final class LoginAuthorizer: Authorizer {
 
   func authorize(_ request: RoutedRequest) -> Authorization {
     let hasBearer: Bool = request.view.last("authorization")?.hasPrefix(ignoringCase: ByteView("bearer ")) ?? false
-    if hasBearer, let bearer { return bearer.authorize(request) }
-    return LoginVisit(request, client).withSession(style: style) { [self] visit, state in
+    let visit: LoginVisit = LoginVisit(request, client)
+    if hasBearer, let bearer, !hasApplicationToken(visit) { return bearer.authorize(request) }
+    return visit.withSession(style: style) { [self] visit, state in
       let view: RequestView = visit.request.view
       switch state {
       case .active(let caller): return admit(caller, visit)
@@ -35,9 +36,15 @@ final class LoginAuthorizer: Authorizer {
         guard visit.browser.isNavigation, !hasBearer, view.knownMethod == .get || view.knownMethod == .head else {
           return visit.refuse(.required, reason: reason, link: visit.address(of: .login))
         }
-        return visit.beginLogin(returningTo: Array(view.path.bytes) + view.query.bytes)
+        return visit.beginLogin(returningTo: visit.publicTarget)
       }
     }
+  }
+
+  /// A page with a session may send a token of its own, which only the backend can check.
+  private func hasApplicationToken(_ visit: LoginVisit) -> Bool {
+    guard visit.cookies.session != nil, let header = visit.request.view.last("authorization") else { return false }
+    return !visit.settings.isAddressed(by: ASCII.trimmed(Array(header.bytes).dropFirst("bearer ".count)))
   }
 
   private func admit(_ caller: LoginCaller, _ visit: LoginVisit) -> Authorization {

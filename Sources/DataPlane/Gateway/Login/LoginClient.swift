@@ -129,8 +129,10 @@ final class LoginClient: Sendable {
       } completion: { [self] result in
         guard case .success(let grant) = result else { return completion(nil, result) }
         verify(grant.idToken, mayWait: true) { [self] failure in
-          guard failure == nil, settings.fetchesUserinfo else { return completion(grant, failure.map { .failure($0) } ?? result) }
-          send(provider.request(userinfoOf: grant.accessToken), read: grant.adding) { completion(grant, $0) }
+          guard failure == nil, settings.fetchesUserinfo, let token = grant.accessToken else {
+            return completion(grant, failure.map { .failure($0) } ?? result)
+          }
+          send(provider.request(userinfoOf: token), read: grant.adding) { completion(grant, $0) }
         }
       }
     }

@@ -36,7 +36,7 @@ final class LoginEndpoint: Authorizer {
       return visit.respond(405, [MessageField("Allow", methods.joined(separator: ", "))], [])
     }
     switch kind {
-    case .login: return visit.beginLogin(returningTo: (visit.parameter("rd") ?? "").utf8)
+    case .login: return LoginReturn(visit: visit).resume() ?? visit.beginLogin(returningTo: (visit.parameter("rd") ?? "").utf8)
     case .callback: return callback(visits)
     case .logout: return logOut(visits, at: visit)
     case .userinfo: return userinfo(visit)
@@ -53,13 +53,14 @@ final class LoginEndpoint: Authorizer {
       return visits[0].refuse(.stale, reason: "the browser has no pending login with this state", link: visits[0].root)
     }
     visit.set(cookies: [visit.cookies.removingPending(state: state)])
+    let retry: String = LoginReturn(visit: visit).address(of: login)
     // RFC 9207 §2.4.
     guard visit.parameter("iss") ?? visit.settings.issuer == visit.settings.issuer else {
-      return visit.fail(.refused("the callback is from another issuer"), retry: login.returnAddress)
+      return visit.fail(.refused("the callback is from another issuer"), retry: retry)
     }
     guard visit.parameter("error") == nil, let code = visit.parameter("code") else {
       let error: String = LoginFailure.text(error: visit.parameter("error") ?? "no code", description: visit.parameter("error_description"))
-      return visit.fail(.refused("the provider returned \(error)"), retry: login.returnAddress)
+      return visit.fail(.refused("the provider returned \(error)"), retry: retry)
     }
     return visit.wait(for: { visit.client.redeem(code, of: login, completion: $0) }) { [style] visit, result in
       do throws(LoginFailure) {
@@ -74,8 +75,8 @@ final class LoginEndpoint: Authorizer {
         case .unavailable: throw .unavailable("the node has no key for sessions")
         case .active: visit.client.service.add(.login)
         }
-        return visit.redirect(to: login.returnAddress)
-      } catch { return visit.fail(error, retry: login.returnAddress) }
+        return LoginReturn(visit: visit).complete(login)
+      } catch { return visit.fail(error, retry: retry) }
     }
   }
 
@@ -95,8 +96,7 @@ final class LoginEndpoint: Authorizer {
       ended.append(LogoutList.Entry(session: session.id, expires: session.expires + 300))
       visit.client.service.add(.logout)
       if visit.client === main.client { idToken = session.idToken }
-      // Some providers end their whole session when a refresh token is revoked.
-      if visit.settings.endsProviderSession, let token = session.refreshToken { visit.client.revoke(token) }
+      if visit.settings.revokesAtLogout, let token = session.refreshToken { visit.client.revoke(token) }
     }
     return main.wait { [client = main.client] (done: @escaping @Sendable (LoginProvider?) -> Void) in
       host.logOut(ended) { client.settings.endsProviderSession ? client.withProvider { done(try? $0.get()) } : done(nil) }

@@ -21,6 +21,7 @@ struct LoginPage {
   static let foreign: LoginPage = LoginPage(403, "Request blocked", "Another site sent this request.", action: "Continue")
   static let wrongHost: LoginPage = LoginPage(500, "Login unavailable", "Login is not set up for this address.", action: "Try again")
   static let unavailable: LoginPage = LoginPage(503, "Login unavailable", "The identity provider is unavailable.", action: "Try again")
+  static let loggedIn: LoginPage = LoginPage(200, "Logged in", "You have logged in.", action: "Continue")
   static let confirmLogout: LoginPage = LoginPage(200, "Log out", "Do you want to log out?", action: "Log out", isForm: true)
   static let loggedOut: LoginPage = LoginPage(200, "Logged out", "You have logged out of this site.", action: "Log in again")
 
@@ -31,13 +32,14 @@ struct LoginPage {
 
   private static let style: String = String(cString: tg_program_login_style)
 
-  func html(link: String) -> [UInt8] {
+  func html(link: String, followsLink: Bool = false) -> [UInt8] {
     let target: String = link.unicodeScalars.map { "&<>\"'".unicodeScalars.contains($0) ? "&#\($0.value);" : String($0) }.joined()
     let control: String =
       isForm ? "<form method=\"post\" action=\"\(target)\"><button>\(action)</button></form>" : "<a href=\"\(target)\">\(action)</a>"
+    let refresh: String = followsLink ? "<meta http-equiv=\"refresh\" content=\"0;url=\(target)\">" : ""
     let page: String = """
       <!doctype html>
-      <html lang="en"><meta name="viewport" content="width=device-width"><title>\(title)</title>
+      <html lang="en"><meta name="viewport" content="width=device-width">\(refresh)<title>\(title)</title>
       <style>\(LoginPage.style)</style>
       <h1>\(title)</h1><p>\(text)</p>\(control)</html>
 

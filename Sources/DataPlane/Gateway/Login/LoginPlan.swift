@@ -43,7 +43,7 @@ struct LoginPlan: CredentialPlan {
       request.text.fields.value($0).map { String(decoding: $0, as: UTF8.self) }
     }
     let hasPath: Bool = request.text.path.suffix(request.path.count) == request.path
-    let base: String = String(decoding: request.text.path.dropLast(hasPath ? request.path.count : 0), as: UTF8.self)
+    let base: String = settings.publicPath ?? String(decoding: request.text.path.dropLast(hasPath ? request.path.count : 0), as: UTF8.self)
     let isRedirected: Bool = browser.isNavigation && ["GET", "HEAD"].contains(String(decoding: request.text.method, as: UTF8.self))
     var lines: [String] = [
       "issuer \(settings.issuer)", "client \(settings.clientID)", "redirect URI \(browser.origin)\(base)\(settings.path(.callback))",

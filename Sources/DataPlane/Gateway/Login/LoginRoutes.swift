@@ -21,7 +21,10 @@ final class LoginRoutes: @unchecked Sendable {
         blueprint.target = .ready(head: Array("HTTP/1.1 404 Not Found\r\n".utf8), body: [])
         let plan: RoutePlanRef = compiler.add(blueprint, meter: meter)
         plan.pointee.withRoute { $0.listedSeries = nil }
-        paths.append((compiler.store(text: Array(path.utf8)), plan))
+        // A front proxy may leave the path of `public_url` in place.
+        for base in Set(sharing.compactMap(\.settings.publicPath) + [""]) {
+          paths.append((compiler.store(text: Array((base + path).utf8)), plan))
+        }
       }
     }
   }

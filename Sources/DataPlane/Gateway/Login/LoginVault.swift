@@ -47,16 +47,24 @@ final class LoginVault: Sendable {
   }
 
   /// Nil if the node has no key.
-  func seal(_ session: LoginSession) -> String? { seal(session.encoded, as: "session") }
+  func seal(_ session: LoginSession) -> String? {
+    seal(settings.session.isCompact ? LoginVault.deflated(session.encoded) : session.encoded, as: "session")
+  }
+
+  func seal(address: String, state: String) -> String? { seal(LoginVault.deflated(Array(address.utf8)), as: "address \(state)") }
 
   func seal(_ login: PendingLogin) -> String? { seal(login.encoded, as: "login \(login.state)") }
 
   func open(session text: String) -> (session: LoginSession, hasOldKey: Bool)? {
-    open(text, as: "session").flatMap { opened in LoginSession(opened.bytes).map { ($0, opened.hasOldKey) } }
+    open(text, as: "session").flatMap { opened in LoginSession(LoginVault.inflated(opened.bytes)).map { ($0, opened.hasOldKey) } }
   }
 
   func open(login text: String, state: String) -> PendingLogin? {
     open(text, as: "login \(state)").flatMap { PendingLogin($0.bytes, state: state, now: LoginService.now) }
+  }
+
+  func open(address text: String, state: String) -> String? {
+    open(text, as: "address \(state)").map { String(decoding: LoginVault.inflated($0.bytes), as: UTF8.self) }
   }
 
   /// The session's times are not checked here.
@@ -86,6 +94,15 @@ final class LoginVault: Sendable {
     guard let caller = make() else { return nil }
     state.withLock { $0.cache.insert((variant, caller), for: key, hash: hash, valueBytes: caller.bytes + key.count) }
     return caller
+  }
+
+  // SAFETY: the bytes are only read, during the call.
+  private static func deflated(_ bytes: [UInt8]) -> [UInt8] { bytes.withUnsafeBytes { Compressor(.deflate)?.finish($0) } ?? bytes }
+
+  /// Compressed bytes start with 0x78 (RFC 1950 §2.2), which no session or address does.
+  private static func inflated(_ bytes: [UInt8]) -> [UInt8] {
+    guard bytes.first == 0x78 else { return bytes }
+    return Array((try? Decompressor.decoded(bytes[...], codings: ArraySlice("deflate".utf8), bytesMax: 1 << 20)) ?? [])
   }
 
   private func seal(_ bytes: [UInt8], as kind: String) -> String? {

@@ -26,9 +26,20 @@ struct LoginVisit {
   }
 
   var settings: LoginSettings { client.settings }
+  var isProxied: Bool { request.view.last("x-forwarded-for") != nil }
 
-  /// The API's root, with its stage or base path and a final slash.
-  var root: String { browser.returnAddress(Array(request.view.path.bytes.prefix(request.progress.prefix.length)) + [0x2F]) ?? "/" }
+  /// The API's root as browsers see it, with a final slash.
+  var root: String { browser.returnAddress(base + [0x2F]) ?? "/" }
+
+  /// The request's path and query as the browser sent them.
+  var publicTarget: [UInt8] { base + Array(pathInAPI) + Array(request.view.query.bytes) }
+
+  /// Without the stage or base path.
+  var pathInAPI: ArraySlice<UInt8> { Array(request.view.path.bytes).dropFirst(request.progress.prefix.length) }
+
+  private var base: [UInt8] {
+    settings.publicPath.map { Array($0.utf8) } ?? Array(request.view.path.bytes.prefix(request.progress.prefix.length))
+  }
 
   func address(of path: LoginSettings.Path) -> String { root.dropLast() + settings.path(path) }
 
@@ -72,10 +83,17 @@ struct LoginVisit {
   func store(_ session: LoginSession, style: ClaimStyle) -> SessionState {
     var session: LoginSession = session
     session.active = LoginService.now
+    if settings.session.isCompact, !shrink(&session) {
+      return .absent("the session is too large for `session.compact`; pass on fewer tokens or claims, or enlarge the proxy's buffer")
+    }
     guard let text = client.vault.seal(session), let caller = client.vault.caller(cookie: text, style: style) else { return .unavailable }
     guard let lines = cookies.setting(session: text, seconds: session.expires - session.active) else {
       let limit: Int = LoginCookies.pieceBytes * LoginCookies.piecesMax
       return .absent("the session takes \(text.utf8.count) bytes, and cookies hold \(limit); have the provider send fewer claims")
+    }
+    if isProxied, text.utf8.count > LoginCookies.pieceBytes {
+      let reason: String = "if the front proxy responds with 502, set `session.compact`"
+      client.service.warn("a session needs over 4 KiB of headers", subject: "\(settings.name) session", reason: reason)
     }
     set(cookies: lines)
     switch session.status(settings, now: session.active) {
@@ -83,6 +101,19 @@ struct LoginVisit {
     case .overdue: return .unavailable
     case .ended: return .absent("the session has expired")
     }
+  }
+
+  /// - Returns: whether the session now fits a compact cookie.
+  private func shrink(_ session: inout LoginSession) -> Bool {
+    func fits(_ session: LoginSession) -> Bool { client.vault.seal(session)?.utf8.count ?? 0 <= LoginCookies.compactBytesMax }
+    for reduction in LoginSession.Reduction.allCases {
+      if fits(session) { return true }
+      session.reduce(by: reduction, settings)
+      guard reduction != .idToken else { continue }
+      let reason: String = "`session.compact` drops unused claims, and then list values that no rule names"
+      client.service.warn("a user's claims do not all fit the session", subject: "\(settings.name) session", reason: reason)
+    }
+    return fits(session)
   }
 
   /// The cookies are added after the gateway's caches. `private` keeps them out of caches in front of it.
@@ -103,17 +134,19 @@ struct LoginVisit {
       report(failure: reason)
       return refuse(.wrongHost, reason: reason, link: root)
     }
+    let start: String = browser.returnAddress(target) ?? root
     var generator: SystemRandomNumberGenerator = SystemRandomNumberGenerator()
     let login: PendingLogin = PendingLogin(
-      redirectURI: browser.origin + address(of: .callback), returnAddress: browser.returnAddress(target) ?? root, now: LoginService.now,
+      redirectURI: browser.origin + address(of: .callback), returnAddress: LoginReturn(visit: self).shortened(start), now: LoginService.now,
       using: &generator)
     return wait(for: client.withProvider) { visit, provider in
       do throws(LoginFailure) {
         guard let text = visit.client.vault.seal(login) else { throw .unavailable("the node has no key for sessions") }
         let url: String = try provider.get().authorizationURL(for: login)
         visit.set(cookies: visit.cookies.setting(pending: text, state: login.state))
+        if start != login.returnAddress { LoginReturn(visit: visit).store(start, state: login.state) }
         return visit.redirect(to: url)
-      } catch { return visit.fail(error, retry: login.returnAddress) }
+      } catch { return visit.fail(error, retry: start) }
     }
   }
 

@@ -28,8 +28,10 @@ extension ConfigurationBuilder {
 
   private func kind(_ type: String, _ section: ConfigurationSection, name: String) -> AuthorizerSettings.Kind {
     let issuers: [String] = section.text("issuer").map { [$0] } ?? section.texts("issuers")
-    let claims: [ClaimRule] = (section["claims"]?.map ?? []).map {
-      ClaimRule(name: $0.key, values: $0.value.list?.compactMap(\.text) ?? [])
+    let claims: [ClaimRule] = (section["claims"]?.map ?? []).map { member in
+      var rule: ClaimRule = ClaimRule(name: member.key, values: member.value.list?.compactMap(\.text) ?? [])
+      rule.separator = section["claim_separators"]?.map?.first { $0.key == member.key }?.value.text
+      return rule
     }
     let endpoint = AuthorizerSettings.Endpoint(url: section.text("url") ?? "", trustPath: section.text("trust"))
     switch type {

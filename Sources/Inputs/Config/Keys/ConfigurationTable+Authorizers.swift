@@ -27,7 +27,11 @@ extension ConfigurationTable {
       .optional(
         "claims", .map(keys: .nonEmpty, .list(.text(.any), atLeast: 0)),
         "`jwt`, `cognito`, `oidc`, `introspection`: required claims, each with its accepted values, or `[]` for any. "
-          + "Dots lead into objects."),
+          + "Dots lead into objects and lists of objects."),
+      .optional(
+        "claim_separators", .map(keys: .nonEmpty, .text(.nonEmpty)),
+        "`jwt`, `cognito`, `oidc`, `introspection`: claims that hold several values in one string, each with its separator, "
+          + "such as a comma."),
       .optional(
         "leeway", .duration(zero: "none"),
         "`jwt`, `cognito`, `oidc`, `introspection`: how far the issuer's clock may be off. `nbf` and `iat` always get at least 5s."),

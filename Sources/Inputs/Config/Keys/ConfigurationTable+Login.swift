@@ -9,16 +9,25 @@ extension ConfigurationTable {
     .optional("endpoints", .section(loginEndpoints), "`oidc`: URLs that replace those of the provider's discovery document."),
     .optional(
       "scopes", .list(.text(.nonEmpty), atLeast: 1), "`oidc`: the scopes to request besides `openid`. Defaults to `profile` and `email`."),
+    .optional(
+      "refresh_scopes", .list(.text(.nonEmpty), atLeast: 0),
+      "`oidc`: the scopes that a refresh asks for. By default it names none, except those of the login for AD FS with `userinfo`."),
     .optional("parameters", .map(keys: .nonEmpty, .text(.any)), "`oidc`: more parameters for the authorization request, such as `prompt`."),
     .optional("userinfo", .flag, "`oidc`: add the claims of the provider's userinfo endpoint, at login and at each refresh."),
-    .optional("email_domains", .list(.text(.hostName), atLeast: 1), "`oidc`: the user's `email` must be at one of these domains."),
+    .optional("email_domains", .list(.text(.hostName), atLeast: 1), "`oidc`: the user's address must be at one of these domains."),
+    .optional(
+      "email_claim", .text(.nonEmpty), "`oidc`: the claim with the user's email address, such as `upn` or `emails`. Defaults to `email`."),
+    .optional(
+      "trust_unverified_email", .flag, "`oidc`: accept an unverified email address, whose `email_verified` is false. Defaults to `false`."),
     .optional(
       "headers", .map(keys: .fieldName, .text(.nonEmpty)),
       "`oidc`: request headers, each with the name of its claim. Defaults to `X-Forwarded-User`, `-Email`, `-Groups` and "
         + "`-Preferred-Username`."),
     .optional("access_token_header", .text(.fieldName), "`oidc`: a request header for the access token. `Authorization` gets `Bearer`."),
     .optional("id_token_header", .text(.fieldName), "`oidc`: a request header for the ID token. `Authorization` gets `Bearer`."),
-    .optional("public_url", .text(.nonEmpty), "`oidc`: the scheme and host that browsers use, if a proxy changes them."),
+    .optional(
+      "public_url", .text(.nonEmpty),
+      "`oidc`: the scheme and host that browsers use, if a proxy changes them. A path in it stands for the API's root."),
     .optional(
       "trusted_origins", .list(.text(.nonEmpty), atLeast: 0),
       "`oidc`: other origins whose pages may use a session for unsafe methods and WebSockets."),
@@ -28,6 +37,10 @@ extension ConfigurationTable {
     .optional("userinfo_path", .text(.urlPath), "`oidc`: returns the user's claims as JSON. Defaults to `/oauth2/userinfo`."),
     .optional("after_logout", .text(.nonEmpty), "`oidc`: a path of the API, or a URL, to which browsers go after a logout."),
     .optional("provider_logout", .flag, "`oidc`: a logout also ends the session at the provider. Defaults to `true`."),
+    .optional(
+      "revoke_at_logout", .flag,
+      "`oidc`: a logout revokes the refresh token. Defaults to `provider_logout`, but to `false` for Google, whose revocation ends "
+        + "the user's sessions on all devices."),
     .optional("session", .section(loginSession), "`oidc`: the lifetime, cookie and keys of sessions."),
   ]
 
@@ -42,6 +55,7 @@ extension ConfigurationTable {
       .optional("idle", .duration(zero: nil), "A session ends after this long without a request."),
       .optional("refresh", .duration(zero: nil), "The longest time between refreshes. By default the lifetime of the access token."),
       .init("grace", .duration(zero: "none"), "5m", "How long a refresh may be overdue while the provider is unavailable."),
+      .init("compact", .flag, "false", "A small session: limits the cookie's size so that responses fit a front proxy's 4 KiB of headers."),
       .optional("domain", .text(.hostName), "Shares the cookie with all hosts of this domain."),
       .init("same_site", .choice(["lax", "none"]), "lax", "The cookie's `SameSite` attribute. `none` applies only over HTTPS."),
       .optional(

@@ -6,7 +6,7 @@ import Runtime
 import VTL
 
 extension ConfigurationRules {
-  private static let tokenKeys: [String] = ["audience", "claims", "leeway"]
+  private static let tokenKeys: [String] = ["audience", "claims", "claim_separators", "leeway"]
   private static let callKeys: [String] = ["ttl", "timeout"]
   private static let loginKeys: [String] =
     ["issuer", "algorithms", "client_id", "client_secret", "timeout"] + ConfigurationTable.loginKeys.map(\.name)
@@ -67,6 +67,11 @@ extension ConfigurationRules {
     if section["client_secret"] != nil, section["client_id"] == nil { require("client_id", "with `client_secret`") }
     if section["issuer"] != nil, let several = section["issuers"] {
       checker.fault(several.mark, several.path, "cannot be combined with `issuer`; remove one of them")
+    }
+    let ruled: [String] = section["claims"]?.map?.map(\.key) ?? []
+    let passed: [String] = type == "oidc" ? LoginSettings(name: "", section, claims: []).claimNames : []
+    for member in section["claim_separators"]?.map ?? [] where !(ruled + passed).contains(member.key) {
+      checker.warn(member.mark, member.value.path, "has no effect, because no rule or header uses this claim")
     }
     for (key, limit, text) in [("ttl", 3600, "1h"), ("timeout", 60, "1m")] {
       if let value = section[key], value.duration ?? .zero > .seconds(limit) {

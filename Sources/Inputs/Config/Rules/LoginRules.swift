@@ -51,15 +51,24 @@ struct LoginRules {
     for member in section["parameters"]?.map ?? [] where member.key == "max_age" && UInt32(member.value.text ?? "") == nil {
       checker.fault(member.value.mark, member.value.path, "must be a number of seconds, such as 300")
     }
-    for value in section["scopes"]?.list ?? [] where value.text?.contains(" ") == true {
+    for value in ["scopes", "refresh_scopes"].flatMap({ section[$0]?.list ?? [] }) where value.text?.contains(" ") == true {
       checker.fault(value.mark, value.path, "contains a space; list each scope separately")
     }
   }
 
   private func addresses(_ checker: inout ConfigurationChecker) {
     func isURL(_ text: String) -> Bool { HTTPClient.host(of: text) != nil && text.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7F } }
-    for value in [section["public_url"]].compactMap({ $0 }) + (section["trusted_origins"]?.list ?? []) {
-      guard let text = value.text.map(KeyLocation.withoutSlash), !isURL(text) || text.count(where: "/?#@*".contains) != 2 else { continue }
+    func isOrigin(_ text: String) -> Bool { isURL(text) && text.count(where: "/?#@*".contains) == 2 }
+    func isPlain(_ path: String) -> Bool {
+      !path.contains("//") && !path.contains(where: "?#{}\\\"<>".contains)
+        && !path.split(separator: "/").contains { $0 == "." || $0 == ".." }
+    }
+    if let value = section["public_url"], let text = value.text {
+      let isValid: Bool = isURL(text) && isOrigin(settings.publicOrigin ?? "") && isPlain((settings.publicPath ?? "") + "/")
+      if !isValid { checker.fault(value.mark, value.path, "must be a URL with at most a plain path, such as `https://example.com/wiki`") }
+    }
+    for value in section["trusted_origins"]?.list ?? [] {
+      guard let text = value.text.map(KeyLocation.withoutSlash), !isOrigin(text) else { continue }
       checker.fault(value.mark, value.path, "must be a scheme and a host without a path, such as `https://app.example.com`")
     }
     if let value = section["after_logout"], let text = value.text {
@@ -68,9 +77,7 @@ struct LoginRules {
     }
     for path in LoginSettings.Path.allCases {
       guard let value = section[path.configurationKey], let text = value.text else { continue }
-      if text.contains("//") || text.contains(where: "?{}\\\"<>".contains)
-        || text.split(separator: "/").contains(where: { $0 == "." || $0 == ".." })
-      {
+      if !isPlain(text) {
         checker.fault(value.mark, value.path, "must be a plain path, such as `\(path.standard)`")
       } else if let other = LoginSettings.Path.allCases.first(where: { $0 != path && settings.path($0) == text }) {
         checker.fault(value.mark, value.path, "is also the `\(other.configurationKey)`; choose another")

@@ -35,6 +35,8 @@ public struct ClaimRule: Hashable, Sendable {
   public var isRequired: Bool
   /// AWS's format `SINGLE_STRING`: lists, numbers and Booleans are refused.
   public var isSingleString: Bool
+  /// Splits a claim that is one string into its values.
+  public var separator: String?
 
   public init(name: String, values: [String] = [], isRequired: Bool = true, isSingleString: Bool = false) {
     (self.name, self.values, self.isRequired, self.isSingleString) = (name, values, isRequired, isSingleString)

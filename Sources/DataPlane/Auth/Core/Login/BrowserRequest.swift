@@ -2,8 +2,7 @@
 import Runtime
 
 public struct BrowserRequest: Sendable {
-  /// So much fits into the cookie of a pending login.
-  static let returnBytesMax: Int = 2400
+  static let returnBytesMax: Int = 16 << 10
 
   /// The site's own origin, such as `https://app.example.com`.
   public let origin: String
@@ -20,11 +19,20 @@ public struct BrowserRequest: Sendable {
     let isSecure: Bool = isSecure || header("x-forwarded-proto")?.lowercased().hasPrefix("https") == true
     let origin: String = settings.publicOrigin ?? BrowserRequest.normalized(origin: (isSecure ? "https://" : "http://") + host)
     self.origin = origin
-    let takesPages: Bool = header("accept")?.contains("text/html") == true && header("x-requested-with") != "XMLHttpRequest"
-    isNavigation = header("upgrade")?.lowercased() != "websocket" && (header("sec-fetch-mode").map { $0 == "navigate" } ?? takesPages)
+    isNavigation = BrowserRequest.isNavigation(header)
     let isTrusted: Bool? = header("origin").map { $0 == origin || settings.trustedOrigins.contains($0) }
     // Browsers send `Sec-Fetch-Site` only over HTTPS. A client that sends neither header is no browser.
     isForeign = isTrusted != true && (header("sec-fetch-site").map { $0 != "same-origin" && $0 != "none" } ?? (isTrusted == false))
+  }
+
+  private static func isNavigation(_ header: (StaticString) -> String?) -> Bool {
+    if header("upgrade")?.lowercased() == "websocket" { return false }
+    let accept: String = header("accept") ?? ""
+    let takesPages: Bool = accept.contains("text/html") && header("x-requested-with") != "XMLHttpRequest"
+    guard let mode = header("sec-fetch-mode") else { return takesPages }
+    guard mode == "same-origin" else { return mode == "navigate" }
+    // A navigation that a service worker relays has this mode (Fetch §5.4). It keeps headers that scripts do not send.
+    return takesPages && (header("upgrade-insecure-requests") != nil || accept.contains("*/*;q="))
   }
 
   /// Whether the browser accepts a cookie for this domain from the site (RFC 6265 §5.1.3).

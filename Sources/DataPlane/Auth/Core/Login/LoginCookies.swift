@@ -7,6 +7,8 @@ public struct LoginCookies: Sendable {
   /// Browsers store 4096 bytes of name and value, so a larger session is split.
   public static let pieceBytes: Int = 3800
   public static let piecesMax: Int = 8
+  /// nginx reads a response's head into 4 KiB. A compact session leaves the rest to the backend's headers.
+  public static let compactBytesMax: Int = 2800
   /// For all pending logins of a browser together. Proxies often limit a header to 8 KiB.
   static let pendingBytesMax: Int = 6000
 
@@ -38,51 +40,74 @@ public struct LoginCookies: Sendable {
     (isSecure ? settings.session.domain == nil ? "__Host-" : "__Secure-" : "") + "tidegate-session-" + settings.name
   }
 
-  /// The first piece starts with the number of pieces and a dot.
-  public var session: String? {
-    guard let first = value(of: sessionName), let count = Int(first.prefix(1)), (1...LoginCookies.piecesMax).contains(count),
-      first.utf8.dropFirst().first == UInt8(ascii: ".")
-    else { return nil }
-    let rest: [String] = (1..<count).compactMap { value(of: name(ofPiece: $0)) }
-    return rest.count == count - 1 ? String(first.dropFirst(2)) + rest.joined() : nil
-  }
+  public var session: String? { joined(sessionName) }
 
   /// Values of `Set-Cookie`. Nil if the session is too large.
   public func setting(session text: String, seconds: Int64) -> [String]? {
-    let bytes: [UInt8] = Array(text.utf8)
-    let count: Int = (bytes.count + LoginCookies.pieceBytes - 1) / LoginCookies.pieceBytes
-    guard count <= LoginCookies.piecesMax else { return nil }
-    return (0..<count).map { index in
-      let piece: String = String(decoding: bytes.dropFirst(index * LoginCookies.pieceBytes).prefix(LoginCookies.pieceBytes), as: UTF8.self)
-      return line(name(ofPiece: index), index == 0 ? "\(count).\(piece)" : piece, seconds: seconds, domain: settings.session.domain)
-    } + removingSession(from: count)
+    let lines: [String] = pieces(sessionName, text, seconds: seconds, domain: settings.session.domain)
+    return lines.count <= LoginCookies.piecesMax ? lines + removingSession(from: lines.count) : nil
   }
 
-  public func removingSession(from piece: Int = 0) -> [String] {
-    (piece..<LoginCookies.piecesMax).map(name(ofPiece:)).filter { value(of: $0) != nil }
-      .map { line($0, "", seconds: 0, domain: settings.session.domain) }
-  }
+  public func removingSession(from piece: Int = 0) -> [String] { removing(sessionName, from: piece, domain: settings.session.domain) }
 
   /// Each pending login has its own cookie, so that tabs do not overwrite each other's.
   public func pending(state: String) -> String? { value(of: pendingPrefix + state) }
 
-  /// Also removes the oldest pending logins beyond the limit. Browsers send those first (RFC 6265 §5.4).
+  /// Also removes the oldest pending logins beyond the limit.
   public func setting(pending text: String, state: String) -> [String] {
-    var bytes: Int = text.utf8.count
-    let excess: [Cookie] = sent.reversed().filter { cookie in
-      guard cookie.name.hasPrefix(pendingPrefix), cookie.name.utf8.allSatisfy(PercentEncoding.isUnreserved) else { return false }
-      bytes += cookie.name.utf8.count + cookie.value.utf8.count
-      return bytes > LoginCookies.pendingBytesMax
-    }
-    return [line(pendingPrefix + state, text, seconds: PendingLogin.lifetimeSeconds)]
-      + excess.suffix(32).map { line($0.name, "", seconds: 0) }
+    [line(pendingPrefix + state, text, seconds: PendingLogin.lifetimeSeconds)] + evicting(pendingPrefix, for: text)
   }
+
+  /// A return address that is too long for the cookie of its pending login.
+  public func address(state: String) -> String? { joined(addressPrefix + state) }
+
+  public func setting(address text: String, state: String) -> [String] {
+    pieces(addressPrefix + state, text, seconds: PendingLogin.lifetimeSeconds, domain: nil) + evicting(addressPrefix, for: text)
+  }
+
+  public func removingAddress(state: String) -> [String] { removing(addressPrefix + state, from: 0, domain: nil) }
 
   public func removingPending(state: String) -> String { line(pendingPrefix + state, "", seconds: 0) }
 
   private var pendingPrefix: String { (isSecure ? "__Host-" : "") + "tidegate-login-\(settings.name)~" }
 
-  private func name(ofPiece index: Int) -> String { index == 0 ? sessionName : "\(sessionName)~\(index)" }
+  private var addressPrefix: String { (isSecure ? "__Host-" : "") + "tidegate-login-~\(settings.name)~" }
+
+  private func name(ofPiece index: Int, of base: String) -> String { index == 0 ? base : "\(base)~\(index)" }
+
+  /// The first piece starts with the number of pieces and a dot.
+  private func joined(_ base: String) -> String? {
+    guard let first = value(of: base), let count = Int(first.prefix(1)), (1...LoginCookies.piecesMax).contains(count),
+      first.utf8.dropFirst().first == UInt8(ascii: ".")
+    else { return nil }
+    let rest: [String] = (1..<count).compactMap { value(of: name(ofPiece: $0, of: base)) }
+    return rest.count == count - 1 ? String(first.dropFirst(2)) + rest.joined() : nil
+  }
+
+  private func pieces(_ base: String, _ text: String, seconds: Int64, domain: String?) -> [String] {
+    let bytes: [UInt8] = Array(text.utf8)
+    let count: Int = (bytes.count + LoginCookies.pieceBytes - 1) / LoginCookies.pieceBytes
+    return (0..<count).map { index in
+      let piece: String = String(decoding: bytes.dropFirst(index * LoginCookies.pieceBytes).prefix(LoginCookies.pieceBytes), as: UTF8.self)
+      return line(name(ofPiece: index, of: base), index == 0 ? "\(count).\(piece)" : piece, seconds: seconds, domain: domain)
+    }
+  }
+
+  private func removing(_ base: String, from piece: Int, domain: String?) -> [String] {
+    (piece..<LoginCookies.piecesMax).map { name(ofPiece: $0, of: base) }.filter { value(of: $0) != nil }
+      .map { line($0, "", seconds: 0, domain: domain) }
+  }
+
+  /// Makes room for `text` among the cookies with this prefix. Browsers send the oldest first (RFC 6265 §5.4).
+  private func evicting(_ prefix: String, for text: String) -> [String] {
+    var bytes: Int = text.utf8.count
+    let excess: [Cookie] = sent.reversed().filter { cookie in
+      guard cookie.name.hasPrefix(prefix), cookie.name.utf8.allSatisfy(PercentEncoding.isUnreserved) else { return false }
+      bytes += cookie.name.utf8.count + cookie.value.utf8.count
+      return bytes > LoginCookies.pendingBytesMax
+    }
+    return excess.suffix(32).map { line($0.name, "", seconds: 0) }
+  }
 
   /// The last is the newest of those with the shortest path, which is the gateway's own.
   private func value(of name: String) -> String? { sent.last { $0.name == name }?.value }

@@ -101,7 +101,7 @@ public struct LoginProvider: Sendable {
     if KeyLocation.isUserPool(settings.issuer) {
       return url(.endSession, [("client_id", settings.clientID), ("logout_uri", address ?? home)])
     }
-    let hint: String? = idToken.flatMap { $0.utf8.count <= 6000 ? $0 : nil }
+    let hint: String? = idToken.flatMap { $0.utf8.count <= (settings.session.isCompact ? LoginCookies.compactBytesMax : 6000) ? $0 : nil }
     return url(.endSession, [("client_id", settings.clientID), ("id_token_hint", hint), ("post_logout_redirect_uri", address)])
   }
 
@@ -113,7 +113,11 @@ public struct LoginProvider: Sendable {
 
   /// RFC 6749 §6.
   public func request(refreshing token: String) -> HTTPClient.Request {
-    post(.token, [("grant_type", "refresh_token"), ("refresh_token", token)])
+    // Without `scope`, AD FS returns a token that its userinfo endpoint refuses. Some other providers refuse the parameter.
+    let needsScopes: Bool = settings.fetchesUserinfo && KeyLocation.withoutSlash(settings.issuer).hasSuffix("/adfs")
+    let scopes: [String] = settings.refreshScopes ?? (needsScopes ? settings.scopes : [])
+    let scope: String? = scopes.isEmpty ? nil : scopes.joined(separator: " ")
+    return post(.token, [("grant_type", "refresh_token"), ("refresh_token", token), ("scope", scope)])
   }
 
   /// RFC 7009 §2.1. Nil if the provider has no such endpoint.

@@ -11,9 +11,20 @@ public struct LoginSession: Equatable, Sendable {
     case ended
   }
 
+  /// What a compact session gives up to fit its cookie, in this order.
+  public enum Reduction: CaseIterable, Sendable {
+    /// Its claims stay.
+    case idToken
+    case unusedClaims
+    /// The elements of a list that its rules do not name, such as a user's other groups.
+    case unusedValues
+  }
+
   private static let version: Int64 = 1
   /// These describe the ID token instead of the user.
   private static let tokenClaims: Set<String> = ["nonce", "at_hash", "c_hash", "s_hash"]
+  /// Entra ID's internal state.
+  private static let opaqueClaims: Set<String> = ["aio", "rh", "uti"]
 
   /// Names the session in logouts and refreshes. It is not a credential.
   public let id: UInt64
@@ -25,7 +36,9 @@ public struct LoginSession: Equatable, Sendable {
   /// When the cookie was last written.
   public var active: Int64
   private var refreshDue: Int64 = 0
-  public private(set) var idToken: String = ""
+  /// Nil if a compact session has only its claims.
+  public private(set) var idToken: String?
+  private var claimsWithoutToken: [JSONMember] = []
   /// Stored only if a backend gets it.
   public private(set) var accessToken: String?
   public private(set) var refreshToken: String?
@@ -48,7 +61,7 @@ public struct LoginSession: Equatable, Sendable {
 
   /// OpenID Connect Core §12.2.
   public func refreshed(by grant: TokenGrant, _ settings: LoginSettings, now: Int64) throws(LoginFailure) -> LoginSession {
-    guard let claims = LoginSession.claims(of: grant.idToken ?? idToken), claims["sub"] == LoginSession.claims(of: idToken)?["sub"] else {
+    guard let claims = grant.idToken.map(LoginSession.claims) ?? idClaims, claims["sub"] == idClaims?["sub"] else {
       throw .refused("the new ID token is for another user")
     }
     var next: LoginSession = rotated(by: grant)
@@ -67,6 +80,9 @@ public struct LoginSession: Equatable, Sendable {
     guard claims["sub"]?.stringValue?.isEmpty == false else { throw .refused("the ID token has no subject") }
     guard claims["aud"] != nil, claims["azp"].map({ $0 == .string(settings.clientID) }) ?? true else {
       throw .refused("the ID token was issued to another client")
+    }
+    if grant.accessToken == nil, settings.fetchesUserinfo || settings.accessTokenHeader != nil {
+      throw .refused("the provider returned no access token for `userinfo` or `access_token_header`; add an API's scope to `scopes`")
     }
     if let info = grant.userinfo, info["sub"] != claims["sub"] { throw .refused("the userinfo response is for another user") }
     let known: Set<String> = Set(claims.members.map(\.name))
@@ -88,6 +104,7 @@ public struct LoginSession: Equatable, Sendable {
       return .ended
     }
     if settings.accessTokenHeader != nil && accessToken == nil { return .ended }
+    if settings.idTokenHeader != nil && idToken == nil { return .ended }
     if now < refreshDue { return .valid }
     guard refreshToken == nil else { return now < refreshDue + settings.session.graceSeconds ? .due : .overdue }
     return settings.accessTokenHeader == nil && settings.idTokenHeader == nil && settings.session.refreshSeconds == nil ? .valid : .ended
@@ -102,9 +119,30 @@ public struct LoginSession: Equatable, Sendable {
 
   /// The user's claims, and the granted scopes as `scope`.
   public var claims: TokenClaims? {
-    guard let token = LoginSession.claims(of: idToken) else { return nil }
+    guard let token = idClaims else { return nil }
     let members: [JSONMember] = (token.members + userinfo).filter { !LoginSession.tokenClaims.contains($0.name) && $0.name != "scope" }
     return try? TokenClaims(.object(members + [JSONMember("scope", .string(scopes.joined(separator: " ")))]))
+  }
+
+  public mutating func reduce(by reduction: Reduction, _ settings: LoginSettings) {
+    switch reduction {
+    case .idToken:
+      guard settings.idTokenHeader == nil else { return }
+      let dropped: Set<String> = LoginSession.tokenClaims.union(LoginSession.opaqueClaims)
+      claimsWithoutToken = idClaims?.members.filter { !dropped.contains($0.name) || settings.uses($0) } ?? []
+      idToken = nil
+    case .unusedClaims:
+      claimsWithoutToken = claimsWithoutToken.filter(settings.uses)
+      userinfo = userinfo.filter(settings.uses)
+    case .unusedValues:
+      claimsWithoutToken = claimsWithoutToken.map(settings.narrowed)
+      userinfo = userinfo.map(settings.narrowed)
+    }
+  }
+
+  private var idClaims: TokenClaims? {
+    guard let idToken else { return try? TokenClaims(.object(claimsWithoutToken)) }
+    return LoginSession.claims(of: idToken)
   }
 
   private static func claims(of token: String) -> TokenClaims? { (try? JSONWebToken(ArraySlice(token.utf8)))?.claims }
@@ -113,18 +151,20 @@ public struct LoginSession: Equatable, Sendable {
     let numbers: [Int64] = [LoginSession.version, Int64(bitPattern: id), created, expires, generation, active, refreshDue]
     let texts: [String?] = [idToken, accessToken, refreshToken, scopes.joined(separator: " ")]
     let values: [JSONValue] = numbers.map { JSONValue($0) } + texts.map { $0.map(JSONValue.string) ?? .null }
-    return JSONValue.array(values + [.object(userinfo)]).serialized()
+    let objects: [[JSONMember]] = idToken == nil ? [userinfo, claimsWithoutToken] : [userinfo]
+    return JSONValue.array(values + objects.map(JSONValue.object)).serialized()
   }
 
   /// Nil for another version. Elements that a later release appends are ignored.
   public init?(_ encoded: [UInt8]) {
     guard let values = (try? JSONValue.parse(encoded))?.arrayValue, values.count >= 12 else { return nil }
     let numbers: [Int64] = values.prefix(7).compactMap(\.intValue)
-    guard numbers.count == 7, numbers[0] == LoginSession.version, let token = values[7].stringValue else { return nil }
+    guard numbers.count == 7, numbers[0] == LoginSession.version else { return nil }
     (id, created, expires) = (UInt64(bitPattern: numbers[1]), numbers[2], numbers[3])
     (generation, active, refreshDue) = (numbers[4], numbers[5], numbers[6])
-    (idToken, accessToken, refreshToken) = (token, values[8].stringValue, values[9].stringValue)
+    (idToken, accessToken, refreshToken) = (values[7].stringValue, values[8].stringValue, values[9].stringValue)
     scopes = values[10].stringValue?.split(separator: " ").map(String.init) ?? []
     userinfo = values[11].objectValue ?? []
+    claimsWithoutToken = values.dropFirst(12).first?.objectValue ?? []
   }
 }

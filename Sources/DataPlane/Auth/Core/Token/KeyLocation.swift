@@ -42,7 +42,8 @@ public struct KeyLocation: Hashable, Sendable {
   }
 
   static func isUserPool(_ issuer: String) -> Bool {
-    issuer.hasPrefix("https://cognito-idp.") && [".amazonaws.com/", ".amazonaws.eu/", ".com.cn/"].contains { issuer.contains($0) }
+    ["https://cognito-idp.", "https://issuer-cognito-idp."].contains { issuer.hasPrefix($0) }
+      && [".amazonaws.com/", ".amazonaws.eu/", ".com.cn/"].contains { issuer.contains($0) }
   }
 
   static func isSecure(_ url: String) -> Bool { url.lowercased().hasPrefix("https://") }

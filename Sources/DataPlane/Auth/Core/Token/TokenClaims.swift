@@ -47,14 +47,29 @@ public struct TokenClaims: Sendable {
   }
 
   /// A claim by its name. If no claim has the whole name, dots lead into nested objects: `realm_access.roles`.
-  public subscript(path: String) -> JSONValue? {
-    if let value = json[path] { return .some(value) }
-    var value: JSONValue = json
-    for name in path.split(separator: ".") {
-      guard let member = value[String(name)] else { return .none }
-      value = member
+  /// In a list of objects they lead into each, so `groups.name` is the list of the names.
+  public subscript(path: String) -> JSONValue? { TokenClaims.find(path[...], in: json) }
+
+  private static func find(_ path: Substring, in value: JSONValue) -> JSONValue? {
+    if let elements = value.arrayValue {
+      let found: [JSONValue] = elements.compactMap { find(path, in: $0) }.flatMap { $0.arrayValue ?? [$0] }.filter { !$0.isNull }
+      return found.isEmpty ? .none : .some(.array(found))
     }
-    return path.isEmpty ? .none : .some(value)
+    if let member = value[String(path)] { return .some(member) }
+    // A name can have dots of its own, as in `https://example.com/roles`.
+    for dot in path.indices where path[dot] == "." {
+      if let member = value[String(path[..<dot])], let found = find(path[dot...].dropFirst(), in: member) { return .some(found) }
+    }
+    return .none
+  }
+
+  /// The elements of a list, or of a string with separators. Nil for any other claim.
+  static func elements(of claim: JSONValue, separator: String?) -> [JSONValue]? {
+    guard let separator, let text = claim.stringValue else { return claim.arrayValue }
+    // Cognito writes a federated provider's list as `[a, b]`.
+    let bare: Substring = text.hasPrefix("[") && text.hasSuffix("]") ? text.dropFirst().dropLast() : text[...]
+    let parts: [Substring] = bare.split(separator: separator)
+    return parts.map { JSONValue.string(String(decoding: ASCII.trimmed(ArraySlice($0.utf8)), as: UTF8.self)) }
   }
 
   /// A NumericDate (RFC 7519 §2), or nil if the claim is absent.

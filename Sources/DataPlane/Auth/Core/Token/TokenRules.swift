@@ -46,7 +46,11 @@ public struct TokenRules: Sendable {
     guard let value = token[rule.name], !value.isNull else { return !rule.isRequired }
     if rule.isSingleString && value.stringValue == nil { return false }
     if rule.values.isEmpty { return true }
-    return (value.arrayValue ?? [value]).contains { element in
+    // An object is a set of names, such as ZITADEL's roles. `{"admin": false}` grants nothing.
+    if let members = value.objectValue {
+      return members.contains { contains(rule.values, $0.name) && ($0.value.boolValue ?? !$0.value.members.isEmpty) }
+    }
+    return (TokenClaims.elements(of: value, separator: rule.separator) ?? [value]).contains { element in
       (element.stringValue ?? element.numberText ?? element.boolValue.map { String($0) }).map { contains(rule.values, $0) } ?? false
     }
   }

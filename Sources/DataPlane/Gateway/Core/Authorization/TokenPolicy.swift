@@ -20,14 +20,26 @@ struct TokenPolicy: Hashable, Sendable {
   let style: ClaimStyle
 
   init(_ jwt: AuthorizerSettings.JWT, validation: String?, hasScopes: Bool, style: ClaimStyle, catalog: AuthorizerCatalog) {
-    issuers = jwt.issuers.map { issuer in
-      let settings: IssuerSettings =
-        jwt.sources.first { (issuer.url + "/").hasPrefix($0.prefix + "/") } ?? catalog.settings(ofIssuer: issuer.url)
+    func entry(for url: String) -> IssuerSettings {
+      jwt.sources.first { (url + "/").hasPrefix($0.prefix + "/") } ?? catalog.settings(ofIssuer: url)
+    }
+    func resolved(_ issuer: TokenIssuer) -> Issuer {
+      let settings: IssuerSettings = entry(for: issuer.url)
       let source = IssuerKeys.Source(
         location: settings.location(of: issuer.url), trustPath: settings.trustPath, refresh: settings.refresh, trustPEM: settings.trustPEM,
         keySet: settings.keySet)
       return Issuer(issuer: issuer, source: source, leeway: jwt.leeway ?? settings.leeway)
     }
+    // A user pool has either its original issuer or the updated one, and its id does not show which.
+    func updated(_ original: Issuer) -> Issuer {
+      var issuer: TokenIssuer = original.issuer
+      issuer.url = issuer.url.replacing("https://cognito-idp.", with: "https://issuer-cognito-idp.")
+      func hasEntry(_ url: String) -> Bool { entry(for: url) != IssuerSettings(prefix: url) }
+      let inherits: Bool = hasEntry(original.issuer.url) && !hasEntry(issuer.url)
+      return inherits ? Issuer(issuer: issuer, source: original.source, leeway: original.leeway) : resolved(issuer)
+    }
+    let named: [Issuer] = jwt.issuers.map(resolved)
+    issuers = named + (jwt.isCognito ? named.map(updated) : [])
     algorithms = jwt.algorithms
     tokenUse = jwt.isCognito ? (hasScopes ? "access" : "id") : nil
     audiencePattern = jwt.isCognito ? validation : nil
