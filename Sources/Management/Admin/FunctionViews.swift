@@ -9,7 +9,7 @@ enum FunctionViews {
     ["functions": .array(table.claims { _ in true }.sorted { ($0.id, $0.origin) < ($1.id, $1.origin) }.map(view))]
   }
 
-  private static func view(_ entry: CatalogEntry<CatalogFunction>) -> JSONValue {
+  static func view(_ entry: CatalogEntry<CatalogFunction>) -> JSONValue {
     let names: [JSONMember] = [JSONMember("name", .string(entry.id)), JSONMember("origin", .string(entry.origin.label))]
     if let remote = entry.value.remote { return .object(names + [JSONMember("at_aws", .string(remote))]) }
     let (function, definition): (PackagedFunction, FunctionDefinition) = (entry.value.current, entry.value.current.definition)

@@ -5,9 +5,11 @@ import Proxy
 import Runtime
 
 enum KeyViews {
-  static func keys(_ catalog: KeyCatalog) -> JSONValue {
-    let keys: [JSONValue] = catalog.listed.map { .object(members($0, servedAs: catalog.alias(of: $0))) }
-    return ["keys": .array(keys), "usage_plans": .array(catalog.plans.entries.map(plan))]
+  static func keys(_ catalog: KeyCatalog) -> JSONValue { keys(catalog.listed, plans: catalog.plans.entries, in: catalog) }
+
+  static func keys(_ listed: [KeyCatalog.Key], plans: [CatalogEntry<CatalogPlan>], in catalog: KeyCatalog) -> JSONValue {
+    let keys: [JSONValue] = listed.map { .object(members($0, servedAs: catalog.alias(of: $0))) }
+    return ["keys": .array(keys), "usage_plans": .array(plans.map(plan))]
   }
 
   private static func plan(_ entry: CatalogEntry<CatalogPlan>) -> JSONValue {

@@ -137,36 +137,46 @@ struct LogsRequest {
 
   private func describeGroups() throws -> JSONValue {
     let streams: [String: [LogStreamSummary]] = try logs.streams(of: nil)
-    var groups: [String: JSONValue] = streams.mapValues { ["creationTime": JSONValue($0.map(\.created).min() ?? 0)] }
-    for record in try LogGroupRecord.all(in: call.store) where record.exists {
-      groups[record.name] = record.json.picking(["creationTime", "retentionInDays", "logGroupClass", "deletionProtectionEnabled"])
-    }
     let (prefix, part): (String, String) = (body[text: "logGroupNamePrefix"] ?? "", body[text: "logGroupNamePattern"] ?? "")
     let wanted: [String] = body[at: "logGroupIdentifiers"].strings.map { LogGroupRecord.name(inARN: $0) ?? $0 }
-    func groupClass(_ name: String) -> String { groups[name]?[text: "logGroupClass"] ?? "STANDARD" }
-    let names: [String] = groups.keys.filter {
-      $0.hasPrefix(prefix) && (part.isEmpty || $0.contains(part)) && (wanted.isEmpty || wanted.contains($0))
-        && call.store.recordGuard?.refusal(ofLogGroup: $0) == nil && [nil, groupClass($0)].contains(body[text: "logGroupClass"])
+    func settings(_ name: String) throws -> JSONValue {
+      let record: LogGroupRecord = try LogGroupRecord.read(name, in: call.store)
+      let defaults: JSONValue = ["creationTime": JSONValue(streams[name]?.map(\.created).min() ?? 0), "logGroupClass": "STANDARD"]
+      guard record.exists else { return defaults }
+      return defaults.merging(record.json.picking(["creationTime", "retentionInDays", "logGroupClass", "deletionProtectionEnabled"]))
     }
+    func isListed(_ name: String) throws -> Bool {
+      guard name.hasPrefix(prefix), part.isEmpty || name.contains(part), wanted.isEmpty || wanted.contains(name),
+        call.store.recordGuard?.refusal(ofLogGroup: name) == nil
+      else { return false }
+      guard let groupClass = body[text: "logGroupClass"] else { return true }
+      return try settings(name)[text: "logGroupClass"] == groupClass
+    }
+    let window: PageWindow = PageWindow(token: body[text: "nextToken"], size: try limit(max: 50))
+    let stored: [JSONValue] = try call.store.indexedRecords(in: LogGroupRecord.prefix, window) { summary in
+      let record: LogGroupRecord = LogGroupRecord(json: summary)
+      return try record.exists && isListed(record.name)
+    }
+    let withEvents: [String] = try streams.keys.filter(isListed)
+    let names: [String] = Array(Set(withEvents + stored.map { LogGroupRecord(json: $0).name }))
     // Every group is of this account.
     let accounts: [String] = body.isTrue("includeLinkedAccounts") ? body[at: "accountIdentifiers"].strings : []
     let isSelected: Bool = accounts.isEmpty || accounts.contains(call.scope.account)
     return try page(of: isSelected ? names : [], as: "logGroups", key: { $0 }) { name in
-      (groups[name] ?? [:]).merging([
+      try settings(name).merging([
         "logGroupName": .string(name), "arn": .string(arn(ofGroup: name) + ":*"), "logGroupArn": .string(arn(ofGroup: name)),
         "storedBytes": JSONValue(streams[name]?.reduce(0) { $0 + $1.bytes } ?? 0), "metricFilterCount": 0,
-        "logGroupClass": .string(groupClass(name)),
       ])
     }
   }
 
   func page<Item>(
-    of items: [Item], as member: String, isDescending: Bool = false, key: (Item) -> String, _ describe: (Item) -> JSONValue
+    of items: [Item], as member: String, isDescending: Bool = false, key: (Item) -> String, _ describe: (Item) throws -> JSONValue
   ) throws -> JSONValue {
     guard let page = KeyedPage(items, after: body[text: "nextToken"], size: try limit(max: 50), isDescending: isDescending, key: key) else {
       throw LogsRequest.invalid("The specified nextToken is invalid.")
     }
-    var result: JSONValue = .object([JSONMember(member, .array(page.items.map(describe)))])
+    var result: JSONValue = .object([JSONMember(member, .array(try page.items.map(describe)))])
     result[text: "nextToken"] = page.token
     return result
   }

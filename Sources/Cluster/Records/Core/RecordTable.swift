@@ -44,6 +44,9 @@ struct RecordTable {
     records[offset(of: prefix)..<offset(of: RecordKey(bytes: StorageLayout.end(of: prefix.bytes)))]
   }
 
+  /// The first key that is not below `key`.
+  func firstKey(from key: RecordKey) -> RecordKey? { records[offset(of: key)...].first?.key }
+
   private func holds(_ condition: Change.Condition) -> Bool {
     switch condition {
     case .record(let key, let version): self[key]?.version ?? 0 == version

@@ -9,6 +9,16 @@ public final class LocalRecords: Sendable {
     var table: RecordTable = RecordTable()
     /// The part of the node's status that the records decide.
     var status: ReplicaStatus = ReplicaStatus()
+    /// By prefix, the keys that have changed since `takeChanges`.
+    var changes: [RecordKey: Set<RecordKey>] = [:]
+
+    /// Changes that nobody takes are dropped once reading all records would cost less.
+    mutating func noteChange(of key: RecordKey) {
+      for prefix in changes.keys.filter({ key.hasPrefix($0) }) {
+        changes[prefix]?.insert(key)
+        if changes[prefix, default: []].count > table[prefix: prefix].count + 1 { changes[prefix] = nil }
+      }
+    }
 
     var isReplicated: Bool { status.appliedIndex > 0 || status.lastChange > 0 }
   }
@@ -39,6 +49,18 @@ public final class LocalRecords: Sendable {
 
   public func count(prefix: String) -> Int { withTable { $0[prefix: RecordKey(prefix)].count } }
 
+  /// The first key under `prefix` that is not below `start`.
+  public func firstKey(prefix: String, from start: [UInt8]) -> String? {
+    let key: RecordKey? = withTable { $0.firstKey(from: max(RecordKey(prefix), RecordKey(bytes: start))) }
+    return key?.hasPrefix(RecordKey(prefix)) == true ? key?.description : nil
+  }
+
+  /// The keys under `prefix` that have changed since the last call, or nil if any may have. A prefix can have only one such reader.
+  public func takeChanges(prefix: String) -> [String]? {
+    let keys: Set<RecordKey>? = state.withLock { $0.isReplicated ? $0.changes.updateValue([], forKey: RecordKey(prefix)) : nil }
+    return keys?.map { $0.description }
+  }
+
   public func value(_ key: String) throws -> StampedValue? {
     guard isReplicated else { return try legacy.stampedValue(key) }
     // The disk may just have been opened again.
@@ -60,6 +82,7 @@ public final class LocalRecords: Sendable {
     state.withLock { [status] state in
       (state.view, state.status) = (view, status)
       for (key, summary) in zip(keys, summaries) { state.table[key] = summary }
+      for key in keys { state.noteChange(of: key) }
     }
     observers.notify(keys.map(\.description), upTo: view.appliedIndex)
   }

@@ -64,7 +64,9 @@ public struct APIGatewayService: ControlService {
     ]
     let others: CatalogRecords = CatalogRecords(host.catalog, guardedBy: call.store.recordGuard)
     for case let key? in named {
-      if let refusal = others.find(key)?.refusal, try call.store.bytes(key) == nil { throw ControlError.badRequest(refusal) }
+      if let refusal = others.find(key)?.refusal, try call.store.bytes(key) == nil {
+        throw ControlError.badRequest(refusal + call.listingAdvice)
+      }
     }
   }
 }

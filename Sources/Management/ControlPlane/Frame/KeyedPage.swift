@@ -15,7 +15,7 @@ public struct KeyedPage<Item> {
     }
     var rest: [(key: [UInt8], item: Item)] = all.map { (key: Array(key($0).utf8), item: $0) }
     if let token, !token.isEmpty {
-      guard token.hasPrefix("k_"), let last = Base64Text.decodeURL(token.dropFirst(2)) else { return nil }
+      guard let last = PageWindow.key(in: token) else { return nil }
       rest.removeAll { !precedes(last, $0.key) }
     }
     rest.sort { precedes($0.key, $1.key) }

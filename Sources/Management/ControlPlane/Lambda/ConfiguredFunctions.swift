@@ -12,10 +12,11 @@ struct ConfiguredFunctions {
   /// Nil if the name means an uploaded function, or none that the key may see.
   subscript(name: String) -> Entry? { catalog.read { $0.functions.inLambdaAPI(name) }.flatMap { isVisible($0) ? $0 : nil } }
 
-  var records: [FunctionRecord] {
+  func records(_ window: PageWindow) -> [FunctionRecord] {
+    guard call.listsConfigured else { return [] }
     let table: CatalogTable<CatalogFunction> = catalog.read(\.functions)
-    return table.claims(from: \.isConfigured).filter { table.inLambdaAPI($0.id)?.origin == $0.origin && isVisible($0) }
-      .map { FunctionRecord(configured: $0, call) }
+    let names: [String] = table.ids(after: window.last, count: window.count, from: { $0.isConfigured }, where: { self[$0] != nil })
+    return names.compactMap { self[$0] }.map { FunctionRecord(configured: $0, call) }
   }
 
   /// A scoped key sees only the functions that it has been granted. A new record may not have reached the catalog yet.

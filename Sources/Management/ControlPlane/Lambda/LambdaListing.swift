@@ -5,17 +5,25 @@ import Runtime
 struct LambdaListing {
   let call: ControlCall
 
+  var window: PageWindow { PageWindow(token: call.parameter("Marker"), size: Int(call.parameter("MaxItems") ?? "50")) }
+
   func functions(and configured: ConfiguredFunctions) throws -> LocalResponse {
     let version: String? = call.parameter("FunctionVersion")
     guard version == nil || version == "ALL" else { throw FunctionSettings.invalid("FunctionVersion must be ALL, or be left out.") }
     // MasterRegion selects the replicas of Lambda@Edge, and no function here is one.
-    let records: [FunctionRecord] =
-      call.parameter("MasterRegion") != nil
-      ? [] : try call.store.readAll(prefix: FunctionRecord.prefix).map(FunctionRecord.init(json:)) + configured.records
+    let records: [FunctionRecord] = call.parameter("MasterRegion") != nil ? [] : try storedFunctions() + configured.records(window)
     let versions: [JSONValue] = records.flatMap { (record: FunctionRecord) -> [JSONValue] in
       version == nil ? [record.current] : LambdaListing.qualifiedVersions(record)
     }
     return try page(versions, as: "Functions", key: LambdaListing.key(ofVersion:), view: FunctionRecord.view)
+  }
+
+  /// With the previous page's last function, which may have more versions.
+  private func storedFunctions() throws -> [FunctionRecord] {
+    var records: [JSONValue] = try call.store.records(in: FunctionRecord.prefix, window)
+    let previous: String = FunctionRecord.prefix + String(window.last.prefix { $0 != " " })
+    if call.store.recordGuard?.admits(previous) != false, let record = try call.store.read(previous) { records.append(record) }
+    return records.map(FunctionRecord.init(json:))
   }
 
   func versions(of record: FunctionRecord) throws -> LocalResponse {
@@ -33,7 +41,8 @@ struct LambdaListing {
 
   func layers() throws -> LocalResponse {
     guard call.parameter("States") == nil else { throw FunctionSettings.invalid("Layers have no state here; leave out States.") }
-    let layers: [JSONValue] = try call.store.readAll(prefix: LayerCalls.prefix).compactMap { (layer: JSONValue) -> JSONValue? in
+    let stored: [JSONValue] = try call.store.records(in: LayerCalls.prefix, window) { !matchingVersions(of: $0).isEmpty }
+    let layers: [JSONValue] = stored.compactMap { (layer: JSONValue) -> JSONValue? in
       guard let newest = matchingVersions(of: layer).last else { return Optional<JSONValue>.none }
       let shown: JSONValue = [
         "LayerName": layer[at: "name"], "LayerArn": newest[at: "LayerArn"], "LatestMatchingVersion": LambdaListing.view(ofLayer: newest),

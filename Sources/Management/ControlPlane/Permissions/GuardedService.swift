@@ -49,4 +49,10 @@ extension String {
 extension ControlCall {
   /// The key that signed the call. Without a guard, it has no scope and no grants.
   public var deployer: Deployer { store.recordGuard?.deployer ?? Deployer(keyID: keyID) }
+
+  /// Whether listings include the read-only resources of other origins.
+  var listsConfigured: Bool { deployer.compatibility.listsConfigured }
+
+  /// Ends the refusal to change such a resource, which a job may have found in a listing.
+  var listingAdvice: String { listsConfigured ? " With `admin.list_configured: false`, listings leave it out." : "" }
 }

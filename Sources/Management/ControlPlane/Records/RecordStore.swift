@@ -16,16 +16,20 @@ public final class RecordStore: RecordReader, Sendable {
   public let replica: RecordReplica
   /// Set in a deployer's view of the store.
   public let recordGuard: RecordGuard?
+  let indexes: [RecordIndex]
   private let fence: Fence?
   private let groups: NamedLocks
 
   public init(_ replica: RecordReplica) {
     (self.replica, recordGuard, fence, groups) = (replica, nil, nil, NamedLocks())
+    indexes = RecordIndex.all()
+    for index in indexes { index.follow(replica.records) }
     replica.uploads.notifyUsers(prefix: FunctionRecord.prefix)
   }
 
   private init(_ store: RecordStore, _ recordGuard: RecordGuard?, _ fence: Fence?) {
     (replica, self.recordGuard, self.fence, groups) = (store.replica, recordGuard, fence, store.groups)
+    indexes = store.indexes
   }
 
   /// A deployer's view, for `bytes`, `keys` and `change`. It lists only what the guard admits, and refuses the rest.

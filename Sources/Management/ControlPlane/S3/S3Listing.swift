@@ -1,5 +1,6 @@
 // S3's ListBuckets, ListObjects, ListObjectsV2 and ListObjectVersions.
 import Proxy
+import Records
 import Runtime
 
 struct S3Listing {
@@ -23,7 +24,8 @@ struct S3Listing {
     guard [nil, "url"].contains(call.parameter("encoding-type")) else { throw invalid("Invalid Encoding Method specified in Request") }
     let (folder, isV2): (String, Bool) = ("\(S3Service.objectPrefix)\(bucket)/", call.parameter("list-type") == "2")
     let count: Int = try size("max-keys", in: 0...1_000)
-    let page: KeyedPage<Entry> = try self.page(entries(in: folder), size: count) { $0.name }
+    let last: String = PageWindow(token: call.parameter("continuation-token"), size: count).last
+    let page: KeyedPage<Entry> = try self.page(entries(in: folder, from: Array(last.utf8), count: count), size: count) { $0.name }
     let contents: [JSONValue] = try page.items.filter { !$0.isPrefix }.compactMap { (entry: Entry) throws -> JSONValue? in
       try call.store.read(folder + entry.name)?.picking(["Size", "ETag", "LastModified"]).merging(["Key": .string(encoded(entry.name))])
     }
@@ -50,7 +52,8 @@ struct S3Listing {
   func versions(in bucket: String) throws -> LocalResponse {
     let (count, marker): (Int, [UInt8]) = (try size("max-keys", in: 1...1_000), Array((call.parameter("key-marker") ?? "").utf8))
     let lastID: String = call.parameter("version-id-marker") ?? ""
-    let all: Set<Entry> = Set([S3Service.objectPrefix, S3Service.versionPrefix].flatMap { entries(in: "\($0)\(bucket)/") })
+    let all: Set<Entry> = Set(
+      [S3Service.objectPrefix, S3Service.versionPrefix].flatMap { entries(in: "\($0)\(bucket)/", from: marker, count: count) })
     var items: [JSONMember] = []
     for entry in all.sorted(by: { $0.bytes.lexicographicallyPrecedes($1.bytes) }) where items.count <= count {
       guard marker.lexicographicallyPrecedes(entry.bytes) || entry.bytes == marker && !lastID.isEmpty else { continue }
@@ -85,17 +88,26 @@ struct S3Listing {
     var name: String { String(decoding: bytes, as: UTF8.self) }
   }
 
-  private func entries(in folder: String) -> [Entry] {
+  /// Enough entries for a page: `marker` itself, `count` more, and one that shows if another page follows.
+  private func entries(in folder: String, from marker: [UInt8], count: Int) -> [Entry] {
     let prefix: String = call.parameter("prefix") ?? ""
     let delimiter: [UInt8] = Array((call.parameter("delimiter") ?? "").utf8)
     let start: [UInt8] = Array((call.parameter("start-after") ?? call.parameter("marker") ?? "").utf8)
-    let all: [Entry] = call.store.keys(prefix: folder + prefix).map { (key: String) -> Entry in
+    func entry(of key: String) -> Entry {
       let name: [UInt8] = Array(key.utf8.dropFirst(folder.utf8.count))
       guard !delimiter.isEmpty, let index = name.indices.dropFirst(prefix.utf8.count).first(where: { name[$0...].starts(with: delimiter) })
       else { return Entry(bytes: name, isPrefix: false) }
       return Entry(bytes: Array(name[..<(index + delimiter.count)]), isPrefix: true)
     }
-    return Array(Set(all)).filter { start.lexicographicallyPrecedes($0.bytes) }
+    var found: [Entry] = []
+    var next: [UInt8] = start.lexicographicallyPrecedes(marker) ? marker : start
+    while found.count < count + 2, let key = call.store.replica.records.firstKey(prefix: folder + prefix, from: Array(folder.utf8) + next) {
+      let item: Entry = entry(of: key)
+      if start.lexicographicallyPrecedes(item.bytes) { found.append(item) }
+      // No key has the byte 0xFF, so this skips all keys under a common prefix.
+      next = item.bytes + [item.isPrefix ? 0xFF : 0]
+    }
+    return found
   }
 
   private func page<Item>(_ items: [Item], size: Int, key: (Item) -> String) throws -> KeyedPage<Item> {

@@ -24,7 +24,7 @@ public struct EventsService: ControlService {
     let others: DeclaredSchedules = DeclaredSchedules(call: call, catalog: catalog)
     let declared: JSONValue? = bus(body) == "default" ? others.rules { $0 == name }.first : nil
     if let declared, !["List", "Describe"].contains(where: call.operation.hasPrefix) {
-      throw DeclaredSchedules.refusal(toChange: declared)
+      throw DeclaredSchedules.refusal(toChange: declared, call)
     }
     func rule(_ reader: any RecordReader) throws -> JSONValue {
       guard let rule = try declared ?? reader.read(key), isOnBus(rule, of: body) else {
@@ -32,9 +32,11 @@ public struct EventsService: ControlService {
       }
       return rule
     }
-    func rules(prefix: String) throws -> [JSONValue] {
-      let stored: [JSONValue] = try call.store.readAll(prefix: EventsService.prefix + prefix)
-      return (stored + others.rules { $0.hasPrefix(prefix) }).filter { $0[text: "EventBusName"] == bus(body) }
+    func rules(prefix: String, where matches: (JSONValue) -> Bool = { _ in true }) throws -> [JSONValue] {
+      func isListed(_ rule: JSONValue) -> Bool { rule[text: "EventBusName"] == bus(body) && matches(rule) }
+      let window: PageWindow = PageWindow(token: body[text: "NextToken"], size: body.integer("Limit"))
+      let stored: [JSONValue] = try call.store.records(in: EventsService.prefix, start: prefix, window, where: isListed)
+      return call.listsConfigured ? stored + others.rules { $0.hasPrefix(prefix) }.filter(isListed) : stored
     }
     switch call.operation {
     case "PutRule": return ["RuleArn": try put(name, body, call)]
@@ -43,7 +45,7 @@ public struct EventsService: ControlService {
     case "ListRules":
       return try page(rules(prefix: body[text: "NamePrefix"] ?? ""), as: "Rules", by: "Name", body) { $0.omitting(["Targets", "Tags"]) }
     case "ListRuleNamesByTarget":
-      let matching: [JSONValue] = try rules(prefix: "").filter { rule in
+      let matching: [JSONValue] = try rules(prefix: "") { rule in
         rule[at: "Targets"].elements.contains { $0["Arn"] == body["TargetArn"] }
       }
       return try page(matching, as: "RuleNames", by: "Name", body) { $0[at: "Name"] }

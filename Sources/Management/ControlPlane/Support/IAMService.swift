@@ -16,7 +16,7 @@ public struct IAMService: ControlService {
     switch query.action {
     case "CreateRole": return query.response(["Role": try create(query, call)])
     case "ListRoles":
-      let roles: [JSONValue] = try call.store.readAll(prefix: IAMService.prefix).filter {
+      let roles: [JSONValue] = try call.store.records(in: IAMService.prefix, query.window) {
         $0.string("Path").hasPrefix(query["PathPrefix"] ?? "")
       }
       return query.response(try query.page(roles.map(view), as: "Roles", by: "RoleName"))

@@ -77,9 +77,14 @@ struct ManagedPolicyCalls {
 
   private func isUnderPath(_ record: JSONValue) -> Bool { record.string("Path").hasPrefix(query["PathPrefix"] ?? "") }
 
-  private func views(_ policies: [ManagedPolicy]) throws -> [JSONValue] {
+  private func attachmentCounts() throws -> [String: Int] {
     var counts: [String: Int] = [:]
     for arn in try call.store.readAll(prefix: IAMService.prefix).flatMap({ $0[at: "attached"].strings }) { counts[arn, default: 0] += 1 }
+    return counts
+  }
+
+  private func views(_ policies: [ManagedPolicy]) throws -> [JSONValue] {
+    let counts: [String: Int] = try attachmentCounts()
     return policies.map {
       $0.json.omitting(["versions", "published", "revision"]).merging([
         "IsAttachable": true, "AttachmentCount": JSONValue(counts[$0.arn] ?? 0),
@@ -107,7 +112,11 @@ struct ManagedPolicyCalls {
 
   private func list() throws -> JSONValue {
     try checkFilters()
-    let own: [ManagedPolicy] = query["Scope"] == "AWS" ? [] : try call.store.readAll(prefix: ManagedPolicy.prefix).map(ManagedPolicy.init)
+    let attached: [String: Int]? = query["OnlyAttached"] == "true" ? try attachmentCounts() : nil
+    let stored: [JSONValue] = try call.store.indexedRecords(in: ManagedPolicy.prefix, query.window) { policy in
+      isUnderPath(policy) && (attached == nil || attached?[policy.string("Arn")] != nil)
+    }
+    let own: [ManagedPolicy] = query["Scope"] == "AWS" ? [] : stored.map(ManagedPolicy.init)
     let shown: [JSONValue] = try views(own + (query["Scope"] == "Local" ? [] : ManagedPolicy.published())).filter {
       isUnderPath($0) && query["PolicyUsageFilter"] != "PermissionsBoundary"
         && (query["OnlyAttached"] != "true" || $0["AttachmentCount"]?.intValue != 0)

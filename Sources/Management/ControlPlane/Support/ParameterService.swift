@@ -121,7 +121,8 @@ private struct ParameterCalls {
   /// Filters on names come first, so that only the records of one page are read. As at AWS, other filters can leave a page empty.
   private func list(_ implied: [JSONValue], _ show: (JSONValue) -> JSONValue) throws -> JSONValue {
     let filters: [ParameterFilter] = try ParameterFilter.all(implied + body[at: "ParameterFilters"].elements)
-    let keys: [String] = call.store.keys(prefix: StoredParameter.prefix).filter { key in
+    let window: PageWindow = PageWindow(token: body[text: "NextToken"], size: Int(ParameterCalls.pageMax))
+    let keys: [String] = call.store.keys(in: "", start: StoredParameter.prefix, window) { key in
       filters.allSatisfy { $0.admits(name: String(key.dropFirst(StoredParameter.prefix.count))) }
     }
     return try page(keys, by: { $0 }) { (key: String) throws -> JSONValue in

@@ -25,6 +25,8 @@ extension QueryCall {
     return text
   }
 
+  var window: PageWindow { PageWindow(token: self["Marker"], size: self["MaxItems"].flatMap { Int($0) }) }
+
   /// Without `MaxItems`, one page has everything.
   /// - Parameter member: the key of each item. Nil if the items are strings.
   func page(_ items: [JSONValue], as name: String, by member: String?) throws -> JSONValue {

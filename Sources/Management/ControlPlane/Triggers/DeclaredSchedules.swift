@@ -28,13 +28,15 @@ struct DeclaredSchedules {
   }
 
   /// The error for a call that would change one of these records, or make a second one that fires beside it.
-  static func refusal(toChange record: JSONValue) -> ControlError { .invalidMember(record.string("Description")) }
+  static func refusal(toChange record: JSONValue, _ call: ControlCall) -> ControlError {
+    .invalidMember(record.string("Description") + call.listingAdvice)
+  }
 
   /// The triggers that the key may see, in one list for each ARN.
   private func items(_ service: FunctionSchedule.Service, where matches: (String, String) -> Bool) -> [[Item]] {
     let functions: ConfiguredFunctions = ConfiguredFunctions(call: call, catalog: catalog)
     var found: [String: [Item]] = [:]
-    for entry in catalog.read(\.triggers).entries {
+    for entry in catalog.read(\.triggers).unordered {
       guard let schedule = entry.value.schedule, schedule.service == service, case let (name, group) = names(schedule), matches(name, group)
       else { continue }
       if entry.origin.isConfigured {
@@ -44,7 +46,7 @@ struct DeclaredSchedules {
         found[schedule.arn, default: []].append((entry, stored))
       }
     }
-    return Array(found.values)
+    return found.values.map { items in items.sorted { ($0.entry.origin, $0.entry.id) < ($1.entry.origin, $1.entry.id) } }
   }
 
   private func names(_ schedule: FunctionSchedule) -> (name: String, group: String) {

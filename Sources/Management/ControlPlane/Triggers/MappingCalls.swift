@@ -63,19 +63,22 @@ struct MappingCalls {
     if let record = try reader.read(TriggerRecord.key(id)), let trigger = FunctionTrigger(json: record), trigger.mapping != nil {
       return (record, trigger)
     }
-    throw configured.first { $0.id == id }.map { FunctionSettings.invalid($0.origin.readOnlyMessage("The mapping \(id)")) } ?? absent
+    guard let entry = configured.first(where: { $0.id == id }) else { throw absent }
+    throw FunctionSettings.invalid(entry.origin.readOnlyMessage("The mapping \(id)") + call.listingAdvice)
   }
 
   private func list() throws -> LocalResponse {
     let target: FunctionCallTarget? = try call.parameter("FunctionName").map {
       try FunctionCallTarget($0, call, among: ConfiguredFunctions(call: call, catalog: catalog))
     }
-    let records: [JSONValue] = try (call.store.readAll(prefix: TriggerRecord.prefix) + configured.map(\.value.json)).filter { record in
+    func isListed(_ record: JSONValue) -> Bool {
       guard let source = record[at: "mapping"][text: "EventSourceArn"], source == call.parameter("EventSourceArn") ?? source else {
         return false
       }
       return target.map { $0.name == record[text: "function"] && $0.qualifier == record[text: "qualifier"] } ?? true
     }
+    var records: [JSONValue] = try call.store.records(in: TriggerRecord.prefix, LambdaListing(call: call).window, where: isListed)
+    if call.listsConfigured { records += configured.map(\.value.json).filter(isListed) }
     return try LambdaListing(call: call).page(records, as: "EventSourceMappings", key: { $0.string("id") }, view: { view($0) })
   }
 

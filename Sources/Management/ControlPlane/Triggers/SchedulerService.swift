@@ -69,16 +69,19 @@ public struct SchedulerService: ControlService {
 
   private func list(_ call: ControlCall) throws -> JSONValue {
     let (isGroups, start): (Bool, String) = (call.operation == "ListScheduleGroups", call.parameter("NamePrefix") ?? "")
-    var records: [JSONValue] = try call.store.readAll(prefix: (isGroups ? SchedulerService.groupPrefix : SchedulerService.prefix) + start)
-    let declared: [JSONValue] = DeclaredSchedules(call: call, catalog: catalog).schedules { _, _ in true }
+    func isListed(_ record: JSONValue) -> Bool {
+      if let group = call.parameter("ScheduleGroup"), record[text: "GroupName"] != group { return false }
+      if let state = call.parameter("State"), record[text: "State"] != state { return false }
+      return record.string("Name").hasPrefix(start)
+    }
+    let folder: String = isGroups ? SchedulerService.groupPrefix : SchedulerService.prefix
+    let window: PageWindow = PageWindow(token: call.parameter("NextToken"), size: Int(call.parameter("MaxResults") ?? "100"))
+    var records: [JSONValue] = try call.store.indexedRecords(in: folder, window, where: isListed)
+    let declared: [JSONValue] = call.listsConfigured ? DeclaredSchedules(call: call, catalog: catalog).schedules { _, _ in true } : []
     let groups: Set<String> = Set(declared.map { $0.string("GroupName") } + ["default"])
     let others: [JSONValue] = isGroups ? groups.subtracting(records.map { $0.string("Name") }).map { Self.newGroup($0, call) } : declared
-    records += others.filter { $0.string("Name").hasPrefix(start) }
-    if let group = call.parameter("ScheduleGroup") {
-      if !groups.contains(group) { _ = try storedGroup(checked(group), in: call.store, call) }
-      records.removeAll { $0[text: "GroupName"] != group }
-    }
-    if let state = call.parameter("State") { records.removeAll { $0[text: "State"] != state } }
+    records += others.filter(isListed)
+    if let group = call.parameter("ScheduleGroup"), !groups.contains(group) { _ = try storedGroup(checked(group), in: call.store, call) }
     guard let size = Int(call.parameter("MaxResults") ?? "100"), (1...100).contains(size),
       let page = KeyedPage(records, after: call.parameter("NextToken"), size: size, key: { $0.string("Arn") })
     else { throw ControlError.invalidMember("MaxResults must be from 1 to 100, and NextToken one that this listing has returned.") }
@@ -101,7 +104,7 @@ public struct SchedulerService: ControlService {
       return record
     }
     if let declared = DeclaredSchedules(call: call, catalog: catalog).schedules(where: { ($0, $1) == (name, group) }).first {
-      guard call.operation == "GetSchedule" else { throw DeclaredSchedules.refusal(toChange: declared) }
+      guard call.operation == "GetSchedule" else { throw DeclaredSchedules.refusal(toChange: declared, call) }
       return declared
     }
     if call.operation == "GetSchedule" { return try stored(in: call.store).omitting(["ClientToken"]) }
@@ -205,7 +208,7 @@ public struct SchedulerService: ControlService {
 
   private func group(_ name: String, _ body: JSONValue, _ call: ControlCall) throws -> JSONValue {
     if let member = DeclaredSchedules(call: call, catalog: catalog).schedules(where: { $1 == name }).first {
-      if call.operation == "DeleteScheduleGroup" { throw DeclaredSchedules.refusal(toChange: member) }
+      if call.operation == "DeleteScheduleGroup" { throw DeclaredSchedules.refusal(toChange: member, call) }
       if call.request.method == "GET", call.store.unguarded.header(SchedulerService.groupPrefix + name) == nil {
         return Self.newGroup(name, call)
       }

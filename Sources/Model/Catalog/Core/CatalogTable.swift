@@ -1,4 +1,5 @@
 // The resources of one kind, by id. Several origins can claim an id; the table keeps every claim and serves the one that has precedence.
+import Runtime
 
 public struct CatalogEntry<Value: Equatable & Sendable>: Equatable, Sendable {
   public let id: String
@@ -15,7 +16,7 @@ public struct CatalogTable<Value: Equatable & Sendable>: Sendable {
   public private(set) var version: Int = 0
   /// Each list is in the order of precedence, and is not empty.
   private var claimsByID: [String: [Entry]] = [:]
-  private var idsByOrigin: [ResourceOrigin: Set<String>] = [:]
+  private var idsByOrigin: [ResourceOrigin: SortedStrings] = [:]
 
   public init() {}
 
@@ -36,21 +37,39 @@ public struct CatalogTable<Value: Equatable & Sendable>: Sendable {
   /// All claims of some origins, hidden ones included, sorted by origin and id. The other origins' claims cost nothing.
   public func claims(from isIncluded: (ResourceOrigin) -> Bool) -> [Entry] {
     idsByOrigin.keys.filter(isIncluded).sorted().flatMap { origin in
-      idsByOrigin[origin, default: []].sorted().compactMap { id in claims(id).first { $0.origin == origin } }
+      (idsByOrigin[origin]?.all ?? []).compactMap { id in claims(id).first { $0.origin == origin } }
     }
+  }
+
+  /// The first `count` listed ids above `last` that some origins claim, in the order of their bytes.
+  public func ids(
+    after last: String, count: Int, from isIncluded: (ResourceOrigin) -> Bool, where isListed: (String) -> Bool = { _ in true }
+  ) -> [String] {
+    var found: Set<String> = []
+    for (origin, ids) in idsByOrigin where isIncluded(origin) {
+      var own: [String] = []
+      ids.scan(after: last) { id in
+        if isListed(id) { own.append(id) }
+        return own.count < count
+      }
+      found.formUnion(own)
+    }
+    return Array(found.sorted(by: SortedStrings.precedes).prefix(count))
   }
 
   public func count(from origin: ResourceOrigin) -> Int { idsByOrigin[origin]?.count ?? 0 }
 
-  /// Adds, replaces or, with nil, removes one origin's claim, in O(1).
+  /// Adds, replaces or, with nil, removes one origin's claim, in O(log n).
   /// - Returns: whether anything has changed.
   @discardableResult
   public mutating func set(_ value: Value?, id: String, from origin: ResourceOrigin) -> Bool {
     guard self[id, from: origin] != value else { return false }
+    // Strings that are equal can differ in their bytes.
+    let id: String = self[id]?.id ?? id
     var claims: [Entry] = claims(id).filter { $0.origin != origin }
     if let value {
       claims.insert(Entry(id: id, origin: origin, value: value), at: claims.count { $0.origin < origin })
-      idsByOrigin[origin, default: []].insert(id)
+      idsByOrigin[origin, default: SortedStrings()].insert(id)
     } else {
       idsByOrigin[origin]?.remove(id)
       if count(from: origin) == 0 { idsByOrigin[origin] = nil }
@@ -71,7 +90,7 @@ public struct CatalogTable<Value: Equatable & Sendable>: Sendable {
 
   /// The arguments for the calls of `set` that make `entries` the only claims of some origins.
   func changes(replacing isReplaced: (ResourceOrigin) -> Bool, with entries: [Entry]) -> [(String, ResourceOrigin, Value?)] {
-    var stale: [ResourceOrigin: Set<String>] = idsByOrigin.filter { isReplaced($0.key) }
+    var stale: [ResourceOrigin: Set<String>] = idsByOrigin.filter { isReplaced($0.key) }.mapValues { Set($0.all) }
     for entry in entries { stale[entry.origin]?.remove(entry.id) }
     return entries.map { ($0.id, $0.origin, $0.value) } + stale.flatMap { origin, ids in ids.map { ($0, origin, nil) } }
   }

@@ -1,4 +1,4 @@
-// The API keys and usage plans of all origins, and which of them are served. One change costs O(1).
+// The API keys and usage plans of all origins, and which of them are served. One change costs O(log n).
 import APIModel
 import Runtime
 

@@ -65,7 +65,7 @@ enum AccountOperations {
   private static func get(_ request: GatewayRequest) throws -> JSONValue { try link(request).shownWithTags }
 
   private static func list(_ request: GatewayRequest) throws -> JSONValue {
-    try request.page(request.list(RecordKey.vpcLink("", isV2: request.isV2)))
+    try request.page(in: RecordKey.vpcLink("", isV2: request.isV2))
   }
 
   private static func create(_ input: JSONValue, _ request: GatewayRequest) throws -> JSONValue {

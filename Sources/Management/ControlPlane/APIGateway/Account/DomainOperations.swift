@@ -20,7 +20,8 @@ enum DomainOperations {
     .init("GetDomainNames", "GET /domainnames") { request in
       let owner: String? = request.call.parameter("resourceOwner")
       try Constraint.oneOf(owner, ["SELF", "OTHER_ACCOUNTS"], at: "resourceOwner")
-      return try request.page(owner == "OTHER_ACCOUNTS" ? [] : request.list(RecordKey.domains)) { view($0, request) }
+      if owner == "OTHER_ACCOUNTS" { return try request.page([]) }
+      return try request.page(in: RecordKey.domains) { view($0, request) }
     },
     .init("GetDomainName", "GET /domainnames/{domain}") { view(try domain($0), $0).shownWithTags },
     .init("UpdateDomainName", "PATCH /domainnames/{domain}", 200, [], update),

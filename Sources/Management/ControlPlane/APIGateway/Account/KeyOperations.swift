@@ -12,9 +12,8 @@ enum KeyOperations {
     },
     .init("ImportApiKeys", "POST /apikeys", 201, [.rawBody, .isImport], importKeys),
     .init("GetApiKeys", "GET /apikeys") { request in
-      let (name, customer): (String, String?) = (request.call.parameter("name") ?? "", request.call.parameter("customerId"))
-      let keys: [JSONValue] = try listed(request, named: name).filter { customer == nil || $0[text: "customerId"] == customer }
-      return try request.page(request.call.parameter("includeValues") == "true" ? keys : keys.map { $0.omitting(["value"]) })
+      let hidden: [String] = request.call.parameter("includeValues") == "true" ? [] : ["value"]
+      return try page(request, plan: nil) { $0.omitting(hidden) }
     },
     .init("GetApiKey", "GET /apikeys/{key}") { request in
       try key(request["key"], request).shownWithTags.omitting(request.call.parameter("includeValue") == "true" ? [] : ["value"])
@@ -42,7 +41,7 @@ enum KeyOperations {
       return planKey(joined)
     },
     .init("GetUsagePlanKeys", "GET /usageplans/{plan}/keys") { request in
-      try request.page(listed(request, plan: request["plan"], named: request.call.parameter("name") ?? ""), view: planKey)
+      try page(request, plan: request["plan"], view: planKey)
     },
     .init("GetUsagePlanKey", "GET /usageplans/{plan}/keys/{key}") { planKey(try member($0)) },
     .init("DeleteUsagePlanKey", "DELETE /usageplans/{plan}/keys/{key}", 202) { request in
@@ -59,17 +58,22 @@ enum KeyOperations {
     try request.record(RecordKey.keys + id, missing: "Invalid API Key identifier specified")
   }
 
-  /// The stored keys that match, and in a Get call enough keys of other origins to fill its page.
-  /// - Parameter prefix: what their names begin with.
-  static func listed(_ request: GatewayRequest, plan: String? = nil, named prefix: String = "", id: String? = nil) throws -> [JSONValue] {
-    let stored: [JSONValue] = try request.list(RecordKey.keys).filter { key in
-      key.string("name").hasPrefix(prefix) && plan.map(key[at: "_plans"].strings.contains) != false && (id == nil || key[text: "id"] == id)
+  /// One page of the keys that match the call's filters.
+  static func page(_ request: GatewayRequest, plan: String?, view: (JSONValue) -> JSONValue) throws -> JSONValue {
+    let name: String = request.call.parameter("name") ?? ""
+    let customer: String? = request.call.parameter("customerId")
+    func isListed(_ key: JSONValue) -> Bool {
+      if let plan, !key[at: "_plans"].strings.contains(plan) { return false }
+      return key.string("name").hasPrefix(name) && (customer == nil || key[text: "customerId"] == customer)
     }
-    let name: String? = id.flatMap(CatalogRecords.name)
-    let others: [JSONValue]? = request.others?.apiKeys(after: request.call.parameter("position"), plan: plan) {
-      $1.hasPrefix(prefix) && (id == nil || $0 == name)
+    guard let id = request.call.parameter("keyId") else {
+      let stored: [JSONValue] = try request.call.store.indexedRecords(in: RecordKey.keys, request.window, where: isListed)
+      let others: [JSONValue]? = customer == nil ? request.others?.apiKeys(request.window, plan: plan, named: name) : nil
+      return try request.page(stored + (others ?? []), view: view)
     }
-    return stored + (others ?? [])
+    guard request.call.store.recordGuard?.admits(RecordKey.keys + id) != false, let found = try request.records.read(RecordKey.keys + id)
+    else { return try request.page([]) }
+    return try request.page(isListed(found) ? [found] : [], view: view)
   }
 
   /// The key that the path names, if it is in the plan that the path names.

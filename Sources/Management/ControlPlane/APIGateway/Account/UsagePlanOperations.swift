@@ -8,7 +8,7 @@ enum UsagePlanOperations {
     .init("GetUsagePlans", "GET /usageplans") { request in
       let wanted: [String]? = try request.call.parameter("keyId").map { try KeyOperations.key($0, request)[at: "_plans"].strings }
       return try request.page(
-        request.list(RecordKey.plans).filter { wanted?.contains($0.string("id")) != false }.map { try current($0, request) })
+        in: RecordKey.plans, where: { wanted?.contains($0.string("id")) != false }, view: { try current($0, request) })
     },
     .init("GetUsagePlan", "GET /usageplans/{plan}") { try plan($0["plan"], $0).shownWithTags },
     .init("UpdateUsagePlan", "PATCH /usageplans/{plan}") { request in
@@ -21,7 +21,9 @@ enum UsagePlanOperations {
       guard try plan(request["plan"], request)[at: "apiStages"].elements.isEmpty else {
         throw ControlError.badRequest("Cannot delete Usage Plan \(request["plan"]) because there are API Stages associated with it.")
       }
-      for key in try KeyOperations.listed(request, plan: request["plan"]) { KeyOperations.remove(key, fromPlan: request["plan"], request) }
+      for key in try request.list(RecordKey.keys) where key[at: "_plans"].strings.contains(request["plan"]) {
+        KeyOperations.remove(key, fromPlan: request["plan"], request)
+      }
       request.delete(RecordKey.plans + request["plan"])
       return .null
     },
@@ -158,9 +160,8 @@ enum UsagePlanOperations {
     guard first <= last, last - first < usageDaysMax else {
       throw ControlError.badRequest("The end date must be within \(usageDaysMax) days after the start date")
     }
-    let (today, wanted): (Int64, String?) = (Int64(request.call.time.secondsSinceEpoch / 86_400), request.call.parameter("keyId"))
-    let keys: [JSONValue] = try KeyOperations.listed(request, plan: request["plan"], id: wanted)
-    let page: JSONValue = try request.page(keys)
+    let today: Int64 = Int64(request.call.time.secondsSinceEpoch / 86_400)
+    let page: JSONValue = try KeyOperations.page(request, plan: request["plan"]) { $0 }
     let values: [JSONMember] = page[at: "item"].elements.compactMap { key in
       let name: String = CatalogRecords.name(of: key.string("id")) ?? key.string("id")
       guard let usage = request.host.usage(key: name, plan: CatalogRecords.planName(of: request["plan"])) else { return nil }

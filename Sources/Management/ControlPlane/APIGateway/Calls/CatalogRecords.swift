@@ -40,6 +40,12 @@ final class CatalogRecords {
     return String(decoding: bytes, as: UTF8.self)
   }
 
+  /// An id as listings sort it. The catalog has its keys and plans in the order of their names.
+  static func sortable(id: String, of record: JSONValue) -> String {
+    guard record["id"] != nil, record["_created"]?.intValue == created, let name = name(of: id) else { return id }
+    return idPrefix + name
+  }
+
   static func planName(of id: String) -> String { name(of: id) ?? CatalogPlan.name(awsID: id) }
 
   // MARK: reading
@@ -67,27 +73,45 @@ final class CatalogRecords {
     return record.omitting(["_mappings"]).merging(find(key)?.record.picking(["_mappings"]) ?? [:]).merging(notice)
   }
 
-  /// The record keys of plans or of domains.
-  func keys(prefix: String) -> [String] {
-    if prefix == RecordKey.domains {
-      return [sites.domains, sites.unservedDomains].flatMap { $0.claims(from: \.isConfigured) }.map { prefix + $0.id }
-    }
-    guard prefix == RecordKey.plans else { return [] }
-    return catalog.read { $0.access.plans.claims(from: \.isConfigured) }.map { prefix + CatalogRecords.id(of: $0.id) }
+  /// The name after which a listing continues. Nil if it has nothing more of other origins.
+  private func lastName(_ window: PageWindow, prefix: String) -> String? {
+    guard recordGuard?.deployer.compatibility.listsConfigured != false else { return nil }
+    return window.last(under: String(sortable: CatalogRecords.created) + prefix)
   }
 
-  /// The API keys that can be on the page after `token`. There can be too many to build a record for each.
+  /// The API keys that a page of a listing can have.
   /// - Parameter plan: the id of a plan that they must be in.
-  func apiKeys(after token: String?, plan: String?, where isIncluded: (_ name: String, _ displayName: String) -> Bool) -> [JSONValue] {
-    guard !isScoped else { return [] }
+  func apiKeys(_ window: PageWindow, plan: String?, named start: String) -> [JSONValue] {
+    guard !isScoped, let last = lastName(window, prefix: CatalogRecords.idPrefix) else { return [] }
     let (access, plan): (KeyCatalog, String?) = (catalog.read { $0.access }, plan.map(CatalogRecords.planName))
-    let names: [String] = access.keys.unordered.filter { $0.origin.isOperator && isIncluded($0.id, $0.value.displayName) }.map(\.id).filter
-    { name in
-      plan.map { access.listed(name)?.value.key.plans.contains($0) == true } ?? true
+    func isListed(_ name: String) -> Bool {
+      guard let entry = access.listed(name), entry.origin.isOperator, entry.value.displayName.hasPrefix(start) else { return false }
+      return plan.map { entry.value.key.plans.contains($0) } ?? true
     }
-    let created: String = String(sortable: CatalogRecords.created)
-    let page: KeyedPage<String>? = KeyedPage(names, after: token, size: GatewayListing.sizeMax + 1) { created + CatalogRecords.id(of: $0) }
-    return (page?.items ?? []).compactMap(access.listed).map(record)
+    let names: [String] = access.keys.ids(after: last, count: window.count, from: { $0.isOperator }, where: isListed)
+    return names.compactMap(access.listed).map(record)
+  }
+
+  /// The plans or domains that a page of a listing can have.
+  func records(in folder: String, _ window: PageWindow, where isListed: (_ key: String, _ record: JSONValue) -> Bool) -> [JSONValue] {
+    let isDomains: Bool = folder == RecordKey.domains
+    guard let last = lastName(window, prefix: isDomains ? "" : CatalogRecords.idPrefix) else { return [] }
+    var found: [String: JSONValue] = [:]
+    func add(_ name: String) -> Bool {
+      let key: String = folder + (isDomains ? name : CatalogRecords.id(of: name))
+      guard let record = find(key)?.record, isListed(key, record) else { return false }
+      found.updateValue(record, forKey: name)
+      return true
+    }
+    if isDomains {
+      for table in [sites.domains, sites.unservedDomains] {
+        _ = table.ids(after: last, count: window.count, from: { $0.isConfigured }, where: add)
+      }
+    } else if folder == RecordKey.plans {
+      let plans: CatalogTable<CatalogPlan> = catalog.read { $0.access.plans }
+      _ = plans.ids(after: last, count: window.count, from: { $0.isConfigured }, where: add)
+    }
+    return found.sorted { SortedStrings.precedes($0.key, $1.key) }.map { $0.value }
   }
 
   // MARK: records

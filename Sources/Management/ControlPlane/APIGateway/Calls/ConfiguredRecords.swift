@@ -25,13 +25,24 @@ final class ConfiguredRecords: RecordReader {
   }
 
   func keys(prefix: String) -> [String] {
-    if prefix == RecordKey.apis {
-      return apis.claims(from: \.isConfigured).map(\.id).filter(isVisible).sorted().map(RecordKey.api) + stored.keys(prefix: prefix)
-    }
     if let id = configuredID(in: prefix) { return records(of: id).keys.filter { $0.hasPrefix(prefix) }.sorted() }
-    let own: [String] = stored.keys(prefix: prefix)
-    guard let more = others?.keys(prefix: prefix), !more.isEmpty else { return own }
-    return own + Set(more).subtracting(own).filter { others?.find($0) != nil }.sorted()
+    return stored.keys(prefix: prefix)
+  }
+
+  /// The records of other origins that a page of a listing can have.
+  func unstored(in folder: String, _ window: PageWindow, where isListed: (JSONValue) -> Bool) throws -> [JSONValue] {
+    if configuredID(in: folder) != nil { return try readAll(prefix: folder) }
+    guard folder == RecordKey.apis else {
+      return others?.records(in: folder, window) { key, record in isListed(record) && (try? stored.bytes(key)) == nil } ?? []
+    }
+    // Configured APIs have no time of creation, so they come first.
+    guard let last = window.last(under: String(sortable: 0)) else { return [] }
+    func api(_ id: String) -> JSONValue? { records(of: id)[RecordKey.api(id)] }
+    let ids: [String] = apis.ids(after: last, count: window.count, from: { $0.isConfigured }) { id in
+      guard isVisible(id), let record = api(id) else { return false }
+      return isListed(record)
+    }
+    return ids.compactMap(api)
   }
 
   /// A scoped key sees only the APIs that it has been granted.

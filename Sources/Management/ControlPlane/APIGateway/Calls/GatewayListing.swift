@@ -23,24 +23,44 @@ enum GatewayListing {
     case .member(let name): return record.string(name)
     case .oldestFirst, .newestFirst:
       let id: String = identifiers.lazy.compactMap { record[text: $0] }.first ?? record.text()
-      return String(sortable: record["_created"]?.intValue ?? 0) + id
+      return String(sortable: record["_created"]?.intValue ?? 0) + CatalogRecords.sortable(id: id, of: record)
     }
   }
 }
 
 extension GatewayRequest {
-  /// One page of stored records. Within the page, they keep the order in which they are given.
+  var window: PageWindow {
+    let size: Int = call.parameter(isV2 ? "maxResults" : "limit").flatMap { Int($0) } ?? (isV2 ? 500 : 25)
+    return PageWindow(token: call.parameter(isV2 ? "nextToken" : "position"), size: size == 0 ? 25 : min(size, GatewayListing.sizeMax))
+  }
+
+  /// One page of the records in a folder, by their age.
+  /// - Parameter isListed: may use only the members that the folder's `RecordIndex` has.
+  func page(
+    in folder: String, isNewestFirst: Bool = false, where isListed: (JSONValue) -> Bool, view: (JSONValue) throws -> JSONValue
+  ) throws -> JSONValue {
+    let stored: [JSONValue] = try call.store.indexedRecords(
+      in: folder, window, isDescending: isNewestFirst, through: records, where: isListed)
+    let configured: [JSONValue] = try records.unstored(in: folder, window, where: isListed)
+    let all: [JSONValue] = folder == RecordKey.apis ? configured + stored : stored + configured
+    return try page(all, isNewestFirst ? .newestFirst : .oldestFirst, view: view)
+  }
+
+  func page(in folder: String, isNewestFirst: Bool = false, view: (JSONValue) throws -> JSONValue = { $0 }) throws -> JSONValue {
+    try page(in: folder, isNewestFirst: isNewestFirst, where: { _ in true }, view: view)
+  }
+
+  /// One page of the given records. Within the page, they keep the order in which they are given.
   func page(
     _ records: [JSONValue], _ order: GatewayListing.Order = .oldestFirst, view: (JSONValue) throws -> JSONValue = { $0 }
   ) throws -> JSONValue {
     let (sizeName, tokenName): (String, String) = isV2 ? ("maxResults", "nextToken") : ("limit", "position")
-    guard let size = call.parameter(sizeName).map({ Int($0) }) ?? (isV2 ? 500 : 25), size >= 0 else {
+    guard let size = Int(call.parameter(sizeName) ?? "0"), size >= 0 else {
       throw ControlError.badRequest("Invalid \(sizeName) specified")
     }
     let isDescending: Bool = if case .newestFirst = order { true } else { false }
     let found: KeyedPage<Int>? = KeyedPage(
-      Array(records.indices), after: call.parameter(tokenName), size: size == 0 ? 25 : min(size, GatewayListing.sizeMax),
-      isDescending: isDescending
+      Array(records.indices), after: call.parameter(tokenName), size: window.count - 1, isDescending: isDescending
     ) { GatewayListing.key(of: records[$0], in: order) }
     guard let found else { throw ControlError.badRequest("Invalid \(tokenName) parameter") }
     let items: [JSONValue] = try found.items.sorted().map { try view(records[$0]).shown }

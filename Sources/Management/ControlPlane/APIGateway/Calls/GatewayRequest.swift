@@ -6,7 +6,7 @@ final class GatewayRequest {
   let call: ControlCall
   let host: any GatewayHost
   /// The stored records, and those that stand for the resources of other origins.
-  let records: any RecordReader
+  let records: ConfiguredRecords
   /// Nil in a change, which must not refer to the keys, plans and domains of other origins, and in the calls of a stack, which would take
   /// such a domain for one that it can share.
   let others: CatalogRecords?

@@ -28,7 +28,7 @@ enum DocumentationOperations {
     .init("CreateDocumentationVersion", "POST \(versions)", 201, [], createVersion),
     .init("GetDocumentationVersions", "GET \(versions)") { request in
       try request.requireAPI()
-      return try request.page(request.list(RecordKey.documentation(request.apiID, "")))
+      return try request.page(in: RecordKey.documentation(request.apiID, ""))
     },
     .init("GetDocumentationVersion", "GET \(versions)/{version}") { try version($0["version"], $0).shown },
     .init("UpdateDocumentationVersion", "PATCH \(versions)/{version}") { request in

@@ -5,7 +5,7 @@ import Runtime
 enum RestAPIOperations {
   static let all: [GatewayOperation] = [
     .init("CreateRestApi", "POST /restapis", 201, .createsAPI, create),
-    .init("GetRestApis", "GET /restapis") { try $0.page($0.list(RecordKey.apis).filter { $0["protocolType"] == nil }, view: view) },
+    .init("GetRestApis", "GET /restapis") { try $0.page(in: RecordKey.apis, where: { $0["protocolType"] == nil }, view: view) },
     .init("GetRestApi", "GET /restapis/{api}") { request in
       try request.requireAPI()
       return view(request.draft).shownWithTags

@@ -10,7 +10,7 @@ enum DeploymentOperations {
     .init("CreateDeployment", "POST \(path)", 201, [], create),
     .init("GetDeployments", "GET \(path)") { request in
       try request.requireAPI()
-      return try request.page(request.list(RecordKey.deployment(request.apiID, "")).reversed(), .newestFirst)
+      return try request.page(in: RecordKey.deployment(request.apiID, ""), isNewestFirst: true)
     },
     .init("GetDeployment", "GET \(path)/{id}") { request in
       var deployment: JSONValue = try request.deployment(request["id"]).shown

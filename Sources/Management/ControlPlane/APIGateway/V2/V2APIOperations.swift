@@ -8,7 +8,7 @@ enum V2APIOperations {
   static let all: [GatewayOperation] = [
     .init("CreateApi", "POST /v2/apis", 201, .createsAPI, create),
     .init("GetApis", "GET /v2/apis") { request in
-      try request.page(request.list(RecordKey.apis).filter { $0["protocolType"] != nil }) { view($0, request) }
+      try request.page(in: RecordKey.apis, where: { $0["protocolType"] != nil }, view: { view($0, request) })
     },
     .init("GetApi", "GET /v2/apis/{api}") { request in
       try request.requireAPI()

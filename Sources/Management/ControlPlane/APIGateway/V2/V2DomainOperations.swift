@@ -6,7 +6,7 @@ enum V2DomainOperations {
 
   static let all: [GatewayOperation] = [
     .init("CreateDomainName", "POST /v2/domainnames", 201) { view(try DomainOperations.create(try input($0), $0), $0) },
-    .init("GetDomainNames", "GET /v2/domainnames") { request in try request.page(request.list(RecordKey.domains)) { view($0, request) }
+    .init("GetDomainNames", "GET /v2/domainnames") { request in try request.page(in: RecordKey.domains) { view($0, request) }
     },
     .init("GetDomainName", "GET /v2/domainnames/{domain}") { view(try DomainOperations.domain($0), $0) },
     .init("UpdateDomainName", "PATCH /v2/domainnames/{domain}") { request in

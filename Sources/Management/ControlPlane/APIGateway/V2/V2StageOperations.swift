@@ -35,7 +35,7 @@ enum V2StageOperations {
     .init("CreateDeployment", "POST \(deployments)", 201, [], createDeployment),
     .init("GetDeployments", "GET \(deployments)") { request in
       try request.requireAPI()
-      return try request.page(request.list(RecordKey.deployment(request.apiID, "")).reversed(), .newestFirst)
+      return try request.page(in: RecordKey.deployment(request.apiID, ""), isNewestFirst: true)
     },
     .init("GetDeployment", "GET \(deployments)/{id}") { try $0.deployment($0["id"]).shown },
     .init("UpdateDeployment", "PATCH \(deployments)/{id}") { request in
