@@ -38,6 +38,9 @@ public final class HTTPClient: Sendable {
 
     /// The first value of a field, by its name in lower case.
     public func field(_ name: String) -> String? { fields.first { $0.name == name }?.value }
+
+    /// The seconds in `Retry-After` (RFC 9110 §10.2.3), at most a minute. AWS and Kubernetes do not send the form with a date.
+    public var retryAfter: Duration? { field("retry-after").flatMap { UInt64($0) }.map { .seconds(min($0, 60)) } }
   }
 
   private let client: ServiceClient

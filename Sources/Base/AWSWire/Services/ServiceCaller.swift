@@ -3,7 +3,7 @@ import Dispatch
 import Proxy
 import Runtime
 
-/// Calls one service in one region as one identity. Any thread may use it. It repeats no call that may have arrived.
+/// Calls one service in one region as one identity. Any thread may use it. Only `retryWindow` repeats a call that may have arrived.
 public struct ServiceCaller: Sendable {
   public struct Request: Sendable {
     public var method: String
@@ -14,6 +14,8 @@ public struct ServiceCaller: Sendable {
     public var body: [UInt8]
     public var timeout: Duration
     public var bodyBytesMax: Int
+    /// For `sendAndWait`: how long after the first attempt another one may begin. Set it only if the call is safe to repeat.
+    public var retryWindow: Duration = .zero
 
     public init(
       method: String = "POST", path: String = "/", query: String = "", fields: [(name: String, value: String)] = [], body: [UInt8] = [],
@@ -42,9 +44,22 @@ public struct ServiceCaller: Sendable {
     public let response: ServiceError?
     /// Whether the same call may succeed a moment later.
     public let isTransient: Bool
+    /// The delay that the service has asked for.
+    public var retryAfter: Duration?
 
     public init(_ description: String, response: ServiceError? = nil, isTransient: Bool = false) {
       (self.description, self.response, self.isTransient) = (description, response, isTransient)
+    }
+
+    /// Whether the service has turned the call down for now, without acting on it.
+    public var isThrottling: Bool { isTransient && response.map { $0.status < 500 } == true }
+
+    /// Exponential backoff with jitter, as in AWS's SDKs. Nil if the call should not be repeated.
+    /// - Parameter attempt: counts from 1.
+    public func retryDelay(after attempt: Int) -> Duration? {
+      guard isTransient, attempt < (isThrottling ? 10 : 5) else { return nil }
+      let longest: Duration = .milliseconds(min(100 << attempt, 20_000))
+      return max(longest * Double.random(in: 0.5...1), retryAfter ?? .zero)
     }
   }
 
@@ -61,8 +76,20 @@ public struct ServiceCaller: Sendable {
   /// Does not block. `completion` is called once, on any thread, and must not block.
   public func send(_ request: Request, completion: @escaping @Sendable (Outcome) -> Void) { send(request, until: nil, completion) }
 
-  /// Blocks for about the request's timeout at most, including the wait for credentials. Never call it on a worker.
+  /// Blocks for about the request's timeout and retry window at most, including the wait for credentials. Never call it on a worker.
   public func sendAndWait(_ request: Request) throws(Failure) -> HTTPClient.Response {
+    let end: MonotonicTime = SystemTime().monotonic() + request.retryWindow
+    var attempt: Int = 1
+    while true {
+      do throws(Failure) { return try sendOnce(request) } catch {
+        guard let delay = error.retryDelay(after: attempt), SystemTime().monotonic() + delay < end else { throw error }
+        _ = DispatchSemaphore(value: 0).wait(timeout: .now() + .nanoseconds(Int(delay.wholeNanoseconds)))
+      }
+      attempt += 1
+    }
+  }
+
+  private func sendOnce(_ request: Request) throws(Failure) -> HTTPClient.Response {
     let done: DispatchSemaphore = DispatchSemaphore(value: 0)
     let outcome: Locked<Outcome> = Locked(.failure(timedOut))
     let deadline: DispatchTime = .now() + .nanoseconds(Int(request.timeout.wholeNanoseconds))
@@ -111,8 +138,10 @@ public struct ServiceCaller: Sendable {
       if error.rejectsCredentials { provider.reportRejection() }
       let isTransient: Bool =
         CredentialRetry.isTransient(error) || error.status == 429 || error.code.hasPrefix("ExpiredToken")
-        || error.code == "ProvisionedThroughputExceededException"
-      return .failure(Failure("\(url) returned \(error)", response: error, isTransient: isTransient))
+        || error.code == "ProvisionedThroughputExceededException" || service == "kinesis" && error.code == "LimitExceededException"
+      var failure: Failure = Failure("\(url) returned \(error)", response: error, isTransient: isTransient)
+      failure.retryAfter = response.retryAfter
+      return .failure(failure)
     }
   }
 }
