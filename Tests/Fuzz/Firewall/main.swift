@@ -45,6 +45,27 @@ enum Rules {
 
   nonisolated(unsafe) static let reused: WAFEvaluator = WAFEvaluator()
 
+  /// A rule that is reported as unable to match must not match.
+  static func checkWarnings(search: ByteView, on request: WAFRequest) {
+    guard (3...200).contains(search.count) else { return }
+    let line: [UInt8] = Array(UnsafeBufferPointer(start: search.start, count: search.count))
+    let all: [WAFTransformation] = WAFTransformation.allCases
+    let body: WAFInspection = WAFInspection(
+      field: .body(.inspect), transformations: line.prefix(2).map { all[Int($0) % all.count] })
+    let text: [UInt8] = Array(line.dropFirst(2))
+    var statements: [WAFStatement] = WAFStatement.Position.allCases.map { .byteMatch(body, search: text, position: $0) }
+    statements.append(.regex(body, pattern: String(decoding: text, as: UTF8.self)))
+    for statement in statements {
+      let rule: WAFRule = WAFRule(name: "r", priority: 0, statement: statement, action: WAFAction(.block))
+      let acl: WebACL = WebACL(name: "a", arn: "a", defaultAction: WAFAction(.allow), rules: [rule], visibility: rule.visibility)
+      guard let program = try? WebACLProgram(ResolvedWebACL(acl)), program.warnings.contains(where: { $0.contains("can never match") }),
+        case .decided(let verdict) = reused.evaluate(
+          request, with: program, secret: KeyedHash.Key(low: 1, high: 2), count: { _, _ in false })
+      else { continue }
+      require(verdict.matches.allSatisfy(\.reachedMatchLimit), "a rule has matched despite its warning: \(program.warnings)")
+    }
+  }
+
   static func summary(of request: WAFRequest, _ evaluator: WAFEvaluator) -> String {
     let outcome: WAFEvaluator.Outcome = evaluator.evaluate(request, with: program, secret: KeyedHash.Key(low: 1, high: 2)) { $1 % 2 == 0 }
     guard case .decided(let verdict) = outcome else { fatalError("a whole request is undecided") }
@@ -65,6 +86,7 @@ func testOneInput(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
   (request.body, request.hello) = (ByteView(bytes + bodyStart, count - bodyStart), ClientHelloRecord(message: Array(input[bodyStart...])))
   require(
     Rules.summary(of: request, Rules.reused) == Rules.summary(of: request, WAFEvaluator()), "an earlier request has changed a verdict")
+  Rules.checkWarnings(search: line, on: request)
   return 0
 }
 

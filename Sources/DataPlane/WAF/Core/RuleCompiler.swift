@@ -8,12 +8,15 @@ struct RuleCompiler {
   private(set) var warnings: [String] = []
   private(set) var missingWaivers: [String] = []
   private let acl: WebACL
+  /// Nil while only the waivers are collected.
+  private var reach: RuleReach?
 
   init(_ resolved: ResolvedWebACL, _ environment: WAFEnvironment) {
     (statements, acl) = (StatementCompiler(resolved, environment), resolved.acl)
   }
 
   mutating func compile() throws(WAFError) {
+    reach = RuleReach(statements.resolved)
     for rule in acl.rules {
       let path: [String] = ["Rules", "\(rule.index)"]
       do { try add(rule) } catch { throw WAFError(path: path, reason: "rule \(statements.rulePath): \(error.reason)") }
@@ -32,6 +35,7 @@ struct RuleCompiler {
         throw WAFError(path: [], reason: "the rule group \(group.name) has no rule \(name) to override")
       }
       let parent: Int = beginGroup(rule, id: group.arn, type: "GROUP", scopeDown: nil)
+      if group.rules.isEmpty { warn("can never match: its rule group is empty") }
       for member in group.rules {
         (statements.namespace, statements.rulePath) = (group.labelNamespace, "\(rule.name)/\(member.name)")
         try add(plain: member, parent: parent, overrides)
@@ -59,6 +63,7 @@ struct RuleCompiler {
       warn("\(group.name) has no rule \(name); its override has no effect")
     }
     let scope: Condition? = try scopeDown.map { part throws(WAFError) in try statements.compile(part) }
+    if let warning = reach?.check(scopeDown, terminates: false, statements) { warn(warning) }
     let parent: Int = beginGroup(rule, id: "\(reference.vendor)#\(reference.name)", type: "MANAGED_RULE_GROUP", scopeDown: scope)
     for member in group.rules {
       var visibility: WAFVisibility = rule.visibility
@@ -77,14 +82,19 @@ struct RuleCompiler {
   private mutating func add(plain rule: WAFRule, parent: Int?, _ overrides: WAFStatement.Overrides) throws(WAFError) {
     var info: RuleInfo = RuleInfo(name: rule.name, visibility: rule.visibility, parent: parent, action: rule.action)
     if case .rate(let rate, _) = rule.statement { (info.type, info.rate) = ("RATE_BASED", rate) }
+    let labels: [String] = rule.labels.map { statements.namespace + $0 }
+    let warningCount: Int = warnings.count
+    append(info, try statements.compile(rule.statement), of: rule.statement, labels: labels, overrides)
+    guard warnings.count == warningCount else { return }
     for case .size(let inspection, _, let bytes) in rule.statement.flattened
     where inspection.field == .body(.inspect) && bytes >= acl.bodyBytesMax {
       warn("only the first \(acl.bodyBytesMax) bytes of a body are measured; use OversizeHandling for larger bodies")
     }
-    append(info, try statements.compile(rule.statement), labels: rule.labels.map { statements.namespace + $0 }, overrides)
   }
 
-  private mutating func append(_ info: RuleInfo, _ condition: Condition, labels: [String], _ overrides: WAFStatement.Overrides) {
+  private mutating func append(
+    _ info: RuleInfo, _ condition: Condition, of statement: WAFStatement? = nil, labels: [String], _ overrides: WAFStatement.Overrides
+  ) {
     var (info, rule): (RuleInfo, CompiledRule) = (
       info, CompiledRule(condition: condition, labels: labels.map { statements.table.constant($0) })
     )
@@ -103,6 +113,9 @@ struct RuleCompiler {
     if let parent = info.parent {
       (info.groupID, rule.groupOnlyCounts, rules[parent].groupEnd) = (infos[parent].groupID, infos[parent].action != nil, rules.count + 1)
     }
+    let terminates: Bool = rule.action != .count && !rule.groupOnlyCounts
+    if let statement, let warning = reach?.check(statement, terminates: terminates, statements) { warn(warning) }
+    if !terminates { reach?.add(labels: rule.labels) }
     infos.append(info)
     rules.append(rule)
   }

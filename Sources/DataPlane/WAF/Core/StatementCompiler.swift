@@ -100,7 +100,7 @@ struct StatementCompiler {
     }
   }
 
-  private func labelKey(_ key: String, isNamespace: Bool) -> Condition.LabelKey {
+  func labelKey(_ key: String, isNamespace: Bool) -> Condition.LabelKey {
     let isQualified: Bool = key.hasPrefix("awswaf:")
     let text: String = (isQualified ? "" : ":") + key + (isNamespace && !key.hasSuffix(":") ? ":" : "")
     return Condition.LabelKey(key: table.constant(text), context: isQualified ? nil : table.constant(namespace), isNamespace: isNamespace)

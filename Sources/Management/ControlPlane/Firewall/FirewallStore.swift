@@ -78,7 +78,7 @@ struct FirewallStore {
     let given: JSONValue = owner.picking(["Rules", "CustomResponseBodies"]).merging([
       "DefaultAction": ["Allow": [:]], "VisibilityConfig": visibility,
     ])
-    return try WAFResource(.webACL, given, spelling: .api, identity: WAFARN(.webACL, name: "trial", id: "0", region: "", account: ""))
+    return try WAFResource(.webACL, given, spelling: .api, identity: WAFARN.trial)
   }
 
   /// Refuses a resource that this node could not enforce.

@@ -52,7 +52,7 @@ extension WAFStatement.Position {
 }
 
 extension WAFStatement.Comparison {
-  fileprivate func holds(_ size: Int, _ bound: Int) -> Bool {
+  func holds(_ size: Int, _ bound: Int) -> Bool {
     switch self {
     case .equal: size == bound
     case .notEqual: size != bound
