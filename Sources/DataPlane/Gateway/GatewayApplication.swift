@@ -172,7 +172,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
     var request = routed(view, routes.plan(for: view, method: method, path: path), prefix)
     if request.plan.logsContext { _ = request.invocation }
     let isRecorded: Bool = isRecording && record(request)
-    if routes.isAmbiguous(method: method, path: path) {
+    if routes.isAmbiguous(method: method, path: path) || prefix.basePathLength >= 0 && avoidsMapping(view, method: method) {
       return request.plan.isPlain ? .fault(.malformed) : request.fail(GatewayError(.default4XX, status: 400))
     }
     if request.plan.checksTarget, view.hasDotSegment || view.query.count > QueryText.parametersMax,
@@ -181,6 +181,14 @@ public final class GatewayApplication: Application, @unchecked Sendable {
       return request.respond(refusal)
     }
     return isRecorded ? Pipeline.runRecorded(request) : Pipeline.run(&request)
+  }
+
+  @inline(never)
+  private func avoidsMapping(_ view: RequestView, method: ByteView) -> Bool {
+    router._withUnsafeGuaranteedRef { router in
+      let site: Int = router.site(of: view.exchange) - router.plainCount
+      return MappingGuard(sites: router.sites, site: site, head: view.wholeHead).refuses(method: method, path: view.path)
+    }
   }
 
   /// Assigns a request to a route, for its logs and metrics too.

@@ -16,6 +16,7 @@ SPELLINGS = ["/{}%2Fusers", "/{}%2fusers", "/{}%5Cusers", "/{}\\users", "/{}%252
 # The first segment of a protected path, and the status that refuses a request without credentials.
 GUARDS = {"signed": 403, "session": 401, "keyed": 403}
 PLAIN, HTTP, REST = ("plain.test", ""), ("http.test", "/prod"), ("rest.test", "/prod")
+DOMAIN = ("domain.test", "")
 
 
 class RouteGuards(unittest.TestCase):
@@ -54,10 +55,16 @@ class RouteGuards(unittest.TestCase):
                 {"name": "policy", "hosts": ["policy.test"], "policy": denial, "routes": {"$default": main}},
                 *({"name": protocol, "hosts": [f"{protocol}.test"], "openapi": f"{protocol}.json", "protocol": protocol,
                    "stages": {"prod": {"methods": methods}}} for protocol in ("http", "rest"))]
+        apis += [{"name": name, "openapi": f"{name}.json", "stages": {"prod": {}}} for name in ("site", "staff")]
+        files = {f"{name}.json": document(paths(name)) for name in ("http", "rest")}
+        files["site.json"] = document({path: {ANY: proxied(port, "/")} for path in ("/{proxy+}", "/Admin/help")})
+        files["staff.json"] = document({"/{proxy+}": {ANY: proxied(port, "/", **SIGNED)}})
+        mappings = {"": "site/prod", "public": "site/prod", "admin": "staff/prod", "v1/Staff": "staff/prod"}
         config = configuration(
             port, apis=apis, api_keys={"ann": {"value": KEY, "plans": ["all"]}}, usage_plans={"all": {"apis": ["plain", "http", "rest"]}},
+            domains=[{"name": "domain.test", "mappings": mappings}],
             authorizers={"session": {"type": "http", "url": f"http://127.0.0.1:{port}/check", "identity": ["header:X-Session"]}})
-        cls.gateway = cls.enterClassContext(Gateway(config, files={f"{name}.json": document(paths(name)) for name in ("http", "rest")}))
+        cls.gateway = cls.enterClassContext(Gateway(config, files=files))
 
     def setUp(self):
         self.upstream.clear()
@@ -106,9 +113,22 @@ class RouteGuards(unittest.TestCase):
         self.assertEqual([self.status(PLAIN, "/orders/7/", fields=fields) for fields in ((), [("x-api-key", KEY)])], [403, 200])
         self.assertEqual(self.upstream.last().target, "/orders/7/")
 
-    def test_an_open_exception_from_a_protected_default_keeps_its_parameters(self):
-        paths = {"/files/a%2Fb": 200, "/docs/": 200, "/docs/a//b;c": 200, "/docs/%252e%252e/secret": 400, "/secret": 403}
+    def test_an_open_exception_from_a_protected_default_covers_only_its_own_segments(self):
+        paths = {"/files/a%2Fb": 400, "/files/a%252fb": 400, "/files/a%5Cb": 400, "/files/%2F": 400, "/files/;a": 400, "/files/a%2F": 400,
+                 "/files/a%20b;c": 200, "/docs/a%2Fb": 200,
+                 "/docs/": 200, "/docs/a//b;c": 200, "/docs/%252e%252e/secret": 400, "/secret": 403}
         self.assertEqual({path: self.status(("closed.test", ""), path) for path in paths}, paths)
+
+    def test_no_spelling_avoids_a_protected_mapping_of_a_domain(self):
+        paths = ["/admin%2Fusers", "/admin%252Fusers", "/admin%5Cusers", "/%2Fadmin/users", "/admin;v=1/users", "/ADMIN/users",
+                 "/v1%2FStaff/users", "/v1/staff/users", "/v1//Staff/users", "/public/%252e%252e/admin/users"]
+        self.assertEqual({path: self.status(DOMAIN, path) for path in paths}, dict.fromkeys(paths, 400))
+        self.assertEqual([self.status(DOMAIN, path) for path in ("/admin/users", "/%61dmin/a%2Fb", "/v1/Staff/users")], [403] * 3)
+        self.assertEqual(self.upstream.seen, [])
+        paths = ["/public%2Fa", "/PUBLIC/a", "/public/admin%2Fusers", "/administrator%2Fa", "/Admin/help"]
+        self.assertEqual({path: self.status(DOMAIN, path) for path in paths}, dict.fromkeys(paths, 200))
+        command = [binary(), "explain", "GET", "http://domain.test/admin%2Fusers", "--config", self.gateway.path]
+        self.assertIn("protected mapping", subprocess.run(command, capture_output=True, text=True, timeout=DEADLINE, check=False).stdout)
 
     def test_an_api_without_protected_routes_is_routed_as_at_aws(self):
         api = ("open.test", "")

@@ -21,6 +21,7 @@ extension RequestExplanation {
       let stage = match.plan.identity.stage
       let path = String(decoding: match.path, as: UTF8.self)
       add("stage", .object([JSONMember("name", .string(stage)), JSONMember("path", .string(path))]), "\(stage), path \(path)")
+      if add(otherMappingOf: request, sites, site) { return }
       add(canaryOf: match, request)
       explain(match, request, circumstances)
     }

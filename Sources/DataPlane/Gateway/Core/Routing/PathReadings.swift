@@ -62,6 +62,14 @@ enum PathReadings {
     return budget < 0 ? .tooMany : isFound ? .found : .notFound
   }
 
+  /// Whether a reading has neither split nor dropped a segment of the path.
+  static func keepsSegments(of path: Path, in reading: Path) -> Bool {
+    segmentCount(reading) == segmentCount(path) && reading.count(where: { $0 == slash }) <= path.count(where: { $0 == slash })
+  }
+
+  /// Empty segments are not counted.
+  static func segmentCount(_ path: Path) -> Int { path.indices.dropFirst().count(where: { path[$0] != slash && path[$0 - 1] == slash }) }
+
   /// The method as frameworks read it that convert it to upper case.
   static func uppercased(method: ByteView) -> ByteView {
     guard method.bytes.contains(where: { $0 >= UInt8(ascii: "a") }) else { return method }

@@ -70,9 +70,9 @@ final class RouteGuards: Sendable {
     var passed: Int = own
     let outcome: PathReadings.Outcome = PathReadings.search(path.typedBytes) { reading, hasParent in
       func isPassed(_ other: Int?) -> Bool {
-        guard let other, isBetterProtected(other, than: own), hasParent || !table.keys[other].isFallback(of: table.keys[own]) else {
-          return false
-        }
+        guard let other, isBetterProtected(other, than: own) else { return false }
+        let isException: Bool = !hasParent && table.keys[other].isFallback(of: table.keys[own])
+        if isException && PathReadings.keepsSegments(of: path.typedBytes, in: reading) { return false }
         passed = other
         return true
       }
@@ -111,7 +111,7 @@ final class RouteGuards: Sendable {
     }
   }
 
-  private static func view(_ path: PathReadings.Path) -> ByteView { path.baseAddress.map { ByteView($0, path.count) } ?? ByteView("") }
+  static func view(_ path: PathReadings.Path) -> ByteView { path.baseAddress.map { ByteView($0, path.count) } ?? ByteView("") }
 }
 
 extension OperationPlan {
@@ -126,7 +126,7 @@ extension RouteKey {
   }
 
   /// Whether this is a catch-all from which `other` is an exception, as `/files/{name}` is from `$default` or `/files/{rest+}`. Such an
-  /// exception covers `%2F` in its parameters and a trailing slash.
+  /// exception covers a trailing slash, but no reading with other segments.
   fileprivate func isFallback(of other: RouteKey) -> Bool {
     guard isGreedy else { return isDefault }
     return segments.count - 1 < other.segments.count - (other.isGreedy ? 1 : 0)

@@ -12,12 +12,15 @@ public final class DeployedStage: Sendable {
   /// The header by whose value a client stays with its choice; nil: each request is drawn anew.
   public let stickyName: String?
   let stickyHeader: [UInt8]?
+  /// Whether it or its canary restricts who may call some route.
+  let isProtected: Bool
 
   public init(_ plan: StagePlan, canary: StagePlan? = nil, canaryPercent: Double = 0, stickyHeader: String? = nil) {
     self.plan = plan
     self.canary = canary
     canaryShare = UInt64((max(0, min(100, canaryPercent)) * 100).rounded())
     self.canaryPercent = canaryPercent
+    isProtected = plan.hasProtection || canary?.hasProtection == true
     stickyName = stickyHeader
     self.stickyHeader = stickyHeader.map { Array($0.utf8) }
   }
@@ -70,6 +73,8 @@ public final class DeployedDomain: Sendable {
   /// In the order of their priorities. They are evaluated before the mappings.
   let rules: [RoutingRule]
   private let table: BasePathTable?
+  /// With its keys in lower case. Nil if that changes nothing, or if keys differ only by case.
+  let lowercased: BasePathTable?
   /// It is an API's own host, which its definition has closed.
   let closedAPI: Int?
   /// The indices of the APIs that it leads to.
@@ -81,6 +86,8 @@ public final class DeployedDomain: Sendable {
     self.rules = rules
     self.mappings = mappings.map { ($0.api, $0.stage) }
     table = try BasePathTable(mappings.enumerated().map { ($1.path, Int32($0)) })
+    let hasUpperCase: Bool = mappings.contains { $0.path != $0.path.lowercased() }
+    lowercased = hasUpperCase ? try? BasePathTable(mappings.enumerated().map { ($1.path.lowercased(), Int32($0)) }) : nil
     closedAPI = nil
   }
 
@@ -90,11 +97,13 @@ public final class DeployedDomain: Sendable {
     mappings = []
     rules = []
     table = nil
+    lowercased = nil
     closedAPI = api
   }
 
-  func match(_ path: ByteView, head: UnsafeRawBufferPointer) -> (api: Int, stage: Int?, rest: Int)? {
+  func match(_ path: ByteView, head: UnsafeRawBufferPointer, isLowercased: Bool = false) -> (api: Int, stage: Int?, rest: Int)? {
     for rule in rules { if let rest = rule.match(path, head: head) { return (rule.api, rule.stage, rest) } }
+    let table: BasePathTable? = isLowercased ? lowercased ?? self.table : self.table
     return table?.match(path.start, path.count).map { (mappings[Int($0.payload)].api, mappings[Int($0.payload)].stage, $0.rest) }
   }
 }
