@@ -29,6 +29,35 @@ struct StackRoles {
       case _: break
       }
     }
+    reportForeignPolicies(stack)
+  }
+
+  /// A policy has no effect on a role outside its stack. That is refused for a denial. A grant may be meant for a role at AWS.
+  private func reportForeignPolicies(_ stack: Stack) {
+    if attached.isEmpty { return }
+    var own: Set<String> = Set(declared.keys)
+    for resource in stack.allResources {
+      if resource.type.hasPrefix("AWS::Serverless::") { own.formUnion(references(to: resource.id + "Role")) }
+      // In a file, a function brings its stack's policies to any role that it runs as.
+      guard resource.isFunction, !expansion.inputs.isUploaded, let arn = resource["Role"].knownText else { continue }
+      own.insert(arn.parts(separatedBy: "/").last ?? arn)
+    }
+    for role in attached.keys.sorted() where !own.contains(role) {
+      for policy in attached[role] ?? [] where expansion.charge(policy["PolicyDocument"].weight, at: policy.origin) {
+        guard let part = relevantPart(of: resolved(policy["PolicyDocument"]), for: policy) else { continue }
+        let reason: String = "the policy has no effect on \(Shown.text(role)), a role outside this stack; move it to the role's stack"
+        let denies: Bool = part["Statement"].items.contains { $0["Effect"].text != "Allow" }
+        guard denies, expansion.inputs.values[policy.id] == nil else {
+          policy.warn(reason)
+          continue
+        }
+        if expansion.inputs.isUploaded {
+          policy.fail("\(reason), or do without it with the stack tag existing:\(Shown.text(policy.id))=ignore")
+        } else {
+          expansion.reportUnsupported(policy.id, at: policy.origin, "\(Shown.text(policy.id)): \(reason)")
+        }
+      }
+    }
   }
 
   /// The document with the ARNs of this stack's roles filled into its resource policy.

@@ -68,6 +68,7 @@ struct FunctionProvisioner {
   }
 
   func install(_ functions: [Checked], _ plan: StackPlan) throws {
+    try RoleProvisioner(operation: operation).refuseForeignPolicies(plan)
     for role in plan.resources(ofType: "AWS::IAM::Role") { try RoleProvisioner(operation: operation).write(role, plan) }
     for function in functions {
       operation.current = function.resource

@@ -40,6 +40,24 @@ struct RoleProvisioner {
     }
   }
 
+  /// Refuses a policy about APIs for a role that another stack or the IAM API has created here, because it would have no effect.
+  func refuseForeignPolicies(_ plan: StackPlan) throws {
+    let own: Set<String> = Set(plan.resources(ofType: "AWS::IAM::Role").map(\.physicalID))
+    for policy in ["Policy", "RolePolicy", "ManagedPolicy"].flatMap({ plan.resources(ofType: "AWS::IAM::" + $0) }) {
+      let document: JSONValue = policy.properties[at: "PolicyDocument"]
+      let asRole: JSONValue = ["inline": ["policy": .string(document.stringValue ?? document.text())]]
+      guard !IAMService.executionRole(asRole, policies: nil).documents.isEmpty else { continue }
+      let names: [String] = policy.properties[text: "RoleName"].map { [$0] } ?? policy.properties[at: "Roles"].strings
+      operation.current = policy
+      for name in names where !own.contains(name) {
+        guard try operation.client.call.store.read(IAMService.prefix + name) != nil else { continue }
+        throw ControlError.validation(
+          "the policy has no effect on \(Shown.text(name)), a role outside this stack; move it to the role's stack, "
+            + "or do without it with the stack tag \(StackPlan.bindingPrefix)\(policy.logicalID)=ignore")
+      }
+    }
+  }
+
   private func warnOfUnusedPolicies(of role: StackPlan.Resource, _ plan: StackPlan) {
     let sources: [JSONValue] = plan.resources.map(\.properties).filter {
       $0[at: "Roles"].strings.contains(role.physicalID) || $0[text: "RoleName"] == role.physicalID
