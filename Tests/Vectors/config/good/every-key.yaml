@@ -347,7 +347,13 @@ authorizers:
     userinfo_path: /auth/me
     after_logout: /bye
     provider_logout: false
+    revoke_at_logout: true
+    refresh_scopes: [openid]
+    email_claim: emails
+    trust_unverified_email: true
+    claim_separators: { emails: "," }
     session:
+      compact: true
       lifetime: 8h
       idle: 1h
       refresh: 10m
