@@ -2,16 +2,19 @@
 import json
 import os
 import pathlib
+import random
 import re
 import subprocess
 import unittest
+
+import yaml
 
 from support import deployers
 from support.browser import Browser
 from support.cluster_nodes import gossip_address
 from support.harness import ROOT, Gateway, binary, configuration, wait_until
 from support.machines import Machine
-from support.serverless import Project, command, node_with
+from support.serverless import Project, command, get, node_with
 from test_waf_rules import DATABASE
 from web_acls import BOTS, INJECTION, acl, managed, on_query, query_has, refers, rule
 
@@ -161,6 +164,19 @@ class Serving(unittest.TestCase):
 
 
 class Guide(unittest.TestCase):
+    def test_its_exemption_for_binary_uploads(self):
+        example = re.search(r"## Exempt binary uploads.*?```yaml\n(.*?)```", (ROOT / "docs/guides/waf.md").read_text(), re.S)[1]
+        config = protected(**yaml.safe_load(example)["waf"])
+        config["apis"][0]["routes"] = {"$default": {"mock": 200}}
+        node = self.enterContext(Gateway(config))
+        bodies = [random.Random(seed).randbytes(8000) for seed in range(20)]
+
+        def statuses(target, bodies):
+            fields = [("User-Agent", "test"), ("Content-Type", "application/octet-stream")]
+            return {get(node.port(), target, fields, "PUT", body).status for body in bodies}
+        self.assertEqual([statuses("/uploads/a.png", [*bodies, bytes(9000)]), statuses("/items", bodies)], [{200}, {200, 403}])
+        self.assertEqual(statuses("/uploads/../items", [b"<script>alert(1)</script>"]) & {200}, set())
+
     def test_its_configuration_and_commands(self):
         self.enterContext(Machine(self).network())
         page = (ROOT / "docs/guides/waf.md").read_text()
