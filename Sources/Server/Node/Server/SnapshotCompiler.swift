@@ -148,6 +148,10 @@ public final class SnapshotCompiler {
   func serve(_ compiled: CompiledConfiguration) {
     if !compiled.changesRoutesOnly { for part in compiled.deployments.entries.flatMap(\.parts) { part.compiled.functions.activate() } }
     (served, attempts) = (compiled, [:])
+    if !compiled.changesRoutesOnly {
+      let apiIDs: [String] = compiled.deployments.apis.compactMap { $0.stages.first?.plan.identity.apiID }
+      functions.callbacks.keep(Set(apiIDs + compiled.node.stacks.webSocketAPIs))
+    }
     served?.changesRoutesOnly = false
   }
 

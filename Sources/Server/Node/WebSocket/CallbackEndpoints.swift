@@ -14,7 +14,8 @@ final class CallbackEndpoints {
   private static let loopback: SocketAddress = SocketAddress(ipv4: 0x7f00_0001, port: 0)
 
   private var sockets: [String: (descriptor: Int32, port: UInt16)] = [:]
-  private var watched: Set<String> = []
+  /// The worker that accepts on each socket.
+  private var watchers: [String: Worker] = [:]
   private var context: TLSServerContext?
   /// PEM without the key. Nil until an API needs an endpoint.
   private var certificate: String?
@@ -29,6 +30,21 @@ final class CallbackEndpoints {
     }
     let preferred: UInt16 = CallbackEndpoints.ports.lowerBound + UInt16(StableHash.hash(apiID) % UInt64(CallbackEndpoints.ports.count))
     sockets[apiID] = try (try? CallbackEndpoints.listen(on: preferred)) ?? CallbackEndpoints.listen(on: 0)
+  }
+
+  /// Closes the ports of all other APIs.
+  func keep(_ apiIDs: Set<String>) {
+    for (apiID, socket) in sockets where !apiIDs.contains(apiID) {
+      sockets[apiID] = nil
+      guard let watcher = watchers.removeValue(forKey: apiID) else {
+        close(socket.descriptor)
+        continue
+      }
+      watcher.post { worker in
+        worker.unwatch(socket.descriptor)
+        close(socket.descriptor)
+      }
+    }
   }
 
   /// Gives a snapshot one more listener for each of its APIs that has an endpoint.
@@ -48,7 +64,8 @@ final class CallbackEndpoints {
 
   /// Accepts on the ports that were opened since the last call. The workers must have a snapshot with their listeners.
   func serve(on workers: [Worker]) {
-    for (apiID, socket) in sockets where watched.insert(apiID).inserted {
+    for (apiID, socket) in sockets where watchers[apiID] == nil {
+      watchers[apiID] = workers.first
       let name: String = CallbackEndpoints.name(apiID)
       workers.first?.post { first in
         var turn: Int = 0
