@@ -90,6 +90,7 @@ final class AuthorizerResults: Sendable {
       if state.joinable[call.key] == call.number {
         state.joinable[call.key] = nil
         let entry: Entry = Entry(result: result.shared, expiry: now + ttl)
+        state.cache.removeSome { $0.expiry <= now }
         if ttl > .zero { state.cache.insert(entry, for: call.key, hash: hash, valueBytes: bytes) }
       }
       return state.waiters.removeValue(forKey: call.number) ?? []

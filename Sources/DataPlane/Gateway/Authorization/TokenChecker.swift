@@ -61,6 +61,8 @@ final class TokenChecker: Sendable {
     let (claims, validity): (TokenClaims, TokenValidity) = try verify(bytes[...], local.verifier)
     let token = VerifiedToken(claims, validity: validity, style: policy.style)
     let entry = ThreadTokens.Entry(checker: id, generation: generation, token: token)
+    let now: WallTime = SystemTime().wall()
+    local.cache.removeSome { $0.token.validity.end <= now }
     local.cache.insert(entry, for: bytes, hash: hash, valueBytes: VerifiedToken.bytes(for: claims, textBytes: bytes.count * 3 / 4))
     return token
   }

@@ -20,6 +20,7 @@ public struct BoundedCache<Value> {
   private var freeSlots: [Int] = []
   private var index: [UInt64: Int] = [:]
   private var hand: Int = 0
+  private var expiryHand: Int = 0
 
   public init(bytesMax: Int) { self.bytesMax = bytesMax }
 
@@ -53,6 +54,14 @@ public struct BoundedCache<Value> {
     bytes -= slots[slot]?.bytes ?? 0
     slots[slot] = nil
     freeSlots.append(slot)
+  }
+
+  /// Checks the next few entries. Call it with each insertion, so that expired entries do not fill the cache up to its limit.
+  public mutating func removeSome(where isExpired: (Value) -> Bool) {
+    for _ in 0..<min(slots.count, 4) {
+      expiryHand = (expiryHand + 1) % slots.count
+      if let entry = slots[expiryHand], isExpired(entry.value) { remove(hash: entry.hash) }
+    }
   }
 
   private mutating func evictOne() {
