@@ -28,7 +28,7 @@ public final class RecordDatabase: @unchecked Sendable {
   /// SAFETY: (@unchecked Sendable) the handles never change, and the snapshot keeps its database open.
   public final class Snapshot: @unchecked Sendable {
     fileprivate let reading: OpaquePointer = rocksdb_readoptions_create()
-    private let handle: OpaquePointer?
+    fileprivate let handle: OpaquePointer?
     private let owner: RecordDatabase
 
     init(of owner: RecordDatabase) {
@@ -131,7 +131,16 @@ public final class RecordDatabase: @unchecked Sendable {
   public func records(
     from first: [UInt8], to end: [UInt8], limit: Int = .max, bytesMax: Int = .max, in snapshot: Snapshot? = nil
   ) throws(DiskFault) -> [(key: [UInt8], value: [UInt8])] {
-    let iterator = rocksdb_create_iterator(database, snapshot?.reading ?? reading)
+    // Without an upper bound, RocksDB would step over all deleted records behind the range before it returns.
+    // SAFETY: the options point to the bound, and the iterator to the options. They are freed in the reverse order.
+    let bound: UnsafeMutableRawPointer = .allocate(byteCount: end.count + 1, alignment: 1)
+    defer { bound.deallocate() }
+    bound.copyMemory(from: end, byteCount: end.count)
+    let bounded: OpaquePointer = rocksdb_readoptions_create()
+    defer { withExtendedLifetime(snapshot) { rocksdb_readoptions_destroy(bounded) } }
+    rocksdb_readoptions_set_snapshot(bounded, snapshot?.handle)
+    rocksdb_readoptions_set_iterate_upper_bound(bounded, bound.assumingMemoryBound(to: CChar.self), end.count)
+    let iterator = rocksdb_create_iterator(database, bounded)
     var bytes: Int = 0
     defer { rocksdb_iter_destroy(iterator) }
     var records: [(key: [UInt8], value: [UInt8])] = []
@@ -140,7 +149,6 @@ public final class RecordDatabase: @unchecked Sendable {
       var (keyCount, valueCount) = (0, 0)
       // SAFETY: RocksDB keeps key and value until the iterator moves.
       let key = Array(UnsafeRawBufferPointer(start: rocksdb_iter_key(iterator, &keyCount), count: keyCount))
-      if !key.lexicographicallyPrecedes(end) { break }
       records.append((key, Array(UnsafeRawBufferPointer(start: rocksdb_iter_value(iterator, &valueCount), count: valueCount))))
       bytes += keyCount + valueCount
       rocksdb_iter_next(iterator)

@@ -241,9 +241,11 @@ final class RaftServer {
   }
 
   /// Drops old entries once the log has grown to `factor` times the trail. All committed entries must have been applied.
-  func compact(beyond factor: Int) throws(RaftLibraryError) {
+  /// - Parameter excessMax: it also does so when the log has this many entries more than the trail.
+  func compact(beyond factor: Int, excessMax: Int = .max) throws(RaftLibraryError) {
+    let entriesMax: Int = settings.trailEntries + min((factor - 1) * settings.trailEntries, excessMax)
     guard commitIndex > log.snapshot.position.index,
-      log.entries.count > factor * settings.trailEntries || log.byteCount > factor * settings.trailBytes
+      log.entries.count > entriesMax || log.byteCount > factor * settings.trailBytes
     else { return }
     var (first, bytes): (UInt64, Int) = (commitIndex + 1, 0)
     while first > log.firstIndex, commitIndex + 1 - first < settings.trailEntries, bytes + log[first - 1].byteCount <= settings.trailBytes {

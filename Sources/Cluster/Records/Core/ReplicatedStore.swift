@@ -286,7 +286,8 @@ public final class ReplicatedStore {
         applyCommitted()
       } while try sendProposals()
       // A follower that is downloading will need the entries after its snapshot.
-      try server.compact(beyond: uploads.isEmpty ? 2 : 16)
+      // Otherwise small steps keep the memory and the size of backups level.
+      if uploads.isEmpty { try server.compact(beyond: 2, excessMax: 512) } else { try server.compact(beyond: 16) }
       storeLog()
     } catch {
       hasStopped = true

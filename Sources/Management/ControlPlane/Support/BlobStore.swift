@@ -76,7 +76,7 @@ public struct BlobStore: Sendable {
       for digest in UploadManifest.references(in: try store.bytes(key)) { unused[UploadManifest.key(digest)] = nil }
     }
     guard !unused.isEmpty else { return false }
-    let isBusy: Bool = store.count(prefix: Lease.grantPrefix) > 0
+    let isBusy: Bool = store.count(prefix: Lease.grantPrefix + StackRecord.prefix) > 0
     return try store.change(UploadManifest.prefix) { transaction in
       for (key, version) in unused {
         guard let manifest = try BlobStore.manifest(key, in: transaction), store.header(key)?.version == version else { continue }
