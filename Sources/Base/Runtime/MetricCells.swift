@@ -118,6 +118,13 @@ public struct MetricCells: @unchecked Sendable {
     }
   }
 
+  /// Sets cells to zero. Any thread may call it once the writer no longer uses them. It maps no page that was never written.
+  func clear(_ first: Int32, count: Int) {
+    _ = read(first, count: count) { cells in
+      for index in 0..<count where cells[index].load(ordering: .relaxed) != 0 { cells[index].store(0, ordering: .relaxed) }
+    }
+  }
+
   /// The cells from `first` on, if their block exists yet. Cells of one metric lie in one block.
   private func read<Result>(_ first: Int32, count: Int, _ body: (Block) -> Result) -> Result? {
     let offset = Int(first)

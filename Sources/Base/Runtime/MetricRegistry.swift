@@ -69,6 +69,13 @@ public final class MetricRegistry: Sendable {
     HistogramHandle(cell: try register(name, help, .histogram(layout, ladder), labels), layout: layout)
   }
 
+  /// Removes series, so that later ones can have their cells. Nothing may use the handles any more.
+  /// - Parameter workers: all cells in which the handles have counted.
+  public func remove(counters: [CounterHandle], histograms: [HistogramHandle], from workers: [MetricCells]) {
+    let cells: Set<Int32> = Set(counters.map(\.cell) + histograms.map(\.cell))
+    table.withLock { $0.remove(cells, from: workers) }
+  }
+
   /// Every family's series summed over the workers, in order of registration. Takes time in proportion to cells times workers: not
   /// for a thread that serves requests.
   public func collect(_ workers: [MetricCells]) -> [MetricFamily] {
@@ -162,7 +169,7 @@ private struct Table: Sendable {
     let help: String
     let kind: MetricKind
     var series: [Series] = []
-    var indexes: [MetricLabels: Int] = [:]
+    var cells: [MetricLabels: Int32] = [:]
   }
 
   /// A block that is being filled: the next free cell and the end.
@@ -179,12 +186,15 @@ private struct Table: Sendable {
   // Single cells and histograms fill blocks of their own, so that a worker's counters lie close together.
   private var single = Span(next: MetricCells.discardCells, end: MetricCells.blockCells)
   private var wide = Span(next: 0, end: 0)
+  /// The first cells of removed series, by their number of cells.
+  private var freed: [Int: [Int32]] = [:]
 
   init(limits: MetricLimits) { self.limits = limits }
 
   var hasRoomToSpare: Bool {
     let cells = min(limits.cellsMax, MetricCells.cellsMax)
-    return blocks * MetricCells.blockCells * 10 < cells * 9 && seriesCount * 10 < limits.seriesMax * 9
+    let used: Int = freed.reduce(blocks * MetricCells.blockCells) { $0 - $1.key * $1.value.count }
+    return used * 10 < cells * 9 && seriesCount * 10 < limits.seriesMax * 9
   }
 
   mutating func register(_ name: String, _ help: String, _ kind: MetricKind, _ labels: MetricLabels) throws(MetricError) -> Int32 {
@@ -192,7 +202,7 @@ private struct Table: Sendable {
     if let known {
       let family = families[known]
       guard family.kind == kind, family.help == help else { throw .conflict(name: name) }
-      if let series = family.indexes[labels] { return family.series[series].cell }
+      if let cell = family.cells[labels] { return cell }
     }
     guard seriesCount < limits.seriesMax, let cell = take(kind) else { throw .full(name: name) }
     let index = known ?? families.count
@@ -200,17 +210,36 @@ private struct Table: Sendable {
       families.append(Family(name: name, help: help, kind: kind))
       indexes[name] = index
     }
-    families[index].indexes[labels] = families[index].series.count
+    families[index].cells[labels] = cell
     families[index].series.append(Series(labels: labels, cell: cell))
     seriesCount += 1
     return cell
   }
 
-  private mutating func take(_ kind: MetricKind) -> Int32? {
-    switch kind {
-    case .counter, .gauge: return take(1, from: \.single)
-    case .histogram(let layout, _): return take(1 + Int(layout.cellCount), from: \.wide)
+  mutating func remove(_ cells: Set<Int32>, from workers: [MetricCells]) {
+    for index in families.indices {
+      let count: Int = Table.cellCount(of: families[index].kind)
+      for series in families[index].series where cells.contains(series.cell) {
+        for worker in workers { worker.clear(series.cell, count: count) }
+        freed[count, default: []].append(series.cell)
+        families[index].cells[series.labels] = nil
+        seriesCount -= 1
+      }
+      families[index].series.removeAll { cells.contains($0.cell) }
     }
+  }
+
+  private static func cellCount(of kind: MetricKind) -> Int {
+    switch kind {
+    case .counter, .gauge: 1
+    case .histogram(let layout, _): 1 + Int(layout.cellCount)
+    }
+  }
+
+  private mutating func take(_ kind: MetricKind) -> Int32? {
+    let count: Int = Table.cellCount(of: kind)
+    if let cell = freed[count]?.popLast() { return cell }
+    return count == 1 ? take(1, from: \.single) : take(count, from: \.wide)
   }
 
   /// Cells in one block, or nil where there are no more.

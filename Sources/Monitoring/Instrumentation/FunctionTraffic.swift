@@ -17,6 +17,7 @@ public final class FunctionTraffic: FunctionObserver {
     var freshPeak: Int64 = 0
     var running: Int64 = 0
     var processes: Int64 = 0
+    var deletedSince: WallTime?
   }
 
   private struct State: Sendable {
@@ -29,7 +30,30 @@ public final class FunctionTraffic: FunctionObserver {
 
   private let state: Locked<State> = Locked(State())
 
+  /// Whether a function of this name exists. Until it is set, all do.
+  public let exists: LockedCallback<@Sendable (String) -> Bool> = LockedCallback()
+
   public init() {}
+
+  /// Whether the function exists, or was deleted so recently that its series are still shown.
+  public func isReported(_ function: String) -> Bool {
+    state.withLock { $0.functions[function] != nil } || exists.function?(function) ?? true
+  }
+
+  /// Removes the series of functions that were deleted and have been idle for `TrafficMeters.retention`.
+  public func removeDeleted(now: WallTime) {
+    guard let exists = exists.function else { return }
+    for name in state.withLock({ Array($0.functions.keys) }) {
+      let isDeleted: Bool = !exists(name)
+      state.withLock { state in
+        guard var meter = state.functions[name] else { return }
+        let isIdle: Bool = meter.processes == 0 && meter.freshPeak == 0 && meter.fresh.throttles == 0
+        meter.deletedSince = isDeleted && isIdle ? meter.deletedSince ?? now : nil
+        let isExpired: Bool = now - (meter.deletedSince ?? now) >= TrafficMeters.retention
+        state.functions[name] = isExpired ? nil : meter
+      }
+    }
+  }
 
   public func invocationBegan(function: String) {
     state.withLock { state in

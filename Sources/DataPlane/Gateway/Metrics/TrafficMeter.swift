@@ -87,64 +87,99 @@ extension ExchangeRef {
   }
 }
 
-/// The meters of a node: made when a configuration is compiled, and never given back, so that no count is lost.
+/// Whatever may count in a meter holds its claim. Without a holder, the meter's cells go to another series.
+final class MeterClaim: Sendable {
+  let meter: TrafficMeter
+
+  fileprivate init(_ meter: TrafficMeter) { self.meter = meter }
+}
+
+/// The meters of a node. They are made when routes are compiled, and removed some time after the last of those routes.
 public final class TrafficMeters: Sendable {
-  private struct Table {
-    /// By series without its kind: an API that has become of another kind goes on in the same cells, which are known by names alone.
-    var places: [TrafficSeries: Int] = [:]
-    var meters: [(series: TrafficSeries, meter: TrafficMeter)] = []
+  /// How long the series of a deleted route or function stay in `/metrics`, so that scrapers get their last counts.
+  public static let retention: Duration = .seconds(120)
+
+  private struct Entry {
+    var series: TrafficSeries
+    let meter: TrafficMeter
+    weak var claim: MeterClaim?
+    var unclaimedSince: WallTime?
   }
 
   private let registry: MetricRegistry
   /// Also by operation, where a stage does not say otherwise; by stage alone if not.
   private let isDetailed: Bool
-  private let table = Locked(Table())
+  /// By series without its kind: an API that has become of another kind goes on in the same cells, which are known by names alone.
+  private let table: Locked<[TrafficSeries: Entry]> = Locked([:])
 
   public init(_ registry: MetricRegistry, isDetailed: Bool = true) {
     self.registry = registry
     self.isDetailed = isDetailed
   }
 
-  /// All of them, in the order in which they were made.
-  public var all: [(series: TrafficSeries, meter: TrafficMeter)] { table.withLock { $0.meters } }
+  public var all: [(series: TrafficSeries, meter: TrafficMeter)] { table.withLock { $0.values.map { ($0.series, $0.meter) } } }
+
+  /// Removes the meters that have had no claim for `retention`, and returns them. Read all meters between two calls.
+  public func removeUnclaimed(now: WallTime, from workers: [MetricCells]) -> [TrafficMeter] {
+    table.withLock { table in
+      var removed: [TrafficMeter] = []
+      for (names, entry) in table.filter({ $0.value.claim == nil }) {
+        let since: WallTime = entry.unclaimedSince ?? now
+        table[names]?.unclaimedSince = since
+        guard now - since >= TrafficMeters.retention else { continue }
+        table[names] = nil
+        removed.append(entry.meter)
+      }
+      guard !removed.isEmpty else { return [] }
+      // Under the lock, because a new meter with the same names would get the cells that are being removed.
+      registry.remove(
+        counters: removed.flatMap { [$0.requests, $0.clientErrors, $0.serverErrors, $0.cacheHits, $0.cacheMisses] },
+        histograms: removed.flatMap { [$0.latency, $0.integrationLatency, $0.bytes] }, from: workers)
+      return removed
+    }
+  }
 
   /// The meter of a series; of what is wider where there is no room for more, so that the requests are counted at least there.
-  func meter(_ series: TrafficSeries, isDetailed wanted: Bool? = nil) -> TrafficMeter {
+  func meter(_ series: TrafficSeries, isDetailed wanted: Bool? = nil) -> MeterClaim {
     if series.operation != nil && !(wanted ?? isDetailed) {
       return meter(TrafficSeries(kind: series.kind, api: series.api, stage: series.stage))
     }
-    let made = table.withLock { table -> TrafficMeter? in
+    let made = table.withLock { table -> MeterClaim? in
       let names: TrafficSeries = TrafficSeries(kind: .http, api: series.api, stage: series.stage, operation: series.operation)
-      if let place = table.places[names] {
-        table.meters[place].series = series
-        return table.meters[place].meter
-      }
       // APIs that come later have their stages counted too.
-      guard series.operation == nil || registry.hasRoomToSpare, let meter = try? TrafficMeter(registry, series) else { return nil }
-      table.places[names] = table.meters.count
-      table.meters.append((series, meter))
-      return meter
+      let mayAdd: Bool = series.operation == nil || registry.hasRoomToSpare
+      let known: Entry? = table[names]
+      guard known != nil || mayAdd, let meter = known?.meter ?? (try? TrafficMeter(registry, series)) else { return nil }
+      let claim: MeterClaim = known?.claim ?? MeterClaim(meter)
+      table[names] = Entry(series: series, meter: meter, claim: claim)
+      return claim
     }
     if let made { return made }
-    return series.operation == nil ? .discard : meter(TrafficSeries(kind: series.kind, api: series.api, stage: series.stage))
+    return series.operation == nil ? MeterClaim(.discard) : meter(TrafficSeries(kind: series.kind, api: series.api, stage: series.stage))
   }
 }
 
 /// The meters of one API while its routes are compiled.
 final class MeterTable {
   private let all: TrafficMeters?
-  private(set) var meters: [TrafficMeter] = []
+  private let memory: PlanMemory
+  private(set) var claims: [MeterClaim] = []
   /// What each meter was requested for. It may count a wider series.
   private(set) var series: [TrafficSeries] = []
 
-  init(_ all: TrafficMeters?) { self.all = all }
+  init(_ all: TrafficMeters?, heldBy memory: PlanMemory) {
+    self.all = all
+    self.memory = memory
+  }
 
   /// The index of a series' meter; -1 where nothing is counted.
   /// - Parameter isDetailed: whether an operation is counted by itself; nil: as all are.
   func place(_ series: TrafficSeries, isDetailed: Bool? = nil) -> Int32 {
     guard let all else { return -1 }
-    meters.append(all.meter(series, isDetailed: isDetailed))
+    let claim: MeterClaim = all.meter(series, isDetailed: isDetailed)
+    memory.keep(claim)
+    claims.append(claim)
     self.series.append(series)
-    return Int32(meters.count - 1)
+    return Int32(claims.count - 1)
   }
 }

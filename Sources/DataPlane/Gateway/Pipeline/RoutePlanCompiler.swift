@@ -19,7 +19,7 @@ final class RoutePlanCompiler: @unchecked Sendable {
     integrations = IntegrationCompiler(environment)
     admissions = AdmissionCompiler(environment.limiters, account: environment.limits)
     firewalls = RouteFirewallCompiler(environment)
-    meters = MeterTable(environment.meters)
+    meters = MeterTable(environment.meters, heldBy: memory)
   }
 
   func store<Value>(_ values: [Value]) -> UnsafePointer<Value> { memory.store(values) }
@@ -46,7 +46,7 @@ final class RoutePlanCompiler: @unchecked Sendable {
         takesKeyFromAuthorizer: blueprint.access.takesKeyFromAuthorizer, admission: route.admission.map { .passUnretained($0) },
         cache: route.cache.map { .passUnretained($0) }, rules: route.rules.map { .passUnretained($0) }, route: .passUnretained(route))
     ])
-    let (counter, name) = (meter < 0 ? TrafficMeter.discard : meters.meters[Int(meter)], store(text: Array(route.name.utf8)))
+    let (counter, name) = (meter < 0 ? TrafficMeter.discard : meters.claims[Int(meter)].meter, store(text: Array(route.name.utf8)))
     memory.records.append(store([RouteRecord(meter: counter, name: name, plan: UnsafeMutablePointer(mutating: plan))]))
     return plan
   }

@@ -8,8 +8,15 @@ final class SessionStage: Sendable {
   let key: StageKey
   let settings: WebSocketSettings
   let meter: TrafficMeter
+  /// Connections outlive the routes that accepted them.
+  private let claim: MeterClaim?
 
-  init(key: StageKey, settings: WebSocketSettings, meter: TrafficMeter) { (self.key, self.settings, self.meter) = (key, settings, meter) }
+  init(key: StageKey, settings: WebSocketSettings, claim: MeterClaim?) {
+    self.key = key
+    self.settings = settings
+    self.claim = claim
+    meter = claim?.meter ?? .discard
+  }
 
   /// `MessageCount` includes messages to clients.
   func countSent(_ count: Int, on worker: Worker) { worker.cells.add(meter.requests, UInt64(count)) }

@@ -46,13 +46,15 @@ final class WebSocketStage: RouteSelector, @unchecked Sendable {
   init(_ stage: StagePlan, _ plan: WebSocketPlan, _ compiler: RoutePlanCompiler, series: (String?) -> TrafficSeries) {
     func meter(_ operation: OperationPlan?) -> (index: Int32, handles: TrafficMeter) {
       let index: Int32 = compiler.meters.place(series(operation?.name), isDetailed: operation?.isDetailed)
-      return (index, index < 0 ? .discard : compiler.meters.meters[Int(index)])
+      return (index, index < 0 ? .discard : compiler.meters.claims[Int(index)].meter)
     }
     let services: GatewayServices = compiler.integrations.services
     let callback: WebSocketServices.Callback? = services.webSockets?.callbacks[stage.identity.apiID]
     (self.stage, self.plan, callbackListener, callbackHost) = (stage, plan, callback?.listener, callback.map { "127.0.0.1:\($0.port)" })
+    let stageMeter: Int = Int(meter(nil).index)
     sessions = SessionStage(
-      key: StageKey(apiID: stage.identity.apiID, stage: stage.identity.stage), settings: plan.settings, meter: meter(nil).handles)
+      key: StageKey(apiID: stage.identity.apiID, stage: stage.identity.stage), settings: plan.settings,
+      claim: stageMeter < 0 ? nil : compiler.meters.claims[stageMeter])
     let name: String = "\(stage.identity.apiName)/\(stage.identity.stage) @connections"
     let api = ConnectionsHandler(stage.identity, sessions, services)
     var blueprint = RouteBlueprint(name: name, stage: stage, operation: nil, target: .handler(api), isPlain: false)

@@ -47,7 +47,7 @@ public final class TrafficRecorder: @unchecked Sendable {
   private let replication: HistoryReplication
   private var book: TrafficBook
   /// Of each meter, as it was when it was looked at last.
-  private var readings: [TrafficCount] = []
+  private var readings: [CounterHandle: TrafficCount] = [:]
   private var lookedAt: WallTime
   private var looks: UInt64 = 0
   /// How far this node has heard others, by their numbers.
@@ -110,6 +110,8 @@ public final class TrafficRecorder: @unchecked Sendable {
   private func turn() {
     if hasEnded { return }
     look()
+    for meter in meters.removeUnclaimed(now: lookedAt, from: cells) { readings[meter.requests] = nil }
+    functions.removeDeleted(now: lookedAt)
     looks += 1
     if looks % TrafficRecorder.looksPerSave == 0 { save() }
     // Each hour, and a minute after the start: a node may never get older than an hour.
@@ -125,13 +127,12 @@ public final class TrafficRecorder: @unchecked Sendable {
     let now = time.wall()
     let minute = UInt32(truncatingIfNeeded: lookedAt.nanoseconds / 60_000_000_000)
     lookedAt = now
-    for (i, (series, meter)) in meters.all.enumerated() {
-      if i == readings.count { readings.append(TrafficCount()) }
+    for (series, meter) in meters.all {
       // Counted first of all, so that nothing else has changed where this has not.
-      if registry.total(meter.requests, cells) == readings[i].requests { continue }
+      if registry.total(meter.requests, cells) == readings[meter.requests]?.requests ?? 0 { continue }
       let reading = TrafficCount(meter, registry, cells)
-      book.count(reading.since(readings[i]), of: series, in: minute)
-      readings[i] = reading
+      book.count(reading.since(readings[meter.requests] ?? TrafficCount()), of: series, in: minute)
+      readings[meter.requests] = reading
     }
     for (series, count) in functions.takeCounts() + (firewalls?.takeCounts() ?? []) { book.count(count, of: series, in: minute) }
   }

@@ -28,6 +28,7 @@ final class AsyncMonitor: Sendable {
   init(_ traffic: FunctionTraffic, log: NodeLog, console: FunctionLog?) { (self.traffic, self.log, self.console) = (traffic, log, console) }
 
   func observe(_ observation: AsyncObservation, function: String) {
+    if case .received = observation, counters.withLock({ $0[function] == nil }) { removeDeleted() }
     switch observation {
     case .received:
       counters.withLock { $0[function, default: Counters()].received += 1 }
@@ -50,6 +51,7 @@ final class AsyncMonitor: Sendable {
   }
 
   func families(_ status: AsyncCalls.Status) -> [MetricFamily] {
+    removeDeleted()
     let (totals, now): ([String: Counters], WallTime) = (counters.withLock { $0 }, SystemTime().wall())
     let backlogs: [String: [EventCounts]] = Dictionary(status.counts.map { ($0.key.name, [$0.value]) }, uniquingKeysWith: +)
     let names: [String] = Set(totals.keys).union(backlogs.keys).sorted()
@@ -78,6 +80,10 @@ final class AsyncMonitor: Sendable {
       total("tidegate_async_copies", "Copies of other nodes' events.", status.copies),
       total("tidegate_async_events_uncopied", "Events of a cluster's node that have no second node.", status.uncopied),
     ]
+  }
+
+  private func removeDeleted() {
+    for name in counters.withLock({ Array($0.keys) }) where !traffic.isReported(name) { counters.withLock { $0[name] = nil } }
   }
 
   private func warn(_ message: StaticString, function: String, _ detail: String) {

@@ -69,6 +69,7 @@ final class AsyncService: Sendable {
   func start(_ process: ServingProcess, link: ControlPlaneLink) {
     let functions: FunctionService = process.compiler.functions
     guard let registry = functions.registry else { return }
+    process.traffic.functions.exists.set { [catalog = functions.catalog] name in catalog.read { $0.functions[name] != nil } }
     let monitor: AsyncMonitor = AsyncMonitor(
       process.traffic.functions, log: process.log, console: functions.isDevelopment ? functions.log : nil)
     let prefix: String = "arn:aws:lambda:\(process.first.executeAPI.region):\(process.first.executeAPI.account):function:"

@@ -5,7 +5,7 @@ import Proxy
 import Runtime
 
 struct ServedGroups {
-  /// Later routes are counted in the series of their `api`. A meter takes far more memory than a route, and is never freed.
+  /// Later routes are counted in the series of their `api`. A meter takes far more memory than a route.
   static let detailedSeriesMax: Int = 256
   private static let shardCount: Int = 64
 
@@ -18,7 +18,8 @@ struct ServedGroups {
   /// By name. A change copies one shard.
   private var shards: [[String: CompiledGroup]] = Array(repeating: [:], count: ServedGroups.shardCount)
   private var stages: [String: StagePlan] = [:]
-  private var detailedSeries: Set<TrafficSeries> = []
+  /// With the name of the group that was compiled with it last.
+  private var detailedSeries: [TrafficSeries: String] = [:]
   private var compiler: APICompiler = APICompiler()
 
   /// Sorted by name.
@@ -38,6 +39,8 @@ struct ServedGroups {
       compiler = next
     }
     let removed: [CompiledGroup] = (changes.removed + sources.keys).compactMap { shards[shard(of: $0)].removeValue(forKey: $0) }
+    let deleted: Set<String> = Set(changes.removed).subtracting(sources.keys)
+    if !deleted.isEmpty { detailedSeries = detailedSeries.filter { !deleted.contains($0.value) } }
     let added: [CompiledGroup] = sources.values.sorted { ($0.created, $0.name) < ($1.created, $1.name) }.map {
       compile($0, in: environment, upstreamIndex: changes.upstreamIndex)
     }
@@ -78,8 +81,9 @@ struct ServedGroups {
     }
     let callers: AuthorizerCompiler = AuthorizerCompiler(style: .plain, catalog: compiler.authorizers, functions: compiler.functions)
     return CompiledGroup(group, stage: stage(of: group.api), callers: callers, in: environment) { series in
-      if detailedSeries.count < ServedGroups.detailedSeriesMax { detailedSeries.insert(series) }
-      return detailedSeries.contains(series)
+      guard detailedSeries[series] != nil || detailedSeries.count < ServedGroups.detailedSeriesMax else { return false }
+      detailedSeries[series] = group.name
+      return true
     }
   }
 
