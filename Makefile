@@ -18,6 +18,9 @@ SEEDS ?= 1000
 VECTORS ?= ../shared/vectors
 # A folder of real definitions, for `make corpus`.
 CORPUS ?= ../shared/corpus
+# The length of `make soak`, and more options for it.
+MINUTES ?= 60
+SOAK ?=
 # Handed on to ops/chaos.
 CHAOS ?=
 # Handed on to bench/run: `make bench BENCH="1k tls --rounds 3"`, `make bench-cache BENCH="--keep"`.
@@ -78,7 +81,7 @@ SANITIZED_TESTS := $(PYTHON) -B Tests/Runners/sanitized.py $(if $(JOBS),--proces
 .PHONY: help setup setup-run resolve build build-optimized build-tools build-tests run run-petstore run-serverless test test-full check lint format docs clean
 .PHONY: install package package-here test-packages test-installs test-systemd test-upgrade
 .PHONY: test-unit test-python test-integration test-parity test-vectors test-budgets test-simulation test-kills test-asan test-tsan
-.PHONY: corpus fuzz simulate simulate-many simulate-records chaos bench bench-changes bench-gossip bench-steps bench-cache bench-throttle
+.PHONY: corpus fuzz simulate simulate-many simulate-records chaos soak bench bench-changes bench-gossip bench-steps bench-cache bench-throttle
 .PHONY: test-python-shared test-python-alone test-changed bench-kubernetes run-dynamodb run-product-page
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
@@ -273,6 +276,9 @@ chaos: build ## inject failures into real clusters, with and without cache load:
 	@ops/setup bench
 	@ops/chaos --binary $(BINARY) $(CHAOS)
 	@ops/chaos cache --nodes 3 --disk 256MiB --binary $(BINARY) $(CHAOS)
+
+soak: setup build ## repeat every kind of operation for an hour, and report what grows: make soak MINUTES=240
+	@$(PYTHON) -B Tests/Runners/python_program.py Tests/Integration/soak/soak.py --binary $(BINARY) --minutes $(MINUTES) $(SOAK)
 
 bench: build-optimized ## measure beside nginx, HAProxy, Envoy and Caddy (twenty minutes for the proxy alone; see bench/README.md)
 	@ops/setup bench

@@ -12,7 +12,7 @@ from support.compilers import compiler
 from support.harness import Gateway, Origin, alone, binary, configuration, free_port, loopback, wait_until
 from support.stages import ANY, document, to
 
-SOURCE = pathlib.Path(__file__).with_name("allocations.c")
+SOURCE = pathlib.Path(__file__).parents[1] / "support/allocations.c"
 PLACES = 65536
 WARM, SHORT, LONG = 2000, 1000, 12000
 TRIES = 3

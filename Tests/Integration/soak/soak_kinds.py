@@ -1,0 +1,295 @@
+"""The kinds of operation. Each checks its result and deletes what it has created. To add one, write a function with `@kind`."""
+import collections
+import contextlib
+import json
+import os
+import time
+
+from soak_services import DEADLINE
+from soak_site import KEY, check, post
+from support import deployments, stack_case
+from support.deployers import AUTHORIZED, admin, mock_api, replace, text
+from support.function_uploads import upload
+from support.harness import wait_until
+from support.issuers import bearer
+from support.logins import PAGE, User
+from support.serverless import command, function, get, returning, template
+from support.sockets import Socket, manage
+from support.wire import Wire
+
+Kind = collections.namedtuple("Kind", "run repeats operations")
+KINDS = {}
+# So many requests share a connection, and so many events wait at once.
+GROUP = 20
+
+
+def kind(repeats, operations=1):
+    """A round calls the function `repeats` times with a site and one of its nodes. Each call makes so many operations."""
+    def register(run):
+        KINDS[run.__name__] = Kind(run, repeats, operations)
+        return run
+    return register
+
+
+def body(response):
+    return response.body.decode() if response.status == 200 else response.status
+
+
+@kind(30, GROUP)
+def plain(site, node):
+    with node.wire(timeout=DEADLINE) as wire:
+        for _ in range(GROUP):
+            target = f"/plain?{site.name()}"
+            check(body(wire.request("POST", target, body=b"x" * 1000)), target)
+
+
+@kind(18, GROUP)
+def cached(site, node):
+    """New entries, which soon evict others, and hits. The backend never sends the same body twice."""
+    def has_hits():
+        target = f"/cached?{site.name()}"
+        bodies = {str(body(wire.request("GET", target))) for _ in range(10)}
+        check({each.split()[0] for each in bodies}, {target})
+        return len(bodies) < 10
+    with node.wire(timeout=DEADLINE) as wire:
+        for _ in range(GROUP // 10):
+            # A node that was starved of CPU bypasses its cache until it has heard from its peers.
+            wait_until(has_hits, "responses come from the cache", DEADLINE)
+
+
+@kind(6, 3 * GROUP)
+def authorized(site, node):
+    """A new token for each of two authorizers, and an API key with a quota."""
+    token = site.provider.token(sub=site.name(), exp=int(time.time()) + DEADLINE)
+    credentials = {"/jwt": bearer(token), "/lambda": [("Authorization", f"good-{site.name()}")], "/keyed": [("x-api-key", KEY)]}
+    with node.wire(timeout=DEADLINE) as wire:
+        for target, fields in credentials.items():
+            check(wire.request("GET", target).status, 403 if target == "/keyed" else 401)
+            for _ in range(GROUP - 1):
+                check(body(wire.request("GET", target, fields)), target)
+
+
+@kind(30)
+def websocket(site, node):
+    with Socket(node.port(), host="chat.test") as socket:
+        check(socket.response.status, 101)
+        check(socket.ask({"action": "echo"}), '{"action": "echo"}')
+        check(manage(site.nodes[0], "POST", "/" + socket.identify(), "pushed", host="chat.test").status, 200)
+        check(socket.receive(), "pushed")
+        check(socket.close(), 1000)
+
+
+@kind(12)
+def login(site, node):
+    user, name = User(site.provider, node), site.name()
+    check(user.log_in("/login", sub=name).get("location"), "/login")
+    check(body(user.copy(site.nodes[0]).get("/login")), "/login" + name)
+    copy = user.copy()
+    check(user.get("/oauth2/logout", PAGE).status, 302)
+    check(copy.get("/login").status, 401)
+    site.provider.grants.clear()
+
+
+@kind(9, GROUP)
+def function_route(site, node):
+    with node.wire(timeout=DEADLINE) as wire:
+        for name in names(site):
+            check(body(wire.request("POST", "/function", [("Content-Type", "text/plain")], name.encode())), name)
+
+
+def names(site, count=GROUP):
+    return [site.name() for _ in range(count)]
+
+
+@kind(45)
+def synchronous(site, node):
+    event = {"echo": site.name()}
+    check(json.load(site.aws(node, "lambda").invoke(FunctionName="worker", Payload=json.dumps(event))["Payload"]), event)
+
+
+def call_later(site, node, function_name, name):
+    response = site.aws(node, "lambda").invoke(FunctionName=function_name, InvocationType="Event", Payload=json.dumps({"name": name}))
+    check(response["StatusCode"], 202)
+
+
+@kind(3, GROUP)
+def asynchronous(site, node):
+    site.backend.expect(names(site), lambda names: [call_later(site, node, "worker", name) for name in names])
+
+
+@kind(1, 3 * GROUP)
+def queue(site, _):
+    site.backend.expect(names(site, 3 * GROUP), site.backend.enqueue)
+
+
+@kind(1, 2 * GROUP)
+def stream(site, _):
+    site.backend.expect(names(site, 2 * GROUP), site.backend.append)
+
+
+@kind(2)
+def deploy_api(site, node):
+    aws, name = site.aws(node, "apigateway"), site.name()
+    api = mock_api(aws, name, name)["restApiId"]
+    try:
+        aws.create_deployment(restApiId=api, stageName="prod")
+        site.on_all_nodes(lambda each: text(each, api), name)
+    finally:
+        aws.delete_rest_api(restApiId=api)
+    site.on_all_nodes(lambda each: text(each, api) in (403, 404), True)
+
+
+@kind(1)
+def deploy_websocket(site, node):
+    aws = site.aws(node, "apigatewayv2")
+    api = aws.create_api(Name=site.name(), ProtocolType="WEBSOCKET", RouteSelectionExpression="$request.body.action")["ApiId"]
+
+    def handshake(each):
+        with Socket(each.port(), host=f"{api}.execute-api.localhost") as socket:
+            return socket.response.status
+    try:
+        integration = aws.create_integration(ApiId=api, IntegrationType="MOCK")["IntegrationId"]
+        aws.create_route(ApiId=api, RouteKey="$default", Target=f"integrations/{integration}")
+        aws.create_stage(ApiId=api, StageName="live", DeploymentId=aws.create_deployment(ApiId=api)["DeploymentId"])
+        site.on_all_nodes(handshake, 101)
+    finally:
+        aws.delete_api(ApiId=api)
+    site.on_all_nodes(lambda each: handshake(each) in (403, 404), True)
+
+
+@kind(1)
+def deploy_function(site, node):
+    aws, name = site.aws(node, "lambda"), site.name()
+    code = f"""exports.handler = () => new Promise(done =>
+        require('http').request('http://127.0.0.1:{site.backend.port}/done', {{method: 'POST'}}, () => done()).end('["{name}"]'));"""
+    upload(aws, name, {"index.js": code})
+    try:
+        site.backend.expect([name], lambda _: call_later(site, node, name, name))
+        wait_until(lambda: not admin(node, f"/events?function={name}")["events"], "the call has ended", DEADLINE)
+    finally:
+        aws.delete_function(FunctionName=name)
+
+
+@kind(1)
+def deploy_stack(site, node):
+    aws, name = site.aws(node, "cloudformation"), site.name()
+
+    def settled():
+        # Polling costs CPU too, so the number of calls should not depend on the machine's load.
+        site.probe.wait_until_quiet()
+        stack = next((each for each in aws.describe_stacks()["Stacks"] if each["StackName"] == name), {"StackStatus": "GONE"})
+        return not stack["StackStatus"].endswith("IN_PROGRESS") and stack
+    source = {**template(Hello=function(InlineCode=returning(name))), "Outputs": {"Id": {"Value": stack_case.ref("ServerlessHttpApi")}}}
+    aws.create_stack(StackName=name, TemplateBody=json.dumps(source))
+    try:
+        stack = wait_until(settled, "the stack is created", DEADLINE)
+        check((stack["StackStatus"], stack.get("StackStatusReason", "")), ("CREATE_COMPLETE", ""))
+        check(text(node, stack["Outputs"][0]["OutputValue"], "/hello"), name)
+    finally:
+        aws.delete_stack(StackName=name)
+    check(wait_until(settled, "the stack is deleted", DEADLINE)["StackStatus"], "GONE")
+
+
+@kind(2)
+def reload(site, _):
+    """Of every node, with a new revision of a document, and a plain route that replaces the previous reload's."""
+    name = site.name()
+    for node in site.nodes:
+        first, *others = node.config["apis"]
+        node.write({**node.config, "apis": [{**first, "routes": {**first["routes"], f"GET /{name}": {"upstream": "main"}}}, *others]})
+        deployments.put(node, deployments.document(name))
+        post(node, "/reload")
+        check(body(get(node.port(), f"/{name}")), f"/{name}")
+        site.on_all_nodes(deployments.version, name)
+
+
+@kind(3)
+def admin_key(site, node):
+    """The name recurs, because the cluster remembers each deleted name for at least a week."""
+    def has_status(key, status):
+        site.on_all_nodes(lambda each: get(each.port(), "/keyed", [("x-api-key", key["value"])]).status, status)
+    first = post(node, "/api-keys/create", name="rotating", plans=["gold"])
+    try:
+        has_status(first, 200)
+        second = post(node, "/api-keys/rotate", name="rotating")
+        has_status(second, 200)
+        has_status(first, 403)
+    finally:
+        post(node, "/api-keys/delete", name="rotating")
+    has_status(second, 403)
+
+
+@kind(3)
+def aws_key(site, node):
+    aws = site.aws(node, "apigateway")
+    key = aws.create_api_key(name=site.name(), enabled=True)["id"]
+    try:
+        aws.update_api_key(apiKey=key, patchOperations=[replace("/enabled", "false")])
+        check(site.aws(site.nodes[0], "apigateway").get_api_key(apiKey=key)["enabled"], False)
+    finally:
+        aws.delete_api_key(apiKey=key)
+
+
+@kind(2)
+def kubernetes(site, _):
+    """An HTTPRoute and an Ingress, with a Service and its endpoints."""
+    name = site.name()
+    path = {"path": "/", "pathType": "Prefix", "backend": {"service": {"name": name, "port": {"number": 80}}}}
+    objects = {
+        "services": {"spec": {"ports": [{"name": "web", "port": 80}]}},
+        "endpointslices": {"metadata": {"labels": {"kubernetes.io/service-name": name}}, "addressType": "IPv4",
+                           "ports": [{"name": "web", "port": site.backend.port}], "endpoints": [{"addresses": ["127.0.0.1"]}]},
+        "httproutes": {"spec": {"parentRefs": [{"name": "edge"}], "hostnames": [name],
+                                "rules": [{"backendRefs": [{"name": name, "port": 80}]}]}},
+        "ingresses": {"spec": {"rules": [{"host": name, "http": {"paths": [path]}}]}}}
+
+    def response(node, port):
+        with Wire(port, node.config["kubernetes"]["bind"], timeout=DEADLINE) as wire:
+            return body(wire.request("GET", "/pod", host=name))
+
+    def responses(node):
+        return {response(node, port) for port in (site.gateway_port, site.ingress_port)}
+    with contextlib.ExitStack() as created:
+        for resource, item in objects.items():
+            site.kubernetes.put(resource, name, **item)
+            created.callback(site.kubernetes.remove, resource, name)
+        wait_until(lambda: "status" in site.kubernetes.objects["httproutes", name], "the route has a status", DEADLINE)
+        site.on_all_nodes(responses, {"/pod"})
+    site.on_all_nodes(responses, {404})
+
+
+@kind(6)
+def capture(site, node):
+    name = site.name()
+    post(node, "/requests/capture", route="ANY /plain", bodies=True)
+    try:
+        check(get(node.port(), "/plain", method="POST", body=name.encode()).status, 200)
+        found = wait_until(lambda: admin(node, "/requests")["requests"], "the request is recorded", DEADLINE)
+        assert name in json.dumps(admin(node, f"/requests?id={found[0]['id']}")), "the record lacks the request's body"
+    finally:
+        post(node, "/requests/stop", clear=True)
+
+
+@kind(1)
+def backup(site, node):
+    archive = f"{site.folder}/{site.name()}.zip"
+    for arguments in (("backup", "-c", node.path), ("restore", "--verify")):
+        result = command(*arguments, archive, folder=node.folder)
+        assert result.returncode == 0, result.stdout + result.stderr
+    os.remove(archive)
+
+
+@kind(3)
+def scrape(_, node):
+    assert 'tidegate_api_requests_total{api="site"' in node.admin("/metrics", fields=AUTHORIZED).text, "/metrics lacks the API"
+
+
+def run_batch(site, name, turn, repeats_max=None):
+    """One round's operations of a kind, and what they cost. The first failure ends the batch."""
+    run, repeats, operations = KINDS[name]
+    repeats = min(repeats, repeats_max or repeats)
+    with site.probe.measuring(name, repeats * operations) as sample:
+        for index in range(repeats):
+            run(site, site.nodes[(turn + index) % site.size])
+        site.probe.wait_until_quiet()
+    return sample

@@ -1,0 +1,113 @@
+"""What the soaked nodes call: a backend, a queue, a stream and a Kubernetes API server. None of them remembers finished work."""
+import base64
+import collections
+import json
+import threading
+import time
+
+from support.kube_scripted import ScriptedAPI
+from support.upstream import Upstream
+
+DEADLINE = 90
+QUEUE, STREAM = "arn:aws:sqs:us-east-1:000000000000:soak", "arn:aws:kinesis:us-east-1:000000000000:stream/soak"
+VISIBILITY_SECONDS = 30
+
+
+class Backend(Upstream):
+    """Responds with the request's target and user. The function reports each piece of work at /done, and / is SQS and Kinesis."""
+
+    def __init__(self):
+        super().__init__()
+        self.seen = collections.deque(maxlen=1)
+        self.progress = threading.Condition()
+        self.pending = set()
+        # The time from which each message is visible, by its body.
+        self.messages = {}
+        self.records = collections.deque(maxlen=2000)
+        self.sequence = 0
+        self.on(None, lambda x: x.respond(body=(x.request.target + x.request.get("x-forwarded-user", "")).encode()))
+        self.on("/cached", lambda x: x.respond(200, [("Cache-Control", "max-age=600")], f"{x.request.target} {time.time():4000}".encode()))
+        self.on("/done", self.done)
+        self.on("/", self.call)
+
+    def expect(self, names, send):
+        """Calls `send` with the names, and waits until the function has reported them all and the queue is empty."""
+        self.pending = set(names)
+        send(names)
+        with self.progress:
+            if not self.progress.wait_for(lambda: not self.pending and not self.messages, DEADLINE):
+                raise AssertionError(f"{len(self.pending)} calls did not run, and {len(self.messages)} messages were not deleted")
+
+    def done(self, exchange):
+        with self.progress:
+            self.pending.difference_update(json.loads(exchange.read()))
+            if not self.pending:
+                self.progress.notify_all()
+        exchange.respond()
+
+    def enqueue(self, names):
+        with self.progress:
+            self.messages.update(dict.fromkeys(names, 0))
+            self.progress.notify_all()
+
+    def append(self, names):
+        with self.progress:
+            for name in names:
+                self.sequence += 1
+                self.records.append({"SequenceNumber": str(self.sequence), "PartitionKey": name, "ApproximateArrivalTimestamp": time.time(),
+                                     "Data": base64.b64encode(name.encode()).decode()})
+
+    def call(self, exchange):
+        request = json.loads(exchange.read())
+        with self.progress:
+            result = self.result(exchange.request.get("x-amz-target").split(".")[1], request)
+        exchange.respond(400 if result is None else 200, body=json.dumps(result or {"__type": "InvalidAction"}).encode())
+
+    def result(self, action, request):
+        match action:
+            case "ReceiveMessage":
+                names = self.progress.wait_for(lambda: [name for name, due in self.messages.items() if due < time.monotonic()],
+                                               request.get("WaitTimeSeconds", 0))[:request["MaxNumberOfMessages"]]
+                self.messages.update(dict.fromkeys(names, time.monotonic() + VISIBILITY_SECONDS))
+                return {"Messages": [{"MessageId": name, "ReceiptHandle": name, "Body": name} for name in names]}
+            case "DeleteMessageBatch" | "ChangeMessageVisibilityBatch":
+                for entry in request["Entries"]:
+                    if self.messages.pop(entry["ReceiptHandle"], None) and "VisibilityTimeout" in entry:
+                        self.messages[entry["ReceiptHandle"]] = time.monotonic() + entry["VisibilityTimeout"]
+                self.progress.notify_all()
+                return {"Successful": [{"Id": entry["Id"]} for entry in request["Entries"]], "Failed": []}
+            case "GetQueueAttributes":
+                return {"Attributes": {"VisibilityTimeout": str(VISIBILITY_SECONDS),
+                                       "ApproximateNumberOfMessages": str(len(self.messages))}}
+            case "ListShards":
+                return {"Shards": [{"ShardId": "shardId-000000000000"}]}
+            case "GetShardIterator":
+                is_inclusive = request["ShardIteratorType"] == "AT_SEQUENCE_NUMBER"
+                return {"ShardIterator": str(int(request.get("StartingSequenceNumber", 0)) - is_inclusive)}
+            case "GetRecords":
+                records = [each for each in self.records if int(each["SequenceNumber"]) > int(request["ShardIterator"])]
+                return {"Records": records, "NextShardIterator": str(self.sequence), "MillisBehindLatest": 0}
+
+
+class Kubernetes(ScriptedAPI):
+    def __init__(self, owner):
+        super().__init__(owner)
+        self.requests = collections.deque(maxlen=1)
+        self.history = collections.deque(maxlen=2000)
+        self.expired = time.monotonic()
+
+    def remove(self, resource, name):
+        with self.lock:
+            item = self.put(resource, name, announce=False, **self.objects[resource, name])
+            del self.objects[resource, name]
+            self.history.append((self.version, resource, {"type": "DELETED", "object": item}))
+            self.send(*self.history[-1][1:])
+
+    def service_actions(self):
+        """Ends watches and drops events from time to time, as a real server does. `serve_forever` calls it."""
+        with self.lock:
+            if self.watches and time.monotonic() - self.expired > 50:
+                self.expired = time.monotonic()
+                self.send(None, None)
+                self.watches.clear()
+                self.objects = {key: item for key, item in self.objects.items() if key[0] != "events"}
