@@ -70,6 +70,20 @@ class SourceTests(unittest.TestCase):
         self.prepare().start()
         self.assertEqual([self.status(f"host{number}") for number in range(7)], [302] * 6 + [404])
 
+    def test_throttled_lists_watches_and_writes_wait_and_continue(self):
+        for name in ("second", "third"):
+            self.ingress(name)
+        port, self.api.throttles = self.gateway(), lambda method, resource, query: resource in ("ingresses", "tidegatepolicies")
+        self.prepare().launch()
+        self.expect("third")
+        self.ingress("late")
+        self.route("held")
+        self.expect("late")
+        self.expect("held", 302, port)
+        eventually(lambda: "status" in self.api.objects["ingresses", "first"], "the status is written")
+        self.assertEqual(self.api.early, [])
+        self.assertEqual([query.get("continue") for query in self.api.queries("ingresses", watch=False)], [None, None, "+=2", "+=2"])
+
     def test_a_watch_resumes_from_its_bookmark_without_a_list(self):
         self.prepare().start()
         self.watching("grpcroutes")

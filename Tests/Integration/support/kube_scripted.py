@@ -5,6 +5,7 @@ import json
 import queue
 import re
 import threading
+import time
 import urllib.parse
 
 PATH = re.compile(r"/apis?/((?:[^/]+\.[^/]+/)?v[^/]+)(?:/namespaces/[^/]+(?=/))?(?:/([^/]+)(?:/([^/]+))?(?:/status)?)?")
@@ -22,6 +23,9 @@ class ScriptedAPI(http.server.ThreadingHTTPServer):
         # By resource: a status for all requests, and the only version that is served (None without a CRD).
         self.refusals, self.versions = {}, {}
         self.conflicts = 0
+        # An overloaded API server responds with 429 and Retry-After, for which clients wait (`checkWait` in client-go's rest package).
+        # Each request that `throttles(method, resource, query)` selects is refused once. `early` lists the repeats that did not wait.
+        self.throttles, self.throttled, self.early = lambda *_: False, {}, []
         threading.Thread(target=self.serve_forever, args=[0.1], daemon=True).start()
         for cleanup in (self.server_close, self.shutdown, lambda: self.send(None, None)):
             test.addCleanup(cleanup)
@@ -58,9 +62,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def log_message(self, *_):
         pass
 
-    def respond(self, status, body=None):
+    def respond(self, status, body=None, fields=b""):
         text = json.dumps(body or {"kind": "Status", "code": status, "message": "scripted"}).encode()
-        self.wfile.write(b"HTTP/1.1 %d Scripted\r\nContent-Length: %d\r\n\r\n%s" % (status, len(text), text))
+        self.wfile.write(b"HTTP/1.1 %d Scripted\r\n%sContent-Length: %d\r\n\r\n%s" % (status, fields, len(text), text))
 
     def handle_call(self):
         api, (path, _, query) = self.server, self.path.partition("?")
@@ -72,6 +76,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
             return self.respond(200, {"resources": [{"name": each} for each in api.refusals if api.versions.get(each, version) == version]})
         with api.lock:
             api.requests.append((self.command, resource, name, query))
+            key = self.command, resource, name, "watch" in query, query.get("continue")
+            if time.monotonic() < api.throttled.get(key, 0):
+                api.early.append(key)
+            if key not in api.throttled and api.throttles(self.command, resource, query):
+                api.throttled[key] = time.monotonic() + 2
+                return self.respond(429, fields=b"Retry-After: 2\r\n")
             if resource in api.refusals or api.versions.get(resource, version) != version:
                 return self.respond(api.refusals.get(resource, 404))
             if "watch" not in query:

@@ -11,6 +11,8 @@ struct APIResponse: Sendable {
   /// 0 if no usable response arrived.
   let status: Int
   let json: JSONValue
+  /// How long an overloaded API server wants the client to wait.
+  private(set) var retryAfter: Duration?
 
   init(status: Int, json: JSONValue) { (self.status, self.json) = (status, json) }
 
@@ -22,6 +24,7 @@ struct APIResponse: Sendable {
     case .success(let response):
       let json: JSONValue = (try? JSONValue.parse(response.body, limits: Self.limits)) ?? JSONValue.null
       self.init(status: response.status, json: json)
+      if status == 429 || status >= 500 && response.retryAfter != nil { retryAfter = max(response.retryAfter ?? .zero, .seconds(1)) }
       if isSuccess && json.objectValue == nil { self = APIResponse(failure: "the response is not a JSON object") }
     }
   }
@@ -63,7 +66,22 @@ final class APIClient: @unchecked Sendable {
     let request = HTTPClient.Request(
       method: method, url: path, fields: [("Accept", accept)] + (body.isNull ? [] : [("Content-Type", "application/json")]),
       body: body.isNull ? [] : body.serialized(), timeout: timeout, bodyBytesMax: APIResponse.bytesMax)
-    connection.send(request) { [self] result in soon { completion(APIResponse(result)) } }
+    send(request, retryUntil: SystemTime().monotonic() + timeout, completion: completion)
+  }
+
+  /// Waits for `Retry-After`, so that no caller can come back early. A read is then repeated, which lets a list keep its position.
+  /// A write is left to its caller, because the object or the Lease may have changed.
+  private func send(_ request: HTTPClient.Request, retryUntil end: MonotonicTime, completion: @escaping Completion) {
+    connection.send(request) { [self] result in
+      soon { [self] in
+        let response: APIResponse = APIResponse(result)
+        guard let delay = response.retryAfter else { return completion(response) }
+        after(delay * Double.random(in: 1...1.2)) { [self] in
+          guard request.method == "GET", SystemTime().monotonic() < end else { return completion(response) }
+          send(request, retryUntil: end, completion: completion)
+        }
+      }
+    }
   }
 
   /// - Parameter receive: gets the complete lines that have arrived, and none when the response begins. False ends the watch.

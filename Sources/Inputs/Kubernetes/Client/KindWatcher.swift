@@ -124,6 +124,11 @@ final class KindWatcher: @unchecked Sendable {
   }
 
   private func fail(_ error: String) {
+    recordFailure(error)
+    pause(APIClient.backoff(failures: failures))
+  }
+
+  private func recordFailure(_ error: String) {
     if error != lastError {
       let message: StaticString =
         hasListed
@@ -131,7 +136,6 @@ final class KindWatcher: @unchecked Sendable {
       client.monitor.warn(message, ["kind": .string(kind.rawValue), "error": .string(error)])
     }
     (lastError, isCurrent, failures) = (error, false, failures + 1)
-    pause(APIClient.backoff(failures: failures))
   }
 
   private func pause(_ delay: Duration, canEndEarly: Bool = true) {
@@ -158,6 +162,7 @@ final class KindWatcher: @unchecked Sendable {
   private func receive(lines: [ArraySlice<UInt8>]) {
     if watchOpened == nil {
       watchOpened = SystemTime().monotonic()
+      isCurrent = true
       if lastError != nil || absences > 0 {
         client.monitor.info(
           "watching a Kubernetes kind", ["kind": .string(kind.rawValue), "version": .string(kind.versions[versionIndex])])
@@ -189,6 +194,14 @@ final class KindWatcher: @unchecked Sendable {
   }
 
   private func watchRefused(_ response: APIResponse) {
+    if let asked = response.retryAfter {
+      recordFailure(response.error)
+      let delay: Duration = asked + APIClient.backoff(failures: failures)
+      // A list adds to the server's load, but only its end shows that the protections which new routes wait for are complete.
+      let needsList: Bool = response.status != 429 || KubernetesSource.protectingKinds.contains(kind)
+      if needsList { return pause(delay, canEndEarly: false) }
+      return client.after(delay) { [self] in watch() }
+    }
     guard response.status == 410 || (response.status == 404 && kind.isCustom) else { return fail(response.error) }
     (isCurrent, failures) = (false, failures + 1)
     pause(APIClient.backoff(failures: failures - 1))

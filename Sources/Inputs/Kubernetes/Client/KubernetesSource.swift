@@ -6,7 +6,7 @@ import Runtime
 /// SAFETY: (@unchecked Sendable) the public methods may be called from any thread. All state but `ready` is confined to the client's queue.
 public final class KubernetesSource: @unchecked Sendable {
   /// While one of these kinds is out of date, new and changed routes wait: what protects them may be missing.
-  private static let protectingKinds: Set<ObjectKind> = [.policy, .referenceGrant, .backendTLSPolicy, .namespace]
+  static let protectingKinds: Set<ObjectKind> = [.policy, .referenceGrant, .backendTLSPolicy, .namespace]
   private static let protectedKinds: Set<ObjectKind> = [.gateway, .listenerSet, .httpRoute, .grpcRoute]
   /// While one of these is out of date, nothing is written: the node could delete the Service of a Gateway that it has not seen yet.
   private static let owningKinds: Set<ObjectKind> = [.gatewayClass, .gateway, .listenerSet, .ingressClass, .ingress, .service]
