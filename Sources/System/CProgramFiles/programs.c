@@ -83,6 +83,10 @@ const unsigned char *const tg_program_aws_resources = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/server/resources.py"
   , 0};
 
+const unsigned char *const tg_program_aws_schedules = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/server/schedules.py"
+  , 0};
+
 const unsigned char *const tg_program_aws_users = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/server/users.py"
   , 0};

@@ -29,6 +29,7 @@ extern const unsigned char *_Nonnull const tg_program_aws_settings;
 extern const unsigned char *_Nonnull const tg_program_aws_certificates;
 extern const unsigned char *_Nonnull const tg_program_aws_emulator;
 extern const unsigned char *_Nonnull const tg_program_aws_resources;
+extern const unsigned char *_Nonnull const tg_program_aws_schedules;
 extern const unsigned char *_Nonnull const tg_program_aws_users;
 
 #endif

@@ -2,6 +2,7 @@
 import json
 import re
 import subprocess
+from datetime import UTC, datetime, timedelta
 
 from support.event_sources import Puppet
 from support.harness import ROOT, wait_until
@@ -85,6 +86,30 @@ class Workers(Case):
                 self.probe(f"aws('kinesis').put_record(StreamName='clicks', Data='{number}', PartitionKey='a')")
                 puppet.wait(stream, number)
         self.assertEqual(puppet.values(stream), [1, 2])
+
+    def test_schedules_that_code_creates_and_a_queue_with_its_authors_account(self):
+        puppet, queue = self.enterContext(Puppet()), "arn:aws:sqs:us-east-1:123456789012:jobs"
+        worker = function(FunctionName="worker", Events={"In": {"Type": "SQS", "Properties": {"Queue": queue}}})
+        files = project(Worker=worker, Jobs=resource("SQS::Queue", QueueName="jobs"))
+        self.folder = self.enterContext(Project({**files, "src/index.js": puppet.code}))
+
+        def create(name, expression, arn="arn:aws:lambda:us-east-1:123456789012:function:worker", **more):
+            text = json.dumps({"source": name, "time": "<aws.scheduler.scheduled-time>"})
+            target = {"Arn": arn, "RoleArn": "arn:aws:iam::123456789012:role/timer", "Input": text}
+            request = {"Name": name, "ScheduleExpression": expression, "FlexibleTimeWindow": {"Mode": "OFF"}, "Target": target, **more}
+            self.probe(f"aws('scheduler').create_schedule(**{request})")
+        now = datetime.now(UTC)
+        with self.start() as dev:
+            create("once", f"at({now + timedelta(hours=9):%FT%T})", ScheduleExpressionTimezone="Asia/Tokyo")
+            create("later", f"cron(0 0 1 1 ? {now.year + 2})")
+            wait_until(lambda: "with --schedules" in dev.process.output, "dev names the option", 60)
+        with self.start("--schedules"):
+            self.assertEqual(puppet.wait("once")[0]["time"], f"{now:%FT%TZ}")
+        with self.start("--schedules") as dev:
+            create("regular", "rate(1 day)", queue)
+            self.assertIn("regular", puppet.wait(queue)[0]["Records"][0]["body"])
+            self.assertNotIn("cannot fire", dev.process.output)
+        self.assertEqual({source: len(events) for source, events in puppet.events.items()}, {"once": 1, queue: 1})
 
     def test_the_orders_example_as_the_guide_runs_it(self):
         example = ROOT / "examples/orders"

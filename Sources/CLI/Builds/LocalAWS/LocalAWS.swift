@@ -10,6 +10,7 @@ public protocol LocalAWSOptions {
   var project: ProjectOptions { get }
   var stage: String? { get }
   var allowedOrigins: [String] { get }
+  var firesSchedules: Bool { get }
   var dataFolder: String { get }
   var projectFolder: String { get }
   var serverFailure: String? { get }
@@ -50,7 +51,7 @@ public final class LocalAWS: Sendable {
     let settings: JSONValue = [
       "region": .string(region), "account": .string(ExecuteAPISettings().account), "upstream": optional(target.url), "apis": [:],
       "lambda": optional(lambdaURL), "stage": optional(options.stage), "hosts": .string(AWSTarget.hostPattern),
-      "origins": .array(options.allowedOrigins.map(JSONValue.string)),
+      "origins": .array(options.allowedOrigins.map(JSONValue.string)), "schedules": .bool(options.firesSchedules),
     ]
     let data: String = target == .local ? ProjectData.folder(of: options.projectFolder) : options.dataFolder + "/server/data"
     server = try LocalServer(

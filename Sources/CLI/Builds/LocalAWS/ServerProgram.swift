@@ -9,6 +9,7 @@ enum ServerProgram {
     "certificates.py": String(cString: tg_program_aws_certificates),
     "emulator.py": String(cString: tg_program_aws_emulator),
     "resources.py": String(cString: tg_program_aws_resources),
+    "schedules.py": String(cString: tg_program_aws_schedules),
     "users.py": String(cString: tg_program_aws_users),
   ]
 }

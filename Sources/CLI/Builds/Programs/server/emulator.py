@@ -21,6 +21,7 @@ os.environ.update(
 # With this package, MiniStack would start and remove containers.
 sys.modules["docker"] = None  # type: ignore[assignment]
 
+import schedules  # noqa: E402
 from ministack import app  # noqa: E402
 from ministack.core import persistence  # noqa: E402
 from ministack.services import cognito, lambda_svc, s3, sqs  # noqa: E402
@@ -94,6 +95,25 @@ def pass_trace_ids() -> None:
     sqs._ensure_msg_fields = deliver
 
 
+def find_queues_in_any_account() -> None:
+    """Templates and code often name a queue with its author's account number."""
+    parse = sqs._queue_ref_from_urlish
+
+    def locate(url: str) -> tuple[str | None, str]:
+        account, name = parse(url)
+        return account if sqs._queue_name_to_url.get_scoped(account, SETTINGS["region"], name) else None, name
+
+    sqs._queue_ref_from_urlish = locate
+
+
+async def fire_schedules() -> None:
+    global is_changed
+    while True:
+        await asyncio.sleep(1)
+        if await schedules.fire_due():
+            is_changed = True
+
+
 def start(loop: asyncio.AbstractEventLoop) -> None:
     logging.getLogger().addHandler(StorageErrors())
     app._MAIN_LOOP = loop
@@ -108,7 +128,9 @@ def start(loop: asyncio.AbstractEventLoop) -> None:
     for name in ("_sign_up", "_confirm_sign_up", "_admin_confirm_sign_up"):
         setattr(cognito, name, with_post_confirmation(getattr(cognito, name)))
     pass_trace_ids()
+    find_queues_in_any_account()
     app._load_persisted_state()
+    asyncio.run_coroutine_threadsafe(fire_schedules(), loop)
 
     def save_regularly() -> None:
         began = time.monotonic()
