@@ -8,7 +8,6 @@ import unittest
 from support import deployers
 from support.data_servers import (
     ROLES,
-    Front,
     MiniStack,
     attribute,
     body,
@@ -26,6 +25,7 @@ from support.harness import ROOT, Gateway, full_only, wait_until
 from support.isolated_cluster import DeployerTestCase, handler
 from support.moto_server import ACCOUNT, KEYS, Moto
 from support.serverless import WITH_FRAMEWORKS, function, reload, template
+from support.strict_stacks import StrictStacks, error
 
 PERMISSIONS = {"prefixes": ["shop"], "companion": {"role": ROLES + "data", "function_role": ROLES + "functions"}}
 STORE = """
@@ -48,7 +48,7 @@ class Companions:
     @classmethod
     def setUpClass(cls):
         cls.server = cls.enterClassContext(cls.server_type())
-        cls.front = cls.enterClassContext(Front(cls.server))
+        cls.front = cls.enterClassContext(StrictStacks(cls.server))
         cls.sections = {"permissions": PERMISSIONS, "aws": {"endpoint": cls.front.url}, "execute_api": {"account": ACCOUNT}}
         cls.node = cls.enterClassContext(Gateway(deployers.settings(**cls.sections), {**KEYS, **WITH_FRAMEWORKS}))
         cls.remote, cls.tables, cls.queues = (client(cls.server, name) for name in ("cloudformation", "dynamodb", "sqs"))
@@ -129,6 +129,7 @@ class Companions:
         self.assertIn(f"{ACCOUNT}:{self.name}dead", redrive)
         self.assertIn({"TopicArn": seen["NEWS"]}, client(self.server, "sns").list_topics()["Topics"])
         self.assertEqual(len(self.companions()), 1)
+        self.assertNotIn(seen["FILES"], [bucket["Name"] for bucket in deployers.client(self.node, "s3").list_buckets()["Buckets"]])
         self.assertNotIn(KEYS["AWS_ACCESS_KEY_ID"], [signer(call) for call in self.front.calls if form(call).get("Action") != "AssumeRole"])
         self.assertIn(ROLES + "functions", [call["RoleArn"] for call in self.front.forms("AssumeRole")])
         self.delete()
@@ -185,7 +186,7 @@ class Companions:
             self.name, self.template = self.name + "x", {"Resources": {"Added": added}}
             self.deploy("ROLLBACK_COMPLETE")
             self.assertIn(f"{name} already exists", self.reason)
-        self.assertEqual(len(self.front.forms("CreateStack")), 1)
+        self.assertEqual(len({call["StackName"] for call in self.front.forms("CreateStack")}), 1)
 
     def test_a_failure_in_the_companion_is_reported_and_rolled_back(self):
         self.resources["Bad"] = resource("SQS::Queue", "Delete", QueueName=self.name + "bad", FifoQueue=True)
@@ -227,8 +228,70 @@ class AtMiniStack(Companions, unittest.TestCase):
             time.sleep(0.2)
             return {item["id"]["S"] for item in self.tables.scan(TableName=self.outputs["Table"])["Items"]}
         wait_until(lambda: stored() == {"s3", "news"}, "both events have been processed", 60)
+        urls = self.queues.list_queues(QueueNamePrefix=self.name)["QueueUrls"]
+        wait_until(lambda: not any(map(self.waiting, urls)), "their messages are deleted", 60)
         self.delete()
         self.assertEqual(self.queues.list_queues(QueueNamePrefix=self.name).get("QueueUrls", []), [])
+
+    def waiting(self, url):
+        counts = self.queues.get_queue_attributes(QueueUrl=url, AttributeNames=["All"])["Attributes"]
+        return sum(int(count) for name, count in counts.items() if name.startswith("ApproximateNumberOfMessages"))
+
+    def test_the_queue_of_a_removed_trigger_stays_until_it_is_empty(self):
+        events = {name: {"Type": "SNS", "Properties": {"Topic": {"Ref": "News"}}} for name in ("Busy", "Idle")}
+        self.template = template(Worker=function(InlineCode=handler("1"), Events=events), News=resource("SNS::Topic", "Delete"))
+        self.deploy()
+
+        def queues():
+            return sorted(self.queues.list_queues(QueueNamePrefix=self.name).get("QueueUrls", []))
+        busy, idle = queues()
+        self.queues.send_message(QueueUrl=busy, MessageBody="{}", DelaySeconds=900)
+        for code, left in [("1", [busy, idle]), ("2", [busy])]:
+            self.template = template(Worker=function(InlineCode=handler(code), Events={}))
+            self.deploy("UPDATE_COMPLETE")
+            self.assertEqual(queues(), left)
+        self.assertIn(f"{busy} is retained", self.events())
+        self.delete()
+        self.assertEqual((self.companions(), self.waiting(busy)), ([], 1))
+
+    def test_a_bucket_gets_its_notifications_after_the_policies_that_name_it(self):
+        configuration = {}
+        self.template = {"Resources": {"Files": resource("S3::Bucket", BucketName=self.name), "Notifications": {
+            "Type": "Custom::S3BucketNotifications",
+            "Properties": {"BucketName": {"Ref": "Files"}, "NotificationConfiguration": configuration}}}}
+
+        def notify(service, kind, arn, event):
+            statement = {"Effect": "Allow", "Principal": {"Service": "s3.amazonaws.com"}, "Action": service.lower() + ":*", "Resource": arn,
+                         "Condition": {"ArnLike": {"aws:SourceArn": attribute("Files.Arn")}}}
+            policy = resource(f"{service}::{kind}Policy", PolicyDocument={"Statement": [statement]}, **{kind + "s": [{"Ref": "A" + kind}]})
+            self.template["Resources"] |= {"A" + kind: resource(f"{service}::{kind}"), kind + "Policy": policy}
+            configuration[kind + "Configurations"] = [{"Events": [event], kind + "Arn": arn}]
+
+        def notified():
+            return set(client(self.server, "s3").get_bucket_notification_configuration(Bucket=self.name)) - {"ResponseMetadata"}
+
+        def refuse_the_second_step(call):
+            if b"TopicConfigurations" in call.body:
+                between.append(notified())
+                return error("AccessDenied", "not now", 403)
+            return None
+        notify("SQS", "Queue", attribute("AQueue.Arn"), "s3:ObjectCreated:*")
+        self.deploy()
+        notify("SNS", "Topic", {"Ref": "ATopic"}, "s3:ObjectRemoved:*")
+        between, self.front.intercept = [], refuse_the_second_step
+        self.deploy("UPDATE_ROLLBACK_COMPLETE")
+        self.assertEqual([*between, notified()], [{"QueueConfigurations"}] * 2)
+        self.front.intercept = lambda call: None
+        self.deploy("UPDATE_COMPLETE")
+        self.assertEqual(notified(), set(configuration))
+
+    def test_the_failure_of_an_earlier_update_is_not_taken_for_the_outcome(self):
+        self.template = {"Resources": {"Jobs": self.queue("jobs")}}
+        self.deploy()
+        for added, status in [(self.queue("bad", FifoQueue=True), "UPDATE_ROLLBACK_COMPLETE"), (self.queue("good"), "UPDATE_COMPLETE")]:
+            self.template["Resources"]["Added"] = added
+            self.deploy(status)
+        self.assertEqual(self.existing(), ["good", "jobs"])
 
     def test_a_failed_deletion_can_be_repeated_with_retained_resources(self):
         self.resources.update(Kept=self.queue("kept", "Delete"), Gone=self.queue("gone", "Delete"))
@@ -414,7 +477,7 @@ class AtMiniStack(Companions, unittest.TestCase):
         self.node, self.stacks = nodes[1], deployers.client(nodes[1], "cloudformation")
         stack = settled(self.stacks, self.name)
         self.outputs = outputs(stack)
-        self.assertEqual((stack["StackStatus"], len(self.front.forms("CreateStack"))), ("CREATE_COMPLETE", 1))
+        self.assertEqual((stack["StackStatus"], len(self.companions())), ("CREATE_COMPLETE", 1))
         self.assertIn(self.environment()["TABLE"], self.tables.list_tables()["TableNames"])
 
 

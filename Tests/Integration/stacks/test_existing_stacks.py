@@ -3,11 +3,12 @@ import json
 import re
 import unittest
 
-from support.data_servers import ROLES, Front, MiniStack, attribute, body, client, form, outputs, parameters, resource, settled, table
+from support.data_servers import ROLES, MiniStack, attribute, body, client, outputs, parameters, resource, settled, table
 from support.harness import ROOT, free_port
 from support.isolated_cluster import handler
 from support.moto_server import ACCOUNT, KEYS, Moto
 from support.serverless import Project, command, function, get, node_settings, node_with, reload, template, write
+from support.strict_stacks import StrictStacks
 
 TRUST = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": {"AWS": ROLES + "node"}, "Action": "sts:AssumeRole"}]}
 PARAMETERS = {"Env": {"Type": "String", "Default": "dev"}, "Password": {"Type": "String", "NoEcho": True, "Default": "unset"}}
@@ -44,7 +45,7 @@ class Existing:
         cls.expected = outputs(settled(formation, "shop"))
 
     def setUp(self):
-        self.front = self.enterContext(Front(self.server))
+        self.front = self.enterContext(StrictStacks(self.server))
 
     def test_values_come_from_the_stack_and_outlast_its_endpoint(self):
         client(self.server, "ssm").put_parameter(Name="/shop/colour", Type="String", Value="green")
@@ -96,16 +97,13 @@ class AtMiniStack(Existing, unittest.TestCase):
         self.assertIn("set `execute_api.account`", text)
         self.assertIn(f"add {ROLES}team/hello to `aws.function_roles`", text)
 
-    def test_a_reload_reads_the_stack_again_in_pages(self):
+    def test_a_reload_reads_the_stack_again_and_waits_when_it_is_throttled(self):
         node = self.enterContext(node_with(settings(self.front.url), application(), KEYS))
 
-        def paged(call):
-            status, fields, content = self.front.forward(call._replace(body=call.body.replace(b"NextToken", b"Unnoticed")))
-            if form(call)["Action"] == "ListStackResources" and "NextToken" not in form(call):
-                content = (b"<ListStackResourcesResponse><ListStackResourcesResult><NextToken>2</NextToken>"
-                           b"</ListStackResourcesResult></ListStackResourcesResponse>")
+        def renamed(call):
+            status, fields, content = self.front.forward(call)
             return status, fields, content.replace(self.expected["TABLE"].encode(), b"replacement")
-        self.front.intercept = paged
+        self.front.intercept, self.front.retry_after = renamed, 1
         self.assertEqual(reload(node)[0], 200)
         self.assertEqual(body(get(node.port(), "/hello"))["TABLE"], "replacement")
 
@@ -128,6 +126,10 @@ class AtMiniStack(Existing, unittest.TestCase):
         with Project({"shop/template.yaml": application()["template.json"], "tidegate.yaml": config}) as folder:
             result = command("validate", folder=folder, environment={**KEYS, "AWS_ENDPOINT_URL": self.server.url})
         self.assertEqual(result.returncode, 0, result.stderr)
+
+    def test_the_trust_policy_of_the_guide_admits_a_session_with_transitive_tags(self):
+        statement = json.loads(re.search(r"```json\n(.*?)```", (ROOT / "docs/guides/data-resources.md").read_text(), re.S)[1])
+        self.assertCountEqual(statement["Action"], ["sts:AssumeRole", "sts:TagSession"])
 
     def test_the_resources_of_a_nested_stack_are_found(self):
         child = {"Resources": {"Orders": table()}, "Outputs": {"Arn": {"Value": attribute("Orders.Arn")}}}

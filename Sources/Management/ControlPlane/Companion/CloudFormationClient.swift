@@ -6,7 +6,7 @@ import Runtime
 public struct CloudFormationClient: Sendable {
   public typealias Failure = ServiceCaller.Failure
 
-  public struct Stack: Sendable {
+  public struct Stack: Sendable, Equatable {
     public let id: String
     public let name: String
     public let status: String
@@ -16,6 +16,8 @@ public struct CloudFormationClient: Sendable {
     /// The values of the parameters that come from Parameter Store.
     public let resolvedParameters: [String: String]
     public let outputs: [String: String]
+    /// When its latest update or deletion began, in ISO 8601. Empty if there was none, or if the server does not report it.
+    let changedAt: String
 
     /// Whether its creation has failed, so that it can only be deleted.
     public var hasFailedCreation: Bool { status.hasPrefix("ROLLBACK") || status == "CREATE_FAILED" }
@@ -25,8 +27,14 @@ public struct CloudFormationClient: Sendable {
 
   public let caller: ServiceCaller
   private let timeout: Duration
+  private let retryWindow: Duration
 
-  public init(_ caller: ServiceCaller, timeout: Duration) { (self.caller, self.timeout) = (caller, timeout) }
+  /// - Parameter retryWindow: for reads. Changes are sent once.
+  public init(_ caller: ServiceCaller, timeout: Duration, retryWindow: Duration) {
+    self.caller = caller
+    self.timeout = timeout
+    self.retryWindow = retryWindow
+  }
 
   /// Nil if it does not exist or was deleted.
   public func stack(_ reference: String) throws(Failure) -> Stack? {
@@ -42,7 +50,8 @@ public struct CloudFormationClient: Sendable {
       id: id, name: found["StackName"]?.text ?? reference, status: status, reason: found["StackStatusReason"]?.text,
       parameters: parameters.texts("ParameterValue", by: "ParameterKey"),
       resolvedParameters: parameters.texts("ResolvedValue", by: "ParameterKey"),
-      outputs: (found["Outputs"]?.children ?? []).texts("OutputValue", by: "OutputKey"))
+      outputs: (found["Outputs"]?.children ?? []).texts("OutputValue", by: "OutputKey"),
+      changedAt: (found["DeletionTime"] ?? found["LastUpdatedTime"])?.text ?? "")
   }
 
   /// Those that exist, by logical id.
@@ -61,10 +70,11 @@ public struct CloudFormationClient: Sendable {
 
   /// The first failure of the stack's latest operation. Later ones are usually its consequences.
   func firstFailure(of stack: Stack) throws(Failure) -> (logicalID: String, reason: String)? {
-    let events: [ResponseElement] = try call("DescribeStackEvents", [("StackName", stack.id)])?["StackEvents"]?.children ?? []
     let starts: [String?] = ["CREATE_IN_PROGRESS", "UPDATE_IN_PROGRESS", "DELETE_IN_PROGRESS"]
-    return events.prefix { $0["LogicalResourceId"]?.text != stack.name || !starts.contains($0["ResourceStatus"]?.text) }
-      .last { $0["ResourceStatus"]?.text.hasSuffix("_FAILED") == true }
+    let events: [ResponseElement] = try list("DescribeStackEvents", [("StackName", stack.id)], "StackEvents") {
+      $0["LogicalResourceId"]?.text == stack.name && starts.contains($0["ResourceStatus"]?.text)
+    }
+    return events.last { $0["ResourceStatus"]?.text.hasSuffix("_FAILED") == true }
       .map { ($0["LogicalResourceId"]?.text ?? "", $0["ResourceStatusReason"]?.text ?? "") }
   }
 
@@ -73,17 +83,23 @@ public struct CloudFormationClient: Sendable {
   func call(_ action: String, _ parameters: [(String, String)]) throws(Failure) -> ResponseElement? {
     var request: ServiceCaller.Request = .query(action: action, version: "2010-05-15", parameters)
     request.timeout = timeout
+    if action.hasPrefix("Describe") || action.hasPrefix("List") { request.retryWindow = retryWindow }
     guard let root = ResponseElement.parse(try caller.sendAndWait(request).body), root.name == action + "Response" else {
       throw malformed(action)
     }
     return root[action + "Result"]
   }
 
-  private func list(_ action: String, _ parameters: [(String, String)], _ member: String) throws(Failure) -> [ResponseElement] {
+  private func list(
+    _ action: String, _ parameters: [(String, String)], _ member: String, until isEnd: (ResponseElement) -> Bool = { _ in false }
+  ) throws(Failure) -> [ResponseElement] {
     var (items, next): ([ResponseElement], [(String, String)]) = ([], [])
     for _ in 0..<CloudFormationClient.pagesMax {
       let page: ResponseElement? = try call(action, parameters + next)
-      items += page?[member]?.children ?? []
+      for item in page?[member]?.children ?? [] {
+        if isEnd(item) { return items }
+        items.append(item)
+      }
       guard let token = page?["NextToken"]?.text, !token.isEmpty else { return items }
       next = [("NextToken", token)]
     }

@@ -88,7 +88,7 @@ struct CompanionPlan {
     }
     var result: StackPlan.Resource = StackPlan.Resource(
       logicalID: entry.logicalID, type: found.type, properties: entry.properties, physicalID: entry.reference)
-    result.policies.deletion = found.effective(found.deletionPolicy)
+    result.policies.deletion = found.isTriggerQueue ? "Retain" : found.effective(found.deletionPolicy)
     result.policies.updateReplace = found.effective(found.replacePolicy)
     result.isInCompanion = true
     return result

@@ -36,7 +36,7 @@ struct CompanionSteps {
         (state.previous, state.template, state.isCurrent) = (state.previous ?? state.template, template, false)
         report(verb + "_IN_PROGRESS", reason: "At \(remote.client.caller.url)")
         try save(state)
-        let stack: RemoteStack.Stack = try remote.apply(template)
+        let stack: RemoteStack.Stack = try remote.apply(template, after: state.previous)
         try readValues(of: stack, plan, remote)
         (state.id, state.isCurrent) = (stack.id, true)
         report(verb + "_COMPLETE")
@@ -53,11 +53,12 @@ struct CompanionSteps {
     try deleteReplaced(state)
     (state.previous, state.replaced, state.originals) = (nil, [:], [:])
     try save(state)
-    if state.wanted.isEmpty, try !mustStay(state) { return try delete() }
-    guard state.wanted != state.template.ids else { return }
+    let kept: Set<String> = state.wanted.union(try queuesOfRemovedTriggers(state))
+    if kept.isEmpty, try !mustStay(state) { return try delete() }
+    guard kept != state.template.ids else { return }
     try withRemote { remote in
       // Some compatible servers ignore `Retain` when an update removes a resource.
-      let reduced: CompanionTemplate = state.template.reduced(to: state.wanted, keepsRetained: !remote.client.caller.isAWS)
+      let reduced: CompanionTemplate = state.template.reduced(to: kept, keepsRetained: !remote.client.caller.isAWS)
       guard reduced != state.template else { return }
       state.isCurrent = false
       try save(state)
@@ -76,22 +77,23 @@ struct CompanionSteps {
     guard var target = state.previous else { return }
     try withRemote { remote in
       guard let stack = try remote.settled() else { return try save(state.id == nil ? CompanionState() : state) }
-      if !isCreation, stack.has(state.template) {
+      let applied: CompanionTemplate? = [state.template, state.template.deferringNotifications(after: target)].first(where: stack.has)
+      if !isCreation, let applied {
         for resource in target.resources where isReplaced(resource, in: stack) && state.replaced[resource.logicalID] == nil {
           state.replaced[resource.logicalID] = resource.propertiesDigest
           report("UPDATE_ROLLBACK_IN_PROGRESS", reason: "Warning: \(resource.logicalID) was replaced; the functions return to the old one")
         }
-        target = state.template.rolledBack(to: target, replaced: Set(state.replaced.keys))
+        target = applied.rolledBack(to: target, replaced: Set(state.replaced.keys))
       }
       guard !stack.hasFailedCreation, !target.resources.isEmpty else {
-        if isCreation, stack.has(state.template) { try remote.apply(state.template.disposable) }
+        if isCreation, let applied { try remote.apply(applied.disposable) }
         try remote.delete()
         report("DELETE_COMPLETE")
         return try save(CompanionState())
       }
       (state.id, state.template, state.previous, state.isCurrent) = (stack.id, target, target, false)
       try save(state)
-      try remote.apply(target)
+      try remote.apply(target, after: applied)
       state.previous = nil
       report("UPDATE_ROLLBACK_COMPLETE")
       try save(state)
@@ -103,14 +105,46 @@ struct CompanionSteps {
     guard state != CompanionState() else { return }
     // `RetainResources` of the call.
     let named: Set<String> = state.template.ids.intersection(operation.stack.steps[at: "retained"].strings)
-    let last: CompanionTemplate = CompanionTemplate(tags: state.template.tags).keeping(state.template, bound: named)
+    var last: CompanionTemplate = state.template
     try withRemote { remote in
-      if !named.isEmpty, let stack = try remote.settled(), stack.status != "DELETE_FAILED" { try remote.apply(last) }
+      guard let stack = try remote.settled() else { return }
+      let kept: Set<String> = named.union(queuesWithEvents(state.template.resources, stack, remote))
+      last = CompanionTemplate(tags: state.template.tags).keeping(state.template, bound: kept)
+      if !kept.isEmpty, stack.status != "DELETE_FAILED" { try remote.apply(last) }
       try remote.delete(retaining: named.sorted())
     }
     let retained: [String] = last.resources.filter(\.isRetained).map { operation.before.values[$0.logicalID] ?? $0.logicalID }
     report("DELETE_COMPLETE", reason: retained.isEmpty ? nil : "Retained: " + retained.joined(separator: ", "))
     try save(CompanionState())
+  }
+
+  /// Those that stay in the companion, so that a trigger that is added again gets its events.
+  private func queuesOfRemovedTriggers(_ state: CompanionState) throws -> [String] {
+    let queues: [CompanionResource] = state.template.resources.filter { $0.isTriggerQueue && !state.wanted.contains($0.logicalID) }
+    guard !queues.isEmpty else { return [] }
+    // Their sources still write to the queues of the triggers that this update removes, so a count of zero proves nothing.
+    var kept: [String] = queues.map(\.logicalID).filter { !operation.before.json[at: "resources"][at: $0].isNull }
+    for id in kept {
+      let url: String = operation.before.values[id] ?? id
+      report("DELETE_SKIPPED", reason: "Warning: the queue \(url) is retained with its waiting events; restore its trigger to deliver them")
+    }
+    try withRemote { remote in
+      guard let stack = try remote.settled() else { return }
+      let older: [CompanionResource] = queues.filter { !kept.contains($0.logicalID) }
+      kept += queuesWithEvents(older, stack, remote)
+    }
+    return kept
+  }
+
+  /// The logical ids of the triggers' queues that are not known to be empty. Each is reported.
+  private func queuesWithEvents(_ resources: [CompanionResource], _ stack: RemoteStack.Stack, _ remote: RemoteStack) -> [String] {
+    var ids: [String] = []
+    for queue in resources where queue.isTriggerQueue {
+      guard let url = stack.outputs[CompanionResource.outputName(queue.logicalID)], !remote.data.isEmpty(queue: url) else { continue }
+      report("DELETE_SKIPPED", reason: "Warning: the queue \(url) is retained, because it has waiting events or cannot be read")
+      ids.append(queue.logicalID)
+    }
+    return ids
   }
 
   /// At a compatible server, the stack's next companion could generate the names of retained resources again, and overwrite them.
@@ -138,7 +172,7 @@ struct CompanionSteps {
   }
 
   private func readValues(of stack: RemoteStack.Stack, _ plan: StackPlan, _ remote: RemoteStack) throws {
-    let created: [String: (type: String, id: String)] = try remote.resources(of: stack)
+    let created: [String: (type: String, id: String)] = try remote.resources(of: stack, expecting: plan.companion.ids)
     var values: [String: String] = operation.stack.values.filter { !plan.companion.supplies($0.key) }
     for resource in plan.companion.template.resources where plan.companion.ids.contains(resource.logicalID) {
       let remoteName: String = CompanionResource.remoteName(resource.logicalID)
@@ -195,7 +229,8 @@ struct CompanionSteps {
     }
     do {
       let caller: (String) throws -> ServiceCaller = { try services.caller(of: $0, region: call.scope.region, role: settings.role) }
-      let client: CloudFormationClient = CloudFormationClient(try caller("cloudformation"), timeout: .seconds(60))
+      let client: CloudFormationClient = CloudFormationClient(
+        try caller("cloudformation"), timeout: .seconds(60), retryWindow: ResourceClient.retryWindow)
       let data: ResourceClient = ResourceClient(caller: caller, scope: call.scope, isAWS: client.caller.isAWS)
       try body(RemoteStack(name: name, client: client, data: data, journal: operation.journal))
     } catch let error as ControlError { throw error } catch {

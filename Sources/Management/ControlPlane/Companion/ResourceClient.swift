@@ -17,6 +17,7 @@ struct ResourceClient {
     }
   }
 
+  static let retryWindow: Duration = .seconds(90)
   private static let calls: [String: Calls] = [
     "DynamoDB::Table": Calls("dynamodb", "DescribeTable", "DeleteTable", "TableName"),
     "SQS::Queue": Calls("sqs", "GetQueueUrl", "DeleteQueue", "QueueName", deleting: "QueueUrl"),
@@ -63,6 +64,18 @@ struct ResourceClient {
     } catch { if !ResourceClient.isAbsence(error) { throw error } }
   }
 
+  /// False also if the queue cannot be read. SQS's counts may lag by a minute.
+  func isEmpty(queue url: String) -> Bool {
+    let names: [String] = ["", "NotVisible", "Delayed"].map { "ApproximateNumberOfMessages" + $0 }
+    var request: ServiceCaller.Request = .json(
+      target: "AmazonSQS.GetQueueAttributes", ["QueueUrl": .string(url), "AttributeNames": JSONValue(strings: names)])
+    request.retryWindow = ResourceClient.retryWindow
+    do {
+      let counts: JSONValue = try JSONValue.parse(try caller("sqs").sendAndWait(request).body)[at: "Attributes"]
+      return names.allSatisfy { counts[text: $0] == "0" }
+    } catch { return (error as? ServiceCaller.Failure).map(ResourceClient.isAbsence) ?? false }
+  }
+
   private func conflict(of resource: CompanionResource, was old: CompanionResource?) throws -> String? {
     if let old {
       if old.plainType != resource.plainType { return "its type was \(old.type) and cannot change; use another logical id" }
@@ -99,7 +112,7 @@ struct ResourceClient {
   private func arn(_ name: String, _ service: String) -> String {
     var account: String = scope.account
     if let sts = try? caller("sts"), !sts.isAWS,
-      let response = try? sts.sendAndWait(.query(action: "GetCallerIdentity", version: "2011-06-15", []))
+      let response = try? sts.sendAndWait(ResourceClient.request("sts", "GetCallerIdentity", [:]))
     {
       account = ResponseElement.parse(response.body)?["GetCallerIdentityResult"]?["Account"]?.text ?? account
     }
@@ -107,6 +120,13 @@ struct ResourceClient {
   }
 
   private static func request(_ service: String, _ action: String, _ parameters: [String: String]) -> ServiceCaller.Request {
+    var request: ServiceCaller.Request = encode(service, action, parameters)
+    request.retryWindow = retryWindow
+    return request
+  }
+
+  private static func encode(_ service: String, _ action: String, _ parameters: [String: String]) -> ServiceCaller.Request {
+    if service == "sts" { return .query(action: action, version: "2011-06-15", []) }
     if let bucket = parameters["Bucket"] {
       return ServiceCaller.Request(
         method: action, path: "/" + PercentEncoding.encoded(bucket.utf8), query: action == "GET" ? "max-keys=1" : "")

@@ -42,7 +42,7 @@ struct ArtifactProvisioner: ResourceProvisioner {
   }
 
   func apply(_ plan: StackPlan, in phase: StackPhase) throws {
-    for resource in plan.resources where phase == .beforeFunctions && !resource.isBound {
+    for resource in plan.resources where phase == .beforeFunctions && !resource.isBound && !resource.isInCompanion {
       operation.current = resource
       if let consequence = ArtifactProvisioner.recordedTypes[resource.type] { operation.warn("only recorded; \(consequence)") }
       guard resource.type == ArtifactProvisioner.bucketType else { continue }

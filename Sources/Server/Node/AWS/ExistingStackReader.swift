@@ -25,6 +25,9 @@ struct ExistingStackReader {
   private var exports: [String: String]?
   private var tried: Set<String> = []
 
+  /// Longer without stored values, because a failure then refuses the stack.
+  private var retryWindow: Duration { stored == nil ? .seconds(15) : ExistingStackReader.timeout }
+
   /// - Parameter stored: the previous result. It supplies what a service refuses now.
   init(_ name: String, region: String, directory: ServiceDirectory, stored: ExistingStack?) throws(Failure) {
     (self.region, self.directory, self.stored) = (region, directory, stored)
@@ -141,6 +144,7 @@ struct ExistingStackReader {
     if result.guessesRoles { return guess }
     var request: ServiceCaller.Request = .query(action: "GetRole", version: "2010-05-08", [("RoleName", name)])
     request.timeout = ExistingStackReader.timeout
+    request.retryWindow = retryWindow
     do throws(Failure) {
       let response: ResponseElement? = ResponseElement.parse(try caller("iam").sendAndWait(request).body)
       if let arn = response?["GetRoleResult"]?["Role"]?["Arn"]?.text { return arn }
@@ -151,16 +155,17 @@ struct ExistingStackReader {
 
   private func call(_ service: String, _ action: String, _ body: JSONValue) throws(Failure) -> JSONValue {
     guard let wire = ServiceDescription(named: service).json else { preconditionFailure("\(service) has no JSON protocol") }
-    let request: ServiceCaller.Request = ServiceCaller.Request(
+    var request: ServiceCaller.Request = ServiceCaller.Request(
       fields: [("Content-Type", wire.contentType), ("X-Amz-Target", "\(wire.targetPrefix).\(action)")], body: body.serialized(),
       timeout: ExistingStackReader.timeout)
+    request.retryWindow = retryWindow
     let response: [UInt8] = try caller(service).sendAndWait(request).body
     guard let json = try? JSONValue.parse(response) else { throw Failure("the response to \(action) is not JSON") }
     return json
   }
 
   private func formation() throws(Failure) -> CloudFormationClient {
-    CloudFormationClient(try caller("cloudformation"), timeout: ExistingStackReader.timeout)
+    CloudFormationClient(try caller("cloudformation"), timeout: ExistingStackReader.timeout, retryWindow: retryWindow)
   }
 
   private func caller(_ service: String) throws(Failure) -> ServiceCaller {

@@ -21,7 +21,7 @@ public struct StackExpander {
   /// By the entry's name, the region and the existing stack.
   private var stored: JSONValue = [:]
   private var fresh: JSONValue = [:]
-  /// Once the endpoint has not responded, the other stacks do not wait for it again.
+  /// Once the endpoint has failed, the other stacks do not wait for it again, unless it responds and they have no stored values.
   private var outage: ServiceCaller.Failure?
 
   private var path: String { configuration.node.data + "/" + StackExpander.fileName }
@@ -46,7 +46,7 @@ public struct StackExpander {
     let earlier: ExistingStack? = stored[key].map(ExistingStack.init(json:))
     let (existing, stack): (ExistingStack, ExpandedStack)
     do {
-      if let outage { throw outage }
+      if let outage, outage.response == nil || earlier != nil { throw outage }
       var reader: ExistingStackReader = try ExistingStackReader(
         name, region: configuration.executeAPI.region, directory: directory, stored: earlier)
       var expanded: ExpandedStack = try expand(settings, with: reader.result)
@@ -63,7 +63,7 @@ public struct StackExpander {
       }
       (existing, stack) = (reader.result, expanded)
     } catch let error as DefinitionFileFault { throw error } catch {
-      if let failure = error as? ServiceCaller.Failure, failure.isTransient, failure.response == nil { outage = failure }
+      if let failure = error as? ServiceCaller.Failure, failure.isTransient { outage = failure }
       guard let earlier else {
         throw DefinitionFileFault(file: settings.template, position: nil, reason: "cannot read aws_stack \(Shown.text(name)): \(error)")
       }

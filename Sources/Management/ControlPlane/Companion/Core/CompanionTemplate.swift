@@ -82,6 +82,12 @@ extension CompanionResource {
   var propertiesDigest: String { String(StableHash.hash(properties.text())) }
   var plainType: String { DataResourceKind(type)?.type ?? type }
 
+  /// Whether `EventQueues` has generated it. Stored templates have no mark for that.
+  var isTriggerQueue: Bool {
+    type == "AWS::SQS::Queue" && logicalID.hasSuffix("EventQueue") && deletionPolicy == "Delete"
+      && properties.members.map(\.name) == ["MessageRetentionPeriod"]
+  }
+
   /// Null if the server chooses the name.
   var givenName: JSONValue {
     let property: String? = DataResourceKind(type)?.nameProperty ?? ["Events::Rule": "Name", "KMS::Alias": "AliasName"][plainType]
