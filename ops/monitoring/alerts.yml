@@ -34,10 +34,30 @@ groups:
         annotations:
           summary: "{{ $labels.function }} fails {{ $value | humanizePercentage }} of the records of its queues and streams"
           description: "This includes items that it reports as failed. The function's log has the errors."
+      - alert: TidegateSourceStalled
+        expr: max by (function, mapping) (tidegate_source_stalled_seconds) > 0
+        for: 6m
+        labels: { severity: page }
+        annotations:
+          summary: "A queue or shard of {{ $labels.function }} has been stalled for {{ $value | humanizeDuration }}"
+          description: "`tidegate status` shows the source and the reason."
+      - alert: TidegateStreamBehind
+        expr: max by (function, mapping) (tidegate_source_iterator_age_seconds) > 3600
+        for: 10m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.function }} is {{ $value | humanizeDuration }} behind its stream"
+          description: "Records are lost when they pass the stream's retention, which is 24 hours by default."
+      - alert: TidegateStreamRecordsDropped
+        expr: sum by (function, mapping) (increase(tidegate_source_records_total{step="dropped"}[1h])) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "Records for {{ $labels.function }} were given up without a destination"
+          description: "The node's log has their shard and sequence number: `gave up on`."
       - alert: TidegateSourceFailing
         expr: max by (function, mapping) (tidegate_source_failing) > 0
         for: 10m
-        labels: { severity: page }
+        labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.function }} cannot process its queue or stream"
           description: "`/functions/state` shows the reason."

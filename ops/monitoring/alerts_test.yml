@@ -12,6 +12,10 @@ tests:
       - { series: 'tidegate_function_errors_total{function="good"}', values: "0x9 1x20" }
       - { series: 'tidegate_source_records_total{function="bad", step="invoked"}', values: "0+10x30" }
       - { series: 'tidegate_source_records_total{function="bad", step="failed"}', values: "0+5x30" }
+      - { series: 'tidegate_source_stalled_seconds{function="bad"}', values: "15+60x30" }
+      - { series: 'tidegate_source_stalled_seconds{function="good"}', values: "0x15 15+60x4 0" }
+      - { series: 'tidegate_source_iterator_age_seconds{function="bad"}', values: "3600+60x30" }
+      - { series: 'tidegate_source_records_total{function="bad", step="dropped"}', values: "0x9 1x20" }
       - { series: 'tidegate_source_failing{function="bad"}', values: "1x30" }
       - { series: 'tidegate_source_failing{function="good"}', values: "0x18 1 1 0" }
       - { series: 'tidegate_async_events_failed{function="bad"}', values: "0x9 1x20" }
@@ -28,6 +32,9 @@ tests:
           - { labels: '{alertname="TidegateNoLeader", job="lost"}', value: 1 }
           - { labels: '{alertname="TidegateFunctionFailing", function="bad"}', value: 1 }
           - { labels: '{alertname="TidegateSourceRecordsFailing", function="bad"}', value: 1 }
+          - { labels: '{alertname="TidegateSourceStalled", function="bad"}', value: 1 }
+          - { labels: '{alertname="TidegateStreamBehind", function="bad"}', value: 1 }
+          - { labels: '{alertname="TidegateStreamRecordsDropped", function="bad"}', value: 1 }
           - { labels: '{alertname="TidegateSourceFailing", function="bad"}', value: 1 }
           - { labels: '{alertname="TidegateEventsFailed", function="bad"}', value: 1 }
           - { labels: '{alertname="TidegateEventsOld", function="bad"}', value: 1 }

@@ -55,6 +55,7 @@ public struct NodeProblem: Sendable, Equatable {
     case notServed = "not_served"
     case noLeader = "no_leader"
     case separateCluster = "separate_cluster"
+    case stalledSource = "stalled_source"
   }
 
   var kind: Kind

@@ -39,7 +39,7 @@ public enum ChangeViews {
     MetricFamily(
       name: "tidegate_problems",
       help:
-        "Stores that this node cannot write, loss of its cluster, outdated peers, conflicting changes, and records that are not served.",
+        "Failed writes, loss of the cluster, outdated peers, conflicting changes, records that are not served, and stalled sources.",
       kind: .gauge(.sum),
       series: NodeProblem.Kind.allCases.map { kind in
         MetricSeries(labels: ["kind": kind.rawValue], value: .gauge(Int64(problems.count { $0.kind == kind })))

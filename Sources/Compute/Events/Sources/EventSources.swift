@@ -41,6 +41,8 @@ public final class EventSources: Sendable {
     state.withLock { $0.running }.mapValues { source in
       var status: SourceStatus = source.status.withLock { $0 }
       status.function = source.trigger.function
+      status.source = source.trigger.summary.source
+      status.isQueue = source.trigger.queue != nil
       return status
     }
   }
@@ -58,7 +60,7 @@ public final class EventSources: Sendable {
       if arn.service == "sqs" {
         _ = try client.call("GetQueueAttributes", ["AttributeNames": ["VisibilityTimeout"]])
       } else {
-        _ = try client.shards()
+        try StreamClient(transport: client).check()
       }
     } catch {
       let code: String = (error as? ServiceCaller.Failure)?.response?.code ?? ""
@@ -87,7 +89,7 @@ public final class EventSources: Sendable {
         if let queue = entry.value.queue {
           SourceThreads.steps.run { QueueMonitor(client: QueueClient(queue, for: source)).start() }
         } else if let mapping = entry.value.mapping {
-          environment.readers.run { StreamPoller(source, mapping: mapping).run() }
+          SourceThreads.steps.run { StreamPoller(source, mapping: mapping).start() }
         }
       }
       for source in former.values { source.signal.stop() }

@@ -34,7 +34,10 @@ struct QueueMonitor: Sendable {
     let poller: QueuePoller = QueuePoller(client, lease: lease)
     poller.start()
     poller.onEnd {
-      source.status.withLock { $0.problems = [:] }
+      source.status.withLock { status in
+        status.problems = [:]
+        status.stalls = SourceStalls()
+      }
       done()
     }
   }

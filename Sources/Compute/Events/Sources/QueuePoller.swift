@@ -71,7 +71,7 @@ final class QueuePoller: Sendable {
   private func backOff(from error: any Error, failures: Int) {
     source.report(error, in: "queue")
     let count: Int = min(failures + 1, 5)
-    retry(after: BatchRetries.delay(after: count), failures: count)
+    retry(after: SourceClient.delay(after: count, endingWith: error), failures: count)
   }
 
   private func confirmLease(_ completion: @escaping Completion<Void>) {
@@ -90,7 +90,7 @@ final class QueuePoller: Sendable {
       client.receive(atMost: size, waitSeconds: client.service.isAWS ? 20 : 2) { [self] result in
         let first: [SourceRecord]
         do { first = try result.get() } catch { return backOff(from: error, failures: failures) }
-        source.status.withLock { $0.problems["queue"] = nil }
+        source.status.withLock { $0.clear("queue") }
         let now: MonotonicTime = SystemTime().monotonic()
         if first.isEmpty { return retry(after: began + QueuePoller.emptyPollInterval - now, failures: 0) }
         for group in [deliveries, source.environment.busy] { group.enter() }

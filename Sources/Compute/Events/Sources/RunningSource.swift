@@ -13,10 +13,6 @@ struct SourceEnvironment: Sendable {
   let host: any SourceHost
   let catalog: SharedCatalog
   let replica: RecordReplica
-  /// For each source, each leased shard, and the first poller of each queue. The limits on triggers and shards bound it.
-  let readers: ThreadPool = ThreadPool(threadsMax: .max, stackBytes: 2 << 20)
-  /// For further batches in parallel.
-  let helpers: ThreadPool = ThreadPool(threadsMax: 1_024, stackBytes: 2 << 20)
   /// The work that a stopping node waits for. A long poll is not part of it.
   let busy: DispatchGroup = DispatchGroup()
   let leaseSlots: DispatchSemaphore = DispatchSemaphore(value: SourceEnvironment.shardsMax)
@@ -67,18 +63,6 @@ final class RunningSource: Sendable {
     return min(version.definition.concurrencyMax * version.definition.callsPerProcess, version.definition.reservedCalls ?? .max)
   }
 
-  /// Blocks.
-  func invoke(_ payload: [UInt8]) throws -> FunctionResult {
-    let done: DispatchSemaphore = DispatchSemaphore(value: 0)
-    let outcome: Locked<Result<FunctionResult, any Error>> = Locked(.failure(StopSignal.Stopped()))
-    invoke(payload) { result in
-      outcome.withLock { $0 = result }
-      done.signal()
-    }
-    done.wait()
-    return try outcome.withLock { $0 }.get()
-  }
-
   /// `completion` gets an error if the function was not called.
   func invoke(
     _ payload: [UInt8], mode: FunctionRequest.Mode = .buffered, traceID: String? = nil,
@@ -118,14 +102,21 @@ final class RunningSource: Sendable {
   func note(_ outcome: BatchOutcome, of records: [SourceRecord], in activity: String) {
     count(.invoked, records.count)
     count(.failed, records.indices.count(where: outcome.hasFailed))
-    status.withLock { $0.problems[activity] = outcome == .failed ? "Function call failed" : nil }
+    // A shard cannot move past a failed record. A queue can.
+    let isStuck: Bool = outcome.hasFailed(0) && (trigger.queue == nil || records.indices.allSatisfy(outcome.hasFailed))
+    status.withLock { status in
+      status.problems[activity] = outcome == .failed ? "Function call failed" : nil
+      guard isStuck else { return status.stalls.clear(activity) }
+      let reason: String = "the function fails on " + (records.first.map { "the record \(Shown.text($0.id))" } ?? "the end of a window")
+      status.stalls.noteFailure(of: activity, reason: reason, now: SystemTime().monotonic())
+    }
   }
 
   /// Shows the error of `body` in the status until the same activity succeeds.
   func attempt<Value>(_ activity: String, _ body: () throws -> Value) -> Value? {
     do {
       let value: Value = try body()
-      status.withLock { $0.problems[activity] = nil }
+      status.withLock { $0.clear(activity) }
       return value
     } catch {
       report(error, in: activity)
@@ -135,6 +126,7 @@ final class RunningSource: Sendable {
 
   func report(_ error: any Error, in activity: String) {
     guard !(error is StopSignal.Stopped), !signal.isStopped else { return }
+    status.withLock { $0.stalls.noteFailure(of: activity, reason: "\(error)", now: SystemTime().monotonic()) }
     let isNew: Bool = status.withLock { $0.problems.updateValue("\(error)", forKey: activity) } != "\(error)"
     if RunningSource.isDue(lastWarning, every: isNew ? .seconds(1) : RunningSource.warningInterval) {
       host.warn("\(error)", about: trigger)
@@ -142,6 +134,7 @@ final class RunningSource: Sendable {
   }
 
   func report(_ failure: MessageFailure, event: [UInt8], result: [UInt8], duration: Duration) {
+    status.withLock { $0.lastFailure = failure }
     let isPrinted: Bool = host.show(failure, of: trigger.function, event: event, result: result, duration: duration)
     if !isPrinted, RunningSource.isDue(lastFailureWarning, every: .seconds(1)) { host.warn(failure.summary, about: trigger) }
   }

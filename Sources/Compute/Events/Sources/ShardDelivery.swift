@@ -2,107 +2,160 @@
 import APIModel
 import AWSWire
 import Catalog
-import Dispatch
 import Runtime
 
-/// Its methods throw only when the lease's signal has stopped them.
-struct ShardDelivery: Sendable {
-  let stream: StreamPoller
-  let shard: String
-  let lease: SourceLease
+// SAFETY: one chain of callbacks uses the variables.
+final class ShardDelivery: @unchecked Sendable {
+  /// Gets the last record that is done and the window's state. The delivery waits for `resume`.
+  typealias Progress = @Sendable (_ sequence: String, _ state: JSONValue, _ resume: @escaping Step) -> Void
 
-  private var source: RunningSource { stream.source }
-  private var mapping: EventSourceMapping { stream.mapping }
+  /// A destination that does not respond must not take the threads that store checkpoints.
+  private static let reporters: ThreadPool = ThreadPool(threadsMax: 4, stackBytes: 2 << 20)
 
-  /// The first attempt is made even after a stop, so that a batch which has succeeded gets its checkpoint.
-  func retrying<Value>(_ body: () throws -> Value) throws(StopSignal.Stopped) -> Value {
-    var failures: Int = 0
-    while true {
-      if let value = source.attempt(shard, body) { return value }
-      failures += 1
-      try lease.signal.pause(BatchRetries.delay(after: min(failures, 5)))
-    }
+  private let task: ShardTask
+  private let onProgress: Progress?
+  private let done: Step
+  private var retries: BatchRetries
+  /// The event's members for a tumbling window.
+  private var window: JSONValue
+  private var lastResult: FunctionResult?
+  /// Calls in a row that were throttled or did not start. They are no retries.
+  private var refusals: Int = 0
+
+  init(_ records: [SourceRecord], task: ShardTask, window: JSONValue = [:], onProgress: Progress? = nil, done: @escaping Step) {
+    self.task = task
+    self.window = window
+    self.onProgress = onProgress
+    self.done = done
+    retries = BatchRetries(records, mapping: task.stream.mapping)
   }
 
-  /// Records with one key go to the same thread.
-  func deliverInParallel(_ records: [SourceRecord]) throws {
-    let group: DispatchGroup = DispatchGroup()
-    let isComplete: Locked<Bool> = Locked(true)
-    for lane in Dictionary(grouping: records, by: { StableHash.hash($0.key) % UInt64(mapping.parallelBatches) }).values {
-      group.enter()
-      source.environment.helpers.run {
-        do { for batch in SourceRecord.batches(lane, countMax: mapping.batchSize) { try deliver(batch) } } catch {
-          isComplete.withLock { $0 = false }
-        }
-        group.leave()
+  private var source: RunningSource { task.stream.source }
+  private var mapping: EventSourceMapping { task.stream.mapping }
+  private var now: Double { SystemTime().wall().fractionalSeconds }
+
+  /// Records with one key go to the same lane. The task ends only after the calls of all lanes.
+  static func deliverInParallel(_ records: [SourceRecord], task: ShardTask, done: @escaping Step) {
+    let mapping: EventSourceMapping = task.stream.mapping
+    let lanes: [UInt64: [SourceRecord]] = Dictionary(grouping: records) { StableHash.hash($0.key) % UInt64(mapping.parallelBatches) }
+    let completions: Locked<[Bool]> = Locked([])
+    @Sendable func leave(isComplete: Bool) {
+      let all: [Bool] = completions.withLock {
+        $0.append(isComplete)
+        return $0
       }
+      guard all.count == lanes.count else { return }
+      if all.contains(false) { task.end() } else { done() }
     }
-    group.wait()
-    guard isComplete.withLock({ $0 }) else { throw StopSignal.Stopped() }
+    let laneTask: ShardTask = ShardTask(stream: task.stream, shard: task.shard, lease: task.lease, end: { leave(isComplete: false) })
+    @Sendable func deliver(_ batches: ArraySlice<[SourceRecord]>) {
+      guard let batch = batches.first else { return leave(isComplete: true) }
+      ShardDelivery(batch, task: laneTask, done: { deliver(batches.dropFirst()) }).run()
+    }
+    for lane in lanes.values { deliver(SourceRecord.batches(lane, countMax: mapping.batchSize)[...]) }
   }
 
-  /// - Parameter window: the event's members for a tumbling window.
-  /// - Parameter onProgress: gets the last record that is done, and the window's state.
-  func deliver(_ records: [SourceRecord], window: JSONValue = [:], onProgress: (String, JSONValue) throws -> Void = { _, _ in }) throws {
-    var retries: BatchRetries = BatchRetries(records, mapping: mapping)
-    var (window, result, attempts): (JSONValue, FunctionResult?, Int) = (window, nil, 0)
-    while let step = retries.next(now: SystemTime().wall().fractionalSeconds) {
-      try lease.signal.pause(.zero)
-      let before: String? = retries.completed
-      switch step {
-      case .discard(let batch, let condition, let invocations):
-        let report: FailureReport = FailureReport(
-          mapping: mapping, shard: shard, records: batch, condition: condition, invocations: invocations, time: SystemTime().wall())
-        try discard(report, after: result)
+  func run() {
+    guard let step = retries.next(now: now) else { return done() }
+    guard !task.lease.signal.isStopped else { return task.end() }
+    switch step {
+    case .invoke(let batch): invoke(batch)
+    case .discard(let batch, let condition, let invocations):
+      let report: FailureReport = FailureReport(
+        mapping: mapping, shard: task.shard, records: batch, condition: condition, invocations: invocations, time: SystemTime().wall())
+      discard(report) { [self] in
+        let before: String? = retries.completed
         retries.advance(by: batch.count)
-      case .invoke(let batch):
-        // A call that was throttled or did not start is not a retry.
-        guard let response = source.attempt(shard, { try invoke(batch, window) }) else {
-          attempts += 1
-          try lease.signal.pause(BatchRetries.delay(after: min(attempts, 5)))
-          continue
-        }
-        let state: JSONValue = window == [:] ? .null : (try? JSONValue.parse(response.payload))?["state"] ?? JSONValue.null
-        var outcome: BatchOutcome = BatchOutcome(response, of: batch, reportsItemFailures: mapping.reportsItemFailures)
-        if window != [:], !batch.isEmpty, state.objectValue == nil { outcome = .failed }
-        source.note(outcome, of: batch, in: "function " + shard)
-        retries.note(outcome)
-        (result, attempts) = (response, 0)
-        if retries.completed != before { window[at: "state"] = state }
-      }
-      if let completed = retries.completed, completed != before { try onProgress(completed, window[at: "state"].or([:])) }
-      if retries.failures > 0, retries.failures <= mapping.retriesMax ?? .max {
-        try lease.signal.pause(BatchRetries.delay(after: retries.failures))
+        source.status.withLock { $0.stalls.clear(task.callActivity) }
+        proceed(from: before)
       }
     }
   }
 
-  private func invoke(_ batch: [SourceRecord], _ window: JSONValue) throws -> FunctionResult {
-    try lease.confirm()
-    if let newest = batch.last {
-      let age: Int = max(0, Int((SystemTime().wall().fractionalSeconds - newest.arrival) * 1_000))
-      source.status.withLock { $0.iteratorAges[shard] = age }
-      source.host.record(iteratorAge: age, for: source.trigger)
+  private func invoke(_ batch: [SourceRecord]) {
+    task.lease.confirm { [self] confirmation in
+      if case .failure(let error) = confirmation { return note(.failure(error), of: batch) }
+      if let newest = batch.last {
+        let age: Int = max(0, Int((now - newest.arrival) * 1_000))
+        source.status.withLock { $0.iteratorAges[task.shard] = age }
+        source.host.record(iteratorAge: age, for: source.trigger)
+      }
+      source.invoke(SourceRecord.event(batch, with: window)) { self.note($0, of: batch) }
     }
-    return try source.invoke(SourceRecord.event(batch, with: window))
+  }
+
+  private func note(_ result: Result<FunctionResult, any Error>, of batch: [SourceRecord]) {
+    guard let response = source.attempt(task.shard, { try result.get() }) else {
+      refusals = min(refusals + 1, 5)
+      return task.pause(BatchRetries.delay(after: refusals)) { self.run() }
+    }
+    refusals = 0
+    guard response.status != 413 else {
+      retries.noteTooLarge()
+      return run()
+    }
+    let hasWindow: Bool = window != [:]
+    let state: JSONValue = hasWindow ? (try? JSONValue.parse(response.payload))?["state"] ?? JSONValue.null : JSONValue.null
+    var outcome: BatchOutcome = BatchOutcome(response, of: batch, reportsItemFailures: mapping.reportsItemFailures)
+    if hasWindow, !batch.isEmpty, state.objectValue == nil { outcome = .failed }
+    source.note(outcome, of: batch, in: task.callActivity)
+    let before: String? = retries.completed
+    retries.note(outcome)
+    lastResult = response
+    if hasWindow, retries.completed != before { window[at: "state"] = state }
+    proceed(from: before)
+  }
+
+  /// - Parameter before: the last completed record before this step.
+  private func proceed(from before: String?) {
+    if let onProgress, let completed = retries.completed, completed != before {
+      return onProgress(completed, window[at: "state"].or([:])) { self.run() }
+    }
+    guard retries.failures > 0, retries.failures <= mapping.retriesMax ?? .max else { return SourceThreads.steps.run { self.run() } }
+    task.pause(BatchRetries.delay(after: retries.failures)) { self.checkExpiry() }
+  }
+
+  /// The oldest page of a Kinesis shard shows the retention. `DescribeStreamSummary` would need another permission.
+  private func checkExpiry() {
+    guard retries.mayHaveExpired(now: now) else { return run() }
+    guard task.stream.client.isKinesis else {
+      retries.expire(before: ShardPage(), now: now)
+      return run()
+    }
+    let began: Double = now
+    task.stream.client.page(of: task.shard, at: .oldest, limit: 1, role: task.stream.roleARN) { [self] result in
+      if let page = source.attempt(task.shard, { try result.get() }) { retries.expire(before: page, now: began) }
+      run()
+    }
   }
 
   /// The shard waits until the destination has the report.
-  private func discard(_ report: FailureReport, after result: FunctionResult?) throws {
-    let (trigger, host, function): (FunctionTrigger, any SourceHost, FunctionID) = (source.trigger, source.host, source.function)
+  private func discard(_ report: FailureReport, then next: @escaping Step) {
+    let trigger: FunctionTrigger = source.trigger
+    let host: any SourceHost = source.host
+    let function: FunctionID = source.function
     guard let destination = mapping.onFailure, !report.records.isEmpty else {
       let lost: String = report.records.first.map { "\(report.records.count) records from \($0.id)" } ?? "the last call of a window"
       source.count(.dropped, report.records.count)
-      return host.warn("gave up on \(lost) in \(Shown.text(shard)): \(report.condition.rawValue)", about: trigger)
+      host.warn("gave up on \(lost) in \(Shown.text(task.shard)): \(report.condition.explanation)", about: trigger)
+      return next()
     }
     let arn: String = "arn:aws:lambda:\(host.region):\(host.account):function:\(function.name)" + (trigger.qualifier.map { ":" + $0 } ?? "")
-    let body: JSONValue = report.json(functionARN: arn, version: result?.executedVersion ?? CatalogFunction.latest, result: result)
+    let body: JSONValue = report.json(functionARN: arn, version: lastResult?.executedVersion ?? CatalogFunction.latest, result: lastResult)
     let client: DestinationClient = DestinationClient { try host.caller(for: function, service: $0, region: $1) }
     let message: DestinationMessage = DestinationMessage(body: body.serialized(), objectKey: report.objectKey(mappingID: trigger.id))
-    try retrying {
-      try lease.confirm()
-      try client.send(message, to: destination.description)
+    let send: @Sendable (@escaping Completion<Void>) -> Void = { [task] completion in
+      task.lease.confirm { confirmation in
+        guard case .success = confirmation else { return completion(confirmation) }
+        ShardDelivery.reporters.run {
+          let result: Result<Void, any Error> = Result { try client.send(message, to: destination.description) }
+          SourceThreads.steps.run { completion(result) }
+        }
+      }
     }
-    source.count(.reported, report.records.count)
+    task.retry(send) { [self] _ in
+      source.count(.reported, report.records.count)
+      next()
+    }
   }
 }

@@ -1,11 +1,9 @@
-// The calls of SQS, Kinesis and DynamoDB Streams. They need no permission beyond those that Lambda's own pollers need.
+// Sends calls to SQS, Kinesis or DynamoDB Streams with a function's identity.
 import APIModel
 import AWSWire
 import Runtime
 
 struct SourceClient: Sendable {
-  private static let listedShardsMax: Int = 50_000
-
   let arn: ResourceARN
   private let makeCaller: @Sendable (_ service: String) throws -> ServiceCaller
 
@@ -19,6 +17,11 @@ struct SourceClient: Sendable {
 
   var isKinesis: Bool { arn.service == "kinesis" }
   var isAWS: Bool { (try? caller().isAWS) ?? true }
+
+  /// The pause after a number of errors in a row, or longer if the service asks for that.
+  static func delay(after failures: Int, endingWith error: any Error) -> Duration {
+    max(BatchRetries.delay(after: min(failures, 5)), min((error as? ServiceCaller.Failure)?.retryAfter ?? .zero, .seconds(300)))
+  }
 
   /// It is looked up for each call, so that a permission that is withdrawn takes effect.
   func caller() throws -> ServiceCaller { try makeCaller(arn.service == "dynamodb" ? "streams.dynamodb" : arn.service) }
@@ -51,51 +54,5 @@ struct SourceClient: Sendable {
 
   private static func parse(_ response: HTTPClient.Response) throws -> JSONValue {
     try JSONValue.parse(response.body, limits: JSONLimits(bytesMax: .max), surrogates: .replace)
-  }
-
-  // MARK: Streams
-
-  /// The ARN of a Kinesis consumer stands for its stream.
-  private var stream: JSONValue {
-    guard isKinesis else { return ["StreamArn": .string(arn.description)] }
-    let parts: [Substring] = arn.description.split(separator: "/")
-    return ["StreamName": .string(String(parts[1])), "StreamARN": .string(parts.prefix(2).joined(separator: "/"))]
-  }
-
-  func shards() throws -> [StreamShard] {
-    var (shards, request): ([StreamShard], JSONValue) = ([], stream)
-    for _ in 0..<SourceClient.listedShardsMax / 100 where shards.count < SourceClient.listedShardsMax {
-      let page: JSONValue = isKinesis ? try call("ListShards", request) : try call("DescribeStream", request)[at: "StreamDescription"]
-      shards += page[at: "Shards"].elements.map { shard in
-        StreamShard(id: shard[text: "ShardId"] ?? "", parents: ["ParentShardId", "AdjacentParentShardId"].compactMap { shard[text: $0] })
-      }
-      guard let token = page[text: isKinesis ? "NextToken" : "LastEvaluatedShardId"] else { return shards }
-      request = stream.omitting(["StreamName"])
-      request[text: isKinesis ? "NextToken" : "ExclusiveStartShardId"] = token
-    }
-    throw SourceError("the stream has more than \(SourceClient.listedShardsMax) shards")
-  }
-
-  /// - Parameter time: where a Kinesis shard without a `sequence` is read from. Otherwise it is read from its oldest record.
-  func iterator(of shard: String, after sequence: String?, time: Double?) throws -> String {
-    var request: JSONValue = stream.merging(["ShardId": .string(shard), "ShardIteratorType": "TRIM_HORIZON"])
-    if let sequence {
-      request[at: "ShardIteratorType"] = "AFTER_SEQUENCE_NUMBER"
-      request[text: isKinesis ? "StartingSequenceNumber" : "SequenceNumber"] = sequence
-    } else if let time, isKinesis {
-      request = request.merging(["ShardIteratorType": "AT_TIMESTAMP", "Timestamp": JSONValue((time * 1_000).rounded(.down) / 1_000)])
-    }
-    guard let iterator = try call("GetShardIterator", request)[text: "ShardIterator"] else {
-      throw SourceError("GetShardIterator returned no iterator")
-    }
-    return iterator
-  }
-
-  /// The response of `GetRecords`.
-  func records(at iterator: String) throws -> JSONValue {
-    let page: JSONValue = try call("GetRecords", stream.picking(["StreamARN"]).merging(["ShardIterator": .string(iterator)]))
-    // Without this check, any other JSON would look like the end of the shard.
-    guard page["Records"]?.arrayValue != nil else { throw SourceError("GetRecords returned no list of records") }
-    return page
   }
 }

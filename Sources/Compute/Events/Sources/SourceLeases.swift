@@ -63,17 +63,6 @@ final class SourceLeases: Sendable {
 
   init(_ source: RunningSource) { self.source = source }
 
-  func balance(_ parts: [String], work: @escaping @Sendable (_ part: String, SourceLease) -> Void) throws {
-    try balance(
-      parts,
-      start: { [source] part, lease, done in
-        source.environment.readers.run {
-          work(part, lease)
-          done()
-        }
-      })
-  }
-
   /// Takes and releases leases. It blocks. Call it about once a second, one call at a time.
   func balance(_ parts: [String], start: @escaping Start) throws {
     let (wanted, membership): (Set<String>, RecordMembership) = (Set(parts), source.host.membership)

@@ -17,8 +17,30 @@ public struct SourceStatus: Sendable {
   public var iteratorAges: [String: Int] = [:]
   /// By the activity that fails, such as a shard's id.
   public var problems: [String: String] = [:]
+  /// The latest batch of a queue that had failed messages.
+  public var lastFailure: MessageFailure?
+  var stalls: SourceStalls = SourceStalls()
+  /// The ARN of the queue or stream.
+  var source: String = ""
+  var isQueue: Bool = false
 
   public init() {}
+
+  /// The activity has succeeded or ended.
+  mutating func clear(_ activity: String) {
+    problems[activity] = nil
+    stalls.clear(activity)
+  }
+
+  private var stall: (seconds: Int, reason: String)? {
+    let now: MonotonicTime = SystemTime().monotonic()
+    return stalls.longest(isQueue: isQueue, now: now).map { (Int((now - $0.since).components.seconds), $0.reason) }
+  }
+
+  /// Nil unless the source is stalled.
+  public var stallMessage: String? {
+    stall.map { "the event source \(source) of the function \(function) has been stalled for \($0.seconds) s: \($0.reason)" }
+  }
 
   /// Lambda's `LastProcessingResult`.
   public var lastResult: String {
@@ -48,6 +70,9 @@ public struct SourceStatus: Sendable {
       gauge("tidegate_source_shards", .gauge(.sum), "Shards that the node reads.") { $0.iteratorAges.count },
       gauge("tidegate_source_failing", .gauge(.max), "1 while a source cannot be read or its function fails.") {
         min($0.problems.count, 1)
+      },
+      gauge("tidegate_source_stalled_seconds", .gauge(.max), "How long a stalled queue or shard has failed without progress, or 0.") {
+        $0.stall?.seconds ?? 0
       },
     ]
   }

@@ -1,5 +1,4 @@
 // Tells a poller's chains of callbacks to end, and fires their timers early.
-import Dispatch
 import Runtime
 
 final class StopSignal: Sendable {
@@ -30,13 +29,6 @@ final class StopSignal: Sendable {
   }
 
   func onStop(_ step: @escaping Step) { _ = add(step) }
-
-  func pause(_ duration: Duration) throws(Stopped) {
-    let wake: DispatchSemaphore = DispatchSemaphore(value: 0)
-    after(duration) { wake.signal() }
-    wake.wait()
-    if isStopped { throw Stopped() }
-  }
 
   private var lineage: [StopSignal] { (parent?.lineage ?? []) + [self] }
 

@@ -2,6 +2,7 @@
 import Admin
 import ControlPlane
 import Dispatch
+import Events
 import Gateway
 import Gossip
 import Proxy
@@ -59,6 +60,8 @@ extension ControlPlaneNode {
     let stalled: [String] = managed.progress.failure.map { ["changes through the management APIs are not applied: \($0)"] } ?? []
     let unserved: [String] = stalled + gatewayHost.refusedStages + firewall.problems + (keys.review?.problems ?? [])
     failures += ControlPlaneNode.shortened(unserved).map { NodeProblem(kind: .notServed, message: $0) }
+    let stalledSources: [String] = sources.statuses().values.compactMap(\.stallMessage).sorted()
+    failures += ControlPlaneNode.shortened(stalledSources).map { NodeProblem(kind: .stalledSource, message: $0) }
     guard count > 0 else { return failures }
     let message: String = "\(count) change\(count == 1 ? "" : "s") that release 0.2.0 stored lost against others; see GET /conflicts"
     return failures + [NodeProblem(kind: .conflict, message: message)]
