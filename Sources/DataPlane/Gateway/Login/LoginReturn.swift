@@ -12,6 +12,8 @@ struct LoginReturn {
   private static let cookieBytesMax: Int = 2600
   /// So much fits beside the other headers of a redirect.
   private static let redirectBytesMax: Int = 3400
+  /// For all addresses of a browser, if no proxy is in front.
+  private static let allCookiesBytesMax: Int = 20_000
 
   let visit: LoginVisit
 
@@ -25,13 +27,17 @@ struct LoginReturn {
     return path.utf8.count <= LoginReturn.shortBytesMax ? String(path) : visit.root
   }
 
-  func store(_ address: String, state: String) {
-    guard let text = visit.client.vault.seal(address: address, state: state) else { return }
-    if hasHeadLimit, text.utf8.count > LoginReturn.cookieBytesMax {
-      let reason: String = "its \(address.utf8.count) bytes do not fit a front proxy's 4 KiB of headers"
+  /// Stores an address that the login holds only in part. Addresses give way to logins, because a login works without its address.
+  func store(_ address: String, of login: PendingLogin, loginBytes: Int) {
+    var free: Int = hasHeadLimit ? visit.cookies.freePendingBytes - loginBytes : LoginReturn.allCookiesBytesMax
+    defer { visit.set(cookies: visit.cookies.evictingAddresses(beyond: free)) }
+    guard address != login.returnAddress, let text = visit.client.vault.seal(address: address, state: login.state) else { return }
+    if hasHeadLimit, text.utf8.count > min(LoginReturn.cookieBytesMax, free) {
+      let reason: String = "its \(address.utf8.count) bytes do not fit a front proxy's limits for headers"
       return visit.client.service.warn("a login returns to a shortened address", subject: "\(visit.settings.name) address", reason: reason)
     }
-    visit.set(cookies: visit.cookies.setting(address: text, state: state))
+    free -= text.utf8.count
+    visit.set(cookies: visit.cookies.setting(address: text, state: login.state))
   }
 
   func address(of login: PendingLogin) -> String { corrected(stored(state: login.state) ?? login.returnAddress, at: .callback) }

@@ -144,7 +144,7 @@ struct LoginVisit {
         guard let text = visit.client.vault.seal(login) else { throw .unavailable("the node has no key for sessions") }
         let url: String = try provider.get().authorizationURL(for: login)
         visit.set(cookies: visit.cookies.setting(pending: text, state: login.state))
-        if start != login.returnAddress { LoginReturn(visit: visit).store(start, state: login.state) }
+        LoginReturn(visit: visit).store(start, of: login, loginBytes: text.utf8.count)
         return visit.redirect(to: url)
       } catch { return visit.fail(error, retry: start) }
     }

@@ -10,7 +10,7 @@ public struct LoginCookies: Sendable {
   /// nginx reads a response's head into 4 KiB. A compact session leaves the rest to the backend's headers.
   public static let compactBytesMax: Int = 2800
   /// For all pending logins of a browser together. Proxies often limit a header to 8 KiB.
-  static let pendingBytesMax: Int = 6000
+  private var pendingBytesMax: Int { settings.session.isCompact ? 4800 : 6000 }
 
   private let settings: LoginSettings
   private let isSecure: Bool
@@ -55,15 +55,23 @@ public struct LoginCookies: Sendable {
 
   /// Also removes the oldest pending logins beyond the limit.
   public func setting(pending text: String, state: String) -> [String] {
-    [line(pendingPrefix + state, text, seconds: PendingLogin.lifetimeSeconds)] + evicting(pendingPrefix, for: text)
+    let evicted: [String] = evicting(pendingPrefix, beyond: pendingBytesMax - text.utf8.count)
+    return [line(pendingPrefix + state, text, seconds: PendingLogin.lifetimeSeconds)] + evicted
   }
 
   /// A return address that is too long for the cookie of its pending login.
   public func address(state: String) -> String? { joined(addressPrefix + state) }
 
   public func setting(address text: String, state: String) -> [String] {
-    pieces(addressPrefix + state, text, seconds: PendingLogin.lifetimeSeconds, domain: nil) + evicting(addressPrefix, for: text)
+    pieces(addressPrefix + state, text, seconds: PendingLogin.lifetimeSeconds, domain: nil)
   }
+
+  /// How much of their limit the pending logins that the browser has sent leave free.
+  public var freePendingBytes: Int {
+    sent.filter { $0.name.hasPrefix(pendingPrefix) }.reduce(pendingBytesMax) { $0 - $1.name.utf8.count - $1.value.utf8.count }
+  }
+
+  public func evictingAddresses(beyond bytes: Int) -> [String] { evicting(addressPrefix, beyond: bytes) }
 
   public func removingAddress(state: String) -> [String] { removing(addressPrefix + state, from: 0, domain: nil) }
 
@@ -98,13 +106,13 @@ public struct LoginCookies: Sendable {
       .map { line($0, "", seconds: 0, domain: domain) }
   }
 
-  /// Makes room for `text` among the cookies with this prefix. Browsers send the oldest first (RFC 6265 §5.4).
-  private func evicting(_ prefix: String, for text: String) -> [String] {
-    var bytes: Int = text.utf8.count
+  /// Removes the oldest cookies with this prefix. Browsers send those first (RFC 6265 §5.4).
+  private func evicting(_ prefix: String, beyond bytesMax: Int) -> [String] {
+    var bytes: Int = 0
     let excess: [Cookie] = sent.reversed().filter { cookie in
       guard cookie.name.hasPrefix(prefix), cookie.name.utf8.allSatisfy(PercentEncoding.isUnreserved) else { return false }
       bytes += cookie.name.utf8.count + cookie.value.utf8.count
-      return bytes > LoginCookies.pendingBytesMax
+      return bytes > bytesMax
     }
     return excess.suffix(32).map { line($0.name, "", seconds: 0) }
   }
