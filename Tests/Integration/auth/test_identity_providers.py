@@ -70,6 +70,11 @@ class Providers(unittest.TestCase):
             token = self.pool.token(iss=f"{COGNITO}/{POOL}", token_use="access", scope="read", aud="https://api.test", client_id=client)
             self.assertEqual(self.gateway.get("/pool", bearer(token)).status, status, client)
 
+    def test_a_user_pool_may_have_the_updated_issuer(self):
+        for pool, status in ((POOL, 200), ("us-east-1_Other", 401)):
+            token = self.pool.token(iss=f"{COGNITO.replace('//', '//issuer-')}/{pool}", token_use="access", scope="read", aud="app")
+            self.assertEqual(self.gateway.get("/pool", bearer(token)).status, status, pool)
+
     def test_refreshed_cookies_reach_their_client_and_no_cache(self):
         rounds = [["a=1; Expires=Fri, 01 Jan 2100 00:00:00 GMT", "b=1"], [], ["a=2"]]
         for (host, target), cookies in itertools.product(PLACES, rounds):

@@ -96,6 +96,21 @@ class OneNode(LoginTestCase):
             response = self.visitor().get("/", fields, method)
             self.assertEqual((response.status, bool(response.get("set-cookie"))), (status, status == 302), (fields, method))
 
+    def test_a_navigation_that_a_service_worker_relays_is_a_page(self):
+        for accept, status in (("text/html,application/xhtml+xml,*/*;q=0.8", 302), ("text/html", 401), ("*/*", 401)):
+            self.assertEqual(self.visitor().get("/", [("Accept", accept), ("Sec-Fetch-Mode", "same-origin")]).status, status, accept)
+
+    def test_an_application_may_send_its_own_token_beside_a_session(self):
+        claims = {"groups": ["admins"], "email": "ada@a.test", "exp": int(self.clock.now()) + 600}
+        user = self.user("/admins", **claims)
+        for token in ("opaque", self.provider.token(iss="https://app.test"), self.provider.token(aud="other", sub="bob")):
+            seen = self.forwarded(user, "/admins", bearer(token))
+            self.assertEqual((seen.get("x-forwarded-user"), seen.get("authorization")), ("ada", f"Bearer {token}"))
+            self.assertEqual([self.visitor(cookies={"tidegate-session-admins": "1.x"}).get("/admins", bearer(token)).status,
+                              user.get("/admins", [*bearer(token), ("Origin", "http://b.test")], "DELETE").status], [401, 403])
+        self.assertEqual(self.forwarded(user, "/admins", bearer(self.provider.token(**claims, sub="bob"))).get("x-forwarded-user"), "bob")
+        self.assertEqual(user.get("/admins", bearer(self.provider.token(exp=1))).status, 401)
+
     def test_backends_get_the_identity_and_no_login_cookie(self):
         user = self.user("/page?a=1&b=%2F", groups=["x,admins", "staff"], preferred_username="Ada\r\nX-Evil: 1")
         self.assertEqual(list(user.cookies), ["tidegate-session-staff"])
@@ -292,7 +307,7 @@ class OneNode(LoginTestCase):
     def test_validate_names_the_place(self):
         for keys, place in (({"client_id": None}, "client_id"), ({"issuer": "http://b.test"}, "issuer"), ({"ttl": "1s"}, "ttl"),
                             ({"headers": {"Host": "sub"}}, "headers.Host"), ({"logout_path": "/oauth2/login"}, "logout_path"),
-                            ({"public_url": "https://a.test/x"}, "public_url"), ({"parameters": {"state": "x"}}, "parameters.state"),
+                            ({"public_url": "https://a.test/x?y"}, "public_url"), ({"parameters": {"state": "x"}}, "parameters.state"),
                             ({"parameters": {"max_age": "5m"}}, "parameters.max_age"),
                             ({"issuer": "https://b.test/.well-known/openid-configuration"}, "issuer"),
                             ({"endpoints": {"userinfo": "https://b.test/me"}}, "endpoints.userinfo"),
@@ -343,6 +358,16 @@ class Nodes(LoginTestCase):
             seen = self.forwarded(user, "/", FORGED, "POST", body)
             self.assertEqual((seen.body == body, seen.get("x-forwarded-user"), seen.get("cookie")), (True, "ada", None))
         self.assertEqual(user.get("/oauth2/login?rd=" + urllib.parse.quote("1' or '1'='1")).status, 403)
+
+    def test_a_session_cookie_of_format_1_stays_valid(self):
+        fixture = json.loads((ROOT / "Tests/Vectors/formats/session-1.json").read_text())
+        clock = self.enterContext(Clock())
+        clock.advance(fixture["time"] - clock.now())
+        for compact in (False, True):
+            config = self.settings(issuers={"https://id.test": {"address": self.provider.url}})
+            config["authorizers"]["staff"].update(issuer="https://id.test", session={"keys": [OTHER_KEY], "compact": compact})
+            with Gateway(config, clock.environment) as self.gateway:
+                self.assertEqual(self.forwarded(self.visitor(cookies=fixture["cookies"]), "/").get("x-forwarded-groups"), "staff")
 
     def test_stored_logouts_of_format_1_are_kept(self):
         fixture = (ROOT / "Tests/Vectors/formats/logouts-1").read_text()

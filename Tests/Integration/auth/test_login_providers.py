@@ -1,12 +1,12 @@
-"""Login with mocks that imitate Keycloak, Entra ID, Google, Cognito and Auth0, and with the mistakes of their first setup."""
+"""Login with mocks that imitate Keycloak, Entra ID, B2C, AD FS, Google, Cognito and Auth0, and with the mistakes of their first setup."""
 import json
 import unittest
 import uuid
 
 from support.clock import Clock
-from support.harness import Gateway, configuration
+from support.harness import Gateway, configuration, wait_until
 from support.issuers import Key
-from support.logins import PAGE, Provider, User, query
+from support.logins import ADFS, B2C, PAGE, Google, Provider, User, query
 from support.upstream import Upstream
 
 REASON = {"X-Reason": "$$context.authorizer.error"}
@@ -18,7 +18,10 @@ class Providers(unittest.TestCase):
         cls.clock, cls.upstream, cls.key = cls.enterClassContext(Clock()), cls.enterClassContext(Upstream()), Key("rsa")
 
     def setUp(self):
-        self.provider = self.enterContext(Provider(self.clock.now))
+        self.play(Provider)
+
+    def play(self, kind):
+        self.provider = self.enterContext(kind(self.clock.now))
         self.provider.keys = [self.key]
 
     def visitor(self, name=None, **settings):
@@ -77,10 +80,57 @@ class Providers(unittest.TestCase):
             self.assertEqual((user.get("/").status, len(self.provider.refreshes)), (200, count))
         self.assertIn(b"Logged out", user.get("/oauth2/logout").body)
 
+    def test_a_logout_at_google_spares_the_other_devices(self):
+        self.play(Google)
+        for revokes, status in ((None, 200), (True, 401)):
+            laptop = self.visitor("https://accounts.google.com", revoke_at_logout=revokes)
+            phone = laptop.copy()
+            self.assertEqual([laptop.log_in().status, phone.log_in().status], [302, 302])
+            laptop.copy().get("/oauth2/logout")
+            if revokes:
+                wait_until(lambda: self.provider.revoked, "the grant is revoked")
+            self.clock.advance(600)
+            self.assertEqual([laptop.get("/").status, phone.get("/").status, bool(self.provider.revoked)], [401, status, bool(revokes)])
+
+    def test_b2c(self):
+        self.play(B2C)
+        user = self.visitor("https://b2c.test/tenant/v2.0/", email_claim="emails", email_domains=["a.test"])
+        self.refused(user.log_in(email="ada@a.test"), 403, "no claim `emails`")
+        self.refused(user.log_in(emails=["ada@a.test"], email_verified="false"), 403, "trust_unverified_email")
+        user.log_in(emails=["ada@b.test", "ada@a.test"])
+        self.clock.advance(600)
+        self.assertEqual((user.get("/").status, self.upstream.last().get("x-forwarded-email"), len(self.provider.refreshes)),
+                         (200, "ada@a.test", 1))
+        self.refused(self.visitor("https://b2c.test/tenant/v2.0/", userinfo=True).log_in(), 401, "no access token.*`scopes`")
+
+    def test_adfs(self):
+        self.play(ADFS)
+        for path, scopes, status in (("adfs", None, 200), ("other", None, 401), ("other", ["openid"], 200)):
+            user = self.visitor(f"https://fs.test/{path}", userinfo=True, refresh_scopes=scopes)
+            self.assertEqual(user.log_in().status, 302)
+            self.clock.advance(600)
+            self.assertEqual(user.get("/").status, status, (path, scopes))
+
+    def test_unverified_addresses_can_be_trusted(self):
+        user = self.visitor(email_domains=["a.test"], trust_unverified_email=True)
+        self.assertEqual([user.log_in(email=f"ada@{host}.test", email_verified=False).status for host in "ba"], [403, 302])
+        self.assertEqual((user.get("/").status, self.upstream.last().get("x-forwarded-email")), (200, "ada@a.test"))
+
+    def test_claims_as_strings_lists_and_objects(self):
+        user = self.visitor(claims={name: ["staff"] for name in ("groups", "a.test/teams.name", "roles")}, claim_separators={"groups": ","},
+                            headers={"X-Groups": "groups", "X-Teams": "a.test/teams.name"})
+        member = {"groups": "[print, staff]", "a.test/teams": [{"name": "a,b"}, {}, {"name": "staff"}], "roles": {"staff": {"1": "org"}}}
+        for change in ({"groups": "print,staffing"}, {"groups": ["print,staff"]}, {"a.test/teams": [{"id": "staff"}]},
+                       {"roles": "print,staff"}, {"roles": {"staff": False}}):
+            self.assertEqual(user.log_in(**{**member, **change}).status, 403, change)
+        user.log_in(**member)
+        self.assertEqual([user.get("/").status, *map(self.upstream.last().get, ("x-groups", "x-teams"))],
+                         [200, "print,staff", "a%2Cb,staff"])
+
     def test_cognito(self):
         self.provider.tokens = {"access_token": self.provider.token(token_use="access", scope="openid email")}
-        for after in ("/bye", None):
-            user = self.visitor("https://cognito-idp.us-east-1.amazonaws.com/us-east-1_Example", scopes=["email", "write"],
+        for host, after in (("cognito-idp", "/bye"), ("issuer-cognito-idp", None)):
+            user = self.visitor(f"https://{host}.us-east-1.amazonaws.com/us-east-1_Example", scopes=["email", "write"],
                                 claims={"cognito:groups": ["staff"]}, after_logout=after)
             user.log_in(token_use="id", email_verified="true", **{"cognito:groups": ["staff"]})
             self.assertEqual([user.get("/email").status, user.get("/write").status, query(user.get("/oauth2/logout").get("location"))],

@@ -1,12 +1,16 @@
-"""Login in Chromium over HTTPS across hosts and sites, and in a cluster with a paused node."""
+"""Login in Chromium over HTTPS across hosts and sites, behind nginx, and in a cluster with a paused node."""
 import json
+import secrets
+import types
+import uuid
 
 from support.browser import Browser
 from support.busy_turns import one_turn
 from support.cache_cluster import KEY
 from support.captures import post
 from support.certificates import Authority
-from support.harness import Gateway, alone, free_port, loopback, wait_until
+from support.harness import Gateway, Nginx, alone, free_port, loopback, wait_until
+from support.logins import PAGE, User, query
 from support.wire import head
 from test_login import LoginTestCase
 
@@ -48,6 +52,84 @@ class Sites(LoginTestCase):
         self.assertEqual(browser.call("Storage.getCookies")["cookies"], [])
         browser.open(f"{app}/shared")
         browser.sees("not set up")
+
+
+class BehindNginx(LoginTestCase):
+    """nginx has its default of 4 KiB for a response's head, and the tokens are as large as those of Entra ID."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.provider.refresh_bytes, compact = 1100, {"session": {"compact": True}}
+        config = cls.settings({"small": {**compact, "claims": {"groups": ["staff"]}}, "any": compact})
+        config["authorizers"]["site"] = cls.provider.authorizer(public_url="http://site.test/Wiki/", after_logout="/bye")
+        config["apis"].append({"name": "site", "hosts": ["site.test"], "authorizer": "site", "routes": {"$default": {"upstream": "main"}}})
+        cls.gateway = cls.enterClassContext(Gateway(config, cls.clock.environment))
+        url = f"http://{loopback(cls.gateway.port())}"
+        cls.nginx = cls.enterClassContext(Nginx(
+            "proxy_buffer_size 4k; proxy_http_version 1.1; proxy_set_header Host $http_host; proxy_set_header X-Forwarded-For $remote_addr;"
+            f"proxy_redirect off; location / {{ proxy_pass {url}; }} location /Wiki/ {{ proxy_pass {url}/; }}"))
+
+    def proxied(self, **options):
+        return User(self.provider, types.SimpleNamespace(port=lambda: self.nginx.port), **options)
+
+    @staticmethod
+    def entra(groups):
+        return {"groups": [*(str(uuid.uuid4()) for _ in range(groups)), "staff"], "name": "Ada", "aio": secrets.token_urlsafe(500)}
+
+    def test_a_compact_session_gives_up_only_what_it_must(self):
+        self.assertEqual(self.proxied().log_in(**self.entra(12)).status, 502)
+        for claims, groups, name, hint in (({"groups": ["staff"]}, 1, None, True), (self.entra(12), 13, "Ada", False),
+                                           ({**self.entra(12), "photo": secrets.token_hex(999)}, 13, None, False),
+                                           (self.entra(199), 1, None, False)):
+            user = self.proxied()
+            self.assertEqual(user.log_in("/small", **claims).status, 302)
+            # A refresh need not return an ID token.
+            for tokens in ({"id_token": None}, {}):
+                self.provider.tokens = tokens
+                self.clock.advance(600)
+                self.assertEqual(self.forwarded(user, "/small").get("x-forwarded-groups").split(","), claims["groups"][-groups:])
+            self.assertEqual(json.loads(user.get("/oauth2/userinfo").body).get("name"), name)
+            self.assertEqual("id_token_hint" in user.get("/oauth2/logout").get("location"), hint)
+        self.assertEqual(self.proxied().log_in("/any", **self.entra(199)).status, 401)
+
+    def test_long_start_addresses(self):
+        for user, path, size, is_whole in ((self.visitor(), "/", 7000, True), (self.proxied(), "/", 1750, True),
+                                           (self.proxied(), "/small", 1750, True), (self.proxied(), "/", 4000, False)):
+            target = f"{path}?{secrets.token_urlsafe(size)}"
+            location = user.log_in(target, groups=["staff"]).get("location")
+            if location.startswith("/oauth2/"):
+                location = user.get(location, PAGE).get("location")
+            self.assertEqual((location, len(user.cookies)), (target if is_whole else path, 1))
+        # Abandoned logins must stay within nginx's 8 KiB for `Cookie`.
+        for _ in range(20):
+            user.begin(f"/small?{secrets.token_urlsafe(900)}")
+
+    def test_a_public_url_with_a_path_that_the_proxy_removes_or_leaves(self):
+        for user in (self.proxied(host="site.test"), self.visitor(host="site.test")):
+            self.assertEqual(query(user.begin("/Wiki/"))["redirect_uri"], "http://site.test/Wiki/oauth2/callback")
+            for target in ("/Wiki/page?a=1", "/Wiki/Wiki/page"):
+                self.assertEqual(user.copy().log_in(target).get("location"), target)
+            for address, expected in (("/Wiki/x", "/Wiki/x"), ("//b.test", "/Wiki/")):
+                self.assertEqual(user.log_in(f"/Wiki/oauth2/login?rd={address}").get("location"), expected)
+            logout = query(user.get("/Wiki/oauth2/logout").get("location"))
+            self.assertEqual(logout["post_logout_redirect_uri"], "http://site.test/Wiki/bye")
+
+    def test_chromium_with_a_service_worker_and_a_long_address(self):
+        worker = b"onfetch = event => event.respondWith(fetch(event.request, {signal: AbortSignal.timeout(60000)}))"
+        self.upstream.on("/worker.js", lambda x: x.respond(200, [("Content-Type", "text/javascript")], worker))
+        for path in ("/first", "/any"):
+            self.upstream.on(path, lambda x, path=path: x.respond(200, [("Content-Type", "text/html")], f"Page {path}".encode()))
+        site, browser = f"http://localhost:{self.nginx.port}", self.enterContext(Browser())
+        browser.open(f"{site}/first")
+        browser.sees("Page /first")
+        browser.call("Runtime.evaluate", awaitPromise=True,
+                     expression="navigator.serviceWorker.register('/worker.js').then(() => navigator.serviceWorker.ready)")
+        address = f"{site}/any?" + "&".join(f"filter=host:{number}" for number in range(400))
+        browser.open(address)
+        browser.sees("Page /any")
+        self.assertEqual(browser.value("location.href"), address)
+        self.assertIn("same-origin", [seen.get("sec-fetch-mode") for seen in self.upstream.seen if seen.target.startswith("/any?")])
 
 
 class PausedNode(LoginTestCase):

@@ -21,6 +21,8 @@ def query(url):
 class Provider(Issuer):
     """Checks PKCE and the client's secret. Codes and refresh tokens work once. The client `public` has no secret."""
 
+    refresh_bytes = 12
+
     def __init__(self, now):
         super().__init__(Key("first", "ES256"))
         # Tests stop and start it. Meanwhile the kernel could give a port of its own range to another process.
@@ -37,7 +39,7 @@ class Provider(Issuer):
         self.on("/authorization", self.authorize)
         self.on("/token", self.grant)
         self.on("/userinfo", lambda x: self.send(x, 200 if self.userinfo else 500, self.userinfo))
-        self.on("/revocation", lambda x: (self.revoked.append(query(f"?{x.read().decode()}")["token"]), x.respond()))
+        self.on("/revocation", lambda x: (self.revoke(query(f"?{x.read().decode()}")["token"]), x.respond()))
 
     @staticmethod
     def send(exchange, status, value):
@@ -52,6 +54,13 @@ class Provider(Issuer):
         asked, code = query(location), secrets.token_hex(8)
         self.grants[code] = (asked, key or self.keys[0], claims)
         return f"{urllib.parse.urlsplit(asked['redirect_uri']).path}?code={code}&state={asked['state']}"
+
+    def revoke(self, token):
+        self.revoked.append(token)
+
+    def issue(self, form, asked, tokens):
+        """The status and body for a valid grant. `asked` is the authorization request."""
+        return 200, tokens
 
     def authorize(self, exchange):
         target = exchange.request.target
@@ -73,11 +82,40 @@ class Provider(Issuer):
         if not asked or "code" in form and proof != (asked["code_challenge"], asked["redirect_uri"]):
             return self.send(exchange, 400, {"error": "invalid_grant"})
         # Grants run in several threads, so `self.refresh_token` can be another user's by the time of the response.
-        token, now = secrets.token_hex(8), int(self.now())
+        token, now = secrets.token_urlsafe(self.refresh_bytes), int(self.now())
         self.refresh_token, self.grants[token] = token, grant
         claims = self.claims(**{"aud": client, "nonce": asked["nonce"], "iat": now, "exp": now + 600, **claims, **self.changes})
-        return self.send(exchange, 200, {"access_token": f"access-{secrets.token_hex(8)}", "token_type": "Bearer", "expires_in": 600,
-                                         "refresh_token": token, "id_token": key.sign(claims), **self.tokens})
+        tokens = {"access_token": f"access-{secrets.token_hex(8)}", "token_type": "Bearer", "expires_in": 600, "refresh_token": token,
+                  "id_token": key.sign(claims), **self.tokens}
+        return self.send(exchange, *self.issue(form, asked, tokens))
+
+
+class Google(Provider):
+    """A revocation withdraws the user's whole grant to the application (Google's guide to OAuth 2.0, "Revoking a token")."""
+
+    def revoke(self, token):
+        self.grants.clear()
+        super().revoke(token)
+
+
+class B2C(Provider):
+    """Azure AD B2C returns an access token only if a scope names an API (MicrosoftDocs/azure-docs#64582)."""
+
+    def issue(self, form, asked, tokens):
+        if "https://" not in asked["scope"]:
+            del tokens["access_token"], tokens["expires_in"]
+        return 200, {**tokens, "id_token_expires_in": 600}
+
+
+class ADFS(Provider):
+    """A refreshed token has only the scopes that the refresh names, and userinfo needs `openid` (oauth2-proxy#2923)."""
+
+    def __init__(self, now):
+        super().__init__(now)
+        self.on("/userinfo", lambda x: self.send(x, 200 if "openid" in x.request.get("authorization") else 403, {"sub": "ada"}))
+
+    def issue(self, form, asked, tokens):
+        return 200, {**tokens, "access_token": ".".join(["access", *(asked if "code" in form else form).get("scope", "").split()])}
 
 
 class User:
