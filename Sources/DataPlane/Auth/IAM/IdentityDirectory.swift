@@ -40,8 +40,7 @@ public final class IdentityDirectory: Sendable {
     guard let (session, credentials) = sessions.open(token), credentials.keyID == keyID, let owner = principals[session.principalARN] else {
       return nil
     }
-    // A function's credentials have no expiration, and may be issued before its role is created.
-    guard session.expiration == nil || session.issued >= sessions.start(of: owner) else { return nil }
+    guard sessions.isCurrent(session, of: owner) else { return nil }
     return (IAMIdentity(owner, accessKeyID: keyID, session: session.name, issued: session.issued), credentials)
   }
 }

@@ -12,6 +12,8 @@ public struct SessionIssuer: Sendable {
     public var issued: WallTime
     /// Nil for credentials that are valid as long as their role exists.
     public var expiration: WallTime?
+    /// Binds a function's credentials to one stored role. Nil for a role of the configuration or its stacks, and in release 0.3.0.
+    public var roleID: String?
 
     public init(principalARN: String, name: String, issued: WallTime, expiration: WallTime?) {
       (self.principalARN, self.name, self.issued, self.expiration) = (principalARN, name, issued, expiration)
@@ -27,10 +29,22 @@ public struct SessionIssuer: Sendable {
   /// By `user/NAME` or `role/NAME`: a time between the end of the name's previous holder and the first session of its current one.
   private let starts: [String: WallTime]
 
+  /// By name: the id of the stored role that has the name now.
+  public var roleIDs: [String: String] = [:]
+  /// By name: when a role last left the configuration and its stacks.
+  public var retiredRoles: [String: WallTime] = [:]
+
   public init(keys: [SHA256Digest], starts: [String: WallTime] = [:]) { (self.keys, self.starts) = (keys, starts) }
 
   /// Temporary credentials that were issued before this time belong to an earlier user or role of the same name.
   public func start(of principal: IAMPrincipal) -> WallTime { starts["\(principal.kind.rawValue)/\(principal.name)"] ?? .zero }
+
+  /// False if the session belongs to an earlier user or role of the same name.
+  func isCurrent(_ session: Session, of principal: IAMPrincipal) -> Bool {
+    if session.expiration != nil { return session.issued >= start(of: principal) }
+    if let id = session.roleID { return id == roleIDs[principal.name] }
+    return session.issued >= retiredRoles[principal.name] ?? .zero
+  }
 
   /// Nil if there is no key.
   public func issue(_ session: Session) -> AWSCredentials? {
@@ -40,6 +54,8 @@ public struct SessionIssuer: Sendable {
     writer.write(string: session.name)
     writer.write(session.issued.nanoseconds)
     writer.write(session.expiration?.nanoseconds ?? 0)
+    // Release 0.3.0 ignores what follows, so its nodes accept the token.
+    if let id = session.roleID { writer.write(string: id) }
     return keys.first.map { credentials(writer.bytes, expiration: session.expiration, key: $0) }
   }
 
@@ -57,8 +73,10 @@ public struct SessionIssuer: Sendable {
       guard try reader.readUInt8() == SessionIssuer.format else { return nil }
       let (arn, name): (String, String) = (try reader.readString(limit: payload.count), try reader.readString(limit: payload.count))
       let (issued, end): (UInt64, UInt64) = (try reader.readUInt64(), try reader.readUInt64())
-      return Session(
+      var session: Session = Session(
         principalARN: arn, name: name, issued: WallTime(nanoseconds: issued), expiration: end == 0 ? nil : WallTime(nanoseconds: end))
+      if !reader.isAtEnd { session.roleID = try reader.readString(limit: payload.count) }
+      return session
     }
     return session.map { ($0, credentials(payload, expiration: $0.expiration, key: key)) }
   }

@@ -89,7 +89,7 @@ final class FunctionAWS: Sendable {
         sessions.expect(subject)
       }
     }
-    return try identities.withCredentials(result, shared: shared, in: compiled?.configuration)
+    return try identities.withCredentials(result, isUploaded: isUploaded, shared: shared, in: compiled?.configuration)
   }
 
   /// The function that the subject reaches with `Invoke` on this node: one of the same stack, file or deployer.

@@ -23,13 +23,13 @@ extension IdentityService {
   /// The function with its role's credentials in its environment, unless it has no role or has credentials already.
   /// - Parameter shared: the variables that every function gets.
   func withCredentials(
-    _ function: FunctionDefinition, shared: [String: String], in configuration: Configuration?
+    _ function: FunctionDefinition, isUploaded: Bool, shared: [String: String], in configuration: Configuration?
   ) throws(DataFile.Fault) -> FunctionDefinition {
     var result: FunctionDefinition = function
     // Policies are looked up for each request, so a change to them need not restart the function.
     result.role = nil
     guard !IdentityService.hasOwnCredentials(function, shared: shared), let role = function.role, let configuration,
-      let credentials = try credentials(of: role, function: function.name, in: configuration)
+      let credentials = try credentials(of: role, function: function.name, isUploaded: isUploaded, in: configuration)
     else { return result }
     result.use(credentials)
     return result

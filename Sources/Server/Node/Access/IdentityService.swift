@@ -11,10 +11,22 @@ import Runtime
 
 /// Any thread may use it. Some calls read the disk, so workers use only `store`.
 final class IdentityService: Sendable {
+  /// The role that a name stands for.
+  enum RoleHolder: Equatable {
+    /// One of the configuration or its stacks.
+    case file
+    case record(id: String)
+
+    var id: String? { if case .record(let id) = self { id } else { nil } }
+  }
+
   private struct State {
     var configuration: Configuration?
     var roles: [ExecutionRole] = []
     var uploadedRoles: [ExecutionRole] = []
+    var holders: [String: RoleHolder] = [:]
+    /// By the name of a retired role that is in use again: the issue time of its functions' credentials.
+    var reissued: [String: WallTime] = [:]
     var sessions: [IssuedSessions.Session] = []
     /// Without `sessions`.
     var directory: IdentityDirectory = .empty
@@ -70,8 +82,13 @@ final class IdentityService: Sendable {
   }
 
   /// Serves the roles that deployment tools have created through AWS's IAM API.
-  func publish(uploadedRoles: [ExecutionRole]) {
-    state.withLock { state in if exchange(&state.uploadedRoles, with: uploadedRoles) != uploadedRoles { rebuild(&state) } }
+  func publish(uploadedRoles: [ExecutionRole], holders: [String: RoleHolder]) {
+    state.withLock { state in
+      guard state.uploadedRoles != uploadedRoles || state.holders != holders else { return }
+      state.uploadedRoles = uploadedRoles
+      state.holders = holders
+      rebuild(&state)
+    }
   }
 
   /// Accepts the credentials that functions have from STS as those of their roles here.
@@ -107,11 +124,29 @@ final class IdentityService: Sendable {
 
   /// The credentials of a function, valid on every node for as long as the role exists.
   /// - Parameter configuration: the one that is being compiled, which may have newer keys than the published one.
-  func credentials(of role: ExecutionRole, function: String, in configuration: Configuration) throws(DataFile.Fault) -> AWSCredentials? {
+  func credentials(
+    of role: ExecutionRole, function: String, isUploaded: Bool, in configuration: Configuration
+  ) throws(DataFile.Fault) -> AWSCredentials? {
     let account: String? = configuration.access.principals.first { $0.kind == .role && $0.name == role.name }?.account
     let arn: String = "arn:aws:iam::\(account ?? configuration.executeAPI.account):role/\(role.name)"
     let issuer: SessionIssuer = SessionIssuer(keys: try SecretBox(configuration, purpose: IdentityService.purpose).derivedKeys)
-    return issuer.issue(SessionIssuer.Session(principalARN: arn, name: function, issued: started, expiration: nil))
+    // No role has the empty id, so the credentials of a role that does not exist never become valid.
+    let holder: RoleHolder = isUploaded ? state.withLock { $0.holders[role.name] } ?? .record(id: "") : .file
+    let issued: WallTime = holder == .file ? issueTime(ofRole: role.name) : started
+    var session = SessionIssuer.Session(principalARN: arn, name: function, issued: issued, expiration: nil)
+    session.roleID = holder.id
+    return issuer.issue(session)
+  }
+
+  /// For a retired role, this is when it was first used again. The time of its removal would be too early for nodes that reloaded later.
+  private func issueTime(ofRole name: String) -> WallTime {
+    state.withLock { state in
+      guard let retired = state.removals.retiredRoles[name], retired > started else { return started }
+      if let known = state.reissued[name], known >= retired { return known }
+      let now: WallTime = max(SystemTime().wall(), retired)
+      state.reissued[name] = now
+      return now
+    }
   }
 
   /// Nil if there is no such user or role.
@@ -163,9 +198,13 @@ final class IdentityService: Sendable {
       }
     }
     let starts: [String: WallTime] = sessionStarts(&state, configuration)
+    var issuer: SessionIssuer = SessionIssuer(keys: box?.derivedKeys ?? [], starts: starts)
+    issuer.roleIDs = state.holders.compactMapValues(\.id)
+    issuer.retiredRoles = state.removals.retiredRoles
+    state.reissued = state.reissued.filter { issuer.retiredRoles[$0.key] != nil }
     state.directory = state.builder.directory(
       configuration.access, stored: stored, roles: state.roles + state.uploadedRoles, account: configuration.executeAPI.account,
-      sessions: SessionIssuer(keys: box?.derivedKeys ?? [], starts: starts))
+      sessions: issuer)
     serve(state)
     problems += state.builder.problems
     for problem in problems where !state.problems.contains(problem) {
@@ -186,7 +225,8 @@ final class IdentityService: Sendable {
       let name: String = "\(principal.kind.rawValue)/\(principal.name)"
       (sources[name], created[name]) = (.configuration, nil)
     }
-    do { try state.removals.update(sources, in: configuration.node.data, now: SystemTime().wall()) } catch {
+    let filed: Set<String> = configuration.access.roleNames.union(state.roles.map(\.name))
+    do { try state.removals.update(sources, filedRoles: filed, in: configuration.node.data, now: SystemTime().wall()) } catch {
       state.source?.log.error(
         "cannot record removed IAM users; after a restart, a reused name may accept their temporary credentials",
         ["reason": .string("\(error)")])

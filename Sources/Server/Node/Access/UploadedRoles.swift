@@ -28,6 +28,10 @@ final class UploadedRoles: Sendable {
     var stored: [(role: ExecutionRole, author: Deployer?)] = []
     /// The role of each function that release 0.2.0 stored, by the function's name.
     var inheritedRoles: [String: String] = [:]
+    /// The roles of each function's versions, by the function's name.
+    var usedRoles: [String: Set<String>] = [:]
+    /// The stored roles by name. One of the admin API hides a deployer's.
+    var holders: [String: IdentityService.RoleHolder] = [:]
     var records: RecordStore?
   }
 
@@ -80,16 +84,33 @@ final class UploadedRoles: Sendable {
     let roles: [(role: ExecutionRole, author: Deployer?)] = stored.map {
       (IAMService.executionRole($0, policies: records), Deployer(authorOf: $0))
     }
-    state.withLock { state in
+    var holders: [String: IdentityService.RoleHolder] = [:]
+    for role in stored { holders[role["RoleName"]?.stringValue ?? ""] = .record(id: role["RoleId"]?.stringValue ?? "uploaded") }
+    for key in records?.keys(prefix: IdentityRecord.key(.role, "")) ?? [] {
+      guard let json = try? records?.read(key), let role = IdentityRecord(key: key, json: json) else { continue }
+      holders[role.name] = .record(id: String(role.created?.nanoseconds ?? 0))
+    }
+    state.withLock { [holders] state in
       state.stored = roles
+      state.holders = holders
       publish(state)
     }
   }
 
   /// Call it when a function has changed. `record` is nil if it was deleted.
-  func note(function name: String, _ record: FunctionRecord?) {
+  func note(function name: String, _ record: FunctionRecord?, roles: Set<String>) {
     let role: String? = record?.author == nil ? record?.currentProgram.definition.role?.name : nil
-    state.withLock { $0.inheritedRoles[name] = role }
+    state.withLock { state in
+      state.inheritedRoles[name] = role
+      state.usedRoles[name] = roles.isEmpty ? nil : roles
+    }
+  }
+
+  /// The keys of the functions that run as one of the roles among these keys.
+  func functionKeys(using keys: [String]) -> [String] {
+    let names: Set<String> = Set(keys.filter { $0.hasPrefix(IAMService.prefix) }.map { String($0.dropFirst(IAMService.prefix.count)) })
+    if names.isEmpty { return [] }
+    return state.withLock { $0.usedRoles }.filter { !$0.value.isDisjoint(with: names) }.map { FunctionRecord.prefix + $0.key }
   }
 
   /// The functions and roles of release 0.2.0 that have access which now needs a grant.
@@ -144,7 +165,9 @@ final class UploadedRoles: Sendable {
       role.documents += boundary
       return role
     }
-    identities.publish(uploadedRoles: roles)
+    var holders: [String: IdentityService.RoleHolder] = state.holders
+    for name in state.limits.roles { holders[name] = .file }
+    identities.publish(uploadedRoles: roles, holders: holders)
   }
 
   /// The policy, if one is needed, that denies the APIs that the deployer may not call.

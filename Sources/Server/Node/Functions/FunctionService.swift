@@ -251,7 +251,11 @@ public final class FunctionService {
     }
     let (node, roles): (CompiledNode, [ExecutionRole]) = (compiled.node, compiled.deployments.resources.roles)
     let served: Set<String> = Set(roles.map(\.name))
-    identities.publish(compiled.configuration, roles: roles + node.stacks.roles.filter { !served.contains($0.name) })
+    // A stack whose new template is refused goes on serving its APIs, so its workers go on too.
+    let kept: Set<ResourceOrigin> = node.stacks.refusedWithTriggers
+    let workers: [CatalogEntry<CatalogFunction>] = catalog.read { $0.functions.claims(from: kept.contains) }
+    let others: [ExecutionRole] = node.stacks.roles + workers.compactMap(\.value.current.definition.role)
+    identities.publish(compiled.configuration, roles: roles + others.filter { !served.contains($0.name) })
     aws.use(awsSettings(node.configuration))
     let source = ContextSource(
       credentials: node.functions.names.credentialSource, account: node.configuration.executeAPI.account,
@@ -260,10 +264,8 @@ public final class FunctionService {
     var context: FunctionContext? = exchange(&contextSource, with: source) == source ? nil : context(node.configuration)
     if context != nil { aws.sessions.issued.loadAll() }
     if !source.isAdminProtected { context?.admit = { _ in throw UnavailableFunction.openAdminListener } }
-    // A stack whose new template is refused goes on serving its APIs, so its workers go on too.
-    let kept: Set<ResourceOrigin> = node.stacks.refusedWithTriggers
     registry?.serve(
-      node.functions.entries + node.stacks.functions + catalog.read { $0.functions.claims(from: kept.contains) },
+      node.functions.entries + node.stacks.functions + workers,
       calledThrough: compiled.deployments.localFunctions.compactMap { $0 as? FunctionHandle }, context: context)
     uploaded.use(compiled)
     let filed: [CatalogEntry<FunctionTrigger>] = node.configuration.functions.triggers.map { .init(id: $0.id, origin: .file, value: $0) }

@@ -39,7 +39,8 @@ final class UploadedFunctions: FunctionRunner {
       for key in keys where key.hasPrefix(FunctionRecord.prefix) { registry.adopt(load(key, from: records)) }
       registry.uploaded.queue.async {
         // Any function may name a role that the admin API has just created.
-        self.refresh(keys + (keys.contains { $0.hasPrefix(adminRoles) } ? records.keys(prefix: FunctionRecord.prefix) : []))
+        let concernsAll: Bool = keys.contains { $0.hasPrefix(adminRoles) }
+        self.refresh(keys + (concernsAll ? records.keys(prefix: FunctionRecord.prefix) : self.roles.functionKeys(using: keys)))
         done()
       }
     }
@@ -161,8 +162,9 @@ final class UploadedFunctions: FunctionRunner {
   /// On the queue of uploaded functions.
   private func refresh(_ keys: [String]) {
     guard !keys.isEmpty, let environment = try? current() else { return }
-    for key in keys where key.hasPrefix(FunctionRecord.prefix) { environment.registry.refresh(load(key, from: environment.records)) }
+    // A function's credentials name the id of its role.
     roles.load()
+    for key in keys where key.hasPrefix(FunctionRecord.prefix) { environment.registry.refresh(load(key, from: environment.records)) }
     environment.registry.pruneUploaded()
   }
 
@@ -170,10 +172,14 @@ final class UploadedFunctions: FunctionRunner {
   private func load(_ key: String, from records: RecordStore) -> FunctionID {
     let name: String = String(key.dropFirst(FunctionRecord.prefix.count))
     let record: FunctionRecord? = try? FunctionRecord(name, in: records)
-    roles.note(function: name, record)
     let author: Deployer? = record?.author
     aws.note(function: name, author: author)
-    let function: CatalogFunction? = record?.catalogFunction { roles.limited($0, author: author) }
+    var used: Set<String> = []
+    let function: CatalogFunction? = record?.catalogFunction { program in
+      if let role = program.definition.role { used.insert(role.name) }
+      return roles.limited(program, author: author)
+    }
+    roles.note(function: name, record, roles: used)
     catalog.update { $0.functions.set(function, id: name, from: .awsAPI) }
     return FunctionID(name, from: .awsAPI)
   }
