@@ -92,7 +92,11 @@ final class LoginVault: Sendable {
     }
     if let known { return known }
     guard let caller = make() else { return nil }
-    state.withLock { $0.cache.insert((variant, caller), for: key, hash: hash, valueBytes: caller.bytes + key.count) }
+    let now: Int64 = LoginService.now
+    state.withLock { state in
+      state.cache.removeSome { ($0.caller.session?.expires ?? Int64.max) <= now }
+      state.cache.insert((variant, caller), for: key, hash: hash, valueBytes: caller.bytes + key.count)
+    }
     return caller
   }
 
