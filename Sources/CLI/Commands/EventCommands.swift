@@ -58,7 +58,7 @@ public enum EventCommands {
   /// A function's error must not control the terminal.
   static func cell(_ value: JSONValue) -> String {
     let text: String = value.isNull ? "-" : value.stringValue ?? value.text()
-    return String(String.UnicodeScalarView(text.unicodeScalars.map { $0.properties.generalCategory == .control ? " " : $0 }))
+    return TerminalText.singleLine(text)
   }
 
   /// Columns without any value are left out.

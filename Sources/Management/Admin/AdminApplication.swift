@@ -220,6 +220,7 @@ public final class AdminApplication: Application, @unchecked Sendable {
   }
 
   private func answer(_ path: AdminPath, _ format: AdminFormat, _ request: LocalRequest) -> Answer {
+    if let page = AdminPage(path, query: request.query) { return page.answer(from: source, format) }
     let uptime = time.monotonic().nanoseconds(since: identity.started) / 1_000_000_000
     switch path {
     case .index:

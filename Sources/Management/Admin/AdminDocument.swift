@@ -16,7 +16,7 @@ struct AdminParameter {
 
 extension AdminPath {
   var parameters: [AdminParameter] {
-    var result: [AdminParameter] = []
+    var result: [AdminParameter] = AdminPage.paths.contains(self) ? AdminPage.parameters : []
     if formats.count > 1 {
       result.append(AdminParameter("format", "The response format.", ["enum": .array(formats.map { .string($0.rawValue) })]))
     }

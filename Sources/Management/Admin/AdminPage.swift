@@ -6,7 +6,7 @@ import Runtime
 
 struct AdminPage: Sendable {
   private static let limitMax: Int = 10_000
-  static let paths: Set<AdminPath> = [.apiKeys, .usage, .functions]
+  static let paths: Set<AdminPath> = [.apiKeys, .usage, .functions, .stacks]
   static var parameters: [AdminParameter] {
     let range: JSONValue = ["type": "integer", "minimum": 1, "maximum": JSONValue(limitMax)]
     return [
@@ -21,7 +21,7 @@ struct AdminPage: Sendable {
 
   /// Nil unless the request is for a page.
   init?(_ path: AdminPath, query: String) {
-    guard AdminPage.paths.contains(path), AdminPath.value(of: "key", in: query) == nil else { return nil }
+    guard AdminPage.paths.contains(path), ["key", "name"].allSatisfy({ AdminPath.value(of: $0, in: query) == nil }) else { return nil }
     let limit: String? = AdminPath.value(of: "limit", in: query)
     let after: String? = AdminPath.value(of: "after", in: query)
     guard limit != nil || after != nil else { return nil }
@@ -36,6 +36,12 @@ struct AdminPage: Sendable {
 
   private func response(from source: any AdminSource, _ format: AdminFormat) -> LocalResponse {
     guard (1...AdminPage.limitMax).contains(limit) else { return .message(400, "?limit= must be from 1 to \(AdminPage.limitMax).") }
+    if path == .stacks {
+      let found: [JSONValue] = source.inspector.stacks(after: after, count: limit + 1)
+      let stacks: [String: [JSONValue]] = Dictionary(grouping: found) { $0[text: "name"] ?? "" }
+      let following: [String] = stacks.keys.filter { SortedStrings.precedes(after, $0) }.sorted(by: SortedStrings.precedes)
+      return response(names: following, format) { names in ["stacks": .array(names.flatMap { stacks[$0, default: []] })] }
+    }
     if path == .functions {
       let table: CatalogTable<CatalogFunction> = source.functions()
       return response(table, format) { names in ["functions": .array(names.flatMap { table.claims($0) }.map(FunctionViews.view))] }
@@ -48,7 +54,10 @@ struct AdminPage: Sendable {
   }
 
   private func response<Value>(_ table: CatalogTable<Value>, _ format: AdminFormat, view: ([String]) -> JSONValue) -> LocalResponse {
-    let names: [String] = table.ids(after: after, count: limit + 1, from: { _ in true })
+    response(names: table.ids(after: after, count: limit + 1, from: { _ in true }), format, view: view)
+  }
+
+  private func response(names: [String], _ format: AdminFormat, view: ([String]) -> JSONValue) -> LocalResponse {
     var page: JSONValue = view(Array(names.prefix(limit)))
     if names.count > limit { page[text: "next"] = names[limit - 1] }
     return AdminViews.response(page, format)

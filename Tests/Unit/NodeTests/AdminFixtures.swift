@@ -281,6 +281,7 @@ struct EmptyInspector: Inspector {
   func log(ofFunction name: String, _ completion: @escaping @Sendable ([String]) -> Void) { completion([]) }
   func webACLs() -> JSONValue { ["web_acls": []] }
   func sampledRequests(of arn: String?, metric: String?) -> JSONValue { ["samples": [], "limited": []] }
+  func stacks(after last: String, count: Int) -> [JSONValue] { [] }
   func stacks(named name: String?) -> [JSONValue] { [] }
   func document(apiID: String, stage: String) -> JSONValue? { nil }
 }

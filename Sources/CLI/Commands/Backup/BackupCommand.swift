@@ -3,6 +3,7 @@ import Config
 import Foundation
 import Functions
 import Node
+import Runtime
 import Storage
 
 public enum BackupCommand {

@@ -2,6 +2,7 @@
 import Config
 import Foundation
 import Functions
+import Runtime
 import Storage
 
 public enum RestoreCommand {

@@ -107,8 +107,7 @@ final class ExtensionRequest {
     guard let member = sender(reply, process) else { return }
     guard let errorType else { return reply.refuse("Extension.MissingHeader", "Lambda-Extension-Function-Error-Type is missing") }
     let details: String = (try? JSONValue.parse(body))?["errorMessage"]?.stringValue.map { ": " + $0 } ?? ""
-    let advice: String = process.extensions?.advice ?? ""
-    process.fail(.platform(type: type, message: "Extension \(member.name) reported \(errorType)\(details)\(advice)"))
+    process.extensions?.fail(type, "Extension \(member.name) reported \(errorType)\(details)")
     reply.send(LocalResponse(status: 202, json: #"{"status":"OK"}"#))
   }
 }

@@ -40,7 +40,7 @@ final class Extensions {
   var areWaiting: Bool { members.allSatisfy { $0.waiting != nil } }
 
   /// Ends the message of a failure. Empty if the layers have no extensions.
-  var advice: String {
+  private var advice: String {
     guard runner != nil else { return "" }
     return "; to run without extensions, set `function_host.extensions: false`, or TIDEGATE_EXTENSIONS=false in the function's environment"
   }
@@ -110,6 +110,12 @@ final class Extensions {
       })
   }
 
+  /// Fails the process because of an extension. The log's report of a failure has only its type, so a notice gives the cause.
+  func fail(_ type: String, _ message: String) {
+    if shutdownEvent == nil { process.logNotice(message + advice) }
+    process.fail(.platform(type: type, message: message + advice))
+  }
+
   /// Call it when all processes have exited.
   func close() {
     runner?.unwatch(on: worker)
@@ -127,7 +133,7 @@ final class Extensions {
   private func exited(index: Int, status: Int) {
     if members.indices.contains(index) {
       members[index].wantsShutdown = false
-      process.fail(.platform(type: "Extension.Crash", message: "Extension \(members[index].name) exited with status \(status)\(advice)"))
+      fail("Extension.Crash", "Extension \(members[index].name) exited with status \(status)")
     } else {
       runtime = .ended
       process.runtimeExited(status: status)

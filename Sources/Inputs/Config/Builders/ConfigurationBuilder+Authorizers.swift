@@ -53,6 +53,7 @@ extension ConfigurationBuilder {
       forward.contextHeaders = section.texts("context_headers").map { $0.lowercased() }
       forward.cachesByURL = section.text("cache_by") != "caller"
       forward.passesCookies = section["pass_cookies"]?.flag ?? true
+      forward.reportsCookies = !section.gives("pass_cookies")
       return .forward(forward)
     default:
       let urls: [String] = issuers + section.texts("user_pools").compactMap { TokenIssuer(userPool: $0)?.url }

@@ -47,6 +47,9 @@ public struct SecretsFile: Codable, Equatable {
       if let line = file.unclosedLine {
         warnings.append(Warning(line: line, reason: "a quote is not closed, so this value includes the rest of the file"))
       }
+      if let name = file.variables.filter({ $0.value.contains("\u{A0}#") }).keys.min() {
+        warnings.append(Warning(reason: "\(name): the `#` starts no comment, because it follows \(SourceText.noBreakSpaceAdvice)"))
+      }
     case .failure(let refusal):
       variables = nil
       warnings = [Warning(reason: "\(refusal.reason); until the node's user can read it, a change in it needs a restart")]

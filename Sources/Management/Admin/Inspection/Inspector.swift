@@ -22,6 +22,8 @@ public protocol Inspector: Sendable {
   func log(ofFunction name: String, _ completion: @escaping @Sendable ([String]) -> Void)
   /// - Parameter name: selects stacks, and adds their resources, outputs and events.
   func stacks(named name: String?) -> [JSONValue]
+  /// Without details. It may have more than the first `count` stacks whose names follow `last`.
+  func stacks(after last: String, count: Int) -> [JSONValue]
   /// The response to `/waf`.
   func webACLs() -> JSONValue
   /// The response to `/waf/samples`.

@@ -30,8 +30,10 @@ struct FirewallStore {
     return record
   }
 
-  func all(_ kind: WAFResource.Kind) throws -> [FirewallRecord] {
-    try records.readAll(prefix: FirewallRecord.key(kind, "")).map(FirewallRecord.init(json:)) + configured(kind).map { view(of: $0.value) }
+  /// The records that a page of a listing can have.
+  func listed(_ kind: WAFResource.Kind, _ window: PageWindow) throws -> [FirewallRecord] {
+    let stored: [FirewallRecord] = try call.store.records(in: FirewallRecord.key(kind, ""), window).map(FirewallRecord.init(json:))
+    return call.listsConfigured ? stored + configured(kind).map { view(of: $0.value) } : stored
   }
 
   func stored(_ kind: WAFResource.Kind, _ arn: WAFARN) throws -> FirewallRecord? {
@@ -44,7 +46,7 @@ struct FirewallStore {
     guard let entry = configured(kind).first(where: { $0.value.arn == arn.text }) else {
       throw ControlError.waf("NonexistentItem", "\(subject) with the id \(Shown.text(arn.id)) does not exist.")
     }
-    if toChange { throw ControlError.waf("InvalidOperation", entry.origin.readOnlyMessage(subject)) }
+    if toChange { throw ControlError.waf("InvalidOperation", entry.origin.readOnlyMessage(subject) + call.listingAdvice) }
     return view(of: entry.value)
   }
 

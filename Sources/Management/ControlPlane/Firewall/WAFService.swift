@@ -127,7 +127,8 @@ private struct WAFCall {
   }
 
   private func list(_ kind: WAFResource.Kind) throws -> JSONValue {
-    let records: [FirewallRecord] = body[text: "Scope"] == "CLOUDFRONT" || hasForeignLogScope ? [] : try store.all(kind)
+    let window: PageWindow = PageWindow(token: body[text: "NextMarker"], size: body.integer("Limit") ?? 100)
+    let records: [FirewallRecord] = body[text: "Scope"] == "CLOUDFRONT" || hasForeignLogScope ? [] : try store.listed(kind, window)
     let items: [JSONValue] = records.map { kind == .logging ? view(of: $0, kind)[at: kind.rawValue] : $0.summary }
     return try WAFService.page(items, as: kind.rawValue + "s", by: kind == .logging ? "ResourceArn" : "ARN", body)
   }

@@ -35,7 +35,7 @@ public struct LambdaService: ControlService {
   private func target(_ text: String, _ call: ControlCall, invokes: Bool = false) throws -> FunctionCallTarget {
     let target = try FunctionCallTarget(text, call, among: ConfiguredFunctions(call: call, catalog: catalog))
     guard let entry = target.configured, call.request.method != "GET" else { return target }
-    guard invokes else { throw FunctionSettings.invalid(entry.origin.readOnlyMessage("The function \(entry.id)")) }
+    guard invokes else { throw FunctionSettings.invalid(entry.origin.readOnlyMessage("The function \(entry.id)") + call.listingAdvice) }
     let use: GrantUse = GrantUse(.functions, entry.id)
     guard call.deployer.allows(use) else { throw call.deployer.refusal(to: "call the operator's function \(entry.id)", needs: [use]) }
     return target

@@ -5,8 +5,11 @@ import Runtime
 
 public enum StackListing {
   /// - Parameter name: selects one stack, with its resources, outputs and events.
-  public static func stacks(named name: String?, in store: RecordStore) -> [JSONValue] {
-    (name.map { [StackRecord.prefix + $0] } ?? store.keys(prefix: StackRecord.prefix)).compactMap { key in
+  public static func stacks(named name: String?, after last: String = "", count: Int? = nil, in store: RecordStore) -> [JSONValue] {
+    var window: PageWindow = PageWindow(token: nil, size: count)
+    window.last = last
+    let keys: [String] = name.map { [StackRecord.prefix + $0] } ?? store.keys(in: StackRecord.prefix, window, where: { _ in true })
+    return keys.compactMap { key in
       guard let stack = (try? StackRecord(String(key.dropFirst(StackRecord.prefix.count)), in: store))?.json else { return nil }
       let summary: JSONValue = renamed(stack, ["name": "StackName", "status": "StackStatus", "reason": "StackStatusReason"])
         .merging(["origin": .string(ResourceOrigin.awsAPI.label), "updated": stack[at: "LastUpdatedTime"].or(stack[at: "CreationTime"])])

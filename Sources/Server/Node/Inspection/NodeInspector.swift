@@ -127,12 +127,20 @@ final class NodeInspector: Inspector {
   }
 
   func stacks(named name: String?) -> [JSONValue] {
+    stacks(named: name, deployed: StackListing.stacks(named: name, in: server.controlPlane.store))
+  }
+
+  func stacks(after last: String, count: Int) -> [JSONValue] {
+    stacks(named: nil, deployed: StackListing.stacks(named: nil, after: last, count: count, in: server.controlPlane.store))
+  }
+
+  private func stacks(named name: String?, deployed: [JSONValue]) -> [JSONValue] {
     let own: [JSONValue] = compiled?.node.stacks.views ?? []
     let filed: [JSONValue] = (own + StackViews.received(server.catalog.read(\.sites.apis), besides: own)).filter {
       name == nil || $0[text: "name"] == name
     }
     let mask: SecretMask = secrets.mask
-    return (filed + StackListing.stacks(named: name, in: server.controlPlane.store)).map {
+    return (filed + deployed).map {
       StackViews.masked(name == nil ? $0.omitting(StackViews.details) : $0, by: mask)
     }
   }

@@ -153,7 +153,7 @@ final class ServingProcess {
   }
 
   /// A line for whoever started the program by hand.
-  func report(_ text: String) { FileHandle.standardError.write(Data("tidegate: \(text)\n".utf8)) }
+  func report(_ text: String) { Terminal.error.write("tidegate: \(text)\n") }
 
   /// - Returns: the logs that are to be closed when nobody writes to them any more.
   func openRequestLogs(_ configuration: Configuration, before: Configuration?, workers: Int) throws -> RequestLogs {
