@@ -28,9 +28,14 @@ final class ServiceClient: Sendable {
 
   private let tls: TLSClientOptions
   private let serverName: String?
+  private let denied: [AddressRange]
   private let state: Locked<State> = Locked(State())
 
-  init(tls: TLSClientOptions, serverName: String? = nil) { (self.tls, self.serverName) = (tls, serverName) }
+  init(tls: TLSClientOptions, serverName: String? = nil, denying denied: [AddressRange] = []) {
+    self.tls = tls
+    self.serverName = serverName
+    self.denied = denied
+  }
 
   func start(_ operation: any ServiceOperation) {
     // Posting under the lock puts the request ahead of a concurrent shutdown, which then fails it.
@@ -72,7 +77,7 @@ final class ServiceClient: Sendable {
 
   // SAFETY: the reference that is passed to the thread is released by the thread, or here if there is none.
   private func startThread() throws -> (pools: ServicePools, thread: pthread_t) {
-    let pools = try ServicePools(tls: tls, serverName: serverName)
+    let pools = try ServicePools(tls: tls, serverName: serverName, denying: denied)
     let reference: Unmanaged<ServicePools> = .passRetained(pools)
     var thread = pthread_t()
     let result: Int32 = pthread_create(
@@ -88,6 +93,11 @@ final class ServiceClient: Sendable {
     }
     return (pools, thread)
   }
+}
+
+extension HTTPClient {
+  /// - Parameter denied: addresses that are not called if a host name resolves to them.
+  public convenience init(denying denied: [AddressRange]) { self.init(sharing: ServiceClient(tls: TLSClientOptions(), denying: denied)) }
 }
 
 /// SAFETY: (@unchecked Sendable) `response` and `failure` are written before the semaphore is signalled and read after the wait.

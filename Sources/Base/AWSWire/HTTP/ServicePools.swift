@@ -12,6 +12,7 @@ final class ServicePools: @unchecked Sendable {
   private let registry: UpstreamRegistry
   private let tlsOptions: TLSClientOptions
   private let serverName: String?
+  private let denied: [AddressRange]
   private var tls: TLSClientContext?
   private var upstreams: [UpstreamOptions] = []
   private var revision: UInt64 = 0
@@ -19,7 +20,8 @@ final class ServicePools: @unchecked Sendable {
   /// Exchanges that wait for the first resolution of their host name.
   private var unresolved: [(exchange: ServiceExchange, upstream: Int)] = []
 
-  init(tls: TLSClientOptions, serverName: String?) throws {
+  init(tls: TLSClientOptions, serverName: String?, denying denied: [AddressRange]) throws {
+    self.denied = denied
     var random: SeededRandom = SeededRandom.fromSystem()
     worker = try Worker(
       WorkerOptions(index: 0, count: 1, seed: random.next(), cells: MetricCells(), metrics: EngineMetrics(MetricRegistry())))
@@ -92,6 +94,7 @@ final class ServicePools: @unchecked Sendable {
     // The engine repeats a POST only if none of it was sent.
     options.retry = RetryPolicy(conditions: [.connect, .resetBeforeResponse])
     (options.idleTimeout, options.idleConnections) = (ServicePools.idleTimeout, 1024)
+    options.deniedAddresses = denied
     upstreams.append(options)
     revision += 1
     let snapshot = Snapshot(

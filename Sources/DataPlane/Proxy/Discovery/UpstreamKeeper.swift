@@ -40,7 +40,7 @@ public final class UpstreamKeeper {
     sources = options.endpoints.map(EndpointSource.init)
     for source in sources where !source.isLiteral {
       if let known = predecessor?.sources.first(where: { $0.asksAs(source) }) {
-        source.endpoints = known.endpoints.filter { options.dnsFamily.includes($0.address) }
+        source.endpoints = known.endpoints.filter { options.dnsFamily.includes($0.address) && options.allows(resolved: $0.address) }
         source.isAnswered = known.isAnswered
         source.failure = known.failure
       }
@@ -118,11 +118,16 @@ public final class UpstreamKeeper {
     let wait: UInt64
     let failedBefore = source.failure != nil
     switch result {
+    case .success(let resolution) where !resolution.endpoints.contains(where: { options.allows(resolved: $0.address) }):
+      source.endpoints = []
+      let ttl: UInt64 = UInt64(resolution.ttlSeconds) * 1_000_000_000
+      return answered(source, .failure(ResolveFailure(kind: .denied, name: source.options.host, retryAfterNanoseconds: ttl)))
     case .success(let resolution):
+      let allowed = resolution.endpoints.filter { options.allows(resolved: $0.address) }
       // If no address has a route, all stay listed so that requests report the reason. The name is then resolved again soon, because
       // the query for the usable family may have failed.
-      let routable = resolution.endpoints.filter { RouteProbe.hasRoute(to: $0.address) }
-      source.endpoints = routable.isEmpty ? resolution.endpoints : routable
+      let routable = allowed.filter { RouteProbe.hasRoute(to: $0.address) }
+      source.endpoints = routable.isEmpty ? allowed : routable
       source.failure = nil
       wait = UInt64(min(resolution.ttlSeconds, routable.isEmpty ? UpstreamKeeper.unroutableTTLSeconds : .max)) * 1_000_000_000
       if failedBefore { onEvent(.resolvedAgain(source.options.host)) }

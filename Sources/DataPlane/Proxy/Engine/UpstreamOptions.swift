@@ -55,6 +55,8 @@ public struct UpstreamOptions: Sendable {
   public var endpoints: [EndpointOptions]
   /// Applies to names; an endpoint that is an address is always used.
   public var dnsFamily: DNSFamily = .any
+  /// Addresses that are dropped from what a name resolves to.
+  public var deniedAddresses: [AddressRange] = []
   public var speaksHTTP2 = false
   public var tls: TLSClientContext?
   /// Name for SNI and verification; nil: the endpoint's host.
@@ -83,6 +85,8 @@ public struct UpstreamOptions: Sendable {
     self.name = name
     self.endpoints = endpoints
   }
+
+  func allows(resolved address: SocketAddress) -> Bool { !deniedAddresses.contains { $0.contains(address) } }
 }
 
 /// How endpoints are checked actively.

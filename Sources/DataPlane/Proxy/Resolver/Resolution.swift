@@ -59,6 +59,8 @@ public enum ResolveFailureKind: Sendable, Hashable {
   case tooMany
   /// Memory, files: this machine's own trouble.
   case system
+  /// All its addresses are among `UpstreamOptions.deniedAddresses`.
+  case denied
 }
 
 /// A question that got no endpoint.
@@ -78,6 +80,7 @@ public struct ResolveFailure: Error, Sendable, Equatable, CustomStringConvertibl
     case .badName: "\(name) is not a host name"
     case .badAnswer: "the answer for \(name) could not be read"
     case .tooMany: "too many names are being resolved to look up \(name)"
+    case .denied: "\(name) resolves to an address that needs a grant under `admin.permissions`"
     case .system: "resolving \(name) failed on this machine"
     }
   }

@@ -5,6 +5,7 @@ import Config
 import ControlPlane
 import Foundation
 import Gateway
+import Kubernetes
 import Runtime
 
 /// A compiled stage depends on it, so the stage is compiled again when a grant changes.
@@ -14,7 +15,18 @@ struct StageGuard: Hashable, Sendable {
     let grant: Grant
     /// Whether every host name counts as this address, because any name can resolve to it.
     var coversNames: Bool = false
+
+    /// The addresses at which it may be reached from this machine.
+    var ranges: [AddressRange] {
+      guard let bound = StageGuard.literal(listen.host) else { return StageGuard.localRanges }
+      return StageGuard.localRanges + (bound.isUnspecified ? StageGuard.interfaceRanges : StageGuard.ranges(of: [bound]))
+    }
   }
+
+  /// EC2, ECS and EKS serve credentials there (RFC 3927).
+  private static let metadataRanges: [AddressRange] = ["169.254.0.0/16", "fd00:ec2::/32"].compactMap { AddressRange($0) }
+  private static let localRanges: [AddressRange] = ["127.0.0.0/8", "0.0.0.0", "::1", "::"].compactMap { AddressRange($0) }
+  private static let interfaceRanges: [AddressRange] = ranges(of: OwnAddress.all())
 
   /// Nil for a stage that release 0.2.0 deployed. It is reviewed and not restricted.
   var deployer: Deployer?
@@ -24,8 +36,9 @@ struct StageGuard: Hashable, Sendable {
   private let addresses: [Address]
 
   /// - Parameter apis: the deployed APIs of configuration files.
-  init(_ node: CompiledNode, apis: some Sequence<DeployedAPI>) {
-    let configuration: Configuration = node.configuration
+  init(_ node: CompiledNode, apis: some Sequence<DeployedAPI>) { self.init(node.configuration, apis: apis) }
+
+  init(_ configuration: Configuration, apis: some Sequence<DeployedAPI>) {
     account = configuration.executeAPI.account
     var upstreams: Set<String> = []
     for case .pool(let name) in apis.flatMap(\.plans).flatMap(\.backends) { upstreams.insert(name) }
@@ -79,13 +92,26 @@ struct StageGuard: Hashable, Sendable {
     let host: String = Grant.normalized(target.host)
     let literal: SocketAddress? = StageGuard.literal(host)
     if StageGuard.isMetadataService(host, literal) { return GrantUse(.awsCredentials) }
-    let isLocal: Bool = host == "localhost" || host.hasSuffix(".localhost") || literal.map { $0.isLoopback || $0.isUnspecified } == true
+    let isLocal: Bool = host == "localhost" || host.hasSuffix(".localhost")
     let match: Address? = addresses.first { address in
       guard address.listen.port == target.port else { return false }
-      return isLocal || host == address.listen.host
-        || (literal == nil ? address.coversNames : literal == StageGuard.literal(address.listen.host))
+      guard let literal else { return isLocal || host == address.listen.host || address.coversNames }
+      return address.ranges.contains { $0.contains(literal) }
     }
     return match.map { GrantUse($0.grant) }
+  }
+
+  /// The ports of the listeners that the deployer may not call.
+  var restrictedPorts: Set<UInt16> { Set(addresses.filter { !allows(GrantUse($0.grant)) }.map(\.listen.port)) }
+
+  /// What the host name of a backend at this port must not resolve to.
+  func deniedAddresses(port: UInt16) -> [AddressRange] {
+    let listeners: [Address] = addresses.filter { $0.listen.port == port && !allows(GrantUse($0.grant)) }
+    return listeners.flatMap(\.ranges) + (allows(GrantUse(.awsCredentials)) ? [] : StageGuard.metadataRanges)
+  }
+
+  private static func ranges(of addresses: [SocketAddress]) -> [AddressRange] {
+    addresses.compactMap { AddressRange($0, prefixBits: $0.isIPv4 ? 32 : 128) }
   }
 
   /// Also reads the short and numeric forms that the system's resolver accepts, such as `127.1`.
@@ -95,10 +121,9 @@ struct StageGuard: Hashable, Sendable {
     return inet_aton(host, &parsed) == 0 ? nil : SocketAddress(ipv4: UInt32(bigEndian: parsed.s_addr), port: 0)
   }
 
-  /// EC2, ECS and EKS serve credentials in 169.254.0.0/16 (RFC 3927) and fd00:ec2::/32.
   private static func isMetadataService(_ host: String, _ literal: SocketAddress?) -> Bool {
     guard let literal else { return host.prefix { $0 != "." } == "instance-data" }
-    return literal.isIPv4 ? literal.ipv4 >> 16 == 0xa9fe : literal.high >> 32 == 0xfd00_0ec2
+    return metadataRanges.contains { $0.contains(literal) }
   }
 }
 

@@ -25,6 +25,7 @@ struct RevisionCompiler {
     compiler = APICompiler(shared: key.shared, pools: key.pools)
     (compiler.securePools, compiler.authorizers) = (key.securePools, key.authorizers)
     (compiler.services, compiler.isTolerant) = (functions.exclusively { functions.services(for: key.shared) }, node.isTolerant)
+    compiler.restrictedPorts = key.stageGuard?.restrictedPorts ?? []
     compiler.review = stageReview?.blockedOperations
   }
 

@@ -2,6 +2,7 @@
 import APIModel
 import ControlPlane
 import Gateway
+import Runtime
 
 /// An API of a file has one revision. An API of the management API has one for each stage.
 final class ServedAPI: Sendable {
@@ -10,6 +11,16 @@ final class ServedAPI: Sendable {
     let source: APISource
     let key: CompiledAPI.Key
     let compiled: CompiledAPI
+
+    /// What the host names of a deployer's backends must not resolve to.
+    var deniedAddresses: [Backend.Server: Set<AddressRange>] {
+      guard let stageGuard = key.stageGuard else { return [:] }
+      var denied: [Backend.Server: Set<AddressRange>] = [:]
+      for case .server(let server) in compiled.api.plans.flatMap(\.backends) where SocketAddress(host: server.host, port: 0) == nil {
+        denied[server] = Set(stageGuard.deniedAddresses(port: server.port))
+      }
+      return denied
+    }
 
     /// A deployer's stage reserves no names of functions.
     var reservedNames: Set<String> { source.managed == nil ? compiled.functions.reservedNames : [] }
@@ -32,6 +43,7 @@ final class ServedAPI: Sendable {
       let stack: RevisionDigest?
       let region: String?
       let stageGuard: StageGuard?
+      let deniedAddresses: [Backend.Server: Set<AddressRange>]
       let uses: Set<GrantUse>
       let reservedNames: Set<String>
       let localFunctions: Set<ObjectIdentifier>
@@ -77,7 +89,7 @@ final class ServedAPI: Sendable {
     let origins: [Outline.Origin] = parts.map {
       Outline.Origin(
         stack: $0.compiled.resources.stack == nil ? nil : $0.source.digest, region: $0.source.managed?.region,
-        stageGuard: $0.key.stageGuard,
+        stageGuard: $0.key.stageGuard, deniedAddresses: $0.deniedAddresses,
         uses: $0.compiled.uses, reservedNames: $0.reservedNames,
         localFunctions: Set($0.compiled.functions.local.map { ObjectIdentifier($0) }))
     }

@@ -191,9 +191,16 @@ public final class SnapshotCompiler {
     let exports: [Backend.Server?] = [configuration.metrics.cloudWatch?.endpoint.server, configuration.openTelemetry?.endpoint.server]
     try arrangeUpstreams(of: deployments.servers + plain.apis.flatMap(\.servers) + exports.compactMap(\.self))
     let adaptive: Set<Backend.Server> = configuration.executeAPI.isAdaptive ? Set(deployments.servers) : []
+    var denied: [Backend.Server: Set<AddressRange>] = [:]
+    for origin in deployments.entries.flatMap(\.outline.origins) { denied.merge(origin.deniedAddresses) { $0.union($1) } }
     for (server, var upstream) in serverUpstreams {
       upstream.limits.isAdaptive = adaptive.contains(server)
-      upstreams.append(try options(upstream, configuration))
+      var compiled: UpstreamOptions = try options(upstream, configuration)
+      if let ranges = denied[server] {
+        compiled.deniedAddresses = Array(ranges)
+        compiled.fingerprint ^= UInt64(truncatingIfNeeded: ranges.hashValue)
+      }
+      upstreams.append(compiled)
     }
     let apis: HTTPAPISet
     do throws(APIFaults) { apis = try HTTPAPISet(plain.apis, sites: deployments.sites) } catch {

@@ -29,6 +29,8 @@ public struct APICompiler {
   public var isTolerant: Bool = false
   /// For stages of the management APIs: such an operation responds with 500, because AWS deploys routes whose backend does not exist yet.
   public var isManaged: Bool = false
+  /// The ports at which the API must not reach the node itself. See `Backend.Server.isRestricted`.
+  public var restrictedPorts: Set<UInt16> = []
   /// Inspects a compiled stage and returns why operations must not be served, by their names. The empty name stands for all.
   public var review: ((StagePlan, APIDefinition) -> [String: String])?
 

@@ -88,6 +88,7 @@ extension StageCompiler {
     }
     if let pool { return .init(backend: place(.pool(pool)), authority: address.authority, originCount: address.originCount) }
     var server = address.server
+    server.isRestricted = environment.restrictedPorts.contains(server.port) && SocketAddress(host: server.host, port: 0) == nil
     server.skipsVerification = integration.tls?.skipsVerification ?? false
     server.serverName = integration.tls?.serverNameToVerify
     return .init(backend: place(.server(server)), authority: address.authority, originCount: address.originCount)

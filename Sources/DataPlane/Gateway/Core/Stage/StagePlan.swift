@@ -22,6 +22,8 @@ public enum Backend: Hashable, Sendable {
     public var serverName: String?
     /// A PEM file of certificate authorities to use instead of the system's.
     public var trustPath: String?
+    /// Gives it an upstream of its own, apart from routes that may reach more addresses under this name.
+    public var isRestricted: Bool = false
 
     public init(isSecure: Bool, host: String, port: UInt16) {
       self.isSecure = isSecure
@@ -33,7 +35,7 @@ public enum Backend: Hashable, Sendable {
     public var name: String {
       let host = host.contains(":") ? "[\(host)]" : host
       let tls = (serverName.map { " as \($0)" } ?? "") + (skipsVerification ? " unverified" : trustPath == nil ? "" : " with AWS_CA_BUNDLE")
-      return "\(isSecure ? "https" : "http")://\(host):\(port)\(tls)"
+      return "\(isSecure ? "https" : "http")://\(host):\(port)\(tls)\(isRestricted ? " restricted" : "")"
     }
   }
 
