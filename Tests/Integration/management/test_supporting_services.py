@@ -58,6 +58,8 @@ class Services(Case):
         self.s3.put_object(**place, Body=b"code", IfMatch=head["ETag"])
         self.fails("PreconditionFailed", self.s3.put_object, **place, Body=b"late", IfMatch=head["ETag"])
         self.fails("PreconditionFailed", self.s3.put_object, **place, Body=b"late", IfNoneMatch="*")
+        self.fails("InvalidDigest", self.s3.put_object, **place, Body=b"torn", ContentMD5=md5.hexdigest())
+        self.fails("BadDigest", self.s3.put_object_tagging, **place, Tagging={"TagSet": []}, ContentMD5="A" * 22 + "==")
         self.fails("BadDigest", self.s3.put_object, **place, Body=b"torn", ContentMD5=base64.b64encode(md5.digest()).decode())
         head = self.s3.head_object(**place)
         self.assertEqual((head["ETag"], head.get("CacheControl"), head["Metadata"]), (f'"{md5.hexdigest()}"', None, {}))

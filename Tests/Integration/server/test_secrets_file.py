@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 from support.harness import Gateway, binary, wait_until
-from support.secrets_syntax import SYNTAX
+from support.secrets_syntax import OWN_SYNTAX, SYNTAX
 from support.serverless import function, node_settings, template, write
 
 TOKEN = "the-first-admin-token"
@@ -61,6 +61,30 @@ class SecretsFile(unittest.TestCase):
         output = run(gateway, "reload")[1]
         self.assertIn("secrets.env:3:1: this line is ignored", output)
         self.assertNotIn("hidden", output)
+
+    def test_a_comment_is_no_part_of_a_value(self):
+        gateway = self.start("<${V}>")
+        for text, expected in OWN_SYNTAX:
+            (gateway.folder / "secrets.env").write_text(f"{text}ADMIN_TOKEN={TOKEN}\n")
+            self.assertEqual((run(gateway, "reload"), value(gateway)), ((0, "reloaded\n"), f"<{expected}>"), text)
+        set_secrets(gateway, "V=a\u00a0# b\n")
+        self.assertIn("no-break space", run(gateway, "reload")[1])
+
+    def test_a_setting_decides_between_the_file_and_the_environment(self):
+        gateway = Gateway(settings("${V} ${W}"), {"V": "own-value", "COPIED": "a # as systemd reads it"})
+        set_secrets(gateway, "V=filed-value\nW=only\nCOPIED=a # as systemd reads it\n")
+        with gateway:
+            self.assertEqual(value(gateway), "filed-value only")
+            self.assertRegex(gateway.process.output, "value of V; .*node.secrets_precedence")
+            self.assertNotIn("-value", gateway.process.output)
+            for precedence, expected in (("file", "filed-value only"), ("environment", "own-value only")):
+                gateway.config["node"]["secrets_precedence"] = precedence
+                gateway.write(gateway.config)
+                self.assertEqual((run(gateway, "reload"), value(gateway)), ((0, "reloaded\n"), expected))
+            set_secrets(gateway, "W=changed\n")
+            self.assertEqual((run(gateway, "reload", V="own-value")[0], value(gateway)), (0, "own-value changed"))
+            self.crash(gateway)
+            self.assertEqual(value(gateway), "own-value changed")
 
     def test_an_unclosed_quote_is_named_without_its_value(self):
         gateway = self.start()

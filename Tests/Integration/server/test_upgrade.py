@@ -108,6 +108,14 @@ class UpgradeOfDeployments(Upgrade):
         self.assert_has_the_deployments(restore, without="logs")
 
 
+class Defaults(unittest.TestCase):
+    def test_no_documented_default_has_changed(self):
+        """The reference is generated from the table that supplies the defaults, and a unit test keeps it current."""
+        released = {line for file in fixtures.FIXTURES.glob("*/defaults.txt") for line in file.read_text().splitlines()}
+        self.assertTrue(released)
+        self.assertEqual(sorted(released - set(fixtures.defaults())), [], "a change of default is a break; add a setting instead")
+
+
 # Releases share most of their names, and each result takes a process.
 @functools.cache
 def current_commands():

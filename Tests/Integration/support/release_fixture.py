@@ -3,6 +3,7 @@
 cluster/record_release.py records a new release."""
 import base64
 import contextlib
+import functools
 import json
 import re
 import subprocess
@@ -70,9 +71,14 @@ def recorded_requests(gateway, around):
     return sum(point["Sum"] for point in admin_json(gateway, "/", query, fields)["Datapoints"])
 
 
+@functools.cache
+def help_text(*words):
+    return subprocess.run([binary(), *words, "--help"], capture_output=True, text=True, check=True).stdout
+
+
 def command_names(*words):
     """Every command, and every command followed by each of its flags."""
-    text = subprocess.run([binary(), *words, "--help"], capture_output=True, text=True, check=True).stdout
+    text = help_text(*words)
     command, section = " ".join(["tidegate", *words]), None
     yield command
     for line in text.splitlines():
@@ -83,6 +89,19 @@ def command_names(*words):
                 yield from command_names(*words, entry[1].split()[0].rstrip(","))
             elif section and section.endswith("OPTIONS"):
                 yield from (f"{command} {word}" for word in re.split(r"[ ,/]+", entry[1]) if word.startswith("-"))
+
+
+def defaults(reference=ROOT / "docs/reference/configuration.md"):
+    """The default of each flag and configuration key. A key without one may name a value in its description."""
+    for command in (name for name in command_names() if " -" not in name):
+        for entry in re.split(r"\n  (?=[-<])", help_text(*command.split()[1:]))[1:]:
+            if found := re.search(r"(--[\w-]+|<[\w-]+>).*[( ]default: (.*?)\)", " ".join(entry.split())):
+                yield f"{command} {found[1]}: {found[2]}"
+    for section in reference.read_text().split("\n## ")[1:]:
+        for key, default, description in re.findall(r"^\| `(\w+)` \| .*? \| (.*?) \| (.*)$", section, re.MULTILINE):
+            described = re.search(r"[Dd]efaults to (`.*?`|\d+\w*)", description) if default == "none" else None
+            if "required" not in default:
+                yield f"{section.splitlines()[0]}.{key}: {described[1] if described else default}"
 
 
 def admin_path_names(gateway):
@@ -131,7 +150,7 @@ def record(fixture):
         contents = {"time": now, **fill_stores(gateway)}
         wait_until(lambda: recorded_requests(gateway, now) == contents["requests"], "the requests are in the traffic history")
         names = {
-            "commands": command_names(), "admin-paths": admin_path_names(gateway), "metrics": metric_names(gateway),
+            "commands": command_names(), "admin-paths": admin_path_names(gateway), "metrics": metric_names(gateway), "defaults": defaults(),
             "configuration-keys": key_names(json.loads((ROOT / "docs/reference/configuration.schema.json").read_text()))}
         gateway.stop()
         pack(gateway, fixture / "data.tar.gz")
