@@ -48,7 +48,7 @@ class ExitCodes(unittest.TestCase):
 
         config = configuration(upstreams={}, routes={"GET /": {"mock": 200}}, **{"cluster": node("all", [])["cluster"], "cache": {}})
         asking = {"healthcheck": [], "status": [], "top": ["--count", 1], "tail": ["--seconds", 1], "stats": [], "functions": [], "events": [], "schedules": [],
-                  "members": [], "reload": [], "deployments": [], "kubernetes": [],
+                  "members": [], "reload": [], "deployments": [], "kubernetes": [], "resume": [],
                   "purge": ["--all"], "cache inspect": ["http://a/"], "keys list": [], "leave": []}
         with Gateway(config) as gateway:
             for command, more in asking.items():
