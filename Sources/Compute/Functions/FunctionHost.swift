@@ -15,9 +15,10 @@ public final class FunctionHost: Sendable {
     var active: [LocalFunction] = []
   }
 
+  let runtimes: Runtimes
   private let options: FunctionHostOptions
   private let folder: HostFolder
-  /// Its lock also serializes `function`, so that packages are installed once.
+  /// Its lock also serializes `function`.
   private let planner: Locked<LaunchPlanner>
   private let supervisor: Supervisor
   private let registry: Locked<Registry> = Locked(Registry())
@@ -29,7 +30,9 @@ public final class FunctionHost: Sendable {
     let sandbox: Sandbox? = options.isolation == .bubblewrap ? try Sandbox(options) : nil
     self.options = options
     self.folder = folder
-    planner = Locked(LaunchPlanner(options: options, folder: folder, sandbox: sandbox))
+    let planner: LaunchPlanner = LaunchPlanner(options: options, folder: folder, sandbox: sandbox)
+    runtimes = planner.runtimes
+    self.planner = Locked(planner)
     supervisor = try Supervisor(options, launcher: Launcher(folder: folder, cgroup: MemoryCgroup.delegated()))
     supervisor.start()
   }
@@ -40,7 +43,8 @@ public final class FunctionHost: Sendable {
   ///
   /// Equal deployments return the same object while that object is alive.
   public func function(_ deployment: FunctionDeployment) throws(FunctionError) -> LocalFunction {
-    try planner.withLock { (planner) throws(FunctionError) -> LocalFunction in
+    if registry.withLock({ $0.entries[deployment]?.pool == nil }) { runtimes.install(for: deployment.definition) }
+    return try planner.withLock { (planner) throws(FunctionError) -> LocalFunction in
       let known: Entry? = registry.withLock { $0.entries[deployment] }
       if let function = known?.function { return function }
       let pool: FunctionPool

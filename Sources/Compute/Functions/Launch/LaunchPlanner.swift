@@ -35,16 +35,14 @@ struct LaunchPlanner: Sendable {
   private let folder: HostFolder
   private let sandbox: Sandbox?
   private let lambdaPaths: LambdaPaths?
-  private var interpreters: InterpreterFinder
-  private var packages: PythonPackages
+  let runtimes: Runtimes
   /// Warnings are not repeated for each new version of a function.
   private var warnings: Set<String> = []
 
   init(options: FunctionHostOptions, folder: HostFolder, sandbox: Sandbox?) {
     (self.options, self.folder, self.sandbox) = (options, folder, sandbox)
     lambdaPaths = sandbox == nil && options.showsLambdaPaths ? LambdaPaths(searchPath: options.searchPath) : nil
-    interpreters = InterpreterFinder(searchPath: options.searchPath)
-    packages = PythonPackages(toolsFolder: options.toolsFolder ?? options.stateFolder, warn: options.warn)
+    runtimes = Runtimes(options)
   }
 
   mutating func plan(_ deployment: FunctionDeployment) throws(FunctionError) -> LaunchPlan {
@@ -180,7 +178,7 @@ struct LaunchPlanner: Sendable {
 
   private mutating func chooseNode(_ runtime: String, _ draft: inout Draft) throws(FunctionError) -> Interpreter {
     let wanted: String = String(runtime.dropFirst("nodejs".count).prefix { $0.isASCII && $0.isNumber })
-    guard let node = interpreters.find("node" + wanted, .node) ?? interpreters.find("node", .node) ?? interpreters.find("nodejs", .node)
+    guard let node = runtimes.find("node" + wanted, .node) ?? runtimes.find("node", .node) ?? runtimes.find("nodejs", .node)
     else { throw FunctionError("the runtime \(runtime) needs Node.js, but `node` is not on PATH; install it (apt-get install nodejs)") }
     if !wanted.isEmpty && wanted != node.version { warnAboutVersion(draft.definition, "Node.js", node) }
     useNode(node, major: wanted.isEmpty ? node.version : wanted, &draft)
@@ -233,12 +231,12 @@ struct LaunchPlanner: Sendable {
   }
 
   private mutating func choosePython(_ runtime: String, packages: [String], _ draft: inout Draft) throws(FunctionError) -> Interpreter {
-    let wanted: String = String(runtime.dropFirst("python".count).prefix { $0.isASCII && ($0.isNumber || $0 == ".") })
+    let wanted: String = Runtimes.pythonVersion(of: runtime)
     var failure: FunctionError = FunctionError(
       "the runtime \(runtime) needs Python, but `python3` is not on PATH; install it (apt-get install python3 python3-pip)")
     var tried: Set<String> = []
     for name in ["python" + wanted, "python3"] {
-      guard let python = interpreters.find(name, .python), tried.insert(python.executable).inserted else { continue }
+      guard let python = runtimes.find(name, .python), tried.insert(python.executable).inserted else { continue }
       do {
         try usePython(python, installing: packages, &draft)
       } catch {
@@ -260,7 +258,7 @@ struct LaunchPlanner: Sendable {
   }
 
   private mutating func usePython(_ python: Interpreter, installing names: [String], _ draft: inout Draft) throws(FunctionError) {
-    let installed: [String] = try packages.folders(for: python, packages: names)
+    let installed: [String] = try runtimes.folders(for: python, packages: names)
     draft.use(python)
     let folders: [String] = installed.map { draft.layout.showInRuntime($0) } + Set(python.packageFolders.values).sorted()
     if !folders.isEmpty { draft.environment.defaults["PYTHONPATH"] = folders.joined(separator: ":") }
@@ -280,11 +278,11 @@ struct LaunchPlanner: Sendable {
     let isName: Bool = !program.contains("/")
     if !isName && (!program.hasPrefix("/") || draft.layout.locate(program) != nil) { return try ownProgram([program], draft) }
     let name: String = Files.name(program)
-    if name == "node" || name == "nodejs", let node = interpreters.find(program, .node) {
+    if name == "node" || name == "nodejs", let node = runtimes.find(program, .node) {
       useNode(node, major: node.version, &draft)
       return node.executable
     }
-    if name == "python" || name.hasPrefix("python3"), let python = interpreters.find(program, .python) {
+    if name == "python" || name.hasPrefix("python3"), let python = runtimes.find(program, .python) {
       try usePython(python, installing: draft.definition.command.contains("awslambdaric") ? ["awslambdaric", "boto3"] : [], &draft)
       exposePythonModules(python, &draft)
       return python.executable

@@ -1,4 +1,5 @@
 // What a route holds to call a function. It stays valid when the function's code or settings change, so the route is not compiled again.
+import APIModel
 import AWSWire
 import Catalog
 import Proxy
@@ -71,11 +72,7 @@ public final class FunctionHandle: FunctionInvoker {
       countFailure(of: version)
       worker.post { call.start(known, on: $0) }
     } else {
-      registry.preparer(of: target.id.origin).queue.async { [self] in
-        let result: Result<LocalFunction, UnavailableFunction> = registry.prepareForCall(target, version)
-        if case .failure = result { countFailure(of: version) }
-        worker.post { call.start(result, on: $0) }
-      }
+      prepare(version) { result in worker.post { call.start(result, on: $0) } }
     }
     return call
   }
@@ -85,12 +82,22 @@ public final class FunctionHandle: FunctionInvoker {
     if request.mode == .event { return enqueue(request, completion: completion) }
     let version: String = target.version(for: request.qualifier ?? qualifier)
     if case .success(let function)? = target.ready(version) { return function.invoke(request) { completion($0.executed(by: version)) } }
-    registry.preparer(of: target.id.origin).queue.async { [self] in
-      switch registry.prepareForCall(target, version) {
+    prepare(version) { result in
+      switch result {
       case .success(let function): function.invoke(request) { completion($0.executed(by: version)) }
-      case .failure(let error):
-        countFailure(of: version)
-        completion(.rejected(.unavailable(reason: error.description)))
+      case .failure(let error): completion(.rejected(.unavailable(reason: error.description)))
+      }
+    }
+  }
+
+  private func prepare(_ version: String, completion: @escaping @Sendable (Result<LocalFunction, UnavailableFunction>) -> Void) {
+    // A recent failure is returned without another attempt.
+    let function: PackagedFunction? = target.ready(version) == nil ? target.state.withLock { $0.function?.version(version) } : nil
+    registry.installRuntime(of: function) { [self] in
+      registry.preparer(of: target.id.origin).queue.async { [self] in
+        let result: Result<LocalFunction, UnavailableFunction> = registry.prepareForCall(target, version)
+        if case .failure = result { countFailure(of: version) }
+        completion(result)
       }
     }
   }

@@ -35,6 +35,7 @@ public final class FunctionRegistry: Sendable {
   private let catalog: SharedCatalog
   private let host: SharedFunctionHost
   private let state: Locked<State> = Locked(State())
+  private let installer: DispatchQueue = DispatchQueue(label: "runtime-installer")
   private let client: Locked<LambdaClient?> = Locked(nil)
   private let makeClient: @Sendable () -> LambdaClient
   private let onFailure: @Sendable (FunctionID, _ version: String, UnavailableFunction) -> Void
@@ -211,6 +212,15 @@ public final class FunctionRegistry: Sendable {
       prepared[version] = prepare(target, version, waits: false)
     }
     target.state.withLock { [prepared] in ($0.prepared, $0.aliases) = (prepared, before.function?.aliases ?? [:]) }
+  }
+
+  /// Installs a function's runtime in the background. That can take many seconds, which the preparer's queue must not spend waiting.
+  public func installRuntime(of function: PackagedFunction?, then next: @escaping @Sendable () -> Void = {}) {
+    guard let function, function.blockers.isEmpty, Runtimes.mayNeedPip(function.definition) else { return next() }
+    installer.async { [host] in
+      (try? host.start())?.runtimes.install(for: function.definition)
+      next()
+    }
   }
 
   /// Call it on the preparer's queue.

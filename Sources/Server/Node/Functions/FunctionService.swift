@@ -46,6 +46,7 @@ public final class FunctionService {
   let recorder: RequestRecorder
   /// Also gets the functions' output, for CloudWatch Logs. Set it before `start`.
   var collector: LogCollector?
+  private var requestedRuntimes: Set<String> = []
   let observer = DeferredFunctionObserver()
   let callbacks: CallbackEndpoints = CallbackEndpoints()
   let identities: IdentityService = IdentityService()
@@ -246,7 +247,8 @@ public final class FunctionService {
 
   /// Applies a published configuration: its functions get their minimum processes, and replaced ones stop when their calls have ended.
   func activate(_ compiled: CompiledConfiguration) {
-    if registry?.hasHost == true || isDevelopment || !compiled.configuration.admin.deployers.isEmpty {
+    let hasTriggers: Bool = !compiled.configuration.functions.triggers.isEmpty || !compiled.node.stacks.triggers.isEmpty
+    if registry?.hasHost == true || hasTriggers || isDevelopment || !compiled.configuration.admin.deployers.isEmpty {
       openLog(compiled.configuration.functions.log)
     }
     let (node, roles): (CompiledNode, [ExecutionRole]) = (compiled.node, compiled.deployments.resources.roles)
@@ -270,6 +272,20 @@ public final class FunctionService {
     uploaded.use(compiled)
     let filed: [CatalogEntry<FunctionTrigger>] = node.configuration.functions.triggers.map { .init(id: $0.id, origin: .file, value: $0) }
     catalog.update { $0.replaceTriggers(from: { $0.isConfigured && !kept.contains($0) }, with: filed + node.stacks.triggers) }
+    if source.isAdminProtected { installRuntimes(of: node, triggers: filed + node.stacks.triggers) }
+  }
+
+  /// A function without a route is prepared at its first call. If a trigger or a deployer can make that call, pip runs ahead of it.
+  private func installRuntimes(of node: CompiledNode, triggers: [CatalogEntry<FunctionTrigger>]) {
+    let triggered: Set<String> = Set(triggers.filter { $0.value.isActive }.map { $0.value.function })
+    for entry in node.functions.entries + node.stacks.functions {
+      guard let runtime = entry.value.current.definition.runtime, !requestedRuntimes.contains(runtime) else { continue }
+      let isGranted: Bool =
+        !isDevelopment && node.configuration.access.deployers.values.contains { $0.allows(GrantUse(.functions, entry.id)) }
+      guard entry.value.current.blockers.isEmpty, isGranted || triggered.contains(entry.id) else { continue }
+      requestedRuntimes.insert(runtime)
+      registry?.installRuntime(of: entry.value.current)
+    }
   }
 
   /// The code of the configuration's functions, including the workers that a refused stack keeps.

@@ -1,0 +1,37 @@
+// The interpreters of this machine, and the packages that the node has installed for them.
+import APIModel
+import Runtime
+
+/// Its methods block. They have locks of their own, so that pip holds up only the functions that need Python.
+final class Runtimes: Sendable {
+  private let interpreters: Locked<InterpreterFinder>
+  private let packages: Locked<PythonPackages>
+
+  init(_ options: FunctionHostOptions) {
+    interpreters = Locked(InterpreterFinder(searchPath: options.searchPath))
+    packages = Locked(PythonPackages(toolsFolder: options.toolsFolder ?? options.stateFolder, warn: options.warn))
+  }
+
+  func find(_ name: String, _ language: Interpreter.Language) -> Interpreter? { interpreters.withLock { $0.find(name, language) } }
+
+  func folders(for python: Interpreter, packages names: [String]) throws(FunctionError) -> [String] {
+    try packages.withLock { (packages) throws(FunctionError) -> [String] in try packages.folders(for: python, packages: names) }
+  }
+
+  static func pythonVersion(of runtime: String) -> String {
+    String(runtime.dropFirst("python".count).prefix { $0.isASCII && ($0.isNumber || $0 == ".") })
+  }
+
+  static func mayNeedPip(_ function: FunctionDefinition) -> Bool {
+    function.command.isEmpty && function.runtime?.hasPrefix("python3") == true
+  }
+
+  /// Does the slow part of a function's plan ahead of it. A failure is remembered, and the plan reports it.
+  func install(for function: FunctionDefinition) {
+    guard Runtimes.mayNeedPip(function), let runtime = function.runtime else { return }
+    let needed: [String] = function.isWebServer ? ["boto3"] : ["awslambdaric", "boto3"]
+    for name in ["python" + Runtimes.pythonVersion(of: runtime), "python3"] {
+      if let python = find(name, .python), (try? folders(for: python, packages: needed)) != nil { return }
+    }
+  }
+}
