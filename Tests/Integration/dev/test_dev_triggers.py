@@ -4,8 +4,8 @@ import re
 import subprocess
 from datetime import UTC, datetime, timedelta
 
-from support.event_sources import Puppet
-from support.harness import ROOT, wait_until
+from support.event_sources import Puppet, failures
+from support.harness import ROOT, Process, binary, wait_until
 from support.serverless import Project, function
 from test_dev_resources import PROBE, Case, project, resource
 
@@ -50,6 +50,19 @@ class Workers(Case):
                           puppet.wait("shop")[0]["detail-type"]], ["wanted.png", "wanted", "wanted", "wanted"])
         self.assertEqual([len(events) for events in puppet.events.values()], [1] * 4)
         self.assertNotRegex(dev.process.output, "missing:|not supported|the trigger|cannot create|sends no events")
+
+    def test_a_reported_message_is_failed_in_the_terminal_and_in_tail(self):
+        puppet = self.enterContext(Puppet())
+        puppet.behavior[queue := "arn:aws:sqs:us-east-1:000000000000:jobs"] = lambda event: failures(event["Records"])
+        events = {"In": {"Type": "SQS", "Properties": {"Queue": ref("Jobs.Arn"), "FunctionResponseTypes": ["ReportBatchItemFailures"]}}}
+        files = project(Worker=function(Events=events), Jobs=resource("SQS::Queue", QueueName="jobs"))
+        dev = self.serve({**files, "src/index.js": puppet.code})
+        tail = Process([binary(), "tail", "--status", "errors"], self.folder)
+        self.addCleanup(tail.kill)
+        wait_until(lambda: tail.require_alive() or "Waiting for requests" in tail.output, "tail follows", 60)
+        self.probe("aws('sqs').send_message(QueueUrl=env['Jobs'], MessageBody='1')")
+        failed = f"failed: .*{puppet.wait(queue)[0]['Records'][0]['messageId']}"
+        wait_until(lambda: re.search("ERROR .*" + failed, dev.process.output) and re.search("500 .*" + failed, tail.output), "printed", 60)
 
     def test_sam_events(self):
         self.check(project(Worker=function(Events=sam_events()), **sources()))

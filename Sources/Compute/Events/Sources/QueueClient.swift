@@ -56,16 +56,19 @@ struct QueueClient: Sendable {
     let entries: [JSONValue] = retries.next.enumerated().map { settings.merging(["Id": .string("\($0)"), "ReceiptHandle": .string($1)]) }
     service.call(action, ["Entries": .array(entries)]) { result in
       var rest: EntryRetries = retries
+      var requestedDelay: Duration = .zero
       switch result {
       case .success(let response): rest.note(failed: response[at: "Failed"].elements.compactMap { EntryRetries.FailedEntry(json: $0) })
       case .failure(let error):
         let failure: ServiceCaller.Failure? = error as? ServiceCaller.Failure
+        requestedDelay = failure?.retryAfter ?? .zero
         rest.note(error: "\(error)", isTransient: failure?.isTransient == true || failure?.response?.code.contains("Throttl") == true)
       }
       let isCutShort: Bool = source.signal.isStopped && rest.failures >= QueueClient.failuresAfterStopMax
       if rest.next.isEmpty || isCutShort { return end(rest) }
       // The jitter spreads the batches that were throttled together.
-      SourceThreads.after(rest.delay * Double.random(in: 0.75...1.25)) { [rest] in change(action, rest, settings, end) }
+      let delay: Duration = max(rest.delay * Double.random(in: 0.75...1.25), requestedDelay)
+      SourceThreads.after(delay) { [rest] in change(action, rest, settings, end) }
     }
   }
 }

@@ -108,7 +108,10 @@ struct FunctionPage {
     reports.states.items("sources").filter { $0[text: "id"] == trigger.id }.map { poller in
       let backlog: Markup = poller[at: "backlog"].isNull ? "" : ", \(poller[shown: "backlog"]) waiting"
       let style: String = poller[text: "result"]?.hasPrefix("PROBLEM") == true ? "bad" : "dim"
-      return "<div class=\"\(style)\">\(poller[shown: "node"]): \(poller[shown: "result"])\(backlog)</div>"
+      let failure: Markup =
+        "<div class=\"bad\">\(poller[shown: "failed"]) failed deliveries. The latest: \(poller[shown: "last_failure"])</div>"
+      let failures: Markup = poller[at: "last_failure"].isNull ? "" : failure
+      return "<div class=\"\(style)\">\(poller[shown: "node"]): \(poller[shown: "result"])\(backlog)</div>\(failures)"
     }
   }
 

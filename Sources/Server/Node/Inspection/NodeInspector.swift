@@ -105,7 +105,8 @@ final class NodeInspector: Inspector {
     let sources: [JSONValue] = server.controlPlane.sources.statuses().sorted { $0.key < $1.key }.map { id, status in
       [
         "id": .string(id), "result": .string(mask?.text(status.lastResult) ?? status.lastResult),
-        "backlog": status.backlog.map { JSONValue($0) } ?? .null,
+        "backlog": status.backlog.map { JSONValue($0) } ?? .null, "failed": JSONValue(status.counts[.failed] ?? 0),
+        "last_failure": status.lastFailure.map { .string($0.summary) } ?? .null,
       ]
     }
     return ["functions": .array(functions.states(mask: mask)), "sources": .array(sources)]
