@@ -65,6 +65,44 @@ class Files(unittest.TestCase):
         self.accepted(validated(parameters=[PARAMETER | {"comment": "a"}, {"name": "page"}]), "has no location")
         self.accepted(validated(requestBody={"content": {"application/json": {"schema": {"requird": ["id"]}}}}), "checks nothing")
 
+    def test_a_misspelled_media_type_of_a_validated_body(self):
+        def body(*types):
+            return {"content": dict.fromkeys(types, CONTENT["application/json"])}
+        wrong = ["application/jsno", "aplication/json", "application-json", "application/ json", "application/hal+jsn", "default"]
+        self.assertEqual(len(report(validated(requestBody=body(*wrong)))["errors"]), len(wrong))
+        self.accepted(validated(False, requestBody=body(*wrong)))
+        self.accepted(validated(requestBody=body("Application/JSON; charset=utf-8", "application/ld+json", "application/bson", "text/xml")))
+        self.accepted(validated(requestBody=body("*/*")), "compared literally")
+        self.refused(method(RequestModels={"application/jsn": {"Ref": "Order"}}), "did you mean")
+
+    def test_a_broken_reference_is_an_error_only_where_a_validator_needs_it(self):
+        def body(schema):
+            return {"requestBody": {"content": {"application/json": {"schema": schema}}}}
+        home = "#/components/schemas/"
+        models = {"components": {"schemas": {"Order": {"type": "object"}, "List": {"items": {"$ref": home + "Gone"}}}}}
+        for members in (body({"$ref": home + "Ordre"}), body({"ref": home + "Order"}), body({"items": {"$reff": home + "Order"}}),
+                        body({"$ref": home + "List"}), {"requestBody": {"$ref": "#/components/requestBodies/Gone"}},
+                        {"requestBody": {"$rfe": "#/a"}}, {"requestBody": {"content": {"application/json": {"$ref": home + "Order"}}}},
+                        {"parameters": [{"$ref": "#/components/parameters/Gone"}]}):
+            self.refused(validated(**members) | models, "would not be validated")
+            self.accepted(validated(False, **members) | models)
+        self.accepted(validated(**body({"properties": {"ref": {"$ref": home + "Order"}}})) | models, "Gone")
+        self.refused(validated(**{X + "request-validator": "al"}), "would not be validated")
+
+    def test_slips_in_the_body_parameter_of_swagger(self):
+        for member, consumes, cause in [({"schema": {"$ref": "#/definitions/Gone"}}, [], "Gone"), ({"schema": {}}, ["json"], '"json"'),
+                                        ({"shema": {"type": "object"}}, [], "shema")]:
+            content = validated(parameters=[{"name": "order", "in": "body", **member}], consumes=consumes)
+            self.refused({"swagger": "2.0"} | {name: value for name, value in content.items() if name != "openapi"}, cause)
+
+    def test_a_policy_for_a_role_outside_the_template(self):
+        def attaching(**changes):
+            statement = {"Effect": "Deny", "Action": "execute-api:Invoke", "Resource": "*"} | changes
+            return changed(method(), "Resources.Limit", resource("IAM::Policy", Roles=["other"], PolicyDocument={"Statement": [statement]}))
+        self.assertIn("outside this stack", str(report(attaching())["unsupported"]))
+        self.accepted(attaching(Effect="Allow"), "outside this stack")
+        self.assertNotIn("outside this stack", str(report(attaching(Action="s3:GetObject"))))
+
     def test_a_slip_in_a_validated_method_resource(self):
         for properties, cause in [
                 ({"RequestParameters": {"method.request.query.q": True}}, "does not have the form"),
@@ -94,6 +132,15 @@ class Uploads(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.gateway = cls.enterClassContext(Gateway(settings()))
+
+    def test_a_method_with_a_misspelled_media_type_is_not_deployed(self):
+        rest = client(self.gateway)
+        api = rest.import_rest_api(body=json.dumps(validated()))["id"]
+        place = next(item["id"] for item in rest.get_resources(restApiId=api)["items"] if "resourceMethods" in item)
+        rest.update_method(restApiId=api, resourceId=place, httpMethod="POST",
+                           patchOperations=[{"op": "add", "path": "/requestModels/application~1jsno", "value": "Empty"}])
+        with self.assertRaisesRegex(ClientError, "application/jsno"):
+            rest.create_deployment(restApiId=api)
 
     def test_each_import_refuses_a_denial_that_matches_nothing(self):
         rest, http, body = client(self.gateway), client(self.gateway, "apigatewayv2"), json.dumps(denying(Action="execute-api:Invoek"))

@@ -10,6 +10,9 @@ extension DefinitionImporter {
     let names: [String] = [node.pointer.tokens.last, suggestion].compactMap { $0 }
     let isValidated: Bool = names.contains { validatedNames.contains($0) && Self.demandsSomething($0, node.value) }
     let isProtection: Bool = isValidated || names.contains { hidesProtection($0, node.value) } || isUnknownEndpointType(node)
+    if !isProtection, names.contains("$ref") {
+      return brokenReferences.append(BrokenReference(node: node, message: message, suggestion: suggestion))
+    }
     guard isProtection, !options.isStored else { return warn(node, message + "; it is ignored", suggestion: suggestion) }
     refuse(node, message + ", and ignoring it could leave routes open", suggestion: suggestion)
   }

@@ -24,6 +24,9 @@ extension DefinitionImporter {
       }
     }
     if operation.requestValidator != nil { missing += unknown }
+    if validator?.validatesBody == true {
+      checkMediaTypes(operation.requestModels.names, at: fields["requestBody"] ?? fields["consumes"] ?? node)
+    }
     descriptive { $0.readResponses(fields, &operation) }
     readSecurity(fields, place, &operation)
     if let integration = fields[AWSExtension.integration], integration.value != .object([]) {
@@ -48,7 +51,9 @@ extension DefinitionImporter {
       operation.requestValidator = name
     } else {
       let near = nearest(name) { $0.definition.requestValidators.names }
-      fail(node, "there is no request validator \"\(Shown.text(name))\" in \(AWSExtension.requestValidators)", suggestion: near)
+      let message: String = "there is no request validator \"\(Shown.text(name))\" in \(AWSExtension.requestValidators)"
+      let isMisspelled: Bool = near.map { hidesProtection(AWSExtension.requestValidator, .string($0)) } ?? false
+      if isMisspelled { reportLostValidation(node, message, suggestion: near) } else { fail(node, message, suggestion: near) }
     }
   }
 
@@ -61,9 +66,16 @@ extension DefinitionImporter {
     for (list, isOwn) in [(shared, false), (own, true)] {
       var seen: Set<String> = []
       let isChecked: Bool = definition.requestValidators[operation.requestValidator ?? ""]?.validatesParameters == true
+      let checksBody: Bool = format.isSwagger && definition.requestValidators[operation.requestValidator ?? ""]?.validatesBody == true
       for element in validating(isChecked ? ["parameters"] : [], { $0.elements(list, "the parameters") }) {
+        // A parameter without a location is a reference, which may stand for a required parameter or for the body.
+        if isChecked || checksBody, element.value["in"] == nil { validatedParts.insert(element.pointer) }
         guard let node = resolved(element, "parameter") else { continue }
-        let names: Set<String> = isChecked && node.value["in"] != "path" ? ["required"] : []
+        var names: Set<String> = isChecked && node.value["in"] != "path" ? ["required"] : []
+        if checksBody, node.value["in"] == "body" {
+          validatedParts.insert(node.pointer)
+          names.insert("schema")
+        }
         guard let parameter = validating(names, { $0.fields(node, .parameter) }) else { continue }
         // A required parameter that cannot be read would not be demanded.
         let wasTolerant: Bool = isTolerant
@@ -141,7 +153,9 @@ extension DefinitionImporter {
 
   private mutating func readRequestBody(_ node: DocumentNode, _ operation: inout APIDefinition.Operation) {
     guard !format.isSwagger else { return warn(node, "Swagger 2.0 has no requestBody; it is ignored") }
-    guard let body = resolved(node, "request body"), let fields = fields(body, .requestBody) else { return }
+    let body: DocumentNode? = resolved(node, "request body")
+    if validatedNames.contains("requestBody") { validatedParts.insert((body ?? node).pointer) }
+    guard let body, let fields = fields(body, .requestBody) else { return }
     operation.requestModels = models(fields["content"])
   }
 

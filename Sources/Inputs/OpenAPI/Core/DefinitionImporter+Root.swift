@@ -49,8 +49,10 @@ extension DefinitionImporter {
     }
     descriptive { $0.readAdoptedModels() }
     checkModelCycles()
-    checkIdleModels()
+    let validated: Set<String> = validatedModels
+    checkIdleModels(beside: validated)
     tolerating { $0.readGatewayResponses(fields[AWSExtension.gatewayResponses]) }
+    reportBrokenReferences(validatedModels: validated)
     attributeMissingValues()
     if let policy = fields[AWSExtension.policy] {
       protections.append((.resourcePolicy, "", policy.pointer))

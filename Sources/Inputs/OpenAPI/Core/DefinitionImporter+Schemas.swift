@@ -6,7 +6,7 @@ import Runtime
 
 extension DefinitionImporter {
   /// Where the document has its models.
-  private var home: [String] { format.isSwagger ? ["definitions"] : ["components", "schemas"] }
+  var home: [String] { format.isSwagger ? ["definitions"] : ["components", "schemas"] }
 
   mutating func readModels(_ node: DocumentNode?) {
     guard let node else { return }
@@ -182,7 +182,8 @@ extension DefinitionImporter {
     case (.reference, _): return reference(node, root: root)
     case (.named, .object(let members)) where node.value["$ref"]?.stringValue != nil:
       let place = DocumentNode(value: node.value["$ref"] ?? .null, pointer: node.pointer.appending("$ref"))
-      fail(place, "\"\(name)\" lists schemas by name and cannot be a reference")
+      // Documents that AWS imports have this mistake, so it stays a warning under a validator.
+      if !recordMissing(place) { warn(place, "\"\(name)\" lists schemas by name and cannot be a reference; it is ignored") }
       let rest = DocumentNode(value: .object(members.filter { $0.name != "$ref" }), pointer: node.pointer)
       return keyword(name, rest, root: root, depth: depth)
     case (.named, .object(let members)):
@@ -214,6 +215,9 @@ extension DefinitionImporter {
       return nil
     case (_, .array) where name != "required" && NearMiss.nearest(to: name, among: ["required"]) != nil:
       warn(node, "\"\(Shown.text(name))\" is not a keyword of JSON Schema and checks nothing", suggestion: "required")
+      return node.value
+    case (_, .string) where DefinitionImporter.resemblesReference(name):
+      ignore(node, "\"\(Shown.text(name))\" is not a keyword of JSON Schema", suggestion: "$ref")
       return node.value
     case (_, .string(let text)):
       let isBound = name.hasPrefix("min") || name.hasPrefix("max") || name.hasPrefix("exclusiveM") || name == "multipleOf"
@@ -280,14 +284,7 @@ extension DefinitionImporter {
   }
 
   /// Tells of the first fault in models that no validator asks for; those that one does are compiled when they are deployed.
-  mutating func checkIdleModels() {
-    let operations = definition.resources.flatMap { $0.methods.map(\.operation) } + definition.routes.map(\.operation)
-    let validating = operations.filter { $0.requestValidator.flatMap { definition.requestValidators[$0] }?.validatesBody ?? false }
-    var (open, used) = (validating.flatMap { $0.requestModels.map(\.value) }, Set<String>())
-    while let name = open.popLast() {
-      guard used.insert(name).inserted, let model = definition.models[name] else { continue }
-      open += SchemaReferences.models(in: model.schema)
-    }
+  mutating func checkIdleModels(beside used: Set<String>) {
     let idle = definition.models.names.filter { !used.contains($0) }
     if idle.isEmpty || findings.count(.error) > 0 { return }
     var registry = SchemaRegistry()

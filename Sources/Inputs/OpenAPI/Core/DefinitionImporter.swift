@@ -33,6 +33,10 @@ struct DefinitionImporter {
   var isTolerant: Bool = false
   /// The members of the object being read that a request validator depends on.
   var validatedNames: Set<String> = []
+  /// The request bodies and parameters that a validator checks.
+  var validatedParts: Set<DocumentPointer> = []
+  /// They are reported last, when it is known which models the validators use.
+  var brokenReferences: [BrokenReference] = []
   /// The missing values that the part being read depends on.
   var missing: [String] = []
   /// The missing values of each security scheme.
