@@ -44,7 +44,8 @@ public final class RecordDatabase: @unchecked Sendable {
 
   /// Opens the database of a folder, or makes one.
   /// - Parameter hasLargeValues: puts large values into files of their own, which compactions delete but never copy.
-  public init(folder: String, _ opening: Opening = .lenient, hasLargeValues: Bool = false) throws(DiskFault) {
+  /// - Parameter bufferBytes: how much is written before it moves from memory and the write-ahead log into a table file.
+  public init(folder: String, _ opening: Opening = .lenient, hasLargeValues: Bool = false, bufferBytes: Int = 8 << 20) throws(DiskFault) {
     let options = rocksdb_options_create()!
     let reading = rocksdb_readoptions_create()!
     let (writing, writingSoon) = (rocksdb_writeoptions_create()!, rocksdb_writeoptions_create()!)
@@ -57,7 +58,7 @@ public final class RecordDatabase: @unchecked Sendable {
     let recovery = opening == .strict ? rocksdb_tolerate_corrupted_tail_records_recovery : rocksdb_point_in_time_recovery
     rocksdb_options_set_wal_recovery_mode(options, Int32(recovery))
     rocksdb_options_set_compression(options, Int32(rocksdb_lz4_compression))
-    rocksdb_options_set_write_buffer_size(options, hasLargeValues ? 2 << 20 : 8 << 20)
+    rocksdb_options_set_write_buffer_size(options, bufferBytes)
     rocksdb_options_set_enable_blob_files(options, hasLargeValues ? 1 : 0)
     rocksdb_options_set_min_blob_size(options, 64 << 10)
     rocksdb_options_set_blob_file_size(options, 64 << 10)

@@ -16,10 +16,12 @@ public final class SealedDatabase: Sendable {
     public let markerKey: [UInt8]
     let opening: RecordDatabase.Opening
     var hasLargeValues: Bool = false
+    /// Small, because each backup replays the write-ahead log.
+    var bufferBytes: Int = 2 << 20
 
     public static let definitions: Store = Store(name: "definitions", markerKey: Array("ledger".utf8), opening: .lenient)
     public static let controlPlane: Store = Store(name: "control-plane", markerKey: StoredFormat.formatKey, opening: .strict)
-    public static let events: Store = Store(name: "events", markerKey: StoredFormat.formatKey, opening: .strict)
+    public static let events: Store = Store(name: "events", markerKey: StoredFormat.formatKey, opening: .strict, bufferBytes: 8 << 20)
     public static let uploads: Store = Store(name: "uploads", markerKey: StoredFormat.formatKey, opening: .strict, hasLargeValues: true)
   }
 
@@ -64,7 +66,8 @@ public final class SealedDatabase: Sendable {
 
   /// Opens the database or creates it. `DatabaseConversion` must have brought an existing one into the form of `keys`.
   public init(_ store: Store, folder: String, keys: StorageKeys, readOnly: Bool = false) throws(DiskFault) {
-    let database = try RecordDatabase(folder: folder, readOnly ? .readOnly : store.opening, hasLargeValues: store.hasLargeValues)
+    let database = try RecordDatabase(
+      folder: folder, readOnly ? .readOnly : store.opening, hasLargeValues: store.hasLargeValues, bufferBytes: store.bufferBytes)
     if try Marker(store, in: database).forms != [keys.form] {
       guard try database.keys().isEmpty else { throw DiskFault(.io, "it does not match node.storage_keys; restart the node") }
       if !readOnly { try Marker(forms: [keys.form], content: []).write(to: database, of: store) }
