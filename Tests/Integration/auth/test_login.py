@@ -373,7 +373,15 @@ class Nodes(LoginTestCase):
         fixture = (ROOT / "Tests/Vectors/formats/logouts-1").read_text()
         self.gateway = self.enterContext(node_with(self.settings(), {"var/logouts": fixture}, self.clock.environment))
         self.user().get("/oauth2/logout")
-        self.assertLess(set(fixture.splitlines()), set((self.gateway.folder / "var/logouts").read_text().splitlines()))
+        path = self.gateway.folder / "var/logouts"
+        self.assertLess(set(fixture.splitlines()), set(path.read_text().splitlines()))
+        # A later logout only appends, and holds after a restart.
+        inode, user = path.stat().st_ino, self.user()
+        user.copy().get("/oauth2/logout")
+        self.assertEqual(path.stat().st_ino, inode)
+        self.gateway.stop()
+        self.gateway.start()
+        self.assertEqual(user.get("/").status, 401)
 
     def test_two_nodes_share_logins_refreshes_and_logouts(self):
         addresses = [loopback(free_port()) for _ in "ab"]

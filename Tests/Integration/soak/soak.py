@@ -18,7 +18,7 @@ from support.harness import ROOT, binary
 
 # The record store keeps about so many entries of its log (ReplicationSettings.trailEntries).
 LOG_ENTRIES = 4096
-LOG_WRITERS = ("stream", "deploy_api", "stream", "deploy_stack", "stream", "aws_key")
+LOG_WRITERS = ("deploy_api", "deploy_stack", "reload", "aws_key", "stream")
 # The nodes' databases are counted so often in a run.
 COUNTS = 40
 
@@ -38,13 +38,16 @@ class Run:
         """Starts every service on every node, and fills the record store's log, whose size decides the cost of a backup."""
         for site in self.sites:
             for turn, name in itertools.product(range(site.size), KINDS):
-                self.write(run_batch(site, name, turn))
+                self.write(run_batch(site, name, turn, repeats_max=3))
         deadline = time.monotonic() + seconds_max
         for turn in itertools.count():
             filling = [site for site in self.sites if site.probe.stored()["log entries"] < LOG_ENTRIES * site.size]
             if not filling or time.monotonic() > deadline:
                 return
-            for site, name in itertools.product(filling, LOG_WRITERS):
+            # Each record's checkpoint is an entry. The last of the kinds waits for them.
+            for site in filling:
+                site.backend.append([site.name() for _ in range(400)])
+            for name, site in itertools.product(LOG_WRITERS, filling):
                 self.write(run_batch(site, name, turn))
 
     def cpu(self):
@@ -59,7 +62,7 @@ class Run:
             if time.monotonic() >= count_due:
                 count_due += seconds / COUNTS
                 self.count()
-            self.rest(max(2, began + (self.cpu() - cpu) / self.cores - time.monotonic()))
+            self.rest(max(3, began + (self.cpu() - cpu) / self.cores - time.monotonic()))
             if time.monotonic() - self.began >= seconds:
                 return self.write({"kind": "end"})
 
@@ -91,7 +94,7 @@ def soak(options):
         run = Run(sites, stack.enter_context(options.samples.open("w")), options.cores)
         print(f"soak: warming up; the samples go to {options.samples}", flush=True)
         try:
-            run.warm_up(60 * options.minutes / 20)
+            run.warm_up(60 * options.minutes / 10)
             print(f"soak: measuring for {options.minutes:g} minutes from {time.strftime('%T')}", flush=True)
             run.repeat(60 * options.minutes)
         except OSError as error:

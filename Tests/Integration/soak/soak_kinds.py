@@ -35,7 +35,7 @@ def body(response):
     return response.body.decode() if response.status == 200 else response.status
 
 
-@kind(30, GROUP)
+@kind(15, GROUP)
 def plain(site, node):
     with node.wire(timeout=DEADLINE) as wire:
         for _ in range(GROUP):
@@ -43,7 +43,7 @@ def plain(site, node):
             check(body(wire.request("POST", target, body=b"x" * 1000)), target)
 
 
-@kind(18, GROUP)
+@kind(9, GROUP)
 def cached(site, node):
     """New entries, which soon evict others, and hits. The backend never sends the same body twice."""
     def has_hits():
@@ -57,7 +57,7 @@ def cached(site, node):
             wait_until(has_hits, "responses come from the cache", DEADLINE)
 
 
-@kind(6, 3 * GROUP)
+@kind(3, 3 * GROUP)
 def authorized(site, node):
     """A new token for each of two authorizers, and an API key with a quota."""
     token = site.provider.token(sub=site.name(), exp=int(time.time()) + DEADLINE)
@@ -69,7 +69,7 @@ def authorized(site, node):
                 check(body(wire.request("GET", target, fields)), target)
 
 
-@kind(30)
+@kind(15)
 def websocket(site, node):
     with Socket(node.port(), host="chat.test") as socket:
         check(socket.response.status, 101)
@@ -79,7 +79,7 @@ def websocket(site, node):
         check(socket.close(), 1000)
 
 
-@kind(12)
+@kind(9)
 def login(site, node):
     user, name = User(site.provider, node), site.name()
     check(user.log_in("/login", sub=name).get("location"), "/login")
@@ -90,7 +90,7 @@ def login(site, node):
     site.provider.grants.clear()
 
 
-@kind(9, GROUP)
+@kind(6, GROUP)
 def function_route(site, node):
     with node.wire(timeout=DEADLINE) as wire:
         for name in names(site):
@@ -101,7 +101,7 @@ def names(site, count=GROUP):
     return [site.name() for _ in range(count)]
 
 
-@kind(45)
+@kind(24)
 def synchronous(site, node):
     event = {"echo": site.name()}
     check(json.load(site.aws(node, "lambda").invoke(FunctionName="worker", Payload=json.dumps(event))["Payload"]), event)
@@ -112,22 +112,22 @@ def call_later(site, node, function_name, name):
     check(response["StatusCode"], 202)
 
 
-@kind(3, GROUP)
+@kind(1, GROUP)
 def asynchronous(site, node):
     site.backend.expect(names(site), lambda names: [call_later(site, node, "worker", name) for name in names])
 
 
-@kind(1, 3 * GROUP)
-def queue(site, _):
-    site.backend.expect(names(site, 3 * GROUP), site.backend.enqueue)
-
-
 @kind(1, 2 * GROUP)
+def queue(site, _):
+    site.backend.expect(names(site, 2 * GROUP), site.backend.enqueue)
+
+
+@kind(1, GROUP)
 def stream(site, _):
-    site.backend.expect(names(site, 2 * GROUP), site.backend.append)
+    site.backend.expect(names(site), site.backend.append)
 
 
-@kind(2)
+@kind(1)
 def deploy_api(site, node):
     aws, name = site.aws(node, "apigateway"), site.name()
     api = mock_api(aws, name, name)["restApiId"]
@@ -190,7 +190,7 @@ def deploy_stack(site, node):
     check(wait_until(settled, "the stack is deleted", DEADLINE)["StackStatus"], "GONE")
 
 
-@kind(2)
+@kind(1)
 def reload(site, _):
     """Of every node, with a new revision of a document, and a plain route that replaces the previous reload's."""
     name = site.name()
@@ -219,7 +219,7 @@ def admin_key(site, node):
     has_status(second, 403)
 
 
-@kind(3)
+@kind(2)
 def aws_key(site, node):
     aws = site.aws(node, "apigateway")
     key = aws.create_api_key(name=site.name(), enabled=True)["id"]

@@ -1,9 +1,12 @@
 """Compares the tenths of a soak test's samples, and decides whether anything has grown."""
 import json
+import math
 import statistics
 
 MIB = 1 << 20
 COST_RATIO_MAX = 1.15
+# Among some forty ratios, chance alone puts one more than two standard errors from 1.
+NOISE_IN_STANDARD_ERRORS = 3
 # With fewer batches of a kind in a tenth, its costs are noise.
 BATCHES_MIN = 4
 # What a level may gain between the middle and the end: a share of its value, and an amount for each node.
@@ -25,28 +28,53 @@ def shown(name, value):
     return f"{value / MIB:.1f}M" if name in ("memory", "heap", "disk") else f"{value:.0f}"
 
 
-def cost(samples, name):
-    return typical(each[name] / each["operations"] for each in samples)
+def costs(tenth, kind, name):
+    """Of one operation in each batch, without the nodes' background work: a busy machine would add more of that."""
+    idle = [each[name] / each["seconds"] for each in tenth if each["kind"] == "idle"]
+    background = typical(idle) if idle and kind != "idle" else 0
+    return [max(1e-9, each[name] - background * each["seconds"]) / each["operations"] for each in tenth if each["kind"] == kind]
 
 
-def compare_kinds(first, last):
-    """Prints a line for each kind, and yields what has grown."""
-    slowdown = typical(each["reference"] for each in last) / typical(each["reference"] for each in first)
-    print(f"First and last tenth. The reference workload took {slowdown:.2f} times as long; `adjusted` is divided by that.")
-    print(f"{'kind':17}{'operations':>13}{'CPU ms each':>19} ratio adjusted allocations" + "".join(f"{name:>16}" for name in SHOWN))
-    for kind in dict.fromkeys(each["kind"] for each in first + last if "counts" not in each):
-        early, late = both = [[each for each in tenth if each["kind"] == kind] for tenth in (first, last)]
-        if not early or not late:
-            continue
-        cpu, allocations = (cost(late, name) / max(cost(early, name), 1e-9) for name in ("cpu", "allocations"))
-        operations = " ".join(f"{sum(each['operations'] for each in part):6.0f}" for part in both)
-        levels = [" ".join(shown(name, typical(each["levels"][name] for each in part)) for part in both) for name in SHOWN]
-        print(f"{kind:17}{operations} {1000 * cost(early, 'cpu'):9.3f}{1000 * cost(late, 'cpu'):9.3f}{cpu:6.2f}{cpu / slowdown:9.2f}"
-              f"{allocations:12.2f}" + "".join(f"{each:>16}" for each in levels))
-        if min(map(len, both)) < BATCHES_MIN:
+def adjusted_costs(tenth, kind):
+    """The CPU in units of the reference workload, as it ran around each batch."""
+    references = [typical(other["reference"] for other in tenth[max(0, index - 3):index + 5])
+                  for index, each in enumerate(tenth) if each["kind"] == kind]
+    return [cpu / reference for cpu, reference in zip(costs(tenth, kind, "cpu"), references)]
+
+
+def ratio(early, late):
+    return typical(late) / typical(early)
+
+
+def noise(*parts):
+    """How far from 1 the scatter of the batches can put a ratio."""
+    variance = sum(statistics.pvariance(part) / statistics.fmean(part) ** 2 / max(1, len(part) - 1) for part in parts)
+    return NOISE_IN_STANDARD_ERRORS * math.sqrt(variance)
+
+
+def compare_kinds(*tenths):
+    """Prints a line for each kind with the first and the last tenth, and yields what has grown."""
+    slowdown = ratio(*([each["reference"] for each in tenth] for tenth in tenths))
+    print(f"First and last tenth. The reference workload took {slowdown:.2f} times as long; `adjusted` allows for that.")
+    print(f"{'kind':17}{'operations':>13}{'CPU ms each':>18} ratio adjusted noise allocations", *(f"{name:>14}" for name in SHOWN))
+    for kind in dict.fromkeys(each["kind"] for each in tenths[0] if "counts" not in each):
+        batches = [[each for each in tenth if each["kind"] == kind] for tenth in tenths]
+        if min(map(len, batches)) < BATCHES_MIN:
             yield f"the run is too short to compare costs; a tenth needs {BATCHES_MIN} rounds"
-        elif min(cpu, cpu / slowdown) > COST_RATIO_MAX:
-            yield f"{kind} takes {cpu:.2f} times the CPU ({cpu / slowdown:.2f} adjusted) and {allocations:.2f} times the allocations"
+        if not all(batches):
+            continue
+        cpu, allocations = ([costs(tenth, kind, name) for tenth in tenths] for name in ("cpu", "allocations"))
+        adjusted = [adjusted_costs(tenth, kind) for tenth in tenths]
+        growth, margin = min(ratio(*cpu), ratio(*adjusted)), min(noise(*cpu), noise(*adjusted))
+        levels = [" ".join(shown(name, typical(each["levels"][name] for each in part)) for part in batches) for name in SHOWN]
+        print(f"{kind:16}", *(f"{sum(each['operations'] for each in part):6.0f}" for part in batches),
+              *(f"{1000 * typical(part):8.3f}" for part in cpu),
+              f"{ratio(*cpu):5.2f}{ratio(*adjusted):9.2f}{margin:6.2f}{ratio(*allocations):12.2f}", *(f"{each:>14}" for each in levels))
+        if growth > COST_RATIO_MAX and min(map(len, batches)) >= BATCHES_MIN:
+            if growth > 1 + margin:
+                yield f"{kind} takes {growth:.2f} times the CPU and {ratio(*allocations):.2f} times the allocations"
+            else:
+                print(f"  {kind} is above {COST_RATIO_MAX}, but within its noise; a longer run or a quiet machine would decide it")
 
 
 def compare_levels(tenths, nodes):

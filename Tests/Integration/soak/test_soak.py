@@ -36,8 +36,8 @@ class Soak(unittest.TestCase):
     def soak(self, nodes, warm_up, rounds, repeats_max):
         self.site = self.enterContext(Site(nodes, self.enterContext(Clock())))
         self.repeats_max = repeats_max
-        # A node stores an API's last ten revisions, and each batch makes two.
-        for _ in range(5 - warm_up):
+        # A node stores an API's last ten revisions.
+        for _ in range(10 - warm_up):
             self.batch("reload")
         early = [{name: self.batch(name, turn) for name in KINDS} for turn in range(warm_up)]
         limits = {name: count + SPARE.get(name, 0) * nodes for name, count in self.counts().items()}
