@@ -96,6 +96,7 @@ public final class FunctionService {
       isolation: configuration.functions.isolation == .none ? .none : .bubblewrap, stateFolder: data + "/functions/host")
     (options.region, options.account) = (configuration.executeAPI.region, configuration.executeAPI.account)
     options.hiddenPaths = [data, URL(fileURLWithPath: configuration.file).standardizedFileURL.deletingLastPathComponent().path]
+    options.startsExtensions = configuration.functions.startsExtensions
     options.tracer = CallRecording(recorder)
     options.log = { [log, collector] function, line in
       log.write(function: function, line)
