@@ -16,7 +16,7 @@ VARIABLE = re.compile(r"^(Date|x-amzn-RequestId|x-amz-apigw-id|X-Amzn-Trace-Id):
 def shown(heading):
     """The commands of a section of the OpenAPI guide with their output: [(line, output)]."""
     section = (ROOT / "docs/guides/openapi.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    blocks = re.findall(r"^```\n(.*?)^```", section, re.M | re.S)
+    blocks = re.findall(r"^```console\n(.*?)^```", section, re.M | re.S)
     return [(line, output) for block in blocks for line, output in re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", block, re.M)]
 
 
