@@ -21,7 +21,8 @@ class TerminalText(unittest.TestCase):
     def test_commands_and_logs(self):
         code = f"exports.handler = async () => console.log({json.dumps(TEXT)});"
         config = settings(
-            permissions={"functions": ["*"]}, function_host={"isolation": "none"}, log={"access": "access.log", "execution": "execution.log"},
+            permissions={"functions": ["*"]}, function_host={"isolation": "none"},
+            log={"access": "access.log", "execution": "execution.log"},
             functions={"f": {"runtime": "nodejs20.x", "handler": "index.handler", "inline": code, "timeout": "60s"}},
             apis=[{"openapi": "served.json", "hosts": ["*"], "stages": {"prod": STAGE}}])
         files = {"api.json": json.dumps({"openapi": "3.0.1", "info": {"title": TEXT, "version": "1"}, "paths": {}}).encode(),

@@ -85,7 +85,7 @@ def command_names(*words):
         if heading := re.match(r"([A-Z ]+):", line):
             section = heading[1]
         elif entry := re.match(r"  (\S+(?: \S+)*)", line):
-            if section == "SUBCOMMANDS" and not entry[1].startswith("See "):
+            if section and section.endswith("SUBCOMMANDS") and not entry[1].startswith("See "):
                 yield from command_names(*words, entry[1].split()[0].rstrip(","))
             elif section and section.endswith("OPTIONS"):
                 yield from (f"{command} {word}" for word in re.split(r"[ ,/]+", entry[1]) if word.startswith("-"))

@@ -1,4 +1,4 @@
-// Owns: where a sentence must say why unsafe code is safe.
+// Owns: where a sentence must say why unsafe code is safe, and that commands escape what they print.
 
 import Foundation
 
@@ -22,6 +22,16 @@ extension TidyRule {
       let raw: Set<String> = ["unsafeBitCast", "Unmanaged", "assumingMemoryBound", "bindMemory", "deallocate"]
       let first = file.source.lines.enumerated().first { _, line in line.words.contains { raw.contains($0.text) } }
       return first.map { [TidyFault(line: $0.offset + 1, found: "memory by hand, and no SAFETY: in the file")] } ?? []
+    },
+    TidyRule(
+      name: "terminal-text", instead: "Write through `Terminal`, or import Runtime for its `print`. Both escape control characters."
+    ) { file in
+      guard file.isSource, file.room != "Runtime" else { return [] }
+      let lines = file.source.lines
+      let hasOwnPrint = lines.contains { $0.code == "import Runtime" }
+      let raw = ["FileHandle.standardOutput", "FileHandle.standardError", "Swift.print(", "fputs("] + (hasOwnPrint ? [] : [" print("])
+      return lines.indices.compactMap { index in raw.first { lines[index].code.contains($0) }.map { TidyFault(line: index + 1, found: $0) }
+      }
     },
   ]
 

@@ -86,6 +86,8 @@ struct TidySample: Sendable, CustomTestStringConvertible {
     TidySample("unchecked-safety", driver, "// SAFETY: one writer.\nnonisolated(unsafe) var a = 1\nnonisolated(unsafe) var b = 1"),
     TidySample("unchecked-safety", driver, "// SAFETY: written in init only.\n///\n///\n///\nclass A: @unchecked Sendable {}"),
     TidySample("unchecked-safety", driver, "let a = \"@unchecked Sendable\" // nonisolated(unsafe)"),
+    TidySample("terminal-text", driver, "  print(name)\n  FileHandle.standardError.write(data)", finds: [1, 2]),
+    TidySample("terminal-text", driver, "import Runtime\n  print(name)"),
     TidySample("memory-safety", driver, "// x\ndefer { bytes.deallocate() }", finds: [2]),
     TidySample("memory-safety", driver, "// SAFETY: freed in deinit.\ndefer { bytes.deallocate() }"),
   ]

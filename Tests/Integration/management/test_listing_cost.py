@@ -1,0 +1,103 @@
+"""A page of a listing costs a page: the node's allocations for it do not grow with the total."""
+import array
+import json
+import pathlib
+import tempfile
+import unittest
+import urllib.parse
+
+from support.deployers import AUTHORIZED, admin, client, mock_api, settings
+from support.harness import Gateway, binary
+from support.preload import preloading
+from test_listings import TRUST, archive, pages
+
+THREAD_COUNTERS = 65536
+TEMPLATE = json.dumps({"Resources": {"Group": {"Type": "AWS::Logs::LogGroup"}}})
+
+
+def keys_file(prefix, numbers):
+    return "name,key\n" + "".join(f"{prefix}{number},{prefix[0]}{number:030}\n" for number in numbers)
+
+
+class ListingCost(unittest.TestCase):
+    def start(self, environment=None):
+        self.node = self.enterContext(Gateway(settings(function_host={"isolation": "none"}), environment))
+        self.rest = client(self.node)
+
+    def import_keys(self, numbers):
+        self.rest.import_api_keys(body=keys_file("stored", numbers), format="csv")
+        response = self.node.admin("/api-keys/import", "POST", {**AUTHORIZED, "Content-Type": "text/csv"}, keys_file("own ", numbers))
+        self.assertEqual(json.loads(response.text)["created"], len(numbers))
+
+    def test_allocations_do_not_grow_with_the_total(self):
+        program = pathlib.Path(binary()).read_bytes()
+        if b"__asan_init" in program or b"__tsan_init" in program:
+            self.skipTest("a sanitizer has its own allocator")
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        self.start({**preloading("allocations", folder), "ALLOCATION_COUNTERS": folder})
+        counters = pathlib.Path(folder, str(self.node.serving_pid))
+        rest = self.rest
+        functions, iam, logs, events, stacks = (client(self.node, name) for name in ("lambda", "iam", "logs", "events", "cloudformation"))
+        s3 = client(self.node, "s3", s3={"addressing_style": "path"})
+        s3.create_bucket(Bucket="bucket")
+        api = mock_api(rest, "ok")["restApiId"]
+        listings = {
+            "keys": lambda: rest.get_api_keys(limit=2), "APIs": lambda: rest.get_rest_apis(limit=2),
+            "plans": lambda: rest.get_usage_plans(limit=2), "deployments": lambda: rest.get_deployments(restApiId=api, limit=2),
+            "functions": lambda: functions.list_functions(MaxItems=2), "roles": lambda: iam.list_roles(MaxItems=2),
+            "log groups": lambda: logs.describe_log_groups(limit=2), "rules": lambda: events.list_rules(Limit=2),
+            "objects": lambda: s3.list_objects_v2(Bucket="bucket", MaxKeys=2, Delimiter="/"),
+            "versions": lambda: s3.list_object_versions(Bucket="bucket", MaxKeys=2),
+            "/api-keys": lambda: admin(self.node, "/api-keys?limit=2&after=a"),
+            "/functions": lambda: admin(self.node, "/functions?limit=2"), "/stacks": lambda: admin(self.node, "/stacks?limit=2")}
+
+        def allocations(listing):
+            before = counters.read_bytes()
+            listing()
+            return sum(array.array("Q", counters.read_bytes())[:THREAD_COUNTERS]) - sum(array.array("Q", before)[:THREAD_COUNTERS])
+
+        def add(numbers):
+            self.import_keys(range(numbers.start * 4, numbers.stop * 4))
+            for name in (f"n{number:03}" for number in numbers):
+                for create in (rest.create_rest_api, rest.create_usage_plan):
+                    create(name=name)
+                rest.create_deployment(restApiId=api)
+                role = iam.create_role(RoleName=name, AssumeRolePolicyDocument=TRUST)["Role"]["Arn"]
+                functions.create_function(FunctionName=name, Runtime="provided.al2023", Role=role, Handler="x", Code=archive())
+                logs.create_log_group(logGroupName=name)
+                stacks.create_change_set(StackName=name, ChangeSetName="first", ChangeSetType="CREATE", TemplateBody=TEMPLATE)
+                events.put_rule(Name=name, EventPattern="{}")
+                s3.put_object(Bucket="bucket", Key=f"{name}/x", Body=b"x")
+        add(range(5))
+        # Background work can only add to a count, so the least of several is the listing's own.
+        few = {name: min(allocations(listing) for _ in range(7)) for name, listing in listings.items()}
+        add(range(5, 50))
+        grown = [name for name, listing in listings.items() if not any(allocations(listing) < 1.4 * few[name] for _ in range(60))]
+        self.assertEqual(grown, [])
+        for kind in ("functions", "stacks"):
+            page = admin(self.node, f"/{kind}?limit=2&after=n010")
+            self.assertEqual(([item["name"] for item in page[kind]], page["next"]), (["n011", "n012"], "n012"))
+
+    def test_pages_have_each_key_once_after_changes_and_a_restart(self):
+        def names(**filters):
+            return sorted(item["name"] for page in pages(self.rest, "get_api_keys", 260, **filters) for item in page["items"])
+        self.start()
+        self.import_keys(range(520))
+        deleted, renamed = self.rest.get_api_keys(limit=2)["items"]
+        self.rest.delete_api_key(apiKey=deleted["id"])
+        self.rest.update_api_key(apiKey=renamed["id"], patchOperations=[{"op": "replace", "path": "/name", "value": "renamed"}])
+        self.assertEqual(names(nameQuery="ren"), ["renamed"])
+        created = {f"{prefix}{number}" for prefix in ("stored", "own ") for number in range(520)}
+        expected = sorted(created - {deleted["name"], renamed["name"]} | {"renamed"})
+        self.assertEqual(names(), expected)
+        self.node.stop()
+        self.node.start()
+        self.assertEqual(names(), expected)
+        seen = []
+        page = {"next": ""}
+        while "next" in page:
+            page = admin(self.node, f"/api-keys?limit=300&after={urllib.parse.quote(page['next'])}")
+            self.assertLessEqual(len(page["keys"]), 300)
+            seen += [key["display_name"] for key in page["keys"]]
+        self.assertEqual(sorted(seen), expected)
+        self.assertEqual(self.node.admin("/usage?limit=0", fields=AUTHORIZED).status, 400)
