@@ -2,7 +2,7 @@
 
 extension ConfigurationTable {
   static let logExport = SectionTable(
-    name: "cloudwatch of log", doc: "Export of logs with PutLogEvents (docs/guides/cloudwatch-logs.md).",
+    name: "cloudwatch of log", doc: "Export of logs with PutLogEvents (docs/guides/monitoring.md).",
     keys: [
       .optional("endpoint", .text(.serviceURL), "Default: `AWS_ENDPOINT_URL_CLOUDWATCH_LOGS`, `AWS_ENDPOINT_URL`, or the one at AWS."),
       .optional("access_key", .text(.nonEmpty), "The access key id. Default: AWS's credential chain."),

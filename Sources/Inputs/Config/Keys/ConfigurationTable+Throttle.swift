@@ -5,7 +5,7 @@ extension ConfigurationTable {
   static let throttlesMax = 4
 
   static let throttle = SectionTable(
-    name: "throttle", doc: "A rate or concurrency limit, counted across all nodes of the cluster (docs/guides/rate-limits.md).",
+    name: "throttle", doc: "A rate or concurrency limit, counted across all nodes of the cluster (docs/guides/api-keys.md).",
     keys: [
       .optional(
         "rate", .text(.requestRate),

@@ -1,5 +1,5 @@
 // Owns what a stage makes of a request on its way in: checked, mapped, rendered, and ready for the backend; or answered at once. Each rule
-// stands where it is implemented (docs/reference/mapping.md); this is their order (API Gateway developer guide, "Set up a
+// stands where it is implemented (docs/reference/openapi.md); this is their order (API Gateway developer guide, "Set up a
 // method for a REST API").
 import AWSWire
 import Runtime
