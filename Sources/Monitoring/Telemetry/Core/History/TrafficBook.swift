@@ -32,7 +32,9 @@ public struct TrafficBook {
   public mutating func count(_ more: TrafficCount, of series: TrafficSeries, in minute: UInt32) {
     // The clock was set back: counted from 0 again, the minute would take the place of what is kept of it.
     if minute < firstInHand { (origin, firstInHand) = (TrafficOrigin(node: origin.node, life: origin.life + 1), 0) }
-    for series in series.withWider {
+    // A mapping's series has its id in place of a function's name, so the wider series would be a function that does not exist.
+    let isMapping: Bool = series.kind == .function && series.stage?.hasPrefix(EventMetric.mappingGroup) == true
+    for series in isMapping ? [series] : series.withWider {
       let key = MinuteKey(series: see(KnownSeries(series: series, lastMinute: minute)), minute: minute, origin: origin)
       serial += 1
       entries[key, default: Entry(count: TrafficCount(), serial: 0, isSaved: false)].count.add(more)
