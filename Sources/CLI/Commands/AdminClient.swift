@@ -37,7 +37,7 @@ public struct AdminClient {
   func post(_ path: String, json: String = "{}") throws(Failure) -> Answer { try send("POST", path, json: json) }
 
   /// The body of a successful response to a GET, or to a POST of `body`.
-  func json(_ path: String, posting body: JSONValue? = nil) throws(Failure) -> JSONValue {
+  public func json(_ path: String, posting body: JSONValue? = nil) throws(Failure) -> JSONValue {
     let answer: Answer = try send(body == nil ? "GET" : "POST", path, json: body?.text())
     let value: JSONValue? = try? JSONValue.parse(Array(answer.body.utf8), limits: JSONLimits(bytesMax: AdminClient.responseBytesMax))
     guard answer.status == 200, let value else {

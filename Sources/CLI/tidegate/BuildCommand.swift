@@ -8,6 +8,8 @@ struct Build: ParsableCommand {
     discussion: """
       A node never builds. Run this on a machine with the nodes' architecture and interpreters, and name the output folder in the \
       stack's `build` key. Exit code 1: something could not be installed or compiled, and the earlier build is unchanged.
+
+      Example: tidegate build template.yaml --output build
       """)
   @Argument(help: "A template, a serverless.yml or a cdk.out folder. By default, the one in the current folder.") var template: String?
   @Option(name: .shortAndLong, help: ArgumentHelp("Where to write. By default .tidegate/build beside the template.", valueName: "folder"))

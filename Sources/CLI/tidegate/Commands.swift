@@ -16,15 +16,7 @@ struct Tidegate: ParsableCommand {
       upgrades the binary.
       """,
     version: Version.text,
-    subcommands: [
-      InitCommand.self, Demo.self,
-      Run.self, Dev.self, Import.self, Invoke.self, Build.self, Token.self, Serve.self, Validate.self, Explain.self, Test.self, Reload.self,
-      Healthcheck.self, Tail.self,
-      Status.self, Top.self, Stats.self, ListFunctions.self, Members.self, Leave.self, Keys.self, Upgrade.self, CheckUpgrade.self,
-      Backup.self, Restore.self, Resume.self, Recover.self, EventsCommand.self, SchedulesCommand.self, ListKubernetes.self,
-      Purge.self, CacheCommand.self, DeploymentsCommand.self, DefinitionCommand.self, TemplateCommand.self,
-      OriginCommand.self, VersionCommand.self, Completions.self,
-    ])
+    groupedSubcommands: HelpGroup.all.map { CommandGroup(name: $0.name, subcommands: $0.commands) })
 }
 
 struct ConfigurationOption: ParsableArguments {
@@ -38,6 +30,8 @@ struct Run: ParsableCommand {
     discussion: """
       A small master process opens the sockets and supervises one serving process. If that process crashes, the master restarts it on the \
       same sockets within a second and writes a crash report to the node's data folder.
+
+      Example: tidegate run --config tidegate.yaml
       """)
   @OptionGroup var options: ConfigurationOption
 
@@ -56,7 +50,11 @@ struct Serve: ParsableCommand {
 struct Validate: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Check a configuration file with the same checks as `run` and `reload`.",
-    discussion: "Prints every error with its file, line and key path. Exit code 0: the configuration is valid.")
+    discussion: """
+      Prints every error with its file, line and key path. Exit code 0: the configuration is valid.
+
+      Example: tidegate validate --config tidegate.yaml
+      """)
   @OptionGroup var options: ConfigurationOption
   @Flag(name: .shortAndLong, help: "Print only errors.")
   var quiet = false
@@ -71,6 +69,8 @@ struct Reload: ParsableCommand {
       Connects to the admin address in the configuration file. An invalid file changes nothing: its errors are printed and the exit code \
       is 1. The exit code is also 1 if another node deployed the same API at the same time. A document that has not changed since its \
       last deployment is not deployed again.
+
+      Example: tidegate reload --wait 5s
       """)
   @OptionGroup var options: ConfigurationOption
   @Flag(help: "Deploy documents even if they are unchanged or another node has deployed a newer revision.") var force = false
@@ -83,7 +83,11 @@ struct Reload: ParsableCommand {
 struct DeploymentsCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "deployments", abstract: "List the deployed APIs and the nodes that serve them.",
-    discussion: "Connects to the admin address in the configuration file.")
+    discussion: """
+      Connects to the admin address in the configuration file.
+
+      Example: tidegate deployments --json
+      """)
   @OptionGroup var options: ConfigurationOption
   @Flag(help: "Print JSON.") var json = false
 
@@ -92,7 +96,8 @@ struct DeploymentsCommand: ParsableCommand {
 
 struct Healthcheck: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Check whether a running node is ready (exit code 0 or 1), for container health checks.")
+    abstract: "Check whether a running node is ready (exit code 0 or 1), for container health checks.",
+    discussion: "Example: tidegate healthcheck --config tidegate.yaml")
   @OptionGroup var options: ConfigurationOption
 
   func run() throws { throw ExitCode(NodeCommands.healthcheck(configuration: options.file)) }
@@ -101,7 +106,11 @@ struct Healthcheck: ParsableCommand {
 struct Members: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "List the nodes of the cluster as a running node sees them.",
-    discussion: "Connects to the admin address in the configuration file. States: alive, suspect, dead, left.",
+    discussion: """
+      Connects to the admin address in the configuration file. States: alive, suspect, dead, left.
+
+      Example: tidegate members --json
+      """,
     subcommands: [ForgetMember.self])
   @OptionGroup var options: ConfigurationOption
   @Flag(help: "Print JSON.") var json = false
@@ -112,7 +121,11 @@ struct Members: ParsableCommand {
 struct Leave: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Make a running node leave its cluster.",
-    discussion: "The node keeps serving on its own until it is restarted. To stop a node, send it TERM: it drains, then leaves.")
+    discussion: """
+      The node keeps serving on its own until it is restarted. To stop a node, send it TERM: it drains, then leaves.
+
+      Example: tidegate leave --config tidegate.yaml
+      """)
   @OptionGroup var options: ConfigurationOption
 
   func run() throws { throw ExitCode(NodeCommands.leave(configuration: options.file)) }
@@ -125,6 +138,8 @@ struct Purge: ParsableCommand {
       Connects to the admin address in the configuration file. Prints the nodes that have applied the purge and those that are pending. \
       Pending nodes are alive but slow, and still receive the purge. A node that is down applies it before it serves from its cache \
       again. Exit code 0: purged.
+
+      Example: tidegate purge --tag products
       """)
   @OptionGroup var options: ConfigurationOption
   @Option(help: "Purge this URL: http://host/path?query. Write // instead of http:// for both schemes.") var url: String?
@@ -150,7 +165,8 @@ struct Purge: ParsableCommand {
 
 struct CacheCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "cache", abstract: "Inspect the response cache of a running node.", subcommands: [InspectCache.self])
+    commandName: "cache", abstract: "Inspect the response cache of a running node.",
+    discussion: "Example: tidegate cache inspect http://localhost:8080/products", subcommands: [InspectCache.self])
 }
 
 struct InspectCache: ParsableCommand {
@@ -177,6 +193,8 @@ struct Keys: ParsableCommand {
     discussion: """
       To rotate cluster keys without downtime, edit every node's file three times: add the new key after the old one, move it first, \
       then remove the old key. Run `tidegate reload` after each step.
+
+      Example: tidegate keys generate
       """,
     subcommands: [ListKeys.self, GenerateKey.self, ShowStorageKeys.self])
 }
@@ -212,6 +230,8 @@ struct OriginCommand: ParsableCommand {
     discussion: """
       Paths: /get, /anything, /status/{code}, /delay/{seconds}, /bytes/{n}, /stream/{n}, /cache/{seconds}, /headers, /health, and a \
       WebSocket echo at /ws. The X-Origin header of every response identifies the backend.
+
+      Example: tidegate origin --listen 127.0.0.1:9002
       """)
   @Option(name: .shortAndLong, help: ArgumentHelp("The address to listen on.", valueName: "address"))
   var listen = "127.0.0.1:9001"
@@ -222,7 +242,9 @@ struct OriginCommand: ParsableCommand {
 }
 
 struct VersionCommand: ParsableCommand {
-  static let configuration = CommandConfiguration(commandName: "version", abstract: "Print the version and the commit.")
+  static let configuration = CommandConfiguration(
+    commandName: "version", abstract: "Print the version and the commit.",
+    discussion: "Example: tidegate version")
 
   func run() { print(Version.text) }
 }
@@ -230,7 +252,7 @@ struct VersionCommand: ParsableCommand {
 struct Completions: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Print a completion script for your shell.",
-    discussion: "For example: tidegate completions bash > /etc/bash_completion.d/tidegate")
+    discussion: "Example: tidegate completions bash > /etc/bash_completion.d/tidegate")
   @Argument(help: "bash, zsh or fish.")
   var shell: String
 

@@ -8,9 +8,10 @@ struct Explain: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Show how a node would handle a request, without sending it.",
     discussion: """
-      For example: tidegate explain GET http://shop.example.com/v1/pets/7 -H 'Accept: text/plain'
       Prints the matching API, stage and route, the request that the backend would receive, and the cache key. If nothing matches, prints \
       the reason and exits with code 1.
+
+      Example: tidegate explain GET http://shop.example.com/pets/7 -H 'Accept: */*'
       """)
   @Argument(help: "The HTTP method, such as GET or POST.") var method: String
   @Argument(help: "http://host/path?query, or only a path for the first listener.") var url: String
@@ -42,6 +43,8 @@ struct Test: ParsableCommand {
       A test file specifies a document, a stage and cases. A case has a request, the backend's response, and expectations for the \
       client's response and the backend's request. See docs/guides/openapi.md and examples/petstore/petstore.test.yaml. Exit code 1: a \
       case failed.
+
+      Example: tidegate test tests.yaml
       """)
   @Argument(help: ArgumentHelp("Test files, YAML or JSON.", valueName: "file")) var files: [String]
 
@@ -51,6 +54,7 @@ struct Test: ParsableCommand {
 struct DefinitionCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "definition", abstract: "Describe or export an OpenAPI document as the gateway imports it.",
+    discussion: "Example: tidegate definition describe openapi.yaml",
     subcommands: [DescribeDefinition.self, ExportDefinition.self])
 }
 
@@ -104,7 +108,8 @@ struct ExportDefinition: ParsableCommand {
 
 struct TemplateCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "template", abstract: "Test mapping templates.", subcommands: [RenderTemplate.self])
+    commandName: "template", abstract: "Test mapping templates.",
+    discussion: "Example: tidegate template render request.vtl", subcommands: [RenderTemplate.self])
 }
 
 struct RenderTemplate: ParsableCommand {

@@ -82,6 +82,8 @@ struct Dev: ParsableCommand {
       The template's tables, buckets, queues and user pools are created in a local server, which keeps their data. \
       Edits to code and template apply to the next request. A route that cannot be served or protected answers 501 with the reason. \
       Functions run as plain processes of your user. Options with a name and a value can be repeated.
+
+      Example: tidegate dev template.yaml --listen 3000
       """)
   @Argument(help: "A template, a cdk.out folder or an OpenAPI document. By default, the one in or below the current folder.") var file:
     String?
@@ -132,6 +134,8 @@ struct Invoke: ParsableCommand {
       Needs no running node: a local function runs once, as a plain process of your user. The result goes to standard output and the \
       function's log to standard error. Exit code 1: the function failed or could not be called. If `tidegate dev` runs \
       for this folder and no option changes the project, that process runs the function and prints its log.
+
+      Example: tidegate invoke Orders --event event.json
       """)
   @Argument(help: "A name from `functions`, or a function's logical id or name in a template.") var name: String
   @Option(name: .shortAndLong, help: ArgumentHelp("A file with the event as JSON, or - for standard input.", valueName: "file"))

@@ -5,6 +5,7 @@ import Commands
 struct EventsCommand: ParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: "events", abstract: "List, retry or delete the asynchronous calls of a running cluster.",
+    discussion: "Example: tidegate events retry --function Orders",
     subcommands: [ListEvents.self, RetryEvents.self, DeleteEvents.self], defaultSubcommand: ListEvents.self)
 }
 
@@ -66,6 +67,7 @@ struct DeleteEvents: ParsableCommand {
 struct SchedulesCommand: ParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
     commandName: "schedules", abstract: "List or fire the schedules of a running node.",
+    discussion: "Example: tidegate schedules run Nightly",
     subcommands: [ListSchedules.self, RunSchedule.self], defaultSubcommand: ListSchedules.self)
 }
 

@@ -5,7 +5,11 @@ import Commands
 struct Status: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Print the cluster's status: nodes, endpoints, and the busiest routes of the last five minutes.",
-    discussion: "Connects to the admin address in the configuration file. Exit code 0: all nodes and endpoints are healthy.")
+    discussion: """
+      Connects to the admin address in the configuration file. Exit code 0: all nodes and endpoints are healthy.
+
+      Example: tidegate status --can-stop
+      """)
   @OptionGroup var options: ConfigurationOption
   @Flag(help: "Only check whether this node can be stopped without endangering records or changes. Exit code 0: it can.")
   var canStop: Bool = false
@@ -18,7 +22,11 @@ struct Status: ParsableCommand {
 struct Top: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Show the output of `status`, refreshed every second, until Ctrl-C.",
-    discussion: "Uses color only on a terminal, and only if NO_COLOR is not set.")
+    discussion: """
+      Uses color only on a terminal, and only if NO_COLOR is not set.
+
+      Example: tidegate top --count 10
+      """)
   @OptionGroup var options: ConfigurationOption
   @Option(name: .shortAndLong, help: ArgumentHelp("The time between refreshes.", valueName: "seconds")) var interval = 1.0
   @Option(name: [.customShort("n"), .customLong("count")], help: "Exit after this many refreshes.") var count: Int?
@@ -34,7 +42,11 @@ struct Top: ParsableCommand {
 struct Stats: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Print the statistics of a running node, or of all nodes.",
-    discussion: "Connects to the admin address in the configuration file.")
+    discussion: """
+      Connects to the admin address in the configuration file.
+
+      Example: tidegate stats --cluster
+      """)
   @OptionGroup var options: ConfigurationOption
   @Flag(help: "Print the statistics of every node, by name.") var cluster = false
   @Flag(help: "Print JSON.") var json = false
@@ -45,7 +57,11 @@ struct Stats: ParsableCommand {
 struct ListFunctions: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "functions", abstract: "List the functions of a running node, each with its origin.",
-    discussion: "Connects to the admin address in the configuration file.")
+    discussion: """
+      Connects to the admin address in the configuration file.
+
+      Example: tidegate functions --json
+      """)
   @OptionGroup var options: ConfigurationOption
   @Flag(help: "Print JSON.") var json = false
 
@@ -55,7 +71,11 @@ struct ListFunctions: ParsableCommand {
 struct ListKubernetes: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "kubernetes", abstract: "List the listeners, routes and backends that a running node serves from Kubernetes.",
-    discussion: "Connects to the admin address in the configuration file.")
+    discussion: """
+      Connects to the admin address in the configuration file.
+
+      Example: tidegate kubernetes --search shop
+      """)
   @OptionGroup var options: ConfigurationOption
   @Option(help: ArgumentHelp("List only routes and backends with this text in their name or host.", valueName: "text"))
   var search: String = ""

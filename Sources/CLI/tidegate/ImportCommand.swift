@@ -23,6 +23,8 @@ struct Import: ParsableCommand {
     discussion: """
       Lists the routes, the values and files that you must supply, and the features that this build cannot serve. It needs no \
       configuration, no function code and no network. Exit code 1: the file has errors, or the configuration could not be written.
+
+      Example: tidegate import template.yaml
       """)
   @Argument(help: ArgumentHelp("A document, a template or manifests in YAML or JSON, or a cdk.out folder.", valueName: "file")) var file:
     String

@@ -7,7 +7,11 @@ import Runtime
 struct InitCommand: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "init", abstract: "Write a small, commented tidegate.yaml that runs as it is, or an example.",
-    discussion: "Writes to the current folder and never replaces a file. Exit code 1: the file exists or could not be written.")
+    discussion: """
+      Writes to the current folder and never replaces a file. Exit code 1: the file exists or could not be written.
+
+      Example: tidegate init --example notes
+      """)
 
   @Option(help: ArgumentHelp("Copy this example, such as `notes`, into a new folder of its name.", valueName: "name")) var example: String?
 

@@ -10,6 +10,8 @@ struct Upgrade: ParsableCommand {
       Install the new binary at the path from which the node was started, then run this command or send the node USR2. The new binary \
       first checks the configuration and the data folder. If it then fails to become ready, the previous one is started again. \
       Exit code 0: the new binary serves.
+
+      Example: tidegate upgrade --config tidegate.yaml
       """)
   @OptionGroup var options: ConfigurationOption
 
@@ -31,6 +33,8 @@ struct Backup: ParsableCommand {
       Run it on the machine of any one node; it reads that node's data folder and does not disturb the node. The archive holds secrets. \
       The configuration file, the cache, the metrics history and waiting asynchronous events are not in it. The command prints how \
       current the archive is, and fails if the node is cut off from its cluster or behind it.
+
+      Example: tidegate backup backup.zip
       """)
   @OptionGroup var options: ConfigurationOption
   @Argument(help: "The zip file to create.") var archive: String
@@ -45,6 +49,8 @@ struct Restore: ParsableCommand {
     discussion: """
       Restore on one node and start it, then start the others with empty data folders. A damaged archive is refused before anything \
       changes.
+
+      Example: tidegate restore backup.zip --verify
       """)
   @OptionGroup var options: ConfigurationOption
   @Argument(help: "A file that `tidegate backup` wrote.") var archive: String
@@ -62,7 +68,8 @@ struct Restore: ParsableCommand {
 
 struct Resume: ParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
-    abstract: "Resume the triggers and schedules that a restore has paused, on all nodes.")
+    abstract: "Resume the triggers and schedules that a restore has paused, on all nodes.",
+    discussion: "Example: tidegate resume --config tidegate.yaml")
   @OptionGroup var options: ConfigurationOption
 
   func run() throws { throw ExitCode(RecordCommands.resume(configuration: options.file)) }
@@ -84,6 +91,8 @@ struct Recover: ParsableCommand {
     discussion: """
       Run it on one surviving node while all survivors run. Changes that had not reached them are lost; the command prints the time of \
       the last one that is kept. It refuses if the cluster has a leader. Do not use it if the other nodes are only cut off.
+
+      Example: tidegate recover --config tidegate.yaml
       """)
   @OptionGroup var options: ConfigurationOption
 
@@ -93,7 +102,13 @@ struct Recover: ParsableCommand {
 struct Demo: ParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Run a cluster of three nodes and two backends on this machine, until Ctrl-C.",
-    discussion: "Everything listens on 127.0.0.1, and all files are in a temporary folder. If a port is taken, another one is used.")
+    discussion: """
+      Everything listens on 127.0.0.1, and all files are in a temporary folder. If a port is taken, another one is used.
 
-  func run() throws { throw ExitCode(DemoCommand.run()) }
+      Example: tidegate demo
+      """)
+
+  @Flag(help: .hidden) var asFunction: Bool = false
+
+  func run() throws { throw ExitCode(asFunction ? DemoFunction.run() : DemoCommand.run()) }
 }

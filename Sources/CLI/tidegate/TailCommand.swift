@@ -8,6 +8,8 @@ struct Tail: ParsableCommand {
     discussion: """
       Under `tidegate dev` every request is recorded. Elsewhere this starts a capture, which is audited, masks credentials, and ends with \
       the command. It follows a running capture that records what you ask for; otherwise it needs --replace.
+
+      Example: tidegate tail --status 5xx
       """)
   @OptionGroup var options: ConfigurationOption
   @Option(help: ArgumentHelp("Only this API, by name or id.", valueName: "name")) var api: String?

@@ -9,6 +9,8 @@ struct Token: ParsableCommand {
       The token has the issuer, audience and claims that the authorizer requires. Only that `tidegate dev` process accepts it. \
       For Cognito it is an ID token, or with --scope an access token. With --user, the template's user pool issues the token, \
       so functions can verify it too; claims then become the user's attributes.
+
+      Example: tidegate token --user ada --group admins
       """)
   @Option(help: ArgumentHelp("Where `tidegate dev` listens. By default it is looked up.", valueName: "address")) var address: String?
   @Option(help: ArgumentHelp("The authorizer, if there are several.", valueName: "name")) var authorizer: String?

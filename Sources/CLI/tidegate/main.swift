@@ -19,11 +19,16 @@ do {
   var command: any ParsableCommand = try Tidegate.parseAsRoot()
   try command.run()
   exitImmediately(0)
-} catch let code as ExitCode {
-  exitImmediately(code.rawValue)
 } catch {
   let code: ExitCode = Tidegate.exitCode(for: error)
-  if code.isSuccess { Tidegate.exit(withError: error) }
-  Terminal.error.write(Tidegate.fullMessage(for: error) + "\n")
+  let message: String = error is ExitCode ? "" : Tidegate.fullMessage(for: error)
+  let typed: TypedCommand = TypedCommand(Array(CommandLine.arguments.dropFirst()))
+  if code.isSuccess || message.isEmpty {
+    if !message.isEmpty { Terminal.output.write(HelpGroup.addingExamples(to: message) + "\n") }
+    // The parser accepts some typos, such as `help stauts`.
+    if let suggestion = typed.commandSuggestion { Terminal.error.write(suggestion + "\n") }
+  } else {
+    Terminal.error.write(typed.explaining(message) + "\n")
+  }
   exitImmediately(code.rawValue)
 }

@@ -68,7 +68,7 @@ class Monitoring(unittest.TestCase):
         missing = [path["path"] for path in paths if not re.search(rf" {path['path']}[`?]", page)]
         self.assertEqual(missing, [])
         help = subprocess.run([binary(), "--help"], capture_output=True, text=True, timeout=20).stdout
-        commands = re.findall(r"^  ([a-z]+) ", help.split("SUBCOMMANDS:")[1], re.M)
+        commands = re.findall(r"^  ([a-z]+) ", help.split("SUBCOMMANDS:", 1)[1], re.M)
         self.assertGreater(len(commands), 12)
         self.assertEqual([command for command in commands if f"`{command}" not in page and command not in ("version", "help")], [])
 

@@ -1,4 +1,6 @@
 // `tidegate demo`: runs three nodes and two backends on loopback from this binary alone, in a temporary folder.
+import APIModel
+import AWSWire
 import CEpoll
 import Commands
 import Config
@@ -12,6 +14,8 @@ public final class DemoCommand {
 
   private let folder: String = FileManager.default.temporaryDirectory.path + "/tidegate-demo-" + UUID().uuidString.prefix(8).lowercased()
   private let binary: String = ChildProcess.launchPath()
+  /// A node that runs functions must have one.
+  private let token: String = UUID().uuidString.lowercased()
   private var children: [(name: String, pid: Int32)] = []
   private var ports: Set<UInt16> = []
 
@@ -38,6 +42,8 @@ public final class DemoCommand {
   /// - Returns: nil if a signal interrupted the start.
   private func start() throws -> [DemoConfiguration]? {
     try PrivateFiles.createFolder(folder)
+    try DemoConfiguration.template.write(toFile: folder + "/template.yaml", atomically: false, encoding: .utf8)
+    try DemoFunction.write(to: folder + "/function", binary: URL(fileURLWithPath: binary).path)
     let backends: [UInt16] = try [9001, 9002].map(freePort)
     let nodes: [DemoConfiguration] = try (UInt16(1)...3).map {
       DemoConfiguration(
@@ -46,19 +52,37 @@ public final class DemoCommand {
     let key: String = Base64Text.string((0..<32).map { _ in UInt8.random(in: .min ... .max) })
     for (index, port) in backends.enumerated() { try launch("backend-\(index + 1)", ["origin", "--listen", "127.0.0.1:\(port)"]) }
     for node in nodes {
-      try node.text(seed: nodes[0].gossip, backends: backends, key: key).write(toFile: file(of: node), atomically: false, encoding: .utf8)
+      try node.text(seed: nodes[0].gossip, backends: backends, key: key, token: token).write(
+        toFile: file(of: node), atomically: false, encoding: .utf8)
       try launch(node.name, ["run", "--config", file(of: node)])
     }
-    let deadline = Date(timeIntervalSinceNow: DemoCommand.startSeconds)
     for node in nodes {
-      guard let (configuration, _) = NodeCommands.load(file(of: node)) else { throw Failure(description: "its configuration is invalid") }
-      while (try? AdminClient(configuration, timeoutSeconds: 1).get("/readyz"))?.status != 200 {
-        if isInterrupted(within: 50) { return nil }
-        if let name = reap().first { throw Failure(description: "\(name) ended:\n\(log(of: name))") }
-        if Date() > deadline { throw Failure(description: "\(node.name) did not become ready:\n\(log(of: node.name))") }
-      }
+      guard try wait(for: node, to: "become ready", { try $0.get("/readyz").status == 200 }) else { return nil }
+    }
+    let capture: JSONValue = ["seconds": 3_600, "count": 1_000, "bodies": true]
+    let isRecording: Bool = try wait(for: nodes[0], to: "reach the other nodes") { admin in
+      try admin.json("/requests/capture", posting: capture)[at: "applied"].elements.count == nodes.count
+    }
+    guard isRecording else { return nil }
+    let client: HTTPClient = HTTPClient()
+    defer { client.shutdown() }
+    for request in nodes.flatMap({ DemoTraffic.requests(to: $0.listen) }) {
+      if isInterrupted(within: 0) { return nil }
+      _ = try client.sendAndWait(request)
     }
     return nodes
+  }
+
+  /// - Returns: false if a signal arrived first.
+  private func wait(for node: DemoConfiguration, to goal: String, _ isReached: (AdminClient) throws -> Bool) throws -> Bool {
+    guard let (configuration, _) = NodeCommands.load(file(of: node)) else { throw Failure(description: "its configuration is invalid") }
+    let deadline = Date(timeIntervalSinceNow: DemoCommand.startSeconds)
+    while (try? isReached(AdminClient(configuration, timeoutSeconds: 5))) != true {
+      if isInterrupted(within: 50) { return false }
+      if let name = reap().first { throw Failure(description: "\(name) ended:\n\(log(of: name))") }
+      if Date() > deadline { throw Failure(description: "\(node.name) did not \(goal):\n\(log(of: node.name))") }
+    }
+    return true
   }
 
   private func describe(_ nodes: [DemoConfiguration]) {
@@ -69,13 +93,17 @@ public final class DemoCommand {
     output(
       """
 
-      The web page: http://127.0.0.1:\(first.admin)/ui
+      The web page: http://127.0.0.1:\(first.admin)/ui#token=\(token)
+      It shows a few sample requests, some of which fail on purpose. Yours are recorded for an hour.
+      The admin token: \(token)
       Configuration files and logs: \(folder)
 
       Try, in another terminal:
         curl http://127.0.0.1:\(first.listen)/hello         # the gateway responds
         curl http://127.0.0.1:\(last.listen)/anything/42   # another node; a backend shows what it received
         curl http://127.0.0.1:\(first.listen)/delay/9       # 504 after the route's timeout of 3 s
+        curl http://127.0.0.1:\(first.listen)/prices/tea -H 'Host: \(DemoConfiguration.domain)'   # a function; it fails for coffee
+        curl http://127.0.0.1:\(first.listen)/orders -H 'x-api-key: \(DemoConfiguration.apiKey)'   # 403 without the key
         kill -9 \(pid(of: last)); sleep 2; tidegate members -c \(file(of: first))   # the others notice a crash
 
       Press Ctrl-C to stop everything and delete the folder.

@@ -1,17 +1,37 @@
 // The configuration of each node of `tidegate demo`.
 
 struct DemoConfiguration {
+  static let apiKey: String = "demo-key-0123456789abcdef"
+  static let domain: String = "prices.localhost"
+  static let template: String = """
+    Transform: AWS::Serverless-2016-10-31
+    Resources:
+      Prices:
+        Type: AWS::Serverless::Function
+        Properties:
+          Runtime: provided.al2023
+          CodeUri: function
+          Handler: bootstrap
+          MemorySize: 512
+          Timeout: 25
+          Events:
+            Get: { Type: HttpApi, Properties: { Method: GET, Path: "/prices/{item}" } }
+    Outputs:
+      Function: { Value: !GetAtt Prices.Arn, Description: Looks up a price }
+
+    """
+
   let name: String
   let listen: UInt16
   let admin: UInt16
   let gossip: UInt16
 
-  func text(seed: UInt16, backends: [UInt16], key: String) -> String {
+  func text(seed: UInt16, backends: [UInt16], key: String, token: String) -> String {
     """
     node: { name: \(name), data: \(name), workers: 1 }
     cluster: { name: demo, listen: "127.0.0.1:\(gossip)", seeds: ["127.0.0.1:\(seed)"], keys: ["\(key)"] }
     listeners: [{ address: "127.0.0.1:\(listen)" }]
-    admin: { listen: "127.0.0.1:\(admin)" }
+    admin: { listen: "127.0.0.1:\(admin)", token: "\(token)" }
 
     upstreams:
       catalog:
@@ -21,10 +41,36 @@ struct DemoConfiguration {
 
     apis:
       - name: shop
+        web_acl: front
         routes:
+          "GET /orders": { mock: { status: 200, body: "[]" }, api_key_required: true }
           "GET /hello": { mock: { status: 200, headers: { Content-Type: text/plain }, body: "hello from the gateway\\n" } }
           "GET /delay/{seconds}": { upstream: catalog, timeout: 3s }
           "$default": { upstream: catalog }
+
+    stacks: [{ name: prices, template: template.yaml }]
+    domains: [{ name: \(DemoConfiguration.domain), mappings: { "(none)": prices/$default } }]
+    # The only function is the tidegate binary itself. Keep the default sandbox for your own code.
+    function_host: { isolation: none }
+
+    usage_plans:
+      free: { apis: [shop], quota: { limit: 100, period: day } }
+    api_keys:
+      acme: { value: \(DemoConfiguration.apiKey), plans: [free] }
+
+    waf:
+      web_acls:
+        front:
+          DefaultAction: { Allow: {} }
+          Rules:
+            - Name: hidden-files
+              Priority: 1
+              Action: { Block: {} }
+              Statement:
+                RegexMatchStatement:
+                  RegexString: "^/[.]"
+                  FieldToMatch: { UriPath: {} }
+                  TextTransformations: [{ Priority: 0, Type: URL_DECODE }]
 
     """
   }
