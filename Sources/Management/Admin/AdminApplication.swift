@@ -184,7 +184,7 @@ public final class AdminApplication: Application, @unchecked Sendable {
         return .now(.message(401, "A bearer token is needed.", [("WWW-Authenticate", "Bearer realm=\"tidegate\"")]))
       }
       if let refusal = gate.refusalToTell(request, admission) { return .now(refusal) }
-      if [.requests, .functionStates, .firewallSamples].contains(path) && admission.changesNothing {
+      if [.requests, .functionStates, .firewallSamples, .localData].contains(path) && admission.changesNothing {
         return .now(.message(403, InspectionAPI.readOnlyRefusal))
       }
     }
@@ -285,7 +285,7 @@ public final class AdminApplication: Application, @unchecked Sendable {
     case .events, .retryEvents, .deleteEvents, .schedules, .runSchedule:
       return EventViews.answer(path, format, request, mayChange: [.open, .token, .certificate].contains(gate.admission(request)), source)
     case .requests, .startCapture, .stopCapture, .sendRequest, .explain, .invokeFunction, .functionStates, .stacks, .stageDocument,
-      .firewall, .firewallSamples:
+      .firewall, .firewallSamples, .localData, .sendLocalMessage, .purgeLocalData:
       return InspectionAPI(source: source).answer(path, format, request)
     case .authorizers: return .now(AdminViews.response(AuthorizerViews.state(authorizers), format))
     case .flushAuthorizers: return .later { [source] tell in source.flushAuthorizers { tell(AuthorizerViews.flushed($0)) } }

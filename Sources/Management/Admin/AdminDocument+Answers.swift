@@ -40,7 +40,9 @@ extension AdminPath {
     case .sendRequest: [("status", "integer"), ("headers", "array"), ("body", "object"), ("request_id", "string?")]
     case .invokeFunction: [("failed", "boolean"), ("body", "object"), ("request_id", "string")]
     case .explain: [("routed", "boolean"), ("from_files", "boolean"), ("steps", "array")]
-    case .stageDocument: nil
+    case .sendLocalMessage: [("id", "string")]
+    case .purgeLocalData: [("purged", "string")]
+    case .stageDocument, .localData: nil
     case .stages: [("stages", "array")]
     case .overview:
       [("stats", "object"), ("cache", "object"), ("limits", "object"), ("certificates", "array"), ("changes", "array")]

@@ -42,6 +42,9 @@ public enum AdminPath: String, CaseIterable, Sendable {
   case functionStates = "/functions/state"
   case invokeFunction = "/functions/invoke"
   case stacks = "/stacks"
+  case localData = "/local-data"
+  case sendLocalMessage = "/local-data/send"
+  case purgeLocalData = "/local-data/purge"
   case kubernetes = "/kubernetes"
   case firewall = "/waf"
   case firewallSamples = "/waf/samples"
@@ -78,8 +81,8 @@ public enum AdminPath: String, CaseIterable, Sendable {
   /// Whether a POST changes something here.
   public var changes: Bool {
     switch self {
-    case .startCapture, .stopCapture, .sendRequest, .invokeFunction, .explain: true
-    case .kubernetes: false
+    case .startCapture, .stopCapture, .sendRequest, .invokeFunction, .explain, .sendLocalMessage, .purgeLocalData: true
+    case .kubernetes, .localData: false
     case .requests, .functionStates, .stacks, .stageDocument, .firewall, .firewallSamples: false
     case .logLevel, .reload, .drain, .upgrade, .leave, .purge, .extendQuota, .createKey, .changeKey, .rotateKey, .deleteKey, .importKeys,
       .putIdentity, .deleteIdentity, .createAccessKey, .createSession, .flushAuthorizers, .retryEvents, .deleteEvents, .runSchedule,
@@ -92,8 +95,8 @@ public enum AdminPath: String, CaseIterable, Sendable {
     }
   }
 
-  /// Whether a POST tries a request or a function instead of changing the node. Its body may hold a client's credentials.
-  public var isProbe: Bool { self == .sendRequest || self == .invokeFunction || self == .explain }
+  /// Whether a POST acts on an API, a function or local data instead of changing the node. Its body may hold a client's credentials.
+  public var isProbe: Bool { [.sendRequest, .invokeFunction, .explain, .sendLocalMessage, .purgeLocalData].contains(self) }
 
   /// Whether a GET tells something, and changes nothing.
   public var tells: Bool { !changes || self == .logLevel || self == .upgrade }
@@ -155,6 +158,9 @@ public enum AdminPath: String, CaseIterable, Sendable {
     case .firewall: "The web ACLs, what each protects, and how many requests their rules have matched."
     case .firewallSamples: "Requests that web ACLs have sampled. With ?arn=, also the addresses that rate-based rules limit."
     case .stacks: "The stacks of the configuration and of CloudFormation. With ?name=, also resources, outputs and events."
+    case .localData: "Under `tidegate dev`, the local tables, queues and buckets. With ?kind= and ?name=, the items of one."
+    case .sendLocalMessage: "Under `tidegate dev`, sends a message to a local queue: {\"name\":…, \"message\":…}."
+    case .purgeLocalData: "Under `tidegate dev`, empties a local table, queue or bucket: {\"kind\":\"queue\", \"name\":…}."
     case .kubernetes: "The listeners, routes and backends from Kubernetes, and what cannot be served: /kubernetes?search=TEXT."
     case .requests:
       "Recorded requests, the latest first. With ?id=, one request with its steps and function calls. Not for read-only callers."
@@ -190,7 +196,7 @@ public enum AdminPath: String, CaseIterable, Sendable {
     switch self {
     case .index, .health: [.text, .json]
     case .page, .metrics: [.text]
-    case .document, .upgrade, .stageDocument: [.json]
+    case .document, .upgrade, .stageDocument, .localData: [.json]
     case _: tells ? [.json, .text] : [.json]
     }
   }

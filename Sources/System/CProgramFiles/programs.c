@@ -75,6 +75,10 @@ const unsigned char *const tg_program_aws_certificates = (const unsigned char[])
 #embed "../../CLI/Builds/Programs/server/certificates.py"
   , 0};
 
+const unsigned char *const tg_program_aws_contents = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/server/contents.py"
+  , 0};
+
 const unsigned char *const tg_program_aws_emulator = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/server/emulator.py"
   , 0};

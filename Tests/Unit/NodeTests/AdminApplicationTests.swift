@@ -10,8 +10,8 @@ import Testing
 
 @Suite("The admin listener's answers")
 struct AdminApplicationTests {
-  /// These need a served stage or an event store, so integration tests read them.
-  static let needingNode: [AdminPath] = [.stageDocument, .events, .retryEvents, .deleteEvents, .schedules, .runSchedule]
+  /// These need a served stage, an event store or `tidegate dev`, so integration tests read them.
+  static let needingNode: [AdminPath] = [.stageDocument, .events, .retryEvents, .deleteEvents, .schedules, .runSchedule, .localData]
   static let reading = AdminPath.allCases.filter { !$0.changes && !needingNode.contains($0) }
   static let changing = AdminPath.allCases.filter { !$0.tells }
 

@@ -266,6 +266,7 @@ extension UpstreamReport {
 struct EmptyInspector: Inspector {
   let recorder = RequestRecorder()
   let mask: DataMask? = DataMask()
+  let hasLocalData = false
   let triggers: [CatalogEntry<FunctionTrigger>] = []
 
   func distribute(_ order: CaptureOrder, _ completion: @escaping @Sendable ([NodeView]) -> Void) {

@@ -63,7 +63,7 @@ public final class LocalServer: Sendable {
   /// Whether the last attempt to start failed. That has been reported.
   public var hasFailed: Bool { state.withLock { $0.failure != nil } }
   /// Whether it has run for this project, now or earlier.
-  var hasData: Bool { BuildFiles.exists(dataFolder + "/state") || state.withLock { $0.process != nil } }
+  public var hasData: Bool { BuildFiles.exists(dataFolder + "/state") || state.withLock { $0.process != nil } }
   /// The folder with its data, once it has started.
   public var lockedFolder: String? { state.withLock { $0.data?.folder } }
 
@@ -78,10 +78,10 @@ public final class LocalServer: Sendable {
   public func call(_ operation: String, _ argument: JSONValue) throws(FunctionError) -> JSONValue {
     let request = HTTPClient.Request(
       method: "POST", url: "\(plain.url)/_tidegate/\(operation)", fields: [("Connection", "close")], body: argument.serialized(),
-      timeout: .seconds(900))
+      timeout: .seconds(900), bodyBytesMax: 16 << 20)
     let response: HTTPClient.Response
     do throws(AWSFailure) { response = try client.sendAndWait(request) } catch { throw FunctionError(error.description) }
-    let result: JSONValue = (try? JSONValue.parse(response.body)) ?? .null
+    let result: JSONValue = (try? JSONValue.parse(response.body, limits: JSONLimits(bytesMax: request.bodyBytesMax))) ?? .null
     guard response.status == 200 else { throw FunctionError(result["message"]?.stringValue ?? "status \(response.status)") }
     return result
   }

@@ -7,6 +7,7 @@ enum ServerProgram {
     "server.py": String(cString: tg_program_aws_server),
     "settings.py": String(cString: tg_program_aws_settings),
     "certificates.py": String(cString: tg_program_aws_certificates),
+    "contents.py": String(cString: tg_program_aws_contents),
     "emulator.py": String(cString: tg_program_aws_emulator),
     "resources.py": String(cString: tg_program_aws_resources),
     "schedules.py": String(cString: tg_program_aws_schedules),

@@ -20,6 +20,8 @@ final class DevSession: DevelopmentSession {
   private let tokens: TestTokenIssuer
   private let adminToken: String = (0..<2).map { _ in String(UInt64.random(in: (1 << 60)...(.max)), radix: 36) }.joined()
   private let reader: ProjectStacks
+  private let resources: DevData
+  var data: any DevelopmentData { resources }
   private let lambda: LambdaRelay
   private let debugger: FunctionDebugger
   /// The last reading without errors.
@@ -35,6 +37,7 @@ final class DevSession: DevelopmentSession {
   ) {
     (self.authorizers, tokens) = (authorizers, TestTokenIssuer(service: authorizers, server: aws?.server))
     reader = ProjectStacks(options, aws: aws, report: DevCommand.report)
+    resources = DevData(aws)
     lambda = LambdaRelay(adminPort: options.adminPort, secret: adminToken, region: options.project.region)
     self.options = options
     self.output = output
@@ -87,6 +90,7 @@ final class DevSession: DevelopmentSession {
   }
 
   func reportServing(_ compiled: CompiledConfiguration) {
+    resources.use(reader.outcomes)
     let services = ServiceListing(
       declared: project?.serviceResources ?? [], directory: compiled.deployments.services, region: options.project.region)
     let keys: [String] = reader.keys.map { "Usage plan \($0.plan): x-api-key: \($0.value)" }
@@ -117,10 +121,8 @@ final class DevSession: DevelopmentSession {
 
   /// The node does not know that the local server has the resources which it skips, nor who waived a web ACL.
   private func warnings(_ compiled: CompiledConfiguration) -> [String] {
-    let created: Set<String> = Set(reader.outcomes.map(\.resource.logicalID))
-    return compiled.deployments.warnings.compactMap { warning in
-      let parts: [String] = warning.components(separatedBy: ", because it is not part of an API here: ")
-      if parts.count == 2, created.isSuperset(of: parts[1].components(separatedBy: ", ")) { return nil }
+    compiled.deployments.warnings.compactMap { warning in
+      if resources.resolves(warning: warning) { return nil }
       return "warning: " + warning.replacingOccurrences(of: "it is ignored as `values` says", with: "the routes are served without it")
     }
   }

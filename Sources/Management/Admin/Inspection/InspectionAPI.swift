@@ -13,6 +13,11 @@ struct InspectionAPI: Sendable {
 
   func answer(_ path: AdminPath, _ format: AdminFormat, _ request: LocalRequest) -> AdminApplication.Answer {
     let (body, query): (JSONValue, String) = ((try? JSONValue.parse(request.body)) ?? [:], request.query.replacing("+", with: "%20"))
+    if path == .localData {
+      let parameters: [String: String] = InspectionAPI.dataSelection { AdminPath.value(of: $0, in: query) }
+      let selection: JSONValue = .object(parameters.map { JSONMember($0.key, .string($0.value)) })
+      return .later { inspector.probe(path, selection, $0) }
+    }
     if path.isProbe {
       return InspectionSchemas.fault(in: body, of: path).map { .now(.message(400, $0)) } ?? .later { inspector.probe(path, body, $0) }
     }
@@ -23,9 +28,16 @@ struct InspectionAPI: Sendable {
     }
   }
 
+  /// The parameters of `/local-data` that a query has.
+  static func dataSelection(_ parameter: (String) -> String?) -> [String: String] {
+    var selection: [String: String] = [:]
+    for each in InspectionSchemas.parameters(of: .localData) { selection[each.name] = parameter(each.name) }
+    return selection
+  }
+
   /// The part of a probe's body that the audit log gets: no headers, no query and no payload.
   static func audited(_ body: [UInt8]) -> [UInt8] {
-    var shown: JSONValue = (try? JSONValue.parse(body))?.picking(["method", "url", "name", "qualifier"]) ?? [:]
+    var shown: JSONValue = (try? JSONValue.parse(body))?.picking(["method", "url", "kind", "name", "qualifier"]) ?? [:]
     shown[text: "url"] = shown[text: "url"].map { String($0.prefix { $0 != "?" }) }
     return shown.serialized()
   }

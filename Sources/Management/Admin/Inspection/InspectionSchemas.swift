@@ -5,6 +5,7 @@ import Runtime
 
 enum InspectionSchemas {
   private static let text: JSONValue = ["type": "string"]
+  private static let dataKind: JSONValue = ["type": "string", "enum": ["table", "queue", "bucket"]]
 
   static func parameters(of path: AdminPath) -> [AdminParameter] {
     switch path {
@@ -18,6 +19,12 @@ enum InspectionSchemas {
       [AdminParameter("arn", "Only this web ACL.", text), AdminParameter("metric", "Only the rule with this metric name.", text)]
     case .stacks: [AdminParameter("name", "Only this stack, with its resources, outputs and events.", text)]
     case .stageDocument: [AdminParameter("api", "The API's name or id.", text), AdminParameter("stage", "The stage's name.", text)]
+    case .localData:
+      [
+        AdminParameter("kind", "The kind of the resource whose items to list.", dataKind),
+        AdminParameter("name", "The resource's name.", text), AdminParameter("after", "The `next` of the previous page.", text),
+        AdminParameter("key", "Only this object of a bucket, with its content.", text),
+      ]
     case _: []
     }
   }
@@ -35,6 +42,8 @@ enum InspectionSchemas {
     case .sendRequest: return object(request, required: ["url"])
     case .explain: return object(request.merging(["caller": text, "client": text, "canary": flag]), required: ["url"])
     case .invokeFunction: return object(["name": text, "origin": text, "qualifier": text, "event": [:]], required: ["name"])
+    case .sendLocalMessage: return object(["name": text, "message": text, "group": text], required: ["name", "message"])
+    case .purgeLocalData: return object(["kind": dataKind, "name": text], required: ["kind", "name"])
     case _: return nil
     }
   }

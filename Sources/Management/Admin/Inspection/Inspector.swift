@@ -10,11 +10,13 @@ public protocol Inspector: Sendable {
   var recorder: RequestRecorder { get }
   /// For recorded requests and function logs. Nil under `tidegate dev`, which masks nothing there.
   var mask: DataMask? { get }
+  /// Whether this is `tidegate dev` with its built-in AWS server.
+  var hasLocalData: Bool { get }
   var triggers: [CatalogEntry<FunctionTrigger>] { get }
 
   /// Applies a `CaptureOrder` on all nodes.
   func distribute(_ order: CaptureOrder, _ completion: @escaping @Sendable ([NodeView]) -> Void)
-  /// Responds to a POST of a path that `isProbe`.
+  /// Responds to a POST of a path that `isProbe`, or to `/local-data` with its parameters as the body.
   func probe(_ path: AdminPath, _ body: JSONValue, _ completion: @escaping @Sendable (LocalResponse) -> Void)
   /// The response to `/functions/state`.
   func functionStates() -> JSONValue

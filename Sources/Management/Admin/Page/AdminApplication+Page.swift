@@ -20,7 +20,8 @@ extension AdminApplication {
     return .later { [self, query = request.query] send in
       source.gatherViews(AdminPath.overview.rawValue) { [self] views in
         let header = PageHeader(
-          identity: identity, cluster: source.cluster(), nodes: views.map { ($0.node, $0.json) }, hasKubernetes: kubernetes != nil)
+          identity: identity, cluster: source.cluster(), nodes: views.map { ($0.node, $0.json) }, hasKubernetes: kubernetes != nil,
+          hasLocalData: source.inspector.hasLocalData)
         let finish: Finish = { title, content, status in
           let seconds: Int = address.refreshSeconds
           let name = [title, header.cluster?.name ?? "", "Tidegate"].filter { !$0.isEmpty }.joined(separator: " – ")
@@ -32,6 +33,7 @@ extension AdminApplication {
         case .requests: source.offload { details.requests() }
         case .operations: source.offload { details.operations() }
         case .firewall: details.firewall()
+        case .data: details.localData()
         case .stacks: source.offload { details.stacks() }
         case .functions: recentTraffic { [source] _, traffic in source.offload { details.functions(traffic: traffic) } }
         case .domains: finish(address.view.title, DomainsPage(address: address, stages: source.stages(), nodes: header.nodes).markup, 200)

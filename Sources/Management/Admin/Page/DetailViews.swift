@@ -3,7 +3,9 @@ import APIModel
 import Catalog
 import Dispatch
 import Events
+import Foundation
 import Gateway
+import Proxy
 import Runtime
 
 /// Who looks at the page.
@@ -100,6 +102,17 @@ struct DetailViews: Sendable {
       source.gatherViews(AdminPath.firewallSamples.rawValue + (address.item.map { "?arn=" + PercentEncoding.encoded($0.utf8) } ?? "")) {
         finish(address.view.title, FirewallPage(address: address, nodes: nodes, samples: $0.items("samples")).markup, 200)
       }
+    }
+  }
+
+  func localData() {
+    guard viewer.isOperator else { return refuse("Read-only callers cannot see local data.", status: 403) }
+    source.inspector.probe(.localData, .object(address.filters.map { JSONMember($0.key, .string($0.value)) })) { response in
+      guard response.status == 200, let contents = try? JSONDecoder().decode(LocalDataPage.Contents.self, from: Data(response.body)) else {
+        let reason: String? = (try? JSONValue.parse(response.body))?[text: "message"]
+        return refuse(reason ?? "The local AWS server's response cannot be read.", status: response.status == 200 ? 502 : response.status)
+      }
+      finish(address.filters["name"] ?? address.view.title, LocalDataPage(address: address, contents: contents).markup, 200)
     }
   }
 

@@ -34,11 +34,12 @@ struct TimeRange: Equatable, Sendable {
 
 struct PageAddress: Equatable, Sendable {
   enum View: String, CaseIterable, Sendable {
-    case overview, requests, apis, operations, functions, stacks, kubernetes, domains, keys, firewall, deployments
+    case overview, requests, apis, operations, functions, stacks, data, kubernetes, domains, keys, firewall, deployments
 
     var title: String {
       switch self {
       case .apis: "APIs"
+      case .data: "Local data"
       case .keys: "API keys"
       case _: rawValue.prefix(1).uppercased() + rawValue.dropFirst()
       }
@@ -58,7 +59,7 @@ struct PageAddress: Equatable, Sendable {
   var search: String = ""
   /// One request, function or stack.
   var item: String?
-  /// With `requests`: the parameters of `/requests`.
+  /// With `requests`: the parameters of `/requests`. With `data`: those of `/local-data`.
   var filters: [String: String] = [:]
 
   init() {}
@@ -72,7 +73,7 @@ struct PageAddress: Equatable, Sendable {
       let range = TimeRange.all.first(where: { $0.name == value("range") ?? TimeRange.all[0].name })
     else { return nil }
     (self.view, self.range, search) = (view, range, value("search") ?? "")
-    item = value(view.itemName)
+    if view == .data { filters = InspectionAPI.dataSelection(value) } else { item = value(view.itemName) }
     for name in Capture.filterNames + ["function"] where view == .requests && value(name) != "" { filters[name] = value(name) }
     route = api == nil ? nil : value("route")
     stage = api == nil ? nil : value("stage") ?? (route == nil ? nil : "$default")
@@ -92,7 +93,7 @@ struct PageAddress: Equatable, Sendable {
     switch view {
     case .overview, .apis: range.refreshSeconds
     case .requests: item == nil ? 1 : 2
-    case .deployments, .functions, .stacks: 2
+    case .deployments, .functions, .stacks, .data: 2
     case .kubernetes: 10
     case .keys, .domains, .firewall: 5
     case .operations: 60

@@ -8,6 +8,7 @@ struct PageHeader {
   /// Each node's response to `/overview`, by its name; nil for one that does not respond.
   let nodes: [(name: String, view: JSONValue?)]
   var hasKubernetes: Bool = false
+  var hasLocalData: Bool = false
 
   /// Without dead members whose name a living one has taken.
   var members: [MemberStatus] {
@@ -23,7 +24,8 @@ struct PageHeader {
       "<a href=\"\(target.url)\" aria-current=\"\(isCurrent ? "true" : "false")\">\(text)</a>"
     }
     let current: PageAddress.View = address.view == .operations ? .apis : address.view
-    let views = PageAddress.View.allCases.filter { $0 != .operations && ($0 != .kubernetes || hasKubernetes) }.map {
+    let isListed: [PageAddress.View: Bool] = [.operations: false, .kubernetes: hasKubernetes, .data: hasLocalData]
+    let views = PageAddress.View.allCases.filter { isListed[$0] ?? true }.map {
       link(address.showing($0), $0.title, isCurrent: $0 == current)
     }
     let ranges = TimeRange.all.map { range -> Markup in

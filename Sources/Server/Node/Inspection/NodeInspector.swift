@@ -26,6 +26,7 @@ final class NodeInspector: Inspector {
   private let secrets: ServedSecrets
   private let served: Locked<(compiled: CompiledConfiguration, registry: FunctionRegistry?, log: FunctionLog)?> = Locked(nil)
   private let threads: Locked<Int> = Locked(0)
+  private let development: Locked<(any DevelopmentData)?> = Locked(nil)
 
   init(_ server: ServerState, secrets: ServedSecrets, recorder: RequestRecorder) {
     (self.server, self.secrets, self.recorder) = (server, secrets, recorder)
@@ -36,6 +37,8 @@ final class NodeInspector: Inspector {
     served.withLock { [registry = functions.registry, log = functions.log] in $0 = (compiled, registry, log) }
   }
 
+  func use(_ data: any DevelopmentData) { development.withLock { $0 = data } }
+
   func close() { served.withLock { $0 = nil } }
 
   var mask: DataMask? {
@@ -45,6 +48,8 @@ final class NodeInspector: Inspector {
   }
 
   var triggers: [CatalogEntry<FunctionTrigger>] { server.catalog.read(\.triggers).claims { _ in true } }
+  var hasLocalData: Bool { localData?.isBrowsable == true }
+  private var localData: (any DevelopmentData)? { development.withLock { $0 } }
   private var compiled: CompiledConfiguration? { served.withLock { $0?.compiled } }
   private var functions: FunctionInspection {
     FunctionInspection(registry: served.withLock { $0?.registry }, functions: server.functions())
@@ -65,6 +70,9 @@ final class NodeInspector: Inspector {
 
   private func respond(to path: AdminPath, _ body: JSONValue) -> LocalResponse {
     guard let compiled else { return .message(503, "The node is starting or stopping.") }
+    if [.localData, .sendLocalMessage, .purgeLocalData].contains(path) {
+      return localData?.respond(to: path, body) ?? .message(404, "Local data exists only under `tidegate dev`.")
+    }
     if path == .invokeFunction { return functions.invoke(body) }
     do throws(Quantities.Refusal) {
       let request: TypedRequest = try TypedRequest(json: body)
@@ -140,9 +148,12 @@ final class NodeInspector: Inspector {
     let filed: [JSONValue] = (own + StackViews.received(server.catalog.read(\.sites.apis), besides: own)).filter {
       name == nil || $0[text: "name"] == name
     }
-    let mask: SecretMask = secrets.mask
-    return (filed + deployed).map {
-      StackViews.masked(name == nil ? $0.omitting(StackViews.details) : $0, by: mask)
+    let identifiers: Set<String> = localData?.identifiers ?? []
+    let mask: SecretMask = secrets.makeMask(showing: identifiers)
+    return (filed + deployed).map { stack -> JSONValue in
+      if name == nil { return StackViews.masked(stack.omitting(StackViews.details), by: mask) }
+      let events: [JSONValue] = stack[at: "events"].elements.filter { localData?.resolves(warning: $0[text: "reason"] ?? "") != true }
+      return StackViews.masked(stack.merging(["events": .array(events)]), by: mask, showing: identifiers)
     }
   }
 

@@ -44,12 +44,21 @@ enum StackViews {
   }
 
   /// Hides the values of `NoEcho` parameters and other secrets, but no names.
-  static func masked(_ stack: JSONValue, by mask: SecretMask) -> JSONValue {
+  /// - Parameter identifiers: are shown whole, even if a parameter's value is part of them.
+  static func masked(_ stack: JSONValue, by mask: SecretMask, showing identifiers: Set<String> = []) -> JSONValue {
     var result: JSONValue = stack.merging(mask.json(stack.picking(["reason", "events"])))
     if let outputs = stack["outputs"]?.arrayValue {
       result[at: "outputs"] = .array(
-        outputs.map { $0.merging(["value": .string(mask.value($0[text: "value"] ?? "", named: $0[text: "name"] ?? ""))]) })
-      result[at: "resources"] = .array(stack[at: "resources"].elements.map { $0.merging(mask.json($0.picking(["physical_id"]))) })
+        outputs.map { output -> JSONValue in
+          let value: String = output[text: "value"] ?? ""
+          if identifiers.contains(value) { return output }
+          return output.merging(["value": .string(mask.value(value, named: output[text: "name"] ?? ""))])
+        })
+      result[at: "resources"] = .array(
+        stack[at: "resources"].elements.map { resource -> JSONValue in
+          if identifiers.contains(resource[text: "physical_id"] ?? "") { return resource }
+          return resource.merging(mask.json(resource.picking(["physical_id"])))
+        })
     }
     return result
   }

@@ -1,9 +1,11 @@
 // The ways in which `tidegate dev` changes the serving process. The command itself is in the module DevTools.
+import Admin
 import Config
 import Foundation
 import Gateway
 import Logs
 import Proxy
+import Runtime
 
 /// The settings of a serving process that runs under `tidegate dev`.
 public struct DevelopmentMode {
@@ -36,8 +38,23 @@ public struct DevelopmentMode {
   }
 }
 
+/// The data resources that `tidegate dev` has created, for the admin API. Any thread may call it.
+public protocol DevelopmentData: Sendable {
+  /// False unless they are in the built-in server. Another server may hold data that the page must not purge.
+  var isBrowsable: Bool { get }
+  /// Their names, ARNs and URLs. They reach the node as a stack's `values`, but are not secret.
+  var identifiers: Set<String> { get }
+
+  /// Whether a warning only says that the node has skipped resources which do exist locally.
+  func resolves(warning: String) -> Bool
+  /// Responds to `/local-data` and the paths below it. It blocks.
+  func respond(to path: AdminPath, _ body: JSONValue) -> LocalResponse
+}
+
 /// Supplies the configuration and reports on the console. The serving process calls it on the main thread.
 public protocol DevelopmentSession: AnyObject {
+  var data: any DevelopmentData { get }
+
   func configuration() throws(CompileFault) -> [UInt8]
   /// Call it before a reload, and call the result when the reload has ended.
   func beginReload() -> () -> Void

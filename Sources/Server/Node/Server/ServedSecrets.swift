@@ -30,12 +30,15 @@ public final class ServedSecrets: Sendable {
   func close() { served.withLock { $0 = nil } }
 
   /// For descriptions of APIs.
-  public var mask: SecretMask {
+  public var mask: SecretMask { makeMask(showing: []) }
+
+  /// - Parameter identifiers: entries of the configuration's `values` that are known not to be secret.
+  func makeMask(showing identifiers: Set<String>) -> SecretMask {
     guard let (sources, records) = served.withLock({ $0 }) else { return SecretMask() }
     let configuration: Configuration = sources.configuration
     let plans: [StagePlan] = sources.apis.flatMap(\.stages).flatMap { [$0.plan, $0.canary].compactMap(\.self) }
     // `values` and `parameters` often name a function or a stage, and such names are shown everywhere.
-    var names: Set<String> = Set(configuration.functions.local.map(\.name) + configuration.upstreams.map(\.name))
+    var names: Set<String> = identifiers.union(configuration.functions.local.map(\.name) + configuration.upstreams.map(\.name))
     names.formUnion(plans.flatMap { [$0.identity.stage, $0.identity.apiName] })
     var mask = SecretMask(configuration.secrets.filter { !names.contains($0) } + sources.resources.secrets)
     for plan in plans { mask.add(plan.variables.filter { SecretName.matches($0.name) }.map(\.value)) }

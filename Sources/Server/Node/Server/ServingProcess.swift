@@ -84,6 +84,7 @@ final class ServingProcess {
       masterPid: link.masterPid, log: log, certificates: compiler.automaticCertificates, catalog: compiler.functions.catalog,
       recorder: compiler.functions.recorder)
     dev = development?.makeSession(compiler.functions.log, state.authorizers) { [state] in state.wish(.reload) }
+    if let dev { state.nodeInspector.use(dev.data) }
     if dev != nil { log.set(level: .error) }
   }
 

@@ -31,7 +31,9 @@ SAVE_SECONDS: int = 5
 ABSENCES: list[tuple[bytes, str, str]] = [
     (b"ResourceNotFound", "table", "TableName|RequestItems"), (b"NonExistentQueue|QueueDoesNotExist", "queue", "QueueUrl|QueueName"),
     (b"NotFound", "topic", "TopicArn"), (b"ParameterNotFound", "parameter", "Name"), (b"ResourceNotFound", "secret", "SecretId")]
-POLLS: tuple[bytes, ...] = (b".ReceiveMessage", b".GetQueueAttributes", b".GetRecords", b".ListShards", b".DescribeStream")
+POLLS: tuple[bytes, ...] = (
+    b".ReceiveMessage", b".GetQueueAttributes", b".GetRecords", b".ListShards", b".DescribeStream",
+    b".ListTables", b".DescribeTable", b".Scan", b".ListQueues", b".GetQueueUrl")
 TRACE: contextvars.ContextVar[str] = contextvars.ContextVar("trace", default="")
 is_changed: bool = False
 
@@ -162,9 +164,9 @@ def name_absent_resource(host: str, path: str, request: bytes, response: bytes) 
 
 async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callable[[Any], Any], host: str) -> None:
     request, status, fields = b"", 0, dict(scope["headers"])
-    is_poll = fields.get(b"x-amz-target", b"").endswith(POLLS)
     TRACE.set(fields.get(b"x-amzn-trace-id", b"").decode("latin-1"))
     is_own = any(name == b"user-agent" and value.startswith(b"tidegate-dev") for name, value in scope["headers"])
+    is_poll = fields.get(b"x-amz-target", b"").endswith(POLLS) or (is_own and scope["method"] in ("GET", "HEAD"))
 
     async def receiving() -> dict[str, Any]:
         nonlocal request

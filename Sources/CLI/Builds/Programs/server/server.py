@@ -77,9 +77,13 @@ def control(name: str, request: Message) -> tuple[int, object]:
     try:
         if name == "certificate":
             return 200, {"pem": certificates.issue(request["host"])[0]}
+        import contents
         import resources
         import users
-        return 200, {"apply": resources.apply, "lookup": resources.lookup, "token": users.token}[name](request)
+        operations: dict[str, Callable[[Message], object]] = {
+            "apply": resources.apply, "lookup": resources.lookup, "token": users.token,
+            "read": contents.read, "send": contents.send, "purge": contents.purge}
+        return 200, operations[name](request)
     except Exception as error:
         return 400, {"message": str(error)}
 
