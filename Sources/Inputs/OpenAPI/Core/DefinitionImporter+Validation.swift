@@ -62,6 +62,11 @@ extension DefinitionImporter {
       if essence.hasSuffix("/*") || essence.hasSuffix("/*+json") {
         if !checksJSON { warn(node, "\(shown) is compared literally, so its model checks nothing", suggestion: "$default") }
       } else if DefinitionImporter.isMisspelled(mediaType: essence) {
+        // An export's `consumes` also lists the keys of mapping templates, which may be anything.
+        if format.isSwagger && checksJSON {
+          warn(node, "\(shown) is not valid")
+          continue
+        }
         let near: String? = nearest(essence, ["application/json", "$default"])
         reportLostValidation(node, "\(shown) is not valid", suggestion: near)
       }
@@ -76,7 +81,8 @@ extension DefinitionImporter {
   private static func isMisspelled(mediaType: String) -> Bool {
     let halves: [String] = mediaType.split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
     guard halves.count == 2, halves.allSatisfy({ !$0.isEmpty && MappingAction.isToken($0) }) else { return true }
-    guard topLevelTypes.contains(halves[0]) || halves[0].hasPrefix("x-") else { return true }
+    let isRegistered: Bool = topLevelTypes.contains(halves[0])
+    if !isRegistered, halves.contains("json") || NearMiss.nearest(to: halves[0], among: topLevelTypes) != nil { return true }
     let syntax: String = String(halves[1].split(separator: "+").last ?? "")
     return !jsonRelatives.contains(syntax) && NearMiss.nearest(to: syntax, among: ["json"]) != nil
   }

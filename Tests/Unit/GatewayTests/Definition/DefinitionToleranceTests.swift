@@ -65,9 +65,9 @@ import Testing
     #expect(compile(definition) == [])
   }
 
-  @Test func aDanglingReferenceLeavesTheRestOfItsSchemaInForce() throws {
+  @Test func aStoredDanglingReferenceLeavesTheRestOfItsSchemaInForce() throws {
     let schema = ##"{"required":["a"],"properties":{"a":{"$ref":"#/components/schemas/Gone"}}}"##
-    let definition = try Sample.definition(Sample.get(Self.body(schema) + Sample.mock, Self.validated))
+    let definition = try Sample.definition(Sample.get(Self.body(schema) + Sample.mock, Self.validated)) { $0.isStored = true }
     #expect(definition.models.map(\.value.schema) == [["required": ["a"], "properties": ["a": [:]]]])
     #expect(compile(definition) == [])
   }
