@@ -1,4 +1,4 @@
-"""The Helm chart with real Helm and a real API server, and the commands of docs/guides/kubernetes.md as they are printed."""
+"""The Helm chart with real Helm and a real API server, and the commands of the Kubernetes tutorial and guide as they are printed."""
 import concurrent.futures
 import json
 import re
@@ -17,6 +17,7 @@ from support.kube_echo import server_context
 from support.kube_statefulset import StatefulSet
 from support.wire import Wire
 
+TUTORIAL = (ROOT / "docs/tutorials/kubernetes.md").read_text()
 GUIDE = (ROOT / "docs/guides/kubernetes.md").read_text()
 ISSUER = "https://login.example.com"
 RESTRICTED = {"pod-security.kubernetes.io/enforce": "restricted"}
@@ -120,7 +121,11 @@ class CustomValues(ChartTestCase):
 
 class Guide(ChartTestCase):
     def setUp(self):
-        self.blocks, self.key = re.findall(r"```sh\n(.*?)```", GUIDE, re.S), Key("one")
+        self.tutorial, self.guide = (re.findall(r"```(sh|console)\n(.*?)```", page, re.S) for page in (TUTORIAL, GUIDE))
+        self.key = Key("one")
+        (self.cluster.folder / "packaging").symlink_to(ROOT / "packaging")
+        for name, text in re.findall(r"```yaml\n# (\S+)\n(.*?)```", TUTORIAL, re.S):
+            (self.cluster.folder / name).write_text(text)
         self.variables = self.cluster.folder / "variables"
         self.variables.write_text(f"IMAGE=tidegate TAG=1.0 TOKEN={self.token('ada')}\n")
         self.cluster.backend("shop")
@@ -137,12 +142,22 @@ class Guide(ChartTestCase):
     def token(self, user):
         return self.key.sign({"iss": ISSUER, "aud": "shop", "sub": user, "exp": int(time.time()) + 3600})
 
-    def step(self, words):
-        """Runs the guide's next block of commands."""
-        block = self.blocks.pop(0)
+    def shell(self, commands):
+        script = f'. "$0"\n{commands}\n(echo "ADDRESS=$ADDRESS"; declare -f) >>"$0"'
+        return self.cluster.tool("bash", "-eo", "pipefail", "-c", script, self.variables, cwd=self.cluster.folder).stdout
+
+    def step(self, blocks, words):
+        """Runs a page's next block. A `console` block shows each command's whole output, with an ellipsis for any text."""
+        language, block = blocks.pop(0)
         self.assertIn(words, block)
-        script = f'. "$0"\n{block}echo "ADDRESS=$ADDRESS" >>"$0"'
-        return self.cluster.tool("bash", "-eo", "pipefail", "-c", script, self.variables, cwd=ROOT).stdout
+        if language == "sh":
+            return self.shell(block)
+        outputs = []
+        for entry in re.split(r"(?m)^\$ ", block.replace("\\\n", ""))[1:]:
+            command, _, shown = entry.partition("\n")
+            outputs.append(self.shell(command))
+            self.assertRegex(outputs[-1], r"(?s)\A" + re.escape(shown).replace("…", ".*") + r"\Z", command)
+        return "".join(outputs)
 
     def statuses(self, address, user=None, port=80, host="shop.example.com", path="/orders"):
         """Of one request to each pod behind a Service."""
@@ -160,34 +175,35 @@ class Guide(ChartTestCase):
         eventually(lambda: all(map(alive, self.release.pods)), "the pods have found each other")
 
     def test_from_the_installation_to_a_shared_limit(self):
-        self.step("helm install")
+        self.step(self.tutorial, "helm install")
         self.assert_restricted("tidegate", "tidegate")
         self.release = StatefulSet(self.cluster, "tidegate", "tidegate", {"login.example.com": self.provider}, self.authority.certificate)
         self.await_gossip()
 
-        self.step("kind: Gateway")
+        self.step(self.tutorial, "gateway.yaml")
         address = self.cluster.gateway_address("public")
         self.cluster.forward(address, 80)
         self.await_statuses(200, address)
-        self.assertEqual(json.loads(self.step("curl"))["path"], "/orders")
+        self.step(self.tutorial, "curl")
+        self.assertEqual(json.loads(self.shell("curl -sS -H 'Host: shop.example.com' http://$ADDRESS/orders"))["path"], "/orders")
 
-        self.step("kind: TidegatePolicy")
+        self.step(self.tutorial, "policy.yaml")
         self.await_statuses(401, address)
         self.assertEqual(self.statuses(address, "bob"), [200] * 3)
         # Separate counts would admit all eight. The exact number holds only while the deciding pod responds within 12 ms.
-        for output in (self.step("Bearer"), re.search(r"```text\n(.*)", GUIDE)[1]):
-            self.assertRegex(output.strip(), r"^401( 200){2,6}( 429){2,6}$")
+        self.assertRegex(self.step(self.tutorial, "Bearer"), r"^401(\n200){2,6}(\n429){2,6}$")
 
-        self.assertIn("ResolvedRefs", self.step("describe"))
+        self.assertIn("ResolvedRefs", self.step(self.guide, "describe"))
         pod = self.release.pods[0]
-        self.assertEqual([pod.get("/metrics", token).status for token in (None, self.step("admin-token"))], [401, 200])
+        self.assertEqual([pod.get("/metrics", token).status for token in (None, self.step(self.guide, "admin-token"))], [401, 200])
         for check in (self.check_ingress, self.check_admin_port, self.check_permissions):
             with self.subTest(check.__name__):
                 check()
         self.check_upgrade(address)
 
-        self.step("helm uninstall")
-        self.assertEqual((self.cluster.list("StatefulSet"), self.cluster.list("GatewayClass"), self.blocks), ([], [], []))
+        self.step(self.tutorial, "kubectl delete")
+        self.step(self.guide, "helm uninstall")
+        self.assertEqual((self.cluster.list("StatefulSet"), self.cluster.list("GatewayClass"), self.tutorial + self.guide), ([], [], []))
         self.assertTrue(self.cluster.get("Secret", "tidegate", "tidegate"))
 
     def check_ingress(self):
@@ -224,7 +240,7 @@ class Guide(ChartTestCase):
     def check_upgrade(self, address):
         """The user stays over the limit, and no request fails, while pods are replaced."""
         secret, template = self.cluster.get("Secret", "tidegate", "tidegate")["data"], self.release.spec()["template"]
-        self.step("helm upgrade")
+        self.step(self.guide, "helm upgrade")
         self.assertEqual(self.cluster.get("Secret", "tidegate", "tidegate")["data"], secret)
         self.assertNotEqual(self.release.spec()["template"], template)
         done = threading.Event()

@@ -95,7 +95,8 @@ class Cluster(unittest.TestCase):
         return process
 
     def test_tail_as_in_the_guide(self):
-        for line, shown in zip(commands("web-page")["Capture requests in production"], ["c POST /orders 500", "> tea  [2J"], strict=True):
+        lines = commands("monitoring")["Capture requests in production"]
+        for line, shown in zip(lines, ["c POST /orders 500", "> tea  [2J"], strict=True):
             process = self.tail(line)
             self.c.get("/orders", method="POST", body=b"tea \x1b[2J")
             self.assertEqual(process.wait(), 0)
