@@ -127,7 +127,7 @@ class Workers(Case):
     def test_the_orders_example_as_the_guide_runs_it(self):
         example = ROOT / "examples/orders"
         dev = self.serve({name: (example / name).read_text() for name in ("template.yaml", "src/orders.py")})
-        place, read = re.findall(r"^curl .*", (ROOT / "docs/guides/event-sources.md").read_text(), re.M)
+        place, read = re.findall(r"^curl .*", (ROOT / "docs/guides/events.md").read_text(), re.M)
 
         def run(line):
             return json.loads(subprocess.run(re.sub(r":\d+/", f":{dev.port}/", line), shell=True, capture_output=True, check=True).stdout)

@@ -354,9 +354,12 @@ class WaysIn(Case):
                 self.assertIn(message, result.stdout + result.stderr)
 
     def test_the_configurations_of_the_guide_are_valid(self):
-        blocks = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/guides/event-sources.md").read_text(), re.S)
-        config = "".join([f"{key}: {json.dumps(value)}\n" for key, value in settings().items()] + blocks)
-        with Project({"tidegate.yaml": config, "worker/index.js": self.puppet.code}) as folder:
-            (folder / "orders").symlink_to(ROOT / "examples/orders")
-            result = command("validate", "--config", "tidegate.yaml", folder=folder)
-        self.assertEqual((len(blocks), result.returncode), (2, 0), result.stderr)
+        blocks = re.findall(r"```yaml\n(.*?)```", (ROOT / "docs/guides/events.md").read_text(), re.S)
+        self.assertEqual(len(blocks), 4)
+        base = "".join(f"{key}: {json.dumps(value)}\n" for key, value in settings().items())
+        code = {"worker/index.js": self.puppet.code, "report/app.py": "handler = print", "resize/app.py": "handler = print"}
+        for block in blocks:
+            with Project({"tidegate.yaml": base + block, **code}) as folder:
+                (folder / "orders").symlink_to(ROOT / "examples/orders")
+                result = command("validate", "--config", "tidegate.yaml", folder=folder)
+            self.assertEqual(result.returncode, 0, result.stderr)

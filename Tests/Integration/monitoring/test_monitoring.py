@@ -86,7 +86,7 @@ class Monitoring(unittest.TestCase):
         self.assertTrue(json.loads((FOLDER / "grafana.json").read_text())["panels"])
         widgets = json.loads((FOLDER / "cloudwatch-dashboard.json").read_text())["widgets"]
         metrics = {row[1] for widget in widgets for row in widget["properties"].get("metrics", []) if isinstance(row[0], str)}
-        named = (ROOT / "docs/reference/cloudwatch.md").read_text().split("## API metrics")[1].split("\nDimensions")[0]
+        named = (ROOT / "docs/reference/aws-apis.md").read_text().split("## API metrics")[1].split("\nDimensions")[0]
         self.assertGreater(len(metrics), 4)
         self.assertEqual({metric for metric in metrics if f"`{metric}`" not in named}, set())
 

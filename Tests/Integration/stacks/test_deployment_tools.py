@@ -52,7 +52,7 @@ def item(number):
 
 class Guides(unittest.TestCase):
     def test_a_test_follows_every_section_that_has_commands(self):
-        pages = ["deploy", "deployment-tools", "management-api", "terraform", "rollouts", "data-resources", "deployer-permissions"]
+        pages = ["deploy", "deployment-tools", "terraform", "rollouts", "data-resources", "deployer-permissions"]
         sections = {(page, heading) for page in pages for heading in guides.commands(page)}
         self.assertEqual(sections - guides.FOLLOWED, set())
 
@@ -129,7 +129,7 @@ class Commands(GuideTestCase):
         self.cluster(3)
         self.project({"openapi.yaml": document("shop", {"/": mock("first")})})
 
-    @follows("management-api", "Deploy an API", "Roll a stage back")
+    @follows("deployment-tools", "AWS CLI", "Roll a stage back")
     def test_the_aws_cli_deploys_and_rolls_back(self):
         api = self.step("import-rest-api", "; echo $api").split()[-1]
         self.step("create-deployment", api=api)
@@ -180,7 +180,7 @@ class Commands(GuideTestCase):
         reach("UPDATE_ROLLBACK_COMPLETE")
         self.assertEqual(weights(), {})
 
-    @follows("deploy", "")
+    @follows("deploy", "Deploy a change")
     def test_a_reload_of_any_node_deploys_on_all(self):
         for index, node in enumerate(self.nodes):
             write(node.folder, {"shop.json": document("shop", {"/": mock(f"from {index}")})})

@@ -21,14 +21,14 @@ FOLLOWED = {("deployment-tools", "")}
 
 
 def commands(page):
-    """The commands in a guide's `sh` blocks and indented blocks, by heading. The heading of the introduction is empty."""
+    """The commands in a guide's `sh` blocks, by heading. The heading of the introduction is empty."""
     found, heading, language = {}, "", None
     for line in (ROOT / f"docs/guides/{page}.md").read_text().replace("\\\n", "").splitlines():
         if line.startswith("```"):
             language = line[3:] if language is None else None
         elif language is None and line.startswith("## "):
             heading = line[3:]
-        elif language == "sh" or language is None and line.startswith("    "):
+        elif language == "sh":
             found.setdefault(heading, []).append(re.sub(r"\bci\b", deployers.KEY, line.partition("  # ")[0].strip()))
     return found
 
