@@ -1,7 +1,9 @@
 """What a call costs the gateway and the function together, with default settings: the sandbox and the logs are on, and the node scales."""
+import base64
 import contextlib
 import http.client
 import json
+import os
 import re
 import subprocess
 import time
@@ -11,16 +13,20 @@ from typing import Any
 
 import meters
 from gateways import Failure, Gateway, end, free_ports, launch
-from works import SUBJECT, Row, in_turns, per_request
+from works import SUBJECT, Row, in_turns, interleaved, per_request
 from works_functions import FRAMEWORKS, Sample, folder, function_processes, nginx, ready, start
+from works_management import KEY_ID, SECRET, Deployer
 
 PATH: str = "/hello/Ada"
 GREETING: dict[str, str] = {"message": "Hello, Ada!"}
+TOKEN: str = "a-token-for-the-benchmark"
 CONCURRENT_CALLS: int = 1000
 FILES: dict[str, str] = {
     "index.js": """exports.handler = async (event) => ({
   statusCode: 200, headers: { 'Content-Type': 'application/json' },
   body: JSON.stringify({ message: `Hello, ${event.pathParameters.name}!` }) });
+
+exports.job = async () => ({});
 
 exports.waiting = () => new Promise((resolve) => setTimeout(resolve, 100, 'late'));""",
     "server.js": """const { handler } = require('./index.js');
@@ -60,7 +66,7 @@ def default_node(bench: Any, code: Path, **function: Any) -> Gateway:
     """The function's log goes to standard output, which is a file."""
     work, (port, admin) = folder(bench, "tidegate-calls"), free_ports(2)
     (work / "tidegate.yaml").write_text(json.dumps({
-        "listeners": [{"address": f"127.0.0.1:{port}"}], "admin": {"listen": f"127.0.0.1:{admin}", "token": "a-token-for-the-benchmark"},
+        "listeners": [{"address": f"127.0.0.1:{port}"}], "admin": {"listen": f"127.0.0.1:{admin}", "token": TOKEN},
         "functions": {"hello": {"code": str(code), "handler": "index.handler", **function}},
         "apis": [{"name": "hello", "routes": {"GET /hello/{name}": {"function": "hello"}}}]}))
     Path(bench.settings.path(f"{SUBJECT}.log")).unlink(missing_ok=True)
@@ -137,5 +143,87 @@ def concurrent_calls(bench: Any) -> Iterator[Row]:
     yield row
 
 
+def admin_text(node: Gateway, path: str) -> str:
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", node.admin, timeout=30)) as connection:
+        connection.request("GET", path, headers={"Authorization": f"Bearer {TOKEN}"})
+        return connection.getresponse().read().decode()
+
+
+def wait_until(condition: Callable[[], bool], what: str) -> None:
+    deadline: float = time.monotonic() + 60
+    while not condition():
+        if time.monotonic() > deadline:
+            raise Failure(f"timed out waiting until {what}")
+        time.sleep(0.5)
+
+
+def job_cluster(bench: Any) -> list[Gateway]:
+    """Three nodes with the function `job`, which the deployer may call."""
+    code: Path = write_code(bench)
+    key: str = base64.b64encode(os.urandom(32)).decode()
+    gossip: list[str] = [f"127.0.0.1:{port}" for port in free_ports(3)]
+    nodes: list[Gateway] = []
+    for index, name in enumerate(("jobs-a", "jobs-b", "jobs-c")):
+        file: Path = folder(bench, name) / "tidegate.yaml"
+        port, admin = free_ports(2)
+        file.write_text(json.dumps({
+            "node": {"name": name}, "listeners": [{"address": f"127.0.0.1:{port}"}],
+            "cluster": {"listen": gossip[index], "seeds": gossip[:index], "keys": [key]},
+            "admin": {"listen": f"127.0.0.1:{admin}", "token": TOKEN, "access_keys": {KEY_ID: SECRET}, "deployers": [KEY_ID],
+                      "permissions": {KEY_ID: {"functions": ["job"]}}},
+            "functions": {"job": {"runtime": "nodejs20.x", "code": str(code), "handler": "index.job"}},
+            "apis": [{"name": "ready", "routes": {"GET /ready": {"mock": 200}}}]}))
+        Path(bench.settings.path(f"{name}.log")).unlink(missing_ok=True)
+        command: list[str] = [bench.settings.tool(SUBJECT), "run", "--config", str(file)]
+        nodes.append(ready(start(bench, name, command, port, all_cpus(bench)), "/ready"))
+        nodes[-1].admin = admin
+    wait_until(lambda: [each["state"] for each in json.loads(admin_text(nodes[0], "/members"))["members"]] == ["alive"] * 3, "all join")
+    return nodes
+
+
+def job_api(deployer: Deployer) -> str:
+    """The host of a REST API that passes the caller's invocation type on."""
+    header: str = "X-Amz-Invocation-Type"
+    arn: str = "arn:aws:lambda:us-east-1:000000000000:function:job"
+    integration: dict[str, Any] = {
+        "type": "aws", "httpMethod": "POST", "responses": {"default": {"statusCode": "200"}},
+        "uri": f"arn:aws:apigateway:us-east-1:lambda:path/2015-03-31/functions/{arn}/invocations",
+        "requestParameters": {f"integration.request.header.{header}": f"method.request.header.{header}"}}
+    post: dict[str, Any] = {"parameters": [{"name": header, "in": "header", "schema": {"type": "string"}}],
+                            "responses": {"200": {"description": "ok"}}, "x-amazon-apigateway-integration": integration}
+    document: dict[str, Any] = {"openapi": "3.0.1", "info": {"title": "jobs", "version": "1"}, "paths": {"/jobs": {"post": post}}}
+    return deployer.create(json.dumps(document)) + ".execute-api.localhost"
+
+
+def compare_modes(bench: Any, nodes: list[Gateway], way: str, url: str, fields: dict[str, str]) -> Row:
+    """A turn ends when every event has run and its copy is deleted."""
+    script: Path = folder(bench, "calls-load") / "post.lua"
+    script.write_text('wrk.method, wrk.body = "POST", "{}"')
+
+    def is_drained() -> bool:
+        return not any(re.search(r"(?m)^tidegate_async_(events_waiting|copies)\S* [1-9]", admin_text(node, "/metrics")) for node in nodes)
+
+    def drive(side: Gateway) -> Any:
+        mode: dict[str, str] = {"X-Amz-Invocation-Type": "Event" if side.name == SUBJECT else "RequestResponse"}
+        load: Any = bench.client.wrk(url, 2, script=["-s", str(script), *(f"-H{name}: {value}" for name, value in (fields | mode).items())])
+        time.sleep(0.5)
+        wait_until(is_drained, "all events have run")
+        return load
+
+    sides: list[Gateway] = [Gateway(name, nodes[0].pid, nodes[0].plain, None, nodes[0].process) for name in (SUBJECT, "synchronous")]
+    drive(sides[0])
+    row: Row = Row("call-async", f"asynchronous call through {way} on three nodes, beside a synchronous one", "us CPU", 4, "synchronous")
+    interleaved(row, sides, 3, lambda side: per_request(side, lambda: drive(side), [node.pid for node in nodes]))
+    return row
+
+
+def asynchronous_calls(bench: Any) -> Iterator[Row]:
+    nodes: list[Gateway] = job_cluster(bench)
+    deployer: Deployer = Deployer(nodes[0])
+    path: str = "/2015-03-31/functions/job/invocations"
+    yield compare_modes(bench, nodes, "a route", nodes[0].url("/prod/jobs"), {"Host": job_api(deployer)})
+    yield compare_modes(bench, nodes, "Invoke", f"http://{deployer.host}{path}", deployer.sign("POST", path, "", "{}", "lambda"))
+
+
 CALL_WORKS: dict[str, Callable[[Any], Iterator[Row]]] = {
-    "call-node": node_call, "call-python": python_call, "call-memory": concurrent_calls}
+    "call-node": node_call, "call-python": python_call, "call-memory": concurrent_calls, "call-async": asynchronous_calls}

@@ -30,7 +30,7 @@ class Deployer:
         self.host: str = f'127.0.0.1:{node.admin}'
         self.connection: http.client.HTTPConnection = http.client.HTTPConnection(self.host, timeout=30)
 
-    def call(self, method: str, path: str, query: str, body: str, service: str = 'apigateway') -> Any:
+    def sign(self, method: str, path: str, query: str, body: str, service: str) -> dict[str, str]:
         now = time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())
         scope = f'{now[:8]}/us-east-1/{service}/aws4_request'
         canonical = f'{method}\n{path}\n{query}\nhost:{self.host}\nx-amz-date:{now}\n\nhost;x-amz-date\n{sha256(body)}'
@@ -38,7 +38,10 @@ class Deployer:
         for part in (*scope.split('/'), f'AWS4-HMAC-SHA256\n{now}\n{scope}\n{sha256(canonical)}'):
             code = hmac.digest(code, part.encode(), 'sha256')
         authorization = f'AWS4-HMAC-SHA256 Credential={KEY_ID}/{scope}, SignedHeaders=host;x-amz-date, Signature={code.hex()}'
-        self.connection.request(method, f'{path}?{query}', body, {'X-Amz-Date': now, 'Authorization': authorization})
+        return {'X-Amz-Date': now, 'Authorization': authorization}
+
+    def call(self, method: str, path: str, query: str, body: str, service: str = 'apigateway') -> Any:
+        self.connection.request(method, f'{path}?{query}', body, self.sign(method, path, query, body, service))
         response = self.connection.getresponse()
         text = response.read().decode()
         if response.status >= 300:

@@ -52,7 +52,7 @@ class Configured(JobTestCase):
 
         def advance(hours, count, node):
             clock.advance(3600 * hours)
-            self.calls(count=count)
+            wait_until(lambda: len(dict(self.calls())) >= count, f"{count} firings have run", 90)
             self.events(node, 0)
         advance(1, 1, nodes[0])
         self.assertEqual(self.calls("local", 1)[0][1], {"at": "2031-07-01T06:00:00Z"})

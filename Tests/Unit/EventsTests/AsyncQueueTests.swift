@@ -52,6 +52,21 @@ import Testing
     #expect(world.stored.filter { !$0.isCopy }.isEmpty)
   }
 
+  /// A lone event costs one request and a sync on each side. Events that arrive during a request share the next one.
+  @Test(arguments: [(25, 300), (1, 50)]) func eventsShareRequestsAndSyncs(gap: Int, requestsMax: Int) {
+    let world = SimulatedEvents(nodes: 3)
+    world.policy.concurrency = 200
+    world.cluster.network.delay = 5...5
+    for _ in 0..<200 {
+      world.submit(on: 0)
+      world.cluster.run(for: UInt64(gap))
+    }
+    world.run(seconds: 1)
+    #expect(world.runs.count == 200 && world.stored.isEmpty)
+    #expect(world.requests <= requestsMax)
+    #expect(world.syncs <= 2 * requestsMax)
+  }
+
   @Test func aReturningNodeDoesNotRunWhatOthersTookOver() {
     let world = SimulatedEvents(nodes: 3)
     world.processes[0]?.queue.runner.isPaused = true

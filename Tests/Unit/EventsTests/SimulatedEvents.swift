@@ -21,6 +21,8 @@ final class SimulatedEvents {
   var result: Result<FunctionResult, FunctionRejection> = .success(FunctionResult(payload: [], requestID: ""))
   var deliveryFailure: DeliveryFailure?
   var accepted: Set<EventID> = []
+  var syncs = 0
+  var requests = 0
   var refusals: [FunctionRejection] = []
   /// Calls that ran to their end, and the second of it.
   var runs: [(event: AsyncEvent, second: Int)] = []
@@ -84,7 +86,7 @@ final class SimulatedProcess: AsyncHost {
       guard let self else { return }
       guard node.isActive else { return after(500, work) }
       work(self)
-      queue.flush()
+      queue.flush(mayWait: true)
     }
   }
 
@@ -93,6 +95,7 @@ final class SimulatedProcess: AsyncHost {
 
   func write(_ batch: StorageBatch) throws {
     if node.failsWrites { throw RecordError.unavailable("the disk is full") }
+    if batch.needsSync { world.syncs += 1 }
     world.disks[node.address].write(batch)
   }
 
@@ -113,6 +116,7 @@ final class SimulatedProcess: AsyncHost {
         $0.queue.runner.didClaim(event, isWon: $1 ? isWon : nil)
       }
     case .send(let message, let peer):
+      world.requests += 1
       var isOpen = true
       let (own, other) = (node.address, Int(peer.id) - 1)
       func finish(_ process: SimulatedProcess, _ result: PeerResult) {
@@ -134,6 +138,7 @@ final class SimulatedProcess: AsyncHost {
     after(250) { $0.tick() }
     let live = cluster.nodes.filter { $0 !== node && $0.store != nil && !cluster.network.isCut($0.address, node.address) }
     queue.tick(liveNodes: live.map { RecordNode(id: UInt64($0.address + 1), name: "") })
+    queue.flush()
     ticks += 1
     guard ticks % 4 == 0, !world.schedules.isEmpty else { return }
     var logs: [String: FiringLog] = [:]

@@ -46,7 +46,7 @@ final class AsyncDriver: AsyncHost, @unchecked Sendable {
       guard !exchange(&isFlushPlanned, with: true) else { return }
       thread.async { [self] in
         isFlushPlanned = false
-        queue?.flush()
+        queue?.flush(mayWait: true)
       }
     }
   }

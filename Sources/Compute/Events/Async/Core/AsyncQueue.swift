@@ -60,6 +60,7 @@ final class AsyncQueue {
   /// Call it `AsyncLimits.ticksPerSecond` times a second, and before the first event.
   func tick(liveNodes: [RecordNode]) {
     ticks += 1
+    store.tick()
     if !runner.isPaused && ticksUntilRun > 0 { ticksUntilRun -= 1 }
     refuse(accepting.filter { $0.value.deadline < ticks }.keys, reason: "no other node could store a copy of the event")
     var policies: [FunctionID: AsyncPolicy] = [:]
@@ -74,9 +75,13 @@ final class AsyncQueue {
     store.removeEmptyBacklogs()
   }
 
-  func flush() {
+  /// - Parameter mayWait: allows new events to stay unwritten until their partner can take them, so that they share one sync. The flush
+  ///   after a tick must not wait.
+  func flush(mayWait: Bool = false) {
     if ticksUntilRun == 0 { runner.startDueWork() }
     replication.place(now: host.now)
+    let isAwaited: Bool = !responders.isEmpty || !replication.secured.isEmpty
+    if mayWait && !isAwaited && replication.isWaitingForPartners { return }
     write()
     let status: EventMessage.Status = diskFailure != nil ? .refusing : replication.isLeaving ? .leaving : .ready
     for respond in exchange(&responders, with: []) { respond(EventMessage(sender: replication.id, status: status)) }
@@ -95,6 +100,7 @@ final class AsyncQueue {
     runner.isPaused = true
     flush()
     refuse(accepting.keys, reason: "the node is stopping")
+    store.tick()
     write()
   }
 

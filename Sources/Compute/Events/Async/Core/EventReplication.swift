@@ -22,6 +22,8 @@ final class EventReplication {
     var unsent: Set<EventID> = []
     var inFlight: EventMessage?
     var lastRequest: Int = -AsyncLimits.ticksPerSecond
+    /// The tick of the last request that had only notices.
+    var lastNotices: Int = -1
   }
 
   private static let itemsPerMessage: Int = 1_000
@@ -53,6 +55,11 @@ final class EventReplication {
   /// Whether no other node is known to take copies.
   var isAlone: Bool { !peers.values.contains { $0.state == .ready } }
   var uncopiedCount: Int { unplaced.count + deferred.count }
+
+  /// Whether there are copies to send, and all of them wait for the response to an earlier request.
+  var isWaitingForPartners: Bool {
+    peers.values.contains { !$0.unsent.isEmpty } && peers.values.allSatisfy { $0.unsent.isEmpty || $0.inFlight != nil }
+  }
 
   /// Whether the other nodes have taken all that they can take.
   var isHandedOver: Bool {
@@ -94,7 +101,8 @@ final class EventReplication {
         secure(event, isCopied: false, now: now)
         continue
       }
-      let peer: Peer = ready.first { $0.value.store == event.partner }?.value ?? candidates[Int(event.id.low % UInt64(candidates.count))]
+      // The events of one tick have one partner, so that they share its requests and syncs.
+      let peer: Peer = ready.first { $0.value.store == event.partner }?.value ?? candidates[ticks % candidates.count]
       if peer.store != event.partner { move(&event, to: peer.store) }
       peer.unsent.insert(event.id)
     }
@@ -110,7 +118,7 @@ final class EventReplication {
 
   private func secure(_ event: AsyncEvent, isCopied: Bool, now: Int) {
     secured.append(event.id)
-    guard isCopied || !event.superseded.isEmpty else { return }
+    if event.superseded.isEmpty { return isCopied ? store.markCopied(event) : () }
     var event: AsyncEvent = event
     notify(event.superseded, of: event.id, upTo: event.epoch &- 1, now: now)
     (event.superseded, event.isCopied) = ([], isCopied)
@@ -139,8 +147,11 @@ final class EventReplication {
         } catch { deferred.insert(eventID) }
         bytes += event.bytes
       }
-      if peer.state != .unknown, let notices = store.notices[peer.store] {
+      // Notices travel with copies. Alone they cost the peer a sync, so they get one request a tick unless they fill it.
+      let isSending: Bool = !message.copies.isEmpty || peer.lastNotices < ticks || isLeaving
+      if peer.state != .unknown, let notices = store.notices[peer.store], isSending || notices.count >= EventReplication.itemsPerMessage {
         message.notices = Array(notices.values.prefix(EventReplication.itemsPerMessage))
+        if message.copies.isEmpty { peer.lastNotices = ticks }
       }
       let interval: Int = peer.state == .unknown ? 1 : AsyncLimits.ticksPerSecond
       guard !message.copies.isEmpty || !message.notices.isEmpty || ticks - peer.lastRequest >= interval else { return nil }

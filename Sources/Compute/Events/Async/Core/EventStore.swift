@@ -14,6 +14,8 @@ final class EventStore {
     case response = 0x71
   }
 
+  private static let recentBytesMax: Int = 4 << 20
+
   /// A random number that is stored with the first change.
   let identity: EventID
   private(set) var events: [EventID: AsyncEvent] = [:]
@@ -29,6 +31,13 @@ final class EventStore {
   private let storage: any RecordStorage
   private var held: Set<EventID> = []
   private var writes: [[UInt8]: [UInt8]?] = [:]
+  /// Whether `writes` has more than the removal of delivered notices.
+  private var isWriteDue: Bool = false
+  /// Events whose confirmed copy the disk does not know of yet. Most end before the next tick.
+  private var newlyCopied: Set<EventID> = []
+  /// This node's payloads since the last tick. Most are sent and run at once, and need not be read back and decrypted.
+  private var recentPayloads: [EventID: [UInt8]] = [:]
+  private var recentBytes: Int = 0
   private var isIdentityStored: Bool
 
   init(_ storage: any RecordStorage, newIdentity: EventID) throws {
@@ -44,6 +53,7 @@ final class EventStore {
 
   func read(_ part: Part, of event: AsyncEvent) throws -> [UInt8] {
     if (part == .payload ? event.payloadBytes : event.responseBytes) == 0 { return [] }
+    if part == .payload, let payload = recentPayloads[event.id] { return payload }
     let key: [UInt8] = EventStore.key(part, event.id)
     guard let bytes = try writes[key] ?? storage.view().value(of: key) else { throw RecordError.unavailable("its content is missing") }
     return bytes
@@ -54,14 +64,39 @@ final class EventStore {
     var event: AsyncEvent = event
     (event.payloadBytes, event.responseBytes) = (payload?.count ?? event.payloadBytes, response?.count ?? event.responseBytes)
     for case (let part, let bytes?) in [(Part.payload, payload), (.response, response), (.event, event.encoded)] {
+      if bytes.isEmpty && events[event.id] == nil { continue }
       writes.updateValue(bytes.isEmpty ? nil : bytes, forKey: EventStore.key(part, event.id))
     }
+    if let payload, !event.isCopy, recentBytes + payload.count <= EventStore.recentBytesMax {
+      recentPayloads[event.id] = payload
+      recentBytes += payload.count
+    }
+    isWriteDue = true
+    index(event.id, event)
+  }
+
+  /// It is written at the next tick. After a crash before that, the event is copied again.
+  func markCopied(_ event: AsyncEvent) {
+    var event: AsyncEvent = event
+    event.isCopied = true
+    newlyCopied.insert(event.id)
     index(event.id, event)
   }
 
   func remove(_ id: EventID) {
-    for part in [Part.event, .payload, .response] { writes.updateValue(nil, forKey: EventStore.key(part, id)) }
+    for part in [Part.event, .payload, .response] where part != .response || events[id]?.responseBytes != 0 {
+      writes.updateValue(nil, forKey: EventStore.key(part, id))
+    }
+    isWriteDue = true
     index(id, nil)
+  }
+
+  /// Adds the changes that could wait to `batch`.
+  func tick() {
+    for id in exchange(&newlyCopied, with: []) { if let event = events[id] { writes[EventStore.key(.event, id)] = event.encoded } }
+    recentPayloads = [:]
+    recentBytes = 0
+    isWriteDue = !writes.isEmpty
   }
 
   /// A held event is in no queue of its backlog, because it is being accepted or worked on.
@@ -75,6 +110,7 @@ final class EventStore {
   func add(_ notice: DeletionNotice) {
     notices[notice.store, default: [:]][notice.id] = notice
     writes[EventStore.key(of: notice)] = notice.encoded
+    isWriteDue = true
   }
 
   /// A later notice for the same event stays.
@@ -85,15 +121,20 @@ final class EventStore {
     writes.updateValue(nil, forKey: EventStore.key(of: notice))
   }
 
-  /// Nil if nothing has changed.
+  /// Nil if nothing has to be written now.
   var batch: StorageBatch? {
-    if writes.isEmpty { return nil }
+    guard isWriteDue else { return nil }
     var operations: [StorageBatch.Operation] = writes.map { key, value in value.map { .put(key: key, value: $0) } ?? .delete(key: key) }
     if !isIdentityStored { operations.append(.put(key: [Part.identity.rawValue], value: identity.encoded)) }
     return StorageBatch(operations, isSynced: needsSync)
   }
 
-  func didWrite() { (writes, needsSync, isIdentityStored) = ([:], false, true) }
+  func didWrite() {
+    writes = [:]
+    needsSync = false
+    isWriteDue = false
+    isIdentityStored = true
+  }
 
   private func index(_ id: EventID, _ new: AsyncEvent?) {
     let before: AsyncEvent? = owned(id)
