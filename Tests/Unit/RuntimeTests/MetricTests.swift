@@ -64,6 +64,27 @@ struct MetricTests {
     #expect(registry.collect([]).isEmpty)
   }
 
+  @Test("a removed series leaves its cells empty for the next one")
+  func removal() throws {
+    let registry = MetricRegistry(limits: MetricLimits(cellsMax: 65_536, seriesMax: 3))
+    let cells = MetricCells()
+    defer { cells.deallocate() }
+    let kept = try registry.counter("c", help: "C.")
+    for round in 0..<20 {
+      let counter = try registry.counter("c", help: "C.", labels: ["n": "\(round % 2)"])
+      let histogram = try registry.histogram("h", help: "H.", labels: ["n": "\(round)"])
+      cells.add(kept)
+      cells.add(counter)
+      cells.record(histogram, .max)
+      #expect(registry.total(counter, [cells]) == 1)
+      #expect(registry.snapshot(histogram, [cells]).total == 1)
+      registry.remove(counters: [counter], histograms: [histogram], from: [cells])
+    }
+    let counts: [Int] = registry.collect([cells]).map { $0.series.count }
+    #expect(counts == [1, 0])
+    #expect(registry.total(kept, [cells]) == 20)
+  }
+
   @Test("a full registry says so, and discarding handles count into nothing that is reported")
   func full() throws {
     let registry = MetricRegistry(limits: MetricLimits(cellsMax: 65_536, seriesMax: 12))
