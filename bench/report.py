@@ -9,7 +9,7 @@ import subprocess
 from newer_peers import FOLDER as NEWER
 from works import PEERS
 
-# For each table its markers in performance.md and its columns; a gateway that takes part in several guises is shown by its best one.
+# For each table its markers in results.md and its columns; a gateway that takes part in several guises is shown by its best one.
 TABLES = {
     'proxy': (('<!-- last run -->', '<!-- end of last run -->'), ('tidegate', 'nginx', 'haproxy', 'envoy', 'caddy')),
     'newer': (('<!-- last newer run -->', '<!-- end of last newer run -->'), ('tidegate', 'nginx', 'haproxy')),
@@ -23,7 +23,7 @@ TABLES = {
     'websocket': (('<!-- last websocket run -->', '<!-- end of last websocket run -->'), ('tidegate', 'nchan')),
     'management': (('<!-- last management run -->', '<!-- end of last management run -->'), ('tidegate',)),
 }
-# The workloads that fill each table. The figures of all others are copied into performance.md by hand.
+# The workloads that fill each table. The figures of all others are copied into results.md by hand.
 WORKLOADS = {
     'proxy': ('1k', '64k', 'tls', 'h2', 'handshakes', 'idle', 'tail', 'workers'),
     'newer': ('newer',),
@@ -109,7 +109,7 @@ def missing_workloads(chosen):
 
 
 def summary(rows, name):
-    """A table of performance.md, in Markdown."""
+    """A table of results.md, in Markdown."""
     columns = TABLES[name][1]
     lines = ['| Workload | ' + ' | '.join(columns) + ' | Result | Target | |', '|---' * (len(columns) + 4) + '|']
     for row in rows:
@@ -176,15 +176,15 @@ def headline(c):
 
 
 def caption(c: dict, name: str) -> str:
-    """The line above a table of performance.md."""
+    """The line above a table of results.md."""
     versions = {peer: c['versions'].get(f'newer {peer}' if name == 'newer' else peer) for peer in TABLES[name][1][1:]}
     peers = ''.join(f'; {peer} {version}' for peer, version in versions.items() if version)
     commit = (c['commit'] or 'unknown')[:8] + (' with changes' if c['dirty'] else '')
-    return f'Measured on {c["taken"][:10]} at commit {commit}; {c["cpu"]}; {c["rounds"]} rounds of {c["seconds"]} s{peers}.'
+    return f'Measured at commit {commit}; {c["cpu"]}; {c["rounds"]} rounds of {c["seconds"]} s{peers}.'
 
 
 def keep(readme, rows, c):
-    """Puts the run between its tables' markers in docs/reference/performance.md."""
+    """Puts the run between its tables' markers in results.md."""
     with open(readme) as f:
         text = f.read()
     for name in tables(rows):

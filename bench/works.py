@@ -24,7 +24,7 @@ class Row:
     subject: str = SUBJECT
     rivals: tuple = ()    # peers that are judged against; empty: all
     worst: bool = False   # the figure is the largest of the rounds, not their median
-    table: str | None = 'proxy'  # its table in performance.md, if report.WORKLOADS lists the workload there
+    table: str | None = 'proxy'  # its table in results.md, if report.WORKLOADS lists the workload there
     rounds: dict = field(default_factory=dict)
     left_out: dict = field(default_factory=dict)
     notes: dict = field(default_factory=dict)

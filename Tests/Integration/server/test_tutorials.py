@@ -7,6 +7,7 @@ import signal
 import socket
 import subprocess
 import tempfile
+import textwrap
 import unittest
 
 from support.harness import ROOT, binary, free_port, wait_until
@@ -25,8 +26,8 @@ def listens(port):
         return probe.connect_ex(("127.0.0.1", port)) == 0
 
 
-class GettingStarted(unittest.TestCase):
-    """Follows the page. The paragraph before a file's block says what to do with it: Create, Change or Add to the routes."""
+class Tutorials(unittest.TestCase):
+    """Follows a page. The paragraph before a file's block says what to do with it: Create, Change or Add to the routes."""
 
     def setUp(self):
         home = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
@@ -34,6 +35,7 @@ class GettingStarted(unittest.TestCase):
         (home / "bin/tidegate").symlink_to(binary())
         self.environment = {**os.environ, "PATH": f"{home / 'bin'}:{WITH_FRAMEWORKS['PATH']}", "no_proxy": "*"}
         self.folder = home
+        self.logs = home
         self.ports = {shown: free_port() for shown in ("3000", "8080", "8443", "9001", "9901")}
         self.jobs = []
         self.addCleanup(self.kill_jobs)
@@ -45,20 +47,29 @@ class GettingStarted(unittest.TestCase):
                     os.killpg(job.pid, signal.SIGKILL)
             job.wait()
 
-    def test_each_step_gives_what_the_page_shows(self):
-        page = (ROOT / "docs/getting-started.md").read_text()
+    def test_the_short_run_of_the_readme(self):
+        self.follow("README.md", "## A short run", outputs=3, jobs=2)
+
+    def test_the_sam_application(self):
+        self.follow("docs/tutorials/sam.md", "## 1.", outputs=5, jobs=1)
+
+    def test_the_proxy_with_a_cache(self):
+        self.follow("docs/tutorials/proxy.md", "## 1.", outputs=9, jobs=2)
+
+    def follow(self, path, first_heading, outputs, jobs):
+        page = (ROOT / path).read_text()
         page = re.sub(rf"(?<=:)({'|'.join(self.ports)})\b", lambda port: str(self.ports[port[1]]), page)
-        steps = page[page.index("\n## "):]
+        steps = page[page.index(first_heading):]
         compared = 0
         for block in FENCE.finditer(steps):
             if block[1] == "console":
                 for command, shown in re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", block[2], re.M):
-                    self.compare(command, self.execute(command), shown)
+                    self.compare(command, self.execute(command.partition("  # ")[0].rstrip()), shown)
                     compared += bool(shown)
             else:
                 self.edit(steps[:block.start()].rstrip().rsplit("\n\n", 1)[1], block[2])
-        self.assertGreater(compared, 8)
-        self.assertEqual([job.wait(40) for job in self.jobs], [0, 0, 0])
+        self.assertGreaterEqual(compared, outputs)
+        self.assertEqual([job.wait(40) for job in self.jobs], [0] * jobs)
 
     def edit(self, instruction, text):
         verb, name = re.match(r"(Create|Change|Add to the routes in) `([^`]+)`", instruction).groups()
@@ -67,7 +78,7 @@ class GettingStarted(unittest.TestCase):
         if verb == "Change":
             text = "".join({**sections(file.read_text()), **sections(text)}.values())
         elif verb == "Add to the routes in":
-            text = file.read_text().replace("    routes:\n", "    routes:\n" + text)
+            text = file.read_text().replace("    routes:\n", "    routes:\n" + textwrap.indent(text, " " * 6))
         file.write_text(text)
 
     def execute(self, command):
@@ -84,12 +95,20 @@ class GettingStarted(unittest.TestCase):
 
     def start(self, command):
         command = command.replace("tidegate dev", f"tidegate dev --listen {self.ports['3000']}")
-        job = subprocess.Popen(["bash", "-c", f"exec {command}"], cwd=self.folder, env=self.environment, start_new_session=True)
+        log = self.logs / f"job-{len(self.jobs)}.log"
+        with log.open("w") as output:
+            job = subprocess.Popen(["bash", "-c", f"exec {command}"], cwd=self.folder, env=self.environment, start_new_session=True,
+                                   stdout=output, stderr=subprocess.STDOUT)
         self.jobs.append(job)
-        port = self.ports["9001" if " origin " in command else "3000" if " dev " in command else "8080"]
-        wait_until(lambda: job.poll() is not None or listens(port), f"`{command}` listens", 60)
-        self.assertIsNone(job.poll(), command)
-        return ""
+
+        def is_ready():
+            if " dev " in command:
+                return "Ready." in log.read_text()
+            return listens(self.ports["9001" if " origin " in command else "8080"])
+
+        wait_until(lambda: job.poll() is not None or is_ready(), f"`{command}` is ready", 120)
+        self.assertIsNone(job.poll(), f"{command}\n{log.read_text()}")
+        return log.read_text()
 
     def compare(self, command, output, shown):
         """Each line that the page shows is a line of the output. An ellipsis stands for any text."""
