@@ -1,5 +1,5 @@
 // One seed, one life of a shared limit: a load that changes, nodes that die and come back, splits that heal, datagrams that are lost. In
-// any stretch of time no more may pass than docs/guides/rate-limits.md says.
+// any stretch of time no more may pass than docs/guides/api-keys.md#limit-request-rates says.
 import Gossip
 import Runtime
 
