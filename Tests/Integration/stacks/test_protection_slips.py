@@ -87,6 +87,7 @@ class Files(unittest.TestCase):
             self.refused(validated(**members) | models, "would not be validated")
             self.accepted(validated(False, **members) | models)
         self.accepted(validated(**body({"properties": {"ref": {"$ref": home + "Order"}}})) | models, "Gone")
+        self.accepted(validated(**body({"properties": {"owner": {"type": "string", "ref": "User"}}})))
         self.refused(validated(**{X + "request-validator": "al"}), "would not be validated")
 
     def test_slips_in_the_body_parameter_of_swagger(self):

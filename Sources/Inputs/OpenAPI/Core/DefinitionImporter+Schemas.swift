@@ -160,6 +160,8 @@ extension DefinitionImporter {
     guard spend(members.count) else { return node.value }
     return .object(
       distinct(members, node).compactMap { member in
+        // Schemas made from Mongoose models annotate an id as `{type: string, ref: User}`.
+        if member.name == "ref", node.value["type"] != nil, member.value.stringValue?.contains("/") == false { return member }
         let child = DocumentNode(value: member.value, pointer: node.pointer.appending(member.name))
         guard let value = keyword(member.name, child, root: root, depth: depth + 1) else {
           return MissingValue.occurs(in: member.value.stringValue ?? "") ? JSONMember("x-missing-" + member.name, member.value) : nil
