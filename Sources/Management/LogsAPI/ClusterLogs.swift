@@ -27,8 +27,16 @@ public struct ClusterLogs: Sendable {
   /// The streams by group.
   /// - Parameter group: nil for all groups.
   func streams(of group: String?) throws -> [String: [LogStreamSummary]] {
-    let parts: [LogStreamSummary] = try ask(["streams": group.map(JSONValue.string) ?? .null]).flatMap(\.elements).compactMap(
-      LogStreamSummary.init)
+    try streams(for: ["streams": group.map(JSONValue.string) ?? .null])
+  }
+
+  /// The streams of each node's groups in `window`. A node of 0.3.0 or older responds with all its groups.
+  func streams(ofGroups prefix: String, _ window: PageWindow) throws -> [String: [LogStreamSummary]] {
+    try streams(for: ["streams": .null, "prefix": .string(prefix), "after": .string(window.last), "count": JSONValue(window.count)])
+  }
+
+  private func streams(for request: JSONValue) throws -> [String: [LogStreamSummary]] {
+    let parts: [LogStreamSummary] = try ask(request).flatMap(\.elements).compactMap(LogStreamSummary.init)
     return Dictionary(grouping: parts, by: \.group).mapValues(LogStreamSummary.joined)
   }
 
@@ -77,6 +85,9 @@ extension LogCollector {
 
   fileprivate func respond(to request: JSONValue) throws -> JSONValue {
     let store: LogStore? = currentStore()
+    if let count = request["count"]?.intValue, let prefix = request[text: "prefix"], let last = request[text: "after"] {
+      return .array(try store?.streams(ofGroups: prefix, after: last, count: Int(count)).map(\.json) ?? [])
+    }
     guard let search = request["search"] else { return .array(try store?.streams(of: request[text: "streams"]).map(\.json) ?? []) }
     let query: LogQuery = LogQuery(json: search)
     return (try store?.search(query, filter: try LogFilter(query.pattern)) ?? LogPage()).json

@@ -136,9 +136,10 @@ struct LogsRequest {
   func arn(ofGroup name: String) -> String { "arn:aws:logs:\(call.scope.region):\(call.scope.account):log-group:\(name)" }
 
   private func describeGroups() throws -> JSONValue {
-    let streams: [String: [LogStreamSummary]] = try logs.streams(of: nil)
     let (prefix, part): (String, String) = (body[text: "logGroupNamePrefix"] ?? "", body[text: "logGroupNamePattern"] ?? "")
     let wanted: [String] = body[at: "logGroupIdentifiers"].strings.map { LogGroupRecord.name(inARN: $0) ?? $0 }
+    let window: PageWindow = PageWindow(token: body[text: "nextToken"], size: try limit(max: 50))
+    var streams: [String: [LogStreamSummary]] = try logs.streams(ofGroups: prefix, window)
     func settings(_ name: String) throws -> JSONValue {
       let record: LogGroupRecord = try LogGroupRecord.read(name, in: call.store)
       let defaults: JSONValue = ["creationTime": JSONValue(streams[name]?.map(\.created).min() ?? 0), "logGroupClass": "STANDARD"]
@@ -152,7 +153,8 @@ struct LogsRequest {
       guard let groupClass = body[text: "logGroupClass"] else { return true }
       return try settings(name)[text: "logGroupClass"] == groupClass
     }
-    let window: PageWindow = PageWindow(token: body[text: "nextToken"], size: try limit(max: 50))
+    // Nodes apply only the prefix. If another filter drops a group, later groups can move onto the page.
+    if streams.count >= window.count, try !streams.keys.allSatisfy(isListed) { streams = try logs.streams(of: nil) }
     let stored: [JSONValue] = try call.store.indexedRecords(in: LogGroupRecord.prefix, window) { summary in
       let record: LogGroupRecord = LogGroupRecord(json: summary)
       return try record.exists && isListed(record.name)

@@ -17,6 +17,7 @@ public final class LogStore: Sendable {
     var database: RecordDatabase?
     /// By group, oldest first.
     var blocks: [String: [Block]] = [:]
+    var groups: SortedStrings = SortedStrings()
     var bytes: Int = 0
     var nextNumber: UInt64 = 0
     var isClosed: Bool = false
@@ -51,6 +52,7 @@ public final class LogStore: Sendable {
       state.blocks[summary.group, default: []].append(Block(number: number, summary: summary))
       (state.bytes, state.nextNumber) = (state.bytes + summary.bytes + LogStore.blockOverheadBytes, number + 1)
     }
+    for group in state.blocks.keys { state.groups.insert(group) }
     state.database = database
     return database
   }
@@ -83,6 +85,7 @@ public final class LogStore: Sendable {
         } else {
           let summary: LogStreamSummary = LogStreamSummary(group: group, name: stream, created: now, ingested: now, bytes: 0)
           index = state.blocks[group]?.count ?? 0
+          if index == 0 { state.groups.insert(group) }
           state.blocks[group, default: []].append(Block(number: state.nextNumber, summary: summary))
           (state.bytes, state.nextNumber) = (state.bytes + LogStore.blockOverheadBytes, state.nextNumber + 1)
         }
@@ -125,6 +128,7 @@ public final class LogStore: Sendable {
       [], removing: removed.flatMap { [LogStore.key(LogStore.headerTag, $0.number), LogStore.key(LogStore.eventsTag, $0.number)] },
       isSynced: false)
     state.blocks = state.blocks.mapValues { $0.filter { !isRemoved($0) } }.filter { !$0.value.isEmpty }
+    for block in removed where state.blocks[block.summary.group] == nil { state.groups.remove(block.summary.group) }
     state.bytes -= removed.reduce(0) { $0 + $1.summary.bytes + LogStore.blockOverheadBytes }
   }
 
@@ -133,6 +137,24 @@ public final class LogStore: Sendable {
     let groups: [[Block]] = try state.withLock { state in
       _ = try open(&state, creating: false)
       return group.map { [state.blocks[$0] ?? []] } ?? Array(state.blocks.values)
+    }
+    return groups.flatMap { LogStreamSummary.joined($0.map(\.summary)) }
+  }
+
+  /// The streams of the first `count` groups after `last` whose names start with `prefix`.
+  public func streams(ofGroups prefix: String, after last: String, count: Int) throws -> [LogStreamSummary] {
+    let groups: [[Block]] = try state.withLock { state in
+      _ = try open(&state, creating: false)
+      let blocks: [String: [Block]] = state.blocks
+      let isFirstPage: Bool = SortedStrings.precedes(last, prefix)
+      var found: [[Block]] = []
+      if isFirstPage, let exact = blocks[prefix] { found.append(exact) }
+      state.groups.scan(after: isFirstPage ? prefix : last) { group in
+        guard found.count < count, group.utf8.starts(with: prefix.utf8) else { return false }
+        found.append(blocks[group] ?? [])
+        return true
+      }
+      return found
     }
     return groups.flatMap { LogStreamSummary.joined($0.map(\.summary)) }
   }

@@ -3,16 +3,19 @@ import array
 import json
 import pathlib
 import tempfile
+import time
 import unittest
 import urllib.parse
 
 from support.deployers import AUTHORIZED, admin, client, mock_api, settings
-from support.harness import Gateway, binary
+from support.harness import Gateway, binary, wait_until
 from support.preload import preloading
 from test_listings import TRUST, archive, pages
 
 THREAD_COUNTERS = 65536
 TEMPLATE = json.dumps({"Resources": {"Group": {"Type": "AWS::Logs::LogGroup"}}})
+POLICY = json.dumps({"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": "s3:GetObject", "Resource": "*"}]})
+ARN = "arn:aws:lambda:us-east-1:000000000000:function:"
 
 
 def keys_file(prefix, numbers):
@@ -23,6 +26,12 @@ class ListingCost(unittest.TestCase):
     def start(self, environment=None):
         self.node = self.enterContext(Gateway(settings(function_host={"isolation": "none"}), environment))
         self.rest = client(self.node)
+        self.scheduler = client(self.node, "scheduler")
+
+    def schedule(self, name, function):
+        target = {"Arn": ARN + function, "RoleArn": "arn:aws:iam::000000000000:role/any"}
+        self.scheduler.create_schedule(Name=name, ScheduleExpression="rate(9 days)", State="DISABLED", Target=target,
+                                       FlexibleTimeWindow={"Mode": "OFF"})
 
     def import_keys(self, numbers):
         self.rest.import_api_keys(body=keys_file("stored", numbers), format="csv")
@@ -46,6 +55,8 @@ class ListingCost(unittest.TestCase):
             "plans": lambda: rest.get_usage_plans(limit=2), "deployments": lambda: rest.get_deployments(restApiId=api, limit=2),
             "functions": lambda: functions.list_functions(MaxItems=2), "roles": lambda: iam.list_roles(MaxItems=2),
             "log groups": lambda: logs.describe_log_groups(limit=2), "rules": lambda: events.list_rules(Limit=2),
+            "policies": lambda: iam.list_policies(Scope="Local", MaxItems=2),
+            "schedules": lambda: self.scheduler.list_schedules(MaxResults=2),
             "objects": lambda: s3.list_objects_v2(Bucket="bucket", MaxKeys=2, Delimiter="/"),
             "versions": lambda: s3.list_object_versions(Bucket="bucket", MaxKeys=2),
             "/api-keys": lambda: admin(self.node, "/api-keys?limit=2&after=a"),
@@ -66,7 +77,11 @@ class ListingCost(unittest.TestCase):
                 functions.create_function(FunctionName=name, Runtime="provided.al2023", Role=role, Handler="x", Code=archive())
                 logs.create_log_group(logGroupName=name)
                 stacks.create_change_set(StackName=name, ChangeSetName="first", ChangeSetType="CREATE", TemplateBody=TEMPLATE)
-                events.put_rule(Name=name, EventPattern="{}")
+                logs.create_log_stream(logGroupName=name, logStreamName="one")
+                iam.attach_role_policy(RoleName=name, PolicyArn=iam.create_policy(PolicyName=name, PolicyDocument=POLICY)["Policy"]["Arn"])
+                events.put_rule(Name=name, ScheduleExpression="rate(9 days)", State="DISABLED")
+                events.put_targets(Rule=name, Targets=[{"Id": "one", "Arn": ARN + name}])
+                self.schedule(name, name)
                 s3.put_object(Bucket="bucket", Key=f"{name}/x", Body=b"x")
         add(range(5))
         # Background work can only add to a count, so the least of several is the listing's own.
@@ -77,6 +92,36 @@ class ListingCost(unittest.TestCase):
         for kind in ("functions", "stacks"):
             page = admin(self.node, f"/{kind}?limit=2&after=n010")
             self.assertEqual(([item["name"] for item in page[kind]], page["next"]), (["n011", "n012"], "n012"))
+        iam.detach_role_policy(RoleName="n000", PolicyArn="arn:aws:iam::000000000000:policy/n000")
+        self.assertEqual([policy["AttachmentCount"] for policy in listings["policies"]()["Policies"]], [0, 1])
+
+    def test_pages_of_log_groups_have_their_sizes_under_each_filter(self):
+        self.start()
+        logs = client(self.node, "logs")
+        names = ["a", "b", "b-1", "b/2", "bz", "c", "cz"]
+        for name in names:
+            logs.create_log_group(logGroupName=name)
+            logs.create_log_stream(logGroupName=name, logStreamName="one")
+            logs.put_log_events(logGroupName=name, logStreamName="one", logEvents=[{"timestamp": int(time.time() * 1000), "message": "x"}])
+        logs.delete_log_group(logGroupName=names.pop(0))
+        for filters, expected in (({}, names), ({"logGroupNamePrefix": "b"}, names[:4]), ({"logGroupNamePattern": "z"}, ["bz", "cz"])):
+            groups = [group for page in pages(logs, "describe_log_groups", 1, **filters) for group in page["logGroups"]]
+            self.assertEqual([group["logGroupName"] for group in groups if group["storedBytes"]], expected)
+
+    def test_pages_mix_stored_and_declared_schedules_and_rules(self):
+        self.start()
+        stacks, events = client(self.node, "cloudformation"), client(self.node, "events")
+        declared = {kind + name: {"Type": kind, "Properties": {"Name": name, member: "rate(9 days)", "State": "DISABLED"}}
+                    for kind, member in (("Schedule", "Schedule"), ("ScheduleV2", "ScheduleExpression")) for name in "aefgi"}
+        function = {"FunctionName": "job", "Runtime": "nodejs20.x", "Handler": "index.handler", "InlineCode": "//", "Events": declared}
+        resources = {"Job": {"Type": "AWS::Serverless::Function", "Properties": function}}
+        stacks.create_stack(StackName="job", TemplateBody=json.dumps({"Transform": "AWS::Serverless-2016-10-31", "Resources": resources}))
+        wait_until(lambda: len(events.list_rules()["Rules"] + self.scheduler.list_schedules()["Schedules"]) == 10, "all are listed", 120)
+        for name in "bcdh":
+            self.schedule(name, "job")
+            events.put_rule(Name=name, EventPattern="{}")
+        for aws, kind in ((events, "Rules"), (self.scheduler, "Schedules")):
+            self.assertEqual("".join(item["Name"] for page in pages(aws, f"list_{kind.lower()}", 1) for item in page[kind]), "abcdefghi")
 
     def test_pages_have_each_key_once_after_changes_and_a_restart(self):
         def names(**filters):

@@ -14,11 +14,14 @@ final class RecordIndex: Sendable {
     var order: SortedStrings = SortedStrings()
     var entries: [String: Entry] = [:]
     var positions: [String: String] = [:]
+    /// For each string in the list `counted`, how many records have it.
+    var counts: [String: Int] = [:]
   }
 
   let prefix: String
   private let depth: Int
   private let members: [String]
+  private let counted: String?
   private let listingKey: @Sendable (JSONValue) -> String
   private let state: Locked<State> = Locked(State())
 
@@ -31,6 +34,7 @@ final class RecordIndex: Sendable {
       RecordIndex("deployment/", isPerAPI: true, by: age), RecordIndex("gateway/documentation/", isPerAPI: true, by: age),
       RecordIndex(SchedulerService.prefix, members: ["Name", "GroupName", "State"], by: { $0.string("Arn") }),
       RecordIndex(SchedulerService.groupPrefix, members: ["Name", "State"], by: { $0.string("Arn") }),
+      RecordIndex(IAMService.prefix, members: ["attached"], counting: "attached", by: { $0.string("RoleName") }),
       RecordIndex(ManagedPolicy.prefix, members: ["Arn", "Path"], by: { $0.string("Arn") }),
       RecordIndex(RecordKey.logGroup(""), members: ["logGroupName", "creationTime"], by: { $0.string("logGroupName") }),
     ]
@@ -38,9 +42,13 @@ final class RecordIndex: Sendable {
   }
 
   /// - Parameter members: those that the listing's filters need.
-  init(_ prefix: String, isPerAPI: Bool = false, members: [String] = [], by listingKey: @escaping @Sendable (JSONValue) -> String) {
+  init(
+    _ prefix: String, isPerAPI: Bool = false, members: [String] = [], counting counted: String? = nil,
+    by listingKey: @escaping @Sendable (JSONValue) -> String
+  ) {
     self.prefix = prefix
     self.members = members
+    self.counted = counted
     self.listingKey = listingKey
     depth = prefix.split(separator: "/").count + (isPerAPI ? 1 : 0)
   }
@@ -73,6 +81,21 @@ final class RecordIndex: Sendable {
     }
   }
 
+  func counts(in records: LocalRecords) throws -> [String: Int] {
+    try state.withLock { state in
+      try update(&state, from: records)
+      return state.counts
+    }
+  }
+
+  private func count(_ record: JSONValue, step: Int, in counts: inout [String: Int]) {
+    guard let counted else { return }
+    for text in record[at: counted].strings {
+      let sum: Int = counts[text, default: 0] + step
+      counts[text] = sum == 0 ? nil : sum
+    }
+  }
+
   /// After an error, the next update starts from nothing.
   private func update(_ state: inout State, from records: LocalRecords) throws {
     var changed: [String]? = records.takeChanges(prefix: prefix)
@@ -84,7 +107,7 @@ final class RecordIndex: Sendable {
     for key in changed ?? [] {
       if let old = state.positions.removeValue(forKey: key) {
         state.order.remove(old)
-        state.entries[old] = nil
+        if let entry = state.entries.removeValue(forKey: old) { count(entry.summary, step: -1, in: &state.counts) }
       }
       guard let bytes = try records.value(key)?.content else { continue }
       let record: JSONValue = try RecordGuard.parse(bytes)
@@ -92,6 +115,7 @@ final class RecordIndex: Sendable {
       state.order.insert(position)
       state.entries[position] = Entry(key: key, summary: record.picking(members))
       state.positions[key] = position
+      count(record, step: 1, in: &state.counts)
     }
     state.isBuilt = true
   }

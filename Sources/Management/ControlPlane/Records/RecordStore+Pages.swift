@@ -36,17 +36,26 @@ extension RecordStore {
     in folder: String, _ window: PageWindow, isDescending: Bool = false, through reader: (any RecordReader)? = nil,
     where isListed: (JSONValue) throws -> Bool
   ) throws -> [JSONValue] {
-    guard let index = indexes.first(where: { folder.utf8.starts(with: $0.prefix.utf8) }) else {
-      preconditionFailure("\(folder) has no index")
-    }
     let source: any RecordReader = reader ?? self
     var found: [JSONValue] = []
     try ControlError.translating {
-      try index.scan(folder, after: window.last, isDescending: isDescending, in: replica.records) { key, summary in
+      try index(of: folder).scan(folder, after: window.last, isDescending: isDescending, in: replica.records) { key, summary in
         if try isListed(summary), recordGuard?.admits(key) != false, let record = try source.read(key) { found.append(record) }
         return found.count < window.count
       }
     }
     return found
+  }
+
+  /// The counts of a folder's `RecordIndex`. They include the records outside a deployer's scope.
+  func indexedCounts(in folder: String) throws -> [String: Int] {
+    try ControlError.translating { try index(of: folder).counts(in: replica.records) }
+  }
+
+  private func index(of folder: String) -> RecordIndex {
+    guard let index = indexes.first(where: { folder.utf8.starts(with: $0.prefix.utf8) }) else {
+      preconditionFailure("\(folder) has no index")
+    }
+    return index
   }
 }

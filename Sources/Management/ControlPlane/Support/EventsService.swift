@@ -10,6 +10,7 @@ public struct EventsService: ControlService {
   private static let targetsMax: Int = 5
 
   private let catalog: SharedCatalog
+  private let index: ScheduleIndex = ScheduleIndex(.events)
 
   public init(catalog: SharedCatalog) { self.catalog = catalog }
 
@@ -22,7 +23,7 @@ public struct EventsService: ControlService {
     let name: String = body[text: "Name"] ?? body[text: "Rule"] ?? String(body.string("ResourceARN").split(separator: "/").last ?? "")
     let key: String = EventsService.prefix + name
     let others: DeclaredSchedules = DeclaredSchedules(call: call, catalog: catalog)
-    let declared: JSONValue? = bus(body) == "default" ? others.rules { $0 == name }.first : nil
+    let declared: JSONValue? = !name.isEmpty && bus(body) == "default" ? others.rules { $0 == name }.first : nil
     if let declared, !["List", "Describe"].contains(where: call.operation.hasPrefix) {
       throw DeclaredSchedules.refusal(toChange: declared, call)
     }
@@ -36,7 +37,7 @@ public struct EventsService: ControlService {
       func isListed(_ rule: JSONValue) -> Bool { rule[text: "EventBusName"] == bus(body) && matches(rule) }
       let window: PageWindow = PageWindow(token: body[text: "NextToken"], size: body.integer("Limit"))
       let stored: [JSONValue] = try call.store.records(in: EventsService.prefix, start: prefix, window, where: isListed)
-      return call.listsConfigured ? stored + others.rules { $0.hasPrefix(prefix) }.filter(isListed) : stored
+      return stored + others.records(in: index, window, beside: stored) { $0.string("Name").hasPrefix(prefix) && isListed($0) }
     }
     switch call.operation {
     case "PutRule": return ["RuleArn": try put(name, body, call)]

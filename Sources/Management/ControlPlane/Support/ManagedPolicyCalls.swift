@@ -78,6 +78,7 @@ struct ManagedPolicyCalls {
   private func isUnderPath(_ record: JSONValue) -> Bool { record.string("Path").hasPrefix(query["PathPrefix"] ?? "") }
 
   private func attachmentCounts() throws -> [String: Int] {
+    guard call.deployer.isScoped else { return try call.store.indexedCounts(in: IAMService.prefix) }
     var counts: [String: Int] = [:]
     for arn in try call.store.readAll(prefix: IAMService.prefix).flatMap({ $0[at: "attached"].strings }) { counts[arn, default: 0] += 1 }
     return counts

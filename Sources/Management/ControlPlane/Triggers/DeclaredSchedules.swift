@@ -9,6 +9,27 @@ struct DeclaredSchedules {
 
   let call: ControlCall
   let catalog: SharedCatalog
+  /// The triggers to look at. Nil for all.
+  var candidates: [CatalogEntry<FunctionTrigger>]?
+
+  /// Those that can be on one page.
+  /// - Parameter stored: the stored records in `window`, in order.
+  func records(
+    in index: ScheduleIndex, _ window: PageWindow, beside stored: [JSONValue], where isListed: (JSONValue) -> Bool
+  ) -> [JSONValue] {
+    guard call.listsConfigured else { return [] }
+    let areRules: Bool = index.service == .events
+    let end: String? = stored.count == window.count ? stored.last?.string(areRules ? "Name" : "Arn") : nil
+    var found: [JSONValue] = []
+    index.scan(catalog, after: window.last) { key, triggers in
+      if let end, SortedStrings.precedes(end, key) { return false }
+      let part: DeclaredSchedules = DeclaredSchedules(call: call, catalog: catalog, candidates: triggers)
+      let declared: [JSONValue] = areRules ? part.rules(where: { _ in true }) : part.schedules(where: { _, _ in true })
+      found += declared.filter(isListed)
+      return found.count < window.count
+    }
+    return found
+  }
 
   func rules(where matches: (_ name: String) -> Bool) -> [JSONValue] {
     items(.events) { name, _ in matches(name) && call.store.unguarded.header(EventsService.prefix + name) == nil }.map { items in
@@ -36,7 +57,7 @@ struct DeclaredSchedules {
   private func items(_ service: FunctionSchedule.Service, where matches: (String, String) -> Bool) -> [[Item]] {
     let functions: ConfiguredFunctions = ConfiguredFunctions(call: call, catalog: catalog)
     var found: [String: [Item]] = [:]
-    for entry in catalog.read(\.triggers).unordered {
+    for entry in candidates ?? catalog.read(\.triggers).unordered {
       guard let schedule = entry.value.schedule, schedule.service == service, case let (name, group) = names(schedule), matches(name, group)
       else { continue }
       if entry.origin.isConfigured {

@@ -24,6 +24,7 @@ public struct SchedulerService: ControlService {
   ]
 
   private let catalog: SharedCatalog
+  private let index: ScheduleIndex = ScheduleIndex(.scheduler)
 
   public init(catalog: SharedCatalog) { self.catalog = catalog }
 
@@ -77,11 +78,19 @@ public struct SchedulerService: ControlService {
     let folder: String = isGroups ? SchedulerService.groupPrefix : SchedulerService.prefix
     let window: PageWindow = PageWindow(token: call.parameter("NextToken"), size: Int(call.parameter("MaxResults") ?? "100"))
     var records: [JSONValue] = try call.store.indexedRecords(in: folder, window, where: isListed)
-    let declared: [JSONValue] = call.listsConfigured ? DeclaredSchedules(call: call, catalog: catalog).schedules { _, _ in true } : []
-    let groups: Set<String> = Set(declared.map { $0.string("GroupName") } + ["default"])
-    let others: [JSONValue] = isGroups ? groups.subtracting(records.map { $0.string("Name") }).map { Self.newGroup($0, call) } : declared
-    records += others.filter(isListed)
-    if let group = call.parameter("ScheduleGroup"), !groups.contains(group) { _ = try storedGroup(checked(group), in: call.store, call) }
+    let declared: DeclaredSchedules = DeclaredSchedules(call: call, catalog: catalog)
+    func declaredGroups() -> Set<String> {
+      let schedules: [JSONValue] = call.listsConfigured ? declared.schedules { _, _ in true } : []
+      return Set(schedules.map { $0.string("GroupName") } + ["default"])
+    }
+    if isGroups {
+      records += declaredGroups().subtracting(records.map { $0.string("Name") }).map { Self.newGroup($0, call) }.filter(isListed)
+    } else {
+      records += declared.records(in: index, window, beside: records, where: isListed)
+    }
+    if let group = call.parameter("ScheduleGroup"), records.isEmpty, !declaredGroups().contains(group) {
+      _ = try storedGroup(checked(group), in: call.store, call)
+    }
     guard let size = Int(call.parameter("MaxResults") ?? "100"), (1...100).contains(size),
       let page = KeyedPage(records, after: call.parameter("NextToken"), size: size, key: { $0.string("Arn") })
     else { throw ControlError.invalidMember("MaxResults must be from 1 to 100, and NextToken one that this listing has returned.") }
