@@ -174,7 +174,7 @@ class Guide(unittest.TestCase):
         def statuses(target, bodies):
             fields = [("User-Agent", "test"), ("Content-Type", "application/octet-stream")]
             return {get(node.port(), target, fields, "PUT", body).status for body in bodies}
-        self.assertEqual([statuses("/uploads/a.png", [*bodies, bytes(9000)]), statuses("/items", bodies)], [{200}, {200, 403}])
+        self.assertEqual([statuses("/uploads/a%20(1).png", [*bodies, bytes(9000)]), statuses("/items", bodies)], [{200}, {200, 403}])
         self.assertEqual(statuses("/uploads/../items", [b"<script>alert(1)</script>"]) & {200}, set())
 
     def test_its_configuration_and_commands(self):
