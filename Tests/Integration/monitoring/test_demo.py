@@ -25,7 +25,8 @@ class Demo(PageTestCase):
         nodes = [[int(number) for number in found] for found in re.findall(r":(\d+)  admin \S+:(\d+)  pid (\d+)", demo.output)]
         self.assertEqual(len(nodes), 3)
         self.assertNotEqual(nodes[1][0], 8081)
-        for port, _, _ in nodes:
+        for port, admin, _ in nodes:
+            self.assertEqual(get(admin, "/members", host=f"127.0.0.1:{admin}").status, 200, "the admin API needs no token")
             self.assertEqual(get(port, "/hello").body, b"hello from the gateway\n")
             wait_until(lambda port=port: get(port, "/anything/42").status == 200, "a backend responds")
             self.assertEqual(json.loads(get(port, "/prices/cake", host="prices.localhost").body), {"item": "cake", "price": 3})

@@ -14,8 +14,6 @@ public final class DemoCommand {
 
   private let folder: String = FileManager.default.temporaryDirectory.path + "/tidegate-demo-" + UUID().uuidString.prefix(8).lowercased()
   private let binary: String = ChildProcess.launchPath()
-  /// A node that runs functions must have one.
-  private let token: String = UUID().uuidString.lowercased()
   private var children: [(name: String, pid: Int32)] = []
   private var ports: Set<UInt16> = []
 
@@ -52,8 +50,7 @@ public final class DemoCommand {
     let key: String = Base64Text.string((0..<32).map { _ in UInt8.random(in: .min ... .max) })
     for (index, port) in backends.enumerated() { try launch("backend-\(index + 1)", ["origin", "--listen", "127.0.0.1:\(port)"]) }
     for node in nodes {
-      try node.text(seed: nodes[0].gossip, backends: backends, key: key, token: token).write(
-        toFile: file(of: node), atomically: false, encoding: .utf8)
+      try node.text(seed: nodes[0].gossip, backends: backends, key: key).write(toFile: file(of: node), atomically: false, encoding: .utf8)
       try launch(node.name, ["run", "--config", file(of: node)])
     }
     for node in nodes {
@@ -93,9 +90,8 @@ public final class DemoCommand {
     output(
       """
 
-      The web page: http://127.0.0.1:\(first.admin)/ui#token=\(token)
+      The web page: http://127.0.0.1:\(first.admin)/ui
       It shows a few sample requests, some of which fail on purpose. Yours are recorded for an hour.
-      The admin token: \(token)
       Configuration files and logs: \(folder)
 
       Try, in another terminal:

@@ -26,12 +26,12 @@ struct DemoConfiguration {
   let admin: UInt16
   let gossip: UInt16
 
-  func text(seed: UInt16, backends: [UInt16], key: String, token: String) -> String {
+  func text(seed: UInt16, backends: [UInt16], key: String) -> String {
     """
     node: { name: \(name), data: \(name), workers: 1 }
     cluster: { name: demo, listen: "127.0.0.1:\(gossip)", seeds: ["127.0.0.1:\(seed)"], keys: ["\(key)"] }
     listeners: [{ address: "127.0.0.1:\(listen)" }]
-    admin: { listen: "127.0.0.1:\(admin)", token: "\(token)" }
+    admin: { listen: "127.0.0.1:\(admin)" }
 
     upstreams:
       catalog:
@@ -50,8 +50,8 @@ struct DemoConfiguration {
 
     stacks: [{ name: prices, template: template.yaml }]
     domains: [{ name: \(DemoConfiguration.domain), mappings: { "(none)": prices/$default } }]
-    # The only function is the tidegate binary itself. Keep the default sandbox for your own code.
-    function_host: { isolation: none }
+    # The only function is the tidegate binary itself. For your own code, keep the sandbox and set admin.token.
+    function_host: { isolation: none, allow_open_admin: true }
 
     usage_plans:
       free: { apis: [shop], quota: { limit: 100, period: day } }

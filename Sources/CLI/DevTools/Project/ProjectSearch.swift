@@ -140,7 +140,7 @@ struct ProjectSearch {
     }
     guard let tool = tools.first(where: { tool in files.contains { $0.hasSuffix(tool.ending) } }) else { return nil }
     return "\(tool.name) projects are not supported by `dev`; "
-      + (tool.name == "Terraform" ? "apply it to a node (docs/guides/deployment-tools.md)" : "describe its API in a SAM template")
+      + (tool.name == "Terraform" ? "apply it to a node (docs/guides/terraform.md)" : "describe its API in a SAM template")
   }
 
   private static func mentionsFunctions(_ file: String) -> Bool {

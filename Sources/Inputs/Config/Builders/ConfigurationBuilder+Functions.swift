@@ -10,6 +10,7 @@ extension ConfigurationBuilder {
       local: [], remote: [:], isolation: root.child("function_host").word("isolation"),
       codeDiskBytes: root.child("function_host").needSize("code_disk"), log: log == "off" ? nil : log)
     settings.startsExtensions = root.child("function_host").needFlag("extensions")
+    settings.allowsOpenAdmin = root.child("function_host").needFlag("allow_open_admin")
     settings.awsRoles = root.child("aws").texts("function_roles")
     for member in root["functions"]?.map ?? [] {
       let section: ConfigurationSection = member.value.mustBeSection

@@ -47,6 +47,10 @@ extension ConfigurationTable {
         "code_disk", .size(zero: nil), "10GiB",
         "The disk space for the unpacked code and layers of all functions. A function that does not fit is refused."),
       extensionsKey,
+      .init(
+        "allow_open_admin", .flag, "false",
+        "Run the functions of files without `admin.token`, as the demo does. They can then use the whole admin API. "
+          + "Uploaded functions still need the token."),
     ])
 
   public static let stack = SectionTable(

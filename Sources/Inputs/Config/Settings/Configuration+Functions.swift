@@ -17,6 +17,7 @@ extension Configuration {
     /// A file, `stdout` or a syslog address. Nil if function logs are off.
     public var log: String?
     public var startsExtensions: Bool = true
+    public var allowsOpenAdmin: Bool = false
     public var triggers: [FunctionTrigger] = []
     /// The patterns of `aws.function_roles`.
     public var awsRoles: [String] = []

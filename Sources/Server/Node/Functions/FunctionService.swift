@@ -38,7 +38,7 @@ public final class FunctionService {
     let credentials: UInt64
     let account: String
     let codeDiskBytes: Int
-    let isAdminProtected: Bool
+    let mayRunFunctions: Bool
     let callbacks: CallbackAddresses
   }
 
@@ -262,18 +262,19 @@ public final class FunctionService {
     aws.use(awsSettings(node.configuration))
     let source = ContextSource(
       credentials: node.functions.names.credentialSource, account: node.configuration.executeAPI.account,
-      codeDiskBytes: node.configuration.functions.codeDiskBytes, isAdminProtected: node.configuration.admin.requiresCredentials,
+      codeDiskBytes: node.configuration.functions.codeDiskBytes,
+      mayRunFunctions: node.configuration.admin.requiresCredentials || node.configuration.functions.allowsOpenAdmin,
       callbacks: callbacks.addresses)
     var context: FunctionContext? = exchange(&contextSource, with: source) == source ? nil : context(node.configuration)
     if context != nil { aws.sessions.issued.loadAll() }
-    if !source.isAdminProtected { context?.admit = { _ in throw UnavailableFunction.openAdminListener } }
+    if !source.mayRunFunctions { context?.admit = { _ in throw UnavailableFunction.openAdminListener } }
     registry?.serve(
       node.functions.entries + node.stacks.functions + workers,
       calledThrough: compiled.deployments.localFunctions.compactMap { $0 as? FunctionHandle }, context: context)
     uploaded.use(compiled)
     let filed: [CatalogEntry<FunctionTrigger>] = node.configuration.functions.triggers.map { .init(id: $0.id, origin: .file, value: $0) }
     catalog.update { $0.replaceTriggers(from: { $0.isConfigured && !kept.contains($0) }, with: filed + node.stacks.triggers) }
-    if source.isAdminProtected { installRuntimes(of: node, triggers: filed + node.stacks.triggers) }
+    if source.mayRunFunctions { installRuntimes(of: node, triggers: filed + node.stacks.triggers) }
   }
 
   /// A function without a route is prepared at its first call. If a trigger or a deployer can make that call, pip runs ahead of it.

@@ -129,6 +129,7 @@ public final class SnapshotCompiler {
 
   /// Functions can reach loopback, so an admin listener that asks for nothing would be open to them.
   private func requireAdminCredentials(_ configuration: Configuration) throws(CompileFault) {
+    if configuration.functions.allowsOpenAdmin { return }
     let needsRestart = runningAdmin.map { $0.listen != configuration.admin.listen && !$0.requiresCredentials } ?? false
     guard needsRestart || !configuration.admin.requiresCredentials else { return }
     throw CompileFault(
