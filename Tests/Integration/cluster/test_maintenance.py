@@ -1,4 +1,5 @@
 """An operator's bad day: backups of nodes that are behind, paused restores, dead members, and a start without the last node."""
+import shutil
 import time
 
 from support import deployers
@@ -48,6 +49,16 @@ class Maintenance(RecordsCase):
         self.expect(c, f"members forget {name_of(a)}", 1, "no leader")
         c.process.kill()
         self.expect(c, "backup cold.zip", 0, "no other node responds")
+
+    def test_a_backup_of_a_standalone_node_needs_its_uploads(self):
+        with Gateway(deployers.settings()) as node:
+            client(node, "s3").create_bucket(Bucket="code")
+            client(node, "s3").put_object(Bucket="code", Key="a", Body=bytes(100_000))
+            node.stop()
+            shutil.rmtree(f"{node.folder}/var/uploads")
+            node.start()
+            self.expect(node, "backup a.zip", 1, "lacks 1 of")
+            self.expect(node, "backup a.zip --allow-stale", 0, "lacks 1 of")
 
     def test_a_dead_member_is_forgotten_until_it_returns(self):
         a, b, c = self.start(self.plan("abc"))

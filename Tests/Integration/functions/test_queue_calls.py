@@ -2,14 +2,17 @@
 import json
 import os
 import resource
+import shutil
 import socket
 import sys
+import time
 import unittest
 import venv
 
 from support.captures import post, recorded
-from support.deployers import AUTHORIZED, KEY, SECRET, botocore, client, endpoint, settings
+from support.deployers import AUTHORIZED, KEY, SECRET, admin, botocore, client, endpoint, settings
 from support.event_sources import FAILURE, KEYS, Puppet, failures, metric
+from support.function_uploads import upload
 from support.harness import Gateway, wait_until
 from support.serverless import Project
 from support.strict_sources import Refusal, StrictSources
@@ -111,6 +114,38 @@ class Failures(Case):
         wait_until(lambda: "<second>" in node.process.output, "the log names the message")
         page = node.admin("/ui?view=functions&name=worker", fields=AUTHORIZED).text
         self.assertRegex(page, 'class="bad">5 failed[^<]*first, &lt;second&gt;')
+
+
+class Stalls(Case):
+    def test_a_broken_or_refused_function_stalls_its_queue_and_one_bad_message_does_not(self):
+        messages = {"poison": "a", "ordered.fifo": "a", "broken": "abc", "refused": "abcdefghij"}
+        arns = {name: ARN.replace("jobs", name) for name in messages}
+
+        def respond(call):
+            name = json.loads(call.body)["QueueUrl"].rpartition("/")[2]
+            time.sleep(0.1 if name == "refused" else 1)
+            return 200, {}, {"Messages": [dict.fromkeys(("MessageId", "ReceiptHandle", "Body"), each) for each in messages[name]]}
+        self.queue.intercept = respond
+        self.puppet.behavior = dict.fromkeys(arns.values(), lambda _: FAILURE)
+        *failing, refused = arns.values()
+        worker = self.puppet.function(sources=[{"arn": arn} for arn in failing], concurrency={"max": 1, "per_process": 20})
+        node = self.enterContext(Gateway(settings(functions={"worker": worker}, permissions={"aws_credentials": True}), self.environment))
+        upload(client(node, "lambda"), "lost", {"index.js": ""})
+        node.stop()
+        for store in "uploads", "functions":
+            shutil.rmtree(f"{node.folder}/var/{store}")
+        node.start()
+        client(node, "lambda").create_event_source_mapping(FunctionName="lost", EventSourceArn=refused)
+
+        def stalled():
+            time.sleep(1)
+            problems = json.dumps(admin(node, "/overview")["problems"])
+            return {name for name, arn in arns.items() if arn in problems}
+        wait_until(lambda: stalled() >= {"ordered.fifo", "broken", "refused"}, "three queues are stalled", 90)
+        self.assertNotIn("poison", stalled())
+        before = metric(node, "records_total", function="lost", step="polled")
+        self.puppet.wait(arns["poison"], len(self.puppet.events[arns["poison"]]) + 2)
+        self.assertLessEqual(metric(node, "records_total", function="lost", step="polled") - before, 40, "refusals slow the poller")
 
 
 class FirstCalls(Case):

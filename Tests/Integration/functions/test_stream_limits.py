@@ -1,13 +1,14 @@
 """Stream triggers against streams with a past and with AWS's limits, and sources that stall."""
 import itertools
 import os
+import signal
 import threading
 import time
 import unittest
 
-from support.deployers import settings
+from support.deployers import cluster, settings
 from support.event_sources import FAILURE, KEYS, Puppet, failures, metric, values
-from support.harness import Gateway, wait_until
+from support.harness import Gateway, full_only, suspend, wait_until
 from support.serverless import command
 from support.stream_history import DAY, HOUR, KinesisStream, TableStream
 from support.strict_sources import Refusal, StrictSources
@@ -64,6 +65,28 @@ class Streams(unittest.TestCase):
         self.assertEqual([self.delivered(stream, 2) for stream in shards], [[1, 2], [1, 2]])
         history = range(1, shards[kept].opened + 4 * HOUR * 10**6)
         self.assertEqual([request for request in self.requests(kept, "GetRecords") if request["ShardIterator"][1] in history], [])
+
+    @full_only
+    def test_latest_survives_a_takeover_and_a_paused_node_stops_reading_the_shard_that_it_lost(self):
+        stream = TableStream(self.aws)
+        shard = stream.add_day()
+        functions = {"reader": self.puppet.function(sources=[{"arn": stream.arn, "start": "latest"}])}
+        nodes = cluster(self.enterContext, environment={**KEYS, "AWS_ENDPOINT_URL": self.aws.url}, functions=functions)
+
+        def readers():
+            return time.sleep(0.5) or [node for node in nodes if metric(node, "shards")]
+        self.requests(stream, "GetRecords", 15)
+        first = wait_until(readers, "a node reads", 90)[0]
+        pid = first.serving_pid
+        nodes.remove(first)
+        suspend(pid)
+        try:
+            wait_until(readers, "another node takes over", 90)
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        wait_until(lambda: not metric(first, "shards"), "the paused node stops its reader", 30)
+        stream.put(shard, 1)
+        self.assertEqual(self.delivered(stream, 1), [1])
 
     def test_a_failing_record_is_given_up_when_the_stream_drops_it_and_no_sooner(self):
         table, stream = TableStream(self.aws), KinesisStream(self.aws)

@@ -58,8 +58,8 @@ struct QueueDelivery: Sendable {
     case .foreign:
       let hint: String = service == .sns ? "; raw message delivery must be off" : ""
       source.count(.failed, 1)
-      source.report(
-        SourceError("the message \(Shown.text(message.id)) is not from \(service) and stays in the queue\(hint)"), in: "function")
+      let error: SourceError = SourceError("the message \(Shown.text(message.id)) is not from \(service) and stays in the queue\(hint)")
+      source.report(error, in: "function", messages: [message.id])
       next(false)
     case .event(let payload):
       source.invoke(payload, mode: .event, traceID: traceID(of: message)) { response in

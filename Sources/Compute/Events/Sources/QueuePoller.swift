@@ -8,12 +8,16 @@ final class QueuePoller: Sendable {
   private struct Batches {
     var all: Int = 0
     var receiving: Int = 0
+    /// Attempts in a row at which the function could not be called. Simultaneous ones count once.
+    var refusals: Int = 0
   }
 
   /// Each long poll holds a connection, and deletions need connections too.
   private static let receivingMax: Int = 64
   /// In case the server does not wait.
   private static let emptyPollInterval: Duration = .milliseconds(200)
+  /// Pauses grow no further after this many failures.
+  private static let failuresMax: Int = 5
 
   private let client: QueueClient
   private let lease: SourceLease?
@@ -70,7 +74,7 @@ final class QueuePoller: Sendable {
 
   private func backOff(from error: any Error, failures: Int) {
     source.report(error, in: "queue")
-    let count: Int = min(failures + 1, 5)
+    let count: Int = min(failures + 1, QueuePoller.failuresMax)
     retry(after: SourceClient.delay(after: count, endingWith: error), failures: count)
   }
 
@@ -94,28 +98,43 @@ final class QueuePoller: Sendable {
         let now: MonotonicTime = SystemTime().monotonic()
         if first.isEmpty { return retry(after: began + QueuePoller.emptyPollInterval - now, failures: 0) }
         for group in [deliveries, source.environment.busy] { group.enter() }
-        BatchWindow(client, signal: signal, size: size) { [self] in deliver($0, failures: failures) }.add(first)
+        BatchWindow(client, signal: signal, size: size) { [self] in deliver($0) }.add(first)
       }
     }
   }
 
-  private func deliver(_ batch: QueueBatch, failures: Int) {
+  private func deliver(_ batch: QueueBatch) {
+    let refusals: Int = batches.withLock { $0.refusals }
     let finish: Completion<Void> = { [self, isFull = batch.isFull] result in
       for group in [deliveries, source.environment.busy] { group.leave() }
-      if case .failure(let error) = result {
-        // The pause counts as receiving, so that no other batch takes its place.
-        batches.withLock { $0.receiving += 1 }
-        return backOff(from: error, failures: failures)
-      }
+      if case .failure(let error) = result { return noteRefusal(error, earlier: refusals) }
+      batches.withLock { $0.refusals = 0 }
+      source.status.withLock { $0.stalls.clear("call") }
       end(wasReceiving: false)
       begin(expectsMore: isFull)
     }
     confirmLease { [self] confirmation in
       batches.withLock { $0.receiving -= 1 }
       guard !signal.isStopped, case .success = confirmation else { return client.release(batch.messages) { finish(confirmation) } }
-      begin(expectsMore: batch.isFull)
+      if refusals == 0 {
+        begin(expectsMore: batch.isFull)
+      } else {
+        // Each receipt counts towards a message's redrive, so this call gets time to be refused too.
+        signal.after(BatchRetries.delay(after: refusals)) { self.begin(expectsMore: false) }
+      }
       QueueDelivery(client, then: finish).deliver(batch.messages)
     }
+  }
+
+  private func noteRefusal(_ error: any Error, earlier: Int) {
+    batches.withLock { batches in
+      // The pause counts as receiving, so that no other batch takes its place.
+      batches.receiving += 1
+      batches.refusals = min(earlier + 1, QueuePoller.failuresMax)
+    }
+    // It is an activity of its own, because receiving more messages is no progress.
+    if !signal.isStopped { source.status.withLock { $0.stalls.noteFailure(of: "call", reason: "\(error)", now: SystemTime().monotonic()) } }
+    backOff(from: error, failures: earlier)
   }
 }
 

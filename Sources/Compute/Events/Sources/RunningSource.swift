@@ -104,11 +104,13 @@ final class RunningSource: Sendable {
     count(.failed, records.indices.count(where: outcome.hasFailed))
     // A shard cannot move past a failed record. A queue can.
     let isStuck: Bool = outcome.hasFailed(0) && (trigger.queue == nil || records.indices.allSatisfy(outcome.hasFailed))
+    let isOrdered: Bool = trigger.queue == nil || trigger.mapping?.isFIFO == true
+    let messages: [String]? = isStuck && !isOrdered ? records.map(\.id) : nil
     status.withLock { status in
       status.problems[activity] = outcome == .failed ? "Function call failed" : nil
       guard isStuck else { return status.stalls.clear(activity) }
       let reason: String = "the function fails on " + (records.first.map { "the record \(Shown.text($0.id))" } ?? "the end of a window")
-      status.stalls.noteFailure(of: activity, reason: reason, now: SystemTime().monotonic())
+      status.stalls.noteFailure(of: activity, messages: messages, reason: reason, now: SystemTime().monotonic())
     }
   }
 
@@ -124,9 +126,9 @@ final class RunningSource: Sendable {
     }
   }
 
-  func report(_ error: any Error, in activity: String) {
+  func report(_ error: any Error, in activity: String, messages: [String]? = nil) {
     guard !(error is StopSignal.Stopped), !signal.isStopped else { return }
-    status.withLock { $0.stalls.noteFailure(of: activity, reason: "\(error)", now: SystemTime().monotonic()) }
+    status.withLock { $0.stalls.noteFailure(of: activity, messages: messages, reason: "\(error)", now: SystemTime().monotonic()) }
     let isNew: Bool = status.withLock { $0.problems.updateValue("\(error)", forKey: activity) } != "\(error)"
     if RunningSource.isDue(lastWarning, every: isNew ? .seconds(1) : RunningSource.warningInterval) {
       host.warn("\(error)", about: trigger)

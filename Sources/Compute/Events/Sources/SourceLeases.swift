@@ -43,6 +43,11 @@ final class SourceLease: Sendable {
     confirmed.withLock { $0 = now }
   }
 
+  /// Looks only at this node's records. A reader of an idle shard confirms nothing, and would go on reading beside its successor.
+  fileprivate func stopIfLost() throws {
+    do { _ = try draft() } catch is StopSignal.Stopped { return }
+  }
+
   private func draft() throws -> RecordDraft {
     let draft: RecordDraft = try replica.draft()
     do { try draft.require(held) } catch {
@@ -76,7 +81,7 @@ final class SourceLeases: Sendable {
       let isFree: Bool = source.environment.replica.records.summary(Lease.grantPrefix + placement.lease) == nil
       placement.observe(own: membership.own.name, peers: membership.peers.map(\.name), isFree: isFree, now: now)
       if let lease = running[part] {
-        if placement.shouldRelease(now: now) { lease.signal.stop() }
+        if placement.shouldRelease(now: now) { lease.signal.stop() } else { try lease.stopIfLost() }
       } else if placement.shouldClaim(now: now) {
         try claim(part, as: placement.lease, start: start)
       }

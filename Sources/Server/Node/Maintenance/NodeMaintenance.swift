@@ -45,7 +45,7 @@ struct NodeMaintenance: Maintenance {
 
   /// - Returns: why this node may lack changes that the cluster has acknowledged.
   private func catchUp() -> String? {
-    guard cluster != nil else { return nil }
+    guard cluster != nil else { return replica.lifecycle.uploadLag() }
     do { try replica.requireCurrent() } catch { return "\(error)" }
     guard server.mirror.waitUntilCurrent() else { return "this node has not received the other nodes' keys and deployments yet" }
     return replica.lifecycle.uploadLag() ?? replica.lifecycle.unreadiness
