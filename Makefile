@@ -67,7 +67,7 @@ PACKAGE_TESTS := TIDEGATE_BUILD=optimized TIDEGATE_DIST=$(CURDIR)/dist TIDEGATE_
 RUN_STEPS := $(PYTHON) -B Tests/Runners/steps.py
 # The stages of `make test`. `|` separates lanes that run side by side, and `!` marks a step without which the run cannot go on. The build
 # often leaves a core idle, and so do the Python tests, so each has a second lane. Tests that load would disturb run last.
-TEST_STAGES := 'setup-run! resolve!' 'build! build-tools! | setup! lint' 'test-python-shared | build-tests! test-unit' \
+TEST_STAGES := 'setup-run! resolve!' 'build! build-tools! | setup! lint site' 'test-python-shared | build-tests! test-unit' \
 	'test-python-alone test-budgets'
 # Combines the exit codes of the two runners. A runner exits with 3 when no test matches, which only one of them may do.
 VERDICT = case $$swift$$python in 00 | 03 | 30) echo "make $(1): passed" ;; *) echo "make $(1): FAILED"; exit 1 ;; esac
@@ -82,7 +82,7 @@ SANITIZED_TESTS := $(PYTHON) -B Tests/Runners/sanitized.py $(if $(JOBS),--proces
 .PHONY: install package package-here test-packages test-installs test-systemd test-upgrade
 .PHONY: test-unit test-python test-integration test-parity test-vectors test-budgets test-simulation test-kills test-asan test-tsan
 .PHONY: corpus fuzz simulate simulate-many simulate-records chaos soak bench bench-changes bench-gossip bench-steps bench-cache bench-throttle
-.PHONY: test-python-shared test-python-alone test-changed bench-kubernetes run-dynamodb run-product-page
+.PHONY: test-python-shared test-python-alone test-changed bench-kubernetes run-dynamodb run-product-page site
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 
@@ -145,7 +145,7 @@ run-serverless: build ## build, then serve examples/node-hello and examples/flas
 	@ops/setup serverless
 	@ops/run-serverless $(BINARY) $(PORT)
 
-test: ## everything that must pass: lint, unit tests, integration tests, AWS cases, budgets
+test: ## everything that must pass: lint, the site, unit tests, integration tests, AWS cases, budgets
 	@$(RUN_STEPS) 'make test' $(TEST_STAGES)
 
 test-full: ## make test with storms and longer runs, then the simulations, the packages and a short run of each fuzzer
@@ -311,6 +311,11 @@ bench-cache: build-optimized ## measure the cache beside nginx, HAProxy and Varn
 docs: build-tests build ## regenerate docs/reference from the code
 	TIDEGATE_WRITE_REFERENCE=1 $(SWIFT_TESTS) ReferenceTests
 	TIDEGATE_WRITE_REFERENCE=1 $(PYTHON_TESTS) --binary $(BINARY) test_monitoring.Monitoring.test_the_reference_has_every_metric
+
+site: ## build the manual's site into var/site/html; a broken link fails the build
+	@ops/setup site
+	@NO_MKDOCS_2_WARNING=1 var/site/venv/bin/python3 -B -m mkdocs build --strict
+	@echo "site: to read it, run: python3 -m http.server --bind 127.0.0.1 --directory var/site/html"
 
 clean: ## remove what was built (var/, which holds data, stays)
 	rm -rf .build .build-optimized .build-debug .build-asan .build-tsan .build-fuzz

@@ -103,8 +103,9 @@ class Tree:
             case _ if path.startswith(UNTESTED):
                 return parts[0], Tests({TIDY})
             case ["docs", *_]:
-                # A test names a page by its file, or in a call to support.guides.
+                # A test names a page by its file, or in a call that reads its commands.
                 names = [f'{parts[-1]}"', *(f'{call}("{Path(path).stem}"' for call in ("follows", "commands", "blocks"))]
+                names += [f'reads("{parts[1]}/{Path(path).stem}"']
                 # This suite compares the generated pages with the code.
                 names += ["ReferenceTests"] if parts[1] == "reference" else []
                 return "docs", Tests({"test_manual", TIDY}).union(*map(self.mentioning, names))

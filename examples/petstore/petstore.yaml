@@ -9,7 +9,7 @@ x-amazon-apigateway-request-validator: all
 
 paths:
   /pets:
-    # A mock: no backend is asked. Its answer is a mapping template (docs/reference/mapping-templates.md), which knows the request and the stage.
+    # A mock: no backend is asked. Its answer is a mapping template (docs/reference/openapi.md), which knows the request and the stage.
     get:
       parameters:
         - { name: type, in: query, schema: { type: string } }

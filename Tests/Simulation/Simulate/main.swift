@@ -1,5 +1,5 @@
 // The simulation as a command: one life again and again from its seed, many fresh ones, or the figures of
-// docs/reference/performance.md, some of them on real processes as well (RealMeasurement).
+// bench/results.md, some of them on real processes as well (RealMeasurement).
 import ArgumentParser
 import Glibc
 import SimulationKit
@@ -61,7 +61,7 @@ struct Consume: ParsableCommand {
 
 struct Figures: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Takes the figures of gossip that docs/reference/performance.md keeps.",
+    abstract: "Takes the figures of gossip that bench/results.md keeps.",
     discussion: "Exit codes: 0 all bars held, 1 one was missed, 64 wrong use.")
   @Flag(help: "A hundredth of the work: for a look, not for the record.") var short = false
   @Flag(help: "Those too that take many minutes and 15 GB of memory.") var long = false

@@ -1,4 +1,4 @@
-// A figure that is taken in simulation, with its bar: what docs/reference/performance.md keeps and the tests look at in a short form.
+// A figure that is taken in simulation, with its bar: what bench/results.md keeps and the tests look at in a short form.
 
 /// A figure.
 public struct GossipFigure: Sendable {
