@@ -92,6 +92,7 @@ let system: [Target] = [
   systemLibrary("CMaxMind", apt: "libmaxminddb-dev"),
   systemLibrary("CCares", pkgConfig: "libcares", apt: "libc-ares-dev"),
   .target(name: "CDiskHooks", path: "Sources/System/CDiskHooks", linkerSettings: [.linkedLibrary("rocksdb")]),
+  .target(name: "CTOML", path: "Sources/System/CTOML"),
   .target(name: "CProcess", path: "Sources/System/CProcess"),
   // Modules import only the declarations, and executables link the contents. So an edit to a program recompiles no large module.
   systemLibrary("CPrograms"),
@@ -150,7 +151,8 @@ let product: [Target] = [
   module("Monitoring/Telemetry", .background, ["Runtime", "Proxy", "APIModel"]),
   module("Monitoring/Observability", .requestPath, ["CEpoll", "Config", "Gateway", "Proxy", "Runtime"]),
   module(
-    "Monitoring/Logs", .requestPath, ["AWSWire", "Cache", "Config", "Gateway", "Observability", "Proxy", "Runtime", "Storage", "VTL"]),
+    "Monitoring/Logs", .requestPath,
+    ["APIModel", "AWSWire", "Cache", "Config", "Gateway", "Observability", "Proxy", "Runtime", "Storage", "VTL"]),
   module(
     "Monitoring/Instrumentation", .requestPath,
     ["APIModel", "AWSWire", "Functions", "Gateway", "Logs", "Observability", "Proxy", "Runtime", "Telemetry", "WAF"]),
@@ -176,7 +178,7 @@ let product: [Target] = [
       "APIModel", "Admin", "Catalog", "ClusterServices", "Config", "ControlPlane", "Gateway", "Gossip", "Observability", "Proxy",
       "RateLimits", "Runtime", "Storage",
     ]),
-  module("Management/LogsAPI", .command, ["ControlPlane", "Gateway", "Logs", "Proxy", "Runtime"]),
+  module("Management/LogsAPI", .command, ["APIModel", "ControlPlane", "Gateway", "Logs", "Proxy", "Runtime"]),
 
   module("Server/MasterProcess", .small, ["CEpoll", "CSignalStacks", "Runtime"]),
   module(
@@ -199,7 +201,7 @@ let product: [Target] = [
     "CLI/Builds", .background,
     [
       "APIModel", "AWSWire", "Admin", "CEpoll", "CloudFormation", "Commands", "Config", "Functions", "Gateway", "MasterProcess", "Node",
-      "Proxy", "Runtime", "CPrograms",
+      "Proxy", "Runtime", "CPrograms", "CTOML",
     ]),
   module("CLI/OriginService", .small, ["Builds", "CEpoll", "MasterProcess", "Proxy", "Runtime"]),
   module(

@@ -1,6 +1,6 @@
 // Shows a function that runs without isolation its files at Lambda's paths too: /var/task, /var/runtime and /opt.
 
-/// A mount namespace in which `/var` and `/opt` have additional symbolic links. All other files are the host's, and stay writable.
+/// A mount namespace in which `/var` and `/opt` have additional symbolic links. All other files are the host's.
 struct LambdaPaths: Sendable {
   private let bubblewrap: String
 
@@ -8,7 +8,7 @@ struct LambdaPaths: Sendable {
   init?(searchPath: String) {
     guard let bubblewrap = Files.executables(named: "bwrap", in: searchPath).first else { return nil }
     self.bubblewrap = bubblewrap
-    let trial: [String] = command(links: ["/var": ["task": "/"], "/opt": ["task": "/"]], needed: []) + ["/bin/sh", "-c", ":"]
+    let trial: [String] = command(links: ["/var": ["task": "/"], "/opt": ["task": "/"]], needed: []) + ["--", "/bin/sh", "-c", ":"]
     guard ChildProcess.run(trial, environment: [:], seconds: 30).succeeded else { return nil }
   }
 
@@ -19,7 +19,19 @@ struct LambdaPaths: Sendable {
     if let layers = deployment.layersFolder {
       for name in Files.names(in: layers) { links["/opt", default: [:]][name] = "\(layers)/\(name)" }
     }
-    return command(links: links, needed: layout.mounts.map(\.source))
+    return command(links: links, needed: layout.mounts.map(\.source)) + readOnlyCode(of: deployment, layout: layout) + ["--"]
+  }
+
+  /// As at AWS, a function cannot write into its code, which would count as an edit. A user's command may have to compile there.
+  private func readOnlyCode(of deployment: FunctionDeployment, layout: FunctionLayout) -> [String] {
+    guard deployment.definition.command.isEmpty, let folder = deployment.codeFolder.flatMap({ Files.realPath($0) }) else { return [] }
+    let hasScratchFolder: Bool = ["/tmp", layout.runtime].contains { Files.isWithin($0, folder) }
+    if hasScratchFolder { return [] }
+    // Without its bytecode cache, a virtual environment would be compiled at each cold start.
+    let environments: [String] = Files.names(in: folder).map { "\(folder)/\($0)" }.filter {
+      Files.mode($0 + "/pyvenv.cfg") != nil && Files.linkTarget($0) == nil
+    }
+    return ["--ro-bind-try", folder, folder] + environments.flatMap { ["--bind-try", $0, $0] }
   }
 
   /// - Parameters:
@@ -36,6 +48,6 @@ struct LambdaPaths: Sendable {
       }
       for (name, target) in added { arguments += ["--symlink", target, "\(folder)/\(name)"] }
     }
-    return arguments + ["--"]
+    return arguments
   }
 }

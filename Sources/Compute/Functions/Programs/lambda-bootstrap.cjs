@@ -63,7 +63,7 @@ function formatJSON(timestamp, level, values) {
     else Object.assign(record, { ...details, ...record });
   }
   try {
-    return JSON.stringify(record);
+    return JSON.stringify(record, (_, value) => (value instanceof Error ? errorRecord(value, 'stackTrace') : value));
   } catch {
     return JSON.stringify({ ...record, message: util.format(...values) });
   }

@@ -21,6 +21,7 @@ final class RuntimeAPI: Application, @unchecked Sendable {
     (limits.headTimeout, limits.bodyTimeout, limits.idleTimeout) = (0, 0, 0)
     // awslambdaric sends up to 1 MB of stack trace in a header. This is the most that the engine accepts.
     limits.headBytesMax = 256 << 10
+    limits.shortensLongFields = true
     return Snapshot(
       application: self, upstreams: upstreams, listeners: [ListenerOptions(address: RuntimeAPI.listenerName, port: 0, http2: false)],
       limits: limits, forwarding: ForwardingOptions(via: ""), revision: 1)

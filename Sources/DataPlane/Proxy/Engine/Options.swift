@@ -8,6 +8,8 @@ public struct Limits: Sendable, Equatable {
   public var targetBytesMax = 10_240
   /// Largest field section in bytes (431); at most 256 KiB.
   public var headBytesMax = 65536
+  /// Whether the middle of a very long request header may be dropped, so that the head fits. Only for headers that nobody reads.
+  public var shortensLongFields: Bool = false
   /// Most field lines (431); at most 256.
   public var fieldsMax = 128
   /// Largest request body in bytes (413); 0: any size.

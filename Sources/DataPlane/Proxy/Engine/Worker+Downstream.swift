@@ -321,6 +321,13 @@ extension Worker {
       c.pointee.headBegan = true
       if c.pointee.requests > 0 { setDeadline(c, limits.headTimeout) }
     }
+    let lineBytesMax: Int = 32 << 10
+    if limits.shortensLongFields, let line = UnsafeBufferPointer(start: p, count: n).lastIndex(of: 0x0A), n - line > lineBytesMax {
+      c.pointee.input.append(p, line + lineBytesMax, pool)
+      // The last byte may be the CR that ends the line.
+      c.pointee.input.append(p + (n - 1), 1, pool)
+      return
+    }
     c.pointee.input.append(p, n, pool)
   }
 

@@ -29,6 +29,11 @@ public struct BuildRecipe: Equatable, Sendable {
   /// The layers that are not on this machine: ARNs, or the markers of missing values.
   public var remoteLayers: [String] = []
 
+  public init(logicalID: String, file: String) {
+    self.logicalID = logicalID
+    self.file = file
+  }
+
   /// A build is valid only while this stays the same. It has no paths, because a built project may be moved.
   public var signature: String { "\(runtime) \(handler)" }
 

@@ -47,8 +47,8 @@ final class ServerlessVariables {
       files = (root["useDotenv"].flag == true ? files : []) + (self["custom", "dotenv", "path"].text.map { [$0] } ?? usual)
     }
     for file in files {
-      let text: String = expansion.readText(Expansion.path(file, besides: expansion.source.file)) ?? ""
-      for (name, value) in DotEnv.parse(text, in: expansion, lookUp: environment) where dotEnv[name] == nil { dotEnv.set(name, value) }
+      let parsed: DotEnv = DotEnv(file: Expansion.path(file, besides: expansion.source.file), in: expansion, lookUp: environment)
+      for (name, value) in parsed.assignments() where dotEnv[name] == nil { dotEnv.set(name, value) }
     }
     resolved = [:]
   }

@@ -1,4 +1,5 @@
 // Finds the templates that a path names: a file, or the stacks of a `cdk.out` folder.
+import APIModel
 import Config
 import Foundation
 import Runtime
@@ -7,6 +8,23 @@ public enum TemplateFile {
   /// Levels of CDK stages, each of which is a folder with its own manifest.
   private static let depthMax: Int = 4
   private static let foldersMax: Int = 256
+
+  /// The file in a build folder that has the result of a `serverless.ts`.
+  public static let evaluatedName: String = "service.json"
+  /// In the order in which the Serverless Framework tries them.
+  public static let programSuffixes: [String] = [".js", ".mjs", ".cjs", ".ts", ".mts", ".cts"]
+
+  public static func isProgram(_ path: String) -> Bool { programSuffixes.contains(where: path.hasSuffix) }
+
+  /// Reads a file. A program is never run here: its result comes from the folder `build`.
+  public static func document(_ path: String, build: String?) throws(DefinitionFileFault) -> DefinitionDocument {
+    guard isProgram(path) else { return try DefinitionFile.document(try DefinitionFile.bytes(of: path), file: path) }
+    guard let result = build.map({ "\($0)/\(evaluatedName)" }), access(result, F_OK) == 0 else {
+      let reason: String = "is a program, which is not run here; run `tidegate build`, and name its folder in the stack's `build`"
+      throw DefinitionFileFault(file: path, position: nil, reason: reason)
+    }
+    return DefinitionDocument(file: path, root: try document(result, build: nil).root)
+  }
 
   /// The one file that `path` names.
   ///

@@ -22,7 +22,7 @@ public struct ExpandedStack {
   ) throws(DefinitionFileFault) {
     self.settings = settings
     let path: String = try TemplateFile.locate(settings.template)
-    let template: DefinitionDocument = try DefinitionFile.document(try DefinitionFile.bytes(of: path), file: path)
+    let template: DefinitionDocument = try TemplateFile.document(path, build: settings.build)
     guard StackDefinition.isTemplate(template.root) else {
       throw DefinitionFileFault(file: path, position: nil, reason: "is not a SAM or CloudFormation template: it has no `Resources`")
     }

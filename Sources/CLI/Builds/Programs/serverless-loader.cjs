@@ -1,0 +1,184 @@
+// Evaluates a serverless.ts or serverless.js. Arguments: the file, the output folder, esbuild, and the options that the file may read.
+// It writes service.json and report.json. Modules are compiled one by one, because handlers' paths are often derived from `__dirname`.
+'use strict';
+const { spawnSync } = require('child_process');
+const fs = require('fs');
+const Module = require('module');
+const path = require('path');
+const { pathToFileURL } = require('url');
+const util = require('util');
+const vm = require('vm');
+
+const [entry, output, esbuild] = process.argv.splice(2, 3, 'package');
+const TYPESCRIPT = ['.ts', '.tsx', '.mts', '.cts'];
+const { existsSync, readFileSync } = fs;
+const environment = process.env;
+const files = new Set();
+const variables = new Set();
+const sources = [];
+
+const isOwn = (file) => !file.includes('/node_modules/');
+const lackOfPackage = (message) => Object.assign(new Error(message), { needsPackages: true });
+
+// ---- What the result depends on.
+
+for (const name of ['readFileSync', 'existsSync', 'readdirSync', 'readFile', 'readdir']) {
+  const owner = name.endsWith('Sync') ? fs : fs.promises;
+  const original = owner[name];
+  owner[name] = (file, ...rest) => {
+    if (typeof file === 'string' && isOwn(file)) files.add(path.resolve(file));
+    return original(file, ...rest);
+  };
+}
+
+process.env = new Proxy(environment, {
+  get(target, name) {
+    if (typeof name === 'string') variables.add(name);
+    return target[name];
+  },
+  set: (target, name, value) => Reflect.set(target, name, value),
+});
+
+// ---- Finding modules.
+
+// `baseUrl` and `paths` of a tsconfig.json, which may have comments and trailing commas.
+function readAliases(file) {
+  const settings = vm.runInNewContext(`[${fs.readFileSync(file, 'utf8')}\n]`, {}, file)[0] ?? {};
+  const folder = path.dirname(file);
+  const result = {};
+  for (const parent of [settings.extends ?? []].flat()) {
+    const places = [folder, ...Module.createRequire(file).resolve.paths('package')].map((place) => path.resolve(place, parent));
+    const candidates = places.flatMap((place) => [place, `${place}.json`, `${place}/tsconfig.json`]);
+    const found = candidates.find((candidate) => candidate.endsWith('.json') && existsSync(candidate));
+    if (found) Object.assign(result, readAliases(found));
+  }
+  const { baseUrl, paths } = settings.compilerOptions ?? {};
+  if (baseUrl !== undefined) result.base = path.resolve(folder, baseUrl);
+  return paths ? { ...result, paths, folder } : result;
+}
+
+function nearestAliases(folder) {
+  const file = path.join(folder, 'tsconfig.json');
+  if (existsSync(file)) return readAliases(file);
+  return folder === '/' ? {} : nearestAliases(path.dirname(folder));
+}
+
+// The pattern with the longest prefix comes first.
+function aliasTargets(name, { base, paths = {}, folder }) {
+  const patterns = Object.keys(paths).sort((a, b) => b.split('*')[0].length - a.split('*')[0].length);
+  const targets = patterns.flatMap((pattern) => {
+    const [prefix, suffix] = pattern.split('*');
+    if (suffix === undefined) return name === pattern ? paths[pattern] : [];
+    if (!name.startsWith(prefix) || !name.endsWith(suffix)) return [];
+    return paths[pattern].map((target) => target.split('*').join(name.slice(prefix.length, name.length - suffix.length)));
+  });
+  return [...targets, ...(base ? [name] : [])].map((target) => path.resolve(base ?? folder, target));
+}
+
+function resolveWith(aliases) {
+  const resolve = Module._resolveFilename;
+  Module._resolveFilename = (name, parent, ...rest) => {
+    if (!parent?.filename || !isOwn(parent.filename) || Module.isBuiltin(name)) return resolve.call(Module, name, parent, ...rest);
+    const isPath = /^[./]/.test(name);
+    const targets = isPath ? [name] : [...aliasTargets(name, aliases), name];
+    // TypeScript imports `a.ts` as `a.js`.
+    for (const target of targets.flatMap((each) => [each, each.replace(/\.([cm]?)js$/, '.$1ts')])) {
+      try {
+        return resolve.call(Module, target, parent, ...rest);
+      } catch (error) {
+        if (error.code !== 'MODULE_NOT_FOUND') throw error;
+      }
+    }
+    const error = new Error(`cannot find '${name}'; ${isPath ? 'create that file' : "install the project's packages"}`);
+    throw Object.assign(error, { code: 'MODULE_NOT_FOUND', needsPackages: !isPath });
+  };
+}
+
+// Most configurations import no package but dotenv. Node.js 20.12 has its parser, which saves an installation.
+function loadDotenv({ path: names = '.env', override = false } = {}) {
+  const texts = [names].flat().filter((name) => fs.existsSync(name)).map((name) => readFileSync(name, 'utf8').trimStart());
+  const parsed = Object.assign({}, ...(override ? texts : texts.reverse()).map(util.parseEnv));
+  for (const [name, value] of Object.entries(parsed)) if (override || process.env[name] === undefined) environment[name] = value;
+  return { parsed };
+}
+
+const load = Module._load;
+Module._load = (name, ...rest) => {
+  try {
+    return load.call(Module, name, ...rest);
+  } catch (error) {
+    if (!error.needsPackages || !util.parseEnv) throw error;
+    if (name === 'dotenv') return { config: loadDotenv, configDotenv: loadDotenv, parse: (text) => util.parseEnv(String(text)) };
+    if (name === 'dotenv/config') return loadDotenv();
+    throw error;
+  }
+};
+
+// ---- Compiling modules.
+
+function isCommonJS(source) {
+  try {
+    return Boolean(vm.compileFunction(source));
+  } catch {
+    return false;
+  }
+}
+
+function compile(file) {
+  const source = fs.readFileSync(file, 'utf8');
+  sources.push(source);
+  const isTyped = TYPESCRIPT.includes(path.extname(file));
+  if (!isTyped && isCommonJS(source)) return source;
+  if (!esbuild) throw lackOfPackage('it needs esbuild; install it with `npm install --save-dev esbuild`');
+  const meta = { url: pathToFileURL(file), dirname: path.dirname(file), filename: file };
+  const options = [
+    `--loader=${file.endsWith('x') ? 'tsx' : isTyped ? 'ts' : 'js'}`, '--format=cjs', '--target=node18', '--supported:dynamic-import=false',
+    '--sourcemap=inline', '--log-level=error', '--log-limit=1', '--tsconfig-raw={"compilerOptions":{"experimentalDecorators":true}}',
+    // In a file named .mts or .mjs, esbuild would take a whole compiled module for its default export.
+    `--sourcefile=${file.replace(/\.m([jt]s)$/, '.$1')}`,
+    ...Object.entries(meta).map(([name, value]) => `--define:import.meta.${name}=${JSON.stringify(value)}`),
+  ];
+  const done = spawnSync(esbuild, options, { input: source, encoding: 'utf8', env: environment, maxBuffer: 256 << 20 });
+  if (done.status === 0) return done.stdout;
+  const [, reason, place] = /\[ERROR\] (.*)\s+(.*:\d+:\d+):/.exec(done.stderr) ?? [];
+  throw Object.assign(new Error(reason ?? `esbuild failed: ${done.error ?? done.stderr}`), { place });
+}
+
+const loadScript = Module._extensions['.js'];
+for (const suffix of ['.js', ...TYPESCRIPT, '.mjs', '.cjs']) {
+  Module._extensions[suffix] = (module, file) =>
+    isOwn(file) || TYPESCRIPT.includes(suffix) ? module._compile(compile(file), file) : loadScript(module, file);
+}
+
+// ---- The result.
+
+async function evaluate() {
+  resolveWith(nearestAliases(path.dirname(entry)));
+  const exported = await require(entry);
+  const value = await (exported?.default ?? exported);
+  const result = typeof value === 'function' ? await value() : value;
+  if (!(result?.service && result.provider) && !result?.services) throw new Error('it must export an object with `service` and `provider`');
+  fs.writeFileSync(path.join(output, 'service.json'), JSON.stringify(result));
+}
+
+// The message, after the innermost place in the project's own files.
+function describe(error) {
+  const places = [...String(error?.stack).matchAll(/^ +at (?:.*? \()?(\/.*:\d+:\d+)\)?$/gm)].map((match) => match[1]);
+  const place = error?.place ?? places.find((each) => isOwn(each) && !each.includes(path.basename(__filename)));
+  return (place ? `${path.relative('.', place)}: ` : '') + (error?.message ?? error);
+}
+
+// It exits, because the project's modules may have left timers or connections open.
+function finish(failure, needsPackages = false) {
+  const words = new Set(sources.join('\n').split(/\W+/));
+  const unset = [...variables].filter((name) => environment[name] === undefined && words.has(name));
+  const report = { files: [...files], variables: [...variables], unset, failure, needsPackages };
+  fs.writeFileSync(path.join(output, 'report.json'), JSON.stringify(report));
+  process.exit(0);
+}
+
+Error.stackTraceLimit = 30;
+evaluate().then(
+  () => finish(),
+  (error) => finish(describe(error), error?.needsPackages),
+);
