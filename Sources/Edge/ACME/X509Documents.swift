@@ -18,6 +18,14 @@ public enum X509Documents {
     try selfSigned("127.0.0.1", type: "IP", seconds: 20 * selfSignedSeconds, extensions: [("basicConstraints", "CA:FALSE")])
   }
 
+  /// A self-signed certificate and its key as PEM, which a stage presents to its backends.
+  /// Each has its own subject, so that a backend can trust two of them during a rotation.
+  public static func clientCertificate(id: String, seconds: Int) throws(ACMEError) -> String {
+    try selfSigned(
+      "urn:tidegate:client-certificate:\(id)", type: "URI", commonName: "Tidegate client \(id)", seconds: seconds,
+      extensions: [("basicConstraints", "CA:FALSE"), ("extendedKeyUsage", "clientAuth")])
+  }
+
   /// The certificate and key, as PEM, that meet a TLS-ALPN-01 challenge (RFC 8737 §3).
   public static func certificate(for challenge: Challenge) throws(ACMEError) -> String {
     let digest: String = SHA256Hasher().digest(challenge.keyAuthorization).description
@@ -73,7 +81,8 @@ public enum X509Documents {
   }
 
   private static func selfSigned(
-    _ name: String, type: String = "DNS", seconds: Int = selfSignedSeconds, extensions: [(String, String)]
+    _ name: String, type: String = "DNS", commonName: String = "Tidegate temporary certificate", seconds: Int = selfSignedSeconds,
+    extensions: [(String, String)]
   ) throws(ACMEError) -> String {
     let key = try PrivateKey()
     let certificate: OpaquePointer? = X509_new()
@@ -84,7 +93,7 @@ public enum X509Documents {
     X509_gmtime_adj(X509_getm_notBefore(certificate), -3_600)
     X509_gmtime_adj(X509_getm_notAfter(certificate), seconds)
     var isComplete: Bool =
-      X509_NAME_add_entry_by_txt(subject, "CN", V_ASN1_UTF8STRING, "Tidegate temporary certificate", -1, -1, 0) == 1
+      X509_NAME_add_entry_by_txt(subject, "CN", V_ASN1_UTF8STRING, commonName, -1, -1, 0) == 1
       && X509_set_issuer_name(certificate, subject) == 1 && X509_set_pubkey(certificate, key.raw) == 1
     for (type, value) in [("subjectAltName", "\(type):\(name)")] + extensions {
       let entry: OpaquePointer? = X509V3_EXT_nconf(nil, nil, type, value)

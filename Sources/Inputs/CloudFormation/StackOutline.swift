@@ -62,7 +62,7 @@ public struct StackOutline: Sendable {
   public private(set) var memberships: [Membership] = []
   /// The logical id that declares each key and plan, by its name.
   public private(set) var accountOwners: [String: String] = [:]
-  /// The same for domains by `HOST`, and for their mappings by `HOST/PATH`.
+  /// The same for domains by `HOST`, and for their parts by `HOST/PATH`, `HOST rule PRIORITY` and `HOST endpoint ID`.
   public private(set) var domainOwners: [String: String] = [:]
   /// Including those of nested stacks.
   public private(set) var exports: [String: String] = [:]

@@ -97,7 +97,9 @@ final class ServiceClient: Sendable {
 
 extension HTTPClient {
   /// - Parameter denied: addresses that are not called if a host name resolves to them.
-  public convenience init(denying denied: [AddressRange]) { self.init(sharing: ServiceClient(tls: TLSClientOptions(), denying: denied)) }
+  public convenience init(tls: TLSClientOptions = TLSClientOptions(), denying denied: [AddressRange]) {
+    self.init(sharing: ServiceClient(tls: tls, denying: denied))
+  }
 }
 
 /// SAFETY: (@unchecked Sendable) `response` and `failure` are written before the semaphore is signalled and read after the wait.

@@ -36,7 +36,7 @@ struct ResourceScope: Sendable {
     var readsHeaders: Bool = resourcePolicy?.readsHeaders == true || identity?.principal.readsHeaders == true
     if case .authorizer(let policy?) = caller, policy.readsHeaders { readsHeaders = true }
     let asked: PolicyRequest = PolicyRequest(
-      action: action, resource: "", caller: identity, context: context(request.view, readsHeaders: readsHeaders))
+      action: action, resource: "", caller: identity, context: services.context(request.view, readsHeaders: readsHeaders))
     return decide(asked, method: request.method.typedBytes, path: request.path.typedBytes, caller: caller)
   }
 
@@ -107,11 +107,13 @@ struct ResourceScope: Sendable {
       return out[out[afterPrefix...].initialize(fromContentsOf: method)...].initialize(fromContentsOf: path)
     }
   }
+}
 
-  private func context(_ view: RequestView, readsHeaders: Bool) -> PolicyContext {
+extension AccessServices {
+  func context(_ view: RequestView, readsHeaders: Bool) -> PolicyContext {
     var context: PolicyContext = PolicyContext(now: view.wallTime)
     (context.sourceIP, context.isSecure) = (view.exchange.clientAddress, view.isSecure)
-    if let endpoint = services.endpoint(ofListener: view.listener) { (context.vpcEndpoint, context.vpc) = (endpoint.id, endpoint.vpc) }
+    if let endpoint = endpoint(ofListener: view.listener) { (context.vpcEndpoint, context.vpc) = (endpoint.id, endpoint.vpc) }
     if readsHeaders { (context.userAgent, context.referer) = (view.last("user-agent")?.text, view.last("referer")?.text) }
     return context
   }

@@ -15,6 +15,7 @@ extension StageCompiler {
     } catch {
       fail(DocumentPointer(pointer.tokens + error.path), "in the resource policy, \(error.message)")
     }
+    restrictions.security = api.access.security.filled(with: definition.endpoint.security)
     restrictions.webACL = stage.webACL ?? api.access.webACL
     if definition.isPrivate, restrictions.exposure == .everywhere {
       restrictions.exposure = definition.policy == nil && api.access.policy == nil ? .privateListenersIfAny : .privateListeners

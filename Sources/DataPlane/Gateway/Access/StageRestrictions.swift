@@ -14,6 +14,7 @@ public struct StageRestrictions: Sendable {
 
   public var exposure: Exposure = .everywhere
   public var trustStore: String?
+  public var security: EndpointSecurity = EndpointSecurity()
   public var webACL: WebACLAttachment?
   var addresses: AddressFilter?
   var policy: PolicyDocument?

@@ -66,36 +66,21 @@ public enum ACMEChallenges {
     return true
   }
 
-  /// Lets a listener's context take TLS-ALPN-01 handshakes. The engine closes such a connection after its handshake.
-  static func install(on context: OpaquePointer) {
-    SSL_CTX_set_client_hello_cb(
-      context,
-      { session, _, _ in
-        if let session { ACMEChallenges.inspectHello(session) }
-        return SSL_CLIENT_HELLO_SUCCESS
-      }, nil)
-  }
-
-  private static func inspectHello(_ session: OpaquePointer) {
+  /// Takes a TLS-ALPN-01 handshake. The engine closes such a connection afterwards.
+  static func inspectHello(_ session: OpaquePointer) {
     // A list length of two bytes, then exactly one protocol behind its length byte (RFC 8737 §3).
     let count: Int = protocolName.utf8CodeUnitCount
-    guard let protocols = helloExtension(TLSEXT_TYPE_application_layer_protocol_negotiation, session), protocols.count == 3 + count,
+    guard let protocols = TLSSession.helloExtension(TLSEXT_TYPE_application_layer_protocol_negotiation, session),
+      protocols.count == 3 + count,
       Int(protocols[2]) == count, protocols[3...].elementsEqual(UnsafeBufferPointer(start: protocolName.utf8Start, count: count)),
-      // A list length, a name type and a name length precede the name (RFC 6066 §3).
-      let names = helloExtension(TLSEXT_TYPE_server_name, session), names.count > 5
+      let name = TLSSession.helloServerName(session)
     else { return }
-    let name: String = String(decoding: names[5...], as: UTF8.self).lowercased()
     guard let certificate = certificates.withLock({ $0[name] }), SSL_set_SSL_CTX(session, certificate.context) != nil else { return }
     // The authority has no client certificate. The session must therefore never be resumed.
     SSL_set_ex_data(session, markIndex, UnsafeMutableRawPointer(session))
     SSL_set_verify(session, SSL_VERIFY_NONE, nil)
     SSL_set_options(session, tg_ssl_options_peer)
     SSL_set_num_tickets(session, 0)
-  }
-
-  private static func helloExtension(_ type: Int32, _ session: OpaquePointer) -> UnsafeBufferPointer<UInt8>? {
-    var (start, count): (UnsafePointer<UInt8>?, Int) = (nil, 0)
-    return SSL_client_hello_get0_ext(session, UInt32(type), &start, &count) == 1 ? UnsafeBufferPointer(start: start, count: count) : nil
   }
 
   /// Whether a session has been switched to a challenge certificate. It must not carry requests.

@@ -36,8 +36,10 @@ public enum TLSGroup: UInt8, CaseIterable, Sendable {
   /// `*` sends a key share, so a server without the hybrid needs no second round trip. `/` makes a server prefer the hybrid whenever the
   /// client supports it. `?` tolerates a provider that lacks it.
   static func withPostQuantum(_ list: String) -> String {
-    OpenSSL_version_num() >= 0x3050_0000 ? "?*X25519MLKEM768/*\(list)" : list
+    hasPostQuantum ? "?*X25519MLKEM768/*\(list)" : list
   }
+
+  public static var hasPostQuantum: Bool { OpenSSL_version_num() >= 0x3050_0000 }
 }
 
 struct TLSGroupCounters: Sendable {

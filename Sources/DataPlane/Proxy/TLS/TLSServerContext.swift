@@ -134,7 +134,7 @@ public final class TLSServerContext: @unchecked Sendable {
         names.append(certificate.names)
         try trust.apply(to: context)
         configureTickets(context, count: options.ticketCount)
-        ACMEChallenges.install(on: context)
+        TLSServerState.inspectHellos(of: context)
       }
     } catch {
       for context in contexts { SSL_CTX_free(context) }

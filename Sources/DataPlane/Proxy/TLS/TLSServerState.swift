@@ -50,6 +50,21 @@ final class TLSServerState: @unchecked Sendable {
     }
   }
 
+  /// Lets a listener's context take ACME challenges, and apply the policies of server names.
+  static func inspectHellos(of context: OpaquePointer) {
+    SSL_CTX_set_client_hello_cb(
+      context,
+      { session, _, _ in
+        guard let session else { return SSL_CLIENT_HELLO_SUCCESS }
+        ACMEChallenges.inspectHello(session)
+        // The context of a challenge has no state.
+        if let state = SSL_CTX_get_ex_data(SSL_get_SSL_CTX(session), serverStateIndex) {
+          TLSServerState.of(state).clientRequirements?.applyPolicy(toHelloOf: session)
+        }
+        return SSL_CLIENT_HELLO_SUCCESS
+      }, nil)
+  }
+
   fileprivate static func of(_ pointer: UnsafeMutableRawPointer) -> TLSServerState {
     // SAFETY: the pointer was set by `attach`; a session keeps the primary context alive, and that context this object.
     Unmanaged<TLSServerState>.fromOpaque(pointer).takeUnretainedValue()

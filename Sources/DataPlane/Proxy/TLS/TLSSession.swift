@@ -41,6 +41,20 @@ public enum TLSSession {
     SSL_get_servername(session, TLSEXT_NAMETYPE_host_name).map { String(cString: $0) }
   }
 
+  /// The same in lower case, during the callback for the client's hello.
+  static func helloServerName(_ session: OpaquePointer) -> String? {
+    // A list length, a name type and a name length precede a name of at most 255 bytes (RFC 6066, section 3).
+    guard let names = helloExtension(TLSEXT_TYPE_server_name, session), (6...260).contains(names.count) else { return nil }
+    return String(decoding: names[5...], as: UTF8.self).lowercased()
+  }
+
+  // SAFETY: the bytes are valid only during that callback.
+  static func helloExtension(_ type: Int32, _ session: OpaquePointer) -> UnsafeBufferPointer<UInt8>? {
+    var start: UnsafePointer<UInt8>?
+    var count: Int = 0
+    return SSL_client_hello_get0_ext(session, UInt32(type), &start, &count) == 1 ? UnsafeBufferPointer(start: start, count: count) : nil
+  }
+
   /// The certificate that the peer proved to own, or nil when it showed none. After a resumption it is the one of the first handshake.
   public static func peerCertificate(_ session: OpaquePointer) -> TLSCertificate? {
     SSL_get0_peer_certificate(session).map(TLSCertificate.init)

@@ -87,14 +87,25 @@ public final class TLSTrustStore: @unchecked Sendable {
   }
 }
 
-/// The server names whose clients are asked for a certificate. Listeners share it, and a deployment can change it.
+/// The server names that need a client certificate or have a policy. Listeners share it, and a deployment can change it.
 public final class TLSClientRequirements: Sendable {
   private let stores: Locked<[String: TLSTrustStore?]> = Locked([:])
+  private let policies: Locked<[String: TLSHostPolicy?]> = Locked([:])
 
   public init() {}
 
   /// - Parameter hosts: names, `*.example.com` or `*`, in lower case. Nil exempts a name that a wildcard would cover.
   public func replace(_ hosts: [String: TLSTrustStore?]) { stores.withLock { $0 = hosts.values.contains { $0 != nil } ? hosts : [:] } }
+
+  /// As `replace(_:)`.
+  public func replace(policies hosts: [String: TLSHostPolicy?]) { policies.withLock { $0 = hosts } }
+
+  func applyPolicy(toHelloOf session: OpaquePointer) {
+    let hosts: [String: TLSHostPolicy?] = policies.withLock { $0 }
+    guard !hosts.isEmpty else { return }
+    let patterns: [String] = TLSHostCertificates.patterns(matching: TLSSession.helloServerName(session) ?? "")
+    if let pattern = patterns.first(where: { hosts[$0] != nil }), case let policy?? = hosts[pattern] { policy.apply(to: session) }
+  }
 
   func apply(to session: OpaquePointer) {
     let hosts: [String: TLSTrustStore?] = stores.withLock { $0 }

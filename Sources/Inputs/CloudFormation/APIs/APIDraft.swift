@@ -64,6 +64,9 @@ final class APIDraft {
     if !types.isEmpty { configuration["types"] = Node(types.map { Node($0) }) }
     if !resource["DisableExecuteApiEndpoint"].isNull { configuration["disableExecuteApiEndpoint"] = resource["DisableExecuteApiEndpoint"] }
     document.set("endpoint-configuration", configuration)
+    let security: EndpointSecurity = kind == .rest ? DomainProperties.security(of: resource) : EndpointSecurity()
+    if let policy = security.policy { document.set("security-policy", Node(policy.rawValue)) }
+    if let mode = security.mode { document.set("endpoint-access-mode", Node(mode.rawValue)) }
     document.set("api-key-source", resource["ApiKeySourceType"])
     document.set("minimum-compression-size", resource["MinimumCompressionSize"])
     document.set("policy", resource["Policy"])

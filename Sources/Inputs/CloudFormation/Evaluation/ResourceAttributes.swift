@@ -38,6 +38,7 @@ struct ResourceAttributes {
 
   /// The ids by which the parts of an API refer to each other. The user's values cannot replace them.
   private func link(_ attribute: String?) -> String? {
+    if let value = DomainProperties.attribute(attribute, of: resource) { return value }
     switch (resource.type, attribute) {
     case ("AWS::ApiGateway::RestApi", "RootResourceId"), ("AWS::Serverless::Api", "RootResourceId"): return resource.rootResourceID
     case ("AWS::ApiGateway::ApiKey", _) where resource.isBound, ("AWS::ApiGateway::UsagePlan", _) where resource.isBound:
@@ -48,6 +49,9 @@ struct ResourceAttributes {
     case ("AWS::ApiGateway::Stage", nil), ("AWS::ApiGatewayV2::Stage", nil): return resource.stageName
     case ("AWS::ApiGateway::Model", nil): return resource["Name"].knownText ?? resource.localID
     case ("AWS::ApiGateway::DomainName", nil), ("AWS::ApiGatewayV2::DomainName", nil): return resource["DomainName"].text
+    // In a file, it names an entry of `client_certificates`.
+    case ("AWS::ApiGateway::ClientCertificate", _):
+      return expansion.inputs.values[resource.id] ?? (expansion.inputs.isUploaded ? resource.physicalID : resource.id)
     // The gateway takes the id of a VPC link as the name of an upstream.
     case ("AWS::ApiGateway::VpcLink", _), ("AWS::ApiGatewayV2::VpcLink", _): return nil
     default: return resource.type.hasPrefix("AWS::ApiGateway") && attribute?.hasSuffix("Id") != false ? resource.physicalID : nil

@@ -26,9 +26,11 @@ extension PropertyRoles {
     Serverless::Api.MethodSettings recorded: CacheDataEncrypted ;
     ApiGateway::ApiKey recorded: CustomerId Tags ; ApiGateway::UsagePlan Serverless::Api.Auth.UsagePlan recorded: Tags ;
     ApiGateway::DomainName ApiGatewayV2::DomainName Serverless::Api.Domain Serverless::HttpApi.Domain Serverless::WebSocketApi.Domain
-      recorded: CertificateArn SecurityPolicy ;
-    ApiGateway::DomainName ApiGatewayV2::DomainName recorded: DomainNameConfigurations RegionalCertificateArn RoutingMode Tags ;
-    Serverless::Api.Domain Serverless::HttpApi.Domain Serverless::WebSocketApi.Domain recorded: AccessAssociation Route53 ;
+      recorded: CertificateArn ;
+    ApiGateway::DomainNameV2 recorded: CertificateArn Tags ;
+    ApiGateway::ClientCertificate ApiGateway::DomainNameAccessAssociation recorded: Tags ;
+    ApiGateway::DomainName ApiGatewayV2::DomainName recorded: DomainNameConfigurations RegionalCertificateArn Tags ;
+    Serverless::Api.Domain Serverless::HttpApi.Domain Serverless::WebSocketApi.Domain recorded: Route53 ;
     Serverless::Function Lambda::Function recorded: CapacityProviderConfig CodeSigningConfigArn FunctionScalingConfig KmsKeyArn
       RecursiveLoop RuntimeManagementConfig SnapStart Tags VpcConfig ;
     Lambda::Function recorded: TracingConfig ; Serverless::Function recorded: RolePath SourceKMSKeyArn Tracing ;

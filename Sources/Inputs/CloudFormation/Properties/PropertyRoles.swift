@@ -28,7 +28,7 @@ enum PropertyRoles {
     ApiGateway::RestApi.EndpointConfiguration ApiGatewayV2::Api.EndpointConfiguration Serverless::Api.EndpointConfiguration
     Serverless::HttpApi.EndpointConfiguration Serverless::WebSocketApi.EndpointConfiguration
       checked: Type:lt=EDGE|PRIVATE|REGIONAL Types:lt=EDGE|PRIVATE|REGIONAL ignored: IpAddressType VpcEndpointIds VPCEndpointIds ;
-    ApiGateway::RestApi Serverless::Api ignored: Mode noticed: EndpointAccessMode SecurityPolicy ;
+    ApiGateway::RestApi Serverless::Api ignored: Mode implemented: EndpointAccessMode SecurityPolicy ;
     ApiGateway::RestApi ApiGatewayV2::Api checked: Body:x protects: BodyS3Location:ot implemented: BasePath ignored: Version ;
     ApiGateway::RestApi.BodyS3Location ApiGatewayV2::Api.BodyS3Location Serverless::Api.DefinitionUri Serverless::HttpApi.DefinitionUri
       implemented: Bucket Key ignored: ETag Etag Version ;
@@ -151,7 +151,8 @@ enum PropertyRoles {
       implemented: AccessLogSetting AccessLogSettings CacheClusterEnabled CanarySetting StageName StageVariables Variables
       ignored: CacheClusterSize Description Tags TracingEnabled ;
     ApiGateway::Stage ApiGatewayV2::Stage ApiGateway::Deployment.StageDescription ApiGatewayV2::ApiGatewayManagedOverrides.Stage
-      implemented: AutoDeploy DeploymentId ignored: DocumentationVersion noticed: ClientCertificateId ;
+      implemented: AutoDeploy ClientCertificateId DeploymentId ignored: DocumentationVersion ;
+    ApiGateway::ClientCertificate implemented: Description ignored: Tags ;
     ApiGateway::Deployment ApiGatewayV2::Deployment checked: StageDescription:o implemented: StageName ignored: Description ;
     ApiGateway::Deployment implemented: DeploymentCanarySettings ;
     ApiGateway::Stage.AccessLogSetting ApiGateway::Deployment.StageDescription.AccessLogSetting ApiGatewayV2::Stage.AccessLogSettings
@@ -176,12 +177,18 @@ enum PropertyRoles {
   private static let domains: String = """
     ApiGateway::DomainName ApiGatewayV2::DomainName Serverless::Api.Domain Serverless::HttpApi.Domain Serverless::WebSocketApi.Domain
       protects: MutualTlsAuthentication implemented: DomainName
-      ignored: CertificateArn OwnershipVerificationCertificateArn SecurityPolicy noticed: EndpointAccessMode ;
+      ignored: CertificateArn OwnershipVerificationCertificateArn implemented: EndpointAccessMode SecurityPolicy ;
     ApiGateway::DomainName ApiGatewayV2::DomainName
-      ignored: DomainNameConfigurations EndpointConfiguration RegionalCertificateArn RoutingMode Tags ;
+      ignored: DomainNameConfigurations EndpointConfiguration RegionalCertificateArn Tags implemented: RoutingMode ;
+    ApiGateway::DomainNameV2 protects: Policy:x implemented: DomainName EndpointAccessMode RoutingMode SecurityPolicy
+      ignored: CertificateArn EndpointConfiguration Tags ;
+    ApiGateway::BasePathMappingV2 implemented: BasePath DomainNameArn RestApiId Stage ;
+    ApiGateway::DomainNameAccessAssociation implemented: AccessAssociationSource AccessAssociationSourceType DomainNameArn ignored: Tags ;
+    ApiGatewayV2::RoutingRule implemented: Actions:x Conditions:x DomainNameArn Priority ;
     Serverless::Api.Domain Serverless::HttpApi.Domain Serverless::WebSocketApi.Domain
       checked: EndpointConfiguration:t=EDGE|PRIVATE|REGIONAL implemented: BasePath NormalizeBasePath
-      ignored: AccessAssociation IpAddressType Route53 noticed: Policy:x ;
+      ignored: IpAddressType Route53 implemented: AccessAssociation Policy:x ;
+    Serverless::Api.Domain.AccessAssociation implemented: VpcEndpointId ;
     ApiGateway::DomainName.MutualTlsAuthentication ApiGatewayV2::DomainName.MutualTlsAuthentication
     Serverless::Api.Domain.MutualTlsAuthentication Serverless::HttpApi.Domain.MutualTlsAuthentication
     Serverless::WebSocketApi.Domain.MutualTlsAuthentication protects: TruststoreUri ignored: TruststoreVersion ;
@@ -234,9 +241,8 @@ enum PropertyRoles {
 
   /// These are listed as skipped, with all their properties.
   private static let skipped: String = """
-    ApiGateway::Account ApiGateway::BasePathMappingV2 ApiGateway::ClientCertificate ApiGateway::DocumentationPart
-    ApiGateway::DocumentationVersion ApiGateway::DomainNameAccessAssociation ApiGateway::DomainNameV2 ApiGateway::VpcLink
-    ApiGatewayV2::PortalProduct ApiGatewayV2::RoutingRule ApiGatewayV2::VpcLink
+    ApiGateway::Account ApiGateway::DocumentationPart ApiGateway::DocumentationVersion ApiGateway::VpcLink
+    ApiGatewayV2::PortalProduct ApiGatewayV2::VpcLink
     Event::AlexaSkill Event::CloudWatchLogs Event::Cognito Event::DocumentDB
     Event::IoTRule Event::MQ Event::MSK
     Event::SelfManagedKafka

@@ -1,4 +1,4 @@
-// Reads the custom domain names of a template and their mappings.
+// Reads the custom domain names of a template with their mappings, routing rules and access associations.
 import APIModel
 import Runtime
 
@@ -9,6 +9,12 @@ struct DomainSettings {
   /// By host name. It includes domains without a mapping, because another stack may map them.
   private var trustStores: OrderedMap<String> = OrderedMap()
   private var declaredHosts: [String] = []
+  /// By host name, without mappings and trust stores.
+  private var settings: OrderedMap<DomainDefinition> = OrderedMap()
+  private var publicHosts: Set<String> = []
+  private var doubtsByHost: [String: [String]] = [:]
+  /// A domain whose name is not known may be that of any mapping.
+  private var sharedDoubts: [String] = []
   /// The host names that the stack maps and does not declare.
   private(set) var borrowedHosts: [String] = []
   /// As `StackOutline.domainOwners`.
@@ -18,63 +24,159 @@ struct DomainSettings {
 
   init(_ catalog: APICatalog) {
     self.catalog = catalog
-    for (_, draft) in catalog.drafts.entries { addSAMDomain(of: draft) }
-    var doubtsByHost: [String: [String]] = [:]
-    // A domain whose name is not known may be that of any mapping.
-    var sharedDoubts: [String] = []
+    _ = catalog.stack.take("AWS::ApiGateway::ClientCertificate")
+    // A public domain wins over a private one of the same name.
+    for (_, draft) in catalog.drafts.entries { addSAMDomain(of: draft, ifPrivate: false) }
     for domain in catalog.stack.take("AWS::ApiGateway::DomainName", "AWS::ApiGatewayV2::DomainName") {
       let unread: [String] = domain.written.doubts + domain.properties.doubts + domain.flaws
       let doubts: [String] = unread + readMutualTLS(domain["MutualTlsAuthentication"], host: domain["DomainName"], of: domain)
       expansion.demand(doubts)
       doubtsByHost[DomainSettings.host(domain["DomainName"]) ?? "", default: []] += doubts
       if domain["DomainName"].knownText == nil { sharedDoubts += doubts }
-      declare(domain)
+      declare(domain, isPrivate: false)
     }
+    for (_, draft) in catalog.drafts.entries { addSAMDomain(of: draft, ifPrivate: true) }
+    for domain in catalog.stack.take(DomainProperties.privateType) { declare(domain, isPrivate: true) }
     for mapping in catalog.stack.take("AWS::ApiGateway::BasePathMapping", "AWS::ApiGatewayV2::ApiMapping") {
-      let api: Node = mapping["RestApiId"].or(mapping["ApiId"])
-      let draft: APIDraft? = catalog.drafts[api.text ?? ""]
-      let host: String = DomainSettings.host(mapping["DomainName"]) ?? ""
-      let doubts: [String] = sharedDoubts + doubtsByHost[host, default: []]
-      draft?.block(doubts)
-      if doubtsByHost[host] == nil { borrowedHosts.append(host) }
-      var path: Node = mapping["BasePath"].or(mapping["ApiMappingKey"]).or("")
-      path.doubts += mapping.doubts
-      // An API outside the stack cannot be blocked, so any doubt leaves its mapping out.
-      if draft == nil { path.doubts += doubts + api.unresolved + mapping["Stage"].unresolved }
-      let stage: String? = mapping["Stage"].unresolved.isEmpty ? mapping["Stage"].knownText : draft?.stages.first?.name
-      add(mapping["DomainName"], path: path, to: StageReference(api: draft?.id ?? api.text ?? "", stage: stage), draft, owner: mapping)
+      add(mapping: mapping, to: mapping["DomainName"])
+    }
+    for mapping in catalog.stack.take("AWS::ApiGateway::BasePathMappingV2") {
+      if let host = parent(of: mapping, mustBePrivate: true) { add(mapping: mapping, to: Node(host)) }
+    }
+    for rule in catalog.stack.take(DomainProperties.ruleType) {
+      if let host = parent(of: rule, mustBePrivate: false) { add(rule: rule, to: host) }
+    }
+    for link in catalog.stack.take(DomainProperties.associationType) {
+      if let host = parent(of: link, mustBePrivate: true) { associate(link["AccessAssociationSource"], with: host, owner: link) }
     }
   }
 
   var domains: [DomainDefinition] {
-    (mappings.entries.map(\.name) + trustStores.entries.map(\.name) + declaredHosts).distinct.map { host in
-      let targets: [DomainDefinition.Mapping] = (mappings[host] ?? [:]).map { DomainDefinition.Mapping(path: $0.name, target: $0.value) }
-      return DomainDefinition(name: host, mappings: targets, trustStore: trustStores[host])
+    let hosts: [[String]] = [mappings.entries.map(\.name), trustStores.entries.map(\.name), declaredHosts, settings.entries.map(\.name)]
+    return Array(hosts.joined()).distinct.map { host in
+      var domain: DomainDefinition = self[host]
+      domain.mappings = (mappings[host] ?? [:]).map { DomainDefinition.Mapping(path: $0.name, target: $0.value) }
+      domain.trustStore = trustStores[host]
+      return domain
     }
   }
 
-  private mutating func declare(_ domain: Resource) {
+  private subscript(host: String) -> DomainDefinition {
+    get { settings[host] ?? DomainDefinition(name: host) }
+    set { settings.set(host, newValue) }
+  }
+
+  /// Blocks an API while the mutual TLS of a domain that leads to it is unresolved.
+  /// - Returns: those doubts, if the API is outside the stack and cannot be blocked.
+  private mutating func link(_ host: String, to draft: APIDraft?) -> [String] {
+    let doubts: [String] = sharedDoubts + doubtsByHost[host, default: []]
+    draft?.block(doubts)
+    if doubtsByHost[host] == nil { borrowedHosts.append(host) }
+    return draft == nil ? doubts : []
+  }
+
+  private mutating func add(mapping: Resource, to name: Node) {
+    let api: Node = mapping["RestApiId"].or(mapping["ApiId"])
+    let draft: APIDraft? = catalog.drafts[api.text ?? ""]
+    var path: Node = mapping["BasePath"].or(mapping["ApiMappingKey"]).or("")
+    path.doubts += mapping.doubts + link(DomainSettings.host(name) ?? "", to: draft)
+    if draft == nil { path.doubts += api.unresolved + mapping["Stage"].unresolved }
+    let stage: String? = mapping["Stage"].unresolved.isEmpty ? mapping["Stage"].knownText : draft?.stages.first?.name
+    add(name, path: path, to: StageReference(api: draft?.id ?? api.text ?? "", stage: stage), draft, owner: mapping)
+  }
+
+  private mutating func add(rule resource: Resource, to host: String) {
+    let given: Node = resource.select("Actions", "Conditions", "Priority")
+    guard isResolved(given.unresolved, for: resource) else { return }
+    let rule: RoutingRuleProperties
+    do { rule = try RoutingRuleProperties(json: given.json) } catch { return resource.omit("the rule is not served: \(error)") }
+    let draft: APIDraft? = catalog.drafts[rule.target.api]
+    let doubts: [String] = link(host, to: draft)
+    guard isResolved(doubts, for: resource), hasStage(rule.target, draft, at: given, owner: resource) else { return }
+    expansion.charge(self[host].rules.count * 8, at: resource.origin)
+    guard !self[host].rules.contains(where: { $0.priority == rule.priority }) else {
+      return resource.omit("the rule is not served, because another one has the priority \(rule.priority)")
+    }
+    self[host].rules += rule.rules
+    owners["\(host) rule \(rule.priority)"] = resource.id
+  }
+
+  private mutating func associate(_ endpoint: Node, with host: String, owner: Resource) {
+    guard isResolved(endpoint.unresolved, for: owner) else { return }
+    guard let id = endpoint.knownText else { return owner.omit(at: endpoint, "an access association needs the id of a VPC endpoint") }
+    expansion.charge((self[host].privateAccess?.endpoints?.count ?? 0) * 8, at: owner.origin)
+    if owners.updateValue(owner.id, forKey: "\(host) endpoint \(id)") == nil { self[host].privateAccess?.endpoints?.append(id) }
+  }
+
+  private func isResolved(_ doubts: [String], for resource: Resource) -> Bool {
+    guard let first = doubts.first else { return true }
+    resource.omit(unresolved: [first], "left out of its domain: \(expansion.explanation(of: first))")
+    return false
+  }
+
+  /// The host in a resource's `DomainNameArn`. Nil if the resource is left out.
+  private mutating func parent(of resource: Resource, mustBePrivate: Bool) -> String? {
+    let given: Node = resource["DomainNameArn"]
+    guard isResolved(given.unresolved + resource.doubts, for: resource) else { return nil }
+    guard let arn = given.text.flatMap({ DomainARN($0) }), let host = DomainSettings.validHost(Node(arn.host)),
+      arn.id != nil || !mustBePrivate
+    else {
+      resource.omit(at: given, "DomainNameArn is not the ARN of a\(mustBePrivate ? " private" : "") domain")
+      return nil
+    }
+    return arn.id == nil || makePrivate(host, for: resource) ? host : nil
+  }
+
+  private mutating func makePrivate(_ host: String, for resource: Resource) -> Bool {
+    if publicHosts.contains(host) {
+      resource.warn("the private domain \(host) is not served, because a public domain has its name")
+      return false
+    }
+    if self[host].privateAccess == nil { self[host].privateAccess = DomainDefinition.PrivateAccess(endpoints: []) }
+    return true
+  }
+
+  /// - Returns: false if the domain is left out.
+  private mutating func readSettings(of domain: Resource, host: String, isPrivate: Bool) -> Bool {
+    if !isPrivate { publicHosts.insert(host) }
+    guard !isPrivate || makePrivate(host, for: domain) else { return false }
+    var definition: DomainDefinition = self[host]
+    definition.security = definition.security.filled(with: DomainProperties.security(of: domain).restrictions)
+    definition.routingMode = definition.routingMode ?? DomainProperties.routingMode(of: domain)
+    if isPrivate, let policy = DomainProperties.policy(of: domain) { definition.privateAccess?.policy = policy }
+    if definition != self[host] { self[host] = definition }
+    return true
+  }
+
+  private mutating func declare(_ domain: Resource, isPrivate: Bool) {
     let name: Node = domain["DomainName"]
     if let unresolved = (name.unresolved + domain.doubts).first {
       return domain.omit(at: name, unresolved: [unresolved], "the domain is not created: \(expansion.explanation(of: unresolved))")
     }
-    guard let host = DomainSettings.host(name), DomainDefinition(name: host).faults().isEmpty else {
+    guard let host = DomainSettings.validHost(name) else {
       return domain.omit(at: name, "DomainName is not a valid domain name")
     }
+    guard readSettings(of: domain, host: host, isPrivate: isPrivate) else { return }
+    doubtsByHost[host] = doubtsByHost[host] ?? []
     declaredHosts.append(host)
     owners[host] = domain.id
   }
 
-  private mutating func addSAMDomain(of draft: APIDraft) {
+  private mutating func addSAMDomain(of draft: APIDraft, ifPrivate: Bool) {
     let api: Resource = draft.resource
     let domain: Node = api["Domain"]
-    guard !domain.isNull, api.type.hasPrefix("AWS::Serverless::") else { return }
+    let isPrivate: Bool = domain["EndpointConfiguration"].text?.uppercased() == "PRIVATE"
+    guard !domain.isNull, api.type.hasPrefix("AWS::Serverless::"), isPrivate == ifPrivate else { return }
     draft.block(readMutualTLS(domain["MutualTlsAuthentication"], host: domain["DomainName"], of: api))
     // Of the two branches of an unknown condition, only one is here.
     if ProtectionSigns.holdsProtection(api.properties["Domain"]) { draft.block(domain.ownDoubts) }
     if !domain["Policy"].isNull { draft.block(domain["EndpointConfiguration"].unresolved) }
-    guard domain["EndpointConfiguration"].text?.uppercased() != "PRIVATE" else {
-      return api.warn(at: domain, "a private domain is not served here")
+    if let host = DomainSettings.host(domain["DomainName"]), domain.doubts.isEmpty {
+      guard readSettings(of: api.part("Domain"), host: host, isPrivate: isPrivate) else { return }
+      if isPrivate, !domain["AccessAssociation"].isNull { associate(domain["AccessAssociation"]["VpcEndpointId"], with: host, owner: api) }
+    }
+    for name in ["Policy", "AccessAssociation"] where !isPrivate && !domain[name].isNull {
+      api.warn(at: domain[name], "Domain.\(name) has no effect, because the domain is not PRIVATE")
     }
     let paths: [Node] = domain["BasePath"].items
     for var path in paths.isEmpty ? [""] : paths {
@@ -109,6 +211,16 @@ struct DomainSettings {
     return String(text.hasSuffix(".") ? text.dropLast() : text[...]).lowercased()
   }
 
+  private static func validHost(_ name: Node) -> String? { host(name).flatMap { DomainDefinition(name: $0).faults().isEmpty ? $0 : nil } }
+
+  /// A deployed API may have stages that its template does not declare.
+  private func hasStage(_ target: StageReference, _ draft: APIDraft?, at place: Node, owner: Resource) -> Bool {
+    guard !expansion.inputs.isUploaded, let draft, let stage = target.stage else { return true }
+    if draft.stages.contains(where: { $0.name == stage }) { return true }
+    owner.warn(at: place, "its domain is not served, because \(Shown.text(draft.logicalID)) has no stage \(Shown.text(stage))")
+    return false
+  }
+
   /// A domain is one more way to reach an API, so a file leaves out one that is unresolved.
   /// - Parameter draft: nil for an API outside the stack.
   private mutating func add(_ name: Node, path: Node, to target: StageReference, _ draft: APIDraft?, owner: Resource) {
@@ -121,11 +233,7 @@ struct DomainSettings {
     if expansion.inputs.isUploaded, !DomainDefinition(name: host).faults().isEmpty {
       return owner.fail(at: name, "DomainName is not a valid domain name")
     }
-    // A deployed API may have stages that its template does not declare.
-    if !expansion.inputs.isUploaded, let draft, let stage = target.stage, !draft.stages.contains(where: { $0.name == stage }) {
-      return owner.warn(
-        at: name, "its domain is not served, because \(Shown.text(draft.logicalID)) has no stage \(Shown.text(stage))")
-    }
+    guard hasStage(target, draft, at: name, owner: owner) else { return }
     let key: String = written.parts(separatedBy: "/").filter { !$0.isEmpty }.joined(separator: "/")
     var entries: NamedValues<StageReference> = mappings[host] ?? [:]
     expansion.charge(entries.count * 8, at: name.origin)

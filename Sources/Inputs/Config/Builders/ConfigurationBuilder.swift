@@ -154,6 +154,7 @@ public struct ConfigurationBuilder {
 
   private func stage(_ name: String, _ section: ConfigurationSection, of api: ConfigurationSection) -> StageDefinition {
     var stage: StageDefinition = StageDefinition(name: name)
+    stage.clientCertificate = section.text("client_certificate")
     (stage.variables, stage.canary) = (variables(section), section.section("canary").map(canary))
     (stage.remapsHeaders, stage.accessLog) = (section.needFlag("remap_headers"), section.text("access_log"))
     (stage.execution, stage.throttles, stage.webACL) = (execution(section), throttles(section), section.webACL)
@@ -211,8 +212,12 @@ public struct ConfigurationBuilder {
     let mappings = fields(section["mappings"]).map {
       DomainDefinition.Mapping(path: $0.name == "(none)" ? "" : $0.name, target: StageReference($0.value))
     }
-    return .init(
+    var domain = DomainDefinition(
       name: section.needText("name").lowercased(), mappings: mappings, rules: routingRules(section), trustStore: section.text("mutual_tls"))
+    domain.routingMode = section.text("routing_mode").flatMap(DomainDefinition.RoutingMode.init(rawValue:))
+    domain.security = section.endpointSecurity
+    domain.privateAccess = section.privateAccess
+    return domain
   }
 
   func routeCache(_ section: ConfigurationSection) -> HTTPCacheSettings {

@@ -1,4 +1,5 @@
 // The configuration keys for IAM, resource policies, address lists and trust stores.
+import APIModel
 
 extension ConfigurationTable {
   public static let iam = SectionTable(
@@ -51,6 +52,9 @@ extension ConfigurationTable {
     .init(
       "trust_stores", .map(keys: .nonEmpty, .section(trustStore)), "{}",
       "Trust stores for mutual TLS, by name or by the `TruststoreUri` of a template."),
+    .init(
+      "client_certificates", .map(keys: .nonEmpty, .section(certificate)), "{}",
+      "Certificates that stages present to their backends, by name or by the logical id in a template."),
     firewallKey,
   ]
 
@@ -65,9 +69,25 @@ extension ConfigurationTable {
 
   static let addressFilterKey: KeyEntry = .optional("ip", .section(addressFilter), "Allow and deny lists of client addresses.")
 
-  static let apiAccessKeys: [KeyEntry] = [
-    addressFilterKey, mutualTLSKey, webACLKey,
-    .optional("policy", .policy(.resource), "A resource policy. It replaces the one in the API's document."),
-    .init("private", .flag, "false", "Serve the API only on private listeners. It needs a resource policy."),
+  static let apiAccessKeys: [KeyEntry] =
+    [
+      addressFilterKey, mutualTLSKey, webACLKey,
+      .optional("policy", .policy(.resource), "A resource policy. It replaces the one in the API's document."),
+      .init("private", .flag, "false", "Serve the API only on private listeners. It needs a resource policy."),
+    ] + endpointSecurityKeys
+
+  private static let endpointSecurityKeys: [KeyEntry] = [
+    .optional(
+      "security_policy", .choice(EndpointSecurity.Policy.allCases.map(\.rawValue)), "AWS's name for the accepted TLS versions and ciphers."),
+    .optional("endpoint_access_mode", .choice(["basic", "strict"]), "`strict` requires that the TLS server name is the request's host."),
   ]
+
+  static let domainAccessKeys: [KeyEntry] =
+    [
+      mutualTLSKey,
+      .init("private", .flag, "false", "Serve the domain only on private listeners. It needs a `policy`."),
+      .optional(
+        "vpc_endpoints", .list(.text(.nonEmpty), atLeast: 0), "Serve a private domain only on listeners with such a `vpc_endpoint`."),
+      .optional("policy", .policy(.resource), "The resource policy of a private domain. The policies of its APIs apply too."),
+    ] + endpointSecurityKeys
 }

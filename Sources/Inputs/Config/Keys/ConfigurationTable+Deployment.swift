@@ -15,6 +15,9 @@ extension ConfigurationTable {
       .init(
         "methods", .map(keys: .routeKey, .section(method)), "{}", "Settings for individual operations, by key such as `GET /pets/{id}`."),
       webACLKey,
+      .optional(
+        "client_certificate", .text(.nonEmpty),
+        "Present this entry of `client_certificates`, or the generated certificate with this id, to HTTPS backends."),
       .init("remap_headers", .flag, "true", "Rename the headers that AWS renames, with the prefix `x-amzn-Remapped-`."),
       .optional(
         "access_log", .text(.logFormat),
@@ -83,7 +86,9 @@ extension ConfigurationTable {
         "mappings", .map(keys: .any, .text(.nonEmpty)),
         "Maps base paths to `API/stage`, or to `API` if the stage follows in the path. An empty key or `(none)` matches all other paths."
       ),
-    ] + [mutualTLSKey])
+      .optional(
+        "routing_mode", .choice(["rules_then_mappings", "rules_only", "mappings_only"]), "Which of the two apply. By default, both."),
+    ] + domainAccessKeys)
 
   public static let executeAPI = SectionTable(
     name: "execute_api", doc: "Settings shared by all APIs that are defined by OpenAPI documents.",

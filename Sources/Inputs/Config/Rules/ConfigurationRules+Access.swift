@@ -20,10 +20,23 @@ extension ConfigurationRules {
         checker.warn(flag.mark, flag.path, "no listener is private, so every request gets 403; add `private: true` to a listener")
       }
     }
+    for domain in root.sections("domains") { privateDomain(domain, &checker) }
     let stores: [String] = (root["trust_stores"]?.map ?? []).map(\.key)
     for value in (root.sections("apis") + root.sections("domains")).compactMap({ $0["mutual_tls"] }) {
       require(value, among: stores, in: "trust_stores", &checker)
     }
+  }
+
+  private func privateDomain(_ domain: ConfigurationSection, _ checker: inout ConfigurationChecker) {
+    guard let flag = domain["private"], flag.flag == true else {
+      for value in ["vpc_endpoints", "policy"].compactMap({ domain[$0] }) {
+        checker.fault(value.mark, value.path, "applies only to a private domain; add `private: true`")
+      }
+      return
+    }
+    guard let policy = domain["policy"] else { return checker.fault(flag.mark, flag.path, "a private domain needs a `policy`") }
+    guard let text = policy.text, let host = domain["name"]?.text else { return }
+    do { _ = try PolicyDocument.ofDomain(host, text: text) } catch { checker.fault(policy.mark, policy.path, error.description) }
   }
 
   private func principals(_ checker: inout ConfigurationChecker) {

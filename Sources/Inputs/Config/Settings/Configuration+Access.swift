@@ -35,6 +35,7 @@ extension Configuration {
     public var principals: [PrincipalSettings] = []
     public var organization: String?
     public var trustStores: [String: TrustStore] = [:]
+    public var clientCertificates: [String: CertificateFiles] = [:]
     /// By access key id.
     public var deployers: [String: Deployer] = [:]
     /// Whether an API lists the host `*`. The default of an only API does not keep deployers from creating domains.
@@ -70,6 +71,10 @@ extension Configuration.Access {
             tags: section.textMap("tags"), keys: keys))
       }
     }
+    for member in root["client_certificates"]?.map ?? [] {
+      let section: ConfigurationSection = member.value.mustBeSection
+      clientCertificates[member.key] = CertificateFiles(certificate: section.needText("certificate"), key: section.needText("key"))
+    }
     for member in root["trust_stores"]?.map ?? [] {
       let section: ConfigurationSection = member.value.mustBeSection
       trustStores[member.key] = TrustStore(
@@ -93,7 +98,16 @@ extension ConfigurationSection {
     var settings: AccessSettings = AccessSettings()
     (settings.addresses, settings.policy, settings.webACL) = (addressFilter, text("policy"), webACL)
     (settings.isPrivate, settings.trustStore) = (needFlag("private"), text("mutual_tls"))
+    settings.security = endpointSecurity
     return settings
+  }
+
+  /// Of an API or a domain.
+  var endpointSecurity: EndpointSecurity { EndpointSecurity(policy: text("security_policy"), mode: text("endpoint_access_mode")) }
+
+  /// Of a domain.
+  var privateAccess: DomainDefinition.PrivateAccess? {
+    needFlag("private") ? .init(endpoints: self["vpc_endpoints"].map { _ in texts("vpc_endpoints") }, policy: text("policy")) : nil
   }
 
   /// Of a listener.

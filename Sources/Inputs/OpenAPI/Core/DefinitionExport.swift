@@ -94,7 +94,11 @@ struct DefinitionExporter {
     }
     root.add("paths", definition.kind == .rest ? resources() : routes())
     addComponents(&root)
-    if hasAll { addExtensions(&root) }
+    if hasAll {
+      addExtensions(&root)
+      root.add(AWSExtension.securityPolicy, definition.endpoint.security.policy?.rawValue)
+      root.add(AWSExtension.endpointAccessMode, definition.endpoint.security.mode?.rawValue)
+    }
     // By this alone a document is known as an HTTP API's.
     if definition.kind == .http { root.add(AWSExtension.importExportVersion, "1.0") }
     return root.object
@@ -125,7 +129,8 @@ struct DefinitionExporter {
   }
 
   private func endpoint() -> JSONValue? {
-    let endpoint = definition.endpoint
+    var endpoint = definition.endpoint
+    endpoint.security = EndpointSecurity()
     guard endpoint != APIDefinition.Endpoint() else { return nil }
     var members = MemberList()
     members.add("types", endpoint.scopes.map(\.rawValue))

@@ -102,6 +102,14 @@ extension DefinitionImporter {
     definition.version = text(info["version"], "the version")
   }
 
+  /// An unknown name is only a warning, because stored documents may have one.
+  private mutating func readEndpointSecurity(policy: DocumentNode?, mode: DocumentNode?) {
+    let security = EndpointSecurity(policy: policy?.value.stringValue, mode: mode?.value.stringValue)
+    if let policy, security.policy == nil { warn(policy, "this is not one of AWS's security policies, so it has no effect") }
+    if let mode, security.mode == nil { warn(mode, "the endpoint access mode is neither BASIC nor STRICT, so it has no effect") }
+    definition.endpoint.security = security
+  }
+
   private mutating func readExtensions(_ fields: Fields) {
     let source = tolerating { $0.word(fields[AWSExtension.apiKeySource], "the API key source", as: APIDefinition.APIKeySource.self) }
     definition.apiKeySource = source ?? .header
@@ -119,9 +127,7 @@ extension DefinitionImporter {
     if let node = fields[AWSExtension.importExportVersion], let version = text(node, "the import and export version"), version != "1.0" {
       warn(node, "the only version of import and export is 1.0, not \(Shown.text(version))")
     }
-    for name in [AWSExtension.securityPolicy, AWSExtension.endpointAccessMode] {
-      if let node = fields[name] { warn(node, "\"\(name)\" has no effect here: TLS is configured with the listener") }
-    }
+    readEndpointSecurity(policy: fields[AWSExtension.securityPolicy], mode: fields[AWSExtension.endpointAccessMode])
     guard options.kind == .http else { return }
     for name in [AWSExtension.apiKeySource, AWSExtension.binaryMediaTypes, AWSExtension.minimumCompressionSize] {
       if let node = fields[name] { note(node, "AWS supports \"\(name)\" only in REST APIs; Tidegate also applies it to HTTP APIs") }

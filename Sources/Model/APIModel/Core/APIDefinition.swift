@@ -75,6 +75,7 @@ extension APIDefinition {
     public var vpcEndpointIDs: [String] = []
     /// Whether requests by the API's own host are refused, so that only custom domains serve it.
     public var disablesOwnHost = false
+    public var security: EndpointSecurity = EndpointSecurity()
 
     public init() {}
   }

@@ -43,15 +43,80 @@ public struct DomainDefinition: Hashable, Sendable {
     }
   }
 
+  /// The raw values are those of the configuration.
+  public enum RoutingMode: String, CaseIterable, Sendable {
+    case rulesThenMappings = "rules_then_mappings"
+    case rulesOnly = "rules_only"
+    case mappingsOnly = "mappings_only"
+
+    /// Takes the names of both versions of AWS's API.
+    public init?(awsName: String) {
+      guard let mode = Self.allCases.first(where: { [$0.awsName(isV2: false), $0.awsName(isV2: true)].contains(awsName) }) else {
+        return nil
+      }
+      self = mode
+    }
+
+    public func awsName(isV2: Bool) -> String {
+      let mapping: String = isV2 ? "API_MAPPING" : "BASE_PATH_MAPPING"
+      switch self {
+      case .rulesThenMappings: return "ROUTING_RULE_THEN_" + mapping
+      case .rulesOnly: return "ROUTING_RULE_ONLY"
+      case .mappingsOnly: return mapping + "_ONLY"
+      }
+    }
+  }
+
+  /// Who may call a private domain.
+  public struct PrivateAccess: Hashable, Sendable {
+    /// The `vpc_endpoint` of each listener that serves the domain. Nil for all private listeners.
+    public var endpoints: [String]?
+    /// A resource policy as JSON text. Without one, nobody may call.
+    public var policy: String?
+
+    public init(endpoints: [String]?, policy: String? = nil) {
+      self.endpoints = endpoints
+      self.policy = policy
+    }
+  }
+
   /// A host, whose first label may be `*`.
   public var name: String
   public var mappings: [Mapping]
   public var rules: [Rule]
   /// The name of the trust store for mutual TLS.
   public var trustStore: String?
+  /// Nil if it is not stated. Rules and mappings then both apply.
+  public var routingMode: RoutingMode?
+  public var security: EndpointSecurity = EndpointSecurity()
+  /// Nil for a public domain.
+  public var privateAccess: PrivateAccess?
 
   public init(name: String, mappings: [Mapping] = [], rules: [Rule] = [], trustStore: String? = nil) {
     (self.name, self.mappings, self.rules, self.trustStore) = (name, mappings, rules, trustStore)
+  }
+
+  /// Where its mappings and rules lead.
+  public var targets: [StageReference] { mappings.map(\.target) + rules.map(\.target) }
+
+  /// Whether a request must pass a check before it is routed.
+  public var isRestricted: Bool { trustStore != nil || security.isRestricting || privateAccess != nil }
+
+  /// The domain with only some of its mappings and rules.
+  public func keeping(where isKept: (StageReference) -> Bool) -> DomainDefinition {
+    var result: DomainDefinition = self
+    result.mappings.removeAll { !isKept($0.target) }
+    result.rules.removeAll { !isKept($0.target) }
+    return result
+  }
+
+  /// Adds the restrictions of another declaration of this domain, where it has none of its own.
+  public mutating func inheritRestrictions(of other: DomainDefinition) {
+    trustStore = trustStore ?? other.trustStore
+    security = security.restrictions.filled(with: other.security.restrictions)
+    guard let own = privateAccess, let added = other.privateAccess else { return privateAccess = privateAccess ?? other.privateAccess }
+    let endpoints: [String]? = own.endpoints.map { Set($0 + (added.endpoints ?? [])).sorted() }
+    privateAccess = PrivateAccess(endpoints: endpoints, policy: own.policy ?? added.policy)
   }
 
   /// Everything that is wrong with the domain by itself.
@@ -90,7 +155,7 @@ public struct DomainDefinition: Hashable, Sendable {
   }
 
   /// Same guide, "Working with API mappings for REST APIs": at most 300 of `A-Za-z0-9$-_.+!*'()/`.
-  private static func pathFault(_ path: String) -> String? {
+  static func pathFault(_ path: String) -> String? {
     let isClean = path.utf8.count <= 300 && path.utf8.allSatisfy { isLabelByte($0) || "$_.+!*'()/".utf8.contains($0) }
     if !isClean { return "a mapping's path has at most 300 letters, digits and $-_.+!*'()/" }
     if path.hasPrefix("/") || path.hasSuffix("/") || path.contains("//") {

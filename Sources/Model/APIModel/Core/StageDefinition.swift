@@ -53,6 +53,8 @@ public struct StageDefinition: Hashable, Sendable {
   public var methodSettings: NamedValues<MethodSettings> = [:]
   /// Nil inherits the API's.
   public var webACL: WebACLAttachment?
+  /// What the stage presents to HTTPS backends: a name under `client_certificates`, or the id of a generated certificate.
+  public var clientCertificate: String?
 
   public init(name: String) { self.name = name }
 

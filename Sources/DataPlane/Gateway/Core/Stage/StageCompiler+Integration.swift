@@ -68,7 +68,7 @@ extension StageCompiler {
       pool = name
       checkTLS(integration, uri, pool: name, at: pointer)
       if !isAddress(integration.uri) {
-        return IntegrationPlan.Target(backend: place(.pool(name)), authority: Array(name.utf8), originCount: 0)
+        return IntegrationPlan.Target(backend: place(backend(pool: name)), authority: Array(name.utf8), originCount: 0)
       }
     }
     guard let text = integration.uri, let uri else {
@@ -86,12 +86,21 @@ extension StageCompiler {
       fail(pointer.appending("uri"), "a path parameter cannot choose the host of a backend")
       return nil
     }
-    if let pool { return .init(backend: place(.pool(pool)), authority: address.authority, originCount: address.originCount) }
+    if let pool { return .init(backend: place(backend(pool: pool)), authority: address.authority, originCount: address.originCount) }
     var server = address.server
     server.isRestricted = environment.restrictedPorts.contains(server.port) && SocketAddress(host: server.host, port: 0) == nil
     server.skipsVerification = integration.tls?.skipsVerification ?? false
     server.serverName = integration.tls?.serverNameToVerify
+    if server.isSecure { server.clientCertificate = stage.clientCertificate }
     return .init(backend: place(.server(server)), authority: address.authority, originCount: address.originCount)
+  }
+
+  private func backend(pool: String) -> Backend {
+    guard let certificate = stage.clientCertificate, environment.securePools?[pool] != nil else { return .pool(pool) }
+    var server = Backend.Server(isSecure: true, host: pool, port: 443)
+    server.pool = pool
+    server.clientCertificate = certificate
+    return .server(server)
   }
 
   /// An upstream's connections are made by its own settings: what a document wants encrypted, or verified by a name, must be so there.

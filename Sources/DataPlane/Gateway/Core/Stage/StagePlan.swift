@@ -24,6 +24,10 @@ public enum Backend: Hashable, Sendable {
     public var trustPath: String?
     /// Gives it an upstream of its own, apart from routes that may reach more addresses under this name.
     public var isRestricted: Bool = false
+    /// As `StageDefinition` has it.
+    public var clientCertificate: String?
+    /// Set if it stands for an upstream of the node. Connections that present a stage's certificate must not serve other routes.
+    public var pool: String?
 
     public init(isSecure: Bool, host: String, port: UInt16) {
       self.isSecure = isSecure
@@ -33,9 +37,11 @@ public enum Backend: Hashable, Sendable {
 
     /// `https://example.com:443`, as metrics and logs name it.
     public var name: String {
+      let identity: String = clientCertificate.map { " with certificate \($0)" } ?? ""
+      if let pool { return pool + identity }
       let host = host.contains(":") ? "[\(host)]" : host
       let tls = (serverName.map { " as \($0)" } ?? "") + (skipsVerification ? " unverified" : trustPath == nil ? "" : " with AWS_CA_BUNDLE")
-      return "\(isSecure ? "https" : "http")://\(host):\(port)\(tls)\(isRestricted ? " restricted" : "")"
+      return "\(isSecure ? "https" : "http")://\(host):\(port)\(tls)\(identity)\(isRestricted ? " restricted" : "")"
     }
   }
 

@@ -40,6 +40,7 @@ public struct StageProperties: Equatable, Sendable {
   public var accessLogDestination: String?
   /// As `WebACLAttachment` reads it.
   public var webACL: String?
+  public var clientCertificateID: String?
   public var hasCacheCluster: Bool = false
   /// For all operations.
   public var defaults: Method = Method()
@@ -82,6 +83,7 @@ public struct StageProperties: Equatable, Sendable {
     var stage: StageDefinition = StageDefinition(name: name)
     (stage.variables, stage.accessLog) = (variables ?? [:], accessLogFormat)
     stage.webACL = webACL.map(WebACLAttachment.init)
+    stage.clientCertificate = clientCertificateID
     if let canary {
       stage.canary = StageDefinition.Canary(percentTraffic: canary.percent.doubleValue ?? 0)
       stage.canary?.variableOverrides = canary.variables

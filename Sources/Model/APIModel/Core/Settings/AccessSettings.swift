@@ -23,6 +23,8 @@ public struct AccessSettings: Hashable, Sendable {
   public var isPrivate: Bool = false
   /// The name of the trust store that clients' certificates are checked against.
   public var trustStore: String?
+  /// For the API's own hosts. It overrides the document.
+  public var security: EndpointSecurity = EndpointSecurity()
   /// For stages and routes that name none, and for requests that match no route.
   public var webACL: WebACLAttachment?
 
