@@ -20,7 +20,9 @@ public struct CloudFormationClient: Sendable {
     let changedAt: String
 
     /// Whether its creation has failed, so that it can only be deleted.
-    public var hasFailedCreation: Bool { status.hasPrefix("ROLLBACK") || status == "CREATE_FAILED" }
+    public var hasFailedCreation: Bool {
+      [.createFailed, .rollbackInProgress, .rollbackComplete, .rollbackFailed].contains(StackStatus(rawValue: status))
+    }
   }
 
   private static let pagesMax: Int = 100
@@ -43,25 +45,16 @@ public struct CloudFormationClient: Sendable {
       guard error.response?.code == "ValidationError", error.response?.message.contains("does not exist") == true else { throw error }
       return nil
     }
-    guard let found, let id = found["StackId"]?.text, let status = found["StackStatus"]?.text else { throw malformed("DescribeStacks") }
-    guard status != "DELETE_COMPLETE" else { return nil }
-    let parameters: [ResponseElement] = found["Parameters"]?.children ?? []
-    return Stack(
-      id: id, name: found["StackName"]?.text ?? reference, status: status, reason: found["StackStatusReason"]?.text,
-      parameters: parameters.texts("ParameterValue", by: "ParameterKey"),
-      resolvedParameters: parameters.texts("ResolvedValue", by: "ParameterKey"),
-      outputs: (found["Outputs"]?.children ?? []).texts("OutputValue", by: "OutputKey"),
-      changedAt: (found["DeletionTime"] ?? found["LastUpdatedTime"])?.text ?? "")
+    guard let stack = found.flatMap({ Stack(xml: $0, reference: reference) }) else { throw malformed("DescribeStacks") }
+    return stack.status == "DELETE_COMPLETE" ? nil : stack
   }
 
   /// Those that exist, by logical id.
   public func resources(of stack: Stack) throws(Failure) -> [String: (type: String, id: String)] {
     var resources: [String: (type: String, id: String)] = [:]
-    for item in try list("ListStackResources", [("StackName", stack.id)], "StackResourceSummaries") {
-      guard let name = item["LogicalResourceId"]?.text, let id = item["PhysicalResourceId"]?.text, !id.isEmpty,
-        !["CREATE_FAILED", "DELETE_COMPLETE"].contains(item["ResourceStatus"]?.text)
-      else { continue }
-      resources[name] = (item["ResourceType"]?.text ?? "", id)
+    for item in try list("ListStackResources", [("StackName", stack.id)], "StackResourceSummaries").map(StackEvent.init(xml:)) {
+      let isGone: Bool = [.createFailed, .deleteComplete].contains(ResourceStatus(rawValue: item.status))
+      if !isGone, !item.physicalID.isEmpty { resources[item.logicalID] = (item.type, item.physicalID) }
     }
     return resources
   }
@@ -70,12 +63,14 @@ public struct CloudFormationClient: Sendable {
 
   /// The first failure of the stack's latest operation. Later ones are usually its consequences.
   func firstFailure(of stack: Stack) throws(Failure) -> (logicalID: String, reason: String)? {
-    let starts: [String?] = ["CREATE_IN_PROGRESS", "UPDATE_IN_PROGRESS", "DELETE_IN_PROGRESS"]
+    let starts: [StackStatus?] = [.createInProgress, .updateInProgress, .deleteInProgress]
     let events: [ResponseElement] = try list("DescribeStackEvents", [("StackName", stack.id)], "StackEvents") {
-      $0["LogicalResourceId"]?.text == stack.name && starts.contains($0["ResourceStatus"]?.text)
+      let event: StackEvent = StackEvent(xml: $0)
+      return event.logicalID == stack.name && starts.contains(StackStatus(rawValue: event.status))
     }
-    return events.last { $0["ResourceStatus"]?.text.hasSuffix("_FAILED") == true }
-      .map { ($0["LogicalResourceId"]?.text ?? "", $0["ResourceStatusReason"]?.text ?? "") }
+    return events.map(StackEvent.init(xml:)).last { StackStatus(rawValue: $0.status)?.hasFailed == true }.map {
+      ($0.logicalID, $0.reason ?? "")
+    }
   }
 
   /// - Returns: nil for an action without a result.
@@ -114,5 +109,28 @@ extension [ResponseElement] {
     var texts: [String: String] = [:]
     for item in self { if let name = item[key]?.text { texts[name] = item[value]?.text } }
     return texts
+  }
+}
+
+extension CloudFormationClient.Stack {
+  fileprivate init?(xml: ResponseElement, reference: String) {
+    guard let id = xml["StackId"]?.text, let status = xml["StackStatus"]?.text else { return nil }
+    let parameters: [ResponseElement] = xml["Parameters"]?.children ?? []
+    self.init(
+      id: id, name: xml["StackName"]?.text ?? reference, status: status, reason: xml["StackStatusReason"]?.text,
+      parameters: parameters.texts("ParameterValue", by: "ParameterKey"),
+      resolvedParameters: parameters.texts("ResolvedValue", by: "ParameterKey"),
+      outputs: (xml["Outputs"]?.children ?? []).texts("OutputValue", by: "OutputKey"),
+      changedAt: (xml["DeletionTime"] ?? xml["LastUpdatedTime"])?.text ?? "")
+  }
+}
+
+extension StackEvent {
+  /// Also reads the summary of a resource.
+  fileprivate init(xml: ResponseElement) {
+    self.init(
+      logicalID: xml["LogicalResourceId"]?.text ?? "", physicalID: xml["PhysicalResourceId"]?.text ?? "",
+      type: xml["ResourceType"]?.text ?? "",
+      status: xml["ResourceStatus"]?.text ?? "", reason: xml["ResourceStatusReason"]?.text)
   }
 }

@@ -3,8 +3,7 @@ import CloudFormation
 import Runtime
 
 /// It is stored before each call that changes the companion, so that another node can continue or undo the operation.
-struct CompanionState: Equatable {
-  static let member: String = "companion"
+struct CompanionState: JSONRecord {
 
   /// The companion's ARN, once it has been created.
   var id: String?
@@ -20,30 +19,34 @@ struct CompanionState: Equatable {
   var replaced: [String: String] = [:]
   /// The `Ref` that each resource had before the updates that have not been committed.
   var originals: [String: String] = [:]
+  var source: JSONSource = JSONSource()
 
-  init() {}
-
-  init(of stack: StackRecord) throws {
-    guard let text = stack.json[text: CompanionState.member] else { return }
-    let json: JSONValue = try RecordGuard.parse(Array(text.utf8))
-    (id, template, isCurrent) = (json[text: "id"], CompanionTemplate(json: json[at: "template"]), json.isTrue("is_current"))
-    previous = json["previous"].map(CompanionTemplate.init(json:))
-    (wanted, replaced, originals) = (Set(json[at: "wanted"].strings), json[at: "replaced"].textMap, json[at: "originals"].textMap)
-  }
-
-  /// Nil if there is no companion. It is text, so that no property of a resource is taken for a reference to an upload.
-  var text: String? {
-    guard self != CompanionState() else { return nil }
-    var json: JSONValue = [
-      "template": template.json, "is_current": .bool(isCurrent), "wanted": JSONValue(strings: wanted.sorted()),
-      "replaced": JSONValue(textMap: replaced), "originals": JSONValue(textMap: originals),
-    ]
-    (json[text: "id"], json[at: "previous"]) = (id, previous?.json ?? JSONValue.null)
-    return json.text()
+  mutating func members(_ map: inout MemberMap) {
+    var wantedIDs: [String] = wanted.sorted()
+    map("template", &template)
+    map("is_current", &isCurrent)
+    map("wanted", &wantedIDs)
+    map("replaced", &replaced)
+    map("originals", &originals)
+    map("id", &id)
+    map("previous", &previous)
+    wanted = Set(wantedIDs)
   }
 }
 
-extension CompanionTemplate {
+extension CompanionState {
+  init(of stack: StackRecord) throws {
+    self = try stack.companion.map { CompanionState(json: try RecordGuard.parse(Array($0.utf8))) } ?? CompanionState()
+  }
+
+  var isEmpty: Bool { self == CompanionState() }
+
+  /// Nil if there is no companion. It is text, so that no property of a resource is taken for a reference to an upload.
+  var text: String? { isEmpty ? nil : json.text() }
+}
+
+extension CompanionTemplate: JSONMemberValue {
+  static func decoded(from json: JSONValue) -> CompanionTemplate? { json.isNull ? nil : CompanionTemplate(json: json) }
   fileprivate init(json: JSONValue) {
     tags = json[at: "tags"].textMap
     resources = json[at: "resources"].elements.map { stored in
@@ -56,7 +59,7 @@ extension CompanionTemplate {
     }
   }
 
-  fileprivate var json: JSONValue {
+  var json: JSONValue {
     let all: [JSONValue] = resources.map { resource in
       var stored: JSONValue = [
         "id": .string(resource.logicalID), "type": .string(resource.type), "properties": resource.properties,

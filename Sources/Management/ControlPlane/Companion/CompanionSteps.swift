@@ -32,14 +32,14 @@ struct CompanionSteps {
         }
         try remote.data.requireNoOverwrite(by: template, after: state.template)
         for id in state.wanted where state.originals[id] == nil { state.originals[id] = found?.outputs[CompanionResource.outputName(id)] }
-        let verb: String = state.id == nil ? "CREATE" : "UPDATE"
+        let isNew: Bool = state.id == nil
         (state.previous, state.template, state.isCurrent) = (state.previous ?? state.template, template, false)
-        report(verb + "_IN_PROGRESS", reason: "At \(remote.client.caller.url)")
+        report(isNew ? .createInProgress : .updateInProgress, reason: "At \(remote.client.caller.url)")
         try save(state)
         let stack: RemoteStack.Stack = try remote.apply(template, after: state.previous)
         try readValues(of: stack, plan, remote)
         (state.id, state.isCurrent) = (stack.id, true)
-        report(verb + "_COMPLETE")
+        report(isNew ? .createComplete : .updateComplete)
       }
     }
     try save(state)
@@ -49,7 +49,7 @@ struct CompanionSteps {
   /// After the commit.
   func cleanUp() throws {
     var state: CompanionState = try CompanionState(of: operation.stack)
-    guard state != CompanionState() else { return }
+    guard !state.isEmpty else { return }
     try deleteReplaced(state)
     (state.previous, state.replaced, state.originals) = (nil, [:], [:])
     try save(state)
@@ -64,7 +64,7 @@ struct CompanionSteps {
       try save(state)
       let stack: RemoteStack.Stack = try remote.apply(reduced)
       // CloudFormation completes an update even if it cannot delete what was removed.
-      if let left = try? remote.client.firstFailure(of: stack) { report("DELETE_FAILED", reason: "\(left.logicalID): \(left.reason)") }
+      if let left = try? remote.client.firstFailure(of: stack) { report(.deleteFailed, reason: "\(left.logicalID): \(left.reason)") }
       (state.template, state.isCurrent) = (reduced, true)
       try save(state)
     }
@@ -81,30 +81,30 @@ struct CompanionSteps {
       if !isCreation, let applied {
         for resource in target.resources where isReplaced(resource, in: stack) && state.replaced[resource.logicalID] == nil {
           state.replaced[resource.logicalID] = resource.propertiesDigest
-          report("UPDATE_ROLLBACK_IN_PROGRESS", reason: "Warning: \(resource.logicalID) was replaced; the functions return to the old one")
+          report(.updateRollbackInProgress, reason: "Warning: \(resource.logicalID) was replaced; the functions return to the old one")
         }
         target = applied.rolledBack(to: target, replaced: Set(state.replaced.keys))
       }
       guard !stack.hasFailedCreation, !target.resources.isEmpty else {
         if isCreation, let applied { try remote.apply(applied.disposable) }
         try remote.delete()
-        report("DELETE_COMPLETE")
+        report(.deleteComplete)
         return try save(CompanionState())
       }
       (state.id, state.template, state.previous, state.isCurrent) = (stack.id, target, target, false)
       try save(state)
       try remote.apply(target, after: applied)
       state.previous = nil
-      report("UPDATE_ROLLBACK_COMPLETE")
+      report(.updateRollbackComplete)
       try save(state)
     }
   }
 
   func delete() throws {
     let state: CompanionState = try CompanionState(of: operation.stack)
-    guard state != CompanionState() else { return }
+    guard !state.isEmpty else { return }
     // `RetainResources` of the call.
-    let named: Set<String> = state.template.ids.intersection(operation.stack.steps[at: "retained"].strings)
+    let named: Set<String> = state.template.ids.intersection(operation.stack.steps?.retained ?? [])
     var last: CompanionTemplate = state.template
     try withRemote { remote in
       guard let stack = try remote.settled() else { return }
@@ -114,7 +114,7 @@ struct CompanionSteps {
       try remote.delete(retaining: named.sorted())
     }
     let retained: [String] = last.resources.filter(\.isRetained).map { operation.before.values[$0.logicalID] ?? $0.logicalID }
-    report("DELETE_COMPLETE", reason: retained.isEmpty ? nil : "Retained: " + retained.joined(separator: ", "))
+    report(.deleteComplete, reason: retained.isEmpty ? nil : "Retained: " + retained.joined(separator: ", "))
     try save(CompanionState())
   }
 
@@ -123,10 +123,10 @@ struct CompanionSteps {
     let queues: [CompanionResource] = state.template.resources.filter { $0.isTriggerQueue && !state.wanted.contains($0.logicalID) }
     guard !queues.isEmpty else { return [] }
     // Their sources still write to the queues of the triggers that this update removes, so a count of zero proves nothing.
-    var kept: [String] = queues.map(\.logicalID).filter { !operation.before.json[at: "resources"][at: $0].isNull }
+    var kept: [String] = queues.map(\.logicalID).filter { operation.before.resources.contains(name: $0) }
     for id in kept {
       let url: String = operation.before.values[id] ?? id
-      report("DELETE_SKIPPED", reason: "Warning: the queue \(url) is retained with its waiting events; restore its trigger to deliver them")
+      report(.deleteSkipped, reason: "Warning: the queue \(url) is retained with its waiting events; restore its trigger to deliver them")
     }
     try withRemote { remote in
       guard let stack = try remote.settled() else { return }
@@ -141,7 +141,7 @@ struct CompanionSteps {
     var ids: [String] = []
     for queue in resources where queue.isTriggerQueue {
       guard let url = stack.outputs[CompanionResource.outputName(queue.logicalID)], !remote.data.isEmpty(queue: url) else { continue }
-      report("DELETE_SKIPPED", reason: "Warning: the queue \(url) is retained, because it has waiting events or cannot be read")
+      report(.deleteSkipped, reason: "Warning: the queue \(url) is retained, because it has waiting events or cannot be read")
       ids.append(queue.logicalID)
     }
     return ids
@@ -156,7 +156,7 @@ struct CompanionSteps {
 
   /// The companion retains what it replaces, because the old functions still use it and a rollback returns to it.
   private func deleteReplaced(_ state: CompanionState) throws {
-    let used: Set<String> = Set(operation.stack.json[at: "resources"].members.compactMap { $0.value[text: "PhysicalResourceId"] })
+    let used: Set<String> = Set(operation.stack.resources.map { $0.value.physicalID })
     for resource in state.template.resources where resource.replacePolicy == "Delete" && state.wanted.contains(resource.logicalID) {
       guard let old = state.originals[resource.logicalID], old != operation.stack.values[resource.logicalID], !used.contains(old) else {
         continue
@@ -165,7 +165,7 @@ struct CompanionSteps {
       try operation.journal.save { _ in }
       try withRemote { remote in
         do { try remote.data.delete(resource, id: old) } catch {
-          report("DELETE_FAILED", reason: "\(resource.logicalID): the replaced \(old) remains, so delete it yourself: \(error)")
+          report(.deleteFailed, reason: "\(resource.logicalID): the replaced \(old) remains, so delete it yourself: \(error)")
         }
       }
     }
@@ -210,7 +210,7 @@ struct CompanionSteps {
     operation.current = nil
     for resource in state.template.resources where resource.holdsData && state.wanted.contains(resource.logicalID) {
       let id: String = resource.logicalID
-      guard let old = operation.before.json[at: "resources"][at: id][text: "PhysicalResourceId"], old != operation.stack.values[id] else {
+      guard let old = operation.before.resources[id]?.physicalID, old != operation.stack.values[id] else {
         continue
       }
       operation.warn("\(id) is now \(operation.stack.values[id] ?? ""), which does not have the data of \(old)")
@@ -242,16 +242,16 @@ struct CompanionSteps {
 
   /// The other service may quote a property.
   private func shown(_ text: String) -> String {
-    let secrets: [String] = operation.stack.json[at: StackSecrets.member].strings.filter { !$0.isEmpty }
+    let secrets: [String] = operation.stack.secrets.filter { !$0.isEmpty }
     return String(secrets.reduce(text) { $0.replacing($1, with: "****") }.prefix(CompanionSteps.reasonLengthMax))
   }
 
-  private func report(_ status: String, reason: String? = nil) {
+  private func report(_ status: ResourceStatus, reason: String? = nil) {
     operation.stack.addEvent(name, type: "Tidegate::CompanionStack", physicalID: name, status: status, reason: reason.map(shown))
   }
 
   private func save(_ state: CompanionState) throws {
-    operation.stack.json[text: CompanionState.member] = state.text
+    operation.stack.companion = state.text
     try operation.journal.save()
   }
 }

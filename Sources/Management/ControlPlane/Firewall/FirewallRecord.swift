@@ -38,7 +38,9 @@ public struct FirewallRecord {
     ]
   }
 
-  var arn: String { definition[text: "ARN"] ?? definition.string("ResourceArn") }
+  var arn: String { WAFInput(json: definition).arn ?? "" }
+  var name: String { WAFInput(json: definition).name ?? "" }
+  var rules: [WAFRuleSummary] { WAFInput(json: definition).rules.map(WAFRuleSummary.init(json:)) }
   var summary: JSONValue { definition.picking(["Name", "Id", "Description", "ARN"]).merging(["LockToken": .string(lockToken)]) }
 
   /// A rule may compare a header with a shared secret, or insert one.

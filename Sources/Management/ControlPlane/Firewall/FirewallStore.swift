@@ -136,10 +136,10 @@ struct FirewallStore {
       if let lockToken { try FirewallStore.require(lockToken, of: record) }
       if kind != .logging, try within(transaction).isUsed(record.arn, kind) {
         let user: String = kind == .webACL ? "a stage" : "a web ACL or rule group"
-        throw ControlError.waf("AssociatedItem", "The \(kind.rawValue) \(record.definition.string("Name")) is still used by \(user).")
+        throw ControlError.waf("AssociatedItem", "The \(kind.rawValue) \(record.name) is still used by \(user).")
       }
       transaction.delete(key)
-      if kind == .webACL { transaction.delete(FirewallRecord.key(.logging, record.definition.string("Name"))) }
+      if kind == .webACL { transaction.delete(FirewallRecord.key(.logging, record.name)) }
     }
   }
 

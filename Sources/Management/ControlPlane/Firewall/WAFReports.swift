@@ -4,10 +4,50 @@ import Runtime
 import WAF
 
 struct WAFReports {
+  private struct Query {
+    let window: JSONValue
+    let start: Double?
+    let end: Double?
+    let metric: String?
+    let webACLName: String
+    let webACLID: String
+    let rule: String
+    let outerRule: String?
+
+    init(json: JSONValue) {
+      window = json[at: "TimeWindow"]
+      start = json[at: "TimeWindow"][at: "StartTime"].doubleValue
+      end = json[at: "TimeWindow"][at: "EndTime"].doubleValue
+      metric = json[text: "RuleMetricName"]
+      webACLName = json.string("WebACLName")
+      webACLID = json.string("WebACLId")
+      rule = json.string("RuleName")
+      outerRule = json[text: "RuleGroupRuleName"]
+    }
+  }
+
+  /// A sampled request or a limited address, as a node reports it.
+  private struct Observation {
+    let sample: JSONValue
+    let time: Double?
+    let weight: Int?
+    let rule: String?
+    let address: String
+
+    init(json: JSONValue) {
+      sample = json[at: "sample"]
+      time = json[at: "sample"][at: "Timestamp"].doubleValue
+      weight = json[at: "sample"].integer("Weight")
+      rule = json[text: "rule"]
+      address = json.string("address")
+    }
+  }
+
   private static let version: JSONValue = "Version_1.0"
 
   let store: FirewallStore
   let body: JSONValue
+  let input: WAFInput
 
   private var call: ControlCall { store.call }
 
@@ -15,8 +55,8 @@ struct WAFReports {
     switch call.operation {
     case "CheckCapacity":
       // The call has no response bodies for actions to refer to.
-      let rules: [JSONValue] = body[at: "Rules"].elements.map {
-        $0["Action"]?["Block"] == nil ? $0 : $0.merging(["Action": ["Block": [:]]])
+      let rules: [JSONValue] = input.rules.map {
+        !WAFRuleSummary(json: $0).blocks ? $0 : $0.merging(["Action": ["Block": [:]]])
       }
       return ["Capacity": JSONValue(try store.bundle(store.trialACL(of: ["Rules": .array(rules)])).capacity)]
     case "ListAvailableManagedRuleGroups":
@@ -26,9 +66,10 @@ struct WAFReports {
           "Description": "Approximates AWS's group of this name.",
         ]
       }
-      return try WAFService.page(groups, as: "ManagedRuleGroups", by: "Name", body)
+      return try WAFService.page(groups, as: "ManagedRuleGroups", by: "Name", input)
     case "ListAvailableManagedRuleGroupVersions":
-      return ["Versions": [["Name": try managedGroup()[at: "VersionName"]]], "CurrentDefaultVersion": WAFReports.version]
+      _ = try managedGroup()
+      return ["Versions": [["Name": WAFReports.version]], "CurrentDefaultVersion": WAFReports.version]
     case "DescribeManagedRuleGroup": return try managedGroup()
     case "GetSampledRequests": return try sampledRequests()
     case "GetRateBasedStatementManagedKeys": return try limitedAddresses()
@@ -37,8 +78,8 @@ struct WAFReports {
   }
 
   private func managedGroup() throws -> JSONValue {
-    guard body[text: "VendorName"] == "AWS", let group = ManagedGroups.all.first(where: { $0.name == body[text: "Name"] }) else {
-      throw ControlError.waf("NonexistentItem", "The managed rule group \(body.string("Name")) is not provided here.")
+    guard input.vendor == "AWS", let group = ManagedGroups.all.first(where: { $0.name == input.name }) else {
+      throw ControlError.waf("NonexistentItem", "The managed rule group \(input.name ?? "") is not provided here.")
     }
     let rules: [JSONValue] = group.rules.map { ["Name": .string($0.name), "Action": ["Block": [:]]] }
     let labels: [JSONValue] = group.rules.map { ["Name": .string($0.label)] }
@@ -49,47 +90,48 @@ struct WAFReports {
   }
 
   /// Samples hold clients' data, as logs do.
-  private func observed(_ member: String, of arn: WAFARN, metric: String?) throws -> [JSONValue] {
+  private func observed(_ member: String, of arn: WAFARN, metric: String?) throws -> [Observation] {
     if call.deployer.isReadOnly { throw call.deployer.refusal("is read-only, and cannot see clients' requests.") }
     let acl: FirewallRecord = try store.find(.webACL, arn)
     if try store.stored(.webACL, arn) == nil, !call.deployer.allows(GrantUse(.apis, "*")) {
       throw call.deployer.refusal(to: "see the requests of a web ACL of the configuration", needs: [GrantUse(.apis, "*")])
     }
-    return store.host.samples(of: acl.arn, metric: metric).flatMap { $0[at: member].elements }
+    return store.host.samples(of: acl.arn, metric: metric).flatMap { $0[at: member].elements }.map(Observation.init(json:))
   }
 
   private func sampledRequests() throws -> JSONValue {
-    let window: JSONValue = body[at: "TimeWindow"]
-    let (start, end): (Double, Double) = (window["StartTime"]?.doubleValue ?? 0, window["EndTime"]?.doubleValue ?? 0)
+    let query: Query = Query(json: body)
+    let start: Double = query.start ?? 0
+    let end: Double = query.end ?? 0
     guard start <= end else { throw WAFError(path: ["TimeWindow"], reason: "ends before it starts") }
-    func time(_ sample: JSONValue) -> Double { sample["Timestamp"]?.doubleValue ?? 0 }
+    func time(_ sample: Observation) -> Double { sample.time ?? 0 }
     // Clients round times down to whole seconds.
-    let samples: [JSONValue] = try observed("samples", of: store.arn(body.string("WebAclArn")), metric: body[text: "RuleMetricName"])
-      .map { $0[at: "sample"] }.filter { (start..<end + 1).contains(time($0)) }.sorted { time($0) > time($1) }
+    let samples: [Observation] = try observed("samples", of: store.arn(input.webACL ?? ""), metric: query.metric).filter {
+      (start..<end + 1).contains(time($0))
+    }.sorted { time($0) > time($1) }
     return [
-      "SampledRequests": .array(Array(samples.prefix(body.integer("MaxItems") ?? 0))), "TimeWindow": window,
-      "PopulationSize": JSONValue(samples.reduce(0) { $0 + ($1.integer("Weight") ?? 1) }),
+      "SampledRequests": .array(samples.prefix(input.limit ?? 0).map(\.sample)), "TimeWindow": query.window,
+      "PopulationSize": JSONValue(samples.reduce(0) { $0 + ($1.weight ?? 1) }),
     ]
   }
 
   private func limitedAddresses() throws -> JSONValue {
+    let query: Query = Query(json: body)
     let arn: WAFARN = WAFARN(
-      .webACL, name: body.string("WebACLName"), id: body.string("WebACLId"), region: call.scope.region, account: call.scope.account)
-    func statement(_ name: String, in owner: FirewallRecord) -> JSONValue {
-      owner.definition[at: "Rules"].elements.first { $0[text: "Name"] == name }?["Statement"] ?? JSONValue.null
-    }
-    var (owner, path): (FirewallRecord, String) = (try store.find(.webACL, arn), body.string("RuleName"))
-    if let outer = body[text: "RuleGroupRuleName"] {
-      let reference: String = statement(outer, in: owner)[at: "RuleGroupReferenceStatement"].string("ARN")
+      .webACL, name: query.webACLName, id: query.webACLID, region: call.scope.region, account: call.scope.account)
+    func rule(_ name: String, in owner: FirewallRecord) -> WAFRuleSummary? { owner.rules.first { $0.name == name } }
+    var (owner, path): (FirewallRecord, String) = (try store.find(.webACL, arn), query.rule)
+    if let outer = query.outerRule {
+      let reference: String = rule(outer, in: owner)?.groupARN ?? ""
       guard let group = WAFARN(reference) else { throw ControlError.waf("NonexistentItem", "No rule \(outer) refers to a rule group.") }
       (owner, path) = (try store.find(.ruleGroup, group), "\(outer)/\(path)")
     }
-    guard let type = statement(body.string("RuleName"), in: owner)[at: "RateBasedStatement"][text: "AggregateKeyType"] else {
+    guard let type = rule(query.rule, in: owner)?.rateKey else {
       throw ControlError.waf("NonexistentItem", "There is no rate-based rule \(path).")
     }
     guard type.hasSuffix("IP") else { throw ControlError.waf("UnsupportedAggregateKeyType", "The rule \(path) does not count by address.") }
-    let limited: [JSONValue] = try observed("limited", of: arn, metric: nil).filter { $0[text: "rule"] == path }
-    let ranges: Set<AddressRange> = Set(limited.compactMap { AddressRange($0.string("address")) })
+    let limited: [Observation] = try observed("limited", of: arn, metric: nil).filter { $0.rule == path }
+    let ranges: Set<AddressRange> = Set(limited.compactMap { AddressRange($0.address) })
     func keys(_ version: String) -> JSONValue {
       let own: [String] = ranges.filter { $0.first.isIPv4 == (version == "IPV4") }.map(\.description)
       return ["IPAddressVersion": .string(version), "Addresses": JSONValue(strings: own.sorted())]

@@ -17,10 +17,11 @@ public struct WAFService: ControlService {
       do throws(WAFError) { body = try WAFSchema.api.normalized(given, as: call.operation + "Request") } catch {
         throw error.naming(ruleIn: given)
       }
-      guard body[text: "Scope"] != "CLOUDFRONT" || call.operation.hasPrefix("List") else {
+      let input: WAFInput = WAFInput(json: body)
+      guard input.scope != "CLOUDFRONT" || call.operation.hasPrefix("List") else {
         throw WAFError(path: ["Scope"], reason: "must be REGIONAL, because CloudFront is not provided here")
       }
-      return try WAFCall(store: FirewallStore(call: call, host: host, records: call.store), body: body).run()
+      return try WAFCall(store: FirewallStore(call: call, host: host, records: call.store), body: body, input: input).run()
     }
     return .control(result, type: "application/x-amz-json-1.1")
   }
@@ -29,9 +30,9 @@ public struct WAFService: ControlService {
     ControlError(400, "UnknownOperationException", "The operation \(call.operation) of AWS WAF is not provided here.")
   }
 
-  static func page(_ items: [JSONValue], as member: String, by key: String, _ body: JSONValue) throws -> JSONValue {
+  static func page(_ items: [JSONValue], as member: String, by key: String, _ input: WAFInput) throws -> JSONValue {
     // A marker has at most 256 characters, so it holds only an ARN's name and id.
-    let page: KeyedPage<JSONValue>? = KeyedPage(items, after: body[text: "NextMarker"], size: body.integer("Limit") ?? 100) {
+    let page: KeyedPage<JSONValue>? = KeyedPage(items, after: input.marker, size: input.limit ?? 100) {
       WAFARN($0.string(key)).map { "\($0.name) \($0.id)" } ?? $0.string(key)
     }
     guard let page else { throw WAFError(path: ["NextMarker"], reason: "is not a marker of this listing") }
@@ -45,10 +46,11 @@ public struct WAFService: ControlService {
 private struct WAFCall {
   let store: FirewallStore
   let body: JSONValue
+  let input: WAFInput
 
   private var call: ControlCall { store.call }
   /// Whether the call asks for the logging configurations that another AWS service owns. There are none.
-  private var hasForeignLogScope: Bool { ![nil, "CUSTOMER"].contains(body[text: "LogScope"]) }
+  private var hasForeignLogScope: Bool { ![nil, "CUSTOMER"].contains(input.logScope) }
 
   func run() throws -> JSONValue {
     for kind in WAFResource.Kind.allCases {
@@ -60,19 +62,19 @@ private struct WAFCall {
       case "List_s": return try list(kind)
       case "Delete_":
         _ = try store.find(kind, subject(kind), toChange: true)
-        try store.delete(FirewallRecord.key(kind, subject(kind).name), lockToken: body[text: "LockToken"])
+        try store.delete(FirewallRecord.key(kind, subject(kind).name), lockToken: input.lockToken)
         return [:]
       case _: continue
       }
     }
     switch call.operation {
     case "AssociateWebACL", "DisassociateWebACL":
-      try store.associate(body[text: "WebACLArn"], withStage: RecordKey.stage(stage().api, stage().stage))
+      try store.associate(input.webACL, withStage: RecordKey.stage(stage().api, stage().stage))
       return [:]
     case "GetWebACLForResource": return try webACLOfStage()
     case "ListResourcesForWebACL": return ["ResourceArns": JSONValue(strings: try protectedStages())]
     case "TagResource", "UntagResource", "ListTagsForResource": return try tags()
-    case _: return try WAFReports(store: store, body: body).run()
+    case _: return try WAFReports(store: store, body: body, input: input).run()
     }
   }
 
@@ -80,8 +82,8 @@ private struct WAFCall {
 
   private func subject(_ kind: WAFResource.Kind, id: String? = nil) throws -> WAFARN {
     if hasForeignLogScope { throw ControlError.waf("NonexistentItem", "Every logging configuration here has the LogScope CUSTOMER.") }
-    if let text = body[text: "ARN"] ?? body[text: "ResourceArn"] { return try store.arn(text, of: kind == .logging ? .webACL : kind) }
-    guard let name = body[text: "Name"], let id = id ?? body[text: "Id"] else {
+    if let text = input.arn { return try store.arn(text, of: kind == .logging ? .webACL : kind) }
+    guard let name = input.name, let id = id ?? input.id else {
       throw WAFError(path: [], reason: "Give Name and Id, or ARN.")
     }
     return WAFARN(kind, name: name, id: id, region: call.scope.region, account: call.scope.account)
@@ -89,7 +91,7 @@ private struct WAFCall {
 
   private func write(_ resource: WAFResource, replacing old: FirewallRecord?, _ transaction: RecordTransaction) throws -> FirewallRecord {
     var (record, warnings): (FirewallRecord, [String]) = try store.within(transaction).checked(resource, replacing: old)
-    record.tags = try TagRules.firewall.apply(to: record.tags, adding: body[at: "Tags"].elements)
+    record.tags = try TagRules.firewall.apply(to: record.tags, adding: input.tags)
     call.warning = warnings.isEmpty ? nil : warnings.joined(separator: "; ")
     transaction.write(FirewallRecord.key(resource.kind, resource.name), record.json)
     return record
@@ -109,7 +111,7 @@ private struct WAFCall {
   private func update(_ kind: WAFResource.Kind) throws -> JSONValue {
     try call.change(FirewallRecord.key(kind, subject(kind).name)) { transaction in
       let old: FirewallRecord = try store.within(transaction).find(kind, subject(kind), toChange: true)
-      try FirewallStore.require(body.string("LockToken"), of: old)
+      try FirewallStore.require(input.lockToken ?? "", of: old)
       let resource: WAFResource = try WAFResource(
         kind, body.merging(old.definition.picking(["ARN", "Capacity", "IPAddressVersion"])), spelling: .api)
       let record: FirewallRecord = try write(resource, replacing: old, transaction)
@@ -119,7 +121,7 @@ private struct WAFCall {
   }
 
   private func putLogging() throws -> JSONValue {
-    let resource: WAFResource = try WAFResource(.logging, body[at: "LoggingConfiguration"], spelling: .api)
+    let resource: WAFResource = try WAFResource(.logging, input.logging, spelling: .api)
     let arn: WAFARN = try store.arn(resource.arn)
     return try call.change(FirewallRecord.key(.logging, arn.name)) { transaction in
       view(of: try write(resource, replacing: store.within(transaction).stored(.logging, arn), transaction), .logging)
@@ -127,17 +129,16 @@ private struct WAFCall {
   }
 
   private func list(_ kind: WAFResource.Kind) throws -> JSONValue {
-    let window: PageWindow = PageWindow(token: body[text: "NextMarker"], size: body.integer("Limit") ?? 100)
-    let records: [FirewallRecord] = body[text: "Scope"] == "CLOUDFRONT" || hasForeignLogScope ? [] : try store.listed(kind, window)
+    let window: PageWindow = PageWindow(token: input.marker, size: input.limit ?? 100)
+    let records: [FirewallRecord] = input.scope == "CLOUDFRONT" || hasForeignLogScope ? [] : try store.listed(kind, window)
     let items: [JSONValue] = records.map { kind == .logging ? view(of: $0, kind)[at: kind.rawValue] : $0.summary }
-    return try WAFService.page(items, as: kind.rawValue + "s", by: kind == .logging ? "ResourceArn" : "ARN", body)
+    return try WAFService.page(items, as: kind.rawValue + "s", by: kind == .logging ? "ResourceArn" : "ARN", input)
   }
 
   /// The response to a Get call.
   private func view(of record: FirewallRecord, _ kind: WAFResource.Kind) -> JSONValue {
-    let namespace: String = "awswaf:\(call.scope.account):\(kind.rawValue.lowercased()):\(record.definition.string("Name")):"
-    let labels: Set<String> = Set(
-      record.definition[at: "Rules"].elements.flatMap { $0[at: "RuleLabels"].elements }.map { $0.string("Name") })
+    let namespace: String = "awswaf:\(call.scope.account):\(kind.rawValue.lowercased()):\(record.name):"
+    let labels: Set<String> = Set(record.rules.flatMap(\.labels))
     let available: JSONValue = .array(labels.sorted().map { ["Name": .string(namespace + $0)] })
     let defaults: JSONValue =
       switch kind {
@@ -157,9 +158,9 @@ private struct WAFCall {
   }
 
   private func tags() throws -> JSONValue {
-    let arn: WAFARN = try store.arn(body.string("ResourceARN"), of: nil)
+    let arn: WAFARN = try store.arn(input.arn ?? "", of: nil)
     guard call.operation != "ListTagsForResource" else {
-      let page: JSONValue = try WAFService.page(store.find(arn.kind, arn).tags.elements, as: "TagList", by: "Key", body)
+      let page: JSONValue = try WAFService.page(store.find(arn.kind, arn).tags.elements, as: "TagList", by: "Key", input)
       return page.picking(["NextMarker"]).merging([
         "TagInfoForResource": ["ResourceARN": .string(arn.text), "TagList": page[at: "TagList"]]
       ])
@@ -167,7 +168,7 @@ private struct WAFCall {
     let key: String = FirewallRecord.key(arn.kind, arn.name)
     return try call.change(key) { transaction in
       var record: FirewallRecord = try store.within(transaction).find(arn.kind, arn, toChange: true)
-      record.tags = try TagRules.firewall.apply(to: record.tags, adding: body[at: "Tags"].elements, removing: body[at: "TagKeys"].strings)
+      record.tags = try TagRules.firewall.apply(to: record.tags, adding: input.tags, removing: input.tagKeys)
       transaction.write(key, record.json)
       return [:]
     }
@@ -176,7 +177,7 @@ private struct WAFCall {
   // MARK: Associations
 
   private func stage() throws -> (api: String, stage: String) {
-    guard let stage = WAFARN.stage(in: body.string("ResourceArn")) else {
+    guard let stage = WAFARN.stage(in: input.arn ?? "") else {
       throw WAFError(path: ["ResourceArn"], reason: "must be a stage: arn:aws:apigateway:REGION::/restapis/API/stages/NAME")
     }
     return stage
@@ -199,9 +200,9 @@ private struct WAFCall {
   }
 
   private func protectedStages() throws -> [String] {
-    let arn: String = try store.find(.webACL, store.arn(body.string("WebACLArn"))).arn
+    let arn: String = try store.find(.webACL, store.arn(input.webACL ?? "")).arn
     // As at AWS, the type defaults to load balancers.
-    guard body[text: "ResourceType"] == "API_GATEWAY" else { return [] }
+    guard input.resourceType == "API_GATEWAY" else { return [] }
     var paths: [String] = configuredStages.filter { $0.webACL == arn }.map { "restapis/\($0.api)/stages/\($0.stage)" }
     for key in call.store.keys(prefix: RecordKey.stages) {
       guard let stage = try call.store.read(key), stage[text: "webAclArn"] == arn else { continue }

@@ -16,7 +16,7 @@ struct CodeDownload {
   /// Nil if the caller may not download the code.
   func location() throws -> String? {
     guard !call.deployer.isReadOnly, let access = call.access, let secret = access.secrets[call.keyID], let host = call.header("host"),
-      let digest = try target.record().version(target.qualifier)?[text: "blob"]
+      let digest = try target.record().version(target.qualifier)?.blob
     else { return nil }
     let time: String = SignatureV4.text(call.time)
     let (path, scope): (String, String) = (
@@ -33,7 +33,7 @@ struct CodeDownload {
 
   func respond(digest: String) throws -> LocalResponse {
     if call.deployer.isReadOnly { throw call.deployer.refusal("is read-only. It can neither change nor download anything.") }
-    guard try target.record().json[at: "versions"].members.contains(where: { $0.value[text: "blob"] == digest }) else {
+    guard try target.record().versions.contains(where: { $0.value.blob == digest }) else {
       throw ControlError.resourceNotFound("No version of the function has this code.")
     }
     let content: any ByteSource = try BlobStore(call.store).open(digest)

@@ -19,8 +19,9 @@ struct CodeRequest {
 
   /// - Parameter source: the part of `body` that has `ZipFile`, or `S3Bucket` and `S3Key`.
   func zip(_ source: JSONValue, in store: RecordStore) throws -> UploadedZip {
-    guard let file else { return try UploadedZip(source, in: store) }
-    guard source[text: "ZipFile"] == placeholder else { throw LongStringScanner.tooLong }
+    let location: CodeLocation = CodeLocation(json: source)
+    guard let file else { return try UploadedZip(location, in: store) }
+    guard location.zipFile == placeholder else { throw LongStringScanner.tooLong }
     return try UploadedZip(file)
   }
 }

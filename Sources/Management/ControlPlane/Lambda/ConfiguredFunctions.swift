@@ -31,23 +31,23 @@ extension FunctionRecord {
   init(configured entry: ConfiguredFunctions.Entry, _ call: ControlCall) {
     self.init(json: ["tags": ["tidegate:origin": .string(entry.origin.label)]])
     let (function, definition): (PackagedFunction, FunctionDefinition) = (entry.value.current, entry.value.current.definition)
-    var version: JSONValue = FunctionSettings(call: call).defaults(name: entry.id)
-    version[text: "Description"] = entry.origin.readOnlyMessage(entry.value.remote == nil ? "This function" : "This function at AWS")
+    var version: FunctionVersion = FunctionSettings(call: call).defaults(name: entry.id)
+    version.description = entry.origin.readOnlyMessage(entry.value.remote == nil ? "This function" : "This function at AWS")
     guard entry.value.remote == nil else {
-      current = version.picking(["FunctionName", "FunctionArn", "Version", "Description"])
+      current = FunctionVersion(json: version.json.picking(["FunctionName", "FunctionArn", "Version", "Description"]))
       return
     }
-    (version[text: "Runtime"], version[text: "Handler"]) = (definition.runtime, definition.handler)
-    version[text: "Role"] = definition.role.map { "arn:aws:iam::\(call.scope.account):role/\($0.name)" }
-    version[text: "CodeSha256"] = function.code.map { Base64Text.string($0.bytes) }
-    version[at: "Timeout"] = JSONValue((definition.timeoutMilliseconds + 999) / 1_000)
-    version[at: "MemorySize"] = JSONValue(definition.memoryBytes >> 20)
-    version[at: "EphemeralStorage"][at: "Size"] = JSONValue(definition.scratchBytes >> 20)
-    if definition.logFormat == .json { version[at: "LoggingConfig"][text: "LogFormat"] = "JSON" }
-    version[at: "LoggingConfig"][text: "ApplicationLogLevel"] = definition.applicationLogLevel
-    version[at: "LoggingConfig"][text: "SystemLogLevel"] = definition.systemLogLevel
-    version[at: ManagedInstances.member] = ManagedInstances.describe(definition, for: call)
-    if !function.blockers.isEmpty { version[text: "State"] = "Failed" }
-    current = version
+    version.runtime = definition.runtime
+    version.handler = definition.handler
+    version.role = definition.role.map { "arn:aws:iam::\(call.scope.account):role/\($0.name)" }
+    version.codeDigest = function.code.map { Base64Text.string($0.bytes) }
+    version.timeoutSeconds = (definition.timeoutMilliseconds + 999) / 1_000
+    version.memoryMegabytes = definition.memoryBytes >> 20
+    version.scratchMegabytes = definition.scratchBytes >> 20
+    if definition.logFormat == .json { version.logging.format = "JSON" }
+    version.logging.applicationLevel = definition.applicationLogLevel
+    version.logging.systemLevel = definition.systemLogLevel
+    if !function.blockers.isEmpty { version.state = "Failed" }
+    current = FunctionVersion(json: version.json.merging([ManagedInstances.member: ManagedInstances.describe(definition, for: call)]))
   }
 }

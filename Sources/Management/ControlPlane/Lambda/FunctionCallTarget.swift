@@ -51,20 +51,23 @@ struct FunctionCallTarget {
     }
   }
 
-  static func requireRevision(_ body: JSONValue, of stored: JSONValue) throws {
-    guard let revision = body[text: "RevisionId"], revision != stored[text: "RevisionId"] else { return }
-    throw ControlError(412, "PreconditionFailedException", "The Revision Id provided does not match the latest Revision Id.")
+  func version() throws -> FunctionVersion {
+    var version: FunctionVersion = try record().version(qualifier) ?? FunctionVersion()
+    version.arn = arn
+    return version
   }
 
-  func view() throws -> JSONValue { FunctionRecord.view(try record().version(qualifier) ?? .null).merging(["FunctionArn": .string(arn)]) }
-
   func description() throws -> JSONValue {
-    let stored: JSONValue = try record().json
-    var result: JSONValue = ["Configuration": try view(), "Code": configured == nil ? ["RepositoryType": "S3"] : [:]]
-    result[at: "Code"][text: "Location"] = try CodeDownload(target: self).location()
-    result[at: "Tags"] = stored[at: "tags"].unlessEmpty
-    result[at: "Concurrency"][at: "ReservedConcurrentExecutions"] = stored[at: "reserved"]
-    return result
+    let stored: FunctionRecord = try record()
+    let code: JSONValue = configured == nil ? ["RepositoryType": "S3"] : [:]
+    let result: JSONValue = [
+      "Configuration": try version().view, "Code": code.merging(["Location": try CodeDownload(target: self).location().json]),
+    ]
+    return result.merging(["Tags": stored.tags.unlessEmpty, "Concurrency": concurrency(of: stored).unlessEmpty])
+  }
+
+  private func concurrency(of record: FunctionRecord) -> JSONValue {
+    JSONValue.object([]).merging(["ReservedConcurrentExecutions": record.reservedCalls.json])
   }
 
   func delete() throws -> LocalResponse {
@@ -88,32 +91,33 @@ struct FunctionCallTarget {
 
   func versions() throws -> LocalResponse {
     guard call.request.method == "POST" else { return try LambdaListing(call: call).versions(of: record()) }
-    let body: JSONValue = try call.jsonBody()
-    let version: JSONValue = try change("PublishVersion") { record in
-      try FunctionCallTarget.requireRevision(body, of: record.current)
-      guard body["CodeSha256"] == nil || body["CodeSha256"] == record.current["CodeSha256"] else {
+    let input: LambdaInput = LambdaInput(json: try call.jsonBody())
+    let version: FunctionVersion = try change("PublishVersion") { record in
+      try input.requireRevision(record.current.revisionID)
+      guard input.codeDigest == nil || input.codeDigest == record.current.codeDigest else {
         throw FunctionSettings.invalid("CodeSHA256 is different from the current CodeSHA256 in $LATEST.")
       }
-      return try record.publish(description: body[text: "Description"])
+      return try record.publish(description: input.description)
     }
-    return .control(FunctionRecord.view(version), status: 201)
+    return .control(version.view, status: 201)
   }
 
   func aliases(_ given: String?) throws -> LocalResponse {
     let body: JSONValue = try call.jsonBody()
-    let alias: String = given ?? body[text: "Name"] ?? ""
-    func stored(_ record: FunctionRecord) throws -> JSONValue {
-      guard let found = record.json[at: "aliases"][alias] else {
+    let input: LambdaInput = LambdaInput(json: body)
+    let alias: String = given ?? input.alias
+    func stored(_ record: FunctionRecord) throws -> FunctionAlias {
+      guard let found = record.aliases[alias] else {
         throw ControlError.resourceNotFound("Cannot find alias arn: \(record.arn):\(alias)")
       }
       return found
     }
     switch (call.request.method, given) {
     case ("GET", nil): return try LambdaListing(call: call).aliases(of: record())
-    case ("GET", _): return .control(try stored(record()))
+    case ("GET", _): return .control(try stored(record()).json)
     case ("POST", nil):
       let created: JSONValue = try change("CreateAlias") { record in
-        guard record.json[at: "aliases"][alias] == nil else {
+        guard record.aliases[alias] == nil else {
           throw ControlError(409, "ResourceConflictException", "Alias already exists: \(record.arn):\(alias)")
         }
         return try record.setAlias(alias, body)
@@ -122,12 +126,12 @@ struct FunctionCallTarget {
     case ("PUT", _):
       return .control(
         try change("UpdateAlias") { record in
-          try FunctionCallTarget.requireRevision(body, of: stored(record))
+          try input.requireRevision(stored(record).revisionID)
           return try record.setAlias(alias, body)
         })
     case ("DELETE", _):
       try change("DeleteAlias") { record in
-        guard record.json[at: "aliases"][alias] != nil else { return }
+        guard record.aliases[alias] != nil else { return }
         record.remove(qualifier: alias)
       }
       return noContent
@@ -141,26 +145,26 @@ struct FunctionCallTarget {
     let missing: ControlError = .resourceNotFound("The resource you requested does not exist.")
     switch (call.request.method, statementID) {
     case ("GET", nil):
-      let statements: [JSONValue] = try record().json[at: "policies"][at: scope].elements
+      let statements: [FunctionRecord.Statement] = try record().policies[scope] ?? []
       if statements.isEmpty { throw missing }
-      let policy: JSONValue = ["Version": "2012-10-17", "Id": "default", "Statement": .array(statements)]
+      let policy: JSONValue = ["Version": "2012-10-17", "Id": "default", "Statement": statements.json]
       return .control(["Policy": .string(policy.text())])
     case ("POST", nil):
-      let statement: JSONValue = try statement(call.jsonBody())
+      let statement: FunctionRecord.Statement = .init(json: try statement(call.jsonBody()))
       try change("AddPermission") { record in
-        let statements: [JSONValue] = record.json[at: "policies"][at: scope].elements
-        guard !statements.contains(where: { $0["Sid"] == statement["Sid"] }) else {
+        let statements: [FunctionRecord.Statement] = record.policies[scope] ?? []
+        guard !statements.contains(where: { $0.id == statement.id }) else {
           throw ControlError(
-            409, "ResourceConflictException", "The statement id (\(statement[text: "Sid"] ?? "")) provided already exists.")
+            409, "ResourceConflictException", "The statement id (\(statement.id)) provided already exists.")
         }
         try record.setPolicy(of: scope, statements + [statement])
       }
-      return .control(["Statement": .string(statement.text())], status: 201)
+      return .control(["Statement": .string(statement.json.text())], status: 201)
     case ("DELETE", let id?):
       try change("RemovePermission") { record in
-        let statements: [JSONValue] = record.json[at: "policies"][at: scope].elements
-        guard statements.contains(where: { $0[text: "Sid"] == id }) else { throw missing }
-        record.json[at: "policies"][at: scope] = .array(statements.filter { $0[text: "Sid"] != id })
+        let statements: [FunctionRecord.Statement] = record.policies[scope] ?? []
+        guard statements.contains(where: { $0.id == id }) else { throw missing }
+        record.policies[scope] = statements.filter { $0.id != id }
       }
       return noContent
     case _: throw LambdaService.unsupported(call)
@@ -168,7 +172,7 @@ struct FunctionCallTarget {
   }
 
   private func statement(_ body: JSONValue) throws -> JSONValue {
-    guard let id = body[text: "StatementId"] else { throw FunctionSettings.invalid("StatementId is required.") }
+    guard let id = LambdaInput(json: body).statementID else { throw FunctionSettings.invalid("StatementId is required.") }
     do throws(FunctionURL.Invalid) { return try FunctionPermission.statement(id: id, body, resource: arn) } catch {
       throw FunctionSettings.invalid(error.message + ".")
     }
@@ -177,34 +181,36 @@ struct FunctionCallTarget {
   func concurrency() throws -> LocalResponse {
     let member: String = "ReservedConcurrentExecutions"
     switch call.request.method {
-    case "GET": return .control(JSONValue.object([]).merging(.object([JSONMember(member, try record().json[at: "reserved"])])))
+    case "GET": return .control(concurrency(of: try record()))
     case "PUT":
       let body: JSONValue = try call.jsonBody().picking([member])
       guard (0...1_000).contains(body[member]?.intValue ?? -1) else { throw FunctionSettings.invalid("\(member) must be from 0 to 1000.") }
-      try change("PutFunctionConcurrency") { $0.json[at: "reserved"] = body[at: member] }
+      try change("PutFunctionConcurrency") { $0.reservedCalls = body.integer(member) }
       return .control(body)
     case "DELETE":
-      try change("DeleteFunctionConcurrency") { $0.json[at: "reserved"] = .null }
+      try change("DeleteFunctionConcurrency") { $0.reservedCalls = nil }
       return noContent
     case _: throw LambdaService.unsupported(call)
     }
   }
 
   func recursion() throws -> LocalResponse {
-    if call.request.method == "GET" { return .control(["RecursiveLoop": try record().json[at: "recursion"].or("Terminate")]) }
-    let mode: JSONValue = try call.jsonBody()[at: "RecursiveLoop"]
+    if call.request.method == "GET" { return .control(["RecursiveLoop": .string(try record().recursion ?? "Terminate")]) }
+    let mode: String = LambdaInput(json: try call.jsonBody()).recursion
     guard mode == "Allow" || mode == "Terminate" else { throw FunctionSettings.invalid("RecursiveLoop must be Allow or Terminate.") }
-    try change("PutFunctionRecursionConfig") { $0.json[at: "recursion"] = mode }
+    try change("PutFunctionRecursionConfig") { $0.recursion = mode }
     if mode == "Terminate" { call.warning = "RecursiveLoop is only recorded; loops are not detected" }
-    return .control(["RecursiveLoop": mode])
+    return .control(["RecursiveLoop": .string(mode)])
   }
 
   func tags() throws -> LocalResponse {
-    if call.request.method == "GET" { return .control(["Tags": try record().json[at: "tags"].or([:])]) }
-    let (added, removed): (JSONValue, [String]) = (try call.jsonBody()[at: "Tags"], call.query.filter { $0.name == "tagKeys" }.map(\.value))
+    if call.request.method == "GET" { return .control(["Tags": try record().tags.or([:])]) }
+    let (added, removed): (JSONValue, [String]) = (
+      LambdaInput(json: try call.jsonBody()).tags, call.query.filter { $0.name == "tagKeys" }.map(\.value)
+    )
     try change(call.request.method == "DELETE" ? "UntagResource" : "TagResource") { record in
-      record.json[at: "tags"] = record.json[at: "tags"].omitting(removed).merging(added)
-      guard record.json[at: "tags"].members.count <= FunctionCallTarget.tagsMax else {
+      record.tags = record.tags.omitting(removed).merging(added)
+      guard record.tags.members.count <= FunctionCallTarget.tagsMax else {
         throw FunctionSettings.invalid("A function has at most 50 tags.")
       }
     }

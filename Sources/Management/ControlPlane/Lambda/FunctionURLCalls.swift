@@ -5,6 +5,27 @@ import CloudFormation
 import Proxy
 import Runtime
 
+struct StoredFunctionURL: JSONRecord {
+  var invokeMode: String?
+  var cors: JSONValue = .null
+  var id: String = ""
+  var function: String = ""
+  var creationTime: String?
+  var modificationTime: String?
+  var author: JSONValue = .null
+  var source: JSONSource = JSONSource()
+
+  mutating func members(_ map: inout MemberMap) {
+    map("InvokeMode", &invokeMode)
+    map("Cors", &cors)
+    map("id", &id)
+    map("FunctionArn", &function)
+    map("CreationTime", &creationTime)
+    map("LastModifiedTime", &modificationTime)
+    map(Deployer.authorMember, &author)
+  }
+}
+
 struct FunctionURLCalls {
   private static let noURL: ControlError = .resourceNotFound("The resource you requested does not exist.")
   private static let noFunction: ControlError = .resourceNotFound("Function does not exist")
@@ -22,8 +43,8 @@ struct FunctionURLCalls {
     case "PUT": return .control(view(try set("UpdateFunctionUrlConfig", isNew: false)))
     case "DELETE":
       try change("DeleteFunctionUrlConfig", missing: FunctionURLCalls.noURL) { record in
-        guard record.json[at: "urls"][slot] != nil else { throw FunctionURLCalls.noURL }
-        record.json[at: "urls"][at: slot] = .null
+        guard record.urls[slot] != nil else { throw FunctionURLCalls.noURL }
+        record.urls[slot] = nil
       }
       return LocalResponse(status: 204)
     case _: throw LambdaService.unsupported(call)
@@ -31,7 +52,7 @@ struct FunctionURLCalls {
   }
 
   func get() throws -> JSONValue {
-    guard let url = try FunctionRecord(target.name, in: call.store)?.json[at: "urls"][slot] else { throw FunctionURLCalls.noURL }
+    guard let url = try FunctionRecord(target.name, in: call.store)?.urls[slot] else { throw FunctionURLCalls.noURL }
     return fullView(url)
   }
 
@@ -39,8 +60,8 @@ struct FunctionURLCalls {
     guard let record = try target.configured == nil ? FunctionRecord(target.name, in: call.store) : target.record() else {
       throw FunctionURLCalls.noFunction
     }
-    let urls: [JSONValue] = record.json[at: "urls"].members.map(\.value)
-    return try LambdaListing(call: call).page(urls, as: "FunctionUrlConfigs", key: { $0.string("FunctionArn") }, view: fullView)
+    let urls: [StoredFunctionURL] = record.urls.map(\.value)
+    return try LambdaListing(call: call).page(urls, as: "FunctionUrlConfigs", key: { $0.function }, view: fullView)
   }
 
   private func checkQualifier() throws {
@@ -53,20 +74,19 @@ struct FunctionURLCalls {
     }
   }
 
-  private func set(_ operation: String, isNew: Bool) throws -> JSONValue {
+  private func set(_ operation: String, isNew: Bool) throws -> StoredFunctionURL {
     let body: JSONValue = try call.jsonBody()
-    call.warning = StackFunctionURL.warning(aboutCORS: body[at: "Cors"])
+    call.warning = StackFunctionURL.warning(aboutCORS: StoredFunctionURL(json: body).cors)
     return try change(operation, missing: FunctionURLCalls.noFunction) { record in
       guard record.version(target.qualifier) != nil else { throw FunctionURLCalls.noFunction }
-      let stored: JSONValue = record.json[at: "urls"][at: slot]
-      if !isNew && stored.isNull { throw FunctionURLCalls.noURL }
-      if isNew && !stored.isNull {
-        let subject: String = "Failed to create function url config for [functionArn = \(stored.string("FunctionArn"))]"
+      let stored: StoredFunctionURL? = record.urls[slot]
+      if !isNew && stored == nil { throw FunctionURLCalls.noURL }
+      if isNew, let stored {
+        let subject: String = "Failed to create function url config for [functionArn = \(stored.function)]"
         throw ControlError(
           409, "ResourceConflictException", "\(subject). Error message:  FunctionUrlConfig exists for this Lambda function")
       }
-      try record.setURL(of: target.qualifier, id: stored[text: "id"] ?? ControlCall.randomID(32), stored.merging(body), call)
-      return record.json[at: "urls"][at: slot]
+      return try record.setURL(of: target.qualifier, id: stored?.id ?? ControlCall.randomID(32), stored.json.merging(body), call)
     }
   }
 
@@ -82,11 +102,11 @@ struct FunctionURLCalls {
     }
   }
 
-  private func view(_ url: JSONValue) -> JSONValue {
-    url.omitting(["id", Deployer.authorMember]).merging(["FunctionUrl": .string(call.scope.address(ofAPI: url.string("id")) + "/")])
+  private func view(_ url: StoredFunctionURL) -> JSONValue {
+    url.json.omitting(["id", Deployer.authorMember]).merging(["FunctionUrl": .string(call.scope.address(ofAPI: url.id) + "/")])
   }
 
-  private func fullView(_ url: JSONValue) -> JSONValue { view(url).merging(["InvokeMode": url[at: "InvokeMode"].or("BUFFERED")]) }
+  private func fullView(_ url: StoredFunctionURL) -> JSONValue { view(url).merging(["InvokeMode": .string(url.invokeMode ?? "BUFFERED")]) }
 }
 
 extension FunctionRecord {
@@ -96,37 +116,42 @@ extension FunctionRecord {
 
   /// The function's URLs as a node serves them. `id` is the first label of the host name.
   public var servedURLs: [(id: String, document: JSONValue, author: Deployer?)] {
-    json[at: "urls"].members.map { url in
+    urls.map { url in
       let document: JSONValue = FunctionURL.document(
-        function: url.value.string("FunctionArn"), settings: url.value.picking(FunctionRecord.urlSettings),
-        statements: json[at: "policies"][at: url.name].elements)
-      return (url.value.string("id"), document, Deployer(authorOf: url.value))
+        function: url.value.function, settings: url.value.json.picking(FunctionRecord.urlSettings),
+        statements: policies[url.name].json.elements)
+      return (url.value.id, document, Deployer(authorOf: url.value.json))
     }
   }
 
   /// Creates a URL, or replaces its settings.
-  mutating func setURL(of alias: String?, id: String, _ given: JSONValue, _ call: ControlCall) throws {
+  @discardableResult
+  mutating func setURL(of alias: String?, id: String, _ given: JSONValue, _ call: ControlCall) throws -> StoredFunctionURL {
+    try version(alias)?.requireSharedProcesses(for: "Function URL")
     let (slot, target): (String, String) = (alias ?? FunctionRecord.latest, arn + (alias.map { ":\($0)" } ?? ""))
-    var settings: JSONValue = given.picking(FunctionRecord.urlSettings)
+    let settings: JSONValue = given.picking(FunctionRecord.urlSettings)
     do throws(FunctionURL.Invalid) { _ = try FunctionURL(function: target, settings: settings) } catch {
       throw ControlError(400, "ValidationException", error.message + ".")
     }
+    var url: StoredFunctionURL = StoredFunctionURL(json: settings)
     // A template may write numbers and flags as text, and a list of one without brackets.
-    for member in settings[at: "Cors"].members {
+    for member in url.cors.members {
       guard let text = member.value.stringValue else { continue }
       let isList: Bool = member.name != "MaxAge" && member.name != "AllowCredentials"
-      settings[at: "Cors"][at: member.name] =
+      url.cors[at: member.name] =
         isList ? [member.value] : Int(text).map { JSONValue($0) } ?? .bool(text.lowercased() == "true")
     }
-    settings[at: "Cors"] = settings[at: "Cors"].unlessEmpty
-    let (stored, now): (JSONValue, JSONValue) = (json[at: "urls"][at: slot], .string(call.time.rfc3339))
-    guard stored[text: "id"] != id || stored.picking(FunctionRecord.urlSettings) != settings else { return }
-    json[at: "urls"][at: slot] = settings.merging([
-      "id": .string(id), "FunctionArn": .string(target), "CreationTime": stored[at: "CreationTime"].or(now), "LastModifiedTime": now,
-      Deployer.authorMember: call.deployer.stamp,
-    ])
-    guard json[at: "urls"].members.count <= FunctionRecord.urlsMax else {
+    url.cors = url.cors.unlessEmpty
+    if let stored = urls[slot], stored.id == id, stored.json.picking(FunctionRecord.urlSettings) == url.json { return stored }
+    url.id = id
+    url.function = target
+    url.creationTime = urls[slot]?.creationTime ?? call.time.rfc3339
+    url.modificationTime = call.time.rfc3339
+    url.author = call.deployer.stamp
+    urls[slot] = url
+    guard urls.count <= FunctionRecord.urlsMax else {
       throw FunctionSettings.invalid("A function has at most \(FunctionRecord.urlsMax) URLs. Delete those of deleted aliases.")
     }
+    return url
   }
 }

@@ -1,4 +1,5 @@
 // Lambda's listings of functions, versions, aliases and layers, with their filters.
+import APIModel
 import Proxy
 import Runtime
 
@@ -12,10 +13,10 @@ struct LambdaListing {
     guard version == nil || version == "ALL" else { throw FunctionSettings.invalid("FunctionVersion must be ALL, or be left out.") }
     // MasterRegion selects the replicas of Lambda@Edge, and no function here is one.
     let records: [FunctionRecord] = call.parameter("MasterRegion") != nil ? [] : try storedFunctions() + configured.records(window)
-    let versions: [JSONValue] = records.flatMap { (record: FunctionRecord) -> [JSONValue] in
+    let versions: [FunctionVersion] = records.flatMap { (record: FunctionRecord) -> [FunctionVersion] in
       version == nil ? [record.current] : LambdaListing.qualifiedVersions(record)
     }
-    return try page(versions, as: "Functions", key: LambdaListing.key(ofVersion:), view: FunctionRecord.view)
+    return try page(versions, as: "Functions", key: LambdaListing.key(ofVersion:), view: { $0.view })
   }
 
   /// With the previous page's last function, which may have more versions.
@@ -27,60 +28,61 @@ struct LambdaListing {
   }
 
   func versions(of record: FunctionRecord) throws -> LocalResponse {
-    try page(LambdaListing.qualifiedVersions(record), as: "Versions", key: LambdaListing.key(ofVersion:), view: FunctionRecord.view)
+    try page(LambdaListing.qualifiedVersions(record), as: "Versions", key: LambdaListing.key(ofVersion:), view: { $0.view })
   }
 
   func aliases(of record: FunctionRecord) throws -> LocalResponse {
     let version: String? = call.parameter("FunctionVersion")
-    let aliases: [JSONValue] = record.json[at: "aliases"].members.map(\.value).filter { (alias: JSONValue) -> Bool in
+    let aliases: [NamedValues<FunctionAlias>.Entry] = record.aliases.filter { alias in
       guard let version else { return true }
-      return version == alias[text: "FunctionVersion"] || alias[at: "RoutingConfig"][at: "AdditionalVersionWeights"][version] != nil
+      return version == alias.value.version || alias.value.weights[version] != nil
     }
-    return try page(aliases, as: "Aliases", key: { $0.string("Name") }, view: { $0 })
+    return try page(aliases, as: "Aliases", key: { $0.name }, view: { $0.value.json })
   }
 
   func layers() throws -> LocalResponse {
     guard call.parameter("States") == nil else { throw FunctionSettings.invalid("Layers have no state here; leave out States.") }
-    let stored: [JSONValue] = try call.store.records(in: LayerCalls.prefix, window) { !matchingVersions(of: $0).isEmpty }
-    let layers: [JSONValue] = stored.compactMap { (layer: JSONValue) -> JSONValue? in
-      guard let newest = matchingVersions(of: layer).last else { return Optional<JSONValue>.none }
-      let shown: JSONValue = [
-        "LayerName": layer[at: "name"], "LayerArn": newest[at: "LayerArn"], "LatestMatchingVersion": LambdaListing.view(ofLayer: newest),
-      ]
-      return shown
+    let stored: [JSONValue] = try call.store.records(in: LayerCalls.prefix, window) { !matchingVersions(of: LayerRecord(json: $0)).isEmpty }
+    let layers: [(name: String, newest: LayerRecord.Version)] = stored.map(LayerRecord.init(json:)).compactMap { layer in
+      matchingVersions(of: layer).last.map { (layer.name, $0) }
     }
-    return try page(layers, as: "Layers", key: { $0.string("LayerName") }, view: { $0 })
+    return try page(layers, as: "Layers", key: { $0.name }) {
+      [
+        "LayerName": .string($0.name), "LayerArn": .string($0.newest.layerARN),
+        "LatestMatchingVersion": LambdaListing.view(ofLayer: $0.newest),
+      ]
+    }
   }
 
   func versions(ofLayer name: String) throws -> LocalResponse {
-    let versions: [JSONValue] = matchingVersions(of: try call.store.read(LayerCalls.prefix + name) ?? JSONValue.null)
+    let versions: [LayerRecord.Version] = try call.store.read(LayerCalls.prefix + name, as: LayerRecord.self).map(matchingVersions) ?? []
     return try page(
-      versions, as: "LayerVersions", isDescending: true, key: { String(sortable: $0["Version"]?.intValue ?? 0) },
-      view: LambdaListing.view(ofLayer:))
+      versions, as: "LayerVersions", isDescending: true, key: { String(sortable: $0.number) }, view: LambdaListing.view(ofLayer:))
   }
 
-  private func matchingVersions(of layer: JSONValue) -> [JSONValue] {
-    layer[at: "versions"].members.map(\.value).filter { (version: JSONValue) -> Bool in
-      ["CompatibleRuntime", "CompatibleArchitecture"].allSatisfy { (filter: String) -> Bool in
-        call.parameter(filter).map { version[at: filter + "s"].strings.contains($0) } ?? true
-      }
+  private func matchingVersions(of layer: LayerRecord) -> [LayerRecord.Version] {
+    func admits(_ filter: String, _ values: [String]) -> Bool { call.parameter(filter).map { values.contains($0) } ?? true }
+    return layer.versions.map(\.value).filter {
+      admits("CompatibleRuntime", $0.runtimes) && admits("CompatibleArchitecture", $0.architectures)
     }
   }
 
-  private static func view(ofLayer version: JSONValue) -> JSONValue { version.omitting(["Content", "LayerArn"]) }
+  private static func view(ofLayer version: LayerRecord.Version) -> JSONValue { version.json.omitting(["Content", "LayerArn"]) }
 
-  private static func qualifiedVersions(_ record: FunctionRecord) -> [JSONValue] {
+  private static func qualifiedVersions(_ record: FunctionRecord) -> [FunctionVersion] {
     let arn: String = record.arn
-    return record.json[at: "versions"].members.map { $0.value.merging(["FunctionArn": .string("\(arn):\($0.name)")]) }
+    return record.versions.map { entry in
+      var version: FunctionVersion = entry.value
+      version.arn = "\(arn):\(entry.name)"
+      return version
+    }
   }
 
   /// `$LATEST` comes first.
-  private static func key(ofVersion version: JSONValue) -> String {
-    version.string("FunctionName") + " " + String(sortable: Int(version.string("Version")) ?? 0)
-  }
+  private static func key(ofVersion version: FunctionVersion) -> String { version.name + " " + String(sortable: Int(version.number) ?? 0) }
 
-  func page(
-    _ items: [JSONValue], as name: String, isDescending: Bool = false, key: (JSONValue) -> String, view: (JSONValue) -> JSONValue
+  func page<Item>(
+    _ items: [Item], as name: String, isDescending: Bool = false, key: (Item) -> String, view: (Item) -> JSONValue
   ) throws -> LocalResponse {
     guard let size = Int(call.parameter("MaxItems") ?? "50") else { throw FunctionSettings.invalid("MaxItems must be a number.") }
     guard

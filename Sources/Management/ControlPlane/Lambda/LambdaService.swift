@@ -49,7 +49,7 @@ public struct LambdaService: ControlService {
     let call: ControlCall = target.call
     switch (call.request.method, rest.first ?? "") {
     case ("GET", ""): return .control(try target.description())
-    case ("GET", "configuration"): return .control(try target.view())
+    case ("GET", "configuration"): return .control(try target.version().view)
     case ("DELETE", ""): return try target.delete()
     case ("PUT", "code"), ("PUT", "configuration"): return .control(try update(target, isCode: rest[0] == "code"))
     case ("POST", "invocations"): return try invoke(target)
@@ -64,22 +64,24 @@ public struct LambdaService: ControlService {
     case ("GET", "urls"): return try FunctionURLCalls(target: target).list()
     case ("GET", "code") where rest.count == 2: return try CodeDownload(target: target).respond(digest: rest[1])
     // Tools ask for features that no function has here.
-    case ("GET", "code-signing-config"): return .control(try target.view().picking(["FunctionName"]))
+    case ("GET", "code-signing-config"): return .control(try target.version().view.picking(["FunctionName"]))
     case _: throw LambdaService.unsupported(call)
     }
   }
 
   /// A function that cannot run is refused, so it never replaces one that serves.
-  func check(_ version: JSONValue, zip: UploadedZip? = nil) throws {
+  func check(_ version: FunctionVersion, zip: UploadedZip? = nil) throws {
     do { try runner.check(PackagedFunction(version: version), zip: zip?.bytes) } catch let error as ControlError {
       throw error
     } catch {
-      throw FunctionSettings.invalid("The function \(version[text: "FunctionName"] ?? "") cannot run: \(error)")
+      throw FunctionSettings.invalid("The function \(version.name) cannot run: \(error)")
     }
   }
 
   /// Checks a version, and only then stores its zip file and runs `change`. A refused version leaves nothing on the disk.
-  private func install(_ version: JSONValue, zip: UploadedZip?, _ call: ControlCall, change: () throws -> JSONValue) throws -> JSONValue {
+  private func install(
+    _ version: FunctionVersion, zip: UploadedZip?, _ call: ControlCall, change: () throws -> JSONValue
+  ) throws -> JSONValue {
     try check(version, zip: zip)
     do {
       try zip?.store(in: call.store)
@@ -93,29 +95,30 @@ public struct LambdaService: ControlService {
   private func create(_ request: CodeRequest, _ call: ControlCall) throws -> JSONValue {
     call.operation = "CreateFunction"
     let (settings, body): (FunctionSettings, JSONValue) = (FunctionSettings(call: call), request.body)
-    let name: String = try FunctionCallTarget(body[text: "FunctionName"] ?? "", call).name
+    let input: LambdaInput = LambdaInput(json: body)
+    let name: String = try FunctionCallTarget(input.function ?? "", call).name
     let key: String = FunctionRecord.prefix + name
     call.auditedResource = key
-    guard body[text: "Role"] != nil, body[text: "Runtime"] != nil || body[text: "PackageType"] == "Image" else {
-      throw FunctionSettings.invalid("Role and Runtime are required.")
-    }
     func requireNew(_ reader: any RecordReader) throws {
       guard try reader.read(key) == nil else { throw ControlError(409, "ResourceConflictException", "Function already exist: \(name)") }
       try LambdaService.requireRoom(call.store)
     }
     let changes: JSONValue = try settings.changes(body)
-    let zip: UploadedZip = try request.zip(body[at: "Code"], in: call.store)
-    let version: JSONValue = settings.apply(changes.merging(zip.members), to: settings.defaults(name: name))
+    let given: FunctionVersion = FunctionVersion(json: changes)
+    guard given.role != nil, given.runtime != nil else { throw FunctionSettings.invalid("Role and Runtime are required.") }
+    let zip: UploadedZip = try request.zip(input.code, in: call.store)
+    let version: FunctionVersion = settings.apply(changes.merging(zip.members), to: settings.defaults(name: name))
     try requireNew(call.store)
     return try install(version, zip: zip, call) {
       try call.change(key) { transaction in
         try requireNew(transaction)
-        var record = FunctionRecord(json: ["tags": body[at: "Tags"].or([:])])
+        var record = FunctionRecord(json: ["tags": input.tags.or([:])])
         record.current = version
         // Lambda reports the new version's number with the unqualified ARN.
-        let number: JSONValue = body.isTrue("Publish") ? try record.publish(description: nil)[at: "Version"] : .null
+        var shown: FunctionVersion = version
+        if input.publishes { shown.number = try record.publish(description: nil).number }
         transaction.write(key, record.json)
-        return FunctionRecord.view(version.merging(["Version": number]))
+        return shown.view
       }
     }
   }
@@ -130,33 +133,36 @@ public struct LambdaService: ControlService {
     let (call, settings): (ControlCall, FunctionSettings) = (target.call, FunctionSettings(call: target.call))
     call.auditedResource = FunctionRecord.prefix + target.name
     let request: CodeRequest? = isCode ? try CodeRequest(call) : nil
-    let (body, before): (JSONValue, JSONValue) = (try request?.body ?? call.jsonBody(), try target.record().current)
+    let body: JSONValue = try request?.body ?? call.jsonBody()
+    let input: LambdaInput = LambdaInput(json: body)
+    let before: FunctionVersion = try target.record().current
     let zip: UploadedZip? = try request?.zip(body, in: call.store)
     let changes: JSONValue = try zip?.members.merging(body.picking(["Architectures"])) ?? settings.changes(body)
-    let version: JSONValue = settings.apply(changes, to: before)
+    let version: FunctionVersion = settings.apply(changes, to: before)
     let checked = PackagedFunction(version: version)
-    try FunctionCallTarget.requireRevision(body, of: before)
-    if body.isTrue("DryRun") {
+    try input.requireRevision(before.revisionID)
+    if input.isDryRun {
       try check(version, zip: zip)
       runner.discard(checked)
-      return FunctionRecord.view(before)
+      return before.view
     }
     return try install(version, zip: zip, call) {
       try target.change(isCode ? "UpdateFunctionCode" : "UpdateFunctionConfiguration") { record in
-        try FunctionCallTarget.requireRevision(body, of: record.current)
+        try input.requireRevision(record.current.revisionID)
         record.current = settings.apply(changes, to: record.current)
         // New code and new layers that were checked apart could be too large together.
         let program = PackagedFunction(version: record.current)
         guard program.code == checked.code, program.layers == checked.layers else {
           throw ControlError(409, "ResourceConflictException", "Another call has changed the function's code or layers. Try again.")
         }
-        return FunctionRecord.view(body.isTrue("Publish") ? try record.publish(description: nil) : record.current)
+        return input.publishes ? try record.publish(description: nil).view : record.current.view
       }
     }
   }
 
   private func invoke(_ target: FunctionCallTarget) throws -> LocalResponse {
-    let (call, version): (ControlCall, JSONValue) = (target.call, try target.view())
+    let call: ControlCall = target.call
+    let version: FunctionVersion = try target.version()
     let type: String? = call.header("x-amz-invocation-type")
     if type == "DryRun" { return LocalResponse(status: 204) }
     let payload: [UInt8] = try LambdaService.payload(call.request.body)
@@ -168,7 +174,7 @@ public struct LambdaService: ControlService {
     request.traceID = call.header("x-amzn-trace-id")
     call.invocation = PendingInvocation(
       runner: runner, function: FunctionID(target.name, from: target.configured?.origin ?? .awsAPI), request: request,
-      version: version[text: "Version"] ?? "")
+      version: version.number)
     return LocalResponse(status: 202)
   }
 

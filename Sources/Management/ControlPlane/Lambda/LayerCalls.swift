@@ -3,6 +3,40 @@ import APIModel
 import Proxy
 import Runtime
 
+struct LayerRecord: JSONRecord {
+  struct Version: JSONRecord {
+    var number: Int = 0
+    var arn: String = ""
+    var layerARN: String = ""
+    var runtimes: [String] = []
+    var architectures: [String] = []
+    var bytes: Int = 0
+    var blob: String?
+    var source: JSONSource = JSONSource()
+
+    mutating func members(_ map: inout MemberMap) {
+      map("Version", &number)
+      map("LayerVersionArn", &arn)
+      map("LayerArn", &layerARN)
+      map("CompatibleRuntimes", &runtimes)
+      map("CompatibleArchitectures", &architectures)
+      map(["Content", "CodeSize"], &bytes)
+      map(["Content", "blob"], &blob)
+    }
+  }
+
+  var name: String = ""
+  var lastNumber: Int = 0
+  var versions: NamedValues<Version> = [:]
+  var source: JSONSource = JSONSource()
+
+  mutating func members(_ map: inout MemberMap) {
+    map("name", &name)
+    map("published", &lastNumber)
+    map("versions", &versions)
+  }
+}
+
 struct LayerCalls {
   static let prefix: String = "layer/"
   private static let countMax: Int = 1_000
@@ -19,7 +53,7 @@ struct LayerCalls {
     case ("GET", 2): return try LambdaListing(call: call).versions(ofLayer: name)
     case ("POST", 2):
       let request = try CodeRequest(call)
-      let zip: UploadedZip = try request.zip(request.body[at: "Content"], in: call.store)
+      let zip: UploadedZip = try request.zip(LambdaInput(json: request.body).code, in: call.store)
       do { try runner.check(layer: zip.bytes, digest: zip.digest.description) } catch let error as ControlError { throw error } catch {
         throw FunctionSettings.invalid("The layer \(Shown.text(name)) cannot be used: \(error)")
       }
@@ -33,19 +67,15 @@ struct LayerCalls {
   }
 
   /// The entry for a function's `Layers`.
-  static func reference(_ arn: String, in store: RecordStore) throws -> JSONValue {
-    guard let content = try? version(arn, in: store)[at: "Content"] else {
-      if FunctionDefinition.isWebAdapter(layer: arn) { return ["Arn": .string(arn), "CodeSize": 0] }
+  static func reference(_ arn: String, in store: RecordStore) throws -> FunctionVersion.Layer {
+    guard let layer = try? version(arn, in: store) else {
+      if FunctionDefinition.isWebAdapter(layer: arn) { return FunctionVersion.Layer(arn: arn) }
       throw FunctionSettings.invalid("Layer version \(arn) does not exist. Layers at AWS are not downloaded; publish its zip file here.")
     }
-    return ["Arn": .string(arn), "CodeSize": content[at: "CodeSize"], "blob": content[at: "blob"]]
+    return FunctionVersion.Layer(arn: arn, bytes: layer.bytes, blob: layer.blob)
   }
 
-  func publish(_ name: String, _ body: JSONValue) throws -> JSONValue {
-    try publish(name, body, zip: UploadedZip(body[at: "Content"], in: call.store))
-  }
-
-  private func publish(_ name: String, _ body: JSONValue, zip: UploadedZip) throws -> JSONValue {
+  func publish(_ name: String, _ body: JSONValue, zip: UploadedZip) throws -> LayerRecord.Version {
     call.operation = "PublishLayerVersion"
     guard name.isResourceName(length: 140, punctuation: "-_") else {
       throw FunctionSettings.invalid("A layer's name has letters, digits, - and _.")
@@ -54,21 +84,22 @@ struct LayerCalls {
     let (key, content): (String, JSONValue) = (LayerCalls.prefix + name, zip.members)
     try zip.store(in: call.store)
     return try call.change(key) { transaction in
-      var layer: JSONValue = try transaction.read(key) ?? ["name": .string(name)]
-      guard max(layer[at: "versions"].members.count, call.store.keys(prefix: LayerCalls.prefix).count) < LayerCalls.countMax else {
+      var layer: LayerRecord = try transaction.read(key, as: LayerRecord.self) ?? LayerRecord(name: name)
+      guard max(layer.versions.count, call.store.keys(prefix: LayerCalls.prefix).count) < LayerCalls.countMax else {
         throw ControlError(
           400, "CodeStorageExceededException", "There are at most \(LayerCalls.countMax) layers, with as many versions each.")
       }
-      let number: Int64 = (layer["published"]?.intValue ?? 0) + 1
+      let number: Int = layer.lastNumber + 1
       let version: JSONValue = body.picking(["Description", "CompatibleRuntimes", "CompatibleArchitectures", "LicenseInfo"]).merging([
         "Content": content, "LayerArn": .string(arn(name)), "LayerVersionArn": .string("\(arn(name)):\(number)"),
         "Version": JSONValue(number),
         "CreatedDate": settings.now,
       ])
-      layer[at: "published"] = JSONValue(number)
-      layer[at: "versions"][at: "\(number)"] = version
-      transaction.write(key, layer)
-      return version
+      let published: LayerRecord.Version = LayerRecord.Version(json: version)
+      layer.lastNumber = number
+      layer.versions[String(number)] = published
+      transaction.write(key, layer.json)
+      return published
     }
   }
 
@@ -78,23 +109,26 @@ struct LayerCalls {
     let parts: [String] = versionARN.split(separator: ":").suffix(2).map(String.init)
     guard parts.count == 2 else { return }
     try call.change(LayerCalls.prefix + parts[0]) { transaction in
-      guard var layer = try transaction.read(LayerCalls.prefix + parts[0]) else { return }
-      layer[at: "versions"][at: parts[1]] = .null
-      transaction.write(LayerCalls.prefix + parts[0], layer)
+      guard var layer = try transaction.read(LayerCalls.prefix + parts[0], as: LayerRecord.self) else { return }
+      layer.versions[parts[1]] = nil
+      transaction.write(LayerCalls.prefix + parts[0], layer.json)
     }
   }
 
   private func arn(_ name: String) -> String { "arn:aws:lambda:\(call.scope.region):\(call.scope.account):layer:\(name)" }
 
-  private static func version(_ arn: String, in store: RecordStore) throws -> JSONValue {
+  private static func version(_ arn: String, in store: RecordStore) throws -> LayerRecord.Version {
     let parts: [String] = arn.split(separator: ":").suffix(2).map(String.init)
-    guard parts.count == 2, let version = try store.read(prefix + parts[0])?[at: "versions"][parts[1]],
-      version[text: "LayerVersionArn"] == arn
+    guard parts.count == 2, let version = try store.read(prefix + parts[0], as: LayerRecord.self)?.versions[parts[1]], version.arn == arn
     else {
       throw ControlError.resourceNotFound("The resource you requested does not exist.")
     }
     return version
   }
 
-  private static func view(_ version: JSONValue) -> JSONValue { version.merging(["Content": version[at: "Content"].omitting(["blob"])]) }
+  private static func view(_ version: LayerRecord.Version) -> JSONValue {
+    var shown: LayerRecord.Version = version
+    shown.blob = nil
+    return shown.json
+  }
 }

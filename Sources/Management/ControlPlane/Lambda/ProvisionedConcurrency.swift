@@ -5,25 +5,19 @@ import Proxy
 import Runtime
 
 extension FunctionRecord {
-  /// The number of calls by version or alias.
-  var provisioned: JSONValue {
-    get { json[at: "provisioned"] }
-    set { json[at: "provisioned"] = newValue.unlessEmpty }
-  }
-
   /// The function's concurrency on one node, less what its other versions and aliases have provisioned.
   func provisionableCalls(for qualifier: String) -> Int {
-    let limit: Int = PackagedFunction(version: version(qualifier) ?? current, reserved: json[at: "reserved"]).definition.concurrentCallsMax
-    return max(provisioned.omitting([qualifier]).members.reduce(limit) { $0 - Int($1.value.intValue ?? 0) }, 0)
+    let limit: Int = PackagedFunction(version: version(qualifier) ?? current, reserved: reservedCalls).definition.concurrentCallsMax
+    return max(provisioned.filter { $0.name != qualifier }.reduce(limit) { $0 - $1.value }, 0)
   }
 
   /// The two versions of a weighted alias share its calls by weight, rounded up.
   func provision(_ function: inout CatalogFunction) {
-    for entry in provisioned.members {
+    for entry in provisioned {
       let alias: CatalogFunction.Alias = function.aliases[entry.name] ?? CatalogFunction.Alias(entry.name)
       for (number, share) in zip(alias.versions, [1 - alias.weight, alias.weight]) {
         guard let definition = function.versions[number]?.definition else { continue }
-        let processes: Double = Double(entry.value.intValue ?? 0) * min(max(share, 0), 1) / Double(definition.callsPerProcess)
+        let processes: Double = Double(entry.value) * min(max(share, 0), 1) / Double(definition.callsPerProcess)
         let total: Int = definition.concurrencyMin + Int(processes.rounded(.up))
         function.versions[number]?.definition.concurrencyMin = min(total, definition.concurrencyMax)
       }
@@ -49,42 +43,42 @@ struct ProvisionedConcurrencyCalls {
       return .control(view(count, of: qualifier))
     case "PUT": return .control(view(try put(qualifier), of: qualifier), status: 202)
     case "DELETE":
-      try target.change("DeleteProvisionedConcurrencyConfig") { $0.provisioned[at: qualifier] = .null }
+      try target.change("DeleteProvisionedConcurrencyConfig") { $0.provisioned[qualifier] = nil }
       return LocalResponse(status: 204)
     case _: throw LambdaService.unsupported(call)
     }
   }
 
-  private func put(_ qualifier: String) throws -> JSONValue {
+  private func put(_ qualifier: String) throws -> Int {
     let member: String = ProvisionedConcurrencyCalls.member
     guard let count = try target.call.jsonBody()[member]?.intValue, count >= 1 else {
       throw FunctionSettings.invalid("\(member) must be a whole number of at least 1.")
     }
     try target.change("PutProvisionedConcurrencyConfig") { record in
-      guard record.version(qualifier)?[text: "Version"] != FunctionRecord.latest else {
+      try record.version(qualifier)?.requireSharedProcesses(for: "Provisioned concurrency")
+      guard record.version(qualifier)?.number != FunctionRecord.latest else {
         throw FunctionSettings.invalid("Provisioned concurrency needs a published version, or an alias of one.")
       }
       let limit: Int = record.provisionableCalls(for: qualifier)
       guard count <= limit else {
         throw FunctionSettings.invalid("\(member) can be at most \(limit). Raise the function's reserved concurrency for more.")
       }
-      record.provisioned[at: qualifier] = JSONValue(count)
+      record.provisioned[qualifier] = Int(count)
     }
-    return JSONValue(count)
+    return Int(count)
   }
 
   private func list() throws -> LocalResponse {
     let record: FunctionRecord = try target.record()
-    let all: [JSONValue] = record.provisioned.members.map {
+    return try LambdaListing(call: target.call).page(
+      Array(record.provisioned), as: "ProvisionedConcurrencyConfigs", key: { "\(record.arn):\($0.name)" }
+    ) {
       view($0.value, of: $0.name).merging(["FunctionArn": .string("\(record.arn):\($0.name)")])
     }
-    return try LambdaListing(call: target.call).page(
-      all, as: "ProvisionedConcurrencyConfigs", key: { $0.string("FunctionArn") }, view: { $0 })
   }
 
-  private func view(_ requested: JSONValue, of qualifier: String) -> JSONValue {
+  private func view(_ wanted: Int, of qualifier: String) -> JSONValue {
     let (calls, failure): (Int, String?) = runner.warmCapacity(of: target.name, qualifier: qualifier)
-    let wanted: Int = Int(requested.intValue ?? 0)
     let counts: KeyValuePairs<String, Int> = ["Requested": wanted, "Allocated": min(calls, wanted), "Available": min(calls, wanted)]
     var view: JSONValue = .object(counts.map { JSONMember($0.key + ProvisionedConcurrencyCalls.member, JSONValue($0.value)) })
     view[text: "Status"] = failure != nil ? "FAILED" : calls < wanted ? "IN_PROGRESS" : "READY"

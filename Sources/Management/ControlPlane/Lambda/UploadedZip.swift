@@ -1,6 +1,24 @@
 // The zip file of a function or a layer, before it is stored.
 import Runtime
 
+/// A zip file in Base64, or an object in the cluster's S3 store.
+struct CodeLocation {
+  var zipFile: String?
+  var bucket: String?
+  var key: String?
+  var version: String?
+}
+
+extension CodeLocation {
+  /// Reads Lambda's form and SAM's.
+  init(json: JSONValue) {
+    zipFile = json[text: "ZipFile"]
+    bucket = json[text: "S3Bucket"] ?? json[text: "Bucket"]
+    key = json[text: "S3Key"] ?? json[text: "Key"]
+    version = json[at: "S3ObjectVersion"].or(json[at: "Version"]).unlessEmpty.stringValue
+  }
+}
+
 struct UploadedZip {
   static let unreadable: ControlError = FunctionSettings.invalid(
     "Could not unzip uploaded file. Please check your file, then try to upload again.")
@@ -13,16 +31,15 @@ struct UploadedZip {
     (self.bytes, digest) = (bytes, try bytes.digest())
   }
 
-  /// - Parameter source: has `ZipFile`, or `S3Bucket` and `S3Key`.
-  init(_ source: JSONValue, in store: RecordStore) throws {
-    if let text = source[text: "ZipFile"] {
+  init(_ source: CodeLocation, in store: RecordStore) throws {
+    if let text = source.zipFile {
       try self.init(MemoryBytes(Base64Text.decode(text) ?? []))
       return
     }
-    guard let bucket = source[text: "S3Bucket"], let key = source[text: "S3Key"] else {
+    guard let bucket = source.bucket, let key = source.key else {
       throw FunctionSettings.invalid("Give the code as ZipFile, or as S3Bucket and S3Key. Container images are not run here.")
     }
-    let version: String? = source[at: "S3ObjectVersion"].unlessEmpty.stringValue
+    let version: String? = source.version.flatMap { $0.isEmpty ? nil : $0 }
     guard let blob = try StoredObject(bucket: bucket, key: key).read(version: version, in: store)?[text: "blob"] else {
       let code: String = version == nil ? "NoSuchKey" : "NoSuchVersion"
       throw FunctionSettings.invalid("Error occurred while GetObject. S3 Error Code: \(code). Upload \(bucket)/\(key) to this endpoint.")

@@ -137,7 +137,8 @@ struct RecordWriteCheck {
     if old.isNull && reserved.functions.contains(name) {
       try require(GrantUse(.functions, name), to: "create the function \(name), whose name the configuration uses")
     }
-    let changed: [JSONMember] = new[at: "versions"].members.filter { old[at: "versions"][$0.name] != $0.value }
+    let before: FunctionRecord = FunctionRecord(json: old)
+    let changed: [NamedValues<FunctionVersion>.Entry] = FunctionRecord(json: new).versions.filter { before.versions[$0.name] != $0.value }
     for version in changed {
       guard let role = PackagedFunction(version: version.value).definition.role?.name else { continue }
       if isOperatorRole(role) || !deployer.isInScope(role) {
@@ -150,23 +151,27 @@ struct RecordWriteCheck {
   }
 
   private func trigger(from old: JSONValue, to new: JSONValue) throws -> Bool {
-    func destinations(_ record: JSONValue) -> Set<String> { Set(AsyncSettings(json: record[at: "async"])?.destinations ?? []) }
-    for arn in destinations(new).subtracting(old["function"] == new["function"] ? destinations(old) : []) {
-      let name: String = new.string("function")
+    let before: TriggerRecord = TriggerRecord(json: old)
+    let after: TriggerRecord = TriggerRecord(json: new)
+    let name: String = after.function
+    func destinations(_ record: TriggerRecord) -> Set<String> { Set(AsyncSettings(json: record.asyncSettings)?.destinations ?? []) }
+    for arn in destinations(after).subtracting(before.function == name ? destinations(before) : []) {
       try TriggerRecord.requireAuthor(deployer, of: FunctionRecord(name, in: transaction), named: name)
       if let other = FunctionReference(arn) { try recordGuard.requireAccess(to: FunctionRecord.prefix + other.name) }
     }
-    let parts: [String] = ["function", "mapping", "notification"] + (new.isTrue("enabled") ? ["enabled"] : [])
-    guard new["mapping"] != nil || new["notification"] != nil, old.picking(parts) != new.picking(parts) else { return false }
-    let name: String = new.string("function")
+    let hasSource: Bool = !after.mapping.isNull || !after.notification.isNull
+    let isRedirected: Bool = before.function != name || before.mapping != after.mapping || before.notification != after.notification
+    guard hasSource, isRedirected || after.isEnabled && !before.isEnabled else { return false }
     try TriggerRecord.requireAuthor(deployer, of: FunctionRecord(name, in: transaction), named: name)
     return true
   }
 
   private func role(_ name: String, from old: JSONValue, to new: JSONValue) throws -> Bool {
-    let isWider: Bool =
-      old.isNull || ["inline", "managed"].contains { kind in new[at: kind].members.contains { old[at: kind][$0.name] != $0.value } }
-      || !Set(new[at: "attached"].strings).isSubset(of: old[at: "attached"].strings)
+    let before: RoleRecord = RoleRecord(json: old)
+    let after: RoleRecord = RoleRecord(json: new)
+    let hasNewDocument: Bool =
+      after.inline.contains { before.inline[$0.name] != $0.value } || after.managed.contains { before.managed[$0.name] != $0.value }
+    let isWider: Bool = old.isNull || hasNewDocument || !Set(after.attached).isSubset(of: before.attached)
     if isWider && isOperatorRole(name) { try require(GrantUse(.roles, name), to: "change the operator's role \(name)") }
     return isWider
   }

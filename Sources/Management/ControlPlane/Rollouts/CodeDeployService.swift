@@ -26,7 +26,7 @@ public struct CodeDeployService: ControlService {
   static func cancelUpdate(of stack: StackRecord, _ call: ControlCall) throws -> JSONValue {
     call.auditedResource = stack.key
     let records: [JSONValue] = try call.store.readAll(prefix: RolloutRecord.prefix(ofStack: stack.name))
-    guard stack.status == "UPDATE_IN_PROGRESS", !records.isEmpty else {
+    guard stack.status == .updateInProgress, !records.isEmpty else {
       throw ControlError.validation("CancelUpdateStack can be called only while an update rolls out a function.")
     }
     for json in records { try RolloutRecord(json: json).change(in: call.store) { try $0.stop("the update was cancelled") } }
@@ -42,8 +42,7 @@ public struct CodeDeployService: ControlService {
   }
 
   private func report(to record: RolloutRecord, _ body: JSONValue, _ call: ControlCall) throws -> JSONValue {
-    let status: String = body.string("status")
-    guard status == "Succeeded" || status == "Failed" else {
+    guard let status = RolloutRecord.HookStatus(rawValue: body.string("status")) else {
       throw ControlError(400, "InvalidLifecycleEventHookExecutionStatusException", "The status must be Succeeded or Failed.")
     }
     try record.change(in: call.store) { current in
@@ -62,6 +61,6 @@ public struct CodeDeployService: ControlService {
 extension RolloutRecord {
   fileprivate mutating func stop(_ reason: String) throws {
     if isClosed { throw ControlError(400, "DeploymentAlreadyCompletedException", "The deployment \(id) has ended.") }
-    failure = reason
+    fail(reason)
   }
 }

@@ -10,6 +10,20 @@ struct DeploymentPreference {
     case shift(percent: Int, seconds: Int)
   }
 
+  private struct Input {
+    let type: String
+    let enabled: String?
+    let hooks: JSONValue
+    let alarms: JSONValue
+
+    init(json: JSONValue) {
+      type = json.string("Type")
+      enabled = json[at: "Enabled"].scalarText
+      hooks = json[at: "Hooks"]
+      alarms = json[at: "Alarms"]
+    }
+  }
+
   static let alarmType: String = "AWS::CloudWatch::Alarm"
   private static let keys: [String] = ["Type", "Enabled", "Hooks", "Alarms", "Role", "TriggerConfigurations", "PassthroughCondition"]
 
@@ -29,23 +43,24 @@ struct DeploymentPreference {
       guard let unknown = map.members.first(where: { !keys.contains($0.name) }) else { return }
       throw invalid("\(path) has no property \(Shown.text(unknown.name)); it has \(keys.joined(separator: ", "))")
     }
-    let given: JSONValue = function.properties[at: "DeploymentPreference"]
-    guard !given.unlessEmpty.isNull, given[at: "Enabled"].scalarText?.lowercased() != "false" else { return nil }
+    let given: JSONValue = function.asFunction.deploymentPreference
+    let input: Input = Input(json: given)
+    guard !given.unlessEmpty.isNull, input.enabled?.lowercased() != "false" else { return nil }
     try check(given, "", keys: DeploymentPreference.keys)
-    try check(given[at: "Hooks"], ".Hooks", keys: ["PreTraffic", "PostTraffic"])
-    guard let alias = function.properties[text: "AutoPublishAlias"] else { throw invalid(" needs AutoPublishAlias") }
-    guard let schedule = TrafficSchedule(type: given.string("Type")) else {
+    try check(input.hooks, ".Hooks", keys: ["PreTraffic", "PostTraffic"])
+    guard let alias = function.asFunction.automaticAlias else { throw invalid(" needs AutoPublishAlias") }
+    guard let schedule = TrafficSchedule(type: input.type) else {
       throw invalid(".Type must be AllAtOnce or have the form Canary10Percent5Minutes or Linear10PercentEvery1Minute, within two days")
     }
     func hook(_ name: String) throws -> [Step] {
-      if given[at: "Hooks"][at: name].isNull { return [] }
-      guard let reference = FunctionReference(given[at: "Hooks"].string(name)) else { throw invalid(".Hooks.\(name) must name a function") }
+      if input.hooks[at: name].isNull { return [] }
+      guard let reference = FunctionReference(input.hooks.string(name)) else { throw invalid(".Hooks.\(name) must name a function") }
       return [.hook(name: name, reference)]
     }
     let shifts: [Step] = schedule.percents.map { .shift(percent: $0, seconds: $0 == 100 ? 0 : schedule.seconds) }
     (self.alias, steps) = (alias, try hook("PreTraffic") + shifts + hook("PostTraffic"))
-    guard given[at: "Alarms"].isNull || given[at: "Alarms"].arrayValue != nil else { throw invalid(".Alarms must be a list") }
-    for name in given[at: "Alarms"].elements.map({ $0.stringValue ?? $0.text() }) {
+    guard input.alarms.isNull || input.alarms.arrayValue != nil else { throw invalid(".Alarms must be a list") }
+    for name in input.alarms.elements.map({ $0.stringValue ?? $0.text() }) {
       let resource: StackPlan.Resource? = plan.resources.first { $0.type == DeploymentPreference.alarmType && $0.physicalID == name }
       let alarm: ErrorAlarm? = resource.flatMap { ErrorAlarm(name: name, properties: $0.properties) }
       if let alarm, [nil, function.physicalID].contains(alarm.function) { alarms.append(alarm) } else { otherAlarms.append(name) }

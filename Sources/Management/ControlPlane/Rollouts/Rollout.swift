@@ -73,7 +73,7 @@ final class Rollout {
     operation.current = resource
     try change { $0.isClosed = true }
     if let failure = record.failure { try fail(failure) }
-    try report("the alias points to version \(record.newVersion)", status: "UPDATE_COMPLETE")
+    try report("the alias points to version \(record.newVersion)", status: .updateComplete)
   }
 
   private func checkErrors(_ latest: [String: CallCount]) throws {
@@ -94,12 +94,12 @@ final class Rollout {
   private func runHook(_ name: String, _ function: FunctionReference, outcome: FunctionEvent?) throws {
     let subject: String = "the \(name) hook \(function.name)"
     if let status = record.hookStatus {
-      if status != "Succeeded" { try fail("\(subject) reported \(status)") }
+      if status != .succeeded { try fail("\(subject) reported \(status.rawValue)") }
       hook = nil
       return try change { $0.endStep() }
     }
     if let began = record.began, now - began > Rollout.hookMilliseconds { try fail("\(subject) did not report within an hour") }
-    if record.hasHookReturned { return }
+    if record.hasHookReturned == true { return }
     switch outcome {
     case .completed(let result)? where !result.isFunctionError:
       try change { $0.hasHookReturned = true }
@@ -122,7 +122,7 @@ final class Rollout {
   private func fail(_ reason: String) throws -> Never {
     // A node that stops kills its functions, which is no fault of the new version.
     try RolloutProvisioner.requireStaying(operation)
-    try change { $0.failure = reason }
+    try change { $0.fail(reason) }
     try route(percent: 0)
     throw ControlError.validation("The DeploymentPreference rolls back to version \(record.oldVersion): \(reason).")
   }
@@ -143,7 +143,7 @@ final class Rollout {
     }
   }
 
-  private func report(_ text: String, status: String = "UPDATE_IN_PROGRESS") throws {
+  private func report(_ text: String, status: ResourceStatus = .updateInProgress) throws {
     operation.stack.addEvent(
       resource.logicalID + "Alias" + preference.alias, type: "AWS::Lambda::Alias", physicalID: "\(record.function):\(preference.alias)",
       status: status, reason: "Deployment \(id): \(text)")

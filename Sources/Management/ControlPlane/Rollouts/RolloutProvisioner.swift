@@ -14,12 +14,12 @@ struct RolloutProvisioner: ResourceProvisioner {
 
   /// No other server has the metrics of these functions.
   static func provides(_ type: String, properties: JSONValue, _ context: StackContext) -> Bool {
-    type == DeploymentPreference.alarmType && properties[text: "Namespace"] == "AWS/Lambda"
+    type == DeploymentPreference.alarmType && AlarmProperties(json: properties).isOnFunctions
   }
 
   static func values(of entry: StackOutline.Entry, _ context: StackContext) -> [String: String] {
     let (id, scope): (String, AccountScope) = (entry.logicalID, context.call.scope)
-    let name: String = entry.properties[text: "AlarmName"] ?? "\(context.stack.name)-\(id)"
+    let name: String = AlarmProperties(json: entry.properties).name ?? "\(context.stack.name)-\(id)"
     return [id: name, id + ".Arn": "arn:aws:cloudwatch:\(scope.region):\(scope.account):alarm:\(name)"]
   }
 
@@ -54,7 +54,7 @@ struct RolloutProvisioner: ResourceProvisioner {
             + "it rolls back if more than \(CallCount.defaultPercentMax)% of the calls fail")
       }
     }
-    for alarm in plan.resources(ofType: DeploymentPreference.alarmType) where alarm.properties[text: "Namespace"] == "AWS/Lambda" {
+    for alarm in plan.resources(ofType: DeploymentPreference.alarmType) where AlarmProperties(json: alarm.properties).isOnFunctions {
       operation.current = alarm
       if !evaluated.contains(alarm.physicalID) {
         operation.warn("the alarm is only recorded, because no DeploymentPreference evaluates it")
@@ -99,7 +99,7 @@ struct RolloutProvisioner: ResourceProvisioner {
     if let stored = try store.read(key) { return RolloutRecord(json: stored) }
     let versions: VersionProvisioner = VersionProvisioner(operation: operation)
     guard versions.hasNewVersion(function), let new = versions.number(of: function),
-      let old = try FunctionRecord(name, in: operation.client.call.store)?.version(alias)?[text: "Version"], old != new
+      let old = try FunctionRecord(name, in: operation.client.call.store)?.version(alias)?.number, old != new
     else { return nil }
     let record: RolloutRecord = RolloutRecord(stack: operation.stack.name, function: name, from: old, to: new)
     try store.change(key) { $0.write(key, record.json) }

@@ -2,68 +2,85 @@
 import APIModel
 import Runtime
 
-struct RolloutRecord {
+struct RolloutRecord: JSONRecord {
+  enum HookStatus: String, JSONMemberValue {
+    case succeeded = "Succeeded"
+    case failed = "Failed"
+  }
+
   static let prefix: String = "rollout/"
 
-  private(set) var json: JSONValue
+  /// CodeDeploy's deployment id.
+  var id: String = ""
+  var stack: String = ""
+  var function: String = ""
+  var oldVersion: String = ""
+  var newVersion: String = ""
+  /// An index into the steps of the `DeploymentPreference`.
+  var step: Int = 0
+  /// When the step began, in milliseconds since 1970. Nil until it has.
+  var began: Int64?
+  /// The id with which the step's hook reports.
+  var hookID: String?
+  var hookStatus: HookStatus?
+  var hasHookReturned: Bool?
+  /// Whether it is too late to stop the rollout.
+  var isClosed: Bool = false
+  /// Why the rollout has to be rolled back.
+  var failure: String?
+  /// The new version's calls, by the id of each node's counter.
+  var counts: [String: CallCount] = [:]
+  var source: JSONSource = JSONSource()
 
-  init(json: JSONValue) { self.json = json }
+  mutating func members(_ map: inout MemberMap) {
+    map("id", &id)
+    map("stack", &stack)
+    map("function", &function)
+    map("from", &oldVersion)
+    map("to", &newVersion)
+    map("step", &step)
+    map("began", &began)
+    map("hook_id", &hookID)
+    map("hook_status", &hookStatus)
+    map("hook_returned", &hasHookReturned)
+    map("closed", &isClosed)
+    map("failure", &failure)
+    map("counts", &counts)
+  }
+}
 
+extension CallCount: JSONMemberValue {
+  static func decoded(from json: JSONValue) -> CallCount? { CallCount(json: json) }
+}
+
+extension RolloutRecord {
   init(stack: String, function: String, from old: String, to new: String) {
-    let id: String = "d-" + ControlCall.randomID(9).uppercased()
-    json = ["id": .string(id), "stack": .string(stack), "function": .string(function), "from": .string(old), "to": .string(new)]
+    self.init(json: [:])
+    id = "d-" + ControlCall.randomID(9).uppercased()
+    self.stack = stack
+    self.function = function
+    oldVersion = old
+    newVersion = new
   }
 
   static func prefix(ofStack name: String) -> String { "\(prefix)\(name)/" }
 
-  /// CodeDeploy's deployment id.
-  var id: String { json.string("id") }
-  var function: String { json.string("function") }
-  var key: String { RolloutRecord.prefix(ofStack: json.string("stack")) + function }
-  var oldVersion: String { json.string("from") }
-  var newVersion: String { json.string("to") }
-  /// An index into the steps of the `DeploymentPreference`.
-  var step: Int { Int(json["step"]?.intValue ?? 0) }
-  /// When the step began, in milliseconds since 1970. Nil until it has.
-  var began: Int64? { json["began"]?.intValue }
-  /// The id with which the step's hook reports.
-  var hookID: String? { json[text: "hook_id"] }
+  var key: String { RolloutRecord.prefix(ofStack: stack) + function }
 
-  /// `Succeeded` or `Failed`.
-  var hookStatus: String? {
-    get { json[text: "hook_status"] }
-    set { json[text: "hook_status"] = newValue }
-  }
-
-  var hasHookReturned: Bool {
-    get { json.isTrue("hook_returned") }
-    set { json[at: "hook_returned"] = .bool(newValue) }
-  }
-
-  /// Whether it is too late to stop the rollout.
-  var isClosed: Bool {
-    get { json.isTrue("closed") }
-    set { json[at: "closed"] = .bool(newValue) }
-  }
-
-  /// Why the rollout has to be rolled back. The first reason stays.
-  var failure: String? {
-    get { json[text: "failure"] }
-    set { json[text: "failure"] = failure ?? newValue }
-  }
-
-  /// The new version's calls, by the id of each node's counter.
-  var counts: [String: CallCount] {
-    get { Dictionary(json[at: "counts"].members.map { ($0.name, CallCount(json: $0.value)) }) { $1 } }
-    set { json[at: "counts"] = .object(newValue.sorted { $0.key < $1.key }.map { JSONMember($0.key, $0.value.json) }) }
-  }
+  /// The first reason stays.
+  mutating func fail(_ reason: String) { failure = failure ?? reason }
 
   mutating func beginStep(atMilliseconds now: Int64, hookID: String? = nil) {
-    (json[at: "began"], json[text: "hook_id"]) = (JSONValue(now), hookID)
+    began = now
+    self.hookID = hookID
   }
 
   mutating func endStep() {
-    json = json.omitting(["began", "hook_id", "hook_status", "hook_returned"]).merging(["step": JSONValue(step + 1)])
+    step += 1
+    began = nil
+    hookID = nil
+    hookStatus = nil
+    hasHookReturned = nil
   }
 
   /// Changes the record as it is stored now, and returns the result.

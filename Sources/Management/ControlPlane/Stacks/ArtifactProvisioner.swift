@@ -16,7 +16,7 @@ struct ArtifactProvisioner: ResourceProvisioner {
 
   /// The CDK's bootstrap stack can have any name, but its CLI needs these two outputs.
   static func isArtifactStack(_ name: String, _ template: JSONValue) -> Bool {
-    name == samStack || ["BootstrapVersion", "BucketName"].allSatisfy { template[at: "Outputs"][$0] != nil }
+    name == samStack || ["BootstrapVersion", "BucketName"].allSatisfy { TemplateSections(json: template).outputs[$0] != nil }
   }
 
   static func provides(_ type: String, properties: JSONValue, _ context: StackContext) -> Bool {

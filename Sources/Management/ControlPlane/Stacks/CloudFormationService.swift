@@ -1,4 +1,5 @@
 // CloudFormation: the calls on stacks. An operation is checked in the call and then carried out in the background.
+import APIModel
 import Proxy
 import Runtime
 
@@ -41,8 +42,8 @@ struct StackCalls {
       try begin(request, on: stack)
       return ["StackId": .string(stack.id)]
     case "DeleteStack":
-      if let stack = try StackRecord(query.required("StackName"), in: call.store), stack.status != "DELETE_IN_PROGRESS" {
-        if stack.json[CompanionState.member] != nil, call.deployer.companion == nil { throw call.deployer.companionRefusal }
+      if let stack = try StackRecord(query.required("StackName"), in: call.store), stack.status != .deleteInProgress {
+        if stack.companion != nil, call.deployer.companion == nil { throw call.deployer.companionRefusal }
         try exports.requireChangeable(stack, to: nil)
         try begin(nil, on: stack)
       }
@@ -52,12 +53,12 @@ struct StackCalls {
     case "DescribeStacks": return ["Stacks": .array(try (query["StackName"] == nil ? all() : [stack()]).map(\.view))]
     case "ListStacks":
       let statuses: [String] = query.strings("StackStatusFilter")
-      return ["StackSummaries": .array(try all().filter { statuses.isEmpty || statuses.contains($0.status) }.map(\.view))]
+      return ["StackSummaries": .array(try all().filter { statuses.isEmpty || statuses.contains($0.status.rawValue) }.map(\.view))]
     case "DescribeStackEvents":
       let name: String = try query.required("StackName")
       // The CDK matches the text of this error.
       guard let stack = try StackRecord(name, in: call.store) else { throw ControlError.validation("Stack [\(name)] does not exist") }
-      return ["StackEvents": .array(stack.json[at: "events"].elements.map(stack.json.picking(["StackId", "StackName"]).merging))]
+      return ["StackEvents": .array(stack.events.map(stack.identity.merging))]
     case "DescribeStackResources": return ["StackResources": .array(try resources(of: owner()))]
     case "ListStackResources": return ["StackResourceSummaries": .array(try resources(of: stack()))]
     case "DescribeStackResource":
@@ -110,31 +111,31 @@ struct StackCalls {
 
   /// The changes to resources, or nil if nothing at all would change. Throws if the template cannot be deployed.
   func changes(_ request: StackRequest, to stack: StackRecord) throws -> [JSONValue]? {
-    try StackCalls.requireUpdatable(stack)
+    guard stack.status.after(.deploy) != nil else { throw stack.stateRefusal }
     let plan = try StackPlan(request, template: request.document(environment), for: stack, environment, call)
     try plan.requireDeployable()
     try exports.requireChangeable(stack, to: plan)
     let (retained, retaining): (StackRetention, StackRetention) = (try StackRetention(of: stack, client), StackRetention(plan))
-    let stored: JSONValue = stack.json[at: "resources"]
-    func change(_ action: String, _ id: String, _ type: JSONValue) -> JSONValue {
+    let stored: NamedValues<StackResource> = stack.resources
+    func change(_ action: String, _ id: String, _ type: String) -> JSONValue {
       let details: JSONValue = [
-        "Action": .string(action), "LogicalResourceId": .string(id), "ResourceType": type,
+        "Action": .string(action), "LogicalResourceId": .string(id), "ResourceType": .string(type),
         "Replacement": action == "Modify" ? "False" : .null,
       ]
-      return ["Type": "Resource", "ResourceChange": details.merging(stored[at: id].picking(["PhysicalResourceId"]))]
+      return ["Type": "Resource", "ResourceChange": details.merging(["PhysicalResourceId": (stored[id]?.physicalID).json])]
     }
     var changes: [JSONValue] = plan.resources.filter {
-      stored[at: $0.logicalID][text: "fingerprint"] != plan.fingerprint($0) || !retained.hasSamePolicies(as: retaining, for: $0.logicalID)
+      stored[$0.logicalID]?.fingerprint != plan.fingerprint($0) || !retained.hasSamePolicies(as: retaining, for: $0.logicalID)
     }.map {
-      change(stored[$0.logicalID] == nil ? "Add" : "Modify", $0.logicalID, .string($0.type))
+      change(stored[$0.logicalID] == nil ? "Add" : "Modify", $0.logicalID, $0.type)
     }
     let kept: Set<String> = Set(plan.resources.map(\.logicalID))
-    changes += stored.members.filter { !kept.contains($0.name) }.map { change("Remove", $0.name, $0.value[at: "ResourceType"]) }
+    changes += stored.filter { !kept.contains($0.name) }.map { change("Remove", $0.name, $0.value.type) }
     let before: StackRequest? = try applied(to: stack)
     let isSame: Bool =
-      plan.outputs(call.scope) == stack.json[at: "Outputs"] && plan.exports(call.scope) == stack.exports && before?.tags == request.tags
+      plan.outputs(call.scope) == stack.outputs && plan.exports(call.scope) == stack.exports && before?.tags == request.tags
       && before?.parameters == request.parameters
-    return changes.isEmpty && isSame && !stack.status.hasSuffix("_FAILED") ? nil : changes
+    return changes.isEmpty && isSame && !stack.status.hasFailed ? nil : changes
   }
 
   /// Marks the stack as busy and starts the operation.
@@ -143,23 +144,22 @@ struct StackCalls {
   ///   - request: nil deletes the stack.
   ///   - also: runs in the same transaction.
   func begin(_ request: StackRequest?, on seen: StackRecord, also: (RecordTransaction) throws -> Void = { _ in }) throws {
-    let shown: JSONValue = seen.isInReview ? try request?.view(environment) ?? [:] : [:]
+    let shown: JSONValue = seen.isInReview ? try request?.view(environment) ?? JSONValue.null : JSONValue.null
+    let event: StackStatus.Event = request == nil ? .delete : .deploy
     try call.change(seen.key) { transaction in
       var stack: StackRecord = try StackRecord(seen.name, in: transaction) ?? seen
-      guard stack.id == seen.id, stack.json["last_event"] == seen.json["last_event"], !stack.isBusy else {
-        throw ControlError.validation("Stack:\(stack.id) is in \(stack.status) state and can not be updated.")
+      guard stack.id == seen.id, stack.lastEventMilliseconds == seen.lastEventMilliseconds, stack.status.after(event) != nil else {
+        throw stack.stateRefusal
       }
-      if request == nil, stack.json.isTrue(StackCalls.protection) {
+      if request == nil, stack.isProtected {
         throw ControlError.validation("Stack [\(stack.name)] cannot be deleted while TerminationProtection is enabled")
       }
-      if query.action == "CreateStack", query[StackCalls.protection] == "true" { stack.json[at: StackCalls.protection] = true }
-      if request == nil { stack.steps[at: "retained"] = JSONValue(strings: try retainedResources(of: stack)) }
-      if !stack.isInReview { stack.json[text: "LastUpdatedTime"] = call.time.rfc3339 }
-      stack.json = stack.json.merging(shown)
-      // After an operation that stopped halfway, the fingerprints do not tell what is deployed.
-      if stack.status.hasSuffix("_FAILED") { stack.json[at: "is_uncertain"] = true }
-      stack.setStatus((request == nil ? "DELETE" : stack.isInReview ? "CREATE" : "UPDATE") + "_IN_PROGRESS", reason: "User Initiated")
-      stack.attempts = 0
+      if query.action == "CreateStack", query[StackCalls.protection] == "true" { stack.isProtected = true }
+      stack.steps = StackSteps(retained: request == nil ? try retainedResources(of: stack) : [], attempts: 0)
+      if !stack.isInReview { stack.updateTime = call.time.rfc3339 }
+      if !shown.isNull { stack.show(shown) }
+      if stack.status.hasFailed { stack.isUncertain = true }
+      stack.advance(event, reason: "User Initiated")
       try also(transaction)
       transaction.write(stack.key, stack.json)
       transaction.write(StackOrder.prefix + stack.name, StackOrder(request, on: stack, call).json)
@@ -169,7 +169,7 @@ struct StackCalls {
 
   private func retainedResources(of stack: StackRecord) throws -> [String] {
     let names: [String] = query.strings("RetainResources")
-    guard names.isEmpty || stack.status == "DELETE_FAILED", names.allSatisfy({ stack.json[at: "resources"][$0] != nil }) else {
+    guard names.isEmpty || stack.status == .deleteFailed, names.allSatisfy({ stack.resources[$0] != nil }) else {
       throw ControlError.validation(
         "RetainResources takes logical ids of the stack, and only when the stack is in the DELETE_FAILED state.")
     }
@@ -183,18 +183,13 @@ struct StackCalls {
       throw ControlError.validation("\(StackCalls.protection) must be true or false.")
     }
     try call.change(seen.key) { transaction in
-      guard var stack = try StackRecord(seen.id, in: transaction), !stack.isBusy else {
+      guard var stack = try StackRecord(seen.id, in: transaction), !stack.status.isBusy else {
         throw ControlError.validation("Termination protection cannot be changed during an operation on the stack \(seen.name).")
       }
-      stack.json[at: StackCalls.protection] = .bool(isOn)
+      stack.isProtected = isOn
       transaction.write(stack.key, stack.json)
     }
     return ["StackId": .string(seen.id)]
-  }
-
-  private static func requireUpdatable(_ stack: StackRecord) throws {
-    guard stack.isBusy || stack.status.hasPrefix("ROLLBACK") || stack.status.hasPrefix("DELETE") else { return }
-    throw ControlError.validation("Stack:\(stack.id) is in \(stack.status) state and can not be updated.")
   }
 
   private func all() throws -> [StackRecord] {
@@ -208,16 +203,16 @@ struct StackCalls {
     guard let id = query["PhysicalResourceId"] else { return try stack() }
     guard query["StackName"] == nil else { throw ControlError.validation("Specify StackName or PhysicalResourceId, but not both.") }
     let found: StackRecord? = try all().first { (stack: StackRecord) -> Bool in
-      stack.json[at: "resources"].members.contains { $0.value[text: "PhysicalResourceId"] == id }
+      stack.resources.contains { $0.value.physicalID == id }
     }
     guard let found else { throw ControlError.validation("Stack for \(Shown.text(id)) does not exist") }
     return found
   }
 
   private func resources(of stack: StackRecord) -> [JSONValue] {
-    stack.json[at: "resources"].members.filter { [nil, $0.name].contains(query["LogicalResourceId"]) }.map {
-      $0.value.omitting(["fingerprint"]).merging(stack.json.picking(["StackId", "StackName"])).merging([
-        "LastUpdatedTimestamp": $0.value[at: "Timestamp"]
+    stack.resources.filter { [nil, $0.name].contains(query["LogicalResourceId"]) }.map {
+      $0.value.json.omitting(["fingerprint"]).merging(stack.identity).merging([
+        "LastUpdatedTimestamp": .string($0.value.time)
       ])
     }
   }
@@ -225,15 +220,13 @@ struct StackCalls {
   private func summary() throws -> JSONValue {
     let request: StackRequest? =
       query["StackName"] == nil ? try StackRequest(query, previous: nil, store: call.store) : try applied(to: stack())
-    let root: JSONValue = try request?.document(environment).root ?? [:]
-    let parameters: [JSONValue] = root[at: "Parameters"].members.map { parameter in
-      var shown: JSONValue = ["ParameterKey": .string(parameter.name), "ParameterType": parameter.value[at: "Type"]]
-      shown[at: "NoEcho"] = .bool(parameter.value[at: "NoEcho"].scalarText == "true")
-      (shown[text: "DefaultValue"], shown[text: "Description"]) = (
-        parameter.value[at: "Default"].scalarText, parameter.value[text: "Description"]
-      )
-      return shown
+    let sections: TemplateSections = TemplateSections(json: try request?.document(environment).root ?? [:])
+    let parameters: [JSONValue] = sections.parameters.map { name, parameter in
+      [
+        "ParameterKey": .string(name), "ParameterType": parameter.type.json, "NoEcho": .bool(parameter.isSecret),
+        "DefaultValue": parameter.defaultValue.json, "Description": parameter.description.json,
+      ]
     }
-    return ["Parameters": .array(parameters), "Description": root[text: "Description"].map(JSONValue.string) ?? .null]
+    return ["Parameters": .array(parameters), "Description": sections.description.json]
   }
 }

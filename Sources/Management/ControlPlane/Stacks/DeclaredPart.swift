@@ -5,6 +5,7 @@ import Runtime
 
 /// A version, an alias, a URL or a statement of the function's policy.
 struct DeclaredPart {
+  enum Kind: String { case aliases, versions, urls, statements }
   let name: String
   /// Whether it stays after it has left the template.
   let isRetained: Bool
@@ -16,27 +17,27 @@ struct DeclaredPart {
 }
 
 extension FunctionRecord {
-  func declared(_ kind: String) -> [String] { json[at: "declared"][at: kind].strings }
+  func declared(_ kind: DeclaredPart.Kind) -> [String] { declaredParts[kind.rawValue] ?? [] }
 
   /// - Returns: the names of the parts that have left the template and are to be removed.
-  mutating func declare(_ parts: [DeclaredPart], as kind: String) -> Set<String> {
+  mutating func declare(_ parts: [DeclaredPart], as kind: DeclaredPart.Kind) -> Set<String> {
     let gone: Set<String> = Set(declared(kind)).subtracting(parts.map(\.name))
     let removable: Set<String> = Set(parts.map(\.name)).subtracting(parts.filter(\.isRetained).map(\.name))
-    json[at: "declared"][at: kind] = JSONValue(strings: removable.sorted()).unlessEmpty
+    declaredParts[kind.rawValue] = removable.isEmpty ? nil : removable.sorted()
     return gone
   }
 
   mutating func declare(aliases: [DeclaredPart], versions: [DeclaredPart]) {
-    for name in declare(aliases, as: "aliases") { remove(qualifier: name) }
-    for number in declare(versions, as: "versions") where !aliasedVersions.contains(number) { remove(qualifier: number) }
+    for name in declare(aliases, as: .aliases) { remove(qualifier: name) }
+    for number in declare(versions, as: .versions) where !aliasedVersions.contains(number) { remove(qualifier: number) }
   }
 
-  mutating func declare(urls: [DeclaredPart]) { for slot in declare(urls, as: "urls") { json[at: "urls"][at: slot] = .null } }
+  mutating func declare(urls: [DeclaredPart]) { for slot in declare(urls, as: .urls) { self.urls[slot] = nil } }
 
   mutating func declare(statements: [DeclaredPart]) throws {
-    let revoked: Set<String> = declare(statements, as: "statements")
-    for policy in json[at: "policies"].members where !revoked.isEmpty {
-      try setPolicy(of: policy.name, policy.value.elements.filter { !revoked.contains("\(policy.name) \($0.string("Sid"))") })
+    let revoked: Set<String> = declare(statements, as: .statements)
+    for policy in policies where !revoked.isEmpty {
+      try setPolicy(of: policy.name, policy.value.filter { !revoked.contains("\(policy.name) \($0.id)") })
     }
   }
 }
@@ -51,7 +52,7 @@ extension StackOperation {
         try client.call.store.read(resource.name) != nil
       else { continue }
       try change(function: String(resource.name.dropFirst(FunctionRecord.prefix.count))) { record in
-        let kept: [String] = record.declared("statements").filter {
+        let kept: [String] = record.declared(.statements).filter {
           retention.keeps(DeclaredPart.permissionID(ofStatement: $0), next: next)
         }
         try record.declare(statements: kept.map { DeclaredPart($0, isRetained: true) })

@@ -8,7 +8,7 @@ struct FunctionProvisioner {
   struct Checked {
     let resource: StackPlan.Resource
     let name: String
-    let version: JSONValue
+    let version: FunctionVersion
   }
 
   /// How many functions can follow each other in naming the version of the previous one.
@@ -23,15 +23,16 @@ struct FunctionProvisioner {
     for layer in plan.resources(ofType: "AWS::Lambda::LayerVersion") {
       operation.current = layer
       let id: String = layer.logicalID
-      if operation.hasChanged(layer, in: plan), !operation.stack.steps[at: "layers"].isTrue(id) {
-        let content: JSONValue = try source(layer.properties[at: "ContentUri"].or(layer.properties[at: "Content"]))
-        let name: String = layer.properties[text: "LayerName"] ?? layer.logicalID.replacing(".", with: "-")
+      if operation.hasChanged(layer, in: plan), operation.stack.steps?.publishedLayers[id] != true {
+        let properties: LayerProperties = LayerProperties(json: layer.properties)
+        let content: CodeLocation = try source(properties.content)
+        let name: String = properties.name ?? layer.logicalID.replacing(".", with: "-")
         try operation.journal.create(under: LayerCalls.prefix) {
-          _ = try LayerCalls(call: call).publish(name, layer.properties.merging(["Content": content]))
+          _ = try LayerCalls(call: call).publish(name, layer.properties, zip: UploadedZip(content, in: call.store))
         } note: { stack, record in
-          let arn: String = record[at: "versions"][at: "\(record["published"]?.intValue ?? 0)"].string("LayerVersionArn")
+          let arn: String = LayerRecord(json: record).versions.last?.value.arn ?? ""
           for key in [id, id + ".LayerVersionArn"] { stack.values[key] = arn }
-          stack.steps[at: "layers"][at: id] = true
+          stack.steps?.publishedLayers[id] = true
           stack.add(OwnedResource(.layerVersion, arn))
         }
       }
@@ -61,7 +62,7 @@ struct FunctionProvisioner {
       guard let definition = plan.function(resource)?.definition else { return nil }
       _ = try FunctionCallTarget(definition.name, call)
       let changes: JSONValue = try settings.changes(request(definition, resource)).merging(settings.code(code(of: definition)))
-      let version: JSONValue = settings.apply(changes, to: settings.defaults(name: definition.name))
+      let version: FunctionVersion = settings.apply(changes, to: settings.defaults(name: definition.name))
       try operation.client.environment.lambda.check(version)
       return Checked(resource: resource, name: definition.name, version: version)
     }
@@ -84,10 +85,10 @@ struct FunctionProvisioner {
     operation.current = function.resource
     var record = FunctionRecord(json: stored ?? [:])
     let incidental: [String] = ["LastModified", "RevisionId"]
-    if record.current.omitting(incidental) != function.version.omitting(incidental) { record.current = function.version }
-    let reserved: Int? = function.resource.properties[at: "ReservedConcurrentExecutions"].scalarText.flatMap { Int($0) }
+    if record.current.json.omitting(incidental) != function.version.json.omitting(incidental) { record.current = function.version }
+    let reserved: Int? = function.resource.asFunction.reservedCalls
     if stored == nil || operation.hasChanged(function.resource, in: plan) {
-      record.json[at: "reserved"] = reserved.map { JSONValue(min(max($0, 0), 1_000)) } ?? .null
+      record.reservedCalls = reserved.map { min(max($0, 0), 1_000) }
     }
     let values: [String: String] = try VersionProvisioner(operation: operation).publish(function.resource, in: &record, plan)
     if !values.isEmpty { operation.stack.values.merge(values) { $1 } }
@@ -96,40 +97,36 @@ struct FunctionProvisioner {
 
   /// The function as the body of `CreateFunction`.
   private func request(_ definition: FunctionDefinition, _ resource: StackPlan.Resource) -> JSONValue {
-    var body: JSONValue = resource.properties.picking(["Description", "Architectures"]).merging([
+    let logging: FunctionVersion.Logging = FunctionVersion.Logging(
+      format: definition.logFormat == .json ? "JSON" : "Text", applicationLevel: definition.applicationLogLevel,
+      systemLevel: definition.systemLogLevel)
+    let role: String? = definition.role.map { $0.arn ?? "arn:aws:iam::\(call.scope.account):role/\($0.name)" }
+    return resource.properties.picking(["Description", "Architectures"]).merging([
       "Timeout": JSONValue(definition.timeoutMilliseconds / 1_000), "MemorySize": JSONValue(definition.memoryBytes >> 20),
       "EphemeralStorage": ["Size": JSONValue(definition.scratchBytes >> 20)],
       "Environment": ["Variables": JSONValue(textMap: definition.environment)],
-      "LoggingConfig": ["LogFormat": definition.logFormat == .json ? "JSON" : "Text"],
+      "LoggingConfig": logging.json,
       "Layers": JSONValue(strings: definition.layers.compactMap { if case .path(let arn) = $0 { arn } else { nil } }),
+      ManagedInstances.member: ManagedInstances.describe(definition, for: call),
+      "Runtime": definition.runtime.json, "Handler": definition.handler.json, "Role": role.json,
     ])
-    body[at: "LoggingConfig"][text: "ApplicationLogLevel"] = definition.applicationLogLevel
-    body[at: "LoggingConfig"][text: "SystemLogLevel"] = definition.systemLogLevel
-    body[at: ManagedInstances.member] = ManagedInstances.describe(definition, for: call)
-    (body[text: "Runtime"], body[text: "Handler"]) = (definition.runtime, definition.handler)
-    body[text: "Role"] = definition.role.map { $0.arn ?? "arn:aws:iam::\(call.scope.account):role/\($0.name)" }
-    return body
   }
 
-  private func code(of definition: FunctionDefinition) throws -> JSONValue {
+  private func code(of definition: FunctionDefinition) throws -> CodeLocation {
     switch definition.code {
     case .inline(let text)?:
-      ["ZipFile": .string(Base64Text.string(try operation.client.environment.lambda.runner.zip(source: text, of: definition)))]
+      CodeLocation(zipFile: Base64Text.string(try operation.client.environment.lambda.runner.zip(source: text, of: definition)))
     case .path(let address)?: try source(.string(address))
-    case nil: [:]
+    case nil: CodeLocation()
     }
   }
 
-  /// `S3Bucket` and `S3Key`, from any of the forms that a template has for them.
-  private func source(_ location: JSONValue) throws -> JSONValue {
+  /// A template has an address or a map.
+  private func source(_ location: JSONValue) throws -> CodeLocation {
     if let (bucket, key) = location.stringValue.flatMap(S3Service.location) {
-      let version: JSONValue = location.stringValue.flatMap(S3Service.version).map(JSONValue.string) ?? .null
-      return ["S3Bucket": .string(bucket), "S3Key": .string(key), "S3ObjectVersion": version]
+      return CodeLocation(bucket: bucket, key: key, version: location.stringValue.flatMap(S3Service.version))
     }
     guard location.objectValue != nil else { throw ControlError.validation("The code must be in S3. Run `sam deploy` or `sam package`.") }
-    return [
-      "S3Bucket": location[at: "S3Bucket"].or(location[at: "Bucket"]), "S3Key": location[at: "S3Key"].or(location[at: "Key"]),
-      "S3ObjectVersion": location[at: "S3ObjectVersion"].or(location[at: "Version"]),
-    ]
+    return CodeLocation(json: location.omitting(["ZipFile"]))
   }
 }

@@ -40,28 +40,29 @@ struct FunctionURLProvisioner: ResourceProvisioner {
   private func write(_ urls: [StackFunctionURL], _ plan: StackPlan, to record: inout FunctionRecord) throws {
     // An unrelated update must not open a URL that was closed by hand.
     func hasChanged(_ id: String) -> Bool { plan[id].map { operation.hasChanged($0, in: plan) } ?? true }
-    let granted: Set<String> = Set(record.declared("statements"))
+    let granted: Set<String> = Set(record.declared(.statements))
     var (slots, statements): ([DeclaredPart], [DeclaredPart]) = ([], [])
     for url in urls {
       operation.current = plan[url.logicalID]
       let (alias, isRetained): (String?, Bool) = (FunctionReference(url.function)?.qualifier, plan[url.logicalID]?.isRetained == true)
       let (slot, id): (String, String) = (alias ?? FunctionRecord.latest, FunctionURLProvisioner.id(of: url.function, in: operation.stack))
       guard record.version(alias) != nil else { throw ControlError.resourceNotFound("Function not found: \(url.function)") }
-      guard [nil, id].contains(record.json[at: "urls"][at: slot][text: "id"]) || record.declared("urls").contains(slot) else {
+      guard [nil, id].contains(record.urls[slot]?.id) || record.declared(.urls).contains(slot) else {
         throw ControlError.conflict("The function or alias has a URL already, outside this stack.")
       }
-      let isNew: Bool = hasChanged(url.logicalID) || record.json[at: "urls"][at: slot][text: "id"] != id
+      let isNew: Bool = hasChanged(url.logicalID) || record.urls[slot]?.id != id
       if isNew { try record.setURL(of: alias, id: id, url.settings, operation.client.call) }
-      let added: [JSONValue] = url.statements.filter { statement in
-        let name: String = "\(slot) \(statement.string("Sid"))"
+      let wanted: [FunctionRecord.Statement] = url.statements.map { .init(json: $0.merging(["Resource": .string(url.function)])) }
+      let added: [FunctionRecord.Statement] = wanted.filter { statement in
+        let name: String = "\(slot) \(statement.id)"
         return isNew || !granted.contains(name) || hasChanged(DeclaredPart.permissionID(ofStatement: name))
       }
-      let names: Set<String> = Set(added.map { $0.string("Sid") })
-      let others: [JSONValue] = record.json[at: "policies"][at: slot].elements.filter { !names.contains($0.string("Sid")) }
-      try record.setPolicy(of: slot, others + added.map { $0.merging(["Resource": .string(url.function)]) })
+      let names: Set<String> = Set(added.map { $0.id })
+      let others: [FunctionRecord.Statement] = record.policies[slot, default: []].filter { !names.contains($0.id) }
+      try record.setPolicy(of: slot, others + added)
       slots.append(DeclaredPart(slot, isRetained: isRetained))
       // A permission that leaves the template is revoked, even if its URL is retained.
-      statements += url.statements.map { DeclaredPart("\(slot) \($0.string("Sid"))", isRetained: false) }
+      statements += wanted.map { DeclaredPart("\(slot) \($0.id)", isRetained: false) }
     }
     record.declare(urls: slots)
     try record.declare(statements: statements)

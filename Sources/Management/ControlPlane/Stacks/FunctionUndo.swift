@@ -11,11 +11,11 @@ enum FunctionUndo {
 
   /// Adds a change to the step, which `transaction` must have.
   static func note(_ step: UndoStep, new: JSONValue, stack: String, in transaction: RecordTransaction) throws {
-    guard var stored = try transaction.read(step.key(inStack: stack)) else { return }
-    let known: Set<String> = Set(stored[at: "old"][at: member].strings)
+    guard var stored = try transaction.read(step.key(inStack: stack), as: UndoStep.Stored.self) else { return }
+    let known: Set<String> = Set(stored.old[at: member].strings)
     let all: Set<String> = known.union(differences(step.old, new).map { $0.joined(separator: " ") })
-    stored[at: "old"][at: member] = JSONValue(strings: all.sorted())
-    if all != known { transaction.write(step.key(inStack: stack), stored) }
+    stored.old[at: member] = JSONValue(strings: all.sorted())
+    if all != known { transaction.write(step.key(inStack: stack), stored.json) }
   }
 
   static func restore(_ old: JSONValue, over current: JSONValue?) -> JSONValue {
@@ -30,11 +30,13 @@ enum FunctionUndo {
         result[at: path[0]][at: path[1]] = current[at: path[0]][at: path[1]]
       }
     }
-    for number in FunctionRecord(json: result).aliasedVersions where result[at: "versions"][number] == nil {
-      result[at: "versions"][at: number] = current[at: "versions"][at: number].or(old[at: "versions"][at: number])
+    var record: FunctionRecord = FunctionRecord(json: result)
+    for number in record.aliasedVersions where record.versions[number] == nil {
+      record.versions[number] = FunctionRecord(json: current).versions[number] ?? FunctionRecord(json: old).versions[number]
     }
-    result[at: "versions"] = .object(result[at: "versions"].members.sorted { Int($0.name) ?? 0 < Int($1.name) ?? 0 })
-    return result
+    func rank(_ number: String) -> Int { Int(number) ?? 0 }
+    record.versions = NamedValues(record.versions.sorted { rank($0.name) < rank($1.name) }.map { ($0.name, $0.value) })
+    return record.json
   }
 
   private static func differences(_ left: JSONValue, _ right: JSONValue) -> [[String]] {

@@ -16,11 +16,12 @@ enum GeneratedNames {
       values[id + ".NameSuffix"] = ControlCall.randomID(10)
     }
     for entry in outline.resources {
-      let (id, given): (String, JSONValue) = (entry.logicalID, entry.properties)
+      let id: String = entry.logicalID
+      let function: FunctionProperties = FunctionProperties(json: entry.properties)
       let role: String = "\(IAMService.prefix)\(stack.name)-\(id)"
-      if entry.type == "AWS::IAM::Role", given["RoleName"] == nil { avoid(role, for: id) }
-      if entry.type == "AWS::Serverless::Function", given["Role"] == nil { avoid(role + "Role", for: id + "Role") }
-      if entry.type.hasSuffix("::Function"), given["FunctionName"] == nil { avoid(FunctionRecord.prefix + entry.reference, for: id) }
+      if entry.type == "AWS::IAM::Role", IAMProperties(json: entry.properties).roleName == nil { avoid(role, for: id) }
+      if entry.type == "AWS::Serverless::Function", !function.hasRole { avoid(role + "Role", for: id + "Role") }
+      if entry.type.hasSuffix("::Function"), !function.hasName { avoid(FunctionRecord.prefix + entry.reference, for: id) }
     }
     return values
   }

@@ -57,7 +57,7 @@ struct OwnedResource: Hashable {
         try SharedAPI(client: client, target: words[0]).replace(partsOfStack: words[words.count - 1], with: .null)
       case .gateway:
         if name.contains("/stages/"), try isSharedStage(client), try ownerCount(client) > 1 { return }
-        if name.hasPrefix("/v2/domainnames/"), !name.contains("/apimappings/"), try ownerCount(client) > 1 { return }
+        if name.hasPrefix("/v2/domainnames/"), name.split(separator: "/").count == 3, try ownerCount(client) > 1 { return }
         if name.hasPrefix("/usageplans/"), !name.contains("/keys/") { try client.removeStages(ofPlan: name) }
         try client.gateway("DELETE", name)
       }

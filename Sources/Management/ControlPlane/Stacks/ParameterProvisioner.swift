@@ -19,8 +19,8 @@ struct ParameterProvisioner: ResourceProvisioner {
 
   /// What a template reads with a parameter of an SSM type or with `{{resolve:ssm:NAME}}`. As at AWS, that excludes secure strings.
   static func value(of reference: String, _ call: ControlCall) throws -> String? {
-    let version: JSONValue? = try StoredParameter.version(reference, in: call.store, call.scope)
-    return version?[text: "Type"] == "SecureString" ? nil : version?[text: "Value"]
+    let version: StoredParameter.Version? = try StoredParameter.version(reference, in: call.store, call.scope)
+    return version?.isSecure == true ? nil : version?.value
   }
 
   /// Runs last, because a value may be the id of anything that the stack creates.
@@ -36,15 +36,16 @@ struct ParameterProvisioner: ResourceProvisioner {
       guard !MissingValue.occurs(in: given.text()) else {
         throw ControlError.validation("Its Value refers to something that is not known here.")
       }
-      guard given[text: "Type"] != "SecureString" else { throw ControlError.validation("A stack cannot create a SecureString.") }
+      guard !StoredParameter.Version(json: given).isSecure else { throw ControlError.validation("A stack cannot create a SecureString.") }
       let request: JSONValue = given.merging(["Name": .string(resource.physicalID), "Description": given[at: "Description"].or("")])
       let tags: [JSONValue] = resource.properties[at: "Tags"].members.map { ["Key": .string($0.name), "Value": $0.value] }
       try operation.write(StoredParameter.key(resource.physicalID)) { stored in
         var parameter: StoredParameter = StoredParameter(json: stored ?? [:])
         // As at AWS, a value that was changed by hand stays until the template changes the parameter.
         let fingerprint: String = String(StableHash.hash(request.text()), radix: 16)
-        if parameter.json[text: "fingerprint"] != fingerprint { try parameter.put(request, operation.client.call) }
-        (parameter.json[text: "fingerprint"], parameter.json[at: "tags"]) = (fingerprint, try TagRules.parameter.apply(adding: tags))
+        if parameter.fingerprint != fingerprint { try parameter.put(request, operation.client.call) }
+        parameter.fingerprint = fingerprint
+        parameter.tags = try TagRules.parameter.apply(adding: tags)
         return parameter.json
       }
       if !plan.definition.functions.isEmpty, !resource.isInCompanion {

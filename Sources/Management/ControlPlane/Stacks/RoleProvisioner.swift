@@ -11,32 +11,31 @@ struct RoleProvisioner {
   /// The role gets the policies that the engine has collected for its functions, and the stored managed policies that it names.
   func write(_ role: StackPlan.Resource, _ plan: StackPlan) throws {
     operation.current = role
-    let (call, properties): (ControlCall, JSONValue) = (operation.client.call, role.properties)
+    let call: ControlCall = operation.client.call
+    let properties: IAMProperties = IAMProperties(json: role.properties)
     let collected: ExecutionRole? = plan.definition.functions.compactMap(\.definition.role).first { $0.name == role.physicalID }
     if collected == nil { warnOfUnusedPolicies(of: role, plan) }
-    let trust: String = properties["AssumeRolePolicyDocument"].map { $0.stringValue ?? $0.text() } ?? RoleProvisioner.lambdaTrust
-    var managed: JSONValue = .null
-    for arn in properties[at: "ManagedPolicyArns"].strings
-      + (properties[text: "Policies"].map { [$0] } ?? properties[at: "Policies"].strings)
-    {
-      managed[at: arn] = try ManagedPolicy.attachment(arn, in: call.store)
+    let trust: String = properties.trust.isNull ? RoleProvisioner.lambdaTrust : properties.trust.stringValue ?? properties.trust.text()
+    var managed: NamedValues<ManagedPolicy.Attachment> = [:]
+    for arn in properties.managedPolicies + (properties.policies.stringValue.map { [$0] } ?? properties.policies.strings) {
+      managed[arn] = try ManagedPolicy.attachment(arn, in: call.store)
     }
-    let storedNames: Set<String> = Set(managed.members.map { IAMService.policyName($0.name) })
+    let storedNames: Set<String> = Set(managed.map { IAMService.policyName($0.name) })
     let others: [String] = (collected?.managedPolicies ?? []).filter { !storedNames.contains($0) }.map {
       "\(ManagedPolicy.publishedPrefix)/\($0)"
     }
-    let inline: [JSONMember] = (collected?.documents ?? []).enumerated().map { JSONMember("policy-\($0)", .string($1)) }
-    let seconds: Int = properties[at: "MaxSessionDuration"].scalarText.flatMap { Int($0) } ?? 3_600
-    let settings: JSONValue = [
-      "inline": .object(inline), "attached": JSONValue(strings: others + managed.members.map(\.name)), "managed": managed,
-      "AssumeRolePolicyDocument": .string(trust), "MaxSessionDuration": JSONValue(seconds),
-      "Description": properties[text: "Description"].map(JSONValue.string) ?? .null,
-      "Tags": try TagRules.iam.apply(adding: properties[at: "Tags"].elements),
-    ]
+    let inline: [(String, String)] = (collected?.documents ?? []).enumerated().map { ("policy-\($0)", $1) }
     try operation.write(IAMService.prefix + role.physicalID) { stored in
-      var record: JSONValue = stored ?? IAMService.record(name: role.physicalID, trust: trust, scope: call.scope, time: call.time)
-      for setting in settings.members { record[at: setting.name] = setting.value }
-      return record
+      var record: RoleRecord =
+        stored.map(RoleRecord.init(json:)) ?? IAMService.record(name: role.physicalID, trust: trust, scope: call.scope, time: call.time)
+      record.inline = NamedValues(inline)
+      record.attached = others + managed.names
+      record.managed = managed
+      record.trust = trust
+      record.sessionSeconds = properties.sessionSeconds ?? 3_600
+      record.description = properties.description
+      record.tags = try TagRules.iam.apply(adding: properties.tags)
+      return record.json
     }
   }
 
@@ -44,10 +43,10 @@ struct RoleProvisioner {
   func refuseForeignPolicies(_ plan: StackPlan) throws {
     let own: Set<String> = Set(plan.resources(ofType: "AWS::IAM::Role").map(\.physicalID))
     for policy in ["Policy", "RolePolicy", "ManagedPolicy"].flatMap({ plan.resources(ofType: "AWS::IAM::" + $0) }) {
-      let document: JSONValue = policy.properties[at: "PolicyDocument"]
-      let asRole: JSONValue = ["inline": ["policy": .string(document.stringValue ?? document.text())]]
+      let given: IAMProperties = IAMProperties(json: policy.properties)
+      let asRole: JSONValue = RoleRecord(inline: ["policy": given.document.stringValue ?? given.document.text()]).json
       guard !IAMService.executionRole(asRole, policies: nil).documents.isEmpty else { continue }
-      let names: [String] = policy.properties[text: "RoleName"].map { [$0] } ?? policy.properties[at: "Roles"].strings
+      let names: [String] = given.roleName.map { [$0] } ?? given.roles
       operation.current = policy
       for name in names where !own.contains(name) {
         guard try operation.client.call.store.read(IAMService.prefix + name) != nil else { continue }
@@ -60,7 +59,8 @@ struct RoleProvisioner {
 
   private func warnOfUnusedPolicies(of role: StackPlan.Resource, _ plan: StackPlan) {
     let sources: [JSONValue] = plan.resources.map(\.properties).filter {
-      $0[at: "Roles"].strings.contains(role.physicalID) || $0[text: "RoleName"] == role.physicalID
+      let given: IAMProperties = IAMProperties(json: $0)
+      return given.roles.contains(role.physicalID) || given.roleName == role.physicalID
     }
     let text: String = JSONValue.array(sources + [role.properties]).text()
     guard text.contains("execute-api:") || text.contains("AmazonAPIGatewayInvokeFullAccess") else { return }

@@ -15,7 +15,7 @@ struct StackExports {
 
   /// Release 0.2.0 did not store a stack's imports.
   private func imports(of stack: StackRecord) throws -> [String] {
-    try stack.steps[at: "imports"].strings + (stack.json["imports"]?.strings ?? StackPlan.appliedOutline(of: stack, client)?.imports ?? [])
+    try (stack.steps?.imports ?? []) + (stack.imports ?? StackPlan.appliedOutline(of: stack, client)?.imports ?? [])
   }
 
   /// The names of the stacks in the deployer's scope that import a value.
@@ -27,13 +27,13 @@ struct StackExports {
   func requireChangeable(_ stack: StackRecord, to plan: StackPlan?) throws {
     let (old, new): ([String: String], [String: String]) = (stack.exports, plan?.definition.outline.exports ?? [:])
     // A value with the address of an API depends on the node that deployed it, so the template's own value is compared too.
-    let written: [String: String] = stack.json[at: "exports_written"].textMap
+    let written: [String: String] = stack.writtenExports
     let served: [String: String] = plan?.exports(client.call.scope) ?? [:]
     let changed: Set<String> = Set(old.keys.filter { new[$0] == nil || new[$0] != written[$0] && served[$0] != old[$0] })
     let added: Set<String> = Set(new.keys).subtracting(old.keys)
     guard !changed.isEmpty || !added.isEmpty else { return }
     for other in try stacks(besides: stack.name) {
-      if let name = added.intersection(Array(other.exports.keys) + other.steps[at: "exports"].strings).min() {
+      if let name = added.intersection(Array(other.exports.keys) + (other.steps?.exports ?? [])).min() {
         throw ControlError.validation("Export with name \(name) is already exported by \(shown(other))")
       }
       if !changed.isEmpty, let name = changed.intersection(try imports(of: other)).min() {

@@ -37,9 +37,9 @@ final class StackJournal {
   }
 
   /// Ends the operation.
-  func finish(_ status: String, reason: String?, also: (RecordTransaction) -> Void = { _ in }) throws {
-    stack.setStatus(status, reason: reason)
-    stack.steps = .null
+  func finish(_ event: StackStatus.Event, reason: String?, also: (RecordTransaction) -> Void = { _ in }) throws {
+    stack.advance(event, reason: reason)
+    stack.steps = nil
     try save { transaction in
       transaction.delete(StackOrder.prefix + stack.name)
       for key in transaction.keys(prefix: RolloutRecord.prefix(ofStack: stack.name)) { transaction.delete(key) }
@@ -102,15 +102,15 @@ final class StackJournal {
   ) throws {
     try save()
     let outcome: Result<Void, any Error> = Result {
-      try run(call) { [stored] transaction in
-        var stack = StackRecord(json: stored)
+      try run(call) { [stored, saved = stack] transaction in
+        var stack: StackRecord = saved
         try edit(&stack, transaction)
         if stack.json != stored { transaction.write(stack.key, stack.json) }
       }
     }
     // A call can fail after its change was stored.
     stored = try records.read(stack.key) ?? stored
-    stack.json = stored
+    stack = StackRecord(json: stored)
     try outcome.get()
   }
 

@@ -10,26 +10,24 @@ public enum StackListing {
     window.last = last
     let keys: [String] = name.map { [StackRecord.prefix + $0] } ?? store.keys(in: StackRecord.prefix, window, where: { _ in true })
     return keys.compactMap { key in
-      guard let stack = (try? StackRecord(String(key.dropFirst(StackRecord.prefix.count)), in: store))?.json else { return nil }
-      let summary: JSONValue = renamed(stack, ["name": "StackName", "status": "StackStatus", "reason": "StackStatusReason"])
-        .merging(["origin": .string(ResourceOrigin.awsAPI.label), "updated": stack[at: "LastUpdatedTime"].or(stack[at: "CreationTime"])])
+      guard let stack = try? StackRecord(String(key.dropFirst(StackRecord.prefix.count)), in: store) else { return nil }
+      let summary: JSONValue = JSONValue(texts: [
+        "name": stack.name, "status": stack.status.rawValue, "reason": stack.reason ?? "", "origin": ResourceOrigin.awsAPI.label,
+        "updated": stack.updateTime ?? stack.creationTime,
+      ])
       guard name != nil else { return summary }
-      let resources: [JSONValue] = stack[at: "resources"].members.map {
-        renamed($0.value, ["type": "ResourceType", "physical_id": "PhysicalResourceId", "status": "ResourceStatus"]).merging([
-          "id": .string($0.name)
+      let resources: [JSONValue] = stack.resources.map {
+        JSONValue(texts: [
+          "type": $0.value.type, "physical_id": $0.value.physicalID, "status": $0.value.status?.rawValue ?? "", "id": $0.name,
         ])
       }
-      let outputs: [JSONValue] = stack[at: "Outputs"].elements.map {
-        renamed($0, ["name": "OutputKey", "value": "OutputValue", "description": "Description"])
+      let outputs: [JSONValue] = (stack.outputs ?? []).map {
+        JSONValue(texts: ["name": $0.name, "value": $0.value, "description": $0.description ?? ""])
       }
-      let events: [JSONValue] = stack[at: "events"].elements.map {
-        renamed($0, ["time": "Timestamp", "id": "LogicalResourceId", "status": "ResourceStatus", "reason": "ResourceStatusReason"])
+      let events: [JSONValue] = stack.events.map(StackEvent.init(json:)).map {
+        JSONValue(texts: ["time": $0.time, "id": $0.logicalID, "status": $0.status, "reason": $0.reason ?? ""])
       }
       return summary.merging(["resources": .array(resources), "outputs": .array(outputs), "events": .array(events)])
     }
-  }
-
-  private static func renamed(_ record: JSONValue, _ names: KeyValuePairs<String, String>) -> JSONValue {
-    .object(names.map { JSONMember($0.key, record[at: $0.value].or("")) })
   }
 }

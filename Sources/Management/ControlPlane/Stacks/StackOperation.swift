@@ -6,14 +6,12 @@ import Runtime
 /// Confined to its own thread. An attempt repeats the steps of the stored phase, so each step must recognize what it has done before.
 final class StackOperation {
   private static let warningsMax: Int = 100
-  /// Of one phase. Only attempts that could be stored count, so an operation outlasts any time without a leader.
-  private static let attemptsMax: Int = 12
 
   let client: StackClient
   let journal: StackJournal
   /// The stack and its template record before the operation.
   let before: StackRecord
-  let previous: JSONValue
+  let previous: StackRequest?
   /// The resource that a failure is reported for.
   var current: StackPlan.Resource?
   /// The warnings of each API's document, by logical id.
@@ -31,27 +29,26 @@ final class StackOperation {
     set { journal.stack = newValue }
   }
 
-  private var verb: String { stack.status.hasPrefix("UPDATE") ? "UPDATE" : "CREATE" }
-
   init(_ order: StackOrder, _ journal: StackJournal, _ environment: StackEnvironment) throws {
     (self.journal, before, request) = (journal, order.before, order.request)
     client = StackClient(environment: environment, call: order.call(on: journal.deployerRecords))
-    previous = try journal.records.read(StackRecord.templatePrefix + journal.stack.name) ?? .null
+    previous = try journal.records.read(StackRecord.templatePrefix + journal.stack.name, as: StackRequest.self)
   }
 
   /// - Throws: if the operation has not ended, and needs another attempt.
   func run() throws {
     stack.attempts += 1
     try journal.save()
-    let (isRollingBack, isDeployed): (Bool, Bool) = (stack.status.contains("ROLLBACK"), stack.steps["obsolete"] != nil)
-    guard stack.attempts <= StackOperation.attemptsMax else {
-      let cause: String = stack.steps[text: "interruption"] ?? "Its node stopped."
-      let reason: String = "The operation was interrupted \(StackOperation.attemptsMax) times: \(cause)"
-      if request == nil || isRollingBack || isDeployed { return try journal.finish(stack.failedStatus, reason: reason) }
-      return try fail(reason)
+    let exhausted: String =
+      "The operation was interrupted \(StackStatus.attemptsMax) times: \(stack.steps?.interruption ?? "Its node stopped.")"
+    switch stack.status.work(attempt: stack.attempts, isCommitted: stack.steps?.obsolete != nil) {
+    case .deploy: if let request { try deploy(request) } else { try fail("The operation has no template.") }
+    case .cleanUp: try cleanUp()
+    case .rollBack: try rollBack()
+    case .delete: try delete()
+    case .beginRollback: try fail(exhausted)
+    case .abandon: try journal.finish(.abandon, reason: exhausted)
     }
-    guard let request else { return try delete() }
-    if isRollingBack { try rollBack() } else if isDeployed { try cleanUp() } else { try deploy(request) }
   }
 
   // MARK: for the steps
@@ -78,8 +75,7 @@ final class StackOperation {
   func warn(_ message: String) { warnings.append((current.map { "\($0.logicalID): " } ?? "") + message) }
 
   func hasChanged(_ resource: StackPlan.Resource, in plan: StackPlan) -> Bool {
-    before.json.isTrue("is_uncertain")
-      || before.json[at: "resources"][at: resource.logicalID][text: "fingerprint"] != plan.fingerprint(resource)
+    before.isUncertain == true || before.resources[resource.logicalID]?.fingerprint != plan.fingerprint(resource)
   }
 
   /// - Parameter earlier: it is returned if no id or value has been added since its expansion.
@@ -88,10 +84,9 @@ final class StackOperation {
     if let earlier, earlier.values == stack.values, earlier.physicalIDs == stack.physicalIDs { return earlier }
     let plan = try StackPlan(request, template: template, for: stack, client.environment, client.call)
     stack.values = plan.values
-    let secrets: [String] = StackSecrets.values(of: template.root, given: request.parameters)
-    stack.json[at: StackSecrets.member] = JSONValue(strings: secrets).unlessEmpty
-    stack.steps[at: "imports"] = JSONValue(strings: plan.definition.outline.imports)
-    stack.steps[at: "exports"] = JSONValue(strings: plan.definition.outline.exports.keys.sorted())
+    stack.secrets = StackSecrets.values(of: template.root, given: request.parameters)
+    stack.steps?.imports = plan.definition.outline.imports
+    stack.steps?.exports = plan.definition.outline.exports.keys.sorted()
     latest = plan
     try journal.save()
     try plan.requireDeployable()
@@ -109,7 +104,7 @@ final class StackOperation {
     let template: DefinitionDocument
     do {
       // This must be derived before any id changes.
-      stack.json[at: StackRetention.member] = try StackRetention(of: stack, client).json
+      stack.retention = try StackRetention(of: stack, client)
       template = try request.document(client.environment)
       plan = try self.plan(request, template)
       try apis.createAPIs(plan)
@@ -151,40 +146,38 @@ final class StackOperation {
   /// After this, the operation is no longer rolled back.
   private func commit(_ plan: StackPlan, _ request: StackRequest, _ template: DefinitionDocument) throws {
     let earlier: StackRetention = try StackRetention(of: stack, client)
-    var resources: [JSONMember] = []
+    var resources: NamedValues<StackResource> = [:]
     for resource in plan.resources {
-      var entry: JSONValue = before.json[at: "resources"][at: resource.logicalID]
+      var entry: StackResource? = before.resources[resource.logicalID]
       if hasChanged(resource, in: plan) {
-        let status: String = resource.isBound ? "IMPORT_COMPLETE" : entry.isNull ? "CREATE_COMPLETE" : "UPDATE_COMPLETE"
+        let status: ResourceStatus = resource.isBound ? .importComplete : entry == nil ? .createComplete : .updateComplete
         let reason: String? = resource.isBound ? "Bound to an existing resource; not created or checked here." : nil
-        stack.addEvent(resource.logicalID, type: resource.type, physicalID: resource.physicalID, status: status, reason: reason)
-        entry = stack.json[at: "events"].elements[0].omitting(["EventId"]).merging(["fingerprint": .string(plan.fingerprint(resource))])
+        entry = stack.addEvent(resource.logicalID, type: resource.type, physicalID: resource.physicalID, status: status, reason: reason)
+        entry?.fingerprint = plan.fingerprint(resource)
       }
-      resources.append(JSONMember(resource.logicalID, entry))
+      resources[resource.logicalID] = entry
     }
-    (stack.json[at: "resources"], stack.json[at: "is_uncertain"]) = (.object(resources), .null)
-    for old in before.json[at: "resources"].members where stack.json[at: "resources"][old.name] == nil {
-      let (type, physicalID): (String, String) = (old.value[text: "ResourceType"] ?? "", old.value[text: "PhysicalResourceId"] ?? "")
-      stack.addEvent(
-        old.name, type: type, physicalID: physicalID,
-        status: old.value[text: "ResourceStatus"] == "IMPORT_COMPLETE" || earlier.keeps(removed: old.name, next: plan)
-          ? "DELETE_SKIPPED" : "DELETE_COMPLETE")
+    stack.resources = resources
+    stack.isUncertain = nil
+    for old in before.resources where !resources.contains(name: old.name) {
+      let isKept: Bool = old.value.status == .importComplete || earlier.keeps(removed: old.name, next: plan)
+      stack.addEvent(old.name, type: old.value.type, physicalID: old.value.physicalID, status: isKept ? .deleteSkipped : .deleteComplete)
       stack.values = stack.values.filter { $0.key != old.name && !$0.key.hasPrefix(old.name + ".") }
       stack.physicalIDs = stack.physicalIDs.filter { $0.key != old.name && !$0.key.hasPrefix(old.name + ".") }
     }
     for resource in stack.owned where !needed.contains(resource) && earlier.keeps(resource, next: plan) { stack.remove(resource) }
-    stack.json[at: StackRetention.member] = StackRetention(plan, claims: claims).json
-    stack.json[at: "imports"] = stack.steps[at: "imports"]
-    stack.json[at: "exports"] = JSONValue(textMap: plan.exports(client.call.scope))
-    stack.json[at: "exports_written"] = JSONValue(textMap: plan.definition.outline.exports)
+    stack.retention = StackRetention(plan, claims: claims)
+    stack.imports = plan.definition.outline.imports
+    stack.storedExports = plan.exports(client.call.scope)
+    stack.writtenExports = plan.definition.outline.exports
     warnings += StackWarnings(plan: plan, request: request, template: template.root).all
-    reportWarnings(of: plan, status: verb + "_IN_PROGRESS")
-    stack.steps = ["obsolete": JSONValue(strings: stack.owned.filter { !needed.contains($0) }.map(\.text))]
-    stack.json = stack.json.omitting(["Description"]).merging(request.view(of: template)).merging([
-      "Outputs": plan.outputs(client.call.scope)
-    ])
-    let documents: JSONValue = .object(plan.definition.apis.map { JSONMember($0.logicalID, .string(plan.document(of: $0).text())) })
-    try journal.save { $0.write(StackRecord.templatePrefix + stack.name, request.json.merging(["documents": documents])) }
+    reportWarnings(of: plan)
+    stack.steps = StackSteps(obsolete: stack.owned.filter { !needed.contains($0) }.map(\.text))
+    stack.show(request.view(of: template))
+    stack.outputs = plan.outputs(client.call.scope)
+    var applied: StackRequest = request
+    applied.documents = Dictionary(plan.definition.apis.map { ($0.logicalID, plan.document(of: $0).text()) }) { $1 }
+    try journal.save { $0.write(StackRecord.templatePrefix + stack.name, applied.json) }
   }
 
   private func cleanUp() throws {
@@ -192,43 +185,41 @@ final class StackOperation {
       // Another stage may still use the deployment.
       do { try step.deleteReplacedDeployment(ofStack: stack.name, client) } catch { _ = try permanentReason(error) }
     }
-    let obsolete: Set<String> = Set(stack.steps[at: "obsolete"].strings)
+    let obsolete: Set<String> = Set(stack.steps?.obsolete ?? [])
     var leftovers: String? = try deleteOwned { obsolete.contains($0.text) }
     do { try CompanionSteps(operation: self).cleanUp() } catch { leftovers = try permanentReason(error) }
-    try journal.finish(verb + "_COMPLETE", reason: leftovers.map { "Some removed resources could not be deleted: \($0)" })
+    try journal.finish(.succeed, reason: leftovers.map { "Some removed resources could not be deleted: \($0)" })
   }
 
   /// Events are what deployment tools print. A skipped resource is bound or provided, and has an event of its own.
-  private func reportWarnings(of plan: StackPlan, status: String) {
+  private func reportWarnings(of plan: StackPlan) {
     var warnings: [String] = self.warnings
     warnings += plan.definition.findings.filter { $0.kind == .warning && !$0.message.hasPrefix("skipped ") }.map(\.message)
     for api in plan.definition.apis { warnings += (importWarnings[api.logicalID] ?? []).map { "\(api.logicalID): \($0)" } }
     let rest: Int = warnings.count - StackOperation.warningsMax
     for text in Array(warnings.prefix(StackOperation.warningsMax)) + (rest > 0 ? ["\(rest) more; `tidegate import` lists them"] : []) {
-      let secrets: [String] = stack.json[at: StackSecrets.member].strings.filter { !$0.isEmpty }
+      let secrets: [String] = stack.secrets.filter { !$0.isEmpty }
       let reason: String = "Warning: " + secrets.reduce(text) { $0.replacing(Shown.text($1), with: "****").replacing($1, with: "****") }
-      stack.addEvent(stack.name, type: "AWS::CloudFormation::Stack", physicalID: stack.id, status: status, reason: reason)
+      stack.report(reason)
     }
   }
 
   // MARK: rolling back
 
-  private var rollbackStatus: String { verb == "CREATE" ? "ROLLBACK" : "UPDATE_ROLLBACK" }
-
   private func fail(_ cause: String) throws {
     let reason: String = (current.map { "\($0.logicalID): " } ?? "") + cause
     if let current {
-      let isNew: Bool = before.json[at: "resources"][current.logicalID] == nil
+      let isNew: Bool = before.resources[current.logicalID] == nil
       stack.addEvent(
-        current.logicalID, type: current.type, physicalID: current.physicalID, status: isNew ? "CREATE_FAILED" : "UPDATE_FAILED",
+        current.logicalID, type: current.type, physicalID: current.physicalID, status: isNew ? .createFailed : .updateFailed,
         reason: reason)
     }
-    stack.setStatus(rollbackStatus + "_IN_PROGRESS", reason: reason)
-    stack.steps = [:]
-    for resource in Set(stack.owned).subtracting(before.owned) where request?.options.isTrue("deletes_created") != true {
+    stack.advance(.fail, reason: reason)
+    stack.steps = StackSteps()
+    for resource in Set(stack.owned).subtracting(before.owned) where request?.deletesCreated != true {
       guard let kept = claims[resource.text].flatMap({ latest?[$0] }), kept.policies.deletion == "Retain" else { continue }
       stack.remove(resource)
-      stack.addEvent(kept.logicalID, type: kept.type, physicalID: kept.physicalID, status: "DELETE_SKIPPED")
+      stack.addEvent(kept.logicalID, type: kept.type, physicalID: kept.physicalID, status: .deleteSkipped)
     }
     try journal.save()
     try rollBack()
@@ -236,17 +227,22 @@ final class StackOperation {
 
   private func rollBack() throws {
     for step in try UndoStep.all(ofStack: stack.name, in: journal.records) {
-      do { try step.take(client) } catch { stack.steps[text: "failure"] = try permanentReason(error) }
+      do { try step.take(client) } catch {
+        let reason: String = try permanentReason(error)
+        stack.steps?.failure = reason
+      }
       // A later attempt must not restore what is deleted below.
       try journal.save { $0.delete(step.key(inStack: stack.name)) }
     }
     let earlier: Set<OwnedResource> = Set(before.owned)
-    var failure: String? = try deleteOwned { !earlier.contains($0) } ?? stack.steps[text: "failure"]
-    do { try CompanionSteps(operation: self).rollBack(isCreation: verb == "CREATE") } catch { failure = try permanentReason(error) }
+    var failure: String? = try deleteOwned { !earlier.contains($0) } ?? stack.steps?.failure
+    do { try CompanionSteps(operation: self).rollBack(isCreation: stack.status == .rollbackInProgress) } catch {
+      failure = try permanentReason(error)
+    }
     stack.values = before.values
     stack.physicalIDs = before.physicalIDs
-    let reason: String = stack.json.string("StackStatusReason") + (failure.map { "; the rollback failed too: \($0)" } ?? "")
-    try journal.finish(rollbackStatus + (failure == nil ? "_COMPLETE" : "_FAILED"), reason: reason)
+    let reason: String = (stack.reason ?? "") + (failure.map { "; the rollback failed too: \($0)" } ?? "")
+    try journal.finish(failure == nil ? .succeed : .fail, reason: reason)
   }
 
   // MARK: deleting
@@ -258,14 +254,14 @@ final class StackOperation {
       try StackExports(client: client).requireChangeable(stack, to: nil)
       retention = try StackRetention(of: stack, client)
       try removeParts(ofRetained: stack.owned, retention, next: nil)
-    } catch { return try journal.finish("DELETE_FAILED", reason: permanentReason(error)) }
-    let named: [String] = stack.steps[at: "retained"].strings
+    } catch { return try journal.finish(.fail, reason: permanentReason(error)) }
+    let named: [String] = stack.steps?.retained ?? []
     for resource in stack.owned where retention.keeps(resource, next: nil) || named.contains(retention.claims[resource.text] ?? "") {
       stack.remove(resource)
     }
-    if let failure = try deleteOwned(where: { _ in true }) { return try journal.finish("DELETE_FAILED", reason: failure) }
-    do { try CompanionSteps(operation: self).delete() } catch { return try journal.finish("DELETE_FAILED", reason: permanentReason(error)) }
-    try journal.finish("DELETE_COMPLETE", reason: nil) { transaction in
+    if let failure = try deleteOwned(where: { _ in true }) { return try journal.finish(.fail, reason: failure) }
+    do { try CompanionSteps(operation: self).delete() } catch { return try journal.finish(.fail, reason: permanentReason(error)) }
+    try journal.finish(.succeed, reason: nil) { transaction in
       for key in [stack.key, StackRecord.templatePrefix + stack.name] + transaction.keys(prefix: ChangeSetCalls.prefix + stack.name + "/") {
         transaction.delete(key)
       }

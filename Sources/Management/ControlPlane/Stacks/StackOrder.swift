@@ -6,37 +6,49 @@ import Runtime
 struct StackOrder {
   static let prefix: String = "stack-order/"
 
-  let json: JSONValue
+  /// Nil deletes the stack.
+  let request: StackRequest?
+  let keyID: String
+  /// The stack's resources before the operation.
+  let before: StackRecord
+  private let clientRegion: String
+  private let scope: AccountScope
 
-  init(json: JSONValue) { self.json = json }
-
-  /// - Parameter request: nil deletes the stack.
   init(_ request: StackRequest?, on stack: StackRecord, _ call: ControlCall) {
-    let scope: JSONValue = [
-      "account": .string(call.scope.account), "region": .string(call.scope.region), "host_suffix": .string(call.scope.hostSuffix),
-      "is_secure": .bool(call.scope.isSecure), "port": JSONValue(Int(call.scope.port)),
+    self.request = request
+    keyID = call.keyID
+    before = stack
+    clientRegion = call.clientRegion
+    scope = call.scope
+  }
+
+  init(json: JSONValue) {
+    request = StackRequest.decoded(from: json[at: "request"])
+    keyID = json.string("key_id")
+    before = StackRecord(json: json[at: "before"])
+    clientRegion = json.string("client_region")
+    let stored: JSONValue = json[at: "scope"]
+    scope = AccountScope(
+      account: stored.string("account"), region: stored.string("region"), hostSuffix: stored.string("host_suffix"),
+      isSecure: stored.isTrue("is_secure"), port: UInt16(clamping: stored["port"]?.intValue ?? 0))
+  }
+
+  var json: JSONValue {
+    let stored: JSONValue = [
+      "account": .string(scope.account), "region": .string(scope.region), "host_suffix": .string(scope.hostSuffix),
+      "is_secure": .bool(scope.isSecure), "port": JSONValue(Int(scope.port)),
     ]
-    json = [
-      "request": request?.json ?? JSONValue.null, "key_id": .string(call.keyID), "client_region": .string(call.clientRegion),
-      "scope": scope,
-      "before": stack.json.picking(["values", "ids", "owned", "resources", "is_uncertain"]),
+    return [
+      "request": request.json, "key_id": .string(keyID), "client_region": .string(clientRegion), "scope": stored,
+      "before": before.json.picking(["values", "ids", "owned", "resources", "is_uncertain"]),
     ]
   }
 
-  var request: StackRequest? { json[at: "request"].isNull ? nil : StackRequest(json: json[at: "request"]) }
-  var keyID: String { json.string("key_id") }
-  /// The stack's resources before the operation.
-  var before: StackRecord { StackRecord(json: json[at: "before"]) }
-
   /// Stands for the call that began the operation.
   func call(on store: RecordStore) -> ControlCall {
-    let stored: JSONValue = json[at: "scope"]
-    let scope = AccountScope(
-      account: stored.string("account"), region: stored.string("region"), hostSuffix: stored.string("host_suffix"),
-      isSecure: stored.isTrue("is_secure"), port: UInt16(clamping: stored["port"]?.intValue ?? 0))
     let call = ControlCall(
       SignedRequest(method: "POST", path: "/", query: "", fields: [], body: []), keyID: keyID, scope: scope, store: store)
-    call.clientRegion = json.string("client_region")
+    call.clientRegion = clientRegion
     return call
   }
 }

@@ -181,13 +181,10 @@ struct StackPlan {
 
   func exports(_ scope: AccountScope) -> [String: String] { definition.outline.exports.mapValues { served($0, scope) } }
 
-  func outputs(_ scope: AccountScope) -> JSONValue {
-    .array(
-      definition.outline.outputs.map { output in
-        var entry: JSONValue = ["OutputKey": .string(output.name), "OutputValue": .string(served(output.value, scope))]
-        (entry[text: "Description"], entry[text: "ExportName"]) = (output.description, output.exportName)
-        return entry
-      })
+  func outputs(_ scope: AccountScope) -> [StackOutput] {
+    definition.outline.outputs.map {
+      StackOutput(name: $0.name, value: served($0.value, scope), description: $0.description, exportName: $0.exportName)
+    }
   }
 
   private mutating func add(_ entry: StackOutline.Entry, bindings: [String: String], _ context: StackContext) {
@@ -215,7 +212,7 @@ struct StackPlan {
     // Permissions are enforced only for function URLs.
     let isUnenforced: Bool =
       type == "AWS::Lambda::Permission" && entry.properties.picking(["FunctionUrlAuthType", "InvokedViaFunctionUrl"]).members.isEmpty
-      && entry.properties[text: "Action"] != "lambda:InvokeFunctionUrl"
+      && FunctionPartProperties(json: entry.properties).action != "lambda:InvokeFunctionUrl"
     resources[resources.count - 1].isOnlyRecorded =
       isUnenforced || type.hasSuffix("::CapacityProvider")
       || isIdle && context.provisioner(of: entry.type, properties: entry.properties) == nil
@@ -223,13 +220,14 @@ struct StackPlan {
       problems.append("\(entry.logicalID): \(entry.type) has no snapshots; use the policy Retain or Delete")
     }
     guard entry.type == "AWS::Serverless::Function" else { return }
-    if entry.properties["Role"] == nil, let role = values[entry.logicalID + "Role"] {
+    let function: FunctionProperties = FunctionProperties(json: entry.properties)
+    if !function.hasRole, let role = values[entry.logicalID + "Role"] {
       resources.append(
         Resource(
           logicalID: entry.logicalID + "Role", type: "AWS::IAM::Role", properties: entry.properties.picking(["Policies"]), physicalID: role,
           policies: entry.policies))
     }
-    for event in entry.properties[at: "Events"].members {
+    for event in function.events {
       guard let kind = event.value[text: "Type"], kind != "Api", kind != "HttpApi" else { continue }
       let (id, type): (String, String) = (entry.logicalID + event.name, "AWS::Serverless::Function::\(kind)Event")
       if bindings[id] == nil, context.provisioner(of: type, properties: event.value) != nil {
@@ -282,10 +280,10 @@ struct StackPlan {
       values.merge(context.provisioner(of: entry.type, properties: entry.properties)?.values(of: entry, context) ?? [:]) { $1 }
       switch entry.type {
       case "AWS::IAM::Role", "AWS::Serverless::Function":
-        guard entry.properties["Role"] == nil else { continue }
+        guard !FunctionProperties(json: entry.properties).hasRole else { continue }
         let roleID: String = entry.type == "AWS::IAM::Role" ? id : id + "Role"
         let suffix: String = values[roleID + ".NameSuffix"] ?? stack.values[roleID + ".NameSuffix"] ?? ""
-        let role: String = entry.properties[text: "RoleName"] ?? "\(stack.name)-\(roleID)\(suffix)"
+        let role: String = IAMProperties(json: entry.properties).roleName ?? "\(stack.name)-\(roleID)\(suffix)"
         name(roleID, role, arn: "arn:aws:iam::\(scope.account):role/\(role)")
       case _: break
       }

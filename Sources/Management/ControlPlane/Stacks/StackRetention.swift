@@ -2,33 +2,37 @@
 import CloudFormation
 import Runtime
 
-struct StackRetention {
-  /// In the stack's record.
-  static let member: String = "retention"
-
+struct StackRetention: JSONRecord {
   /// By `OwnedResource.text`: the logical id that it was created for.
-  private(set) var claims: [String: String]
+  var claims: [String: String] = [:]
   /// The policies by logical id.
-  private(set) var deletion: [String: String] = [:]
-  private(set) var replacement: [String: String] = [:]
+  var deletion: [String: String] = [:]
+  var replacement: [String: String] = [:]
+  var source: JSONSource = JSONSource()
 
-  var json: JSONValue {
-    ["claims": JSONValue(textMap: claims), "deletion": JSONValue(textMap: deletion), "replacement": JSONValue(textMap: replacement)]
+  mutating func members(_ map: inout MemberMap) {
+    map("claims", &claims)
+    map("deletion", &deletion)
+    map("replacement", &replacement)
   }
+}
+
+extension StackRetention {
 
   init(_ plan: StackPlan, claims: [String: String] = [:]) {
-    self.claims = claims
+    self.init(claims: claims)
     for resource in plan.resources { set(resource.policies, for: resource.logicalID) }
   }
 
   /// As of the stack's last successful operation. Release 0.2.0 did not store it, so it is then derived from the template.
   init(of stack: StackRecord, _ client: StackClient) throws {
-    let stored: JSONValue = stack.json[at: StackRetention.member]
-    (claims, deletion, replacement) = (stored[at: "claims"].textMap, stored[at: "deletion"].textMap, stored[at: "replacement"].textMap)
-    guard stored.isNull, let outline = try StackPlan.appliedOutline(of: stack, client) else { return }
+    self = stack.retention ?? StackRetention()
+    guard stack.retention == nil, let outline = try StackPlan.appliedOutline(of: stack, client) else { return }
     for entry in outline.resources {
       set(entry.policies, for: entry.logicalID)
-      if entry.type == "AWS::Serverless::Function", entry.properties["Role"] == nil { set(entry.policies, for: entry.logicalID + "Role") }
+      if entry.type == "AWS::Serverless::Function", !FunctionProperties(json: entry.properties).hasRole {
+        set(entry.policies, for: entry.logicalID + "Role")
+      }
       claim(StackRetention.owned(by: entry, stack), for: entry.logicalID)
     }
     for api in outline.apis {
@@ -51,7 +55,7 @@ struct StackRetention {
     let domain: String = "/v2/domainnames/" + StackClient.segment(given[at: "Domain"].or(given).string("DomainName"))
     switch entry.type.split(separator: ":").last {
     case "Function":
-      let role: String? = given["Role"] == nil ? stack.values[entry.logicalID + "Role"] : nil
+      let role: String? = !FunctionProperties(json: given).hasRole ? stack.values[entry.logicalID + "Role"] : nil
       return [FunctionRecord.prefix + name, role.map { IAMService.prefix + $0 }].compactMap { $0.map { OwnedResource(.record, $0) } }
     case "Role": return [OwnedResource(.record, IAMService.prefix + name)]
     case "LayerVersion": return [OwnedResource(.layerVersion, name)]

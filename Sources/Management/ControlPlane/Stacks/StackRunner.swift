@@ -64,7 +64,7 @@ final class StackRunner: Sendable {
     do { view = try self.view(of: store, for: order.keyID) } catch let error as ControlError where !error.isTransient {
       let earlier = state.withLock { $0.refusals.updateValue((stack.json, SystemTime().monotonic()), forKey: name) }
       guard earlier?.stack == stack.json else { return }
-      return try StackJournal(stack, store: store, lease: lease).finish(stack.failedStatus, reason: error.message)
+      return try StackJournal(stack, store: store, lease: lease).finish(.abandon, reason: error.message)
     }
     let journal = StackJournal(stack, store: view, lease: lease)
     do { try StackOperation(order, journal, environment).run() } catch {
@@ -72,8 +72,8 @@ final class StackRunner: Sendable {
       // The lease is held meanwhile, so that no other node tries sooner.
       _ = DispatchSemaphore(value: 0).wait(timeout: .now() + .seconds(min(journal.stack.attempts, StackRunner.pauseSecondsMax)))
       try journal.records.change(stack.key) { transaction in
-        guard var current = try StackRecord(name, in: transaction), !current.steps.isNull else { return }
-        current.steps[text: "interruption"] = StackOperation.message(error)
+        guard var current = try StackRecord(name, in: transaction), current.steps != nil else { return }
+        current.steps?.interruption = StackOperation.message(error)
         transaction.write(current.key, current.json)
       }
     }

@@ -28,13 +28,13 @@ struct StackWarnings {
 
   var all: [String] {
     missingCapabilities.map { "the call lacks \($0), without which AWS refuses this template" }
-      + request.options[at: "ignored"].strings.map { "the option \($0) has no effect here" } + recordedResources + partPolicies
+      + request.ignoredOptions.map { "the option \($0) has no effect here" } + recordedResources + partPolicies
       + strayPermissions
   }
 
   private var missingCapabilities: [String] {
     // A change set of release 0.2.0 does not have them.
-    guard let given = request.options["capabilities"]?.strings else { return [] }
+    guard let given = request.capabilities else { return [] }
     var needed: [String] = []
     let identities: [StackPlan.Resource] = plan.resources.filter { $0.type.hasPrefix("AWS::IAM::") }
     if identities.contains(where: { $0.properties[StackWarnings.iamNames[$0.type] ?? ""] != nil }) {
@@ -43,7 +43,7 @@ struct StackWarnings {
       needed.append("CAPABILITY_IAM")
     }
     // A change set shows what the outermost template expands to, so that needs no consent.
-    if template["Transform"] != nil && request.options.isTrue("is_direct") || plan.definition.outline.hasNestedTransform {
+    if TemplateSections(json: template).hasTransform && request.isDirect || plan.definition.outline.hasNestedTransform {
       needed.append("CAPABILITY_AUTO_EXPAND")
     }
     return needed.filter { !given.contains($0) }
@@ -59,7 +59,7 @@ struct StackWarnings {
   private var strayPermissions: [String] {
     let served: Set<String> = Set(plan.definition.functionURLs.map { FunctionURL.qualifiedName(of: $0.function) })
     let strays: [StackPlan.Resource] = plan.resources(ofType: "AWS::Lambda::Permission").filter {
-      !$0.isOnlyRecorded && !served.contains(FunctionURL.qualifiedName(of: $0.properties.string("FunctionName")))
+      !$0.isOnlyRecorded && !served.contains(FunctionURL.qualifiedName(of: $0.asFunctionPart.function))
     }
     return strays.isEmpty ? [] : ["a permission has no effect unless its stack has the function's URL: \(StackWarnings.list(strays))"]
   }

@@ -3,7 +3,7 @@ import Runtime
 
 /// It is stored in the transaction of the change. Taking it twice does no harm.
 struct UndoStep: Sendable {
-  enum Kind: String {
+  enum Kind: String, JSONMemberValue {
     /// `target` is a record's key, and `old` its value.
     case record
     /// `target` is the path and query of an import, and `old` the document.
@@ -12,12 +12,30 @@ struct UndoStep: Sendable {
     case stage, usagePlan
     /// `target` is the resource's path, and `old` the body of a PATCH.
     case patch
+    /// The same with a PUT.
+    case put
     /// `target` is the path of an API outside the stack, and `old` has the stack's name and its parts.
     case apiParts
     /// `target` is `retention:` and a log group's name, and `old` the days.
     case logRetention
     /// `target` is the key of a stage, and `old` the ARN of its web ACL.
     case webACL
+  }
+
+  struct Stored: JSONRecord {
+    var number: Int = 0
+    var kind: Kind?
+    var target: String = ""
+    /// A function's record, or the text of any other value.
+    var old: JSONValue = .null
+    var source: JSONSource = JSONSource()
+
+    mutating func members(_ map: inout MemberMap) {
+      map("number", &number)
+      map("kind", &kind)
+      map("target", &target)
+      map("old", &old)
+    }
   }
 
   static let prefix: String = "stack-undo/"
@@ -32,10 +50,9 @@ struct UndoStep: Sendable {
 
   /// The newest comes first.
   static func all(ofStack name: String, in store: RecordStore) throws -> [UndoStep] {
-    let stored: [JSONValue] = try store.readAll(prefix: prefix(ofStack: name))
-    return try stored.sorted { ($0["number"]?.intValue ?? 0) > ($1["number"]?.intValue ?? 0) }.compactMap { json in
-      let old: JSONValue = try json[text: "old"].map { try RecordGuard.parse(Array($0.utf8)) } ?? json[at: "old"]
-      return Kind(rawValue: json.string("kind")).map { UndoStep($0, json.string("target"), old: old) }
+    try store.readAll(prefix: prefix(ofStack: name), as: Stored.self).sorted { $0.number > $1.number }.compactMap { stored in
+      let old: JSONValue = try stored.old.stringValue.map { try RecordGuard.parse(Array($0.utf8)) } ?? stored.old
+      return stored.kind.map { UndoStep($0, stored.target, old: old) }
     }
   }
 
@@ -47,8 +64,7 @@ struct UndoStep: Sendable {
     let number: Int = transaction.keys(prefix: UndoStep.prefix(ofStack: name)).count
     // Only a function refers to uploads. In a document, a member called `blob` must not be taken for a reference.
     let value: JSONValue = target.hasPrefix(FunctionRecord.prefix) ? old : .string(old.text())
-    transaction.write(
-      key(inStack: name), ["number": JSONValue(number), "kind": .string(kind.rawValue), "target": .string(target), "old": value])
+    transaction.write(key(inStack: name), Stored(number: number, kind: kind, target: target, old: value).json)
   }
 
   func take(_ client: StackClient) throws {
@@ -62,6 +78,7 @@ struct UndoStep: Sendable {
     case .stage: try client.gateway("PATCH", target) { try $0.store(stage: old.merging($0.stage($0["stage"]).picking(["_flushed"]))) }
     case .webACL: try client.firewall().associate(old.stringValue, withStage: target)
     case .usagePlan: try client.replaceSettings(ofPlan: target, with: old)
+    case .put: try client.gateway("PUT", target, old)
     case .patch: try client.gateway("PATCH", target, old)
     }
   }

@@ -20,7 +20,7 @@ struct VersionProvisioner: ResourceProvisioner {
   /// Whether the operation has a new version for the function's `AutoPublishAlias`. If not, an alias that was moved by hand stays.
   func hasNewVersion(_ function: StackPlan.Resource) -> Bool {
     let key: String = function.logicalID + ".Version"
-    return operation.before.json.isTrue("is_uncertain") || operation.before.values[key] != operation.stack.values[key]
+    return operation.before.isUncertain == true || operation.before.values[key] != operation.stack.values[key]
   }
 
   /// Publishes the versions that the template asks for.
@@ -28,20 +28,20 @@ struct VersionProvisioner: ResourceProvisioner {
   func publish(_ function: StackPlan.Resource, in record: inout FunctionRecord, _ plan: StackPlan) throws -> [String: String] {
     var values: [String: String] = [:]
     func publish(as id: String, description: String?) throws {
-      let version: JSONValue = try record.publish(description: description)
-      for key in [id, id + ".FunctionArn"] { values[key] = version[text: "FunctionArn"] }
-      values[id + ".Version"] = version[text: "Version"]
+      let version: FunctionVersion = try record.publish(description: description)
+      for key in [id, id + ".FunctionArn"] { values[key] = version.arn }
+      values[id + ".Version"] = version.number
     }
-    if function.properties[text: "AutoPublishAlias"] != nil {
-      try publish(as: function.logicalID + ".Version", description: function.properties[text: "VersionDescription"])
+    if function.asFunction.automaticAlias != nil {
+      try publish(as: function.logicalID + ".Version", description: function.asFunction.versionDescription)
     }
     for version in plan.resources(ofType: VersionProvisioner.versionType) where owner(of: version) == function.physicalID {
       // A version keeps its code when the function changes.
       guard operation.before.values[version.logicalID].flatMap({ FunctionReference($0) })?.name != function.physicalID else { continue }
-      guard [nil, record.current[text: "CodeSha256"]].contains(version.properties[text: "CodeSha256"]) else {
+      guard [nil, record.current.codeDigest].contains(version.asFunctionPart.codeDigest) else {
         throw ControlError.validation("The CodeSha256 of \(version.logicalID) is not that of the function's code.")
       }
-      try publish(as: version.logicalID, description: version.properties[text: "Description"])
+      try publish(as: version.logicalID, description: version.asFunctionPart.description)
     }
     return values
   }
@@ -67,46 +67,46 @@ struct VersionProvisioner: ResourceProvisioner {
     }
   }
 
-  private func owner(of part: StackPlan.Resource) -> String { FunctionReference(part.properties.string("FunctionName"))?.name ?? "" }
+  private func owner(of part: StackPlan.Resource) -> String { FunctionReference(part.asFunctionPart.function)?.name ?? "" }
 
   private func setAutomaticAlias(of function: StackPlan.Resource, _ plan: StackPlan) throws {
-    guard let alias = function.properties[text: "AutoPublishAlias"], let number = number(of: function) else { return }
+    guard let alias = function.asFunction.automaticAlias, let number = number(of: function) else { return }
     operation.current = function
     let isGradual: Bool = try DeploymentPreference(of: function, in: plan) != nil && hasNewVersion(function)
     let isNew: Bool = hasNewVersion(function)
     let hasChanged: Bool = operation.hasChanged(function, in: plan)
     try operation.change(function: function.physicalID) { record in
-      if !isNew, record.aliases.contains(alias), !hasChanged || record.declared("aliases").contains(alias) { return }
+      if !isNew, record.aliases.contains(name: alias), !hasChanged || record.declared(.aliases).contains(alias) { return }
       // A rollout moves an alias that points to another published version.
-      if isGradual, let current = record.version(alias)?[text: "Version"], current != number, current != FunctionRecord.latest { return }
+      if isGradual, let current = record.version(alias)?.number, current != number, current != FunctionRecord.latest { return }
       try record.setAlias(alias, ["FunctionVersion": .string(number), "RoutingConfig": [:]])
     }
   }
 
   /// Applies SAM's `ProvisionedConcurrencyConfig`, which belongs to the automatic alias.
   private func provision(_ function: StackPlan.Resource) throws {
-    let given: JSONValue = function.properties[at: "ProvisionedConcurrencyConfig"][at: "ProvisionedConcurrentExecutions"]
-    let wanted: Int = given.scalarText.flatMap { Int($0) } ?? 0
-    guard let alias = function.properties[text: "AutoPublishAlias"] else {
+    let wanted: Int = function.asFunction.provisionedCalls ?? 0
+    guard let alias = function.asFunction.automaticAlias else {
       if wanted > 0 { operation.warn("ProvisionedConcurrencyConfig has no effect without AutoPublishAlias") }
       return
     }
     var count: Int = wanted
     try operation.change(function: function.physicalID) { record in
       count = min(wanted, record.provisionableCalls(for: alias))
-      record.provisioned[at: alias] = count > 0 ? JSONValue(count) : .null
+      record.provisioned[alias] = count > 0 ? count : nil
     }
     if count < wanted { operation.warn("provisioned concurrency is limited to \(count); raise ReservedConcurrentExecutions for more") }
   }
 
   private func set(_ alias: StackPlan.Resource, _ plan: StackPlan) throws {
     operation.current = alias
-    let routing: JSONValue = alias.properties[at: "RoutingConfig"].or([:])
+    let given: FunctionPartProperties = alias.asFunctionPart
+    let routing: JSONValue = given.routing.or([:])
     guard routing.objectValue?.allSatisfy({ $0.name == "AdditionalVersionWeights" && $0.value.arrayValue != nil }) == true else {
       throw ControlError.validation("RoutingConfig must have only the list AdditionalVersionWeights.")
     }
-    let weights: [JSONMember] = try routing[at: "AdditionalVersionWeights"].elements.map { entry in
-      guard let version = entry[at: "FunctionVersion"].scalarText, let weight = Double(entry[at: "FunctionWeight"].scalarText ?? ""),
+    let weights: [JSONMember] = try given.weights.map { entry in
+      guard let version = entry.version, let weight = Double(entry.share ?? ""),
         (0...1).contains(weight)
       else {
         throw ControlError.validation("Each entry of AdditionalVersionWeights needs a FunctionVersion and a FunctionWeight from 0 to 1.")
@@ -114,13 +114,13 @@ struct VersionProvisioner: ResourceProvisioner {
       return JSONMember(version, JSONValue(weight))
     }
     let settings: JSONValue = [
-      "FunctionVersion": .string(alias.properties[at: "FunctionVersion"].scalarText ?? ""),
-      "Description": .string(alias.properties.string("Description")), "RoutingConfig": ["AdditionalVersionWeights": .object(weights)],
+      "FunctionVersion": .string(given.version ?? ""),
+      "Description": .string(given.description ?? ""), "RoutingConfig": ["AdditionalVersionWeights": .object(weights)],
     ]
-    let (name, hasChanged): (String, Bool) = (alias.properties.string("Name"), operation.hasChanged(alias, in: plan))
+    let (name, hasChanged): (String, Bool) = (given.name, operation.hasChanged(alias, in: plan))
     try operation.change(function: owner(of: alias)) { record in
       // Release 0.2.0 ignored the weights, and did not list the alias as declared.
-      let isApplied: Bool = record.aliases.contains(name) && (weights.isEmpty || record.declared("aliases").contains(name))
+      let isApplied: Bool = record.aliases.contains(name: name) && (weights.isEmpty || record.declared(.aliases).contains(name))
       if hasChanged || !isApplied { try record.setAlias(name, settings) }
     }
   }
@@ -128,13 +128,13 @@ struct VersionProvisioner: ResourceProvisioner {
   private func prune(_ function: StackPlan.Resource, keeping parts: [StackPlan.Resource]) throws {
     operation.current = function
     var (aliases, versions): ([DeclaredPart], [DeclaredPart]) = ([], [])
-    if let alias = function.properties[text: "AutoPublishAlias"] {
+    if let alias = function.asFunction.automaticAlias {
       aliases.append(DeclaredPart(alias, isRetained: function.isRetained))
-      versions.append(DeclaredPart(number(of: function) ?? "", isRetained: function.properties[text: "VersionDeletionPolicy"] != "Delete"))
+      versions.append(DeclaredPart(number(of: function) ?? "", isRetained: function.asFunction.versionDeletionPolicy != "Delete"))
     }
     for part in parts {
       if part.type == VersionProvisioner.aliasType {
-        aliases.append(DeclaredPart(part.properties.string("Name"), isRetained: part.isRetained))
+        aliases.append(DeclaredPart(part.asFunctionPart.name, isRetained: part.isRetained))
       } else {
         versions.append(DeclaredPart(number(of: part) ?? "", isRetained: part.isRetained))
       }

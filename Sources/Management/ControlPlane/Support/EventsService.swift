@@ -20,98 +20,97 @@ public struct EventsService: ControlService {
   }
 
   private func result(_ call: ControlCall, _ body: JSONValue) throws -> JSONValue {
-    let name: String = body[text: "Name"] ?? body[text: "Rule"] ?? String(body.string("ResourceARN").split(separator: "/").last ?? "")
+    let input: EventsInput = EventsInput(json: body)
+    let name: String = input.name ?? String((input.resource ?? "").split(separator: "/").last ?? "")
     let key: String = EventsService.prefix + name
     let others: DeclaredSchedules = DeclaredSchedules(call: call, catalog: catalog)
-    let declared: JSONValue? = !name.isEmpty && bus(body) == "default" ? others.rules { $0 == name }.first : nil
+    let declared: JSONValue? = !name.isEmpty && input.bus == "default" ? others.rules { $0 == name }.first : nil
     if let declared, !["List", "Describe"].contains(where: call.operation.hasPrefix) {
       throw DeclaredSchedules.refusal(toChange: declared, call)
     }
-    func rule(_ reader: any RecordReader) throws -> JSONValue {
-      guard let rule = try declared ?? reader.read(key), isOnBus(rule, of: body) else {
+    func rule(_ reader: any RecordReader) throws -> ScheduleRecord {
+      guard let rule = try (declared ?? reader.read(key)).map(ScheduleRecord.init(json:)), isOnBus(rule, of: input) else {
         throw ControlError(400, "ResourceNotFoundException", "Rule \(name) does not exist.")
       }
       return rule
     }
-    func rules(prefix: String, where matches: (JSONValue) -> Bool = { _ in true }) throws -> [JSONValue] {
-      func isListed(_ rule: JSONValue) -> Bool { rule[text: "EventBusName"] == bus(body) && matches(rule) }
-      let window: PageWindow = PageWindow(token: body[text: "NextToken"], size: body.integer("Limit"))
+    func rules(prefix: String, where matches: (ScheduleRecord) -> Bool = { _ in true }) throws -> [JSONValue] {
+      func isListed(_ json: JSONValue) -> Bool {
+        let rule: ScheduleRecord = ScheduleRecord(json: json)
+        return rule.name.hasPrefix(prefix) && rule.bus == input.bus && matches(rule)
+      }
+      let window: PageWindow = PageWindow(token: input.token, size: Int.decoded(from: input.limit))
       let stored: [JSONValue] = try call.store.records(in: EventsService.prefix, start: prefix, window, where: isListed)
-      return stored + others.records(in: index, window, beside: stored) { $0.string("Name").hasPrefix(prefix) && isListed($0) }
+      return stored + others.records(in: index, window, beside: stored, where: isListed)
     }
     switch call.operation {
     case "PutRule": return ["RuleArn": try put(name, body, call)]
-    case "DescribeRule": return try rule(call.store).omitting(["Targets", "Tags"])
-    case "ListTargetsByRule": return try page(rule(call.store)[at: "Targets"].elements, as: "Targets", by: "Id", body) { $0 }
+    case "DescribeRule": return try rule(call.store).json.omitting(["Targets", "Tags"])
+    case "ListTargetsByRule": return try page(rule(call.store).targets.map(\.json), as: "Targets", by: "Id", input) { $0 }
     case "ListRules":
-      return try page(rules(prefix: body[text: "NamePrefix"] ?? ""), as: "Rules", by: "Name", body) { $0.omitting(["Targets", "Tags"]) }
+      return try page(rules(prefix: input.namePrefix ?? ""), as: "Rules", by: "Name", input) { $0.omitting(["Targets", "Tags"]) }
     case "ListRuleNamesByTarget":
       let matching: [JSONValue] = try rules(prefix: "") { rule in
-        rule[at: "Targets"].elements.contains { $0["Arn"] == body["TargetArn"] }
+        rule.targets.contains { $0.arn == input.targetARN }
       }
-      return try page(matching, as: "RuleNames", by: "Name", body) { $0[at: "Name"] }
+      return try page(matching, as: "RuleNames", by: "Name", input) { .string(ScheduleRecord(json: $0).name) }
     case "PutTargets", "RemoveTargets":
-      let added: [JSONValue] = body[at: "Targets"].elements
-      guard Set(added.compactMap { $0[text: "Id"] }).count == added.count else {
+      let added: [ScheduleRecord.Target] = input.targets
+      guard Set(added.compactMap { $0.id }).count == added.count else {
         throw ControlError.invalidMember("Each target needs an Id of its own.")
       }
-      let replaced: Set<String> = Set(body[at: "Ids"].strings + added.compactMap { $0[text: "Id"] })
+      let replaced: Set<String> = Set(input.targetIDs + added.compactMap { $0.id })
       try call.change(key) { transaction in
-        let stored: JSONValue = try rule(transaction)
-        let targets: [JSONValue] = stored[at: "Targets"].elements.filter { !replaced.contains($0[text: "Id"] ?? "") } + added
-        guard targets.count <= EventsService.targetsMax else { throw ControlError.limitExceeded("A rule has at most 5 targets.") }
-        let changed: ScheduledRule = ScheduledRule(
-          record: stored.merging(["Targets": .array(targets)]), transaction: transaction, call: call)
-        transaction.write(key, changed.record)
-        try changed.deleteTriggers(stored[at: "Targets"].elements.map { $0.string("Id") }.filter(body[at: "Ids"].strings.contains))
+        var record: ScheduleRecord = try rule(transaction)
+        let removed: [String] = record.targets.map { $0.id ?? "" }.filter { input.targetIDs.contains($0) }
+        record.targets = record.targets.filter { !replaced.contains($0.id ?? "") } + added
+        guard record.targets.count <= EventsService.targetsMax else { throw ControlError.limitExceeded("A rule has at most 5 targets.") }
+        let changed: ScheduledRule = ScheduledRule(record: record, transaction: transaction, call: call)
+        transaction.write(key, record.json)
+        try changed.deleteTriggers(removed)
         if !added.isEmpty { try changed.writeTriggers() }
       }
       return ["FailedEntryCount": 0, "FailedEntries": []]
     case "EnableRule", "DisableRule":
       try call.change(key) { transaction in
-        let record: JSONValue = try rule(transaction).merging(["State": call.operation == "EnableRule" ? "ENABLED" : "DISABLED"])
-        transaction.write(key, record)
+        var record: ScheduleRecord = try rule(transaction)
+        record.state = call.operation == "EnableRule" ? "ENABLED" : "DISABLED"
+        transaction.write(key, record.json)
         try ScheduledRule(record: record, transaction: transaction, call: call).writeTriggers()
       }
       return [:]
-    case "ListTagsForResource": return ["Tags": try rule(call.store)[at: "Tags"].or([])]
+    case "ListTagsForResource": return ["Tags": try rule(call.store).tags.or([])]
     case "TagResource", "UntagResource":
       try call.change(key) { transaction in
-        var record: JSONValue = try rule(transaction)
-        record[at: "Tags"] = try TagList.changed(record[at: "Tags"], adding: body[at: "Tags"], removing: body[at: "TagKeys"].strings)
-        transaction.write(key, record)
+        var record: ScheduleRecord = try rule(transaction)
+        record.tags = try TagList.changed(record.tags, adding: input.tags, removing: input.tagKeys)
+        transaction.write(key, record.json)
       }
       return [:]
     case "DeleteRule":
       try call.change(key) { transaction in
-        guard let record = try transaction.read(key), isOnBus(record, of: body) else { return }
+        guard let record = try transaction.read(key, as: ScheduleRecord.self), isOnBus(record, of: input) else { return }
         transaction.delete(key)
         try ScheduledRule(record: record, transaction: transaction, call: call).deleteTriggers(
-          record[at: "Targets"].elements.map { $0.string("Id") })
+          record.targets.map { $0.id ?? "" })
       }
       return [:]
     case _: throw ControlError(400, "UnknownOperationException", "Tidegate's EventBridge does not provide \(Shown.text(call.operation)).")
     }
   }
 
-  /// The bus that a call names, directly or by its ARN.
-  private func bus(_ body: JSONValue) -> String {
-    body[text: "EventBusName"]?.split(separator: ":event-bus/").last.map(String.init) ?? "default"
-  }
-
   /// A call by ARN names no bus. Release 0.2.0 stored rules without `Tags` and always as on `default`, so those match any bus.
-  private func isOnBus(_ rule: JSONValue, of body: JSONValue) -> Bool {
-    let recorded: String = rule.string("EventBusName")
-    return recorded == bus(body) || body["ResourceARN"] != nil || recorded == "default" && rule[at: "Tags"].isNull
+  private func isOnBus(_ rule: ScheduleRecord, of input: EventsInput) -> Bool {
+    rule.bus == input.bus || input.resource != nil || rule.bus == "default" && rule.tags.isNull
   }
 
   /// Without `Limit`, one page has everything.
   private func page(
-    _ items: [JSONValue], as name: String, by member: String, _ body: JSONValue, view: (JSONValue) -> JSONValue
+    _ items: [JSONValue], as name: String, by member: String, _ input: EventsInput, view: (JSONValue) -> JSONValue
   ) throws -> JSONValue {
-    let size: Int = body["Limit"] == nil ? Int.max : Int(body["Limit"]?.intValue ?? 0)
+    let size: Int = input.limit.isNull ? Int.max : Int(input.limit.intValue ?? 0)
     guard size >= 1 else { throw ControlError(400, "ValidationException", "Limit must be at least 1.") }
-    guard let found = KeyedPage(items, after: body[text: "NextToken"], size: size, key: { $0.string(member) }) else {
+    guard let found = KeyedPage(items, after: input.token, size: size, key: { $0.string(member) }) else {
       throw ControlError(400, "InvalidToken", "The NextToken is not one that this listing has returned.")
     }
     var result: JSONValue = .object([JSONMember(name, .array(found.items.map(view)))])
@@ -120,40 +119,78 @@ public struct EventsService: ControlService {
   }
 
   private func put(_ name: String, _ body: JSONValue, _ call: ControlCall) throws -> JSONValue {
+    let input: EventsInput = EventsInput(json: body)
     guard name.isResourceName(length: 64, punctuation: "._-") else {
       throw ControlError(400, "ValidationException", "A rule's name has 1 to 64 letters, digits and characters of ._-.")
     }
-    if let expression = body[at: "ScheduleExpression"].unlessEmpty.stringValue {
-      guard bus(body) == "default" else {
+    if let expression = input.expression, !expression.isEmpty {
+      guard input.bus == "default" else {
         throw ControlError.invalidMember("ScheduleExpression is supported only on the default event bus.")
       }
       do { _ = try ScheduleExpression(expression, for: .events) } catch {
         throw ControlError.invalidMember("Parameter ScheduleExpression is not valid.")
       }
     }
-    if let state = body[text: "State"], state != "DISABLED", !state.hasPrefix("ENABLED") {
+    if let state = input.state, state != "DISABLED", !state.hasPrefix("ENABLED") {
       throw ControlError.invalidMember("State must be ENABLED or DISABLED.")
     }
     let (key, arn): (String, JSONValue) = (
       EventsService.prefix + name, .string("arn:aws:events:\(call.scope.region):\(call.scope.account):rule/\(name)")
     )
     try call.change(key) { transaction in
-      let stored: JSONValue? = try transaction.read(key)
-      if let stored, !isOnBus(stored, of: body) {
-        let other: String = Shown.text(stored.string("EventBusName"))
+      let stored: ScheduleRecord? = try transaction.read(key, as: ScheduleRecord.self)
+      if let stored, !isOnBus(stored, of: input) {
+        let other: String = Shown.text(stored.bus)
         throw ControlError.invalidMember("The bus \(other) has a rule \(name). Choose another name; here it must be unique across buses.")
       }
       guard stored != nil || call.store.keys(prefix: EventsService.prefix).count < EventsService.rulesMax else {
         throw ControlError.limitExceeded("There are at most \(EventsService.rulesMax) rules.")
       }
-      let defaults: JSONValue = ["Arn": arn, "State": "ENABLED", "EventBusName": .string(bus(body)), "Targets": stored?["Targets"] ?? []]
-      var record: JSONValue = defaults.merging(
-        body.picking(["Name", "ScheduleExpression", "EventPattern", "State", "Description", "RoleArn"]))
+      let defaults: JSONValue = [
+        "Arn": arn, "State": "ENABLED", "EventBusName": .string(input.bus), "Targets": (stored?.targets ?? []).json,
+      ]
+      var record: ScheduleRecord = ScheduleRecord(
+        json: defaults.merging(body.picking(["Name", "ScheduleExpression", "EventPattern", "State", "Description", "RoleArn"])))
       // EventBridge takes the tags only of a new rule.
-      record[at: "Tags"] = try stored?[at: "Tags"] ?? TagList.changed([], adding: body[at: "Tags"])
-      transaction.write(key, record)
+      record.tags = try stored?.tags ?? TagList.changed([], adding: input.tags)
+      transaction.write(key, record.json)
       try ScheduledRule(record: record, transaction: transaction, call: call).writeTriggers()
     }
     return arn
   }
+}
+
+private struct EventsInput {
+  let name: String?
+  let resource: String?
+  let busReference: String?
+  let expression: String?
+  let state: String?
+  let targets: [ScheduleRecord.Target]
+  let targetIDs: [String]
+  let targetARN: String?
+  let tags: JSONValue
+  let tagKeys: [String]
+  let namePrefix: String?
+  let limit: JSONValue
+  let token: String?
+
+  init(json: JSONValue) {
+    name = json[text: "Name"] ?? json[text: "Rule"]
+    resource = json[text: "ResourceARN"]
+    busReference = json[text: "EventBusName"]
+    expression = json[text: "ScheduleExpression"]
+    state = json[text: "State"]
+    targets = json[at: "Targets"].elements.map(ScheduleRecord.Target.init(json:))
+    targetIDs = json[at: "Ids"].strings
+    targetARN = json[text: "TargetArn"]
+    tags = json[at: "Tags"]
+    tagKeys = json[at: "TagKeys"].strings
+    namePrefix = json[text: "NamePrefix"]
+    limit = json[at: "Limit"]
+    token = json[text: "NextToken"]
+  }
+
+  /// The bus that a call names, directly or by its ARN.
+  var bus: String { busReference?.split(separator: ":event-bus/").last.map(String.init) ?? "default" }
 }

@@ -1,4 +1,5 @@
 // IAM's calls on managed policies and their versions.
+import APIModel
 import Runtime
 
 struct ManagedPolicyCalls {
@@ -13,30 +14,30 @@ struct ManagedPolicyCalls {
     case "CreatePolicy": return ["Policy": try views([create()])[0]]
     case "GetPolicy": return ["Policy": try views([policy()])[0]]
     case "ListPolicies": return try list()
-    case "ListPolicyTags": return try query.page(policy().json[at: "Tags"].elements, as: "Tags", by: "Key")
-    case "TagPolicy", "UntagPolicy": try change { $0.json[at: "Tags"] = try query.tags(from: $0.json[at: "Tags"]) }
+    case "ListPolicyTags": return try query.page(policy().tags.elements, as: "Tags", by: "Key")
+    case "TagPolicy", "UntagPolicy": try change { $0.tags = try query.tags(from: $0.tags) }
     case "GetPolicyVersion":
       let policy: ManagedPolicy = try policy()
       return ["PolicyVersion": view(version: try versionID(in: policy), of: policy)]
     case "ListPolicyVersions":
       let policy: ManagedPolicy = try policy()
-      let versions: [JSONValue] = policy.json[at: "versions"].members.map { view(version: $0.name, of: policy).omitting(["Document"]) }
+      let versions: [JSONValue] = policy.versions.map { view(version: $0.name, of: policy).omitting(["Document"]) }
       return try query.page(versions, as: "Versions", by: "VersionId")
     case "CreatePolicyVersion": return ["PolicyVersion": try change { try addVersion(to: &$0, asDefault: query["SetAsDefault"] == "true") }]
-    case "SetDefaultPolicyVersion": try change { $0.json[text: "DefaultVersionId"] = try versionID(in: $0) }
+    case "SetDefaultPolicyVersion": try change { $0.defaultVersion = try versionID(in: $0) }
     case "DeletePolicyVersion":
       try change { policy in
         let id: String = try versionID(in: policy)
         guard id != policy.defaultVersion else {
           throw ControlError(409, "DeleteConflict", "Cannot delete the default version of a policy.")
         }
-        policy.json[at: "versions"][at: id] = .null
+        policy.versions[id] = nil
       }
     case "ListEntitiesForPolicy":
       try checkFilters()
       let isAsked: Bool = [nil, "Role"].contains(query["EntityFilter"]) && query["PolicyUsageFilter"] != "PermissionsBoundary"
-      let found: [JSONValue] = try roles(with: policy(), in: call.store).filter { isAsked && isUnderPath($0) }
-      return try query.page(found.map { $0.picking(["RoleName", "RoleId"]) }, as: "PolicyRoles", by: "RoleName")
+      let found: [RoleRecord] = try roles(with: policy(), in: call.store).filter { isAsked && isUnderPath($0.path) }
+      return try query.page(found.map { $0.json.picking(["RoleName", "RoleId"]) }, as: "PolicyRoles", by: "RoleName")
         .merging(["PolicyUsers": [], "PolicyGroups": []])
     case "DeletePolicy": try delete()
     case _: throw query.unsupported(by: "IAM")
@@ -65,22 +66,24 @@ struct ManagedPolicyCalls {
 
   private func versionID(in policy: ManagedPolicy) throws -> String {
     let id: String = try query.required("VersionId")
-    guard policy.json[at: "versions"][id] != nil else {
+    guard policy.versions[id] != nil else {
       throw ControlError(404, "NoSuchEntity", "The policy has no version \(Shown.text(id)).")
     }
     return id
   }
 
-  private func roles(with policy: ManagedPolicy, in store: RecordStore) throws -> [JSONValue] {
-    try store.readAll(prefix: IAMService.prefix).filter(policy.isAttached)
+  private func roles(with policy: ManagedPolicy, in store: RecordStore) throws -> [RoleRecord] {
+    try store.readAll(prefix: IAMService.prefix, as: RoleRecord.self).filter(policy.isAttached)
   }
 
-  private func isUnderPath(_ record: JSONValue) -> Bool { record.string("Path").hasPrefix(query["PathPrefix"] ?? "") }
+  private func isUnderPath(_ path: String) -> Bool { path.hasPrefix(query["PathPrefix"] ?? "") }
 
   private func attachmentCounts() throws -> [String: Int] {
     guard call.deployer.isScoped else { return try call.store.indexedCounts(in: IAMService.prefix) }
     var counts: [String: Int] = [:]
-    for arn in try call.store.readAll(prefix: IAMService.prefix).flatMap({ $0[at: "attached"].strings }) { counts[arn, default: 0] += 1 }
+    for arn in try call.store.readAll(prefix: IAMService.prefix, as: RoleRecord.self).flatMap({ $0.attached }) {
+      counts[arn, default: 0] += 1
+    }
     return counts
   }
 
@@ -94,10 +97,10 @@ struct ManagedPolicyCalls {
   }
 
   private func view(version id: String, of policy: ManagedPolicy) -> JSONValue {
-    let version: JSONValue = policy.json[at: "versions"][at: id]
-    return version.merging([
+    let version: ManagedPolicy.Version? = policy.versions[id]
+    return version.json.merging([
       "VersionId": .string(id), "IsDefaultVersion": .bool(id == policy.defaultVersion),
-      "Document": QueryCall.encoded(policy: version[text: "Document"]),
+      "Document": QueryCall.encoded(policy: version?.document),
     ])
   }
 
@@ -114,14 +117,11 @@ struct ManagedPolicyCalls {
   private func list() throws -> JSONValue {
     try checkFilters()
     let attached: [String: Int]? = query["OnlyAttached"] == "true" ? try attachmentCounts() : nil
-    let stored: [JSONValue] = try call.store.indexedRecords(in: ManagedPolicy.prefix, query.window) { policy in
-      isUnderPath(policy) && (attached == nil || attached?[policy.string("Arn")] != nil)
-    }
-    let own: [ManagedPolicy] = query["Scope"] == "AWS" ? [] : stored.map(ManagedPolicy.init)
-    let shown: [JSONValue] = try views(own + (query["Scope"] == "Local" ? [] : ManagedPolicy.published())).filter {
-      isUnderPath($0) && query["PolicyUsageFilter"] != "PermissionsBoundary"
-        && (query["OnlyAttached"] != "true" || $0["AttachmentCount"]?.intValue != 0)
-    }
+    func isListed(_ policy: ManagedPolicy) -> Bool { isUnderPath(policy.path) && (attached == nil || attached?[policy.arn] ?? 0 > 0) }
+    let stored: [JSONValue] = try call.store.indexedRecords(in: ManagedPolicy.prefix, query.window) { isListed(ManagedPolicy(json: $0)) }
+    let own: [ManagedPolicy] = query["Scope"] == "AWS" ? [] : stored.map(ManagedPolicy.init(json:))
+    let all: [ManagedPolicy] = own + (query["Scope"] == "Local" ? [] : ManagedPolicy.published())
+    let shown: [JSONValue] = query["PolicyUsageFilter"] == "PermissionsBoundary" ? [] : try views(all.filter(isListed))
     return try query.page(shown, as: "Policies", by: "Arn")
   }
 
@@ -141,7 +141,8 @@ struct ManagedPolicyCalls {
       "PolicyName": .string(name), "Path": .string(path), "Arn": .string("arn:aws:iam::\(call.scope.account):policy\(path)\(name)"),
       "PolicyId": .string("ANPA" + ControlCall.randomID(17).uppercased()), "CreateDate": .string(call.time.rfc3339),
     ])
-    (policy.json[text: "Description"], policy.json[at: "Tags"]) = (query["Description"], try query.tags(from: .null))
+    policy.description = query["Description"]
+    policy.tags = try query.tags(from: .null)
     _ = try addVersion(to: &policy, asDefault: true)
     try call.change(policy.key) { transaction in
       guard try transaction.read(policy.key) == nil else {
@@ -156,13 +157,15 @@ struct ManagedPolicyCalls {
   }
 
   private func addVersion(to policy: inout ManagedPolicy, asDefault: Bool) throws -> JSONValue {
-    guard policy.json[at: "versions"].members.count < ManagedPolicyCalls.versionsMax else {
+    guard policy.versions.count < ManagedPolicyCalls.versionsMax else {
       throw ControlError(409, "LimitExceeded", "A policy has at most \(ManagedPolicyCalls.versionsMax) versions. Delete one first.")
     }
-    let (number, now): (Int64, JSONValue) = ((policy.json["published"]?.intValue ?? 0) + 1, .string(call.time.rfc3339))
-    policy.json[at: "versions"][at: "v\(number)"] = ["Document": .string(try query.policyDocument("PolicyDocument")), "CreateDate": now]
-    policy.json = policy.json.merging(["published": JSONValue(number), "UpdateDate": now])
-    if asDefault { policy.json[text: "DefaultVersionId"] = "v\(number)" }
+    let number: Int = policy.lastNumber + 1
+    policy.versions["v\(number)"] = ManagedPolicy.Version(
+      document: try query.policyDocument("PolicyDocument"), creationTime: call.time.rfc3339)
+    policy.lastNumber = number
+    policy.updateTime = call.time.rfc3339
+    if asDefault { policy.defaultVersion = "v\(number)" }
     return view(version: "v\(number)", of: policy).omitting(["Document"])
   }
 
@@ -170,14 +173,14 @@ struct ManagedPolicyCalls {
   private func change<Result>(_ edit: (inout ManagedPolicy) throws -> Result) throws -> Result {
     try call.change(ManagedPolicy.key(query.required("PolicyArn"))) { transaction in
       var policy: ManagedPolicy = try stored(in: transaction)
-      let before: JSONValue = policy.attachment
+      let before: ManagedPolicy.Attachment = policy.attachment
       let result: Result = try edit(&policy)
       transaction.write(policy.key, policy.json)
       guard policy.attachment != before else { return result }
-      for key in try roles(with: policy, in: call.store.unguarded).map({ IAMService.prefix + $0.string("RoleName") }) {
-        guard var role = try transaction.read(key), policy.isAttached(to: role) else { continue }
-        role[at: "managed"][at: policy.arn] = policy.attachment
-        transaction.write(key, role)
+      for key in try roles(with: policy, in: call.store.unguarded).map({ $0.key }) {
+        guard var role = try transaction.read(key, as: RoleRecord.self), policy.isAttached(to: role) else { continue }
+        role.managed[policy.arn] = policy.attachment
+        transaction.write(key, role.json)
       }
       return result
     }
@@ -186,7 +189,7 @@ struct ManagedPolicyCalls {
   private func delete() throws {
     try call.change(ManagedPolicy.key(query.required("PolicyArn"))) { transaction in
       let policy: ManagedPolicy = try stored(in: transaction)
-      guard try roles(with: policy, in: call.store.unguarded).isEmpty, policy.json[at: "versions"].members.count == 1 else {
+      guard try roles(with: policy, in: call.store.unguarded).isEmpty, policy.versions.count == 1 else {
         throw ControlError(409, "DeleteConflict", "Detach the policy from its roles and delete its other versions first.")
       }
       transaction.delete(policy.key)

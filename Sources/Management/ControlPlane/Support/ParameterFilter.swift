@@ -17,7 +17,7 @@ struct ParameterFilter {
     return try filters.map(ParameterFilter.init)
   }
 
-  private init(_ json: JSONValue) throws {
+  private init(json: JSONValue) throws {
     (key, values) = (json.string("Key"), json[at: "Values"].strings)
     guard ["Name", "Path"].contains(key) || ParameterFilter.members.contains(key) || key.hasPrefix("tag:") else {
       throw ControlError(400, "InvalidFilterKey", "Parameters cannot be filtered by \(Shown.text(key)) here.")
@@ -42,8 +42,8 @@ struct ParameterFilter {
   }
 
   func admits(_ parameter: StoredParameter) -> Bool {
-    guard key.hasPrefix("tag:") else { return !ParameterFilter.members.contains(key) || matches(parameter.latest.string(key)) }
-    return parameter.json[at: "tags"].elements.contains { "tag:" + $0.string("Key") == key && matches($0.string("Value")) }
+    guard key.hasPrefix("tag:") else { return !ParameterFilter.members.contains(key) || matches(parameter.latest.json.string(key)) }
+    return parameter.tags.elements.map(ResourceTag.init(json:)).contains { "tag:" + $0.key == key && matches($0.value) }
   }
 
   private func matches(_ text: String) -> Bool {

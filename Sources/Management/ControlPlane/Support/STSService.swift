@@ -52,17 +52,19 @@ public struct STSService: ControlService {
     }
     let key: String = IAMService.prefix + IAMService.policyName(roleARN)
     call.auditedResource = key
-    guard let role = try call.store.read(key), role[text: "Arn"] == roleARN else { throw denial("no deployer has created this role") }
+    guard let role = try call.store.read(key, as: RoleRecord.self), role.arn == roleARN else {
+      throw denial("no deployer has created this role")
+    }
     let (account, principal): (String, String) = (call.scope.account, outer?.roleARN ?? arn(nil, call))
     let request: TrustRequest = TrustRequest(
       principals: [account, "arn:aws:iam::\(account):root", principal, arn(outer, call)],
       context: [
         "sts:externalid": query["ExternalId"], "sts:rolesessionname": name, "aws:principalarn": principal, "aws:principalaccount": account,
       ])
-    guard request.isAllowed(by: (try? JSONValue.parse(role.string("AssumeRolePolicyDocument"))) ?? .null) else {
+    guard request.isAllowed(by: (try? JSONValue.parse(role.trust)) ?? .null) else {
       throw denial("its trust policy does not allow it")
     }
-    let longest: Int64 = min(role["MaxSessionDuration"]?.intValue ?? STSService.seconds.usual, STSService.seconds.most)
+    let longest: Int64 = min(Int64(role.sessionSeconds), STSService.seconds.most)
     guard let seconds = Int64(query["DurationSeconds"] ?? "\(STSService.seconds.usual)"), seconds >= STSService.seconds.least,
       seconds <= longest
     else { throw ControlError.validation("DurationSeconds must be from \(STSService.seconds.least) to the role's limit of \(longest).") }

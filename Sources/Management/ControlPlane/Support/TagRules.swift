@@ -14,16 +14,28 @@ struct TagRules: Sendable {
 
   /// Returns null if no tag is left.
   func apply(to stored: JSONValue = .null, adding added: [JSONValue], removing removed: [String] = []) throws -> JSONValue {
-    let new: [JSONValue] = added.map { ["Key": .string($0.string("Key")), "Value": .string($0[at: "Value"].scalarText ?? "")] }
-    let names: Set<String> = Set(new.map { $0.string("Key") })
+    let new: [ResourceTag] = added.map(ResourceTag.init(json:))
+    let names: Set<String> = Set(new.map(\.key))
     let replaced: Set<String> = names.union(removed)
-    let tags: [JSONValue] = stored.elements.filter { !replaced.contains($0.string("Key")) } + new
+    let tags: [JSONValue] = stored.elements.filter { !replaced.contains(ResourceTag(json: $0).key) } + new.map(\.json)
     guard tags.count <= countMax, names.count == new.count, names.allSatisfy({ (1...128).contains($0.unicodeScalars.count) }),
-      new.allSatisfy({ $0.string("Value").unicodeScalars.count <= 256 })
+      new.allSatisfy({ $0.value.unicodeScalars.count <= 256 })
     else {
       throw ControlError(
         status, code, "There are at most \(countMax) tags, with distinct keys of 1 to 128 and values of up to 256 characters.")
     }
     return JSONValue.array(tags).unlessEmpty
   }
+}
+
+struct ResourceTag {
+  let key: String
+  let value: String
+
+  init(json: JSONValue) {
+    key = json.string("Key")
+    value = json[at: "Value"].scalarText ?? ""
+  }
+
+  var json: JSONValue { ["Key": .string(key), "Value": .string(value)] }
 }

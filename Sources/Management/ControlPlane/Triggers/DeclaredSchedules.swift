@@ -41,8 +41,9 @@ struct DeclaredSchedules {
   func schedules(where matches: (_ name: String, _ group: String) -> Bool) -> [JSONValue] {
     items(.scheduler) { matches($0, $1) && call.store.unguarded.header(SchedulerService.key($0, group: $1)) == nil }.map { items in
       let schedule: FunctionSchedule = items[0].schedule
-      var record: JSONValue = record(items[0], kind: "schedule")
-      (record[text: "GroupName"], record[text: "ScheduleExpressionTimezone"]) = (names(schedule).group, schedule.timeZone ?? "UTC")
+      var record: JSONValue = record(items[0], kind: "schedule").merging([
+        "GroupName": .string(names(schedule).group), "ScheduleExpressionTimezone": .string(schedule.timeZone ?? "UTC"),
+      ])
       for case (let name, let time?) in [("StartDate", schedule.start), ("EndDate", schedule.end)] { record[at: name] = JSONValue(time) }
       return record.merging(["Target": target(items[0]), "FlexibleTimeWindow": ["Mode": "OFF"]])
     }
@@ -50,7 +51,7 @@ struct DeclaredSchedules {
 
   /// The error for a call that would change one of these records, or make a second one that fires beside it.
   static func refusal(toChange record: JSONValue, _ call: ControlCall) -> ControlError {
-    .invalidMember(record.string("Description") + call.listingAdvice)
+    .invalidMember(ScheduleRecord(json: record).description + call.listingAdvice)
   }
 
   /// The triggers that the key may see, in one list for each ARN.

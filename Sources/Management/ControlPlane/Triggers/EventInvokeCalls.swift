@@ -57,7 +57,7 @@ struct EventInvokeCalls {
   }
 
   private static func qualifiers(of record: FunctionRecord) -> [String] {
-    ["versions", "aliases"].flatMap { record.json[at: $0].members.map(\.name) }
+    record.versions.names + record.aliases.names
   }
 
   private func arn(_ qualifier: String) -> String {
@@ -76,15 +76,17 @@ struct EventInvokeCalls {
     return triggers.last { $0.function == target.name && $0.asyncSettings?.json.omitting(["dead_letter"]).members.isEmpty == false }?.json
   }
 
-  private func view(_ record: JSONValue) -> JSONValue {
-    let settings: JSONValue = record[at: "async"]
-    var view: JSONValue = ["FunctionArn": .string(arn(record[text: "qualifier"] ?? FunctionRecord.latest))]
-    for (name, member) in [("OnSuccess", "on_success"), ("OnFailure", "on_failure")] {
-      view[at: "DestinationConfig"][at: name] = JSONValue.object([]).merging(["Destination": settings[at: member]])
-    }
+  private func view(_ json: JSONValue) -> JSONValue {
+    let record: TriggerRecord = TriggerRecord(json: json)
+    let settings: AsyncSettings = AsyncSettings(json: record.asyncSettings) ?? AsyncSettings()
+    func destination(_ arn: String?) -> JSONValue { JSONValue.object([]).merging(["Destination": arn.json]) }
+    let view: JSONValue = [
+      "FunctionArn": .string(arn(record.qualifier ?? FunctionRecord.latest)),
+      "DestinationConfig": ["OnSuccess": destination(settings.onSuccess), "OnFailure": destination(settings.onFailure)],
+    ]
     return view.merging([
-      "LastModified": record[at: "modified"], "MaximumRetryAttempts": settings[at: "retries"],
-      "MaximumEventAgeInSeconds": settings[at: "max_age"],
+      "LastModified": record.modified, "MaximumRetryAttempts": settings.retries.json,
+      "MaximumEventAgeInSeconds": settings.ageMaxSeconds.json,
     ])
   }
 
@@ -95,7 +97,9 @@ struct EventInvokeCalls {
     return try call.change(key) { transaction in
       _ = try function(in: transaction)
       let old: JSONValue? = try transaction.read(key)
-      guard var settings = isUpdate ? old.flatMap({ AsyncSettings(json: $0[at: "async"]) }) : AsyncSettings() else { throw missing }
+      guard var settings = isUpdate ? old.flatMap({ AsyncSettings(json: TriggerRecord(json: $0).asyncSettings) }) : AsyncSettings() else {
+        throw missing
+      }
       settings.retries = try body.integer("MaximumRetryAttempts", in: AsyncSettings.retryRange) ?? settings.retries
       settings.ageMaxSeconds = try body.integer("MaximumEventAgeInSeconds", in: AsyncSettings.ageRange) ?? settings.ageMaxSeconds
       let given: JSONValue = body[at: "DestinationConfig"]

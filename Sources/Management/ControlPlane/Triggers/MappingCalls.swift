@@ -22,11 +22,13 @@ struct MappingCalls {
     switch (call.request.method, id) {
     case ("GET", nil): return try list()
     case ("POST", nil): return .control(try create(call.jsonBody()), status: 202)
-    case ("GET", let id?): return .control(view(try configured.first { $0.id == id }?.value.json ?? stored(id, in: call.store).record))
+    case ("GET", let id?):
+      return .control(
+        view(try configured.first { $0.id == id }.map { TriggerRecord(json: $0.value.json) } ?? stored(id, in: call.store).record))
     case ("PUT", let id?): return .control(try update(id, call.jsonBody()), status: 202)
     case ("DELETE", let id?):
       return try call.change(TriggerRecord.key(id)) { transaction in
-        let record: JSONValue = try stored(id, in: transaction).record
+        let record: TriggerRecord = try stored(id, in: transaction).record
         transaction.delete(TriggerRecord.key(id))
         return .control(view(record, state: "Deleting"), status: 202)
       }
@@ -41,12 +43,14 @@ struct MappingCalls {
       if let entry = configured.first(where: { $0.id == id }) {
         return .control(["Tags": ["tidegate:origin": .string(entry.origin.label)]])
       }
-      return .control(["Tags": try stored(id, in: call.store, else: absent).record[at: "details"][at: "Tags"].or([:])])
+      return .control(["Tags": try stored(id, in: call.store, else: absent).record.tags.or([:])])
     }
-    let (added, removed): (JSONValue, [String]) = (try call.jsonBody()[at: "Tags"], call.query.filter { $0.name == "tagKeys" }.map(\.value))
+    let (added, removed): (JSONValue, [String]) = (
+      LambdaInput(json: try call.jsonBody()).tags, call.query.filter { $0.name == "tagKeys" }.map(\.value)
+    )
     try call.change(TriggerRecord.key(id)) { transaction in
-      let (record, trigger): (JSONValue, FunctionTrigger) = try stored(id, in: transaction, else: absent)
-      _ = try write(trigger, ["Tags": record[at: "details"][at: "Tags"].omitting(removed).merging(added)], in: transaction)
+      let (record, trigger): (TriggerRecord, FunctionTrigger) = try stored(id, in: transaction, else: absent)
+      _ = try write(trigger, ["Tags": record.tags.omitting(removed).merging(added)], in: transaction)
     }
     return LocalResponse(status: 204)
   }
@@ -59,9 +63,9 @@ struct MappingCalls {
 
   private func stored(
     _ id: String, in reader: any RecordReader, else absent: ControlError = notFound
-  ) throws -> (record: JSONValue, trigger: FunctionTrigger) {
+  ) throws -> (record: TriggerRecord, trigger: FunctionTrigger) {
     if let record = try reader.read(TriggerRecord.key(id)), let trigger = FunctionTrigger(json: record), trigger.mapping != nil {
-      return (record, trigger)
+      return (TriggerRecord(json: record), trigger)
     }
     guard let entry = configured.first(where: { $0.id == id }) else { throw absent }
     throw FunctionSettings.invalid(entry.origin.readOnlyMessage("The mapping \(id)") + call.listingAdvice)
@@ -71,15 +75,17 @@ struct MappingCalls {
     let target: FunctionCallTarget? = try call.parameter("FunctionName").map {
       try FunctionCallTarget($0, call, among: ConfiguredFunctions(call: call, catalog: catalog))
     }
-    func isListed(_ record: JSONValue) -> Bool {
-      guard let source = record[at: "mapping"][text: "EventSourceArn"], source == call.parameter("EventSourceArn") ?? source else {
+    func isListed(_ json: JSONValue) -> Bool {
+      let record: TriggerRecord = TriggerRecord(json: json)
+      guard let source = record.sourceARN, source == call.parameter("EventSourceArn") ?? source else {
         return false
       }
-      return target.map { $0.name == record[text: "function"] && $0.qualifier == record[text: "qualifier"] } ?? true
+      return target.map { $0.name == record.function && $0.qualifier == record.qualifier } ?? true
     }
     var records: [JSONValue] = try call.store.records(in: TriggerRecord.prefix, LambdaListing(call: call).window, where: isListed)
     if call.listsConfigured { records += configured.map(\.value.json).filter(isListed) }
-    return try LambdaListing(call: call).page(records, as: "EventSourceMappings", key: { $0.string("id") }, view: { view($0) })
+    return try LambdaListing(call: call).page(
+      records.map(TriggerRecord.init(json:)), as: "EventSourceMappings", key: { $0.id }, view: { view($0) })
   }
 
   private func create(_ body: JSONValue) throws -> JSONValue {
@@ -87,7 +93,7 @@ struct MappingCalls {
     var trigger: FunctionTrigger = FunctionTrigger(name: "", scope: "", function: "", kind: kind)
     (trigger.id, trigger.isEnabled) = (ControlCall.randomUUID(), try isEnabled(body) ?? true)
     trigger.name = trigger.id
-    try aim(&trigger, at: body.string("FunctionName"))
+    try aim(&trigger, at: LambdaInput(json: body).function ?? "")
     return try call.change(TriggerRecord.key(trigger.id)) { transaction in
       try requireUnique(trigger, in: transaction)
       return view(try write(trigger, body, in: transaction), state: trigger.isEnabled ? "Creating" : nil)
@@ -96,12 +102,13 @@ struct MappingCalls {
 
   private func update(_ id: String, _ body: JSONValue) throws -> JSONValue {
     var aimed: FunctionTrigger = try stored(id, in: call.store).trigger
-    if let function = body[text: "FunctionName"] { try aim(&aimed, at: function) }
+    let function: String? = LambdaInput(json: body).function
+    if let function { try aim(&aimed, at: function) }
     let changes: JSONValue = body.omitting(["EventSourceArn", "StartingPosition", "StartingPositionTimestamp", "Tags"])
     return try call.change(TriggerRecord.key(id)) { transaction in
-      let (record, old): (JSONValue, FunctionTrigger) = try stored(id, in: transaction)
-      var trigger: FunctionTrigger = body[text: "FunctionName"] == nil ? old : aimed
-      (trigger.kind, trigger.isEnabled) = (try mapping(record[at: "mapping"].merging(changes)), try isEnabled(body) ?? old.isEnabled)
+      let (record, old): (TriggerRecord, FunctionTrigger) = try stored(id, in: transaction)
+      var trigger: FunctionTrigger = function == nil ? old : aimed
+      (trigger.kind, trigger.isEnabled) = (try mapping(record.mapping.merging(changes)), try isEnabled(body) ?? old.isEnabled)
       if (trigger.function, trigger.qualifier) != (old.function, old.qualifier) { try requireUnique(trigger, in: transaction) }
       let state: String = trigger.isEnabled == old.isEnabled ? "Updating" : trigger.isEnabled ? "Enabling" : "Disabling"
       return view(try write(trigger, changes, in: transaction), state: state)
@@ -109,8 +116,9 @@ struct MappingCalls {
   }
 
   private func isEnabled(_ body: JSONValue) throws -> Bool? {
-    guard body[at: "Enabled"].or(true).boolValue != nil else { throw FunctionSettings.invalid("Enabled must be true or false.") }
-    return body["Enabled"]?.boolValue
+    let enabled: JSONValue = LambdaInput(json: body).enabled
+    guard enabled.or(true).boolValue != nil else { throw FunctionSettings.invalid("Enabled must be true or false.") }
+    return enabled.boolValue
   }
 
   private func mapping(_ body: JSONValue) throws -> FunctionTrigger.Kind {
@@ -129,6 +137,7 @@ struct MappingCalls {
     guard let record = try FunctionRecord(target.name, in: call.store), record.version(target.qualifier) != nil else {
       throw FunctionSettings.invalid("Function does not exist")
     }
+    try record.version(target.qualifier)?.requireSharedProcesses(for: "An event source mapping")
     if (trigger.function, trigger.qualifier) == (target.name, target.qualifier) { return }
     (trigger.function, trigger.qualifier) = (target.name, target.qualifier)
     try TriggerRecord.requireAuthor(call.deployer, of: record, named: target.name)
@@ -137,38 +146,39 @@ struct MappingCalls {
 
   private func requireUnique(_ trigger: FunctionTrigger, in transaction: RecordTransaction) throws {
     let source: String = trigger.summary.source
-    for other in try transaction.readAll(prefix: TriggerRecord.prefix) where other[at: "mapping"][text: "EventSourceArn"] == source {
-      guard other[text: "function"] == trigger.function, other[text: "qualifier"] == trigger.qualifier else { continue }
+    for other in try transaction.readAll(prefix: TriggerRecord.prefix).map(TriggerRecord.init(json:)) where other.sourceARN == source {
+      guard other.function == trigger.function, other.qualifier == trigger.qualifier else { continue }
       let pair: String = "arn (\" \(source) \") and function (\" \(trigger.function) \")"
       let subject: String =
         trigger.mapping?.service == .sqs ? "An event source mapping with SQS \(pair)" : "The event source \(pair) provided mapping"
       throw ControlError(
         409, "ResourceConflictException",
-        "\(subject) already exists. Please update or delete the existing mapping with UUID \(other.string("id"))")
+        "\(subject) already exists. Please update or delete the existing mapping with UUID \(other.id)")
     }
   }
 
   /// - Returns: the record.
-  private func write(_ trigger: FunctionTrigger, _ body: JSONValue, in transaction: RecordTransaction) throws -> JSONValue {
-    guard body[at: "Tags"].members.count <= MappingCalls.tagsMax else {
+  private func write(_ trigger: FunctionTrigger, _ body: JSONValue, in transaction: RecordTransaction) throws -> TriggerRecord {
+    guard LambdaInput(json: body).tags.members.count <= MappingCalls.tagsMax else {
       throw FunctionSettings.invalid("A mapping has at most \(MappingCalls.tagsMax) tags.")
     }
     try TriggerRecord.write(trigger, details: body.picking(MappingCalls.details), in: transaction, call)
     return try stored(trigger.id, in: transaction).record
   }
 
-  private func view(_ record: JSONValue, state: String? = nil) -> JSONValue {
-    let (id, isStream): (String, Bool) = (record.string("id"), !record[at: "mapping"][at: "StartingPosition"].isNull)
-    let function: String = record.string("function") + (record[text: "qualifier"].map { ":" + $0 } ?? "")
-    var view: JSONValue = record[at: "mapping"].merging(record[at: "details"].omitting(["Tags"]))
-    (view[text: "UUID"], view[at: "LastModified"]) = (id, record[at: "modified"])
-    view[text: "EventSourceMappingArn"] = arnPrefix + "event-source-mapping:" + id
-    view[text: "FunctionArn"] = arnPrefix + "function:" + function
-    view[text: "State"] = state ?? (record.isTrue("enabled") ? "Enabled" : "Disabled")
-    view[text: "StateTransitionReason"] = isStream ? "User action" : "USER_INITIATED"
-    let status: SourceStatus = sources.status(of: id) ?? SourceStatus()
+  private func view(_ record: TriggerRecord, state: String? = nil) -> JSONValue {
+    let isStream: Bool = record.startingPosition != nil
+    let function: String = record.function + (record.qualifier.map { ":" + $0 } ?? "")
+    let status: SourceStatus = sources.status(of: record.id) ?? SourceStatus()
     // The problems of a configured mapping can name the operator's files.
-    if record["modified"] != nil, isStream || !status.problems.isEmpty { view[text: "LastProcessingResult"] = status.lastResult }
-    return view
+    let showsResult: Bool = !record.modified.isNull && (isStream || !status.problems.isEmpty)
+    return record.mapping.merging(record.details.omitting(["Tags"])).merging([
+      "UUID": .string(record.id), "LastModified": record.modified,
+      "EventSourceMappingArn": .string("\(arnPrefix)event-source-mapping:\(record.id)"),
+      "FunctionArn": .string("\(arnPrefix)function:\(function)"),
+      "State": .string(state ?? (record.isEnabled ? "Enabled" : "Disabled")),
+      "StateTransitionReason": isStream ? "User action" : "USER_INITIATED",
+      "LastProcessingResult": showsResult ? status.lastResult.json : .null,
+    ])
   }
 }

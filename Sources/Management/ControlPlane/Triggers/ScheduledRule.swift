@@ -5,36 +5,36 @@ import Runtime
 
 /// Only calls write triggers, so a rule that release 0.2.0 stored stays idle until it is put or enabled again.
 struct ScheduledRule {
-  /// The rule's record, with its `Targets`.
-  let record: JSONValue
+  let record: ScheduleRecord
   let transaction: RecordTransaction
   let call: ControlCall
 
-  private var name: String { record.string("Name") }
+  private var name: String { record.name }
 
   /// Release 0.2.0 accepted these settings, so they are not refused.
   private var warnings: [String] {
-    let pattern: [String] = record[at: "EventPattern"].unlessEmpty.isNull ? [] : ["the event pattern is only recorded"]
-    let targets: [String] = record[at: "Targets"].elements.compactMap { target in
-      let isFunction: Bool = call.function(target.string("Arn")) != nil
-      let reason: String? = isFunction ? FunctionSchedule.warning(about: target) : "only recorded, as it is no function of this account"
-      return reason.map { "target \(Shown.text(target.string("Id"))): \($0)" }
+    let pattern: [String] = record.pattern.unlessEmpty.isNull ? [] : ["the event pattern is only recorded"]
+    let targets: [String] = record.targets.compactMap { target in
+      let isFunction: Bool = call.function(target.arn) != nil
+      let reason: String? =
+        isFunction ? FunctionSchedule.warning(about: target.json) : "only recorded, as it is no function of this account"
+      return reason.map { "target \(Shown.text(target.id ?? "")): \($0)" }
     }
     return pattern + targets
   }
 
   func writeTriggers() throws {
     call.warning = warnings.isEmpty ? nil : warnings.joined(separator: "; ")
-    for target in record[at: "Targets"].elements {
-      let id: String = target.string("Id")
-      guard let expression = record[at: "ScheduleExpression"].unlessEmpty.stringValue, let function = call.function(target.string("Arn"))
+    for target in record.targets {
+      let id: String = target.id ?? ""
+      guard let expression = record.expression, !expression.isEmpty, let function = call.function(target.arn)
       else {
         try deleteTriggers([id])
         continue
       }
-      var schedule: FunctionSchedule = FunctionSchedule(.events, arn: record.string("Arn"), expression: expression)
-      let isEnabled: Bool = record[text: "State"] != "DISABLED"
-      do { try schedule.complete(target: target) } catch {
+      var schedule: FunctionSchedule = FunctionSchedule(.events, arn: record.arn, expression: expression)
+      let isEnabled: Bool = record.state != "DISABLED"
+      do { try schedule.complete(target: target.json) } catch {
         if call.operation != "DisableRule" { throw ControlError.invalidMember("The target \(Shown.text(id)) is not valid: \(error).") }
       }
       var trigger: FunctionTrigger = FunctionTrigger(

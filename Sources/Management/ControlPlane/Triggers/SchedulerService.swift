@@ -45,7 +45,8 @@ public struct SchedulerService: ControlService {
     }
     call.operation = operation
     if call.segments.count == 1 { return .control(try list(call)) }
-    let (body, given): (JSONValue, String) = (try call.jsonBody(), call.segments[1])
+    let body: ScheduleRecord = ScheduleRecord(json: try call.jsonBody())
+    let given: String = call.segments[1]
     if call.segments[0] == "schedules" { return .control(try schedule(checked(given), body, call)) }
     let name: String = call.segments[0] == "tags" ? String(given.split(separator: ":schedule-group/").last ?? "") : given
     return .control(try group(checked(name), body, call))
@@ -70,10 +71,11 @@ public struct SchedulerService: ControlService {
 
   private func list(_ call: ControlCall) throws -> JSONValue {
     let (isGroups, start): (Bool, String) = (call.operation == "ListScheduleGroups", call.parameter("NamePrefix") ?? "")
-    func isListed(_ record: JSONValue) -> Bool {
-      if let group = call.parameter("ScheduleGroup"), record[text: "GroupName"] != group { return false }
-      if let state = call.parameter("State"), record[text: "State"] != state { return false }
-      return record.string("Name").hasPrefix(start)
+    func isListed(_ json: JSONValue) -> Bool {
+      let record: ScheduleRecord = ScheduleRecord(json: json)
+      if let group = call.parameter("ScheduleGroup"), record.group != group { return false }
+      if let state = call.parameter("State"), record.state != state { return false }
+      return record.name.hasPrefix(start)
     }
     let folder: String = isGroups ? SchedulerService.groupPrefix : SchedulerService.prefix
     let window: PageWindow = PageWindow(token: call.parameter("NextToken"), size: Int(call.parameter("MaxResults") ?? "100"))
@@ -81,10 +83,11 @@ public struct SchedulerService: ControlService {
     let declared: DeclaredSchedules = DeclaredSchedules(call: call, catalog: catalog)
     func declaredGroups() -> Set<String> {
       let schedules: [JSONValue] = call.listsConfigured ? declared.schedules { _, _ in true } : []
-      return Set(schedules.map { $0.string("GroupName") } + ["default"])
+      return Set(schedules.map { ScheduleRecord(json: $0).group ?? "" } + ["default"])
     }
     if isGroups {
-      records += declaredGroups().subtracting(records.map { $0.string("Name") }).map { Self.newGroup($0, call) }.filter(isListed)
+      records += declaredGroups().subtracting(records.map { ScheduleRecord(json: $0).name }).map { Self.newGroup($0, call) }.filter(
+        isListed)
     } else {
       records += declared.records(in: index, window, beside: records, where: isListed)
     }
@@ -92,11 +95,11 @@ public struct SchedulerService: ControlService {
       _ = try storedGroup(checked(group), in: call.store, call)
     }
     guard let size = Int(call.parameter("MaxResults") ?? "100"), (1...100).contains(size),
-      let page = KeyedPage(records, after: call.parameter("NextToken"), size: size, key: { $0.string("Arn") })
+      let page = KeyedPage(records.map(ScheduleRecord.init(json:)), after: call.parameter("NextToken"), size: size, key: { $0.arn })
     else { throw ControlError.invalidMember("MaxResults must be from 1 to 100, and NextToken one that this listing has returned.") }
     let items: [JSONValue] = page.items.map { record in
-      record.picking(["Arn", "Name", "GroupName", "State", "CreationDate", "LastModificationDate"])
-        .merging(["Target": record[at: "Target"].picking(["Arn"]).unlessEmpty])
+      record.json.picking(["Arn", "Name", "GroupName", "State", "CreationDate", "LastModificationDate"])
+        .merging(["Target": record.target.json.picking(["Arn"]).unlessEmpty])
     }
     var result: JSONValue = .object([JSONMember(isGroups ? "ScheduleGroups" : "Schedules", .array(items))])
     result[text: "NextToken"] = page.token
@@ -105,8 +108,8 @@ public struct SchedulerService: ControlService {
 
   // MARK: schedules
 
-  private func schedule(_ name: String, _ body: JSONValue, _ call: ControlCall) throws -> JSONValue {
-    let group: String = try checked(body[text: "GroupName"] ?? call.parameter("groupName") ?? "default")
+  private func schedule(_ name: String, _ body: ScheduleRecord, _ call: ControlCall) throws -> JSONValue {
+    let group: String = try checked(body.group ?? call.parameter("groupName") ?? "default")
     let (key, now): (String, JSONValue) = (SchedulerService.key(name, group: group), JSONValue(call.time.secondsSinceEpoch))
     func stored(in reader: any RecordReader) throws -> JSONValue {
       guard let record = try reader.read(key) else { throw ControlError.resourceNotFound("Schedule \(name) does not exist.") }
@@ -124,69 +127,69 @@ public struct SchedulerService: ControlService {
       }
       return [:]
     }
-    var record: JSONValue = [
+    let defaults: JSONValue = [
       "Arn": Self.arn("schedule/\(group)/\(name)", call), "Name": .string(name), "GroupName": .string(group), "State": "ENABLED",
       "ScheduleExpressionTimezone": "UTC", "ActionAfterCompletion": "NONE", "CreationDate": now, "LastModificationDate": now,
     ]
     let retries: JSONValue = ["MaximumEventAgeInSeconds": 86_400, "MaximumRetryAttempts": 185]
-    record = record.merging(body.picking(SchedulerService.members))
-    record[at: "Target"][at: "RetryPolicy"] = retries.merging(body[at: "Target"][at: "RetryPolicy"])
+    var record: ScheduleRecord = ScheduleRecord(json: defaults.merging(body.json.picking(SchedulerService.members)))
+    record.target.retries = retries.merging(body.target.retries)
     var trigger: FunctionTrigger = try trigger(of: record, call)
-    let encryption: String? = body[text: "KmsKeyArn"].map { _ in ControlCall.encryptionWarning }
-    let warnings: [String] = [FunctionSchedule.warning(about: body[at: "Target"]), encryption].compactMap(\.self)
+    let encryption: String? = body.encryptionKey.map { _ in ControlCall.encryptionWarning }
+    let warnings: [String] = [FunctionSchedule.warning(about: body.target.json), encryption].compactMap(\.self)
     call.warning = warnings.isEmpty ? nil : warnings.joined(separator: "; ")
     trigger.id = SchedulerService.triggerID(key)
     try call.change(key) { transaction in
       _ = try storedGroup(group, in: transaction, call)
       if call.operation == "CreateSchedule", try isRepeated(body, key: key, "Schedule \(name)", transaction) { return }
       let kept: JSONValue = call.operation == "UpdateSchedule" ? try stored(in: transaction).picking(["CreationDate"]) : [:]
-      transaction.write(key, record.merging(kept))
+      transaction.write(key, record.json.merging(kept))
       try TriggerRecord.write(trigger, in: transaction, call)
     }
-    return ["ScheduleArn": record[at: "Arn"]]
+    return ["ScheduleArn": .string(record.arn)]
   }
 
   /// Whether a client repeats the call that created the record. Throws if another call did.
-  private func isRepeated(_ body: JSONValue, key: String, _ subject: String, _ reader: any RecordReader) throws -> Bool {
-    guard let existing = try reader.read(key) else { return false }
-    guard let token = body[text: "ClientToken"], token == existing[text: "ClientToken"] else {
+  private func isRepeated(_ body: ScheduleRecord, key: String, _ subject: String, _ reader: any RecordReader) throws -> Bool {
+    guard let existing = try reader.read(key, as: ScheduleRecord.self) else { return false }
+    guard let token = body.clientToken, token == existing.clientToken else {
       throw ControlError.conflict("\(subject) already exists.")
     }
     return true
   }
 
-  private func trigger(of record: JSONValue, _ call: ControlCall) throws -> FunctionTrigger {
+  private func trigger(of record: ScheduleRecord, _ call: ControlCall) throws -> FunctionTrigger {
     func choice(_ name: String, of value: JSONValue, _ off: String, _ on: String) throws -> Bool {
       guard [off, on].contains(value.string(name)) else { throw ControlError.invalidMember("\(name) must be \(off) or \(on).") }
       return value.string(name) == on
     }
     func date(_ name: String) throws -> Int? {
-      if record[at: name].isNull { return nil }
-      guard let seconds = record[name]?.doubleValue, (0..<7e9).contains(seconds) else {
+      if record.json[at: name].isNull { return nil }
+      guard let seconds = record.json[name]?.doubleValue, (0..<7e9).contains(seconds) else {
         throw ControlError.invalidMember("\(name) must be a time from 1970 to 2190.")
       }
       return Int(seconds)
     }
     var schedule: FunctionSchedule = FunctionSchedule(
-      .scheduler, arn: record.string("Arn"), expression: record.string("ScheduleExpression"))
+      .scheduler, arn: record.arn, expression: record.expression ?? "")
     (schedule.timeZone, schedule.start, schedule.end) = try (
-      record.string("ScheduleExpressionTimezone"), date("StartDate"), date("EndDate")
+      record.timeZone, date("StartDate"), date("EndDate")
     )
-    schedule.isDeletedAfterCompletion = try choice("ActionAfterCompletion", of: record, "NONE", "DELETE")
-    do { try schedule.complete(target: record[at: "Target"].picking(["Input", "RetryPolicy"])) } catch {
+    schedule.isDeletedAfterCompletion = try choice("ActionAfterCompletion", of: record.json, "NONE", "DELETE")
+    do { try schedule.complete(target: record.target.json.picking(["Input", "RetryPolicy"])) } catch {
       throw ControlError.invalidMember(
         error.property == "ScheduleExpression"
           ? "Invalid Schedule Expression \(schedule.expression.prefix(256))." : "Invalid \(error.property): \(error).")
     }
     // A flexible schedule fires at the start of its window.
-    _ = try choice("Mode", of: record[at: "FlexibleTimeWindow"], "OFF", "FLEXIBLE")
-    guard let function = call.function(record[at: "Target"].string("Arn")) else {
+    _ = try choice("Mode", of: record.window, "OFF", "FLEXIBLE")
+    guard let function = call.function(record.target.arn) else {
       throw ControlError.invalidMember(
         "Target.Arn must be a function of the account \(call.scope.account); Tidegate schedules nothing else.")
     }
     var trigger: FunctionTrigger = FunctionTrigger(
-      name: record.string("Name"), scope: "", function: function.name, qualifier: function.qualifier, kind: .schedule(schedule))
-    trigger.isEnabled = try choice("State", of: record, "DISABLED", "ENABLED")
+      name: record.name, scope: "", function: function.name, qualifier: function.qualifier, kind: .schedule(schedule))
+    trigger.isEnabled = try choice("State", of: record.json, "DISABLED", "ENABLED")
     return trigger
   }
 
@@ -215,7 +218,7 @@ public struct SchedulerService: ControlService {
     return record
   }
 
-  private func group(_ name: String, _ body: JSONValue, _ call: ControlCall) throws -> JSONValue {
+  private func group(_ name: String, _ body: ScheduleRecord, _ call: ControlCall) throws -> JSONValue {
     if let member = DeclaredSchedules(call: call, catalog: catalog).schedules(where: { $1 == name }).first {
       if call.operation == "DeleteScheduleGroup" { throw DeclaredSchedules.refusal(toChange: member, call) }
       if call.request.method == "GET", call.store.unguarded.header(SchedulerService.groupPrefix + name) == nil {
@@ -232,8 +235,9 @@ public struct SchedulerService: ControlService {
       if isNew && call.store.count(prefix: SchedulerService.groupPrefix) >= SchedulerService.groupsMax {
         throw ControlError(402, "ServiceQuotaExceededException", "There are at most \(SchedulerService.groupsMax) schedule groups.")
       }
-      let created: JSONValue = ["CreationDate": now, "LastModificationDate": now, "ClientToken": body[at: "ClientToken"]]
-      var record: JSONValue = isNew ? Self.newGroup(name, call).merging(created) : try storedGroup(name, in: transaction, call)
+      let created: JSONValue = ["CreationDate": now, "LastModificationDate": now, "ClientToken": body.clientToken.json]
+      var record: ScheduleRecord = ScheduleRecord(
+        json: isNew ? Self.newGroup(name, call).merging(created) : try storedGroup(name, in: transaction, call))
       if call.operation == "DeleteScheduleGroup" {
         for schedule in transaction.keys(prefix: SchedulerService.prefix) where schedule.hasSuffix("/" + name) {
           SchedulerService.delete(schedule, in: transaction)
@@ -241,9 +245,9 @@ public struct SchedulerService: ControlService {
         return transaction.delete(key)
       }
       let removed: [String] = call.query.filter { $0.name == "TagKeys" }.map(\.value)
-      record[at: "Tags"] = try TagList.changed(record[at: "Tags"], adding: body[at: "Tags"], removing: removed)
-      transaction.write(key, record)
+      record.tags = try TagList.changed(record.tags, adding: body.tags, removing: removed)
+      transaction.write(key, record.json)
     }
-    return isNew ? ["ScheduleGroupArn": Self.newGroup(name, call)[at: "Arn"]] : [:]
+    return isNew ? ["ScheduleGroupArn": Self.arn("schedule-group/\(name)", call)] : [:]
   }
 }

@@ -23,8 +23,8 @@ struct TriggerProvisioner: ResourceProvisioner {
 
   private static func isTrigger(_ type: String, _ properties: JSONValue) -> Bool {
     guard ["AWS::Events::Rule", "AWS::Scheduler::Schedule"].contains(type) else { return types.contains(type) }
-    let targets: [JSONValue] = properties[at: "Targets"].elements + [properties[at: "Target"]]
-    return !properties[at: "ScheduleExpression"].isNull && targets.contains { $0.string("Arn").contains(":function:") }
+    let schedule: ScheduleRecord = ScheduleRecord(json: properties)
+    return schedule.expression != nil && (schedule.targets + [schedule.target]).contains { $0.arn.contains(":function:") }
   }
 
   func apply(_ plan: StackPlan, in phase: StackPhase) throws {

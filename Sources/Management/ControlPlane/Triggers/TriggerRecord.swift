@@ -2,9 +2,39 @@
 import APIModel
 import Runtime
 
-public enum TriggerRecord {
+/// Unlike `FunctionTrigger`, it can be read whatever its kind and settings are.
+public struct TriggerRecord {
   public static let prefix: String = "trigger/"
   static let countMax: Int = 2_000
+
+  let id: String
+  let function: String
+  let qualifier: String?
+  let isEnabled: Bool
+  let mapping: JSONValue
+  let notification: JSONValue
+  let asyncSettings: JSONValue
+  let sourceARN: String?
+  let startingPosition: String?
+  /// Null for a trigger of the configuration.
+  let modified: JSONValue
+  let details: JSONValue
+  let tags: JSONValue
+
+  init(json: JSONValue) {
+    id = json.string("id")
+    function = json.string("function")
+    qualifier = json[text: "qualifier"]
+    isEnabled = json.isTrue("enabled")
+    mapping = json[at: "mapping"]
+    notification = json[at: "notification"]
+    asyncSettings = json[at: "async"]
+    sourceARN = json[at: "mapping"][text: "EventSourceArn"]
+    startingPosition = json[at: "mapping"][text: "StartingPosition"]
+    modified = json[at: "modified"]
+    details = json[at: "details"]
+    tags = json[at: "details"][at: "Tags"]
+  }
 
   static func key(_ id: String) -> String { prefix + id }
 
@@ -18,9 +48,9 @@ public enum TriggerRecord {
     guard stored != nil || call.store.count(prefix: prefix) < countMax else {
       throw ControlError.limitExceeded("There are at most \(countMax) mappings, schedules and other triggers.")
     }
-    let old: JSONValue = stored ?? [:]
-    let modified: JSONValue = FunctionTrigger(json: old) == trigger ? old[at: "modified"] : JSONValue(call.time.secondsSinceEpoch)
-    return trigger.json.merging(["modified": modified, "details": old[at: "details"].merging(details)])
+    let old: TriggerRecord = TriggerRecord(json: stored ?? [:])
+    let modified: JSONValue = stored.flatMap(FunctionTrigger.init(json:)) == trigger ? old.modified : JSONValue(call.time.secondsSinceEpoch)
+    return trigger.json.merging(["modified": modified, "details": old.details.merging(details)])
   }
 
   /// The node reads a source with the permissions of the key that deployed the function. No key with fewer may choose the source.

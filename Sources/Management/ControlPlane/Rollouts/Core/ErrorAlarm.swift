@@ -40,17 +40,17 @@ struct ErrorAlarm {
   /// Nil for any other kind of alarm.
   init?(name: String, properties: JSONValue) {
     func number(_ name: String) -> Double? { properties[at: name].scalarText.flatMap { Double($0) }.flatMap { $0.isFinite ? $0 : nil } }
-    let (comparison, statistic): (String?, String?) = (properties[text: "ComparisonOperator"], properties[text: "Statistic"])
-    guard properties[text: "Namespace"] == "AWS/Lambda", properties[text: "MetricName"] == "Errors",
-      ["Sum", "Average"].contains(statistic), ["GreaterThanThreshold", "GreaterThanOrEqualToThreshold"].contains(comparison),
+    let alarm: AlarmProperties = AlarmProperties(json: properties)
+    guard alarm.isOnFunctions, alarm.metric == "Errors",
+      ["Sum", "Average"].contains(alarm.statistic), ["GreaterThanThreshold", "GreaterThanOrEqualToThreshold"].contains(alarm.comparison),
       let threshold = number("Threshold"), let seconds = number("Period"), (1...86_400).contains(seconds),
       let periods = number("EvaluationPeriods"), (1...Double(ErrorAlarm.periodsMax)).contains(periods),
       case let needed = number("DatapointsToAlarm") ?? periods, (1...periods).contains(needed)
     else { return nil }
     (self.name, self.threshold, self.periods, breachesMin) = (name, threshold, Int(periods), Int(needed))
-    (includesThreshold, isAverage) = (comparison != "GreaterThanThreshold", statistic == "Average")
+    (includesThreshold, isAverage) = (alarm.comparison != "GreaterThanThreshold", alarm.statistic == "Average")
     periodMilliseconds = Int64(seconds * 1_000)
-    function = properties[at: "Dimensions"].elements.first { $0[text: "Name"] == "FunctionName" }?[text: "Value"]
+    function = alarm.dimensions.first { $0.name == "FunctionName" }?.value
   }
 
   /// The first call starts the first period. A sum counts as soon as it passes the threshold, and an average when its period ends.
@@ -67,4 +67,34 @@ struct ErrorAlarm {
     period = hasEnded ? (now, total) : (start, baseline)
     return recent.count { $0 } >= breachesMin
   }
+}
+
+struct AlarmProperties {
+  struct Dimension {
+    let name: String?
+    let value: String?
+
+    init(json: JSONValue) {
+      name = json[text: "Name"]
+      value = json[text: "Value"]
+    }
+  }
+
+  let name: String?
+  let namespace: String?
+  let metric: String?
+  let statistic: String?
+  let comparison: String?
+  let dimensions: [Dimension]
+
+  init(json: JSONValue) {
+    name = json[text: "AlarmName"]
+    namespace = json[text: "Namespace"]
+    metric = json[text: "MetricName"]
+    statistic = json[text: "Statistic"]
+    comparison = json[text: "ComparisonOperator"]
+    dimensions = json[at: "Dimensions"].elements.map(Dimension.init(json:))
+  }
+
+  var isOnFunctions: Bool { namespace == "AWS/Lambda" }
 }

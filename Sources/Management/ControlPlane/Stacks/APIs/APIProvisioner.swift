@@ -50,7 +50,7 @@ struct APIProvisioner {
       guard begin(api, plan), earlier?.definition.apis.contains(where: { $0.id == api.id && earlier?.document(of: $0) == document }) != true
       else { continue }
       let target: String = "\(path(api))?\(api.kind == .rest ? "mode=overwrite&" : "")basepath=\(api.basePath.rawValue)"
-      let old: JSONValue? = operation.previous[at: "documents"][text: api.logicalID].flatMap { try? JSONValue.parse($0) }
+      let old: JSONValue? = operation.previous?.documents?[api.logicalID].flatMap { try? JSONValue.parse($0) }
       if let old, old.omitting([SharedAPI.partsExtension]) != api.document.root { try noteEdit(of: api.id) }
       let shared: SharedAPI = SharedAPI(client: client, target: target, defersDeployment: true)
       let stored: JSONValue = try client.call.store.read(RecordKey.api(api.id)) ?? JSONValue.null
@@ -99,7 +99,7 @@ struct APIProvisioner {
 
   /// For `StageProvisioner`, which may run in a later attempt.
   private func noteEdit(of id: String) throws {
-    operation.stack.steps[at: "edited"][at: id] = true
+    operation.stack.steps?.editedAPIs[id] = true
     try operation.journal.save()
   }
 }

@@ -37,16 +37,16 @@ struct DeploymentProvisioner {
 
   /// For the stages that name no deployment. An operation creates one for all of them and for all its attempts.
   func implicit() throws -> String {
-    if let id = operation.stack.steps[at: "deployments"][text: api.id], try client.find("\(collection)/\(id)") != nil { return id }
+    if let id = operation.stack.steps?.implicitDeployments[api.id], try client.find("\(collection)/\(id)") != nil { return id }
     try create(.string(DeploymentProvisioner.implicitDescription(ofStack: operation.stack.name))) { [api = api.id] stack, id in
-      stack.steps[at: "deployments"][text: api] = id
+      stack.steps?.implicitDeployments[api] = id
     }
-    return operation.stack.steps[at: "deployments"].string(api.id)
+    return operation.stack.steps?.implicitDeployments[api.id] ?? ""
   }
 
   /// Whether a stage or its canary serves a snapshot that this operation has taken.
   func isFresh(_ stage: JSONValue) -> Bool {
-    [stage, stage[at: "canarySettings"]].contains { operation.stack.steps[at: "snapshots"][at: api.id].isTrue($0.string("deploymentId")) }
+    [stage, stage[at: "canarySettings"]].contains { operation.stack.steps?.snapshots[api.id]?[$0.string("deploymentId")] == true }
   }
 
   private func create(_ description: JSONValue, note: @escaping @Sendable (inout StackRecord, String) -> Void) throws {
@@ -54,7 +54,7 @@ struct DeploymentProvisioner {
       try client.gateway("POST", collection, ["description": description.unlessEmpty])
     } note: { [api = api.id] stack, record in
       let id: String = record[text: "id"] ?? record.string("deploymentId")
-      stack.steps[at: "snapshots"][at: api][at: id] = true
+      stack.steps?.snapshots[api, default: [:]][id] = true
       note(&stack, id)
     }
   }
@@ -70,8 +70,8 @@ struct DeploymentProvisioner {
 
   /// Release 0.2.0 gave all stages one deployment and stored no id for the resource. It stands for what its stage serves.
   private func adoptUnrecorded(_ resource: StackPlan.Resource) throws {
-    let earlier: JSONValue = operation.before.json[at: "resources"][at: resource.logicalID]
-    guard operation.stack.physicalIDs[resource.logicalID] == nil, earlier[text: "ResourceType"] == resource.type else { return }
+    let earlier: StackResource? = operation.before.resources[resource.logicalID]
+    guard operation.stack.physicalIDs[resource.logicalID] == nil, earlier?.type == resource.type else { return }
     let stages: [JSONValue] = try client.call.store.readAll(prefix: RecordKey.stage(api.id, ""))
     let naming: [String] = api.stages.filter { $0.deploymentIDs.contains(resource.physicalID) }.map(\.settings.name)
     let served: [String] = (naming + api.stages.map(\.settings.name)).compactMap { name in

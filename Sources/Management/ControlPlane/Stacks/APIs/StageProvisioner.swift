@@ -35,7 +35,7 @@ struct StageProvisioner {
         + "add a Deployment with a new logical id, and let the stage serve it")
   }
 
-  private var hasNewRoutes: Bool { operation.stack.steps[at: "edited"].isTrue(api.id) }
+  private var hasNewRoutes: Bool { operation.stack.hasEdited(api: api.id) }
 
   private func apply(_ stage: APIOutline.Stage, apiHasChanged: Bool) throws {
     operation.current = plan[stage.logicalID]
