@@ -27,6 +27,8 @@ from works_management import KEY_ID, SECRET, Deployer
 
 FEW: int = 10
 RATIO_MAX: float = 1.5
+ADD_RATIO_MAX: float = 2
+RELOAD_RATIO_MAX: float = 5
 START_SECONDS_MAX: float = 1.0
 TURN_CHANGES: int = 10
 TOKEN: str = 'the-token-of-the-benchmark'
@@ -168,11 +170,11 @@ def milliseconds(node: Node, change: Change) -> float:
     return sum(spent - before.get(thread, 0) for thread, spent in node.thread_times().items()) / TURN_CHANGES / 1e6
 
 
-def compare(title: str, nodes: list[Node], change: Change, rounds: int, has_target: bool = True) -> bool:
+def compare(title: str, nodes: list[Node], change: Change, rounds: int, ratio_max: float = RATIO_MAX) -> bool:
     turns: list[list[float]] = [[milliseconds(node, change) for node in nodes] for _ in range(rounds + 1)][1:]
     few, many = (statistics.median(turn[index] for turn in turns) for index in (0, 1))
-    is_met: bool = many / few <= RATIO_MAX or not has_target
-    verdict: str = f'at most {RATIO_MAX}: {"met" if is_met else "MISSED"}' if has_target else 'no target'
+    is_met: bool = many / few <= ratio_max
+    verdict: str = f'at most {ratio_max}: {"met" if is_met else "MISSED"}'
     print(f'{title:<32}{few:8.2f} ms{many:9.2f} ms   ratio {many / few:5.2f}   {verdict}', flush=True)
     return is_met
 
@@ -210,9 +212,9 @@ def main() -> int:
                 results.append(compare('CPU of a route change', nodes, change_route, options.rounds))
                 results.append(compare('CPU of a new key', nodes, change_key, options.rounds))
                 results.append(compare('CPU of new function code', nodes, change_code, options.rounds))
-                compare('CPU to add and delete an API', nodes, add_api, options.rounds, has_target=False)
+                results.append(compare('CPU to add and delete an API', nodes, add_api, options.rounds, ADD_RATIO_MAX))
             else:
-                compare('CPU of a reload with a new file', nodes, change_file, options.rounds, has_target=False)
+                results.append(compare('CPU of a reload with a new file', nodes, change_file, options.rounds, RELOAD_RATIO_MAX))
             results.append(restart('Restart, ' + ('managed APIs' if is_managed else 'OpenAPI files'), nodes[1], options.rounds))
     return 0 if all(results) else 1
 

@@ -37,6 +37,14 @@ public struct SHA256Digest: Hashable, Sendable, CustomStringConvertible {
 
   /// 64 hexadecimal digits.
   public var description: String {
-    [head, second, third, last].map { String($0, radix: 16, width: 16) }.joined()
+    // SAFETY: each of the 32 bytes fills two of the 64 places.
+    String(unsafeUninitializedCapacity: 64) { digits in
+      func digit(_ value: UInt8) -> UInt8 { value + (value < 10 ? 0x30 : 0x57) }
+      for (index, byte) in bytes.enumerated() {
+        digits[2 * index] = digit(byte >> 4)
+        digits[2 * index + 1] = digit(byte & 15)
+      }
+      return 64
+    }
   }
 }

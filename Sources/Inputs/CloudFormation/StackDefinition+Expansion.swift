@@ -21,9 +21,11 @@ extension StackDefinition {
     (domains, borrowedHosts) = (domainSettings.domains, domainSettings.borrowedHosts)
     firewall = catalog.firewall
     let roles: StackRoles = StackRoles(stack)
+    let logs: LogSettings = LogSettings(stack)
+    logGroups = logs.groups
     var mentions: [Node] = []
     for (_, draft) in catalog.drafts.entries where !expansion.isRefused {
-      var stages: [StageProperties] = StageSettings(draft).stages()
+      var stages: [StageProperties] = StageSettings(draft, logs: logs).stages()
       for index in stages.indices where !inputs.isUploaded {
         stages[index].webACL = firewall.webACL(api: draft.id, stage: stages[index].name)
       }

@@ -59,6 +59,8 @@ public struct StackDefinition: Sendable {
   public var serviceResources: [ServiceResource] = []
   /// One for each function, also for those that are skipped because they lack a value.
   public var recipes: [BuildRecipe] = []
+  /// Empty if the template is uploaded.
+  public var logGroups: [LogGroupDefinition] = []
   public var keys: [Key] = []
   /// Plans and domains name APIs by their ids. An API may be outside the stack.
   public var plans: [PlanProperties] = []

@@ -19,7 +19,7 @@ public enum PlanCoverage {
     var served = configuration.apis.filter { $0.document == nil }.map { api in
       Served(names: [api.name], stage: nil, routes: api.routes.map { ($0.key, $0.needsKey ?? api.needsKey) })
     }
-    for stage in apis.flatMap(\.stages) {
+    for stage in apis.flatMap(\.stages) where !plans.isEmpty || stage.plan.operations.contains(where: \.admission.needsKey) {
       let identity = stage.plan.identity
       served.append(
         Served(
@@ -44,7 +44,8 @@ public enum PlanCoverage {
       warnings.append(places.fault("\(place).apis[\(index)]", "covers nothing: there is no `\(Shown.text(api))` now"))
     }
     let covered = served.filter { plan.covers($0.names, stage: $0.stage) }
-    for route in plan.methodLimits.keys.sorted() where !covered.contains(where: { $0.routes.contains { $0.name == route } }) {
+    let routes: Set<String> = Set(plan.methodLimits.keys).union(plan.stageMethodLimits.values.flatMap(\.keys))
+    for route in routes.sorted() where !covered.contains(where: { $0.routes.contains { $0.name == route } }) {
       warnings.append(
         places.fault(ConfigurationChecker.join("\(place).methods", route), "limits nothing: no API of the plan has such a route now"))
     }

@@ -1,4 +1,5 @@
 // The replicated settings of a log group. A group without a record exists as long as a node has events of it.
+import APIModel
 import ControlPlane
 import Logs
 import Runtime
@@ -26,10 +27,12 @@ struct LogGroupRecord: Sendable {
 
   static func all(in records: some RecordReader) throws -> [LogGroupRecord] { try records.readAll(prefix: prefix).map(LogGroupRecord.init) }
 
-  /// Reads `arn:aws:logs:REGION:ACCOUNT:log-group:NAME`, with or without `:*`.
-  static func name(inARN arn: String) -> String? {
-    let fields: [Substring] = arn.split(separator: ":", omittingEmptySubsequences: false)
-    return fields.count >= 7 && fields[2] == "logs" && fields[5] == "log-group" ? String(fields[6]) : nil
+  /// Adds what a stack's template declares. A retention that was set through the API has precedence.
+  func completed(by declared: StackLogGroups) -> LogGroupRecord {
+    guard let group = declared.groups[name] else { return self }
+    var defaults: JSONValue = ["creationTime": 0]
+    if let days = group.retentionDays { defaults[at: "retentionInDays"] = JSONValue(days) }
+    return LogGroupRecord(json: defaults.merging(json))
   }
 
   /// The time before which events have expired.

@@ -1,4 +1,5 @@
 // The API of CloudWatch Logs on the admin listener: log groups, their tags and their retention.
+import APIModel
 import ControlPlane
 import Logs
 import Proxy
@@ -18,9 +19,6 @@ public struct LogsService: ControlService {
 
 /// One call.
 struct LogsRequest {
-  private static let retentions: [Int64] = [
-    1, 3, 5, 7, 14, 30, 60, 90, 120, 150, 180, 365, 400, 545, 731, 1096, 1827, 2192, 2557, 2922, 3288, 3653,
-  ]
   static let notFound: ControlError = ControlError(400, "ResourceNotFoundException", "The specified log group does not exist.")
 
   let call: ControlCall
@@ -44,11 +42,15 @@ struct LogsRequest {
     case "PutLogGroupDeletionProtection":
       try change { $0[at: "deletionProtectionEnabled"] = .bool(body.isTrue("deletionProtectionEnabled")) }
     case "PutRetentionPolicy":
-      guard LogsRequest.retentions.contains(body["retentionInDays"]?.intValue ?? 0) else {
-        throw LogsRequest.invalid("Invalid retention value. Valid values are: \(LogsRequest.retentions)")
+      guard LogGroupDefinition.retentions.contains(Int(body["retentionInDays"]?.intValue ?? 0)) else {
+        throw LogsRequest.invalid("Invalid retention value. Valid values are: \(LogGroupDefinition.retentions)")
       }
       try change { $0[at: "retentionInDays"] = body[at: "retentionInDays"] }
-    case "DeleteRetentionPolicy": try change { $0[at: "retentionInDays"] = .null }
+    case "DeleteRetentionPolicy":
+      guard logs.collector.declared.groups[try groupName()]?.retentionDays == nil else {
+        throw LogsRequest.invalid("A template under `stacks:` sets the retention of this log group. Remove RetentionInDays there.")
+      }
+      try change { $0[at: "retentionInDays"] = .null }
     case "TagResource", "TagLogGroup": try change { $0[at: "tags"] = try checked(tags: $0[at: "tags"].merging(body[at: "tags"])) }
     case "UntagResource", "UntagLogGroup":
       try change { $0[at: "tags"] = $0[at: "tags"].omitting(body[at: "tagKeys"].or(body[at: "tags"]).strings) }
@@ -67,9 +69,8 @@ struct LogsRequest {
   /// From whichever member the operation uses.
   func groupName() throws -> String {
     let given: String = body[text: "logGroupName"] ?? body[text: "logGroupIdentifier"] ?? body[text: "resourceArn"] ?? ""
-    let name: String = LogGroupRecord.name(inARN: given) ?? given
-    guard (1...512).contains(name.utf8.count), name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "._-/#$".contains($0)) })
-    else {
+    let name: String = LogGroupDefinition.name(inARN: given) ?? given
+    guard LogGroupDefinition.isName(name) else {
       throw LogsRequest.invalid("A log group name has 1 to 512 letters, digits and characters of ._-/#")
     }
     return name
@@ -77,7 +78,7 @@ struct LogsRequest {
 
   /// The group's record. A group that only has events gets one that is not stored.
   func existingGroup() throws -> LogGroupRecord {
-    var record: LogGroupRecord = try LogGroupRecord.read(try groupName(), in: call.store)
+    var record: LogGroupRecord = try LogGroupRecord.read(try groupName(), in: call.store).completed(by: logs.collector.declared)
     if record.exists { return record }
     guard let created = try logs.streams(of: record.name)[record.name]?.map(\.created).min() else { throw LogsRequest.notFound }
     record.json[at: "creationTime"] = JSONValue(created)
@@ -137,11 +138,11 @@ struct LogsRequest {
 
   private func describeGroups() throws -> JSONValue {
     let (prefix, part): (String, String) = (body[text: "logGroupNamePrefix"] ?? "", body[text: "logGroupNamePattern"] ?? "")
-    let wanted: [String] = body[at: "logGroupIdentifiers"].strings.map { LogGroupRecord.name(inARN: $0) ?? $0 }
+    let wanted: [String] = body[at: "logGroupIdentifiers"].strings.map { LogGroupDefinition.name(inARN: $0) ?? $0 }
     let window: PageWindow = PageWindow(token: body[text: "nextToken"], size: try limit(max: 50))
     var streams: [String: [LogStreamSummary]] = try logs.streams(ofGroups: prefix, window)
     func settings(_ name: String) throws -> JSONValue {
-      let record: LogGroupRecord = try LogGroupRecord.read(name, in: call.store)
+      let record: LogGroupRecord = try LogGroupRecord.read(name, in: call.store).completed(by: logs.collector.declared)
       let defaults: JSONValue = ["creationTime": JSONValue(streams[name]?.map(\.created).min() ?? 0), "logGroupClass": "STANDARD"]
       guard record.exists else { return defaults }
       return defaults.merging(record.json.picking(["creationTime", "retentionInDays", "logGroupClass", "deletionProtectionEnabled"]))
@@ -160,7 +161,8 @@ struct LogsRequest {
       return try record.exists && isListed(record.name)
     }
     let withEvents: [String] = try streams.keys.filter(isListed)
-    let names: [String] = Array(Set(withEvents + stored.map { LogGroupRecord(json: $0).name }))
+    let declared: [String] = try logs.collector.declared.groups.keys.filter(isListed)
+    let names: [String] = Array(Set(withEvents + declared + stored.map { LogGroupRecord(json: $0).name }))
     // Every group is of this account.
     let accounts: [String] = body.isTrue("includeLinkedAccounts") ? body[at: "accountIdentifiers"].strings : []
     let isSelected: Bool = accounts.isEmpty || accounts.contains(call.scope.account)

@@ -34,6 +34,7 @@ public final class LogCollector: ExchangeCollector, @unchecked Sendable {
   private struct State {
     var store: LogStore?
     var records: (any LogGroupSettings)?
+    var declared: StackLogGroups = StackLogGroups()
     var node: String = ""
     var log: NodeLog?
     var bytesMax: Int = 0
@@ -83,6 +84,10 @@ public final class LogCollector: ExchangeCollector, @unchecked Sendable {
     isOn.store(isWanted, ordering: .relaxed)
     if let retired { DispatchQueue.global().async { retired.close() } }
   }
+
+  public func use(_ declared: StackLogGroups) { state.withLock { $0.declared = declared } }
+
+  public var declared: StackLogGroups { state.withLock { $0.declared } }
 
   /// Stores and exports what is waiting. Later lines are dropped.
   public func close() {
@@ -195,7 +200,7 @@ public final class LogCollector: ExchangeCollector, @unchecked Sendable {
       }
       if let records = current.records, expires || now > current.lastExpiry + LogCollector.expiryIntervalMilliseconds {
         state.withLock { $0.lastExpiry = now }
-        try store.remove(where: try records.obsolescenceTest(now: now))
+        try store.remove(where: try records.obsolescenceTest(now: now, declared: current.declared))
       }
       if !groups.isEmpty { state.withLock { $0.isFailing = false } }
     } catch {
@@ -204,13 +209,16 @@ public final class LogCollector: ExchangeCollector, @unchecked Sendable {
     }
   }
 
+  public func accessLogGroup(api: String, stage: String) -> String { groupName(of: .stage(api, stage), state.withLock { $0.records }) }
+
   private func groupName(of source: Source, _ records: (any LogGroupSettings)?) -> String {
     switch source {
     case .function(let name): return "/aws/lambda/\(name)"
     case .group(let name): return name
     case .access, .execution: return "/tidegate/access"
     case .stage(let api, let stage):
-      return records?.accessLogGroup(api: api, stage: stage) ?? "API-Gateway-Access-Logs_\(api)/\(stage.filter { $0 != "$" })"
+      let named: String? = declared.accessLogs["\(api)/\(stage)"] ?? records?.accessLogGroup(api: api, stage: stage)
+      return named ?? "API-Gateway-Access-Logs_\(api)/\(stage.filter { $0 != "$" })"
     }
   }
 }

@@ -38,7 +38,7 @@ public struct HostPattern: Hashable, Sendable, CustomStringConvertible {
     if bytes.count > HostPattern.bytesMax {
       throw HostPatternError(reason: .tooLong, position: HostPattern.bytesMax, pattern: text)
     }
-    let wildcard = bytes.starts(with: Array("*.".utf8))
+    let wildcard = bytes.starts(with: "*.".utf8)
     try HostPattern.checkLabels(bytes, from: wildcard ? 2 : 0, text)
     form =
       wildcard

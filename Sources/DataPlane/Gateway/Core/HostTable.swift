@@ -22,46 +22,45 @@ public final class HostTable: @unchecked Sendable {
   /// - Parameter hosts: the patterns with the index of the API that each belongs to, which must not be negative.
   /// - Throws: every pattern that stands twice, at once.
   public static func compile(_ hosts: [(pattern: HostPattern, api: Int32)]) throws(HostTableFaults) -> HostTable {
-    var anyAPI: Int32 = -1
-    var named: [(bytes: [UInt8], api: Int32)] = []
-    var owners: [HostPattern.Form: Int] = [:]
     var faults: [HostTableFault] = []
-    for (index, (pattern, api)) in hosts.enumerated() {
-      precondition(api >= 0, "host \(pattern) belongs to API \(api)")
-      if let earlier = owners[pattern.form] {
-        faults.append(HostTableFault(host: index, earlier: earlier, pattern: pattern.text))
-        continue
-      }
-      owners[pattern.form] = index
-      switch pattern.form {
-      case .any: anyAPI = api
-      case .exact(let name): named.append((Array(name.utf8), api))
-      case .wildcard(let suffix): named.append((Array(suffix.utf8), api))
-      }
-    }
+    let table: HostTable = HostTable(hosts, faults: &faults)
     if !faults.isEmpty { throw HostTableFaults(faults: faults) }
-    return HostTable(named, anyAPI)
+    return table
   }
 
-  private init(_ named: [(bytes: [UInt8], api: Int32)], _ anyAPI: Int32) {
+  private init(_ hosts: [(pattern: HostPattern, api: Int32)], faults: inout [HostTableFault]) {
     var count = 2
-    while count < named.count * 2 { count *= 2 }
+    while count < hosts.count * 2 { count *= 2 }
     mask = UInt32(count - 1)
-    self.anyAPI = anyAPI
-    hasNames = !named.isEmpty
+    let firstAny: Int? = hosts.firstIndex { $0.pattern.form == .any }
+    anyAPI = firstAny.map { hosts[$0].api } ?? -1
+    hasNames = hosts.contains { $0.pattern.form != .any }
     slots = .allocate(capacity: count)
     slots.initialize(repeating: HostSlot(), count: count)
-    blob = .allocate(capacity: max(named.reduce(0) { $0 + $1.bytes.count }, 1))
+    // SAFETY: the name in a pattern's form is never longer than its text.
+    blob = .allocate(capacity: hosts.reduce(1) { $0 + $1.pattern.text.utf8.count })
+    // By slot: an index into `hosts`.
+    var owners: [Int?] = Array(repeating: nil, count: count)
     var written = 0
-    for (bytes, api) in named {
-      let hash = bytes.reduce(HostSlot.hashSeed) { HostSlot.mix($0, $1) }
-      var slot = hash & mask
-      while slots[Int(slot)].api >= 0 { slot = (slot + 1) & mask }
-      slots[Int(slot)] = HostSlot(hash: hash, api: api, offset: UInt32(written), count: UInt32(bytes.count))
-      for byte in bytes {
-        blob[written] = byte
-        written += 1
+    for (index, (pattern, api)) in hosts.enumerated() {
+      precondition(api >= 0, "host \(pattern) belongs to API \(api)")
+      let owner: Int
+      switch pattern.form {
+      case .any: owner = firstAny ?? index
+      case .exact(let name), .wildcard(let name):
+        let bytes = UnsafeMutableBufferPointer(start: blob + written, count: name.utf8.count)
+        _ = bytes.initialize(from: name.utf8)
+        let hash = bytes.reduce(HostSlot.hashSeed) { HostSlot.mix($0, $1) }
+        var slot = Int(hash & mask)
+        while let other = owners[slot], slots[slot].hash != hash || hosts[other].pattern.form != pattern.form {
+          slot = (slot + 1) & Int(mask)
+        }
+        owner = owners[slot] ?? index
+        owners[slot] = owner
+        slots[slot] = HostSlot(hash: hash, api: api, offset: UInt32(written), count: UInt32(bytes.count))
+        written += bytes.count
       }
+      if owner != index { faults.append(HostTableFault(host: index, earlier: owner, pattern: pattern.text)) }
     }
   }
 

@@ -52,6 +52,8 @@ struct CompiledUsagePlan {
   /// Sorted hashes of the routes that have their own limits, and those limits followed by the plan's.
   private let routes: UnsafeMutableBufferPointer<UInt64>
   private let routeThrottles: UnsafeMutableBufferPointer<Unmanaged<ThrottlePlan>>
+  /// Whether each of `routes` has the hash of its stage added.
+  private let differsByStage: Bool
   private let common: Grant
 
   init(_ plan: UsagePlan, _ limiters: RateLimiters) {
@@ -60,8 +62,10 @@ struct CompiledUsagePlan {
       _ = buffer.initialize(from: elements)
       return buffer
     }
-    let methods: [(route: UInt64, limits: [RateLimit])] =
-      plan.methodLimits.filter { !$0.value.isEmpty }.map { (KeyGate.hash($0.key), $0.value) }.sorted { $0.route < $1.route }
+    var methods: [(route: UInt64, limits: [RateLimit])] = plan.methodLimits.map { (KeyGate.hash($0.key), $0.value) }
+    for (api, limits) in plan.stageMethodLimits { methods += limits.map { (KeyGate.hash($0.key) &+ KeyGate.hash(api), $0.value) } }
+    methods = methods.filter { !$0.limits.isEmpty }.sorted { $0.route < $1.route }
+    differsByStage = !plan.stageMethodLimits.isEmpty
     targets = store(plan.apis.map(KeyGate.hash).sorted())
     routes = store(methods.map(\.route))
     routeThrottles = store(methods.map { .passRetained(ThrottlePlan($0.limits + plan.limits, perStage: $0.limits.count, limiters)) })
@@ -87,7 +91,13 @@ struct CompiledUsagePlan {
 
   @inline(__always)
   func grant(at gate: KeyGate) -> Grant {
-    CompiledUsagePlan.index(of: gate.route, in: routes).map { Grant(throttle: routeThrottles[$0], quota: common.quota) } ?? common
+    var route: UInt64 = gate.route
+    if differsByStage {
+      for at in gate.targets.indices where CompiledUsagePlan.index(of: gate.targets[at], in: targets) != nil {
+        route = gate.route &+ gate.targets[at]
+      }
+    }
+    return CompiledUsagePlan.index(of: route, in: routes).map { Grant(throttle: routeThrottles[$0], quota: common.quota) } ?? common
   }
 
   @inline(__always)

@@ -140,7 +140,7 @@ public struct UpstreamListing: Sendable {
 
 extension UpstreamOptions {
   /// Whether a pool of these options can serve in place of one of `other`, connections and all.
-  func isSame(as other: UpstreamOptions) -> Bool {
+  public func isSame(as other: UpstreamOptions) -> Bool {
     name == other.name && fingerprint == other.fingerprint && tls === other.tls
   }
 }

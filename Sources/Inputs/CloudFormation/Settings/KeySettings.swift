@@ -94,15 +94,16 @@ struct KeySettings {
       guard let stage = draft.map({ stage(entry, of: $0, owner: owner) }) ?? foreignStage(entry, doubts: doubts, owner: owner) else {
         continue
       }
-      plan.stages.append(stage)
+      var methods: NamedValues<RateProperties> = [:]
       for (method, limits) in entry["Throttle"].members {
         let parts: [String] = method.parts(separatedBy: "/")
         let throttle: RateProperties? = throttle(limits, of: owner)
         let path: String = path(ofMethod: method)
         let all: [String] = path == "/*" ? draft?.document.routeKeys.sorted() ?? [] : ["\(parts[parts.count - 1].uppercased()) \(path)"]
         guard expansion.charge(all.count * all.count, at: limits.origin) else { return }
-        for key in all where throttle != nil { plan.methods[key] = throttle }
+        for key in all where throttle != nil { methods[key] = throttle }
       }
+      plan.add(stage, methods: methods)
     }
     if let text = given["UsagePlanName"].knownText, !text.isEmpty { displayNames[plan.name] = text }
     plan.limits = throttle(given["Throttle"], of: owner) ?? plan.limits

@@ -4,11 +4,13 @@ import Runtime
 
 struct StageSettings {
   let draft: APIDraft
+  private let logs: LogSettings?
   private let routeKeys: Set<String>
 
   private var expansion: Expansion { draft.resource.expansion }
 
-  init(_ draft: APIDraft) {
+  init(_ draft: APIDraft, logs: LogSettings? = nil) {
+    self.logs = logs
     self.draft = draft
     routeKeys = draft.kind == .websocket ? Set(draft.webSocketRoutes.map(\.key)) : draft.document.routeKeys
   }
@@ -48,7 +50,7 @@ struct StageSettings {
       result.accessLogFormat = nil
       draft.resource.warn(at: log["Format"], "stage \(stage.name): using the default access log format, because: \(reason)")
     }
-    result.accessLogDestination = log["DestinationArn"].knownText
+    result.accessLogDestination = log["DestinationArn"].knownText ?? logs?.destination(log["DestinationArn"])
     var defaults: Node = given["DefaultRouteSettings"]
     var specific: [Node.Member] = given["RouteSettings"].members
     for entry in given["MethodSettings"].items {

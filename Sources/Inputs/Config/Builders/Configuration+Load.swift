@@ -67,7 +67,8 @@ extension Configuration {
     if checkFiles { MachineDefaults.apply(to: &root) }
     let builder = ConfigurationBuilder(file: file, processors: MachineLimits.current.processors, environment: environment)
     return ConfigurationResult(
-      configuration: builder.configuration(root, firewall: firewall), faults: [], warnings: inOrder(checker.warnings) + source.warnings)
+      configuration: builder.configuration(root, firewall: firewall), faults: [], warnings: inOrder(checker.warnings) + source.warnings,
+      files: checker.files)
   }
 
   private static func failed(_ faults: [ConfigurationFault], _ warnings: [ConfigurationFault]) -> ConfigurationResult {

@@ -15,8 +15,8 @@ struct FirewallDocument {
   init?(_ value: CheckedValue, _ kind: WAFResource.Kind, _ checker: inout ConfigurationChecker) {
     self.value = value
     if let name = value.text {
-      guard checker.checkFiles else { return nil }
       let path: String = NamedFile.resolve(name, besides: checker.file)
+      guard checker.mayRead(path) else { return nil }
       do throws(DefinitionFileFault) { file = try DefinitionFile.document(try DefinitionFile.bytes(of: path), file: path) } catch {
         checker.fault(value.mark, value.path, error.description)
         return nil

@@ -63,7 +63,7 @@ struct FirewallSection {
     }
     for key in ["country_database", "asn_database"] {
       guard let value = section[key] else { continue }
-      if let path = value.text, checker.checkFiles {
+      if let path = value.text, checker.mayRead(path) {
         do { settings.shared.databases[key] = FirewallSettings.Database(content: try GeoDatabase(path: path)) } catch {
           checker.fault(value.mark, value.path, "\(error)")
         }
@@ -84,7 +84,7 @@ struct FirewallSection {
   }
 
   private static func addresses(in value: CheckedValue, _ checker: inout ConfigurationChecker) -> [AddressRange] {
-    guard let path = value.text, checker.checkFiles else { return [] }
+    guard let path = value.text, checker.mayRead(path) else { return [] }
     var ranges: [AddressRange] = []
     do throws(Quantities.Refusal) {
       let bytes: [UInt8] = Array(try NamedFile.read(path, bytesMax: listBytesMax).get().trimmingPrefix("\u{FEFF}".utf8))

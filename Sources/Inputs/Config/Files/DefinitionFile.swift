@@ -19,11 +19,17 @@ public struct DefinitionFileFault: DocumentError, Equatable, Sendable, CustomStr
 }
 
 /// A document that was read and imported.
-public struct DefinitionSource: Sendable {
+public final class DefinitionSource: Sendable {
   public let document: DefinitionDocument
   public let imported: DefinitionImport
   /// Of the file's bytes.
   public let digest: UInt64
+
+  init(document: DefinitionDocument, imported: DefinitionImport, digest: UInt64) {
+    self.document = document
+    self.imported = imported
+    self.digest = digest
+  }
 }
 
 public enum DefinitionFile {

@@ -61,7 +61,7 @@ public enum NamedFile {
     let tooLong = Quantities.Refusal("is longer than \(Quantities.written(bytesMax))")
     guard status.st_size <= bytesMax else { return .failure(tooLong) }
     var bytes: [UInt8] = []
-    var chunk = [UInt8](repeating: 0, count: 64 << 10)
+    var chunk = [UInt8](repeating: 0, count: min(Int(status.st_size) + 4_096, 64 << 10))
     while true {
       let count = Glibc.read(descriptor, &chunk, chunk.count)
       if count < 0, errno == EINTR { continue }

@@ -12,8 +12,8 @@ extension ConfigurationChecker {
       if let text = json.stringValue {
         var bytes: [UInt8] = Array(text.utf8)
         if text.first(where: { !$0.isWhitespace }) != "{" {
-          guard checkFiles else { return .text(text) }
           let name: String = NamedFile.resolve(text, besides: file)
+          guard mayRead(name) else { return .text(text) }
           source = name
           bytes = try NamedFile.read(name, bytesMax: NamedFile.bytesMax).mapError {
             Quantities.Refusal("`\(Shown.text(name))` \($0.reason)")

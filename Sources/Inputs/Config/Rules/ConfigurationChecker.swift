@@ -1,13 +1,16 @@
 // Validates a document against ConfigurationTable, collects all errors and returns typed values. Rules between keys are in
 // ConfigurationRules.
 import APIModel
+import Proxy
 import Runtime
 
 public struct ConfigurationChecker {
   public let file: String
   public let environment: [String: String]
   /// Whether files that the document names are looked at.
-  let checkFiles: Bool
+  private let checkFiles: Bool
+  /// By path: the files that the result depends on, as `FileSignature(settled:)` found them.
+  private(set) var files: [String: FileSignature?] = [:]
   /// Nil for a text that cannot contain an API.
   var compiler: CompilerChecks?
   public private(set) var faults: [ConfigurationFault] = []
@@ -19,6 +22,12 @@ public struct ConfigurationChecker {
     self.file = file
     self.environment = environment
     self.checkFiles = checkFiles
+  }
+
+  /// Call it before reading a file, so that a reload notices when the file changes.
+  mutating func mayRead(_ path: String) -> Bool {
+    if checkFiles, files.index(forKey: path) == nil { files.updateValue(FileSignature(settled: path), forKey: path) }
+    return checkFiles
   }
 
   public mutating func fault(_ mark: YAMLMark, _ path: String, _ reason: String, suggestion: String? = nil) {
@@ -235,7 +244,7 @@ public struct ConfigurationChecker {
     }
     guard let kind = NamedFile.Kind(form), form.isFile(text) else { return .text(text) }
     let resolved = NamedFile.resolve(text, besides: file)
-    if checkFiles, let reason = NamedFile.refusal(of: resolved, kind) { throw .init(reason) }
+    if kind != .path, mayRead(resolved), let reason = NamedFile.refusal(of: resolved, kind) { throw .init(reason) }
     return .text(resolved)
   }
 

@@ -1,4 +1,5 @@
 // The errors and warnings of loading a configuration, with their positions, and the result that carries them.
+import Proxy
 
 /// Something in a configuration that is wrong, or (as a warning) has no effect, and where it stands.
 public struct ConfigurationFault: Error, Sendable, Equatable, CustomStringConvertible {
@@ -34,6 +35,8 @@ public struct ConfigurationResult: Sendable, Equatable {
   public let faults: [ConfigurationFault]
   /// What was accepted and has no effect, or deserves a second look.
   public let warnings: [ConfigurationFault]
+  /// As `ConfigurationChecker` has them.
+  var files: [String: FileSignature?] = [:]
 
   /// How many faults, and how many warnings, one load reports.
   public static let faultsMax = 100

@@ -6,6 +6,8 @@ public struct OperatorResources: Sendable {
   public var apis: [String: String] = [:]
   public var functions: Set<String> = []
   public var roles: Set<String> = []
+  /// By the name of a log group: the ids of the APIs whose access logs it has.
+  public var logGroups: [String: Set<String>] = [:]
   /// `execute_api.suffix`, in lower case.
   public var hostSuffix: String = ""
   /// Names, wildcards and `*`.

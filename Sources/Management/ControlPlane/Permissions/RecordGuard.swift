@@ -134,6 +134,8 @@ public final class RecordGuard: Sendable {
       uses.isEmpty ? nil : deployer.refusal(to: "use the log group \(Shown.text(name))", needs: uses)
     }
     let outOfScope: ControlError = deployer.refusal(outOfScope: "the log group \(name)")
+    let writers: [String] = reserved.logGroups[name]?.sorted() ?? []
+    if let error = refusal(writers.compactMap { reserved.missingGrant(forAPI: $0, of: deployer) }) { return error }
     if let prefix = RecordGuard.stageLogPrefixes.first(where: { name.hasPrefix($0) }) {
       let id: String = RecordGuard.firstSegment(String(name.dropFirst(prefix.count)))
       // The logs of an API with plain routes have its name in the place of an id.

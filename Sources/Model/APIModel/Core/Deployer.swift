@@ -10,7 +10,11 @@ public enum Grant: String, Sendable, CaseIterable {
   case privateListeners = "private_listeners"
 
   /// A host name as grants compare it: in lower case, without a final dot.
-  public static func normalized(_ host: String) -> String { (host.hasSuffix(".") ? String(host.dropLast()) : host).lowercased() }
+  public static func normalized(_ host: String) -> String {
+    let isLowercaseASCII: Bool = host.utf8.allSatisfy { $0 < 0x80 && $0 &- UInt8(ascii: "A") >= 26 }
+    if isLowercaseASCII && host.utf8.last != UInt8(ascii: ".") { return host }
+    return (host.hasSuffix(".") ? String(host.dropLast()) : host).lowercased()
+  }
 
   /// - Parameter pattern: a name, which may begin or end with `*`.
   public static func matches(_ name: String, _ pattern: String) -> Bool {

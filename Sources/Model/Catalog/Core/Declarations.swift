@@ -21,7 +21,7 @@ extension [Declarations] {
     let parts: [CatalogEntry<CatalogPlan>] = flatMap { part in
       part.plans.map { CatalogEntry(id: $0.name, origin: part.origin, value: CatalogPlan($0, displayName: part.displayNames[$0.name])) }
     }
-    return parts.joined { $0.plan.apis += $1.plan.apis }
+    return parts.joined { $0.plan.join($1.plan) }
   }
 
   var keys: [CatalogEntry<CatalogKey>] {

@@ -56,12 +56,14 @@ public struct SiteCatalog: Sendable {
 
   public mutating func add(_ api: CatalogAPI, id: String, from origin: ResourceOrigin) { apis.set(api, id: id, from: origin) }
 
+  public mutating func replaceAPIs(with table: CatalogTable<CatalogAPI>) { apis = table }
+
   public mutating func add(_ upstream: UpstreamDefinition, from origin: ResourceOrigin) {
     if upstreams[upstream.name] == nil { upstreamOrder.append(upstream.name) }
     upstreams.set(upstream, id: upstream.name, from: origin)
   }
 
-  public mutating func add(apiHosts hosts: [String]) { apiHosts.formUnion(hosts.map(Grant.normalized)) }
+  public mutating func add(apiHosts hosts: [String]) { for host in hosts { apiHosts.insert(Grant.normalized(host)) } }
 
   /// Adds a domain, or joins it to the one that has its host. Check `conflict(at:)` before adding one of the AWS API.
   public mutating func add(_ domain: DomainDefinition, from origin: ResourceOrigin) {

@@ -11,22 +11,23 @@ extension Deployments {
   func hosts(in configuration: Configuration) -> [[String]] {
     let guardedNames: Set<String> = Set(catalog.orderedDomains.map(\.value).filter { $0.trustStore != nil }.map(\.name))
     let guarded: Set<Int> = Set(domains.filter { guardedNames.contains($0.name) }.flatMap(\.targets))
-    return apis.enumerated().map { index, api in
-      let plan: StagePlan = api.stages[0].plan
-      let keepsAnyHost: Bool = !guarded.contains(index) || plan.restrictions.trustStore != nil
-      // Deployment tools print AWS's own form of the address.
-      let regions: [String] = clientRegions[plan.identity.apiID, default: []].union([configuration.executeAPI.region]).sorted()
-      // The ids of managed APIs, and their clients' regions, are known to be valid labels.
-      let isPlain: Bool = clientRegions[plan.identity.apiID] == Set(regions)
-      let (service, zone): (String, String) = plan.functionURL == nil ? ("execute-api", "amazonaws.com") : ("lambda-url", "on.aws")
-      let printed: [String] = regions.map { "\(plan.identity.apiID).\(service).\($0).\(zone)".lowercased() }
-        .filter { api.closedHosts.isEmpty && !catalog.isTaken($0) && (isPlain || (try? HostPattern($0)) != nil) }
-      return api.hosts.filter { $0 != "*" || keepsAnyHost } + printed + api.privateAliases(in: configuration)
+    return entries.enumerated().map { index, entry in
+      var hosts: [String] = entry.api.hosts
+      if guarded.contains(index) && entry.api.stages[0].plan.restrictions.trustStore == nil { hosts.removeAll { $0 == "*" } }
+      for host in entry.awsHosts where !catalog.isTaken(host) { hosts.append(host) }
+      return entry.isRestricted ? hosts + entry.api.privateAliases(in: configuration) : hosts
     }
   }
 }
 
 extension DeployedAPI {
+  func awsHosts(in regions: Set<String>) -> [String] {
+    guard closedHosts.isEmpty else { return [] }
+    let plan: StagePlan = stages[0].plan
+    let (service, zone): (String, String) = plan.functionURL == nil ? ("execute-api", "amazonaws.com") : ("lambda-url", "on.aws")
+    return regions.sorted().map { "\(plan.identity.apiID).\(service).\($0).\(zone)".lowercased() }.filter { (try? HostPattern($0)) != nil }
+  }
+
   func privateAliases(in configuration: Configuration) -> [String] {
     let plan: StagePlan = stages[0].plan
     guard plan.restrictions.exposure != .everywhere && closedHosts.isEmpty else { return [] }

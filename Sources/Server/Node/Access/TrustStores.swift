@@ -22,6 +22,7 @@ extension Configuration {
 extension CompiledConfiguration {
   /// For each host pattern that is served, the store whose certificates its handshakes ask for.
   var clientRequirements: [String: TLSTrustStore?] {
+    guard !node.trustStores.isEmpty else { return [:] }
     let plain: [(hosts: [String], store: String?)] = configuration.apis.filter { $0.document == nil }.map {
       ($0.hosts, $0.access.trustStore)
     }

@@ -8,7 +8,7 @@ import Runtime
 
 /// Any thread may use it.
 final class UploadedRoles: Sendable {
-  private struct API: Equatable {
+  struct API: Equatable {
     let id: String
     let name: String
     /// What a policy names to deny the whole API.
@@ -62,12 +62,7 @@ final class UploadedRoles: Sendable {
         region: configuration.executeAPI.region)
       return API(id: FiledAPI.id(of: api.name), name: api.name, resource: identity.apiARN + "/*", isConfigured: true)
     }
-    let deployed: [API] = compiled.deployments.apis.map(\.stages[0].plan).map { plan in
-      let (identity, isConfigured): (StageIdentity, Bool) = (plan.identity, reserved.apis[plan.identity.apiID] != nil)
-      // An uploaded function's URL is in a scope if the function is.
-      let name: String = (isConfigured ? nil : plan.functionURL?.qualifiedName) ?? identity.apiName
-      return API(id: identity.apiID, name: name, resource: plan.functionURLARN ?? identity.apiARN + "/*", isConfigured: isConfigured)
-    }
+    let deployed: [API] = compiled.deployments.entries.map(\.roleTarget)
     let limits: Limits = Limits(deployers: configuration.access.deployers, roles: reserved.roles, apis: plain + deployed)
     return state.withLock { state in
       let before: Limits = exchange(&state.limits, with: limits)
@@ -181,5 +176,14 @@ final class UploadedRoles: Sendable {
     statement[at: deployer.isScoped && !listed.isEmpty ? "NotResource" : "Resource"] = JSONValue(strings: listed.isEmpty ? ["*"] : listed)
     let document: JSONValue = ["Version": "2012-10-17", "Statement": [statement]]
     return [document.text()]
+  }
+}
+
+extension UploadedRoles.API {
+  init(_ plan: StagePlan, isConfigured: Bool) {
+    let identity: StageIdentity = plan.identity
+    // An uploaded function's URL is in a scope if the function is.
+    let name: String = (isConfigured ? nil : plan.functionURL?.qualifiedName) ?? identity.apiName
+    self.init(id: identity.apiID, name: name, resource: plan.functionURLARN ?? identity.apiARN + "/*", isConfigured: isConfigured)
   }
 }

@@ -9,7 +9,7 @@ import Proxy
 import Runtime
 
 /// A stage that was created through the management API. Each is compiled as a revision of its own, with the id `API/STAGE`.
-struct ManagedStage: Sendable {
+final class ManagedStage: Sendable {
   let apiID: String
   /// The API with only this stage.
   let api: APISettings
@@ -18,6 +18,15 @@ struct ManagedStage: Sendable {
   let stamp: RecordStamp
   /// Nil if release 0.2.0 deployed it.
   let author: Deployer?
+
+  init(apiID: String, api: APISettings, deploymentID: String, region: String?, stamp: RecordStamp, author: Deployer?) {
+    self.apiID = apiID
+    self.api = api
+    self.deploymentID = deploymentID
+    self.region = region
+    self.stamp = stamp
+    self.author = author
+  }
 }
 
 struct ManagedAccount: Sendable {

@@ -17,7 +17,10 @@ extension ServedStage {
 }
 
 extension UsagePlan {
-  var faults: [String] { limits.faults(of: "the plan") + methodLimits.sorted { $0.key < $1.key }.flatMap { $1.faults(of: $0) } }
+  var faults: [String] {
+    let methods: [(key: String, value: [RateLimit])] = Array(methodLimits) + stageMethodLimits.values.joined()
+    return limits.faults(of: "the plan") + methods.sorted { $0.key < $1.key }.flatMap { $1.faults(of: $0) }
+  }
 }
 
 extension [RateLimit] {

@@ -28,13 +28,13 @@ final class NodeDeployerHost: DeployerHost {
   /// On the main thread.
   func serves(_ compiled: CompiledConfiguration) {
     let (configuration, review): (Configuration, ManagedReview) = (compiled.node.configuration, compiled.deployments.managedReview)
-    let configured: [DeployedAPI] = compiled.deployments.apis.filter { review.reserved.apis[$0.stages[0].plan.identity.apiID] != nil }
+    let configured: [DeployedAPI] = Array(compiled.deployments.apis.prefix(compiled.deployments.configuredCount))
     let stageGuard: StageGuard = StageGuard(compiled.node, apis: configured)
-    let endpoints: [HostPort] = compiled.node.catalog.orderedUpstreams.flatMap(\.endpoints).compactMap {
+    var endpoints: [HostPort] = compiled.node.catalog.orderedUpstreams.flatMap(\.endpoints).compactMap {
       if case .host(let address) = $0.address { address } else { nil }
     }
-    let uses: [GrantUse?] =
-      configured.flatMap(\.plans).flatMap(\.backends).map { stageGuard.use(of: $0) } + endpoints.map { stageGuard.use(of: $0) }
+    for case .server(let backend) in configured.flatMap(\.backends) { endpoints.append(HostPort(host: backend.host, port: backend.port)) }
+    let uses: [GrantUse?] = endpoints.filter { $0.port == configuration.admin.listen.port }.map { stageGuard.use(of: $0) }
     let next = Served(
       configuration: configuration, review: review, stageGuard: stageGuard,
       admitsRoutes: review.keepsAdminAccess || configuration.access.deployers.values.contains { $0.allows(GrantUse(.adminAPI)) },

@@ -41,7 +41,7 @@ struct StageGuard: Hashable, Sendable {
   init(_ configuration: Configuration, apis: some Sequence<DeployedAPI>) {
     account = configuration.executeAPI.account
     var upstreams: Set<String> = []
-    for case .pool(let name) in apis.flatMap(\.plans).flatMap(\.backends) { upstreams.insert(name) }
+    for case .pool(let name) in apis.flatMap(\.backends) { upstreams.insert(name) }
     for route in configuration.apis.flatMap(\.routes) {
       if case .upstream(let name) = route.target { upstreams.insert(name) }
       if case .split(let targets) = route.target { upstreams.formUnion(targets.map(\.upstream)) }

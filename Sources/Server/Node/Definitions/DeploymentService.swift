@@ -104,7 +104,7 @@ final class DeploymentService: @unchecked Sendable {
   func restorePending(_ ids: Set<String>) { state.withLock { $0.pending.formUnion(ids) } }
 
   /// Reads the files of some APIs of the served configuration or, with nil, those of all APIs of any configuration.
-  func files(in node: CompiledNode, of ids: Set<String>? = nil) -> FiledAPI.Files {
+  func files(in node: CompiledNode, of ids: Set<String>? = nil, rereads: Bool = false) -> FiledAPI.Files {
     if ids?.isEmpty == true { return ([], []) }
     let known: [RevisionDigest: (id: String, name: String)] = state.withLock { state in
       var known: [RevisionDigest: (id: String, name: String)] = [:]
@@ -115,7 +115,8 @@ final class DeploymentService: @unchecked Sendable {
       }
       return known
     }
-    return FiledAPI.all(in: node, at: ids?.compactMap { filed[$0]?.index }, known: known, earlier: ids == nil ? Array(filed.values) : [])
+    return FiledAPI.all(
+      in: node, at: ids?.compactMap { filed[$0]?.index }, known: known, earlier: ids == nil ? Array(filed.values) : [], rereads: rereads)
   }
 
   /// Lets the cluster and the disk go. On the main thread, after the gossip loop has ended.
@@ -185,13 +186,14 @@ final class DeploymentService: @unchecked Sendable {
     }
     let named: [String] = ids == nil ? files.apis.map(\.id) + plan.unreadable.map(\.id) : []
     let isNamed: Set<String> = Set(named)
-    for id in named + (ids?.sorted() ?? ledger.ids).filter({ !isNamed.contains($0) }) {
+    for id in named + (ids.map(Array.init) ?? ledger.apis.keys.filter { !isNamed.contains($0) }).sorted() {
       let file: FiledAPI? = filed[id]
       let isUnreadable = file == nil && (isNamed.contains(id) || occasion == .heard)
-      let ruling = ledger[id].ruling
+      let known: DeploymentLedger.API = ledger[id]
+      let ruling = known.ruling
       let isMine = isAlone || ruling?.entry.version.writer == me
       let (step, last) = DeploymentRule.step(
-        occasion, file: file.map { .holds($0.source.digest) } ?? (isUnreadable ? .unreadable : .absent), last: ledger[id].last,
+        occasion, file: file.map { .holds($0.source.digest) } ?? (isUnreadable ? .unreadable : .absent), last: known.last,
         ruling: ruling?.deployment, isMine: isMine)
       plan.weighed.append((id, last, file?.path ?? (isUnreadable ? ledger[id].path : nil)))
       let name = file?.name ?? ruling?.deployment.api ?? id
@@ -200,7 +202,7 @@ final class DeploymentService: @unchecked Sendable {
         plan.report.append(
           DeploymentReport.API(id, name: name, step, file: file?.source.digest, ruling: ruling?.deployment, node: node))
       }
-      plan.add(id, step, file, ledger[id], occasion, from: source)
+      plan.add(id, step, file, known, occasion, from: source)
       if step == .deploy || step == .withdraw {
         let source = step == .deploy ? file?.source : nil
         let isFounding = occasion == .start && ruling == nil && !isAlone
@@ -308,9 +310,9 @@ final class DeploymentService: @unchecked Sendable {
   func serves(_ plan: Plan, _ trial: DeploymentTrial.Result<APISource, CompiledConfiguration>) {
     let changed: [(id: String, source: APISource?)] = changes(plan, trial.chosen)
     if !plan.isPartial {
-      filed = [:]
+      filed = Dictionary(minimumCapacity: plan.files.apis.count)
       for var api in plan.files.apis where api.index != nil {
-        (api.source.documents, api.source.first) = ([], nil)
+        api.source = api.source.withoutDocuments
         filed[api.id] = api
       }
     }

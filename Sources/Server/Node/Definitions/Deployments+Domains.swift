@@ -131,13 +131,9 @@ extension SiteCatalog {
     for upstream in configuration.upstreams { add(upstream, from: .file) }
   }
 
-  mutating func add(_ served: ServedAPI, in configuration: Configuration) {
-    let api: DeployedAPI = served.api
-    add(CatalogAPI(name: api.name, stages: api.stages.map(\.plan.identity.stage)), id: served.parts[0].source.apiID, from: served.origin)
-    add(apiHosts: api.hosts + api.closedHosts + api.privateAliases(in: configuration))
+  mutating func add(hostsOf served: ServedAPI, in configuration: Configuration) {
+    add(apiHosts: served.api.hosts)
+    add(apiHosts: served.api.closedHosts)
+    if served.isRestricted { add(apiHosts: served.api.privateAliases(in: configuration)) }
   }
-}
-
-extension ServedAPI {
-  fileprivate var origin: ResourceOrigin { isManaged ? .awsAPI : parts[0].compiled.resources.stack.map { .stack($0) } ?? .file }
 }

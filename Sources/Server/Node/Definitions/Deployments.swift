@@ -20,7 +20,7 @@ public struct Deployments: Sendable {
   /// Into `entries`, by `ServedAPI.group(of:)`.
   private var indexes: [String: Int] = [:]
   var domains: [DeployedDomain] = []
-  /// Backends that documents name by their address.
+  /// Backends that documents name by their address, once for each API that calls them.
   private(set) var servers: [Backend.Server] = []
   private var findings: [String] = []
   private var managedPlans: [UsagePlan] = []
@@ -30,12 +30,12 @@ public struct Deployments: Sendable {
   private(set) var declarations: [Declarations]
   /// Their roles and secrets.
   private(set) var resources: StackResources = StackResources()
+  /// By `API/STAGE`: the log groups that stacks name for access logs.
+  private(set) var accessLogGroups: [String: String] = [:]
   /// The APIs and domains, as the catalog has them once this is published.
   var catalog: SiteCatalog
   /// By API.
   private(set) var apiHosts: [[String]] = []
-  /// The regions that deployment tools print in an API's address, by its id.
-  private(set) var clientRegions: [String: Set<String>] = [:]
   /// Including those of plain routes.
   var firewalls: ServedFirewalls = ServedFirewalls()
   var managedReview: ManagedReview
@@ -47,6 +47,11 @@ public struct Deployments: Sendable {
   /// What all revisions are compiled against.
   private var commonKey: CompiledAPI.Key
   private var commonGuard: StageGuard?
+  private let functionNames: FunctionNames
+  /// The APIs of plain routes, which `catalog` starts with.
+  private let plainAPIs: CatalogTable<CatalogAPI>
+  /// How many entries were created for this value, and not taken from the previous one.
+  var linkedCount: Int = 0
   /// As `DeployedSites` has them.
   private var listeners: [Int?] = []
   private var redirects: [Int: HTTPSRedirect] = [:]
@@ -78,6 +83,8 @@ public struct Deployments: Sendable {
     (self.configuration, catalog, findings) = (configuration, node.catalog, node.stacks.warnings)
     declarations = [Declarations(origin: .file, keys: configuration.apiKeys, plans: configuration.usagePlans)]
     managedReview = ManagedReview(configuration)
+    functionNames = node.functions.names
+    plainAPIs = node.catalog.apis
     services = functions.services(for: configuration.executeAPI)
     var securePools: [String: APICompiler.PoolTLS] = [:]
     for upstream in node.catalog.orderedUpstreams {
@@ -93,36 +100,24 @@ public struct Deployments: Sendable {
     // At a start, and when something that all APIs depend on has changed.
     let compilesAll: Bool = previous?.commonKey != commonKey
     if compilesAll { compileAhead(groups.joined().filter { $0.managed == nil }, on: node, functions, &attempts) }
+    var keepsEntries: Bool = !compilesAll && previous?.functionNames == functionNames
+    indexes.reserveCapacity(groups.count)
     for sources in groups {
       if sources[0].managed != nil && commonGuard == nil {
         let stageGuard: StageGuard = StageGuard(node, apis: apis)
         commonGuard = stageGuard == previous?.commonGuard ? previous?.commonGuard : stageGuard
+        let hasSameGrants: Bool = previous?.configuration.access.deployers == configuration.access.deployers
+        keepsEntries = keepsEntries && hasSameGrants && commonGuard == previous?.commonGuard
         if compilesAll { compileAhead(groups.joined().filter { $0.managed != nil }, on: node, functions, &attempts) }
       }
-      let group: String = ServedAPI.group(of: sources[0].id)
-      guard let entry = compile(sources, after: previous?[group], on: node, functions, &attempts) else { continue }
-      indexes[group] = entries.count
-      entries.append(entry)
-      apis.append(entry.api)
-      if !entry.isManaged { configuredCount = apis.count }
-      catalog.add(entry, in: configuration)
-      for part in entry.parts {
-        let (source, api): (APISource, CompiledAPI) = (part.source, part.compiled)
-        findings += source.warnings + api.warnings
-        if let region = source.managed?.region { clientRegions[source.apiID, default: []].insert(region) }
-        review.check(api.api, file: source.file(0), isDocument: api.resources.stack == nil && source.managed == nil)
-        managedReview.reserved.functions.formUnion(part.reservedNames)
-        if let stageGuard = part.key.stageGuard { managedReview.note(stage: source.id, uses: api.uses, by: stageGuard.deployer) }
-        localFunctions += api.functions.local
-        resources.merge(api.resources)
-        if let stack = api.resources.stack {
-          declarations.append(
-            Declarations(
-              origin: .stack(stack), keys: api.resources.keys, plans: api.resources.plans, displayNames: api.resources.displayNames))
-          for domain in api.resources.domains { catalog.add(domain, from: .stack(stack)) }
-        }
+      let known: ServedAPI? = previous?[ServedAPI.group(of: sources[0].id)]
+      if keepsEntries, let known, known.sources == sources {
+        add(known, &review)
+      } else if let entry = compile(sources, after: known, on: node, functions, &attempts) {
+        add(entry, &review)
       }
     }
+    catalog.replaceAPIs(with: catalogAPIs(after: previous))
     declarations += node.stacks.remainders.map { $0.declarations(besides: declarations) }
     for remainder in node.stacks.remainders {
       let skipped: [String] = add(domainsOf: remainder)
@@ -150,9 +145,51 @@ public struct Deployments: Sendable {
     (faults, findings) = (faults + review.faults, findings + review.warnings)
     if !faults.isEmpty { throw CompileFault(faults: faults) }
     (apiHosts, managedPlans) = (hosts(in: configuration), managed.plans)
-    catalog.add(apiHosts: apiHosts.flatMap { $0 })
-    var seen: Set<Backend.Server> = []
-    servers = entries.flatMap(\.servers).filter { seen.insert($0).inserted }
+    for hosts in apiHosts { catalog.add(apiHosts: hosts) }
+  }
+
+  /// Runs for every API at each link. Anything costly belongs into `ServedAPI`, which computes it once.
+  private mutating func add(_ entry: ServedAPI, _ review: inout AccessReview) {
+    indexes[entry.group] = entries.count
+    entries.append(entry)
+    apis.append(entry.api)
+    servers += entry.servers
+    if !entry.isManaged { configuredCount = apis.count }
+    catalog.add(hostsOf: entry, in: configuration)
+    for part in entry.parts {
+      findings += part.source.warnings
+      findings += part.compiled.warnings
+      if entry.isRestricted { review.check(part.compiled.api, file: part.source.file(0), isDocument: entry.origin == .file) }
+      if !entry.isManaged { managedReview.reserved.functions.formUnion(part.reservedNames) }
+      if entry.isManaged { managedReview.note(stage: part.source.id, uses: part.compiled.uses, by: part.key.stageGuard?.deployer) }
+      localFunctions += part.compiled.functions.local
+      guard let stack = part.compiled.resources.stack else { continue }
+      let own: StackResources = part.compiled.resources
+      resources.merge(own)
+      declarations.append(Declarations(origin: .stack(stack), keys: own.keys, plans: own.plans, displayNames: own.displayNames))
+      for domain in own.domains { catalog.add(domain, from: .stack(stack)) }
+      for (stage, group) in own.accessLogGroups {
+        accessLogGroups["\(entry.id)/\(stage)"] = group
+        managedReview.reserved.logGroups[group, default: []].insert(entry.id)
+      }
+    }
+  }
+
+  /// The previous table of APIs, with the entries that have changed since.
+  private func catalogAPIs(after previous: Deployments?) -> CatalogTable<CatalogAPI> {
+    var table: CatalogTable<CatalogAPI> = plainAPIs
+    var added: [ServedAPI] = entries
+    if let previous, previous.plainAPIs.entries == plainAPIs.entries {
+      table = previous.catalog.apis
+      added = entries.filter { previous[$0.group] !== $0 }
+      for gone in previous.entries where self[gone.group] !== gone {
+        table.set(plainAPIs[gone.id, from: gone.origin], id: gone.id, from: gone.origin)
+      }
+    }
+    for entry in added {
+      table.set(CatalogAPI(name: entry.api.name, stages: entry.api.stages.map(\.plan.identity.stage)), id: entry.id, from: entry.origin)
+    }
+    return table
   }
 
   private func key(of source: APISource) -> CompiledAPI.Key {
@@ -179,7 +216,8 @@ public struct Deployments: Sendable {
     _ sources: [APISource], after previous: ServedAPI?, on node: CompiledNode, _ functions: FunctionService, _ attempts: inout Attempts
   ) -> ServedAPI? {
     var parts: [ServedAPI.Part] = []
-    for var source in sources {
+    linkedCount += 1
+    for source in sources {
       let key: CompiledAPI.Key = key(of: source)
       let candidates: [CompiledAPI?] = [previous?.parts.first { $0.key == key }?.compiled, attempts[key]]
       var compiled: CompiledAPI? = candidates.compactMap { $0 }.first { $0.functions.hold(with: node.functions.names) }
@@ -191,7 +229,6 @@ public struct Deployments: Sendable {
         // The stages of a managed API may share a document.
         faults += compiler.faults.filter { !faults.contains($0) }
       }
-      (source.documents, source.first) = ([], nil)
       if let compiled { parts.append(ServedAPI.Part(source: source, key: key, compiled: compiled)) }
     }
     return parts.count == sources.count ? ServedAPI(parts, after: previous) : nil
@@ -216,7 +253,8 @@ public struct Deployments: Sendable {
       if let index = indexes[group] { all[index] = sources } else { all.append(sources) }
     }
     all.removeAll(where: \.isEmpty)
-    return all.filter { $0[0].managed == nil } + all.filter { $0[0].managed != nil }.sorted { $0[0].id < $1[0].id }
+    let managed: [(id: String, sources: [APISource])] = all.compactMap { $0[0].managed == nil ? nil : ($0[0].id, $0) }
+    return all.filter { $0[0].managed == nil } + managed.sorted { $0.id < $1.id }.map(\.sources)
   }
 
   /// Replaces some APIs and keeps all links. Nil if an API is added or removed, or its outline changes.

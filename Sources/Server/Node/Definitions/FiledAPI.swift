@@ -9,11 +9,6 @@ import Runtime
 
 extension RevisionDigest {
   init(of bytes: [UInt8]) { self = SHA256Hasher().digest(bytes) }
-
-  fileprivate init?(ofFile path: String) {
-    guard !path.utf8.contains(0), let bytes = try? DefinitionFile.bytes(of: path) else { return nil }
-    self.init(of: bytes)
-  }
 }
 
 /// An API whose documents have been read.
@@ -25,22 +20,13 @@ struct FiledAPI: Sendable {
   /// Its index in the configuration's `apis`. Nil for an API of a stack.
   var index: Int?
   /// Nil for an API of a stack. While they stay the same, the documents need not be parsed and resolved again.
-  var inputs: Inputs?
-
-  /// What reading an API's documents depends on.
-  struct Inputs: Sendable {
-    let api: APISettings
-    let shared: ExecuteAPISettings
-    var functions: Set<String>
-    /// By path: every file that was read or looked for. Nil for one that could not be read.
-    let files: [String: RevisionDigest?]
-    /// Whether the revision has the files byte for byte, so that positions in it are positions in them.
-    let isVerbatim: Bool
-  }
+  var inputs: DocumentInputs?
+  /// The names of the configuration's functions when the documents were read.
+  var functions: Set<String> = []
 }
 
 /// An API's revision as it is compiled.
-public struct APISource: Sendable {
+public struct APISource: Sendable, Equatable {
   let id: String
   let digest: RevisionDigest
   /// What messages call its documents, by their numbers; nil for a revision that is not from this node's files.
@@ -64,6 +50,20 @@ public struct APISource: Sendable {
 
   var apiID: String { managed?.apiID ?? id }
 
+  var withoutDocuments: APISource {
+    var source: APISource = self
+    source.documents = []
+    source.first = nil
+    source.readDocuments = nil
+    return source
+  }
+
+  /// The same revision from the same place, whether or not its documents are parsed.
+  public static func == (one: APISource, other: APISource) -> Bool {
+    let hasSameOrigin: Bool = one.managed === other.managed && one.place == other.place && one.files == other.files
+    return hasSameOrigin && one.id == other.id && one.digest == other.digest && one.warnings == other.warnings
+  }
+
   func file(_ number: Int) -> String { files?[number] ?? "\(id)@\(digest.short)" + (number == 0 ? "" : "/\(number)") }
 }
 
@@ -76,35 +76,34 @@ extension FiledAPI {
   ///   - indexes: the entries of `apis` to read; nil for all.
   ///   - known: the id and the name of each active revision.
   ///   - earlier: what the served configuration's files held.
+  ///   - rereads: as `DocumentInputs.hasSameFiles`.
   static func all(
-    in node: CompiledNode, at indexes: [Int]? = nil, known: [RevisionDigest: (id: String, name: String)] = [:], earlier: [FiledAPI] = []
+    in node: CompiledNode, at indexes: [Int]? = nil, known: [RevisionDigest: (id: String, name: String)] = [:], earlier: [FiledAPI] = [],
+    rereads: Bool = false
   ) -> Files {
     let configuration: Configuration = node.configuration
     let functions: Set<String> = node.functions.names.all
-    let reusable: [APISettings: FiledAPI] = Dictionary(
-      earlier.compactMap { api in
-        guard let inputs = api.inputs, inputs.shared == configuration.executeAPI else { return nil }
-        return known[api.source.digest] == nil ? nil : (inputs.api, api)
-      }
-    ) { first, _ in first }
-    let read: [Result<FiledAPI, Refusal>?] = (indexes ?? Array(configuration.apis.indices)).concurrentMap {
-      [isTolerant = node.isTolerant] index in
+    let selected: [Int] = (indexes ?? Array(configuration.apis.indices)).filter { configuration.apis[$0].document != nil }
+    let load: @Sendable (Int) -> Result<FiledAPI, Refusal>? = { [isTolerant = node.isTolerant] index in
       configuration.apis[index].document.map { settings in
         Result { () throws(Refusal) in
-          @Sendable func load() throws(Refusal) -> FiledAPI {
-            try FiledAPI(settings, at: index, in: configuration, functions: functions, isTolerant: isTolerant, known: known)
-          }
-          guard var unchanged = reusable[configuration.apis[index]]?.ifUnchanged(at: index, functions: functions) else { return try load() }
-          if unchanged.inputs?.isVerbatim == false {
-            unchanged.source.readDocuments = { [digest = unchanged.source.digest] in
-              guard let source = try? load().source, source.digest == digest else { return [] }
-              return source.documents
-            }
-          }
-          return unchanged
+          try FiledAPI(settings, at: index, in: configuration, functions: functions, isTolerant: isTolerant, known: known)
         }
       }
     }
+    let reusable: [FiledAPI?] = match(earlier.filter { known[$0.source.digest] != nil }, with: configuration)
+    var read: [Result<FiledAPI, Refusal>?] = selected.map { index in
+      guard var unchanged = reusable[index]?.ifUnchanged(at: index, functions: functions, rereads: rereads) else { return nil }
+      if unchanged.inputs?.isVerbatim == false {
+        unchanged.source.readDocuments = { [digest = unchanged.source.digest] in
+          guard let source = try? load(index)?.get().source, source.digest == digest else { return [] }
+          return source.documents
+        }
+      }
+      return .success(unchanged)
+    }
+    let changed: [Int] = read.indices.filter { read[$0] == nil }
+    for (position, result) in zip(changed, changed.concurrentMap { load(selected[$0]) }) { read[position] = result }
     var (apis, refusals): Files = (node.stacks.apis, node.stacks.refusals)
     var owners: [String: String] = indexes == nil ? Dictionary(apis.map { ($0.id, $0.path) }) { first, _ in first } : [:]
     for case let result? in read {
@@ -122,15 +121,29 @@ extension FiledAPI {
     return (apis, refusals)
   }
 
+  /// For each entry of `apis`, the earlier API that has its settings. Only those that have moved are hashed.
+  private static func match(_ earlier: [FiledAPI], with configuration: Configuration) -> [FiledAPI?] {
+    var matched: [FiledAPI?] = Array(repeating: nil, count: configuration.apis.count)
+    var moved: [APISettings: FiledAPI] = [:]
+    for api in earlier {
+      guard let inputs = api.inputs, let index = api.index, inputs.shared == configuration.executeAPI else { continue }
+      if index < matched.count && configuration.apis[index] == inputs.api { matched[index] = api } else { moved[inputs.api] = api }
+    }
+    for index in matched.indices where !moved.isEmpty && matched[index] == nil { matched[index] = moved[configuration.apis[index]] }
+    return matched
+  }
+
   /// The same API at an index of `apis`, or nil if one of its files has changed, or if a function that it names has come or gone.
-  private func ifUnchanged(at index: Int, functions: Set<String>) -> FiledAPI? {
-    guard let inputs, inputs.files.allSatisfy({ RevisionDigest(ofFile: $0.key) == $0.value }) else { return nil }
-    for name in inputs.functions == functions ? [] : inputs.functions.symmetricDifference(functions) {
+  private func ifUnchanged(at index: Int, functions: Set<String>, rereads: Bool) -> FiledAPI? {
+    guard let inputs, inputs.hasSameFiles(rereads: rereads) else { return nil }
+    for name in self.functions == functions ? [] : self.functions.symmetricDifference(functions) {
       guard source.revision()?.documents.allSatisfy({ $0.firstRange(of: name.utf8) == nil }) == true else { return nil }
     }
     var api: FiledAPI = self
-    api.inputs?.functions = functions
-    (api.index, api.source.place, api.source.isStored) = (index, inputs.api.place(at: index), true)
+    api.functions = functions
+    api.index = index
+    api.source.isStored = true
+    if index != self.index { api.source.place = inputs.api.place(at: index) }
     return api
   }
 
@@ -155,6 +168,7 @@ extension FiledAPI {
   ) throws(Refusal) {
     let (api, place): (APISettings, String) = (configuration.apis[index], configuration.apis[index].place(at: index))
     self.index = index
+    self.functions = functions
     let told = settings.id ?? (api.name.isEmpty ? nil : FiledAPI.id(of: api.name))
     func refusal(_ fault: String) -> Refusal { Refusal(path: settings.path, id: told, fault: fault) }
     let places = configuration.places
@@ -163,10 +177,10 @@ extension FiledAPI {
     inputs.values = settings.values
     inputs.addFunctionNames(functions)
     // A file is hashed before it is parsed, so an edit in between shows as a change at the next reload.
-    var files: [String: RevisionDigest?] = [:]
-    for path in settings.files { files.updateValue(RevisionDigest(ofFile: path), forKey: path) }
+    var files: [String: DocumentInputs.File] = [:]
+    for path in settings.files { files[path] = DocumentInputs.File(path) }
     inputs.read = { [read = inputs.read] path in
-      if files.index(forKey: path) == nil { files.updateValue(RevisionDigest(ofFile: path), forKey: path) }
+      if files.index(forKey: path) == nil { files[path] = DocumentInputs.File(path) }
       return read(path)
     }
     var loaded: [LoadedDocument] = []
@@ -194,7 +208,7 @@ extension FiledAPI {
     path = settings.path
     if loaded.flatMap(\.files).allSatisfy(files.keys.contains) {
       let isVerbatim: Bool = loaded.allSatisfy { $0.originalBytes != nil }
-      self.inputs = Inputs(api: api, shared: configuration.executeAPI, functions: functions, files: files, isVerbatim: isVerbatim)
+      self.inputs = DocumentInputs(api: api, shared: configuration.executeAPI, files: Array(files.values), isVerbatim: isVerbatim)
     }
     var first: DefinitionSource?
     if let told, !api.name.isEmpty {

@@ -1,22 +1,29 @@
 // One API as a node serves it: its compiled revisions, and the facts about it that other APIs, domains and permissions depend on.
 import APIModel
+import Catalog
 import ControlPlane
 import Gateway
 import Runtime
 
 /// An API of a file has one revision. An API of the management API has one for each stage.
 final class ServedAPI: Sendable {
-  struct Part {
+  final class Part: Sendable {
     /// Without its parsed documents.
     let source: APISource
     let key: CompiledAPI.Key
     let compiled: CompiledAPI
 
+    init(source: APISource, key: CompiledAPI.Key, compiled: CompiledAPI) {
+      self.source = source.withoutDocuments
+      self.key = key
+      self.compiled = compiled
+    }
+
     /// What the host names of a deployer's backends must not resolve to.
     var deniedAddresses: [Backend.Server: Set<AddressRange>] {
       guard let stageGuard = key.stageGuard else { return [:] }
       var denied: [Backend.Server: Set<AddressRange>] = [:]
-      for case .server(let server) in compiled.api.plans.flatMap(\.backends) where SocketAddress(host: server.host, port: 0) == nil {
+      for case .server(let server) in compiled.api.backends where SocketAddress(host: server.host, port: 0) == nil {
         denied[server] = Set(stageGuard.deniedAddresses(port: server.port))
       }
       return denied
@@ -62,9 +69,17 @@ final class ServedAPI: Sendable {
   let outline: Outline
   /// The backends that its documents name by their address.
   let servers: [Backend.Server]
+  let sources: [APISource]
+  let id: String
+  let group: String
+  let isManaged: Bool
+  /// Its addresses at AWS, which deployment tools print.
+  let awsHosts: [String]
+  let roleTarget: UploadedRoles.API
+  /// Whether a stage is private or requires client certificates.
+  let isRestricted: Bool
 
-  var sources: [APISource] { parts.map(\.source) }
-  var isManaged: Bool { parts[0].source.managed != nil }
+  var origin: ResourceOrigin { isManaged ? .awsAPI : parts[0].compiled.resources.stack.map { .stack($0) } ?? .file }
 
   /// The name under which an API's revisions are grouped: its id, followed by a slash if the management API defines it.
   /// - Parameter id: of a revision, `API` or `API/STAGE`.
@@ -73,14 +88,21 @@ final class ServedAPI: Sendable {
   /// - Parameter previous: its `api` is kept if no part has changed, so that the API's route plans are kept too.
   init(_ parts: [Part], after previous: ServedAPI?) {
     self.parts = parts
+    sources = parts.map(\.source)
+    id = parts[0].source.apiID
+    group = ServedAPI.group(of: parts[0].source.id)
+    isManaged = parts[0].source.managed != nil
     if let previous, parts.elementsEqual(previous.parts, by: { $0.compiled.api === $1.compiled.api && $0.key.digest == $1.key.digest }) {
-      (api, outline, servers) = (previous.api, previous.outline, previous.servers)
-      return
+      api = previous.api
+    } else {
+      api = parts.dropFirst().reduce(parts[0].compiled.api) { $0.joining($1.compiled.api) }
     }
-    api = parts.dropFirst().reduce(parts[0].compiled.api) { $0.joining($1.compiled.api) }
     let plans: [StagePlan] = api.plans
-    let backends: [Backend] = plans.flatMap(\.backends)
+    let backends: [Backend] = api.backends
     servers = backends.compactMap { if case .server(let server) = $0 { server } else { nil } }
+    awsHosts = api.awsHosts(in: Set(parts.compactMap(\.source.managed?.region) + [parts[0].key.shared.region]))
+    roleTarget = UploadedRoles.API(plans[0], isConfigured: !isManaged)
+    isRestricted = plans.contains { $0.restrictions.exposure != .everywhere || $0.restrictions.trustStore != nil }
     let stages: [Outline.Stage] = plans.map {
       Outline.Stage(
         name: $0.identity.stage, exposure: $0.restrictions.exposure, hasPolicy: $0.restrictions.hasPolicy,

@@ -107,12 +107,12 @@ struct ServedFirewalls: Sendable {
         uses.append(Use(apiID: api.name, apiName: api.name, stage: "$default", route: route, origin: .file, attachment: attachment))
       }
     }
-    for entry in deployments.entries {
+    for entry in deployments.entries where entry.outline.stages.contains(where: { $0.webACL != nil }) {
       for plan in entry.api.stages.map(\.plan) {
         guard let attachment = plan.restrictions.webACL else { continue }
-        let origin: ResourceOrigin = entry.isManaged ? .awsAPI : entry.parts[0].compiled.resources.stack.map { .stack($0) } ?? .file
         uses.append(
-          Use(apiID: plan.identity.apiID, apiName: entry.api.name, stage: plan.identity.stage, origin: origin, attachment: attachment))
+          Use(apiID: plan.identity.apiID, apiName: entry.api.name, stage: plan.identity.stage, origin: entry.origin, attachment: attachment)
+        )
       }
     }
     return uses.filter { $0.attachment != .off }

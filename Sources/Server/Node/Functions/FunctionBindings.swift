@@ -25,7 +25,7 @@ struct FunctionBindings: Sendable {
   var hasFailures: Bool = false
 
   /// The functions on this node that the API calls.
-  var local: [any FunctionInvoker] { filed + pinned.sorted { $0.key < $1.key }.map(\.value.invoker) }
+  var local: [any FunctionInvoker] { pinned.isEmpty ? filed : filed + pinned.sorted { $0.key < $1.key }.map(\.value.invoker) }
   /// The names that an uploaded function must not take.
   var reservedNames: Set<String> { remoteNames.union(stackNames) }
 

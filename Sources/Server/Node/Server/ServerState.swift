@@ -146,7 +146,7 @@ final class ServerState: AdminSource, @unchecked Sendable {
   ) {
     let configuration = compiled.configuration
     secrets.use(compiled, records: controlPlane.store)
-    let stages = StageViews.stages(compiled, secrets: secrets)
+    let stages = StageViews.stages(compiled, secrets: secrets, resources: catalog, logs: controlPlane.logs)
     if self.upstreams == nil { self.upstreams = upstreams }
     cacheService.use(configuration)
     published.withLock {

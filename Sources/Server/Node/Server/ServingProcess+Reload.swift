@@ -85,8 +85,8 @@ extension ServingProcess {
   private func load(_ occasion: DeploymentOccasion, doubtsOthers: Bool = false) -> Attempt {
     let bytes: [UInt8]
     do throws(CompileFault) { bytes = try configurationText() } catch { return Attempt(faults: error.faults) }
-    let result = Configuration.load(
-      bytes: bytes, file: path, environment: ProcessInfo.processInfo.environment, checks: .gateway)
+    if occasion == .force { configurationCache = ConfigurationCache() }
+    let result = configurationCache.load(bytes: bytes, file: path, checks: .gateway)
     var attempt = compile(result, occasion, doubtsOthers: doubtsOthers)
     attempt.bytes = bytes
     attempt.warnings = result.warnings.map(\.description) + (attempt.loaded?.compiled.deployments.warnings ?? [])
@@ -114,7 +114,7 @@ extension ServingProcess {
     }
     do throws(CompileFault) {
       let node: CompiledNode = try compiler.node(configuration)
-      var plan: DeploymentService.Plan = try deployments.plan(deployments.files(in: node), occasion)
+      var plan: DeploymentService.Plan = try deployments.plan(deployments.files(in: node, rereads: occasion == .force), occasion)
       if doubtsOthers { plan.doubtOthers() }
       return Attempt(loaded: try settle(plan, on: node))
     } catch {

@@ -38,6 +38,7 @@ final class ServingProcess {
   var current: CompiledConfiguration! { compiler.served }
   /// What the process began with: some of it holds until a restart.
   var first: Configuration!
+  var configurationCache: ConfigurationCache = ConfigurationCache()
   var revision: UInt64 = 0
   var requestLogs = RequestLogs()
   var observer: NodeObserver!
@@ -256,8 +257,11 @@ final class ServingProcess {
     }
     application = gateway.application as? GatewayApplication
     mainCells.add(lifecycle.compiledAPIs, UInt64(application?.compiledAPICount ?? 0))
+    mainCells.add(lifecycle.linkedAPIs, UInt64(compiled.deployments.linkedCount))
     let snapshot: Snapshot = dev?.wrapping(gateway, of: compiled) ?? gateway
-    giveToWorkers(snapshot, upstreams: compiled.changesRoutesOnly ? nil : compiled.upstreams)
+    let keepsUpstreams: Bool =
+      compiled.changesRoutesOnly || served?.upstreams.elementsEqual(snapshot.upstreams) { $0.isSame(as: $1) } == true
+    giveToWorkers(snapshot, upstreams: keepsUpstreams ? nil : compiled.upstreams)
     compiler.functions.callbacks.serve(on: workers.map(\.worker))
     if let served { control.worker.post { RetiredSnapshot(served).wait(on: $0) } }
     served = snapshot
@@ -273,6 +277,7 @@ final class ServingProcess {
     }
     let keys: KeyTable = publishCatalog(compiled)
     state.controlPlane.logs.use(compiled.configuration)
+    state.controlPlane.logs.use(StackLogGroups(compiled.node.stacks.logGroups, accessLogs: compiled.deployments.accessLogGroups))
     state.logins.use(compiled.configuration, on: state)
     compiler.functions.activate(compiled)
     compiler.clientRequirements.replace(compiled.clientRequirements)

@@ -57,7 +57,7 @@ public struct CompiledConfiguration: Sendable {
     meters: TrafficMeters, keys: KeyTable, revision: UInt64, services: GatewayServices = GatewayServices(),
     callbacks: CallbackEndpoints? = nil, kubernetes: KubernetesService? = nil, previous: GatewayApplication? = nil
   ) -> Snapshot {
-    let upstreams = (peers.map { [$0.upstreamOptions] } ?? []) + self.upstreams
+    let upstreams = peers.map { [$0.upstreamOptions] + self.upstreams } ?? self.upstreams
     var (own, sites, services) = (self.listeners, deployments.served, services)
     callbacks?.add(to: &own, &sites, &services)
     var listeners = own + (peers.map { [$0.listenerOptions] } ?? [])
@@ -90,8 +90,7 @@ public final class SnapshotCompiler {
   /// What the workers serve. A compilation reuses as much of it as it can.
   private(set) var served: CompiledConfiguration?
   private var attempts: Deployments.Attempts = [:]
-  /// The upstreams of the servers that documents name, in the order of the last compilation.
-  private var serverUpstreams: [(server: Backend.Server, upstream: UpstreamDefinition)] = []
+  private var serverUpstreams: ServerUpstreams = ServerUpstreams()
   let functions: FunctionService
   private let rootStage: String?
   /// The admin settings that the running listener uses. A new `admin.listen` and everything with it waits for a restart.
@@ -150,10 +149,11 @@ public final class SnapshotCompiler {
     if !compiled.changesRoutesOnly { for part in compiled.deployments.entries.flatMap(\.parts) { part.compiled.functions.activate() } }
     (served, attempts) = (compiled, [:])
     if !compiled.changesRoutesOnly {
-      let apiIDs: [String] = compiled.deployments.apis.compactMap { $0.stages.first?.plan.identity.apiID }
+      let apiIDs: [String] = compiled.deployments.entries.map(\.id)
       functions.callbacks.keep(Set(apiIDs + compiled.node.stacks.webSocketAPIs))
     }
     served?.changesRoutesOnly = false
+    served?.deployments.linkedCount = 0
   }
 
   /// The TLS files of the served configuration that have changed.
@@ -186,23 +186,20 @@ public final class SnapshotCompiler {
   private func link(_ node: CompiledNode, _ groups: [[APISource]]) throws(CompileFault) -> CompiledConfiguration {
     let configuration = node.configuration
     var deployments = try Deployments(node, groups, after: served?.deployments, functions: functions, attempts: &attempts)
-    var upstreams = node.upstreams
     let plain: PlainAPIs = try PlainAPIs(node, after: served?.plain, functions: functions)
     // Documents may name the same server, and what is measured may go to one place.
     let exports: [Backend.Server?] = [configuration.metrics.cloudWatch?.endpoint.server, configuration.openTelemetry?.endpoint.server]
-    try arrangeUpstreams(of: deployments.servers + plain.apis.flatMap(\.servers) + exports.compactMap(\.self))
     let adaptive: Set<Backend.Server> = configuration.executeAPI.isAdaptive ? Set(deployments.servers) : []
     var denied: [Backend.Server: Set<AddressRange>] = [:]
-    for origin in deployments.entries.flatMap(\.outline.origins) { denied.merge(origin.deniedAddresses) { $0.union($1) } }
-    for (server, var upstream) in serverUpstreams {
-      upstream.limits.isAdaptive = adaptive.contains(server)
-      var compiled: UpstreamOptions = try options(upstream, configuration)
-      if let ranges = denied[server] {
-        compiled.deniedAddresses = Array(ranges)
-        compiled.fingerprint ^= UInt64(truncatingIfNeeded: ranges.hashValue)
-      }
-      upstreams.append(compiled)
+    for entry in deployments.entries {
+      for index in entry.outline.origins.indices { denied.merge(entry.outline.origins[index].deniedAddresses) { $0.union($1) } }
     }
+    try serverUpstreams.update(to: deployments.servers + plain.apis.flatMap(\.servers) + exports.compactMap(\.self)) {
+      ServerUpstreams.Settings(zone: configuration.node.zone, isAdaptive: adaptive.contains($0), deniedAddresses: denied[$0])
+    } compile: { upstream throws(CompileFault) in
+      try options(upstream, configuration)
+    }
+    let upstreams: [UpstreamOptions] = node.upstreams.isEmpty ? serverUpstreams.options : node.upstreams + serverUpstreams.options
     let apis: HTTPAPISet
     do throws(APIFaults) { apis = try HTTPAPISet(plain.apis, sites: deployments.sites) } catch {
       throw CompileFault(unplaced: error.faults.map(\.description))
@@ -216,17 +213,6 @@ public final class SnapshotCompiler {
       node: node, plain: plain, apis: apis, deployments: deployments, upstreams: upstreams,
       limits: configuration.limits,
       forwarding: ForwardingOptions(configuration.forwarding, traces: configuration.openTelemetry?.traces))
-  }
-
-  /// Route plans hold the indexes of their upstreams, so a server keeps its index. The last one takes the index of one that is removed.
-  private func arrangeUpstreams(of servers: [Backend.Server]) throws(CompileFault) {
-    var known: Set<Backend.Server> = Set(serverUpstreams.map(\.server))
-    for server in servers where known.insert(server).inserted { serverUpstreams.append((server, try UpstreamDefinition(server))) }
-    let wanted: Set<Backend.Server> = Set(servers)
-    for index in serverUpstreams.indices.reversed() where !wanted.contains(serverUpstreams[index].server) {
-      serverUpstreams.swapAt(index, serverUpstreams.count - 1)
-      serverUpstreams.removeLast()
-    }
   }
 
   private func options(_ upstream: UpstreamDefinition, _ configuration: Configuration) throws(CompileFault) -> UpstreamOptions {

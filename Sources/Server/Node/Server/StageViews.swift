@@ -4,6 +4,7 @@ import Catalog
 import Config
 import Gateway
 import Glibc
+import Logs
 import Runtime
 
 enum StageViews {
@@ -11,7 +12,9 @@ enum StageViews {
   private static let planKey: String = getenv("TIDEGATE_DEBUG_PLANS").map { String(cString: $0) } ?? ""
 
   /// Renders when it is called, so that a deployment does not pay for describing every other API.
-  static func stages(_ compiled: CompiledConfiguration, secrets: ServedSecrets) -> @Sendable () -> JSONValue {
+  static func stages(
+    _ compiled: CompiledConfiguration, secrets: ServedSecrets, resources: SharedCatalog, logs: LogCollector
+  ) -> @Sendable () -> JSONValue {
     let (apis, configuration) = (compiled.deployments.apis, compiled.node.configuration)
     let (catalog, rootStage): (SiteCatalog, String?) = (compiled.deployments.catalog, compiled.node.rootStage)
     return {
@@ -26,10 +29,17 @@ enum StageViews {
         return .object(stage.members + [JSONMember("origin", origin), JSONMember("addresses", JSONValue(strings: found))])
       }
       let unserved: [JSONValue] = catalog.unservedDomains.claims { _ in true }.map { domain($0, isServed: false) }
-      return [
+      var view: JSONValue = [
         "stages": .array(stages), "domains": .array(catalog.orderedDomains.map { domain($0, isServed: true) } + unserved),
         "listeners": .array(configuration.listeners.map(listener)),
       ]
+      guard planKey.utf8.count >= PlanMask.keyBytesMin else { return view }
+      let groups: [String] = apis.flatMap(\.stages).map(\.plan).filter(\.hasAccessLog).map(\.identity).map {
+        "\($0.apiID)/\($0.stage) \(logs.accessLogGroup(api: $0.apiID, stage: $0.stage))"
+      }
+      var planMask: PlanMask = PlanMask(key: planKey)
+      view[at: "resources"] = planMask.json(resources.read { $0 }.structure.merging(["access_logs": JSONValue(strings: groups)]))
+      return view
     }
   }
 

@@ -23,6 +23,7 @@ public struct FiledStacks: Sendable {
   private(set) var domains: StackDomains = StackDomains()
   /// For `/stacks`.
   private(set) var views: [JSONValue] = []
+  private(set) var logGroups: [LogGroupDefinition] = []
   private(set) var remainders: [StackRemainder] = []
 
   var archives: Set<SHA256Digest> { Set(functions.flatMap(\.value.current.archives)) }
@@ -68,6 +69,7 @@ public struct FiledStacks: Sendable {
           return try FiledStacks.file(api, of: stack, functions: functions, domains: hosts, takesAllHosts: takesAllHosts, at: place)
         }
         triggers += stack.definition.triggers.map { CatalogEntry(id: $0.id, origin: .stack(settings.name), value: $0) }
+        logGroups += stack.definition.logGroups
         remainders.append(StackRemainder(settings.name, stack.definition, domains: hosts))
         webSocketAPIs += stack.definition.apis.filter { $0.kind == .websocket }.map(\.id)
         functions += packaged.sorted { $0.key < $1.key }.map {
@@ -136,6 +138,10 @@ public struct FiledStacks: Sendable {
     let plans: Set<String> = Set(stack.definition.plans.filter { $0.stages.contains { $0.api == api.id } }.map(\.name))
     let carried: Set<String> = plans.union(stack.definition.keys.filter { !plans.isDisjoint(with: $0.plans) }.map(\.name))
     part.displayNames = stack.definition.displayNames.filter { carried.contains($0.key) }
+    part.stagePlans = StackPart.stagePlans(of: api.id, in: stack.definition)
+    for stage in api.stages where stage.accessLogFormat != nil {
+      part.accessLogGroups[stage.name] = stage.accessLogDestination.flatMap(LogGroupDefinition.name(inARN:))
+    }
     let bytes: [UInt8] = api.document.root.serialized()
     if !stack.secrets.isEmpty {
       let texts: [JSONValue] = [api.document.root, api.encodedSettings]

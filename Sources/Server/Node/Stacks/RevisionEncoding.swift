@@ -52,20 +52,30 @@ extension RateProperties {
   }
 }
 
+extension PlanProperties {
+  /// Nil if the plan covers no stage of the API.
+  fileprivate func encoded(for api: String) -> JSONMember? {
+    let own: [String] = stages.filter { $0.api == api }.map(\.description)
+    var entry: JSONValue = [:]
+    entry[at: "methods"] = JSONValue.object(methods.map { JSONMember($0.name, ["throttle": $0.value.encoded]) }).unlessEmpty
+    entry[at: "throttle"] = limits?.encoded ?? JSONValue.null
+    if let quota {
+      entry[at: "quota"] = ["limit": JSONValue(quota.limit), "period": .string(quota.period.unit.rawValue)]
+      if quota.period.offset > 0 { entry[at: "quota"][at: "offset"] = JSONValue(quota.period.offset) }
+    }
+    return own.isEmpty ? nil : JSONMember(name, entry.merging(["apis": JSONValue(strings: own)]))
+  }
+}
+
 extension StackPart {
+  static func stagePlans(of api: String, in stack: StackDefinition) -> [String] {
+    let parts: [PlanProperties] = stack.plans.filter { !$0.stageMethods.isEmpty }.flatMap { $0.stages.map($0.limited) }
+    return parts.compactMap { $0.encoded(for: api) }.map { (["usage_plans": .object([$0])] as JSONValue).literalConfigurationText }
+  }
+
   /// The keys, usage plans and domains of a stack that concern one API. `StackResources` reads them back.
   static func settings(of api: String, in stack: StackDefinition, domains: [DomainDefinition]) -> String {
-    let plans: [JSONMember] = stack.plans.compactMap { plan in
-      let own: [String] = plan.stages.filter { $0.api == api }.map(\.description)
-      var entry: JSONValue = [:]
-      entry[at: "methods"] = JSONValue.object(plan.methods.map { JSONMember($0.name, ["throttle": $0.value.encoded]) }).unlessEmpty
-      entry[at: "throttle"] = plan.limits?.encoded ?? JSONValue.null
-      if let quota = plan.quota {
-        entry[at: "quota"] = ["limit": JSONValue(quota.limit), "period": .string(quota.period.unit.rawValue)]
-        if quota.period.offset > 0 { entry[at: "quota"][at: "offset"] = JSONValue(quota.period.offset) }
-      }
-      return own.isEmpty ? nil : JSONMember(plan.name, entry.merging(["apis": JSONValue(strings: own)]))
-    }
+    let plans: [JSONMember] = stack.plans.compactMap { $0.encoded(for: api) }
     let hasher: SHA256Hasher = SHA256Hasher()
     let keys: [JSONMember] = stack.keys.compactMap { key in
       let own: [String] = key.plans.filter { name in plans.contains { $0.name == name } }

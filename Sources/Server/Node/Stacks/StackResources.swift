@@ -16,6 +16,8 @@ struct StackResources: Sendable {
   /// What views must hide: the values of `NoEcho` parameters, and those of the functions' environment variables.
   private(set) var secrets: [String] = []
   private(set) var environmentValues: [String] = []
+  /// By stage.
+  private(set) var accessLogGroups: [String: String] = [:]
   /// Nil for an API that comes from a document of its own.
   private(set) var stack: String?
 
@@ -46,6 +48,11 @@ struct StackResources: Sendable {
         name: "\(part.stack).\(key.name)", digest: key.digest, isEnabled: key.isEnabled, plans: key.plans.map { "\(part.stack).\($0)" })
     }
     plans = (root["usage_plans"]?.map ?? []).map { builder.usagePlan("\(part.stack).\($0.key)", $0.value.mustBeSection) }
+    var staged: [UsagePlan] = []
+    for text in part.stagePlans { staged += try StackResources(StackPart(stack: part.stack, functions: [], settings: text)).plans }
+    let replacements: [String: [UsagePlan]] = Dictionary(grouping: staged, by: \.name)
+    plans = plans.flatMap { replacements[$0.name] ?? [$0] }
+    accessLogGroups = part.accessLogGroups
     domains = root.sections("domains").map(builder.domain)
     for (name, shown) in part.displayNames { displayNames["\(part.stack).\(name)"] = shown }
     stack = part.stack

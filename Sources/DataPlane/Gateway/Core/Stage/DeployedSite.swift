@@ -34,6 +34,8 @@ public final class DeployedAPI: Sendable {
   /// Hosts that are its own and lead nowhere, whatever `*` would let in.
   public let closedHosts: [String]
   public let stages: [DeployedStage]
+  /// Those of all stages and canaries, each once.
+  public let backends: [Backend]
   /// Whether the response cache stands before one of its backends: what other operations change may be stored.
   let cachesBackends: Bool
   private let names: [[UInt8]]
@@ -46,6 +48,8 @@ public final class DeployedAPI: Sendable {
     self.hosts = hosts
     self.closedHosts = closedHosts
     self.stages = stages
+    var seen: Set<Backend> = []
+    backends = stages.flatMap { $0.plan.backends + ($0.canary?.backends ?? []) }.filter { seen.insert($0).inserted }
     cachesBackends = stages.contains { ($0.plan.operations + ($0.canary?.operations ?? [])).contains { $0.backendCaching != nil } }
     names = stages.map { Array($0.plan.identity.stage.utf8) }
     unnamed = stages.firstIndex { $0.plan.identity.stage == "$default" && ($0.plan.kind == .http || $0.plan.webSocket != nil) }

@@ -135,12 +135,13 @@ final class CatalogRecords {
 
   private func record(_ entry: CatalogEntry<CatalogPlan>) -> JSONValue {
     let plan: UsagePlan = entry.value.plan
-    var (record, methods): (JSONValue, JSONValue) = (["id": .string(CatalogRecords.id(of: entry.id))], .null)
-    for (route, limits) in plan.methodLimits.sorted(by: { $0.key < $1.key }) {
-      methods[at: route.split(separator: " ").reversed().joined(separator: "/")] = throttle(limits)
-    }
-    let stages: [JSONValue] = plan.apis.map(StageReference.init).flatMap { target in
-      apis(target.api).flatMap { api in
+    var record: JSONValue = ["id": .string(CatalogRecords.id(of: entry.id))]
+    let stages: [JSONValue] = plan.apis.map(StageReference.init).flatMap { target -> [JSONValue] in
+      var methods: JSONValue = .null
+      for (route, limits) in plan.methodLimits(of: target.description).sorted(by: { $0.key < $1.key }) {
+        methods[at: route.split(separator: " ").reversed().joined(separator: "/")] = throttle(limits)
+      }
+      return apis(target.api).flatMap { api in
         (target.stage.map { [$0] } ?? api.value.stages).map { stage -> JSONValue in
           var item: JSONValue = ["apiId": .string(api.id), "stage": .string(stage)]
           item[at: "throttle"] = methods

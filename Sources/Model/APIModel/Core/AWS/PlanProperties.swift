@@ -11,14 +11,35 @@ public struct PlanProperties: Equatable, Sendable {
   public var name: String
   public var stages: [StageReference] = []
   public var limits: RateProperties?
-  /// By operation, for example `GET /pets/{id}`.
+  /// Of all stages together, by operation, for example `GET /pets/{id}`.
   public var methods: NamedValues<RateProperties> = [:]
+  /// Replaces `methods` if the stages have different throttles. Empty otherwise.
+  public private(set) var stageMethods: [StageReference: NamedValues<RateProperties>] = [:]
   public var quota: Quota?
 
   public init(name: String) { self.name = name }
 
+  public mutating func add(_ stage: StageReference, methods own: NamedValues<RateProperties>) {
+    if stageMethods.isEmpty && own != methods { for earlier in stages { stageMethods[earlier] = methods } }
+    if !stageMethods.isEmpty { stageMethods[stage, default: [:]].merge(own) }
+    stages.append(stage)
+    methods.merge(own)
+  }
+
+  /// The plan as it applies to one of its stages.
+  public func limited(to stage: StageReference) -> PlanProperties {
+    var plan: PlanProperties = self
+    plan.stages = [stage]
+    plan.methods = stageMethods[stage] ?? methods
+    plan.stageMethods = [:]
+    return plan
+  }
+
   public var usagePlan: UsagePlan {
-    UsagePlan(
+    if !stageMethods.isEmpty, let first = stages.first {
+      return stages.dropFirst().reduce(into: limited(to: first).usagePlan) { $0.join(limited(to: $1).usagePlan) }
+    }
+    return UsagePlan(
       name: name, apis: stages.map(\.description), throttles: limits?.throttle.map { [$0] } ?? [],
       methods: methods.compactMap { method in method.value.throttle.map { (method.name, [$0]) } }, quota: quota)
   }

@@ -29,6 +29,8 @@ public struct UsagePlan: Hashable, Sendable {
   public var limits: [RateLimit]
   /// Of those to one route or operation, by its key, `GET /pets/{id}`; asked before.
   public var methodLimits: [String: [RateLimit]]
+  /// Replaces `methodLimits` if they differ between the entries of `apis`: by entry, then by route.
+  public var stageMethodLimits: [String: [String: [RateLimit]]] = [:]
   public var quota: RateLimit?
 
   public init(name: String, apis: [String], limits: [RateLimit] = [], methodLimits: [String: [RateLimit]] = [:], quota: RateLimit? = nil) {
@@ -37,6 +39,20 @@ public struct UsagePlan: Hashable, Sendable {
     self.limits = limits
     self.methodLimits = methodLimits
     self.quota = quota
+  }
+
+  /// - Parameter api: an entry of `apis`.
+  public func methodLimits(of api: String) -> [String: [RateLimit]] { stageMethodLimits[api] ?? methodLimits }
+
+  /// Adds the stages of another part of this plan. Each stage keeps its own limits for methods.
+  public mutating func join(_ other: UsagePlan) {
+    let isUniform: Bool = stageMethodLimits.isEmpty && other.stageMethodLimits.isEmpty && methodLimits == other.methodLimits
+    if !isUniform {
+      if stageMethodLimits.isEmpty { for api in apis { stageMethodLimits[api] = methodLimits } }
+      for api in other.apis { stageMethodLimits[api] = other.methodLimits(of: api) }
+      methodLimits = [:]
+    }
+    apis += other.apis
   }
 
   /// - Parameters:

@@ -58,6 +58,7 @@ struct DeploymentLedger: Sendable, Equatable {
 
   /// What the node's file says has been weighed.
   mutating func weigh(_ id: String, last: RevisionDigest?, path: String?) {
+    if case let known = self[id], known.last == last, known.path == path { return }
     apis[id, default: API()].last = last
     apis[id]?.path = path
     if apis[id] == API() { apis[id] = nil }
@@ -65,6 +66,7 @@ struct DeploymentLedger: Sendable, Equatable {
 
   /// - Parameter digest: nil: the API is not served.
   mutating func serve(_ id: String, _ digest: RevisionDigest?) {
+    if apis[id]?.served == digest { return }
     apis[id, default: API()].served = digest
     if apis[id] == API() { apis[id] = nil }
   }
@@ -76,8 +78,10 @@ struct DeploymentLedger: Sendable, Equatable {
       apis[id]?.history = []
       return
     }
+    let latest: Kept = Kept(digest: digest, milliseconds: ruling.milliseconds, node: ruling.deployment.node)
+    if apis[id]?.history.first == latest { return }
     var history = self[id].history.filter { $0.digest != digest }
-    history.insert(Kept(digest: digest, milliseconds: ruling.milliseconds, node: ruling.deployment.node), at: 0)
+    history.insert(latest, at: 0)
     apis[id]?.history = Array(history.prefix(DeploymentLedger.historyMax))
   }
 
@@ -88,7 +92,13 @@ struct DeploymentLedger: Sendable, Equatable {
 
   /// All revisions whose bytes are to be kept.
   var revisions: Set<RevisionDigest> {
-    Set(apis.values.flatMap { api in api.history.map(\.digest) + [api.ruling?.digest, api.served].compactMap { $0 } })
+    var revisions: Set<RevisionDigest> = Set(minimumCapacity: apis.count)
+    for api in apis.values {
+      for kept in api.history { revisions.insert(kept.digest) }
+      if let digest = api.ruling?.digest { revisions.insert(digest) }
+      if let digest = api.served { revisions.insert(digest) }
+    }
+    return revisions
   }
 
   /// The greatest stamp known, above which new ones are made.
@@ -102,7 +112,7 @@ struct DeploymentLedger: Sendable, Equatable {
     writer.writeVarint(UInt64(apis.count))
     for id in ids {
       let api = self[id]
-      var entry = ByteWriter()
+      var entry = ByteWriter(reserving: 256)
       api.ruling?.entry.encode(into: &entry)
       writer.write(string: id)
       writer.writeLengthPrefixed(entry.bytes)
