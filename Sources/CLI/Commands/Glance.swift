@@ -48,6 +48,9 @@ struct Glance {
     lines += problems.map { painted($0, .bad) }
     lines += ChangeViews.warningLines(nodes.map { ($0.name, $0.value) }).map { painted($0, .warn) }
     if !lost.isEmpty { lines.append(painted("not answering: \(lost.joined(separator: ", "))", .bad)) }
+    if everybody.contains(where: { $0["state"]?.stringValue == "dead" }) {
+      lines.append("if a node is gone for good, run `tidegate members forget NAME`")
+    }
     if !silent.isEmpty { lines.append(painted("no figures from: \(silent.joined(separator: ", "))", .warn)) }
     if !down.isEmpty { lines.append(painted("endpoints down: \(down.joined(separator: ", "))", .bad)) }
     return lines.joined(separator: "\n") + "\n\n" + table(nodeRows) + "\n" + routes(routesMax)

@@ -146,6 +146,9 @@ public enum NodeCommands {
     case .tag(let tag): what = JSONMember("tag", .string(tag))
     case .all: what = JSONMember("all", true)
     }
+    if what.value.stringValue?.contains("*") == true {
+      complain("warning: `*` is not a wildcard and matches only itself; to purge all URLs below a path, use --prefix without it")
+    }
     let query = wait.map { "?wait=" + escaped($0) } ?? ""
     return change(path, "/purge" + query, json: JSONValue.object([what, JSONMember("soft", .bool(soft))]).text()) { body in
       print(json ? body : purged((try? JSONValue.parse(body)) ?? .null), terminator: json ? "" : "\n")
@@ -197,7 +200,10 @@ public enum NodeCommands {
     }
   }
 
-  private static func refused(_ answer: AdminClient.Answer) -> Int32 { fail("refused (\(answer.status)): \(answer.body)") }
+  private static func refused(_ answer: AdminClient.Answer) -> Int32 {
+    let message: String? = (try? JSONValue.parse(answer.body))?[text: "message"]
+    return fail("refused (\(answer.status)): \(message ?? answer.body)")
+  }
 
   private static func ask(
     _ configuration: Configuration, _ question: (AdminClient) throws(AdminClient.Failure) -> AdminClient.Answer,
@@ -212,6 +218,9 @@ public enum NodeCommands {
   public static func load(_ path: String) -> (Configuration, [ConfigurationFault])? {
     let result = Configuration.load(path: path, checks: .gateway)
     for fault in result.faults { complain(fault.description) }
+    if path == "tidegate.yaml", !FileManager.default.fileExists(atPath: path) {
+      complain("name the node's configuration with --config FILE, or create one with `tidegate init`")
+    }
     return result.configuration.map { ($0, result.warnings) }
   }
 

@@ -60,6 +60,23 @@ class Help(unittest.TestCase):
                 self.assertNotIn("you mean", done.stderr)
                 self.assertEqual(done.returncode, 64)
 
+    def test_a_common_mistake_gets_advice(self):
+        self.assertIn("--config FILE", self.tidegate("validate").stderr)
+        self.assertIn("not a wildcard", self.tidegate("purge --prefix //shop.example/img/*").stderr)
+        self.assertNotIn("wildcard", self.tidegate("purge --prefix //shop.example/img/").stderr)
+
+    def test_a_protection_that_no_route_uses_gets_a_warning(self):
+        protections = {"authorizer": "users", "api_key_required": True}
+        for api, route, advice in (({}, {}, ["authorizer", "api_key_required"]), (protections, {}, []), ({}, protections, [])):
+            configuration = {
+                "listeners": [{"address": "127.0.0.1:1"}],
+                "authorizers": {"users": {"type": "jwt", "issuer": "http://127.0.0.1:2", "audience": ["shop"]}},
+                "usage_plans": {"gold": {"apis": ["shop"]}},
+                "apis": [{"name": "shop", "routes": {"GET /": {"mock": 200, **route}}, **api}]}
+            with self.subTest(api=api, route=route), Project({"tidegate.yaml": json.dumps(configuration)}) as folder:
+                done = self.tidegate(f"validate -c {folder}/tidegate.yaml")
+                self.assertEqual((done.returncode, re.findall(r"add `(\w+):", done.stderr)), (0, advice), done.stderr)
+
     def test_bash_completes_the_commands_of_all_groups(self):
         script = self.tidegate("completions bash").stdout
         script += '\nCOMP_WORDS=(tidegate ""); COMP_CWORD=1; _tidegate tidegate "" tidegate; echo "${COMPREPLY[@]}"'

@@ -32,6 +32,7 @@ public struct ConfigurationRules {
     authorizers(&checker)
     access(&checker)
     unusedUpstreams(&checker)
+    unusedProtections(&checker)
   }
 
   // MARK: Cluster
@@ -313,6 +314,31 @@ public struct ConfigurationRules {
       checker.fault(
         value.mark, value.path,
         "must be between \(Quantities.written(range.lowerBound)) and \(Quantities.written(range.upperBound))")
+    }
+  }
+
+  /// A protection that is defined but never attached leaves its routes open.
+  private func unusedProtections(_ checker: inout ConfigurationChecker) {
+    let apis = root.sections("apis")
+    let hasDeployers = root.section("admin")?.texts("deployers").isEmpty == false
+    let hasOtherRoutes = hasDeployers || apis.contains(where: \.isDeployedAPI) || !root.sections("stacks").isEmpty
+    if apis.isEmpty || hasOtherRoutes { return }
+    var authorizers: Set<String> = []
+    var apisWithKeys: Set<String> = []
+    for api in apis {
+      for section in [api] + api.routeEntries.map(\.section) {
+        if let name = section.text("authorizer") { authorizers.insert(name) }
+        if section["api_key_required"]?.flag == true, let name = api.text("name") { apisWithKeys.insert(name) }
+      }
+    }
+    for member in root["authorizers"]?.map ?? [] where !authorizers.contains(member.key) {
+      checker.warn(member.mark, member.value.path, "protects no route of this file; add `authorizer: \(member.key)` to an API or a route")
+    }
+    let openAPIs = Set(apis.compactMap { $0.text("name") }).subtracting(apisWithKeys)
+    for plan in root["usage_plans"]?.map ?? [] {
+      for name in plan.value.section?.texts("apis") ?? [] where openAPIs.contains(name) {
+        checker.warn(plan.mark, plan.value.path, "`\(name)` admits requests without a key; add `api_key_required: true` to it or a route")
+      }
     }
   }
 

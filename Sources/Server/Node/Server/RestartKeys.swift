@@ -17,6 +17,7 @@ enum RestartKeys {
       ("node.decrypt_storage", before.node.storage.decrypts != after.node.storage.decrypts),
       ("cache.disk_key", before.cache.diskKey != after.cache.diskKey),
       ("metrics", before.metrics != metrics), ("cluster.advertise", before.cluster?.advertise != after.cluster?.advertise),
+      ("node.weight", before.node.weight != after.node.weight),
       ("kubernetes", before.kubernetes != after.kubernetes),
     ]
     return keys.filter(\.differs).map(\.name)
