@@ -2,6 +2,7 @@
 import CloudFormation
 import Config
 import Foundation
+import Functions
 import Node
 
 /// Values and settings that complete a template or a document when there is no configuration file.
@@ -45,7 +46,9 @@ public struct ProjectOptions: Codable, Equatable, Sendable {
       stack.values.merge(service.values) { given, _ in given }
     }
     for (id, path) in code { stack.functions[id, default: .init()].code = path }
-    for (id, command) in commands { stack.functions[id, default: .init()].command = ["/bin/sh", "-c", command] }
+    // A function has Lambda's PATH, which lacks the programs of version managers.
+    let search: String = ProcessInfo.processInfo.environment["PATH"].map { "PATH=\(ExternalCommand.quoted($0)):$PATH; " } ?? ""
+    for (id, command) in commands { stack.functions[id, default: .init()].command = ["/bin/sh", "-c", search + command] }
     return stack
   }
 }
