@@ -18,11 +18,15 @@ struct Build: ParsableCommand {
   var parameters: [Assignment] = []
   @Option(name: .customLong("value"), help: ArgumentHelp("A value that is reported as missing.", valueName: "name=value"))
   var values: [Assignment] = []
+  @Flag(help: "Warn, instead of failing, if a lock file cannot be followed.") var allowUnlocked: Bool = false
+  @Option(help: ArgumentHelp("A function that you build yourself.", valueName: "logical-id")) var skip: [String] = []
 
   func run() throws {
     var command: BuildCommand = BuildCommand()
     (command.template, command.output) = (template, output)
     (command.project.parameters, command.project.values) = (Assignment.dictionary(parameters), Assignment.dictionary(values))
+    command.allowsUnlocked = allowUnlocked
+    command.skipped = skip
     throw ExitCode(command.run())
   }
 }

@@ -16,6 +16,9 @@ public struct BuildCommand {
   /// By default `.tidegate/build` beside the template.
   public var output: String?
   public var project: ProjectOptions = ProjectOptions()
+  public var allowsUnlocked: Bool = false
+  /// The logical ids of functions that the user builds.
+  public var skipped: [String] = []
 
   public init() {}
 
@@ -51,14 +54,23 @@ public struct BuildCommand {
     }
     let context: BuildContext = BuildContext(root: ProjectBuilder.root(of: stack.recipes), sessionFolder: nil) { NodeCommands.complain($0) }
     var manifest: BuildManifest = BuildManifest()
-    for recipe in stack.recipes {
-      if let absent = ([recipe.code].compactMap { $0 } + recipe.layers).first(where: { !BuildFiles.exists($0.path) }) {
+    context.allowsUnlocked = allowsUnlocked
+    if let unknown = skipped.first(where: { id in !stack.recipes.contains { $0.logicalID == id } }) {
+      throw FunctionError("--skip: \(file) has no function with the logical id \(Shown.text(unknown))")
+    }
+    for recipe in stack.recipes where !skipped.contains(recipe.logicalID) {
+      let name: String = Shown.text(recipe.logicalID)
+      let built: BuiltFunction? = try FunctionBuilder(recipe, context: context).build()
+      let sources: [BuildRecipe.Source] = [built?.code == nil ? recipe.code : nil].compactMap { $0 } + recipe.layers
+      if let absent = sources.first(where: { !BuildFiles.exists($0.path) }) {
         throw FunctionError("cannot build \(Shown.text(absent.id)): its code \(Shown.text(absent.path)) does not exist")
       }
-      if let built = try FunctionBuilder(recipe, context: context).build() {
+      if let built {
         manifest.functions[recipe.logicalID] = try export(built, to: folder, context)
+      } else if BuildCommand.needsBuilding(recipe) {
+        throw FunctionError("cannot build \(name): \(BuildCommand.manualStep(for: recipe.runtime)), and pass --skip \(name)")
       } else {
-        context.note("warning: \(Shown.text(recipe.logicalID)) is not built: \(BuildCommand.manualStep(for: recipe.runtime))")
+        context.note("warning: \(name) is not built: \(BuildCommand.manualStep(for: recipe.runtime))")
       }
     }
     let text: String = manifest.text
@@ -98,6 +110,15 @@ public struct BuildCommand {
       result.packages[index] = "/opt" + inner(name)
     }
     return result
+  }
+
+  /// For a function without a builder: whether it is an image, or has source code that cannot run as it is.
+  private static func needsBuilding(_ recipe: BuildRecipe) -> Bool {
+    guard let code = recipe.code else { return recipe.runtime.isEmpty }
+    guard code.metadata["SkipBuild"] != true, let entries = try? BuildFiles.list(code.path).entries else { return false }
+    return entries.contains {
+      ["pom.xml", "Gemfile"].contains($0.path) || [".java", ".kt", ".gradle", ".csproj", ".fsproj"].contains(where: $0.path.hasSuffix)
+    }
   }
 
   private static func manualStep(for runtime: String) -> String {

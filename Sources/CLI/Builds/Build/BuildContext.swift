@@ -9,11 +9,13 @@ public final class BuildContext {
   static let variablePrefix: String = "env:"
 
   let cache: BuildCache = BuildCache()
-  /// The absolute path of the project. Manifests are not looked for above it.
+  /// The absolute path of the project. Only its workspace or module is looked for above it.
   let root: String
   /// A folder that lasts as long as `dev` or `invoke` runs. Nil for a production build.
   let sessionFolder: String?
   let progress: (String) -> Void
+  /// Lets a production build use other versions than a lock file names.
+  var allowsUnlocked: Bool = false
   private(set) var notices: [String] = []
   /// The files and folders whose edits call for another pass.
   var inputs: Set<String> = []
@@ -46,6 +48,12 @@ public final class BuildContext {
       note("warning: \(error)")
       return nil
     }
+  }
+
+  /// Call this before using other versions than the project has locked. It stops a production build, unless the user has waived that.
+  func departFromLock(_ problem: String) throws(FunctionError) {
+    if isProduction, !allowsUnlocked { throw FunctionError("\(problem), or pass --allow-unlocked to accept other versions") }
+    note("warning: \(problem). Until then, versions may differ from the locked ones")
   }
 
   /// Prints a command, and runs it with its output shown.

@@ -9,6 +9,7 @@ public enum BuildFiles {
 
   public static func exists(_ path: String) -> Bool { access(path, F_OK) == 0 }
   public static func isFolder(_ path: String) -> Bool { FunctionPackager.isFolder(path) }
+  static func isFile(_ path: String) -> Bool { exists(path) && !isFolder(path) }
   public static func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
   public static func names(in folder: String) -> [String] {
     ((try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []).sorted()
@@ -36,6 +37,11 @@ public enum BuildFiles {
   /// The root of the Git repository that has this folder.
   public static func repository(of folder: String) -> String? {
     sequence(first: folder) { $0 == "/" ? nil : parent($0) }.first { exists($0 + "/.git") }
+  }
+
+  /// `folder` and its parents, up to the root of its Git repository if it has one.
+  static func ancestors(of folder: String) -> [String] {
+    Array(sequence(first: folder) { $0 == "/" || exists($0 + "/.git") ? nil : parent($0) })
   }
 
   /// PowerShell writes `pip freeze > requirements.txt` as UTF-16, so a byte order mark is honoured.

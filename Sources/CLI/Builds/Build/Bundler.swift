@@ -8,7 +8,9 @@ import Runtime
 struct Bundler {
   private static let typeScript: [String] = [".ts", ".mts", ".cts", ".tsx"]
   private static let javaScript: [String] = [".js", ".mjs", ".cjs"]
-  private static let ownProperties: Set<String> = ["EntryPoints", "External", "Exclude", "Format", "OutExtension", "UseNpmCi"]
+  private static let ownProperties: Set<String> = [
+    "EntryPoints", "External", "Exclude", "Format", "OutExtension", "UseNpmCi", "PackagePatterns",
+  ]
   private static let sdk: [String] = ["@aws-sdk/*", "aws-sdk"]
   /// CommonJS packages inside an ES module bundle need `require`.
   private static let requireBanner: String =
@@ -27,14 +29,16 @@ struct Bundler {
       suffixes.map { BuildFiles.absolute(stem + $0, in: source.path) }.first { BuildFiles.exists($0) && !BuildFiles.isFolder($0) }
     }
     let all: [String] = Bundler.typeScript + Bundler.javaScript
-    guard source.method == "esbuild" || file(handler.module, Bundler.javaScript) == nil && file(handler.module, all) != nil else {
+    // A handler may name the output of tsc, which a fresh clone lacks.
+    let uncompiled: String = handler.module.split(separator: "/").map { ["dist", "build"].contains($0) ? "src" : $0 }.joined(separator: "/")
+    let named: String? = file(handler.module, all) ?? file(uncompiled, Bundler.typeScript)
+    guard source.method == "esbuild" || file(handler.module, Bundler.javaScript) == nil && named != nil else {
       return nil
     }
     let listed: [String] = try Bundler.texts(source.property("EntryPoints")).map { name in
       guard let path = file(name, [""] + all) else { throw FunctionError("its entry point \(Shown.text(name)) does not exist") }
       return path
     }
-    let named: String? = file(handler.module, all)
     let match: String? = listed.first { $0 == named } ?? listed.first { Bundler.stem($0) == BuildFiles.name(handler.module) }
     guard let entry = match ?? listed.first ?? named else {
       throw FunctionError("found no \(Shown.text(handler.module)).ts or .js in \(BuildFiles.shown(source.path)); correct its handler")
@@ -53,18 +57,25 @@ struct Bundler {
   var leavesPackagesOut: Bool { !externals.isEmpty || source.property("Packages") == "external" }
 
   /// - Parameter modules: `node_modules` folders outside the source.
-  func build(with esbuild: String, modules: [String]) throws -> BuildProduct {
-    let arguments: [String] = [esbuild] + ([entry] + otherEntries).map { "\(Bundler.stem($0))=\($0)" } + options
+  /// - Parameter aliases: by package name, the folder that stands for it.
+  func build(with esbuild: String, modules: [String], aliases: [String: String]) throws -> BuildProduct {
+    let patterns: [String] = Bundler.texts(source.property("PackagePatterns"))
+    let extras: PackagePatterns = try PackagePatterns(patterns, in: source.path)
+    // Code finds such files relative to its own folder, so the bundle keeps the handler's path.
+    let name: String = extras.inputs.isEmpty || handler.module.contains("..") ? Bundler.stem(entry) : handler.module
+    let entries: [String] = ["\(name)=\(entry)"] + otherEntries.map { "\(Bundler.stem($0))=\($0)" }
+    let arguments: [String] = [esbuild] + entries + aliases.map { "--alias:\($0)=\($1)" }.sorted() + options
     let settings: [String] = BuildFiles.folders(from: BuildFiles.parent(entry), upTo: context.root).flatMap { folder in
-      ["tsconfig.json", "package.json", "package-lock.json", "yarn.lock", "pnpm-lock.yaml"].map { "\(folder)/\($0)" }
+      (["tsconfig.json", "package.json"] + NodeLock.files.map(\.name)).map { "\(folder)/\($0)" }
     }
-    let folder: String = try context.result(of: arguments + modules, inputs: [entry] + settings) { output in
+    let folder: String = try context.result(of: arguments + modules + patterns, inputs: [entry] + settings + extras.inputs) { output in
       context.progress("Bundling \(BuildFiles.shown(entry)) with esbuild")
       let report: String = output + "/esbuild-report.json"
       defer { BuildFiles.remove(report) }
       try ExternalCommand(
         arguments + ["--outdir=" + output, "--metafile=" + report], in: source.path, adding: ["NODE_PATH": modules.joined(separator: ":")]
       ).run { context.progress("  " + $0) }
+      try extras.copy(to: output, modules: modules)
       let parsed: JSONValue = try JSONValue.parse(
         Array((BuildFiles.text(report) ?? "").utf8), limits: JSONLimits(bytesMax: 64 << 20, valuesMax: 16 << 20))
       let base: String = URL(fileURLWithPath: source.path).resolvingSymlinksInPath().path
@@ -72,13 +83,17 @@ struct Bundler {
         BuildFiles.absolute($0.name, in: base)
       }
     }
-    return BuildProduct(folder: folder, handler: Bundler.stem(entry) + handler.export)
+    return BuildProduct(folder: folder, handler: name + handler.export)
   }
 
   private var options: [String] {
     let isModule: Bool = source.property("Format").map { $0 == "esm" } ?? (entry.hasSuffix(".mts") || entry.hasSuffix(".mjs"))
     var options: [String] = ["--bundle", "--platform=node", "--log-level=error", "--log-limit=1", "--color=false"]
     options += isModule ? ["--format=esm", "--out-extension:.js=.mjs", "--banner:js=" + Bundler.requireBanner] : ["--format=cjs"]
+    if Bundler.texts(source.property("Target")).isEmpty {
+      // SAM's default. Every runtime with ES modules also has top-level await, which esbuild cannot rewrite.
+      options += ["--target=es2020"] + (isModule ? ["--supported:top-level-await=true"] : [])
+    }
     options += (externals + ["/opt/*"] + (context.isProduction ? [] : Bundler.sdk)).map {
       $0 == "*" ? "--packages=external" : "--external:" + $0
     }

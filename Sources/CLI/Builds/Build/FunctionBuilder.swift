@@ -19,6 +19,7 @@ struct FunctionBuilder {
 
   private var isPython: Bool { recipe.runtime.hasPrefix("python3") }
   private var isNode: Bool { recipe.runtime.hasPrefix("nodejs") }
+  private var isProgram: Bool { !recipe.hasCommand && (recipe.runtime == "go1.x" || recipe.runtime.hasPrefix("provided")) }
   private var python: PythonBuilder { PythonBuilder(runtime: recipe.runtime, context: context) }
   private var node: NodeBuilder { NodeBuilder(recipe: recipe, context: context) }
 
@@ -31,7 +32,6 @@ struct FunctionBuilder {
 
   /// Nil for a function that Tidegate has no builder for, such as one in Java.
   func build() throws -> BuiltFunction? {
-    let isProgram: Bool = !recipe.hasCommand && (recipe.runtime == "go1.x" || recipe.runtime.hasPrefix("provided"))
     guard isPython || isNode || isProgram || recipe.code?.method == "makefile" else { return nil }
     var built: BuiltFunction = BuiltFunction(signature: recipe.signature)
     for layer in recipe.layers {
@@ -48,7 +48,7 @@ struct FunctionBuilder {
       let hasPackages: Bool = built.packages.contains { $0.hasPrefix(context.cache.folder + "/") }
       let product: BuildProduct = try product(of: code, runsUnbuilt: hasHandler(in: code.path)) {
         if isPython { return try python.function(code, searchesParents: !hasPackages) }
-        return isNode ? try node.function(code) : try ProgramBuilder(source: code, handler: recipe.handler, context: context).build()
+        return isNode ? try node.function(code) : try ProgramBuilder(source: code, recipe: recipe, context: context).build()
       }
       (built.code, built.handler, built.packages) = (product.folder ?? source, product.handler, product.packages + built.packages)
     }
@@ -77,9 +77,11 @@ struct FunctionBuilder {
         "\(Shown.text(source.id)) runs from \(BuildFiles.shown(samOutput)), the output of `sam build`, until its source is edited")
       return BuildProduct(folder: samOutput)
     }
-    guard BuildFiles.isFolder(source.path), source.metadata["SkipBuild"] != true else { return BuildProduct() }
+    // The source of a program may be elsewhere, and its builder also runs its makefile.
+    let isCompiled: Bool = isProgram && source == recipe.code
+    guard isCompiled || BuildFiles.isFolder(source.path), source.metadata["SkipBuild"] != true else { return BuildProduct() }
     do {
-      guard source.method == "makefile" else { return try build() }
+      guard source.method == "makefile", !isCompiled else { return try build() }
       return try MakefileBuilder(source: source, template: recipe.file, context: context).build(python: isPython ? python.interpreter : nil)
     } catch {
       let message: String = "cannot build \(Shown.text(source.id)): \(error)"
@@ -94,7 +96,7 @@ struct FunctionBuilder {
     let files: [String] =
       isNode
       ? [".js", ".mjs", ".cjs"].map { NodeHandler(recipe.handler).module + $0 } : [recipe.runtime == "go1.x" ? recipe.handler : "bootstrap"]
-    return files.contains { BuildFiles.exists("\(folder)/\($0)") && !BuildFiles.isFolder("\(folder)/\($0)") }
+    return files.map { "\(folder)/\($0)" }.contains { BuildFiles.isFile($0) && (isNode || ProgramFile.obstacle(of: $0) == nil) }
   }
 
   /// With a `BuildMethod`, the layer's own files belong in `python` or `nodejs`, where `sam build` puts them.

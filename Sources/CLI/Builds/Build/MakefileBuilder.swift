@@ -24,12 +24,23 @@ struct MakefileBuilder {
       var command: ExternalCommand = ExternalCommand(
         ["make", "-f", makefile, "build-" + source.id], in: working ?? scratch.path, adding: ["ARTIFACTS_DIR": output])
       if let python { command.environment["PATH"] = BuildFiles.parent(python.executable) + ":" + (command.environment["PATH"] ?? "") }
+      if let go = try nativeGo() { command.environment["PATH"] = go + ":" + (command.environment["PATH"] ?? "") }
       try withExtendedLifetime(scratch) { _ = try context.run(command) }
       if working != nil { context.acceptOwnEdits() }
       guard !BuildFiles.names(in: output).isEmpty else { throw FunctionError("its target has put no file into $(ARTIFACTS_DIR)") }
       return []
     }
     return BuildProduct(folder: output)
+  }
+
+  /// A folder with a `go` that compiles for this machine, although the recipe sets GOARCH.
+  private func nativeGo() throws -> String? {
+    guard let go = ExternalCommand.locate("go").first else { return nil }
+    return try context.cache.entry("go", key: [go]) { folder in
+      try BuildFiles.write(
+        "#!/bin/sh\nunset GOOS GOARCH\nexec \(ExternalCommand.quoted(BuildFiles.absolute(go))) \"$@\"\n", to: folder + "/go")
+      chmod(folder + "/go", 0o755)
+    }
   }
 
   private func folder(_ name: String) -> String? {

@@ -27,13 +27,17 @@ struct NodeBuilder {
     guard !recipe.hasCommand, let bundler = try Bundler(source: source, handler: handler, context: context) else {
       return BuildProduct(packages: try packages(in: folders(above: BuildFiles.absolute(handler.module, in: source.path), of: source)))
     }
-    let folders: [String] = folders(above: bundler.entry, of: source)
+    var folders: [String] = folders(above: bundler.entry, of: source)
+    // A service of a monorepo may have no manifest of its own.
+    if let last = folders.last, BuildFiles.repository(of: last) != nil { folders += BuildFiles.ancestors(of: last).dropFirst() }
+    let aliases: [String: String] = (try? NodePackage(firstOf: folders, context: context)?.workspace())?.uncompiledSources ?? [:]
     var modules: [String] = try packages(in: folders, withDevelopment: true)
     modules += try sdk(besides: modules)
     let own: [String] = NodePackage.searchPath(from: folders[0])
     let installed: String? =
       (modules + own).map { $0 + "/.bin/esbuild" }.first(where: BuildFiles.exists) ?? ExternalCommand.locate("esbuild").first
-    var product: BuildProduct = try bundler.build(with: try installed ?? install(["esbuild@0"]) + "/.bin/esbuild", modules: modules)
+    var product: BuildProduct = try bundler.build(
+      with: try installed ?? install(["esbuild@0"]) + "/.bin/esbuild", modules: modules, aliases: aliases)
     if !context.isProduction {
       product.packages = modules + own.filter { !modules.contains($0) }
     } else if bundler.leavesPackagesOut || !recipe.layers.isEmpty {
@@ -59,7 +63,7 @@ struct NodeBuilder {
   func install(_ names: [String]) throws -> String {
     try context.install(names.joined(separator: " "), kind: "node", key: [NodePackage.nodeIdentity] + names) {
       try BuildFiles.write("{}", to: $0 + "/package.json")
-      try context.run(ExternalCommand(["npm", "install"] + NodePackage.npmOptions + names, in: $0))
+      try context.run(ExternalCommand(["npm", "install"] + NodeInstaller.npmOptions(settings: [], context) + names, in: $0))
     } + "/node_modules"
   }
 

@@ -1,4 +1,4 @@
-// The packages of an npm, Yarn or pnpm workspace, which are installed together from its root.
+// The packages of an npm, Yarn, pnpm, Bun or Lerna workspace, which are installed together from its root.
 import Foundation
 import Functions
 import Runtime
@@ -7,13 +7,21 @@ import Runtime
 struct NodeWorkspace {
   let root: String
   /// By folder below `root`, with a leading slash.
-  private var manifests: [String: JSONValue] = [:]
+  private(set) var manifests: [String: JSONValue] = [:]
+  /// The keys of `manifests`, by package name.
+  private(set) var folders: [String: String] = [:]
+  /// The package manager knows nothing of such a workspace.
+  let isLinkedByLerna: Bool
 
   /// Nil if the folder declares no workspace.
   init?(root: String) throws {
-    let declared: JSONValue? =
-      (try? BuildFiles.document(root + "/package.json"))?["workspaces"] ?? (try? BuildFiles.document(root + "/pnpm-workspace.yaml"))
-    guard let list = declared?.arrayValue ?? declared?["packages"]?.arrayValue else { return nil }
+    let declared: [[JSONValue]?] = ["pnpm-workspace.yaml", "package.json", "lerna.json"].map { name in
+      let document: JSONValue? = try? BuildFiles.document("\(root)/\(name)")
+      let section: JSONValue? = name == "package.json" ? document?["workspaces"] : document
+      return section?.arrayValue ?? section?["packages"]?.arrayValue
+    }
+    guard let list = declared.compactMap({ $0 }).first else { return nil }
+    isLinkedByLerna = declared[0] == nil && declared[1] == nil
     self.root = root
     let patterns: [String] = list.compactMap(\.stringValue)
     for entry in try BuildFiles.list(root, skipping: BuildContext.generatedNames).entries where entry.path.hasSuffix("/package.json") {
@@ -21,18 +29,25 @@ struct NodeWorkspace {
       let match: String? = patterns.last {
         fnmatch(BuildFiles.absolute(String($0.trimmingPrefix("!")), in: "/."), folder, $0.contains("**") ? 0 : FNM_PATHNAME) == 0
       }
-      if match?.hasPrefix("!") == false { manifests[folder] = try BuildFiles.document("\(root)/\(entry.path)").setting("scripts", .none) }
+      if match?.hasPrefix("!") == false { manifests[folder] = try BuildFiles.document("\(root)/\(entry.path)") }
     }
+    folders = Dictionary(manifests.map { ($1["name"]?.stringValue ?? $0, $0) }, uniquingKeysWith: min)
   }
 
-  var files: [String] { ([""] + manifests.keys).map { root + $0 + "/package.json" } }
-  var key: [String] { [root] + manifests.map { $0.key + $0.value.text() }.sorted() }
+  /// By package name: the TypeScript source of those whose `main` has not been compiled.
+  var uncompiledSources: [String: String] {
+    folders.filter { name, folder in
+      !name.hasPrefix("/") && BuildFiles.exists(root + folder + "/src/index.ts")
+        && NodeWorkspace.absentMain(of: manifests[folder], in: root + folder) != nil
+    }.mapValues { root + $0 + "/src" }
+  }
+
+  static func absentMain(of manifest: JSONValue?, in folder: String) -> String? {
+    guard let main = manifest?["main"]?.stringValue, main != "index.js" else { return nil }
+    return ["", ".js", ".ts"].contains { BuildFiles.exists("\(folder)/\(main)\($0)") } ? nil : main
+  }
 
   func contains(_ folder: String) -> Bool { folder == root || manifests[String(folder.dropFirst(root.count))] != .none }
-
-  func writeManifests(to target: String) throws {
-    for (folder, manifest) in manifests { try BuildFiles.write(manifest.text(), to: target + folder + "/package.json") }
-  }
 
   func linkSources(in target: String) throws {
     for modules in ([""] + manifests.keys).map({ target + $0 + "/node_modules/" }) {
@@ -47,7 +62,7 @@ struct NodeWorkspace {
 
   /// The search path of a package. It ends with the source of the other packages that it needs, whose edits restart a function.
   func modules(of package: NodePackage, in target: String, context: BuildContext) throws -> [String] {
-    var unvisited: [String: String] = Dictionary(manifests.map { ($1["name"]?.stringValue ?? $0, $0) }, uniquingKeysWith: min)
+    var unvisited: [String: String] = self.folders
     var (names, used): ([String], [String]) = (package.dependencies(withDevelopment: true).map(\.name), [])
     while let name = names.popLast() {
       guard let folder = unvisited.removeValue(forKey: name) else { continue }

@@ -5,84 +5,139 @@ import Functions
 import Runtime
 
 struct ProgramBuilder {
+  private static let goLibrary: String = "github.com/aws/aws-lambda-go"
+
   let source: BuildRecipe.Source
-  let handler: String
+  let recipe: BuildRecipe
   let context: BuildContext
 
-  /// Leaves a folder alone that has no Go or Rust source.
+  private var search: ProgramSearch { ProgramSearch(source: source, handler: recipe.handler, context: context) }
+  private var fileName: String { recipe.runtime == "go1.x" ? recipe.handler : "bootstrap" }
+
+  /// Leaves code alone that can run as it is and has no Go or Rust source in its folder.
   func build() throws -> BuildProduct {
-    if source.method == "rust-cargolambda" || source.method == nil && BuildFiles.exists(source.path + "/Cargo.toml") { return try rust() }
-    if let method = source.method, method != "go1.x", !method.hasPrefix("provided") {
+    if source.method == "makefile", BuildFiles.isFolder(source.path) { return try make() }
+    if let method = source.method, !["go1.x", "rust-cargolambda", "makefile"].contains(method), !method.hasPrefix("provided") {
       throw FunctionError("the BuildMethod \(Shown.text(method)) is not supported here; run `sam build`")
     }
-    if let package = mainPackage ?? (source.method == "go1.x" ? source.path : nil) { return try go(package, target: ".") }
-    guard let file = mainFile else { return BuildProduct() }
-    return try go(BuildFiles.parent(file), target: BuildFiles.name(file) == "main.go" ? "." : BuildFiles.name(file))
+    let isArchive: Bool = BuildFiles.isFile(source.path)
+    let obstacle: String? = isArchive ? try obstacleInArchive() : ProgramFile.obstacle(of: "\(source.path)/\(fileName)")
+    if isArchive, obstacle == nil { return BuildProduct() }
+    let hasLayers: Bool = !recipe.layers.isEmpty || !recipe.remoteLayers.isEmpty
+    let layerMayRunIt: Bool = hasLayers && recipe.runtime != "go1.x" && BuildFiles.exists(source.path)
+    let mayRun: Bool = obstacle == nil && (BuildFiles.isFile("\(source.path)/\(fileName)") || layerMayRunIt)
+    if let program = try search.find(onlyInCode: mayRun) { return try compile(program) }
+    if let obstacle { throw FunctionError("its program \(obstacle)") }
+    if mayRun { return BuildProduct() }
+    let others: [String] = try search.programs(below: context.root).prefix(5).map { Shown.text(BuildFiles.shown($0.path)) }
+    guard !others.isEmpty || context.isProduction && BuildFiles.exists(source.path) else { return BuildProduct() }
+    throw FunctionError(
+      "found neither \(Shown.text(fileName)) in \(Shown.text(BuildFiles.shown(source.path))) nor its source; run the project's own build"
+        + (others.isEmpty ? "" : ", or name the function after its program, such as \(others.joined(separator: ", "))"))
   }
 
-  /// The only `NAME.go` or `NAME/main.go` at any depth that is a program.
-  private var mainFile: String? {
-    let endings: [String] = [".go", "/main.go"].map { "/" + BuildFiles.name(handler) + $0 }
-    let files: [String] = context.once(["go files", source.path]) {
-      ((try? BuildFiles.list(source.path, skipping: BuildContext.generatedNames.union(["vendor"])))?.entries ?? []).map {
-        "\(source.path)/\($0.path)"
-      }
+  /// Many makefiles need a cross-compiler, or only copy what another step has compiled.
+  private func make() throws -> BuildProduct {
+    let product: BuildProduct
+    do { product = try MakefileBuilder(source: source, template: recipe.file, context: context).build(python: nil) } catch {
+      guard !context.isProduction, let program = try? search.find(onlyInCode: false) else { throw error }
+      context.note("warning: \(Shown.text(source.id)) is compiled without its makefile, which fails: \(error)")
+      return try compile(program)
     }
-    let programs: [String] = files.filter { endings.contains(where: $0.hasSuffix) && BuildFiles.text($0)?.contains("func main(") == true }
-    return programs.count == 1 ? programs[0] : nil
-  }
-
-  /// The folder of Go's `package main`. A handler such as `bin/orders` names it in a project with several programs.
-  private var mainPackage: String? {
-    let name: String = BuildFiles.name(handler)
-    let named: [String] =
-      handler.hasSuffix(".go") ? [String(handler.dropLast(name.count))] : [handler, name, "cmd/" + name, "functions/" + name]
-    return (named + ["."]).map { BuildFiles.absolute($0, in: source.path) }.first { folder in
-      BuildFiles.names(in: folder).contains { $0.hasSuffix(".go") && BuildFiles.text("\(folder)/\($0)")?.contains("package main") == true }
+    guard let file = product.folder.map({ "\($0)/\(fileName)" }), let obstacle = ProgramFile.obstacle(of: file) else { return product }
+    guard let program = try search.find(onlyInCode: false), let folder = try compile(program).folder else {
+      throw FunctionError("its program \(obstacle)")
     }
+    BuildFiles.remove(file)
+    try BuildFiles.copy(folder + "/bootstrap", to: file)
+    return product
   }
 
-  /// The folders from `folder` upwards that have a file of this name.
-  private func folders(with name: String, from folder: String) -> [String] {
-    BuildFiles.folders(from: folder, upTo: context.root).filter { BuildFiles.exists("\($0)/\(name)") }
-  }
-
-  private func go(_ package: String, target: String) throws -> BuildProduct {
-    let module: String = folders(with: "go.work", from: package).first ?? folders(with: "go.mod", from: package).first ?? package
-    let replaced: [String] = (BuildFiles.text(module + "/go.mod") ?? "").components(separatedBy: "=> ").dropFirst()
-      .filter { $0.hasPrefix("../") }.map { BuildFiles.absolute(String($0.prefix { !$0.isWhitespace }), in: module) }
-    let folder: String = try context.result(of: ["go", package, target], inputs: [module] + replaced) { output in
-      context.progress("Compiling \(BuildFiles.shown(package))")
-      try context.run(
-        ExternalCommand(
-          ["go", "build", "-o", output + "/bootstrap", target == "." ? target : "./" + target], in: package,
-          adding: ["GOOS": "", "GOARCH": ""]))
+  /// Nil also if `unzip` is not installed.
+  private func obstacleInArchive() throws -> String? {
+    let folder: String = try context.result(of: ["unzip", source.path, fileName], inputs: [source.path]) { output in
+      _ = try? ExternalCommand(["unzip", "-j", source.path, fileName], in: output).run()
       return []
     }
-    return BuildProduct(folder: folder, handler: "bootstrap")
+    return ProgramFile.obstacle(of: folder + "/" + BuildFiles.name(fileName))
   }
 
-  private func rust() throws -> BuildProduct {
-    let workspace: String = folders(with: "Cargo.toml", from: source.path).last ?? source.path
-    let binary: String? = source.property("Binary")?.stringValue
-    let command: ExternalCommand = ExternalCommand(
-      ["cargo", "build", "--message-format=json-render-diagnostics"] + (context.isProduction ? ["--release"] : [])
-        + (binary.map { ["--bin=" + $0] } ?? []), in: source.path,
-      adding: ["CARGO_TARGET_DIR": context.cache.path("cargo", key: [workspace])])
-    let folder: String = try context.result(of: command.arguments + [source.path, handler], inputs: [workspace], skipping: ["target"]) {
-      context.progress("Compiling \(BuildFiles.shown(source.path))")
+  private func compile(_ program: ProgramSource) throws -> BuildProduct {
+    if !(program.folder + "/").hasPrefix(source.path + "/") {
+      let places: [String] = [program.path, source.path].map { Shown.text(BuildFiles.shown($0)) }
+      context.note("\(Shown.text(source.id)) is compiled from \(places[0]), in place of \(places[1])")
+    }
+    switch program.kind {
+    case .go(let files, let tags): return BuildProduct(folder: try go(program, files: files, tags: tags), handler: "bootstrap")
+    case .rust(let binary): return BuildProduct(folder: try rust(program, binary), handler: "bootstrap")
+    }
+  }
+
+  private func go(_ program: ProgramSource, files: [String], tags: String?) throws -> String {
+    let parents: [String] = BuildFiles.ancestors(of: program.folder)
+    let module: String = parents.first { BuildFiles.exists($0 + "/go.mod") } ?? program.folder
+    let workspace: String? = parents.first { BuildFiles.exists($0 + "/go.work") }
+    let manifest: String = BuildFiles.text(module + "/go.mod") ?? ""
+    let replaced: [String] = manifest.components(separatedBy: "=> ").dropFirst()
+      .filter { $0.hasPrefix("../") }.map { BuildFiles.absolute(String($0.prefix { !$0.isWhitespace }), in: module) }
+    let repaired: String? = workspace == nil ? try repairedManifest(manifest, of: module) : nil
+    let targets: [String] = (tags.map { ["-tags=" + $0] } ?? []) + (files.isEmpty ? ["."] : files.map { "./" + $0 })
+    return try context.result(of: ["go", program.folder] + targets, inputs: [workspace ?? module] + replaced) { output in
+      context.progress("Compiling \(BuildFiles.shown(program.path))")
+      var arguments: [String] = ["go", "build", "-o", output + "/bootstrap"]
+      if let repaired {
+        try BuildFiles.write(repaired, to: output + "/go.mod")
+        try BuildFiles.write(BuildFiles.text(module + "/go.sum") ?? "", to: output + "/go.sum")
+        arguments += ["-mod=mod", "-modfile=\(output)/go.mod"]
+      }
+      do { try context.run(ExternalCommand(arguments + targets, in: program.folder, adding: ["GOOS": "", "GOARCH": ""])) } catch {
+        throw FunctionError("\(error)" + (manifest.isEmpty ? "; the project has no go.mod, so run `go mod init NAME && go mod tidy`" : ""))
+      }
+      if let obstacle = ProgramFile.obstacle(of: output + "/bootstrap") { throw FunctionError("its program \(obstacle)") }
+      return []
+    }
+  }
+
+  /// The text of a private go.mod that Go may complete, if the project's own gives no program that runs here.
+  private func repairedManifest(_ manifest: String, of module: String) throws -> String? {
+    let file: String = BuildFiles.shown(module + "/go.mod")
+    let library: String = ProgramBuilder.goLibrary
+    // A second mention replaces the library.
+    let pieces: [String] = manifest.components(separatedBy: library + " ")
+    guard pieces.count == 2 else { return nil }
+    let version: Substring = pieces[1].prefix { !$0.isWhitespace }
+    if version.dropFirst().split(separator: ".").compactMap({ Int($0) }).lexicographicallyPrecedes([1, 18]) {
+      try context.departFromLock(
+        "\(file) has aws-lambda-go \(Shown.text(String(version))), whose RPC mode is not supported; run `go get \(library)@v1.18.0`")
+      return "\(pieces[0])\(library) v1.18.0\(pieces[1].dropFirst(version.count))"
+    }
+    guard !BuildFiles.exists(module + "/go.sum"), !BuildFiles.exists(module + "/vendor") else { return nil }
+    return manifest
+  }
+
+  private func rust(_ program: ProgramSource, _ binary: ProgramSource.CargoBinary) throws -> String {
+    let lock: String = binary.workspace + "/Cargo.lock"
+    var arguments: [String] = ["cargo", "build", "--message-format=json-render-diagnostics", "--bin=" + binary.name]
+    arguments += binary.features.map { "--features=" + $0 } + (context.isProduction ? ["--release"] : [])
+    if context.isProduction, !context.allowsUnlocked, BuildFiles.exists(lock) { arguments.append("--locked") }
+    return try context.result(of: arguments + [program.folder], inputs: [binary.workspace], skipping: ["target"]) { output in
+      context.progress("Compiling \(BuildFiles.shown(program.path))")
+      var command: ExternalCommand = ExternalCommand(arguments, in: program.folder)
+      command.environment["CARGO_TARGET_DIR"] = context.cache.path("cargo", key: [binary.workspace])
+      // This overrides a target in .cargo/config.toml.
+      let about: [Substring] = try ExternalCommand(["cargo", "-vV"], in: program.folder).run().split(whereSeparator: \.isWhitespace)
+      command.environment["CARGO_BUILD_TARGET"] = about.drop { $0 != "host:" }.dropFirst().first.map(String.init)
+      let locked: String? = BuildFiles.text(lock)
       let reports: [JSONValue] = try context.run(command) { !$0.hasPrefix("{") }.split(separator: "\n").compactMap {
         try? JSONValue.parse(String($0))
       }
-      let programs: [String] = reports.compactMap { $0["executable"]?.stringValue }
-      let named: String? = programs.first { BuildFiles.name($0)[...] == handler.split(separator: ".").last }
-      guard let program = programs.count == 1 ? programs[0] : named else {
-        throw FunctionError("cargo has built \(programs.count) programs; name one in Metadata.BuildProperties.Binary")
+      if let locked, locked != BuildFiles.text(lock) {
+        context.note("warning: cargo has updated \(BuildFiles.shown(lock)), which was outdated")
       }
-      try BuildFiles.copy(program, to: $0 + "/bootstrap")
+      guard let file = reports.compactMap({ $0["executable"]?.stringValue }).last else { throw FunctionError("cargo has built no program") }
+      try BuildFiles.copy(file, to: output + "/bootstrap")
       return reports.filter { $0["package_id"]?.stringValue?.contains("path+file:") == true }
         .compactMap { $0["manifest_path"]?.stringValue }.map(BuildFiles.parent)
     }
-    return BuildProduct(folder: folder)
   }
 }

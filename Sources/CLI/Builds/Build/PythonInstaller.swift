@@ -30,7 +30,7 @@ struct PythonInstaller {
     let own: String = folder + "/bin/python"
     if let uv = PythonInstaller.uv, python.minor >= 8 {
       try run([uv, "venv", "--quiet", "--python", python.executable, folder], in: "/")
-      try run([uv, "pip", "install", "--python", own] + arguments, in: workingFolder)
+      try run([uv, "pip", "install", "--no-sources", "--python", own] + arguments, in: workingFolder)
     } else if (try? run([python.executable, "-m", "venv", folder], in: "/")) != nil {
       try run([own, "-I", "-m", "pip"] + PythonInstaller.pipArguments + ["--no-compile"] + arguments, in: workingFolder)
     } else {
@@ -45,13 +45,18 @@ struct PythonInstaller {
   func install(_ arguments: [String], into target: String, from workingFolder: String) throws(FunctionError) {
     let command: [String] =
       if let uv = PythonInstaller.uv, python.minor >= 8 {
-        [uv, "pip", "install", "--python", python.executable, "--compile-bytecode"]
+        [uv, "pip", "install", "--python", python.executable, "--no-sources", "--compile-bytecode"]
       } else { try pip() + PythonInstaller.pipArguments + ["--no-warn-conflicts"] }
     try run(command + ["--target", target] + arguments, in: workingFolder)
   }
 
+  /// Fetches the packages of a requirements file without their dependencies. uv has no such command.
+  func download(_ file: String, into target: String) throws(FunctionError) {
+    try run(try pip() + ["download", "--no-input", "--disable-pip-version-check", "--no-deps", "--dest", target, "-r", file], in: "/")
+  }
+
   private static let outputLinesMax: Int = 20_000
-  private static let pipArguments: [String] = ["install", "--no-input", "--disable-pip-version-check", "--retries", "1"]
+  private static let pipArguments: [String] = ["install", "--no-input", "--disable-pip-version-check"]
 
   /// Nil if pip is configured with an index. uv does not read that setting, and would look for private packages at PyPI.
   private static var uv: String? {

@@ -5,7 +5,7 @@ import Runtime
 
 struct PythonRequirements {
   private static let filesMax: Int = 64
-  private static let projectFiles: [String] = ["pyproject.toml", "Pipfile.lock", "Pipfile", "poetry.lock", "uv.lock"]
+  private static let projectFiles: [String] = ["pyproject.toml", "Pipfile.lock", "Pipfile"]
   /// `pip freeze` lists them on Windows and Ubuntu, and they cannot be installed on Linux.
   private static let foreignPackages: Set<String> = ["pywin32", "pypiwin32", "pywinpty", "pkg-resources"]
   private static let developmentTools: [String] = [
@@ -20,10 +20,13 @@ struct PythonRequirements {
   /// The state of other files that decide what is installed.
   private var related: [String] = []
   private var included: Set<String> = []
+  /// What `pyproject.toml` or `Pipfile` says besides the lines.
+  private var manifests: [PythonManifest] = []
+  private let builder: PythonBuilder
 
   var localFolders: [String] { locals.map(\.folder) }
   /// Where the modules of the local packages are.
-  var sourceFolders: [String] { localFolders.map { BuildFiles.isFolder($0 + "/src") ? $0 + "/src" : $0 } }
+  var sourceFolders: [String] { (localFolders + manifests.flatMap(\.sources)).map { BuildFiles.isFolder($0 + "/src") ? $0 + "/src" : $0 } }
   var names: [String] { lines.map(PythonRequirements.name) }
   /// Equal for manifests that install the same.
   var key: [String] { lines + locals.map { $0.folder + $0.suffix } + related }
@@ -31,26 +34,45 @@ struct PythonRequirements {
   /// Nil if the folder has no manifest.
   /// - Parameter withGroups: adds the development dependencies of `pyproject.toml` or `Pipfile`.
   init?(in folder: String, fileName: String? = nil, withGroups: Bool = false, builder: PythonBuilder) throws {
+    self.builder = builder
     let context: BuildContext = builder.context
     let others: [String] = PythonRequirements.projectFiles.map { "\(folder)/\($0)" }
     file = BuildFiles.absolute(fileName ?? "requirements.txt", in: folder)
     context.inputs.formUnion(others + [file])
     if BuildFiles.exists(file) || fileName != nil { try include(file, from: folder, context) }
-    guard lines.isEmpty, locals.isEmpty else { return }
-    guard let project = others.prefix(3).first(where: BuildFiles.exists) else {
+    guard lines.isEmpty, locals.isEmpty else {
+      try addSiblings(from: folder)
+      return
+    }
+    guard let project = others.first(where: BuildFiles.exists) else {
       if included.isEmpty { return nil }
       return
     }
     file = project
-    let key: [String] = [PythonManifestScript.source, String(withGroups)] + others.map { BuildFiles.text($0) ?? "" }
-    let converted: String = try context.cache.entry("requirements", key: key) { target in
-      let arguments: [String] = ["-I", "-c", PythonManifestScript.source, target + "/list", withGroups ? "groups" : "main"]
-      do { try ExternalCommand([try builder.installer().python.executable] + arguments, in: folder).run() } catch {
-        throw FunctionError("cannot read the dependencies in \(BuildFiles.shown(project)): \(error)")
-      }
-    }
-    try add(BuildFiles.text(converted + "/list") ?? "", of: project, from: folder, context)
+    try add(PythonManifest(of: project, in: folder, arguments: [withGroups ? "groups" : "main"], builder: builder), from: folder)
     if lines.isEmpty, locals.isEmpty { return nil }
+  }
+
+  /// A requirements file can name a member of a workspace, or a local package that needs one.
+  private mutating func addSiblings(from folder: String) throws {
+    let manifests: [String] = ([folder] + localFolders).flatMap(BuildFiles.ancestors).compactMap { BuildFiles.text($0 + "/pyproject.toml") }
+    guard manifests.contains(where: { $0.contains("tool.uv") || $0.contains("tool.poetry") }) else { return }
+    let named: [String] = lines.filter { !PythonRequirements.name(in: $0).isEmpty }.map { $0.components(separatedBy: " --")[0] }
+    let arguments: [String] = ["siblings"] + locals.map { $0.folder + $0.suffix } + named
+    let manifest: PythonManifest = try PythonManifest(of: file, in: folder, arguments: arguments, builder: builder)
+    let siblings: Set<String> = Set(manifest.siblings).subtracting([""])
+    lines.removeAll { siblings.contains(PythonRequirements.name(in: $0)) }
+    locals = []
+    try add(manifest, from: folder)
+  }
+
+  private mutating func add(_ manifest: PythonManifest, from folder: String) throws {
+    for problem in manifest.problems {
+      try builder.context.departFromLock("\(BuildFiles.shown(file)): \(TerminalText.singleLine(problem))")
+    }
+    manifests.append(manifest)
+    related += [manifest.index?.url].compactMap { $0 } + manifest.downloads.map { $0.name + $0.index.url }
+    try add(manifest.lines.joined(separator: "\n"), of: file, from: folder, builder.context)
   }
 
   /// The normalized name of the package in a line (PEP 503). Empty for an option.
@@ -62,6 +84,7 @@ struct PythonRequirements {
   func adding(_ other: PythonRequirements) -> PythonRequirements {
     var result: PythonRequirements = self
     (result.lines, result.related) = (lines + other.lines, related + other.related)
+    result.manifests += other.manifests
     result.locals += other.locals.filter { !localFolders.contains($0.folder) }
     return result
   }
@@ -96,10 +119,12 @@ struct PythonRequirements {
   /// Calls `body` with a requirements file. Local packages are copied, because building one writes into its folder.
   func withFile(_ body: (String) throws -> Void) throws {
     guard let scratch = TemporaryFolder(prefix: "tidegate-build") else { throw FunctionError("cannot create a temporary folder") }
-    var all: [String] = lines
-    for (index, local) in locals.enumerated() {
-      try BuildFiles.copySource(local.folder, to: "\(scratch.path)/\(index)", skipping: BuildContext.generatedNames)
-      all.append("\(scratch.path)/\(index)\(local.suffix)")
+    var all: [String] = try manifests.flatMap { try $0.indexOptions(downloadingTo: scratch.path, with: builder.installer()) } + lines
+    // The copies keep their places, because packages refer to each other by relative paths.
+    for local in locals.sorted(by: { $0.folder < $1.folder }) {
+      let copy: String = scratch.path + "/source" + local.folder
+      if !BuildFiles.exists(copy) { try BuildFiles.copySource(local.folder, to: copy, skipping: BuildContext.generatedNames) }
+      all.append(copy + local.suffix)
     }
     try BuildFiles.write(all.joined(separator: "\n") + "\n", to: scratch.path + "/requirements.txt")
     try withExtendedLifetime(scratch) { try body(scratch.path + "/requirements.txt") }
@@ -150,7 +175,10 @@ struct PythonRequirements {
   private mutating func addPackage(_ line: String, from folder: String, _ context: BuildContext) {
     let head: String = line.prefix { $0 != "[" && $0 != ";" }.trimmingCharacters(in: .whitespaces)
     guard head.hasPrefix(".") || head.contains("/") || head.hasSuffix(".whl") else { return lines.append(line) }
-    let path: String = BuildFiles.absolute(head, in: folder)
+    // `uv export` writes paths that start at the workspace's root.
+    let bases: [String] = [folder] + BuildFiles.ancestors(of: folder).filter { BuildFiles.exists($0 + "/uv.lock") }
+    let paths: [String] = bases.map { BuildFiles.absolute(head, in: $0) }
+    let path: String = paths.first(where: BuildFiles.exists) ?? paths[0]
     if BuildFiles.isFolder(path) {
       locals.append((path, String(line.dropFirst(head.count))))
       relate(["pyproject.toml", "setup.py", "setup.cfg"].map { "\(path)/\($0)" }, context)

@@ -25,7 +25,7 @@ struct UnpackagedSource {
     let all: [String] = plain.isEmpty ? folders(with: module + "/__init__.py") : plain
     let named: [String] = all.filter { name(of: $0) == name(of: code.path) }
     // A misspelled folder must not get the code of another function.
-    let candidates: [String] = named.isEmpty && isOutput(code.path) ? all : named
+    let candidates: [String] = named.isEmpty && UnpackagedSource.isOutput(code.path, in: context.root) ? all : named
     guard candidates.count == 1 else { return nil }
     warn(code, "its functions run from \(Shown.text(BuildFiles.shown(candidates[0])))")
     return candidates[0]
@@ -56,9 +56,11 @@ struct UnpackagedSource {
 
   private func name(of path: String) -> String { BuildFiles.name(path).replacing(".zip", with: "").filter { $0.isLetter || $0.isNumber } }
 
-  private func isOutput(_ path: String) -> Bool {
-    let signs: Set<Substring> = ["zip", "build", "dist", "out", "output", "target", "package", "pkg", "bundle", "artifacts", "deploy"]
-    return !signs.isDisjoint(with: path.trimmingPrefix(context.root).lowercased().split { !$0.isLetter })
+  static func isOutput(_ path: String, in root: String) -> Bool {
+    let signs: Set<Substring> = [
+      "zip", "build", "dist", "out", "output", "target", "package", "pkg", "bundle", "artifacts", "deploy", "bin",
+    ]
+    return !signs.isDisjoint(with: path.trimmingPrefix(root).lowercased().split { !$0.isLetter })
   }
 
   private func warn(_ source: BuildRecipe.Source, _ consequence: String) {

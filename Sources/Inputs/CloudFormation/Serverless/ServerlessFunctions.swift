@@ -29,16 +29,20 @@ struct ServerlessFunctions {
       add(name, function, role: role(of: name, function, shared: statements))
     }
     for event in events where !["http", "httpApi", "websocket"].contains(event.type) { addSource(of: event) }
+    let bundlesAll: Bool =
+      service.plugins.bundles
+      && service.functions.entries.allSatisfy { $0.value["runtime"].or(provider["runtime"]).text?.hasPrefix("nodejs") != false }
     let packages: [Node] = [service.root["package"]] + service.functions.entries.map { $0.value["package"] }
-    if let patterns = packages.map({ $0["patterns"].or($0["exclude"]).or($0["include"]) }).first(where: { !$0.isNull }) {
-      expansion.warn(at: patterns.origin, "the patterns of `package` are not applied; a function that is not bundled gets the whole folder")
+    if let patterns = packages.map({ $0["patterns"].or($0["exclude"]).or($0["include"]) }).first(where: { !$0.isNull }), !bundlesAll {
+      expansion.warn(at: patterns.origin, "the patterns of `package` apply only to Node.js bundles")
     }
   }
 
   private func add(_ name: String, _ function: Node, role: Node) {
     func setting(_ key: String) -> Node { function[key].or(provider[key]) }
     let id: String = ServerlessSummary.logicalID(ofFunction: name)
-    let runtime: Node = setting("runtime").or("nodejs20.x")
+    // The plug-ins for Go and Rust have runtime names of their own.
+    let runtime: Node = ["go", "rust"].contains(setting("runtime").text) ? "provided.al2023" : setting("runtime").or("nodejs20.x")
     let artifact: Node = function["package"]["artifact"].or(service.root["package"]["artifact"])
     // The packages of that layer are installed for the function itself.
     let layers: [Node] = setting("layers").items.filter { $0["Ref"].text != "PythonRequirementsLambdaLayer" }
@@ -101,11 +105,17 @@ struct ServerlessFunctions {
       return ["BuildMethod": isWSGI || service.plugins.has("python-requirements") ? Node(runtime) : .null, "BuildProperties": properties]
     }
     let options: Node = service.root["build"]["esbuild"].isMap ? service.root["build"]["esbuild"] : custom["esbuild"]
-    guard runtime.hasPrefix("nodejs"), service.plugins.bundles || service.root["build"]["esbuild"].isMap else { return .null }
+    guard runtime.hasPrefix("nodejs") else { return .null }
+    let patterns: [Node] = [service.root["package"], function["package"]].flatMap { $0["include"].items + $0["patterns"].items }
+    // A TypeScript handler is bundled without a plug-in too.
+    guard service.plugins.bundles || service.root["build"]["esbuild"].isMap else {
+      return patterns.isEmpty ? .null : ["BuildProperties": ["PackagePatterns": Node(patterns)]]
+    }
     for key in ["plugins", "config", "configFile"] where !options[key].isNull {
       expansion.warn(at: options[key].origin, "esbuild's `\(key)` is a program, which is not run")
     }
     var properties: Node = Node(members: ServerlessFunctions.bundlerOptions.map { (ServerlessNames.capitalized($0), options[$0]) })
+    if !patterns.isEmpty { properties["PackagePatterns"] = Node(patterns) }
     if options["sourcemap"].isMap { properties["Sourcemap"] = options["sourcemap"]["type"] }
     // These ship `node_modules` beside the compiled code.
     if service.plugins.has("plugin-typescript") || !ProtectionSigns.isOff(custom["webpack"]["includeModules"])

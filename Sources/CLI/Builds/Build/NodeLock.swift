@@ -1,0 +1,89 @@
+// The lock file of a Node.js project, and the package manager that it needs.
+import Foundation
+import Functions
+import Runtime
+
+enum NodeTool: String {
+  case npm, pnpm, bun
+  case classicYarn = "Yarn 1"
+  case modernYarn = "Yarn 2 or newer"
+
+  /// - Parameter field: `packageManager`, such as `yarn@4.1.0`.
+  init?(field: String) {
+    let name: String = String(field.prefix { $0 != "@" })
+    if name == "yarn" { self = field.hasPrefix("yarn@1.") ? .classicYarn : .modernYarn } else { self.init(rawValue: name) }
+  }
+
+  var isYarn: Bool { self == .classicYarn || self == .modernYarn }
+
+  /// Its name on PATH. Which Yarn starts depends on the project, and Debian calls it yarnpkg.
+  func program(in folder: String) -> String? {
+    guard isYarn else { return ExternalCommand.locate(rawValue).isEmpty ? nil : rawValue }
+    return ["yarn", "yarnpkg"].first { name in
+      let output: String? = try? ExternalCommand([name, "--version"], in: folder, adding: ["COREPACK_ENABLE_AUTO_PIN": "0"]).run()
+      return output?.split(separator: "\n").last { $0.first?.isNumber == true }?.hasPrefix("1.") == (self == .classicYarn)
+    }
+  }
+
+  func installOptions(isFrozen: Bool, withDevelopment: Bool) -> [String] {
+    let frozen: [String] = isFrozen ? ["--frozen-lockfile"] : []
+    switch self {
+    case .npm: return [isFrozen ? "ci" : "install", withDevelopment ? "--include=dev" : "--omit=dev"]
+    case .pnpm:
+      return ["install", "--config.node-linker=hoisted", frozen.first ?? "--no-frozen-lockfile"] + (withDevelopment ? [] : ["--prod"])
+    case .bun: return ["install", "--linker=hoisted"] + frozen + (withDevelopment ? [] : ["--omit=dev"])
+    case .classicYarn: return ["install", "--non-interactive", "--ignore-engines", "--production=\(!withDevelopment)"] + frozen
+    case .modernYarn: return ["install", isFrozen ? "--immutable" : "--no-immutable"]
+    }
+  }
+}
+
+struct NodeLock {
+  static let files: [(name: String, tool: NodeTool)] = [
+    ("pnpm-lock.yaml", .pnpm), ("npm-shrinkwrap.json", .npm), ("package-lock.json", .npm), ("yarn.lock", .classicYarn), ("bun.lock", .bun),
+    ("bun.lockb", .bun),
+  ]
+
+  let path: String
+  let tool: NodeTool
+  /// Without white space. Only the package manager parses it.
+  private let text: String
+
+  /// - Parameter declared: decides between several lock files.
+  init?(in folder: String, declared: NodeTool?) {
+    let present: [(name: String, tool: NodeTool)] = NodeLock.files.filter { BuildFiles.exists("\(folder)/\($0.name)") }
+    guard let file = present.first(where: { $0.tool == declared || $0.tool.isYarn && declared?.isYarn == true }) ?? present.first else {
+      return nil
+    }
+    path = "\(folder)/\(file.name)"
+    text = NodeLock.compact(BuildFiles.text(path) ?? "")
+    tool = file.tool.isYarn && text.prefix(1_000).contains("__metadata:") ? .modernYarn : file.tool
+  }
+
+  func mentions(_ words: String) -> Bool { text.withCString { strstr($0, NodeLock.compact(words)) != nil } }
+
+  /// False for a URL, a path, a tag and an alias.
+  static func isRange(_ version: JSONValue) -> Bool { version.stringValue?.first.map { $0.isNumber || "^~<>=*".contains($0) } ?? false }
+
+  /// Yarn 1 does not notice by itself that the lock file of a workspace is outdated.
+  func covers(_ package: JSONMember) -> Bool {
+    mentions(tool == .classicYarn ? "\(package.name)@\(package.value.stringValue ?? "")" : package.name)
+  }
+
+  /// Reports a dependency that the user has installed in a version which is not the locked one.
+  func checkInstalled(_ packages: [JSONMember], in modules: [String], _ context: BuildContext) throws {
+    for name in packages.filter({ NodeLock.isRange($0.value) }).map(\.name) where !path.hasSuffix(".lockb") {
+      guard let file = modules.map({ "\($0)/\(name)/package.json" }).first(where: BuildFiles.exists),
+        URL(fileURLWithPath: file).resolvingSymlinksInPath().path.contains("/node_modules/"),
+        let version = (try? BuildFiles.document(file))?["version"]?.stringValue
+      else { continue }
+      let separators: [String] = ["-", "@", "@npm:", "/", #"":{"version":""#]
+      guard !separators.contains(where: { mentions(BuildFiles.name(name) + $0 + version) }) else { continue }
+      return try context.departFromLock(
+        "node_modules has \(Shown.text(name)) \(Shown.text(version)), which \(BuildFiles.shown(path)) does not name; install the project again"
+      )
+    }
+  }
+
+  private static func compact(_ text: String) -> String { String(decoding: text.utf8.filter { $0 > 0x20 }, as: UTF8.self) }
+}

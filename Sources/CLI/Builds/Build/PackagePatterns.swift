@@ -1,0 +1,62 @@
+// Adds the files that `package.patterns` of a Serverless service selects to a bundle.
+import Foundation
+import Functions
+
+/// The last pattern that matches a file or one of its folders decides. One that starts with `!` excludes.
+struct PackagePatterns {
+  private static let patternsMax: Int = 1_000
+
+  private let folder: String
+  private var rules: [(includes: Bool, parts: [String])] = []
+
+  init(_ patterns: [String], in folder: String) throws {
+    self.folder = folder
+    var pending: [String] = patterns.reversed()
+    while let pattern = pending.popLast() {
+      guard rules.count + pending.count < PackagePatterns.patternsMax else {
+        throw FunctionError("`package.patterns` expands to more than \(PackagePatterns.patternsMax) patterns")
+      }
+      if let close = pattern.firstIndex(of: "}"), let open = pattern[..<close].lastIndex(of: "{") {
+        let choices: [String] = pattern[open..<close].dropFirst().components(separatedBy: ",")
+        pending += choices.map { pattern.replacingCharacters(in: open...close, with: $0) }
+      } else {
+        rules.append((!pattern.hasPrefix("!"), pattern.trimmingPrefix("!").split(separator: "/").map(String.init).filter { $0 != "." }))
+      }
+    }
+  }
+
+  /// The files and folders in which a pattern can match.
+  var inputs: [String] { bases.map { BuildFiles.absolute($0.joined(separator: "/"), in: folder) } }
+
+  private var bases: [[String]] { rules.filter(\.includes).map { Array($0.parts.prefix { !$0.contains { "*?[".contains($0) } }) } }
+
+  /// - Parameter modules: stand in for the project's `node_modules`.
+  func copy(to output: String, modules: [String]) throws {
+    for base in Set(bases) {
+      let homes: [String] = [folder] + (base.first == "node_modules" ? modules.map(BuildFiles.parent) : [])
+      guard let start = homes.map({ ([$0] + base).joined(separator: "/") }).first(where: BuildFiles.exists) else { continue }
+      let below: [String] =
+        BuildFiles.isFolder(start) ? try BuildFiles.list(start, skipping: BuildContext.generatedNames).entries.map { "/" + $0.path } : [""]
+      for path in below where BuildFiles.isFile(start + path) {
+        let parts: [String] = base + path.split(separator: "/").map(String.init)
+        // As in the framework's archives, a file from above the service loses its `../`.
+        let target: String = ([output] + parts.filter { $0 != ".." }).joined(separator: "/")
+        guard rules.last(where: { PackagePatterns.matches($0.parts, parts) })?.includes == true, !BuildFiles.exists(target) else {
+          continue
+        }
+        try BuildFiles.copy(URL(fileURLWithPath: start + path).resolvingSymlinksInPath().path, to: target)
+      }
+    }
+  }
+
+  private static func matches(_ pattern: [String], _ path: [String]) -> Bool {
+    var positions: [Int] = [0]
+    for part in pattern {
+      guard let first = positions.first else { return false }
+      positions =
+        part == "**" ? Array(first...path.count) : positions.filter { $0 < path.count && fnmatch(part, path[$0], 0) == 0 }.map { $0 + 1 }
+    }
+    let namesFolder: Bool = pattern.last?.contains("*") != true
+    return namesFolder ? !positions.isEmpty : positions.last == path.count
+  }
+}

@@ -1,0 +1,22 @@
+// Recognizes a compiled function that cannot run on this machine.
+import Foundation
+
+enum ProgramFile {
+  /// ELF's `e_machine`.
+  #if arch(arm64)
+    private static let machine: UInt8 = 183
+  #else
+    private static let machine: UInt8 = 62
+  #endif
+
+  /// Completes "its program". Nil if nothing is known against the file.
+  static func obstacle(of path: String) -> String? {
+    guard let bytes = try? Data(contentsOf: URL(fileURLWithPath: path), options: .alwaysMapped), bytes.count > 20 else { return nil }
+    let isELF: Bool = bytes.starts(with: [0x7F, 0x45, 0x4C, 0x46])
+    let isMachO: Bool = bytes.starts(with: [0xCF, 0xFA, 0xED, 0xFE])
+    if isMachO || isELF && bytes[18] != machine { return "is compiled for another kind of machine; compile it for this one" }
+    func has(_ text: String) -> Bool { bytes.range(of: Data(text.utf8)) != nil }
+    guard isELF, !has("AWS_LAMBDA_RUNTIME_API"), has("_LAMBDA_SERVER_PORT") else { return nil }
+    return "has only the RPC mode of aws-lambda-go, which is not supported; compile it with v1.18.0 or newer"
+  }
+}
