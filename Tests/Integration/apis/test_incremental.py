@@ -1,8 +1,12 @@
 """A change compiles only the API that it concerns, and requests to the other APIs do not notice it."""
 import concurrent.futures
 import contextlib
+import ctypes
 import json
+import os
+import re
 import threading
+import time
 import unittest
 
 from support import deployers
@@ -40,11 +44,23 @@ def deploy(aws, body, api=None):
 
 class Changes(unittest.TestCase):
     @contextlib.contextmanager
-    def compiles(self, count, *nodes):
-        before = [metric(node, "apis_compiled_total") for node in nodes]
+    def compiles(self, count, *nodes, counter="apis_compiled_total"):
+        before = [metric(node, counter) for node in nodes]
         yield
-        self.assertEqual([metric(node, "apis_compiled_total") - start for node, start in zip(nodes, before, strict=True)],
+        self.assertEqual([metric(node, counter) - start for node, start in zip(nodes, before, strict=True)],
                          [count] * len(nodes))
+
+    def links(self, count, node):
+        return self.compiles(count, node, counter="apis_linked_total")
+
+    @contextlib.contextmanager
+    def reads(self, names, node):
+        """Asserts which JSON files of the node's folder are read."""
+        libc, in_access = ctypes.CDLL(None), 1
+        with open(libc.inotify_init1(os.O_NONBLOCK), "rb", buffering=0) as events:
+            self.assertGreater(libc.inotify_add_watch(events.fileno(), bytes(node.folder), in_access), 0)
+            yield
+            self.assertEqual(set(re.findall(r"(\w+)\.json", (events.read(1 << 20) or b"").decode("latin-1"))), names)
 
     @contextlib.contextmanager
     def undisturbed(self, api, answer, *nodes):
@@ -100,6 +116,18 @@ class ManagementAPI(Changes):
             with self.compiles(0, *nodes):
                 aws.delete_rest_api(restApiId=added)
                 self.assertEqual([text(node, added) for node in nodes], [404] * 3)
+
+    def test_adding_an_api_links_one_and_a_domain_or_a_deletion_none(self):
+        node, aws = self.node()
+        apis = sorted(deploy(aws, document(name, "old")) for name in "abcd")
+        with self.links(1, node):
+            added = deploy(aws, document("added", "new", up=self.backend("up")[1]))
+        with self.links(0, node):
+            aws.create_domain_name(domainName="shop.test")
+            aws.create_base_path_mapping(domainName="shop.test", restApiId=added, stage="prod")
+            aws.delete_rest_api(restApiId=apis[0])
+        self.assertEqual([text(node, api) for api in apis], [404, "old", "old", "old"])
+        self.assertEqual(text(node, None, "/up", host="shop.test"), "up")
 
     def test_apis_keep_their_backends_while_others_come_and_go(self):
         node, aws = self.node()
@@ -189,6 +217,28 @@ class Files(Changes):
                 plain[0]["routes"]["GET /"] = {"mock": 202}
                 node.write(config)
                 self.assertEqual((reload(node)[0], call(node, None, "/", host="p.test").status), (200, 202))
+
+    def test_a_reload_reads_and_links_only_changed_files(self):
+        def policy(effect):
+            return {"Version": "2012-10-17", "Statement": [{"Effect": effect, "Principal": "*", "Action": "*", "Resource": "*"}]}
+
+        plain = {"name": "p", "hosts": ["p.test"], "policy": "policy.json", "routes": {"GET /": {"mock": 200}}}
+        files = {f"{name}.json": document(name, "1") for name in "abc"} | {"policy.json": policy("Allow")}
+        node = node_with(node_settings(apis=[*self.apis("abc"), plain]), files)
+        wait_until(lambda: time.time() > (node.folder / "policy.json").stat().st_ctime + 3, "the timestamps are old enough to be trusted")
+        self.enterContext(node)
+        before = (node.folder / "b.json").stat()
+        for answer in "23":
+            # The size and the modification time stay the same.
+            write(node.folder, {"b.json": document("b", answer)})
+            os.utime(node.folder / "b.json", ns=(before.st_atime_ns, before.st_mtime_ns))
+            with self.reads({"b"}, node), self.links(1, node):
+                self.assertEqual((reload(node)[0], text(node, "b")), (200, answer))
+        self.assertEqual(call(node, None, "/", host="p.test").status, 200)
+        write(node.folder, {"policy.json": policy("Deny")})
+        self.assertEqual((reload(node)[0], call(node, None, "/", host="p.test").status), (200, 403))
+        with self.reads({"a", "b", "c", "policy"}, node):
+            self.assertEqual(node.admin("/reload?force=true", "POST", AUTHORIZED, "{}").status, 200)
 
     def test_an_unchanged_document_takes_a_new_value_and_keeps_the_lines_of_its_errors(self):
         linked = {"type": "http_proxy", "httpMethod": "GET", "uri": "http://main/", "connectionType": "VPC_LINK", "connectionId": "main"}
