@@ -94,3 +94,39 @@ const unsigned char *const tg_program_aws_schedules = (const unsigned char[]){
 const unsigned char *const tg_program_aws_users = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/server/users.py"
   , 0};
+
+const unsigned char *const tg_program_terraform_hcl = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/terraform/hcl.py"
+  , 0};
+
+const unsigned char *const tg_program_terraform_main = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/terraform/main.py"
+  , 0};
+
+const unsigned char *const tg_program_terraform_project = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/terraform/project.py"
+  , 0};
+
+const unsigned char *const tg_program_terraform_properties = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/terraform/properties.py"
+  , 0};
+
+const unsigned char *const tg_program_terraform_rewrite = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/terraform/rewrite.py"
+  , 0};
+
+const unsigned char *const tg_program_terraform_sources = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/terraform/sources.py"
+  , 0};
+
+const unsigned char *const tg_program_terraform_standins = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/terraform/standins.py"
+  , 0};
+
+const unsigned char *const tg_program_terraform_template = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/terraform/template.py"
+  , 0};
+
+const unsigned char *const tg_program_terraform_variables = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/terraform/variables.py"
+  , 0};

@@ -32,5 +32,14 @@ extern const unsigned char *_Nonnull const tg_program_aws_emulator;
 extern const unsigned char *_Nonnull const tg_program_aws_resources;
 extern const unsigned char *_Nonnull const tg_program_aws_schedules;
 extern const unsigned char *_Nonnull const tg_program_aws_users;
+extern const unsigned char *_Nonnull const tg_program_terraform_hcl;
+extern const unsigned char *_Nonnull const tg_program_terraform_main;
+extern const unsigned char *_Nonnull const tg_program_terraform_project;
+extern const unsigned char *_Nonnull const tg_program_terraform_properties;
+extern const unsigned char *_Nonnull const tg_program_terraform_rewrite;
+extern const unsigned char *_Nonnull const tg_program_terraform_sources;
+extern const unsigned char *_Nonnull const tg_program_terraform_standins;
+extern const unsigned char *_Nonnull const tg_program_terraform_template;
+extern const unsigned char *_Nonnull const tg_program_terraform_variables;
 
 #endif

@@ -8,7 +8,7 @@ import Functions
 import Node
 
 extension DevOptions {
-  /// Replaces the marker of a CDK, Chalice or Zappa project with its templates.
+  /// Replaces the marker of a CDK, Chalice, Zappa or Terraform project with its templates.
   ///
   /// The tool runs in a child process: it needs the local AWS server, which has threads, and the master process must have none.
   mutating func resolveFramework() throws(FunctionError) {
@@ -18,6 +18,8 @@ extension DevOptions {
     }
     guard let found = FrameworkProject(marker: file ?? "", options: project) else { return }
     (framework, projectFolder) = (found, found.folder)
+    // They are the module's variables, and the template has none.
+    if found.kind == .terraform { project.parameters = [:] }
     guard let folder = TemporaryFolder(prefix: "tidegate-generate") else { throw FunctionError("cannot create a temporary folder") }
     defer { withExtendedLifetime(folder) {} }
     try BuildFiles.attempt("read what was generated for \(BuildFiles.shown(found.file))") {

@@ -38,7 +38,7 @@ final class ProjectWatcher: Sendable {
     }
   }
 
-  /// Watches files, folders with everything below them, and paths that do not exist yet.
+  /// Watches files, folders with everything below them, and paths that do not exist yet. A name can have the form `*.EXTENSION`.
   func watch(_ paths: [String]) {
     for path in Set(paths) {
       let url: URL = URL(fileURLWithPath: path).standardizedFileURL
@@ -109,7 +109,8 @@ final class ProjectWatcher: Sendable {
         offset += 16 + Int(length)
         // An overflow of the queue has no name and no known watch, so it counts as a change.
         let names: Set<String>? = state.filters[watch] ?? nil
-        matters = matters || name.isEmpty || (names?.contains(name) ?? !WorkingTree.isNoise(name))
+        let pattern: String = "*." + (name.split(separator: ".").last ?? "")
+        matters = matters || name.isEmpty || (names.map { $0.contains(name) || $0.contains(pattern) } ?? !WorkingTree.isNoise(name))
       }
     }
     if matters { state.changes += 1 }

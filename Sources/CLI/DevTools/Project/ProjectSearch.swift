@@ -31,7 +31,10 @@ struct ProjectSearch {
   /// The template or document to serve, followed by the templates that exports or SSM parameters join to it.
   /// - Parameter named: the user's choice.
   func files(named: String?) throws(FunctionError) -> [String] {
-    let chosen: String? = named ?? ProjectOptions.conventionalFile
+    var chosen: String? = named ?? ProjectOptions.conventionalFile
+    if named == nil, ["openapi.", "swagger."].contains(where: { chosen?.hasPrefix($0) == true }) {
+      chosen = TerraformModule.roots(among: [""]).first ?? chosen
+    }
     guard let chosen, !BuildFiles.isFolder(chosen) || named == nil || (try? TemplateFile.all(at: chosen)) != nil else {
       return addingSharedData(to: try choose(in: chosen ?? "."))
     }
@@ -58,7 +61,7 @@ struct ProjectSearch {
   }
 
   private func choose(in folder: String) throws(FunctionError) -> [String] {
-    let (files, isComplete): ([String], Bool) = ProjectSearch.templates(below: folder)
+    let (files, folders, isComplete) = ProjectSearch.templates(below: folder)
     let all: [Candidate] = candidates(files)
     let rank: Int = max(all.map(\.rank).max() ?? 0, 1)
     var groups: [[String]] = []
@@ -70,6 +73,7 @@ struct ProjectSearch {
       }
       groups.append(group)
     }
+    if groups.isEmpty { groups = TerraformModule.roots(among: folders).map { [$0] } }
     // A template that cannot be read is chosen too, so that its error is shown.
     if groups.isEmpty { groups = files.filter { candidate($0) == nil && ProjectSearch.mentionsFunctions($0) }.map { [$0] } }
     if groups.count == 1, isComplete { return groups[0] }
@@ -132,15 +136,17 @@ struct ProjectSearch {
   /// Names the tool of a project that `dev` cannot read, from the files in the folder and directly below it.
   private static func otherTool(in folder: String) -> String? {
     let tools: [(ending: String, name: String)] = [
-      (".tf", "Terraform"), ("cdktf.json", "Terraform"), ("Pulumi.yaml", "Pulumi"), ("sst.config.ts", "SST"), ("sst.json", "SST"),
+      (".tf", "Terraform"), ("cdktf.json", "CDKTF"), (".tf.json", "Terraform JSON"), ("Pulumi.yaml", "Pulumi"), ("sst.config.ts", "SST"),
+      ("sst.json", "SST"),
       (".arc", "Architect"), ("claudia.json", "Claudia"), ("amplify/backend.ts", "Amplify"),
     ]
     let files: [String] = BuildFiles.names(in: folder).prefix(foldersMax).flatMap { name in
       [name] + BuildFiles.names(in: "\(folder)/\(name)").map { "\(name)/\($0)" }
     }
     guard let tool = tools.first(where: { tool in files.contains { $0.hasSuffix(tool.ending) } }) else { return nil }
+    if tool.name == "Terraform" { return "its Terraform files declare no function and no API; name a root module's main.tf" }
     return "\(tool.name) projects are not supported by `dev`; "
-      + (tool.name == "Terraform" ? "apply it to a node (docs/guides/terraform.md)" : "describe its API in a SAM template")
+      + (tool.ending.hasSuffix("tf.json") ? "apply it to a node (docs/guides/terraform.md)" : "describe its API in a SAM template")
   }
 
   private static func mentionsFunctions(_ file: String) -> Bool {
@@ -151,7 +157,7 @@ struct ProjectSearch {
   static func isProgram(_ file: String) -> Bool { ["ts", "js", "cjs", "mjs"].contains { BuildFiles.name(file) == "serverless." + $0 } }
 
   /// The files that look like templates, nearest first. Links to folders are not followed.
-  private static func templates(below root: String) -> (files: [String], isComplete: Bool) {
+  private static func templates(below root: String) -> (files: [String], folders: [String], isComplete: Bool) {
     var (files, folders, next): ([String], [String], Int) = ([], [root == "." ? "" : root.hasSuffix("/") ? root : root + "/"], 0)
     while next < min(folders.count, foldersMax), files.count <= templatesMax {
       let (folder, names): (String, [String]) = (folders[next], BuildFiles.names(in: folders[next] + "."))
@@ -167,7 +173,7 @@ struct ProjectSearch {
         }
       }
     }
-    return (Array(files.prefix(templatesMax)), next == folders.count && files.count <= templatesMax)
+    return (Array(files.prefix(templatesMax)), Array(folders.prefix(next)), next == folders.count && files.count <= templatesMax)
   }
 
   private static func looksLikeTemplate(_ file: String) -> Bool {

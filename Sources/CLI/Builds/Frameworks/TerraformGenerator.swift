@@ -1,0 +1,61 @@
+// Gets a template from a Terraform or OpenTofu project, with the program in Programs/terraform.
+import APIModel
+import CPrograms
+import Config
+import Foundation
+import Functions
+import Runtime
+
+struct TerraformGenerator {
+  /// The files of Programs/terraform, by name.
+  static let files: [String: String] = [
+    "hcl.py": String(cString: tg_program_terraform_hcl),
+    "main.py": String(cString: tg_program_terraform_main),
+    "project.py": String(cString: tg_program_terraform_project),
+    "properties.py": String(cString: tg_program_terraform_properties),
+    "rewrite.py": String(cString: tg_program_terraform_rewrite),
+    "sources.py": String(cString: tg_program_terraform_sources),
+    "standins.py": String(cString: tg_program_terraform_standins),
+    "template.py": String(cString: tg_program_terraform_template),
+    "variables.py": String(cString: tg_program_terraform_variables),
+  ]
+
+  let project: FrameworkProject
+  let output: String
+
+  func run(in context: BuildContext) throws -> GeneratedProject {
+    let settings: [JSONMember] = project.settings.filter { $0.key.hasPrefix("terraform:") && $0.key != "terraform:program" }.map {
+      JSONMember(String($0.key.trimmingPrefix("terraform:")), .string($0.value))
+    }
+    let top: String = BuildFiles.folders(from: project.folder, upTo: context.root).last ?? project.folder
+    let request: JSONValue = [
+      "program": .string(try program()), "folder": .string(project.folder), "settings": .object(settings),
+      "repository": .string(BuildFiles.repository(of: project.folder) ?? top), "account": .string(ExecuteAPISettings().account),
+      "cache": .string(context.cache.path("terraform", key: [project.folder])),
+    ]
+    let usual: PythonInterpreter? = PythonInterpreter.standard.flatMap { $0.minor >= 10 ? $0 : nil }
+    guard let python = usual ?? PythonInterpreter.nearest(minor: 12, progress: context.progress), python.minor >= 10 else {
+      throw FunctionError("a Terraform project needs Python 3.10 or newer; install it (apt-get install python3)")
+    }
+    // The state and the template can hold secrets.
+    chmod(output, 0o700)
+    try BuildFiles.write(request.text(), to: output + "/request.json")
+    for (name, text) in TerraformGenerator.files { try BuildFiles.write(text, to: "\(output)/program/\(name)") }
+    context.progress("Reading the Terraform project in \(BuildFiles.shown(project.folder))")
+    try ExternalCommand([python.executable, "-BES", "-Xutf8", output + "/program/main.py", output]).run { context.progress($0) }
+    if let failure = BuildFiles.text(output + "/failure") { throw FunctionError(failure) }
+    return try JSONDecoder().decode(GeneratedProject.self, from: Data((BuildFiles.text(output + "/project.json") ?? "").utf8))
+  }
+
+  private func program() throws(FunctionError) -> String {
+    let usesTofu: Bool =
+      BuildFiles.names(in: project.folder).contains { $0.hasSuffix(".tofu") || $0 == ".opentofu-version" }
+      || BuildFiles.text(project.folder + "/.terraform.lock.hcl")?.contains("opentofu") == true
+    let names: [String] = project.settings["terraform:program"].map { [$0] } ?? (usesTofu ? ["tofu", "terraform"] : ["terraform", "tofu"])
+    guard let path = names.flatMap({ $0.contains("/") ? [$0] : ExternalCommand.locate($0) }).first else {
+      let needed: String = names.map { "`\(Shown.text($0))`" }.joined(separator: " or ")
+      throw FunctionError("\(BuildFiles.shown(project.file)) needs \(needed) on PATH; install it (https://opentofu.org/docs/intro/install)")
+    }
+    return BuildFiles.absolute(path)
+  }
+}

@@ -1,0 +1,68 @@
+// Recognizes the root modules of Terraform and OpenTofu projects, without running either program.
+import Foundation
+
+public struct TerraformModule {
+  private static let modulesMax: Int = 500
+  private static let servedSigns: [String] = ["aws_lambda_function", "aws_api_gateway_rest_api", "aws_apigatewayv2_api"]
+
+  /// The absolute paths of this module and of the local modules that it calls, directly or not.
+  private var folders: [String]
+  private var hasFunctionsOrAPIs: Bool = false
+  private var configuresProvider: Bool = false
+
+  init(folder: String) {
+    folders = [BuildFiles.absolute(folder)]
+    var next: Int = 0
+    while next < min(folders.count, TerraformModule.modulesMax) {
+      read(folders[next])
+      next += 1
+    }
+  }
+
+  private mutating func read(_ folder: String) {
+    let texts: [String] = BuildFiles.names(in: folder).filter(TerraformModule.isSource).compactMap { BuildFiles.text("\(folder)/\($0)") }
+    for line in texts.flatMap({ $0.utf8.split(separator: UInt8(ascii: "\n")) }) {
+      let words: [String] = line.split { " \t\r\"={".utf8.contains($0) }.prefix(4).map {
+        String(decoding: $0, as: UTF8.self)
+      }
+      // A module call can be written on one line.
+      let item: [String] = Array(words.dropFirst(words.first == "module" ? 2 : 0))
+      guard item.count > 1 else { continue }
+      switch item[0] {
+      case "resource" where TerraformModule.servedSigns.contains(item[1]): hasFunctionsOrAPIs = true
+      case "provider" where item[1] == "aws" && folder == folders[0]: configuresProvider = true
+      case "source" where item[1].hasPrefix("."):
+        let called: String = BuildFiles.absolute(item[1], in: folder)
+        if !folders.contains(called), BuildFiles.isFolder(called) { folders.append(called) }
+      case "source" where item[1].contains("lambda") || item[1].contains("api"): hasFunctionsOrAPIs = true
+      case _: break
+      }
+    }
+  }
+
+  static func isSource(_ file: String) -> Bool { file.hasSuffix(".tf") || file.hasSuffix(".tofu") }
+
+  /// The files whose edits change the project, and patterns for those that may be added.
+  var inputs: [String] {
+    folders.flatMap { folder -> [String] in
+      let names: [String] = BuildFiles.names(in: folder).filter { TerraformModule.isSource($0) || $0.contains(".tfvars") }
+      return (names.filter { !$0.hasPrefix(".") } + ["*.tf", "*.tofu", "*.tfvars"]).map { "\(folder)/\($0)" }
+    }
+  }
+
+  /// One file of each root module with functions or APIs. Of several environments, only the one for development is returned.
+  /// - Parameter folders: each is empty for the current folder, or ends with a slash.
+  public static func roots(among folders: [String]) -> [String] {
+    let all: [(file: String, module: TerraformModule)] = folders.compactMap { folder in
+      let names: [String] = BuildFiles.names(in: folder + ".").filter(isSource)
+      return names.first.map { (folder + (names.contains("main.tf") ? "main.tf" : $0), TerraformModule(folder: folder + ".")) }
+    }
+    let called: Set<String> = Set(all.flatMap { $0.module.folders.dropFirst() })
+    var roots = all.filter { $0.module.hasFunctionsOrAPIs && !called.contains($0.module.folders[0]) }
+    if roots.contains(where: \.module.configuresProvider) { roots.removeAll { !$0.module.configuresProvider } }
+    let top: String = BuildFiles.absolute((folders.first ?? "") + ".")
+    if let first = roots.first, first.module.folders[0] == top { return [first.file] }
+    let development = roots.filter { ["dev", "development", "local"].contains(BuildFiles.name($0.module.folders[0])) }
+    return (development.count == 1 ? development : roots).map(\.file)
+  }
+}
