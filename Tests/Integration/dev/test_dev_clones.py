@@ -166,7 +166,7 @@ class Values(BuildCase):
         self.assertRegex(dev.process.output, r"502 \d+ ms: .*Malformed")
 
     def test_another_tool_is_named(self):
-        self.assertIn("Terraform projects are not supported", command("dev", folder=self.project({"infra/main.tf": ""})).stderr)
+        self.assertIn("Pulumi projects are not supported", command("dev", folder=self.project({"infra/Pulumi.yaml": ""})).stderr)
 
 
 if __name__ == "__main__":
