@@ -1,0 +1,5 @@
+TAX_PERCENT = 20
+
+
+def with_tax(cents: int) -> int:
+    return cents + cents * TAX_PERCENT // 100
