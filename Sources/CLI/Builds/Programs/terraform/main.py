@@ -1,0 +1,126 @@
+"""Has Terraform evaluate a project without its providers, and writes the result as a template. See decision 7 in docs/internals.
+
+The argument is the output folder, which has request.json. The result is project.json, or else the file `failure`."""
+import json
+import re
+import shutil
+import sys
+from pathlib import Path
+
+import standins
+import variables
+from hcl import ProjectError
+from project import Project, shown
+from properties import HARMLESS, MAPPINGS, Resource, is_set
+from rewrite import Copy, ModuleWriter
+from sources import Sources
+from template import Template
+
+ERRORS_MAX: int = 5
+DATA_SUFFIXES: set[str] = {".json", ".yaml", ".yml", ".tpl", ".tftpl", ".tmpl", ".vtl"}
+
+
+def explain(copy: Copy, error: str) -> str:
+    """One of Terraform's errors, with its place in the project instead of in the copy."""
+    summary, *lines = error.split("\nWarning: ")[0].split("\n")
+    # The quoted source is indented, or starts with its line number.
+    text = " ".join([summary + ":", *(line for line in lines if line and not re.match(r" |\d+:", line))])
+    text = re.sub(r"local\.([\w-]+--[\w-]+)", lambda match: match[1].replace("--", "."), text)
+    text = re.sub(r" \(?at (\.\./module\d+/)?main\.tf:[\d,-]+\)?", "", text)
+    if "terraform_data" in text or '"templatestring"' in text:
+        text += " This needs OpenTofu 1.7 or Terraform 1.9."
+    if not (place := re.search(r"(?m)^  on (.+?) line (\d+)", error)):
+        return text
+    file = copy.folder / "root" / place[1]
+    if file.name != "main.tf":
+        return f"{place[1]}:{place[2]}: {text}"
+    markers = re.findall(rb"/\*@(\d+)\*/", b"".join(file.read_bytes().split(b"\n")[:int(place[2])]))
+    if not markers:
+        return text
+    expression = copy.expressions[int(markers[-1])]
+    if lookup := re.search(r"\bdata\.(?!aws_(region|caller|partition|iam)|archive)[\w.-]+", expression.code):
+        text += f" To replace a look-up's placeholder, pass `--value terraform:{lookup[0]}=VALUE`."
+    return f"{expression.place}: {text}"
+
+
+def run(copy: Copy, arguments: list[str]) -> None:
+    done = copy.project.run(arguments, copy.folder / "root")
+    if done.returncode != 0:
+        # Terraform's `get` has no JSON output.
+        errors = list(dict.fromkeys(explain(copy, error) for error in re.split("(?m)^Error: ", done.stderr)[1:ERRORS_MAX + 1]))
+        raise ProjectError("\n".join(errors) or f"{copy.project.program} failed: {done.stderr.strip()}")
+
+
+def evaluate(project: Project) -> tuple[list[Resource], str]:
+    """The resources and the region."""
+    root = project.module(project.folder)
+    options = variables.supply(project, root)
+    copy = Copy(project)
+    copy.write("root", ModuleWriter(copy, project.folder, root, []).text())
+    for name in sorted(project.settings.keys() - project.used_settings):
+        raise ProjectError(f"{shown(project.folder)} does not use {name}; check the names given with --parameter and --value")
+    print("Applying a private copy without providers, provisioners or the backend; nothing outside is changed", flush=True)
+    if copy.modules:
+        run(copy, ["get"])
+    run(copy, ["apply", "-auto-approve", *options])
+    state = json.loads((copy.folder / "root/terraform.tfstate").read_bytes())
+    records = [json.loads(each["attributes"]["input"]["value"]) for entry in state["resources"] for each in entry["instances"]]
+    shutil.rmtree(copy.folder)
+    project.inputs.update(str(project.path(file)) for record in records for file in record["files"] if file)
+    if copy.reads_unknown_files:
+        project.inputs.update(str(file) for file in project.files if file.suffix in DATA_SUFFIXES)
+    resources = []
+    for attributes in (each for record in records for each in record["resources"]):
+        about = attributes.pop("tidegate")
+        arguments = {name: attributes[name] for name in about.pop("arguments") if is_set(attributes[name])}
+        resources.append(Resource(**about, arguments=arguments, attributes=attributes))
+    return resources, records[0]["region"]
+
+
+def omissions(resources: list[Resource], used: set[str], template: str) -> list[str]:
+    """Notices about everything that differs from a deployment."""
+    def is_replaced(resource: Resource) -> bool:
+        """Whether its stand-in does all that it would do."""
+        has_only_values = resource.kind.startswith("data.") or not resource.kind.startswith("aws_")
+        return has_only_values and resource.kind in (*standins.COMPUTED, "data.archive_file", "data.local_file")
+
+    lists = {
+        "Not created or looked up locally": [
+            re.sub(r"\[.*?]", "", each.address) for each in resources if each.address not in used and not is_replaced(each)],
+        "warning: these provisioners are not run, so run them yourself if a function needs their output": [
+            f"{each.address} ({each.place})" for each in resources if each.has_provisioner and not each.address.endswith(".archive[0]")],
+        "warning: these arguments have no effect locally": [
+            f"{each.kind}.{name}" for each in resources if each.kind in MAPPINGS
+            for name in each.arguments.keys() - MAPPINGS[each.kind].names.keys() if not HARMLESS.fullmatch(name)],
+        "warning: these values are placeholders (set one with --value terraform:NAME=VALUE)":
+            re.findall(r"(?<![\w.])((?:data\.|module\.|[a-z]+_)[\w.-]{1,300})\.invalid\b", template)}
+    return [f"{title}: {', '.join(sorted(set(names)))}" for title, names in lists.items() if names]
+
+
+def generate(project: Project) -> dict[str, object]:
+    if any(file.name == "terragrunt.hcl" for file in project.files):
+        print("warning: Terragrunt's files are not read; pass their inputs with --parameter, or call the modules from one root module")
+    resources, region = evaluate(project)
+    if not any(each.kind in ("aws_lambda_function", "aws_api_gateway_rest_api", "aws_apigatewayv2_api") for each in resources):
+        raise ProjectError(f"{shown(project.folder)} creates no function and no API with these variables; "
+                           "set them with --parameter, or name another root module: `tidegate dev FOLDER`")
+    sources = Sources(project, resources)
+    template = Template(resources, sources)
+    text = json.dumps(template.document(), indent=1, ensure_ascii=False)
+    (project.output / "terraform.template.json").write_text(text, encoding="utf-8")
+    notices = project.notices + omissions(resources, template.used | sources.used, text)
+    return {"templates": ["terraform.template.json"], "region": region, "notices": notices, "inputs": sorted(project.inputs)}
+
+
+def main(output: Path) -> None:
+    request = json.loads((output / "request.json").read_bytes())
+    project = Project(**request | {name: Path(request[name]) for name in ("folder", "repository", "cache")}, output=output)
+    project.cache.mkdir(mode=0o700, parents=True, exist_ok=True)
+    try:
+        (output / "project.json").write_text(json.dumps(generate(project)))
+    except (ProjectError, OSError) as error:
+        (output / "failure").write_text(str(error), encoding="utf-8")
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]))

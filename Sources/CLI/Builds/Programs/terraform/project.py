@@ -1,0 +1,156 @@
+"""Reads a project's modules, and runs Terraform in a private folder."""
+import hashlib
+import json
+import os
+import re
+import secrets
+import shlex
+import subprocess
+from dataclasses import dataclass, field
+from functools import cached_property
+from pathlib import Path
+
+from hcl import NAME, Block, Parser, ProjectError, quote
+
+FILE_BYTES_MAX: int = 4 << 20
+SEARCHED_FILES_MAX: int = 50_000
+SKIPPED_FOLDERS: set[str] = {"node_modules", "site-packages", "__pycache__", "venv", "test", "tests"}
+LABEL_COUNTS: dict[str, int] = {
+    "resource": 2, "data": 2, "ephemeral": 2, "module": 1, "variable": 1, "output": 1, "provider": 1, "locals": 0, "terraform": 0,
+    "moved": 0, "import": 0, "removed": 0, "check": 1, "action": 2}
+
+
+def shown(path: Path) -> str:
+    return min(os.path.relpath(path), str(path), key=len)
+
+
+@dataclass
+class Project:
+    """TerraformGenerator.swift supplies the fields without a default."""
+    program: str
+    folder: Path
+    repository: Path
+    output: Path
+    cache: Path
+    account: str
+    # By the NAME of `--value terraform:NAME=VALUE`. A variable is `var.NAME`.
+    settings: dict[str, str]
+    used_settings: set[str] = field(default_factory=set)
+    notices: list[str] = field(default_factory=list)
+    inputs: set[str] = field(default_factory=set)
+
+    def setting(self, name: str) -> str | None:
+        self.used_settings.add(name)
+        return self.settings.get(name)
+
+    def path(self, written: str) -> Path:
+        return Path(os.path.normpath(self.folder / written))
+
+    @cached_property
+    def seed(self) -> str:
+        """Random values derive from it, so that they are unpredictable and stay the same between starts."""
+        file = self.cache / "seed"
+        if not file.exists():
+            file.write_text(secrets.token_hex(16))
+        return file.read_text()
+
+    @cached_property
+    def files(self) -> list[Path]:
+        """The repository's own files."""
+        found: list[Path] = []
+        for folder, folders, names in os.walk(self.repository):
+            folders[:] = sorted(name for name in folders if name[0] != "." and name not in SKIPPED_FOLDERS)
+            if Path(folder) == self.cache.parents[1]:
+                folders.clear()
+            found += [Path(folder, name) for name in sorted(names)]
+            if len(found) > SEARCHED_FILES_MAX:
+                break
+        return found
+
+    def read(self, file: Path) -> str:
+        self.inputs.add(str(file))
+        if not file.is_file() or file.stat().st_size > FILE_BYTES_MAX:
+            raise ProjectError(f"{shown(file)} must be a file of at most {FILE_BYTES_MAX >> 20} MiB")
+        try:
+            return file.read_bytes().decode("utf-8-sig")
+        except UnicodeDecodeError as error:
+            raise ProjectError(f"{shown(file)} is not UTF-8 at byte {error.start}; save it as UTF-8") from None
+
+    def module(self, folder: Path) -> Block:
+        """The blocks of all its files, with override files merged in. Its attributes are the local values."""
+        if unread := [*folder.glob("*.tf.json"), *folder.glob("*.tofu.json")]:
+            raise ProjectError(f"{shown(unread[0])}: Terraform's JSON syntax is not supported by `dev`; write it as a .tf file")
+        files = {file.stem: file for suffix in ("tf", "tofu") for file in folder.glob(f"[!.]*.{suffix}")}
+        module = Block("module", [], shown(folder))
+        known: dict[tuple[str, ...], Block] = {}
+        for overrides, file in sorted((f"_{stem}".endswith("_override"), file) for stem, file in files.items()):
+            content = Parser(self.read(file), shown(file)).parse()
+            for name, value in content.attributes.items():
+                raise ProjectError(f"{value.place}: {name} is set outside a block")
+            for block in content.blocks:
+                key = (block.kind, *block.labels)
+                if len(block.labels) != LABEL_COUNTS.get(block.kind) or not all(re.fullmatch(NAME, label) for label in block.labels):
+                    raise ProjectError(f"{block.place}: `{' '.join(key)}` does not start a block of Terraform")
+                if block.kind == "locals":
+                    if not overrides and (twice := block.attributes.keys() & module.attributes.keys()):
+                        raise ProjectError(f"{block.place}: local.{min(twice)} is defined twice")
+                    module.attributes |= block.attributes
+                elif overrides and key in known:
+                    replaced = {(child.labels or [child.kind])[0] for child in block.blocks}
+                    kept = [child for child in known[key].blocks if (child.labels or [child.kind])[0] not in replaced]
+                    known[key].attributes |= block.attributes
+                    known[key].blocks = kept + block.blocks
+                elif key in known and block.labels and block.kind != "provider":
+                    raise ProjectError(f"{block.place}: `{' '.join(key)}` is already defined at {known[key].place}")
+                else:
+                    module.blocks.append(block)
+                    known.setdefault(key, block)
+        return module
+
+    def module_folder(self, call: Block, caller: Path, key: str) -> Path:
+        """A remote module comes from the project's own `init`, or else is downloaded once."""
+        source = call.required("source").literal
+        if source is None:
+            raise ProjectError(f"{call.place}: under `dev`, a module's source must be a plain string")
+        if source.startswith((".", "/")):
+            folder = Path(os.path.normpath(caller / source.replace("\\\\", "/")))
+            if not folder.is_dir():
+                raise ProjectError(f"{call.place}: the module's folder {shown(folder)} does not exist")
+            return folder
+        version = f"version = {call.attributes['version'].text}" if "version" in call.attributes else ""
+        stub = f'module "download" {{\nsource = {quote(source)}\n{version}\n}}\n'
+        download = self.cache / hashlib.sha256(stub.encode()).hexdigest()[:24]
+        if found := self.installed(self.folder, key, source) or self.installed(download, "download"):
+            return found
+        reason = "it is stored at AWS"
+        if not re.search(r"^s3::|\.amazonaws\.com", source):
+            download.mkdir(exist_ok=True)
+            (download / "main.tf").write_text(stub)
+            reason = " ".join(self.run(["get"], download, downloads=True).stderr.split("Error:")[-1].split())
+        if found := self.installed(download, "download"):
+            return found
+        raise ProjectError(f"{call.place}: cannot download the module {call.labels[0]} ({reason}); "
+                           f"run `{Path(self.program).name} get` in {shown(self.folder)}")
+
+    def installed(self, root: Path, key: str, source: str = "") -> Path | None:
+        manifest = root / ".terraform/modules/modules.json"
+        self.inputs.add(str(manifest))
+        entries = json.loads(self.read(manifest))["Modules"] if manifest.exists() else []
+        # Terraform records a source in its full form, with the host and the protocol.
+        folders = [root / entry["Dir"] for entry in entries
+                   if entry["Key"] == key and all(word in entry["Source"] for word in re.findall(r"[\w-]+", source))]
+        return next(filter(Path.is_dir, folders), None)
+
+    def run(self, arguments: list[str], folder: Path, downloads: bool = False) -> subprocess.CompletedProcess[str]:
+        """Terraform gets no AWS credentials, and no setting that could select the user's state."""
+        passed = ("TF_VAR_", "TF_TOKEN_", "TF_CLI_CONFIG_FILE")
+        environment = {name: value for name, value in os.environ.items() if name.startswith(passed) or not name.startswith(("TF_", "AWS_"))}
+        environment |= {"CHECKPOINT_DISABLE": "1", "TF_INPUT": "0", "AWS_EC2_METADATA_DISABLED": "true",
+                        "AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull}
+        if not downloads:
+            environment["TF_CLI_CONFIG_FILE"] = os.devnull
+        words = [f"-chdir={folder}", *arguments, "-no-color"]
+        print("$", Path(self.program).name, shlex.join(re.sub(r"(?s)^(-var=.*?=).*", r"\1...", word) for word in words), flush=True)
+        # Version managers such as tfenv choose the program by the current folder.
+        return subprocess.run([self.program, *words], cwd=self.folder, env=environment, stdin=subprocess.DEVNULL, capture_output=True,
+                              encoding="utf-8", errors="replace", check=False)

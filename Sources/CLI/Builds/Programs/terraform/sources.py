@@ -1,0 +1,144 @@
+"""Finds the source folder behind the zip file of a function or a layer."""
+import json
+import re
+import zipfile
+from pathlib import Path
+
+from hcl import ProjectError
+from project import Project, shown
+from properties import Resource
+
+SUFFIXES: dict[str, tuple[str, ...]] = {"python": (".py",), "nodejs": (".js", ".mjs", ".cjs", ".ts", ".mts")}
+
+
+def words(text: str) -> set[str]:
+    return {word.lower() for word in re.findall(r"[A-Z]?[a-z]+|[A-Z]+|\d+", text)} - {"zip", "lambda", "function", "aws", "module", "src"}
+
+
+class Sources:
+    def __init__(self, project: Project, resources: list[Resource]) -> None:
+        self.project = project
+        self.archives = {project.path(each["output_path"]): each for each in resources if each.kind.endswith("archive_file")}
+        self.packages = {each["result"]["filename"]: each for each in resources if "data.external.archive_prepare" in each.address}
+        self.objects = {(each.arguments.get("bucket"), each.arguments.get("key")): each for each in resources
+                        if each.kind in ("aws_s3_object", "aws_s3_bucket_object") and "source" in each.arguments}
+        self.functions = [each for each in resources if each.kind == "aws_lambda_function"]
+        # The addresses of the resources that only package or upload code.
+        self.used: set[str] = {each.address for each in resources if re.search(r"\.archive(_plan|_prepare)?\[0]$", each.address)}
+
+    def locate(self, owner: Resource) -> Path:
+        """The folder or zip file, which may not exist."""
+        written = owner.arguments.get("filename") or owner["s3_key"]
+        if upload := self.objects.get((owner.arguments.get("s3_bucket"), written)):
+            self.used.add(upload.address)
+            written = upload["source"]
+        if package := self.packages.get(written):
+            return self.of_module(package, owner)
+        path = self.project.path(written)
+        if archive := self.archives.get(path):
+            folder = self.of_archive(archive)
+            path = folder if folder.exists() or not path.exists() else path
+        if not any((path / name).is_file() for name in self.handler_files(owner)) and (source := self.search(owner, path)):
+            self.project.notices.append(f"{owner.address} runs from {shown(source)} instead of {shown(path)}")
+            self.project.inputs.add(str(path))
+            return source
+        return path
+
+    def code(self, function: Resource) -> str | dict[str, str]:
+        if "image_uri" in function.arguments:
+            return {"ImageUri": function["image_uri"]}
+        path = self.locate(function)
+        if path.exists() or not self.handler_files(function):
+            return str(path)
+        # Without a path, the builder does not guess a source that `search` has rejected.
+        self.project.inputs.add(str(path))
+        self.project.notices.append(f"warning: {function.place}: {shown(path)} does not exist, and its source is not certain; build it")
+        return {"S3Bucket": "absent", "S3Key": "absent"}
+
+    def layer(self, layer: Resource) -> Path:
+        """An absent layer usually holds only dependencies. The builder of Python functions has its own replacement for one."""
+        path = self.locate(layer)
+        users = [each for each in self.functions if layer["arn"] in each.arguments.get("layers", [])]
+        if path.exists() or not users or not all(each.arguments.get("runtime", "").startswith("nodejs") for each in users):
+            return path
+        self.project.inputs.add(str(path))
+        self.project.notices.append(f"warning: {shown(path)} has not been built, so the functions of {layer.address} "
+                                    "get only the packages of their nearest package.json")
+        (self.project.output / "empty-layer/nodejs").mkdir(parents=True, exist_ok=True)
+        return self.project.output / "empty-layer"
+
+    def of_archive(self, archive: Resource) -> Path:
+        given = archive.arguments
+        if "source_dir" in given:
+            return self.project.path(given["source_dir"])
+        if "source_file" in given:
+            return self.project.path(given["source_file"]).parent
+        folder: Path = self.project.output / archive["id"]
+        for part in given.get("source") or [{"filename": archive["source_content_filename"], "content": archive["source_content"]}]:
+            file = folder / part["filename"]
+            if not file.resolve().is_relative_to(folder.resolve()):
+                raise ProjectError(f"{archive.place}: the file name {part['filename']} leads out of the archive")
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_text(part["content"], encoding="utf-8")
+        return folder
+
+    def of_module(self, package: Resource, owner: Resource) -> Path:
+        """The `source_path` of terraform-aws-modules/lambda is a path, an object, or a list of both."""
+        text = package["query"]["source_path"]
+        value = json.loads(text) if text.startswith(("[", "{", '"')) else text
+        parts = [{"path": part} if isinstance(part, str) else part for part in (value if isinstance(value, list) else [value])]
+        paths = [(self.project.path(part["path"]), part.get("prefix_in_zip") or "") for part in parts if part.get("path")]
+        if not paths:
+            raise ProjectError(f"{owner.address}: its source_path has no `path`; add the folder with the code")
+        if any(part.get("commands") for part in parts):
+            self.project.notices.append(f"warning: the commands in the source_path of {owner.address} are not run")
+        requirements = [part["pip_requirements"] for part in parts if isinstance(part.get("pip_requirements"), str)]
+        folders = {path.parent if path.is_file() else path for path, _ in paths}
+        if len(folders) == 1 and not any(prefix for _, prefix in paths) and not requirements:
+            return folders.pop()
+        # Several sources are joined by links, so that edits apply. A new file needs a new link.
+        joined: Path = self.project.output / package["id"]
+        links: dict[Path, Path] = {}
+        for path, prefix in paths:
+            self.project.inputs.add(str(path))
+            links |= {joined / prefix / entry.name: entry for entry in (path.iterdir() if path.is_dir() else [path])}
+        if requirements:
+            joined.mkdir(exist_ok=True)
+            files = [self.project.path(file) for file in requirements] + [links.pop(joined / "requirements.txt", None)]
+            (joined / "requirements.txt").write_text("\n".join(self.project.read(file) for file in dict.fromkeys(files) if file))
+        for link, target in links.items():
+            if not link.parent.resolve().is_relative_to(joined.resolve()):
+                raise ProjectError(f"{owner.address}: a prefix_in_zip leads out of the package or into another source; change it")
+            link.parent.mkdir(parents=True, exist_ok=True)
+            # Functions can share a package.
+            link.unlink(missing_ok=True)
+            link.symlink_to(target)
+        return joined
+
+    @staticmethod
+    def handler_files(function: Resource) -> list[str]:
+        language = function.arguments.get("runtime", "")[:6]
+        module = function.arguments.get("handler", "").rpartition(".")[0]
+        return [(module.replace(".", "/") if language == "python" else module) + suffix for suffix in SUFFIXES.get(language, ())]
+
+    def search(self, function: Resource, package: Path) -> Path | None:
+        """The folder with the handler's module. It replaces an existing zip file only if it has all the files of that."""
+        names = self.handler_files(function)
+        folders = {Path(str(file).removesuffix(name)) for name in names for file in self.project.files if str(file).endswith("/" + name)}
+        if folders and zipfile.is_zipfile(package):
+            with zipfile.ZipFile(package) as archive:
+                packed = [name for name in archive.namelist() if not re.search(r"__MACOSX|__pycache__|\.DS_Store", name)]
+            folders = {folder for folder in folders if all((folder / name).exists() for name in packed)}
+        wanted = words(f"{package.name} {package.parent.name} {function.address} {function['name']}")
+
+        def likeness(folder: Path) -> float:
+            own = words(" ".join(folder.parts[len(self.project.repository.parts):]))
+            return len(own & wanted) / (len(own) + 1) + (folder == package.with_suffix(""))
+
+        best = max(map(likeness, folders), default=0)
+        chosen = [folder for folder in folders if likeness(folder) == best]
+        rivals = {each.arguments.get("filename") or each.arguments.get("s3_key") for each in self.functions
+                  if self.handler_files(each) == names}
+        # A function must not get the code of another one whose handler has the same name.
+        is_certain = len(rivals) == 1 or (best > 0 and len(folders) >= len(rivals))
+        return chosen[0] if len(chosen) == 1 and (is_certain or chosen[0].name == package.stem) else None

@@ -1,0 +1,214 @@
+"""Turns the resources that Terraform has evaluated into a CloudFormation template."""
+import json
+import re
+from collections import defaultdict
+from typing import Any
+
+from hcl import ProjectError
+from properties import MAPPINGS, Resource, Values, converted, is_set, pascal, properties
+from sources import Sources
+
+PATH_DEPTH_MAX: int = 64
+# For the parts of a resource: the arguments that identify that resource.
+OWNER_ARGUMENTS: dict[str, tuple[str, ...]] = {
+    **dict.fromkeys(("aws_api_gateway_integration", "aws_api_gateway_integration_response", "aws_api_gateway_method_response"),
+                    ("resource_id", "http_method")),
+    "aws_api_gateway_method_settings": ("rest_api_id", "stage_name"), "aws_api_gateway_rest_api_policy": ("rest_api_id",),
+    "aws_iam_role_policy": ("role",), "aws_iam_role_policy_attachment": ("role",), "aws_iam_policy_attachment": (),
+    "aws_iam_policy": ("arn",), "aws_s3_bucket_notification": ("bucket",), "aws_s3_bucket_versioning": ("bucket",),
+    "aws_sqs_queue_redrive_policy": ("queue_url",), "aws_cloudwatch_event_target": ("rule",),
+    "aws_secretsmanager_secret_version": ("secret_id",), "aws_api_gateway_resource": ("id",)}
+
+
+def key_schema(index: Values) -> list[Values]:
+    keys = [{"AttributeName": index[f"{kind}_key"], "KeyType": kind.upper()} for kind in ("hash", "range") if index.get(f"{kind}_key")]
+    return keys or [converted("", key) for key in index["key_schema"]]
+
+
+def table(resource: Resource) -> Values:
+    def index(given: Values) -> Values:
+        projection = converted("", {name: given.get(name) for name in ("projection_type", "non_key_attributes")})
+        return {"IndexName": given["name"], "KeySchema": key_schema(given), "Projection": projection}
+
+    given = resource.arguments
+    return {
+        "KeySchema": key_schema(given),
+        "AttributeDefinitions": [{"AttributeName": each["name"], "AttributeType": each["type"]} for each in resource["attribute"]],
+        "GlobalSecondaryIndexes": [index(each) for each in given.get("global_secondary_index", [])],
+        "LocalSecondaryIndexes": [index(each | {"hash_key": resource["hash_key"]}) for each in given.get("local_secondary_index", [])],
+        "StreamSpecification": {"StreamViewType": resource["stream_view_type"]} if given.get("stream_enabled") in (True, "true") else None}
+
+
+def notifications(given: Values) -> Values:
+    result: Values = {"EventBridgeConfiguration": {"EventBridgeEnabled": True}} if given.get("eventbridge") else {}
+    for block, group, target in (("lambda_function", "Lambda", "Function"), ("queue", "Queue", "Queue"), ("topic", "Topic", "Topic")):
+        for each in given.get(block, []):
+            rules = [{"Name": end, "Value": each[f"filter_{end}"]} for end in ("prefix", "suffix") if each.get(f"filter_{end}")]
+            entry = {target: each[f"{block}_arn"]} | ({"Filter": {"S3Key": {"Rules": rules}}} if rules else {})
+            result.setdefault(f"{group}Configurations", []).extend(entry | {"Event": event} for event in each["events"])
+    return result
+
+
+def keyed(blocks: list[Values], key: str) -> Values:
+    return {block[key]: converted("", block | {key: None}) for block in blocks}
+
+
+def implied(resource: Resource) -> dict[str, tuple[str, Values]]:
+    """The types and properties of what the provider creates along with a resource, by a suffix for the logical id."""
+    given = resource.arguments
+    if resource.kind == "aws_sqs_queue" and "policy" in given:
+        return {"OwnPolicy": ("SQS::QueuePolicy", {"Queues": [resource["id"]], "PolicyDocument": json.loads(given["policy"])})}
+    if resource.kind == "aws_lambda_function_url" and given.get("authorization_type") == "NONE":
+        public = {"FunctionName": ":".join(filter(None, [resource["function_name"], given.get("qualifier")])), "Principal": "*"}
+        return {"Access": ("Lambda::Permission", public | {"Action": "lambda:InvokeFunctionUrl", "FunctionUrlAuthType": "NONE"}),
+                "Invocation": ("Lambda::Permission", public | {"Action": "lambda:InvokeFunction", "InvokedViaFunctionUrl": True})}
+    return {}
+
+
+class Template:
+    def __init__(self, resources: list[Resource], sources: Sources) -> None:
+        self.sources = sources
+        self.by_id: dict[str, Resource] = {}
+        self.by_owner: dict[tuple[str, ...], list[Resource]] = defaultdict(list)
+        # The addresses of the resources that the template includes.
+        self.used: set[str] = set()
+        for resource in sorted(resources, key=lambda each: (each.kind != "aws_lambda_function", each.address)):
+            if resource.kind in OWNER_ARGUMENTS:
+                self.by_owner[(resource.kind, *(str(resource[name]) for name in OWNER_ARGUMENTS[resource.kind]))].append(resource)
+            if resource.kind in MAPPINGS and MAPPINGS[resource.kind].type:
+                self.by_id[self.logical_id(resource)] = resource
+        # What replaces the text that stood in for an attribute.
+        self.links: Values = {}
+        for name, resource in self.by_id.items():
+            for attribute, target in MAPPINGS[resource.kind].links.items():
+                self.links[resource[attribute]] = {"Ref": name} if target == "Ref" else {"Fn::GetAtt": [name, target]}
+            if resource.kind == "aws_api_gateway_resource":
+                self.links[resource["path"][1:]] = self.path(resource["id"])
+        texts = [re.escape(text) for text in sorted(self.links, key=len, reverse=True)]
+        self.link_pattern = re.compile("(" + "|".join(text if text.startswith("tg") else text + r"(?![\w.-])" for text in texts) + ")")
+
+    def logical_id(self, resource: Resource) -> str:
+        """`aws_lambda_function.get_note` is GetNote, and `module.shop.aws_sqs_queue.this[0]` is ShopQueue."""
+        name = pascal(re.sub(rf"\bmodule\.|\b{resource.kind}\.(this\b)?|\[0]", " ", resource.address))
+        if resource.kind != "aws_lambda_function" or not name:
+            kind = MAPPINGS[resource.kind].type.split("::")[1]
+            name = name.removesuffix(kind) + kind
+        return next(unique for number in range(len(self.by_id) + 1) if (unique := f"{name}{number or ''}") not in self.by_id)
+
+    def parts(self, kind: str, *owner: str) -> list[Resource]:
+        found = self.by_owner[(kind, *owner)]
+        self.used.update(part.address for part in found)
+        return found
+
+    def merged(self, kind: str, *owner: str) -> Values:
+        return {name: value for part in self.parts(kind, *owner) for name, value in properties(part).items()}
+
+    def path(self, resource_id: str) -> str:
+        names: list[str] = []
+        while len(names) < PATH_DEPTH_MAX and (found := self.parts("aws_api_gateway_resource", resource_id)):
+            names.insert(0, str(found[0]["path_part"]))
+            resource_id = found[0]["parent_id"]
+        return "/".join(names)
+
+    def linked(self, value: Any) -> Any:
+        if isinstance(value, dict):
+            return {name: self.linked(item) for name, item in value.items()}
+        if isinstance(value, list):
+            return [self.linked(item) for item in value]
+        if not isinstance(value, str) or not value or not self.links:
+            return value
+        pieces: list[Any] = [self.links.get(piece, piece) for piece in self.link_pattern.split(value) if piece]
+        if all(isinstance(piece, str) for piece in pieces):
+            return "".join(pieces)
+        return pieces[0] if len(pieces) == 1 else {"Fn::Join": ["", pieces]}
+
+    def document(self) -> Values:
+        resources: Values = {}
+        for name, resource in self.by_id.items():
+            try:
+                own = (MAPPINGS[resource.kind].type, properties(resource) | self.special(resource))
+                for suffix, (kind, values) in {"": own, **implied(resource)}.items():
+                    present = {key: value for key, value in values.items() if is_set(value)}
+                    resources[name + suffix] = {"Type": "AWS::" + kind, "Properties": self.linked(present)}
+            except (LookupError, TypeError, AttributeError, ValueError) as error:
+                # No provider has checked the arguments against its schema.
+                raise ProjectError(f"{resource.place}: an argument of {resource.address} is missing or invalid ({error}); "
+                                   "check it with `terraform validate`") from None
+            self.used.add(resource.address)
+        return {"Resources": resources}
+
+    def special(self, resource: Resource) -> Values:
+        """The properties that have another structure than their arguments, or that come from other resources."""
+        given = resource.arguments
+        match resource.kind.removeprefix("aws_"):
+            case "lambda_function":
+                return {"Code": self.sources.code(resource)}
+            case "lambda_layer_version":
+                return {"Content": str(self.sources.layer(resource))}
+            case "lambda_permission" if "qualifier" in given:
+                return {"FunctionName": f"{resource['function_name']}:{given['qualifier']}"}
+            case "api_gateway_rest_api":
+                policy = [resource, *self.parts("aws_api_gateway_rest_api_policy", resource["id"])][-1].arguments.get("policy", "null")
+                return {"Policy": json.loads(policy.replace(resource["execution_arn"] + "/", "execute-api:/"))}
+            case "api_gateway_method":
+                return self.method(resource["resource_id"], resource["http_method"])
+            case "api_gateway_stage":
+                return {"MethodSettings": self.method_settings(resource)}
+            case "api_gateway_deployment" if "stage_name" in given:
+                return {"StageDescription": {"Variables": given.get("variables", {}), "MethodSettings": self.method_settings(resource)}}
+            case "api_gateway_usage_plan":
+                return {"ApiStages": [{"ApiId": each["api_id"], "Stage": each["stage"], "Throttle": keyed(each.get("throttle", []), "path")}
+                                      for each in given.get("api_stages", [])]}
+            case "apigatewayv2_stage":
+                return {"RouteSettings": keyed(given.get("route_settings", []), "route_key")}
+            case "apigatewayv2_integration":
+                return {"ResponseParameters": {
+                    each["status_code"]: {"ResponseParameters": [{"Destination": to, "Source": of} for to, of in each["mappings"].items()]}
+                    for each in given.get("response_parameters", [])}}
+            case "iam_role":
+                return self.policies(resource)
+            case "dynamodb_table":
+                return table(resource)
+            case "s3_bucket":
+                events = [notifications(part.arguments) for part in self.parts("aws_s3_bucket_notification", resource["id"])]
+                return self.merged("aws_s3_bucket_versioning", resource["id"]) | {"NotificationConfiguration": events and events[-1]}
+            case "sqs_queue":
+                return self.merged("aws_sqs_queue_redrive_policy", resource["id"])
+            case "sqs_queue_policy":
+                return {"Queues": [resource["queue_url"]]}
+            case "cloudwatch_event_rule":
+                targets = [{"Id": part["id"]} | properties(part) for part in self.parts("aws_cloudwatch_event_target", resource["name"])]
+                return {"Targets": targets, "State": "DISABLED" if given.get("is_enabled") in (False, "false") else given.get("state")}
+            case "ssm_parameter" if given.get("type") == "SecureString":
+                # CloudFormation cannot create this type. A function reads the same value from a plain parameter.
+                return {"Type": "String"}
+            case "secretsmanager_secret":
+                return self.merged("aws_secretsmanager_secret_version", resource["id"])
+            case "cognito_user_pool":
+                return {"Schema": [converted("", each) for each in given.get("schema", [])],
+                        "Policies": converted("", {"password_policy": given.get("password_policy")})}
+        return {}
+
+    def method(self, *key: str) -> Values:
+        responses = [properties(part) for part in self.parts("aws_api_gateway_integration_response", *key)]
+        integration = self.merged("aws_api_gateway_integration", *key)
+        return {"Integration": integration and integration | {"IntegrationResponses": responses},
+                "MethodResponses": [properties(part) for part in self.parts("aws_api_gateway_method_response", *key)]}
+
+    def method_settings(self, stage: Resource) -> list[Values]:
+        result = []
+        for part in self.parts("aws_api_gateway_method_settings", stage["rest_api_id"], stage["stage_name"]):
+            path, _, method = self.linked(part["method_path"]).rpartition("/")
+            # The provider's -1 turns a limit off.
+            settings = {name: value for name, value in properties(part).get("Settings", {}).items() if value != -1}
+            result.append(settings | {"ResourcePath": "/" + path.lstrip("/"), "HttpMethod": method})
+        return result
+
+    def policies(self, role: Resource) -> Values:
+        attachments = self.parts("aws_iam_role_policy_attachment", role["name"]) + [
+            each for each in self.parts("aws_iam_policy_attachment") if role["name"] in each.arguments.get("roles", [])]
+        arns = role.arguments.get("managed_policy_arns", []) + [each["policy_arn"] for each in attachments]
+        own = self.parts("aws_iam_role_policy", role["name"]) + [policy for arn in arns for policy in self.parts("aws_iam_policy", arn)]
+        documents = [each.attributes for each in own] + [each for each in role.arguments.get("inline_policy", []) if each.get("policy")]
+        policies = [{"PolicyName": each.get("name", "inline"), "PolicyDocument": json.loads(each["policy"])} for each in documents]
+        return {"ManagedPolicyArns": [arn for arn in arns if not self.parts("aws_iam_policy", arn)], "Policies": policies}

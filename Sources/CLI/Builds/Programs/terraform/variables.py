@@ -1,0 +1,68 @@
+"""Finds the values of the root module's variables, and makes up those that have none."""
+import hashlib
+import json
+import os
+import re
+from pathlib import Path
+
+from hcl import Block, Expression, Parser, ProjectError, quote
+from project import Project, shown
+
+SECRET: re.Pattern[str] = re.compile(r"secret|passw|token|key$")
+DEVELOPMENT_FILES: tuple[str, ...] = (
+    "local.tfvars", "dev*.tfvars", "*/dev*.tfvars", "dev/*.tfvars", "*/dev/*.tfvars", "*.tfvars.example", "*.tfvars.sample",
+    "*example.tfvars", "*sample.tfvars", "var*.tfvars")
+
+
+def assignments(project: Project, file: Path) -> dict[str, Expression]:
+    return Parser(project.read(file), shown(file)).parse().attributes
+
+
+def placeholder(project: Project, variable: Block) -> tuple[str, str]:
+    """An expression, and what to call it in the warning."""
+    name = variable.labels[0].lower()
+    kind = variable.attributes["type"].text.split("(")[0].strip('" ') if "type" in variable.attributes else "string"
+    if kind in ("object", "tuple"):
+        raise ProjectError(f"{variable.place}: the variable {variable.labels[0]} has no value; set it in terraform.tfvars")
+    if plain := {"number": "128" if "memory" in name else "30", "bool": "false", "list": "[]", "set": "[]", "map": "{}"}.get(kind):
+        return plain, plain
+    if SECRET.search(name) or "sensitive" in variable.attributes:
+        return quote(hashlib.sha256((project.seed + name).encode()).hexdigest()[:32]), "random"
+    for rule in variable.children("validation"):
+        if allowed := re.match(r'contains\(\s*\[\s*("[\w.-]*")', rule.required("condition").text):
+            return allowed[1], allowed[1]
+    usual = {"region": project.setting("region") or "us-east-1", "account": project.account, "url|origin": "http://localhost",
+             "email": "dev@example.com", "domain": "example.com", "stage|env": "dev"}
+    text = quote(next((value for sign, value in usual.items() if re.search(sign, name)), name.replace("_", "-")))
+    return text, text
+
+
+def supply(project: Project, root: Block) -> list[str]:
+    """Gives a default to each variable without a value. Returns Terraform's options for the others, in its order of precedence."""
+    patterns = (["terraform.tfvars"], ["terraform.tfvars.json"], ["*.auto.tfvars", "*.auto.tfvars.json"])
+    files = [file for group in patterns for file in sorted(file for pattern in group for file in project.folder.glob(pattern))]
+    files += [Path(name).absolute() for name in (project.setting("var-file") or "").split(",") if name]
+    options = [f"-var-file={file}" for file in files]
+    given: set[str] = set()
+    for file in files:
+        try:
+            given.update(json.loads(project.read(file)) if file.suffix == ".json" else assignments(project, file))
+        except (ValueError, TypeError, RecursionError) as error:
+            raise ProjectError(f"{shown(file)} is not a JSON object: {error}") from None
+    spare_file = next((file for pattern in DEVELOPMENT_FILES for file in sorted(project.folder.glob(pattern))), None)
+    try:
+        spare = assignments(project, spare_file) if spare_file else {}
+    except ProjectError:
+        # A sample is often incomplete on purpose.
+        spare = {}
+    for variable in root.children("variable"):
+        name = variable.labels[0]
+        project.inputs.add(f"env:TF_VAR_{name}")
+        if (value := project.setting(f"var.{name}")) is not None:
+            options.append(f"-var={name}={value}")
+        elif name not in given and f"TF_VAR_{name}" not in os.environ and "default" not in variable.attributes:
+            text, origin = (spare[name].text, f"taken from {spare[name].place}") if name in spare else placeholder(project, variable)
+            variable.attributes["default"] = Expression(text, "", variable.place)
+            variable.blocks = []
+            project.notices.append(f"warning: the variable {name} has no value, so it is {origin}; set it with --parameter {name}=VALUE")
+    return options
