@@ -126,7 +126,7 @@ public final class GatewayApplication: Application, @unchecked Sendable {
     }
     let destination = router._withUnsafeGuaranteedRef { router -> Router.Destination in
       let site = router.site(of: request.exchange)
-      guard router.admits(request, at: site) else { return .forbidden }
+      if let reason = router.refusal(of: request, at: site) { return .forbidden(reason: reason) }
       return router.destination(at: site, path: request.path, head: request.wholeHead) { request.worker.draw() }
     }
     switch destination {
@@ -134,8 +134,8 @@ public final class GatewayApplication: Application, @unchecked Sendable {
     case .noStage(let api):
       record(unrouted: request, "the path does not begin with a stage of the API")
       return refuseWithoutStage(request, api: api)
-    case .forbidden:
-      record(unrouted: request, "the domain requires a client certificate")
+    case .forbidden(let reason):
+      record(unrouted: request, reason)
       return SiteAccess.refuse(request)
     case .none:
       record(unrouted: request, "no API is served at this host and path")

@@ -23,8 +23,8 @@ public final class AccessServices: @unchecked Sendable {
 
   public let identities: IdentityStore
   let trustStores: [String: TLSTrustStore]
-  /// The name of the trust store of each custom domain that has one.
-  let domainTrustStores: [String: String]
+  /// Only of the domains and APIs that have some.
+  let hosts: [HostRestrictions.Owner: HostRestrictions]
   let hasPrivateListener: Bool
   private let listeners: [PrivateEndpoint?]
   private let workers: UnsafeMutableBufferPointer<WorkerState?> = .allocate(capacity: AccessServices.workersMax)
@@ -32,17 +32,17 @@ public final class AccessServices: @unchecked Sendable {
   /// - Parameter listeners: in the snapshot's order; nil for a public one.
   public init(
     identities: IdentityStore = IdentityStore(), trustStores: [String: TLSTrustStore] = [:], listeners: [PrivateEndpoint?] = [],
-    domainTrustStores: [String: String] = [:]
+    hosts: [HostRestrictions.Owner: HostRestrictions] = [:]
   ) {
     (self.identities, self.trustStores, self.listeners) = (identities, trustStores, listeners)
-    self.domainTrustStores = domainTrustStores
+    self.hosts = hosts
     hasPrivateListener = listeners.contains { $0 != nil }
     workers.initialize(repeating: nil)
   }
 
   deinit { workers.deinitialize().deallocate() }
 
-  /// Whether routes that were compiled with one of the two can go on with it. Routes do not read `domainTrustStores`.
+  /// Whether routes that were compiled with one of the two can go on with it. Routes do not read `hosts`.
   func checksAlike(_ other: AccessServices) -> Bool {
     identities === other.identities && listeners == other.listeners
       && trustStores.mapValues(ObjectIdentifier.init) == other.trustStores.mapValues(ObjectIdentifier.init)

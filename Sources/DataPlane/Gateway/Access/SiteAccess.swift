@@ -1,23 +1,26 @@
-// What applies between a request's host and its stage: `x-apigw-api-id` for private APIs, and mutual TLS for custom domains.
+// What applies between a request's host and its stage: `x-apigw-api-id` for private APIs, and the restrictions of hosts.
 import Proxy
 
 /// Sites are numbered as in `DeployedSites`: the APIs, then the domains.
 struct SiteAccess {
   private let services: AccessServices
   private let privateAPIs: [String: Int]
-  /// The name of each site's trust store.
-  private let trustStores: [String?]
+  /// By site, after those of the APIs with plain routes. Empty if none has any.
+  private var restrictions: [HostRestrictions?] = []
 
   /// Nil if there is nothing to do.
-  init?(_ sites: DeployedSites, _ services: AccessServices) {
+  init?(_ sites: DeployedSites, plain: [HTTPAPI], _ services: AccessServices) {
     self.services = services
     let ids: [(String, Int)] = sites.apis.enumerated().compactMap { index, api in
       // The header stands for the API's own host, which `disableExecuteApiEndpoint` closes.
       api.stages[0].plan.restrictions.exposure == .everywhere || !api.closedHosts.isEmpty ? nil : (api.stages[0].plan.identity.apiID, index)
     }
     privateAPIs = Dictionary(ids) { first, _ in first }
-    trustStores = sites.apis.map { _ in nil } + sites.domains.map { services.domainTrustStores[$0.name] }
-    if privateAPIs.isEmpty && trustStores.allSatisfy({ $0 == nil }) { return nil }
+    if privateAPIs.isEmpty && services.hosts.isEmpty { return nil }
+    if services.hosts.isEmpty { return }
+    restrictions = plain.map { services.hosts[.plainAPI(name: $0.name)] }
+    restrictions += sites.apis.map { services.hosts[.deployedAPI(id: $0.stages[0].plan.identity.apiID)] }
+    restrictions += sites.domains.map { services.hosts[.domain($0.name)] }
   }
 
   /// The private API that a request names in its header. Other APIs cannot be reached that way, because it would bypass their hosts.
@@ -40,8 +43,8 @@ struct SiteAccess {
     return .held
   }
 
-  func admits(_ request: RequestView, at site: Int) -> Bool {
-    guard trustStores.indices.contains(site), let name = trustStores[site] else { return true }
-    return services.hasTrustedCertificate(request, store: name)
+  /// - Parameter site: as `Router` numbers it.
+  func refusal(of request: RequestView, at site: Int) -> StaticString? {
+    restrictions.indices.contains(site) ? restrictions[site]?.refusal(of: request, services) : nil
   }
 }

@@ -10,8 +10,8 @@ final class Router: @unchecked Sendable {
     case routes(RouteSet, PathPrefix)
     /// A deployed API that has no stage for the path.
     case noStage(api: Int)
-    /// A domain that requires a client certificate which the request lacks.
-    case forbidden
+    /// The restrictions of the host refuse the request.
+    case forbidden(reason: StaticString)
     case none
   }
 
@@ -29,7 +29,7 @@ final class Router: @unchecked Sendable {
 
   /// - Parameter apis: the routes of the plain APIs, then those of the deployed ones.
   convenience init(_ set: HTTPAPISet, _ sites: DeployedSites, apis: [APIRoutes], access services: AccessServices) {
-    self.init(set, sites, apis: apis, access: SiteAccess(sites, services))
+    self.init(set, sites, apis: apis, access: SiteAccess(sites, plain: set.apis, services))
   }
 
   /// Keeps the hosts, the domains and the access checks of the previous router.
@@ -68,9 +68,9 @@ final class Router: @unchecked Sendable {
     sites.site(ofListener: exchange.listener) == nil ? access?.namedAPI(in: exchange.wholeHead) : nil
   }
 
-  /// False if the site is a domain whose client certificate the request lacks.
+  /// Why the restrictions of the site refuse the request, if they do.
   @inline(__always)
-  func admits(_ request: RequestView, at site: Int) -> Bool { access?.admits(request, at: site - plainCount) ?? true }
+  func refusal(of request: RequestView, at site: Int) -> StaticString? { access?.refusal(of: request, at: site) }
 
   /// The site of a deployed API, by the hash of its identifier.
   func site(ofAPI hash: UInt64) -> Int? {

@@ -19,7 +19,7 @@ struct StageSettings {
   static func properties(of resource: Resource) -> Node {
     resource.select(
       "StageName", "Variables", "StageVariables", "MethodSettings", "DefaultRouteSettings", "RouteSettings", "CacheClusterEnabled",
-      "AccessLogSetting", "AccessLogSettings", "CanarySetting")
+      "AccessLogSetting", "AccessLogSettings", "CanarySetting", "ClientCertificateId")
   }
 
   func stages() -> [StageProperties] {
@@ -40,6 +40,10 @@ struct StageSettings {
     }
     var result: StageProperties = StageProperties(name: stage.name)
     result.variables = variables(given["Variables"].or(given["StageVariables"]))
+    result.clientCertificateID = given["ClientCertificateId"].knownText
+    if let unresolved = given["ClientCertificateId"].unresolved.first {
+      draft.resource.warn("stage \(stage.name) presents no client certificate: \(expansion.explanation(of: unresolved))")
+    }
     let canary: Node = given["CanarySetting"]
     if let percent = number(canary["PercentTraffic"]), percent > 0 {
       result.canary = StageProperties.Canary(percent: JSONValue(percent), variables: variables(canary["StageVariableOverrides"]))

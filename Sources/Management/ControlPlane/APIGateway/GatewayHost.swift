@@ -13,6 +13,8 @@ public protocol GatewayHost: Sendable {
   /// Whether a value has a secret of the node's configuration or environment in it.
   func isSecret(value: String) -> Bool
   func hasTrustStore(_ name: String) -> Bool
+  /// Both as PEM.
+  func generateClientCertificate(id: String, seconds: Int) throws -> (certificate: String, key: String)
   /// Why a text is not a resource policy; nil if it is one.
   func fault(inPolicy text: String) -> String?
   /// Why the settings of a stage are invalid. Empty if they are valid.
@@ -110,4 +112,5 @@ public struct TestInvocation: Sendable {
   public let request: Message
   /// Set by `TestInvokeAuthorizer`. The method's integration names its function, and the outcome's status is 0, 401 or 500.
   public var authorizer: APIDefinition.Authorizer?
+  public var clientCertificate: PEMCertificate?
 }

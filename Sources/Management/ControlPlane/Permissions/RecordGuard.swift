@@ -56,6 +56,7 @@ public final class RecordGuard: Sendable {
     if let name = rest(StoredParameter.prefix) { return .named(name) }
     if let id = name(after: apiPrefixes) { return .api(id: id) }
     if name(after: [RecordKey.keys, RecordKey.plans, "gateway/vpclink"]) != nil { return .member("name") }
+    if rest(RecordKey.clientCertificates) != nil { return .member("_scope") }
     if rest(TriggerRecord.prefix) != nil { return .member("function") }
     if rest(S3Service.uploadPrefix) != nil { return .member("object") }
     if let name = rest(RecordKey.domains) { return .domain(name) }

@@ -15,6 +15,7 @@ enum RecordMask {
   /// - Parameter key: the record's key.
   static func masked(_ record: JSONValue, key: String) -> JSONValue {
     if key.hasPrefix(FirewallRecord.prefix) { return FirewallRecord.masked(record) }
+    if key.hasPrefix(RecordKey.clientCertificates) { return record.omitting(["_key"]) }
     if key.hasPrefix(RecordKey.keys) { return record.merging(["value": .string(text)]) }
     if key.hasPrefix(TriggerRecord.prefix), let schedule = record["schedule"], schedule["input"] != nil {
       return record.merging(["schedule": schedule.merging(["input": .string(text)])])

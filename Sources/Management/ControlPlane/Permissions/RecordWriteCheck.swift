@@ -6,9 +6,6 @@ import Runtime
 /// Only what a change adds needs a grant. So a key can always disable, detach and delete what is in its scope, and a record of release
 /// 0.2.0 keeps its access until it is deployed again.
 struct RecordWriteCheck {
-  /// The member of a domain's record that has the author of each mapping, by the mapping's id.
-  static let mappingAuthors: String = "_mapping_deployers"
-
   let recordGuard: RecordGuard
   let transaction: RecordTransaction
 
@@ -95,25 +92,47 @@ struct RecordWriteCheck {
     return true
   }
 
-  /// Several teams can share a domain, so each mapping has its own author. `new` is null for a deletion.
-  private func domain(_ name: String, from old: JSONValue, to new: inout JSONValue) throws -> Bool {
-    let (before, after): (JSONValue, JSONValue) = (old[at: "_mappings"], new[at: "_mappings"])
-    // A change to mutual TLS changes who can call every API of the domain.
-    let hasNewTrust: Bool = ServedDomain(record: old).trustStore != ServedDomain(record: new).trustStore
-    for mapping in before.members where after[mapping.name] != mapping.value { try requireScope(ofAPI: mapping.value.string("apiId")) }
-    if new.isNull { return false }
-    var (authors, isAuthor): (JSONValue, Bool) = (.null, old.isNull)
-    for mapping in after.members {
-      let isNew: Bool = hasNewTrust || before[mapping.name] != mapping.value
-      if isNew { try requireAPI(mapping.value.string("apiId"), to: "map") }
-      authors[at: mapping.name] = isNew ? deployer.stamp : old[at: RecordWriteCheck.mappingAuthors][at: mapping.name]
+  /// `json` is null for a deletion.
+  private func domain(_ name: String, from stored: JSONValue, to json: inout JSONValue) throws -> Bool {
+    let old = DomainRecord(json: stored)
+    var new = DomainRecord(json: json)
+    for mapping in old.mappings where new.mappings[mapping.name] != mapping.value { try requireScope(ofAPI: mapping.value.apiID) }
+    for rule in old.rules where new.rules[rule.name] != rule.value {
+      for api in rule.value.definitions.map(\.target.api) { try requireScope(ofAPI: api) }
+    }
+    if json.isNull { return false }
+    // They decide who can call every API of the domain.
+    let hasNewSettings: Bool = old.settings != new.settings
+    var isAuthor: Bool = hasNewSettings
+    new.mappingAuthors = [:]
+    for mapping in new.mappings {
+      let isNew: Bool = hasNewSettings || old.mappings[mapping.name] != mapping.value
+      if isNew { try requireAPI(mapping.value.apiID, to: "map") }
+      new.mappingAuthors[mapping.name] = isNew ? deployer.stamp : old.mappingAuthors[mapping.name]
       isAuthor = isAuthor || isNew
     }
-    new[at: RecordWriteCheck.mappingAuthors] = authors
+    new.ruleAuthors = [:]
+    let present: DomainDefinition? = deployer.isScoped ? ServedDomain(record: stored).definition : nil
+    for rule in new.rules {
+      let isNew: Bool = hasNewSettings || old.rules[rule.name] != rule.value
+      for definition in isNew ? rule.value.definitions : [] { try check(definition, in: present) }
+      new.ruleAuthors[rule.name] = isNew ? deployer.stamp : old.ruleAuthors[rule.name]
+      isAuthor = isAuthor || isNew
+    }
     if isAuthor, let use = reserved.missingGrant(forHost: name, of: deployer) {
       throw deployer.refusal(to: "take the host \(name), which overlaps a host of the configuration or of an API", needs: [use])
     }
+    json = new.json
     return isAuthor
+  }
+
+  /// A rule takes requests from the mappings and the later rules at or below its base path, so their APIs must be in the scope too.
+  private func check(_ rule: DomainDefinition.Rule, in domain: DomainDefinition?) throws {
+    func covers(_ path: String) -> Bool { rule.basePath.isEmpty || (path + "/").hasPrefix(rule.basePath + "/") }
+    try requireAPI(rule.target.api, to: "route to")
+    guard let domain else { return }
+    for mapping in domain.mappings where covers(mapping.path) { try requireScope(ofAPI: mapping.target.api) }
+    for other in domain.rules where other.priority > rule.priority && covers(other.basePath) { try requireScope(ofAPI: other.target.api) }
   }
 
   private func plan(from old: JSONValue, to new: JSONValue) throws -> Bool {

@@ -27,7 +27,10 @@ final class RecordIndex: Sendable {
 
   static func all() -> [RecordIndex] {
     let age: @Sendable (JSONValue) -> String = { GatewayListing.key(of: $0, in: .oldestFirst) }
-    let plain: [String] = [RecordKey.plans, RecordKey.domains, RecordKey.vpcLink("", isV2: false), RecordKey.vpcLink("", isV2: true)]
+    let plain: [String] = [
+      RecordKey.plans, RecordKey.domains, RecordKey.clientCertificates, RecordKey.vpcLink("", isV2: false),
+      RecordKey.vpcLink("", isV2: true),
+    ]
     let others: [RecordIndex] = [
       RecordIndex(RecordKey.keys, members: ["name", "customerId", "_plans"], by: age),
       RecordIndex(RecordKey.apis, members: ["protocolType"], by: age),

@@ -17,7 +17,7 @@ struct AccountProvisioner {
       operation.current = plan[link.logicalID]
       try add(key: keyIDs[link.key] ?? link.key, isOwn: keyIDs[link.key] != nil, toPlan: planIDs[link.plan] ?? link.plan)
     }
-    for domain in plan.definition.domains { try self.domain(domain, plan) }
+    for domain in plan.definition.domains { try DomainProvisioner(operation: operation, plan: plan, domain: domain).apply() }
   }
 
   /// Returns the stored resource, and creates it first if the stack has none that `fits`.
@@ -87,51 +87,5 @@ struct AccountProvisioner {
       try operation.journal.create(membership) { try client.gateway("POST", members, ["keyId": .string(key), "keyType": "API_KEY"]) }
     }
     try operation.own(membership)
-  }
-
-  /// A domain that exists already is shared, and only the mappings belong to the stack. A stack that declares mutual TLS for a domain
-  /// which another stack has created becomes its second owner, so that the domain outlives that stack.
-  private func domain(_ domain: DomainDefinition, _ plan: StackPlan) throws {
-    operation.current = plan.definition.outline.domainOwners[domain.name].flatMap { plan[$0] }
-    let path: String = "/v2/domainnames/\(StackClient.segment(domain.name))"
-    let (stored, resource): (JSONValue?, OwnedResource) = (try client.find(path), OwnedResource(.gateway, path))
-    var isOwn: Bool = stored == nil || operation.stack.owned.contains(resource)
-    var settings: JSONValue = ["domainName": .string(domain.name)]
-    settings[at: "mutualTlsAuthentication"][text: "truststoreUri"] = domain.trustStore
-    if stored == nil { try operation.journal.create(resource) { try client.gateway("POST", "/v2/domainnames", settings) } }
-    if let stored, let wanted = domain.trustStore {
-      let owners: Int = try resource.ownerCount(client)
-      guard isOwn || owners == 0 || stored[at: "mutualTlsAuthentication"][text: "truststoreUri"] ?? wanted == wanted else {
-        throw ControlError.conflict("Another stack declares the domain \(domain.name) with another trust store.")
-      }
-      try client.gateway("PATCH", path, settings)
-      isOwn = isOwn || owners > 0
-    }
-    if isOwn, domain.trustStore == nil, stored?[at: "mutualTlsAuthentication"][text: "truststoreUri"] != nil {
-      operation.warn("the domain \(domain.name) keeps its mutual TLS, which only UpdateDomainName can remove")
-    }
-    if isOwn { try operation.own(resource) }
-    let present: [JSONValue] = try client.gateway("GET", path + "/apimappings?maxResults=500")[at: "items"].elements
-    for mapping in domain.mappings {
-      operation.current = plan.definition.outline.domainOwners[domain.name + "/" + mapping.path].flatMap { plan[$0] }
-      let (key, target): (String, StageReference) = (mapping.path, mapping.target)
-      let body: JSONValue = ["apiId": .string(target.api), "stage": .string(target.stage ?? ""), "apiMappingKey": .string(key)]
-      let owned: (JSONValue) -> OwnedResource = { OwnedResource(.gateway, "\(path)/apimappings/\($0[text: "apiMappingId"] ?? "")") }
-      guard let old = present.first(where: { $0[text: "apiMappingKey"] ?? "" == key && operation.stack.owned.contains(owned($0)) }) else {
-        var created: JSONValue = .null
-        try operation.journal.create(under: RecordKey.domains) {
-          created = try client.gateway("POST", path + "/apimappings", body)
-        } note: { stack, record in
-          // A new mapping is appended.
-          if let added = record[at: "_mappings"].members.last { stack.add(OwnedResource(.gateway, "\(path)/apimappings/\(added.name)")) }
-        }
-        try operation.own(owned(created))
-        continue
-      }
-      try operation.journal.change(undo: UndoStep(.patch, owned(old).name, old: old.picking(["apiId", "stage"]))) {
-        try client.gateway("PATCH", owned(old).name, body)
-      }
-      try operation.own(owned(old))
-    }
   }
 }

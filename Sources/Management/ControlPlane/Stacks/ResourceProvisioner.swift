@@ -35,7 +35,7 @@ struct StackContext {
   static let provisioners: [any ResourceProvisioner.Type] = [
     VersionProvisioner.self, RolloutProvisioner.self, FunctionURLProvisioner.self,
     LogGroupProvisioner.self, FirewallProvisioner.self, TriggerProvisioner.self,
-    ArtifactProvisioner.self, ParameterProvisioner.self, LogRetentionProvisioner.self,
+    ArtifactProvisioner.self, ParameterProvisioner.self, LogRetentionProvisioner.self, ClientCertificateProvisioner.self,
   ]
 
   let stack: StackRecord

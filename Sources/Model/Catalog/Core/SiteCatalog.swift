@@ -15,7 +15,7 @@ public struct CatalogAPI: Equatable, Sendable {
 /// Conflicts are decided as follows.
 /// - A domain that the file and stacks declare is served once, with all their mappings and rules and the first trust store.
 /// - A domain of the AWS API is served only at a host that no API and no other domain has.
-/// - Mutual TLS from any origin applies to a domain, except that the AWS API cannot set it on a domain of the configuration file.
+/// - Restrictions such as mutual TLS apply from any origin, except that the AWS API cannot set them on a domain of the configuration file.
 public struct SiteCatalog: Sendable {
   public private(set) var apis: CatalogTable<CatalogAPI> = CatalogTable()
   /// By host. A domain has the origin that declared it first.
@@ -75,7 +75,8 @@ public struct SiteCatalog: Sendable {
     }
     first.value.mappings += domain.mappings
     first.value.rules += domain.rules
-    first.value.trustStore = first.value.trustStore ?? domain.trustStore
+    first.value.routingMode = first.value.routingMode ?? domain.routingMode
+    first.value.inheritRestrictions(of: domain)
     domains.set(first.value, id: host, from: first.origin)
   }
 
@@ -83,14 +84,13 @@ public struct SiteCatalog: Sendable {
     unservedDomains.set(domain, id: Grant.normalized(domain.name), from: origin)
   }
 
-  /// Gives mutual TLS to the domains that have none, where a stack or the AWS API declares it without mapping anything.
-  /// - Parameters:
-  ///   - stacks: trust stores by host.
-  ///   - aws: the same.
-  public mutating func inheritTrustStores(stacks: [String: String], aws: [String: String]) {
-    for domain in orderedDomains where domain.value.trustStore == nil {
-      guard let store = stacks[domain.value.name] ?? (domain.origin == .file ? nil : aws[domain.value.name]) else { continue }
-      add(DomainDefinition(name: domain.id, trustStore: store), from: domain.origin)
+  /// Gives domains the restrictions that a stack or the AWS API declares without mapping anything. Both are by host.
+  public mutating func inheritRestrictions(stacks: [String: DomainDefinition], aws: [String: DomainDefinition]) {
+    for host in Set(stacks.keys).union(aws.keys) {
+      guard var domain = domains[host] else { continue }
+      if let declared = stacks[host] { domain.value.inheritRestrictions(of: declared) }
+      if let stored = aws[host], domain.origin != .file { domain.value.inheritRestrictions(of: stored) }
+      domains.set(domain.value, id: host, from: domain.origin)
     }
   }
 }

@@ -40,11 +40,8 @@ extension CompiledConfiguration {
 extension CompiledConfiguration {
   func accessServices(identities: IdentityStore) -> AccessServices {
     let local: PrivateEndpoint? = node.isTolerant ? PrivateEndpoint(id: nil, vpc: nil) : nil
-    let domains: [(String, String)] = deployments.catalog.orderedDomains.map(\.value).compactMap { domain in
-      domain.trustStore.map { (domain.name, $0) }
-    }
     return AccessServices(
       identities: identities, trustStores: node.trustStores, listeners: configuration.listeners.map { $0.endpoint ?? local },
-      domainTrustStores: Dictionary(domains) { first, _ in first })
+      hosts: deployments.restrictedHosts.all)
   }
 }

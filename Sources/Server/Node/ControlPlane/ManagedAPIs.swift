@@ -31,6 +31,10 @@ final class ManagedStage: Sendable {
 
 struct ManagedAccount: Sendable {
   var domains: [ServedDomain] = []
+  /// By id.
+  var clientCertificates: [String: PEMCertificate] = [:]
+  /// By the id of each API that restricts TLS. A change applies without a deployment.
+  var security: [String: EndpointSecurity] = [:]
   /// By the key of the record.
   var firewall: [String: WAFResource] = [:]
   /// For warnings about APIs that no plan covers. Serving takes plans from the catalog.
@@ -77,13 +81,16 @@ final class ManagedAPIs: Sendable {
   init(store: RecordStore, log: NodeLog) {
     self.store = store
     self.log = log
-    _ = load([RecordKey.stages, RecordKey.domains, FunctionRecord.prefix, FirewallRecord.prefix].flatMap(store.keys))
+    _ = load(
+      [RecordKey.stages, RecordKey.apis, RecordKey.domains, RecordKey.clientCertificates, FunctionRecord.prefix, FirewallRecord.prefix]
+        .flatMap(store.keys))
   }
 
   /// Has the main thread serve every change, and makes acknowledgements wait for that.
   func follow(_ server: ServerState) {
     let prefixes: [String] = [
-      RecordKey.stages, RecordKey.apis, RecordKey.documents, RecordKey.domains, FunctionRecord.prefix, FirewallRecord.prefix,
+      RecordKey.stages, RecordKey.apis, RecordKey.documents, RecordKey.domains, RecordKey.clientCertificates, FunctionRecord.prefix,
+      FirewallRecord.prefix,
     ]
     store.observe(prefixes: prefixes) { [self] keys, done in
       guard load(keys) else { return done() }
@@ -170,13 +177,28 @@ final class ManagedAPIs: Sendable {
       for key in keys where key.hasPrefix(FunctionRecord.prefix) { stages.formUnion(loadFunctionURLs(key, into: &state)) }
       let domains: [String] = keys.filter { $0.hasPrefix(RecordKey.domains) }
       let firewall: [String] = keys.filter { $0.hasPrefix(FirewallRecord.prefix) }
-      guard !domains.isEmpty || !firewall.isEmpty else { return !stages.isEmpty }
+      let hasNewTLS: Bool = loadTLS(keys, into: &state.account)
+      guard !domains.isEmpty || !firewall.isEmpty || hasNewTLS else { return !stages.isEmpty }
       for key in firewall { loadFirewall(key, into: &state) }
       for key in domains { loadDomain(key, into: &state) }
       state.account.domains = state.domains.values.sorted { $0.name < $1.name }
       state.account.version += 1
       return true
     }
+  }
+
+  /// An API whose record cannot be read keeps its restrictions.
+  /// - Returns: whether a client certificate or the security of an API has changed.
+  private func loadTLS(_ keys: [String], into account: inout ManagedAccount) -> Bool {
+    let before: ManagedAccount = account
+    for key in keys where key.hasPrefix(RecordKey.clientCertificates) {
+      let id: String = String(key.dropFirst(RecordKey.clientCertificates.count))
+      account.clientCertificates[id] = (try? store.read(key)).map(PEMCertificate.init(clientCertificate:))
+    }
+    for key in keys where key.hasPrefix(RecordKey.apis) {
+      try? account.security[String(key.dropFirst(RecordKey.apis.count))] = store.bytes(key).flatMap(EndpointSecurity.init(ofAPIRecord:))
+    }
+    return account.security != before.security || account.clientCertificates != before.clientCertificates
   }
 
   private func loadStage(_ key: String, into state: inout State) {

@@ -91,8 +91,11 @@ struct ManagedReview: Sendable {
         continue
       }
       guard admits("the domain \(name)", by: domain.author, { reserved.missingGrant(forHost: name, of: $0) }) else { continue }
-      domain.mappings = domain.mappings.filter { mapping in
-        admits("the mapping \(name)/\(mapping.path)", by: mapping.author) { reserved.missingGrant(forAPI: mapping.apiID, of: $0) }
+      domain.mappings = domain.mappings.filter { mapping, author in
+        admits("the mapping \(name)/\(mapping.path)", by: author) { reserved.missingGrant(forAPI: mapping.target.api, of: $0) }
+      }
+      domain.rules = domain.rules.filter { rule, author in
+        admits("the routing rule \(rule.priority) of \(name)", by: author) { reserved.missingGrant(forAPI: rule.target.api, of: $0) }
       }
       result.domains.append(domain)
     }

@@ -1,4 +1,5 @@
 // Gives the API Gateway service what it needs of this node: its parsers, the APIs of its configuration, quotas and backends.
+import ACME
 import APIKeys
 import APIModel
 import Admin
@@ -102,6 +103,12 @@ final class NodeGatewayHost: GatewayHost {
   }
 
   func hasTrustStore(_ name: String) -> Bool { configuration.withLock { $0 }?.access.trustStores[name] != nil }
+
+  func generateClientCertificate(id: String, seconds: Int) throws -> (certificate: String, key: String) {
+    let pem: String = try X509Documents.clientCertificate(id: id, seconds: seconds)
+    let end: String.Index = pem.firstRange(of: "-----END CERTIFICATE-----\n")?.upperBound ?? pem.startIndex
+    return (String(pem[..<end]), String(pem[end...]))
+  }
 
   func fault(inPolicy text: String) -> String? {
     do throws(PolicyError) {

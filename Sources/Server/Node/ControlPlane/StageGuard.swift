@@ -41,7 +41,7 @@ struct StageGuard: Hashable, Sendable {
   init(_ configuration: Configuration, apis: some Sequence<DeployedAPI>) {
     account = configuration.executeAPI.account
     var upstreams: Set<String> = []
-    for case .pool(let name) in apis.flatMap(\.backends) { upstreams.insert(name) }
+    upstreams.formUnion(apis.flatMap(\.backends).compactMap(\.poolName))
     for route in configuration.apis.flatMap(\.routes) {
       if case .upstream(let name) = route.target { upstreams.insert(name) }
       if case .split(let targets) = route.target { upstreams.formUnion(targets.map(\.upstream)) }
@@ -84,7 +84,8 @@ struct StageGuard: Hashable, Sendable {
   func use(of backend: Backend) -> GrantUse? {
     switch backend {
     case .pool(let name): upstreams.contains(name) || deployer?.isInScope(name) == false ? GrantUse(.upstreams, name) : nil
-    case .server(let server): use(of: HostPort(host: server.host, port: server.port))
+    case .server(let server):
+      if let pool = server.pool { use(of: .pool(pool)) } else { use(of: HostPort(host: server.host, port: server.port)) }
     }
   }
 
@@ -130,4 +131,13 @@ struct StageGuard: Hashable, Sendable {
 extension FunctionReference {
   /// The default account is a placeholder that no function at AWS has.
   var isAtAWS: Bool { region != nil && account?.contains { $0 != "0" } == true }
+}
+
+extension Backend {
+  fileprivate var poolName: String? {
+    switch self {
+    case .pool(let name): name
+    case .server(let server): server.pool
+    }
+  }
 }

@@ -54,7 +54,8 @@ final class TestInvoker: Sendable {
     case .send(let sent):
       let start: MonotonicTime = SystemTime().monotonic()
       do throws(BackendFailure) {
-        let response: StageAnswer = try call(sent, invocation, stageGuard, configuration, server, &outcome)
+        let response: StageAnswer = try call(
+          sent, invocation, presenting: test.clientCertificate, stageGuard, configuration, server, &outcome)
         let message = TestInvocation.Message(fields: TestInvoker.pairs(response.fields), body: Array(response.body))
         outcome.received = (response.status, SystemTime().monotonic().nanoseconds(since: start) / 1_000_000, message)
         answer = invocation.answer(toWhole: response)
@@ -146,7 +147,8 @@ final class TestInvoker: Sendable {
   }
 
   private func call(
-    _ sent: BackendRequest, _ invocation: Invocation, _ stageGuard: StageGuard, _ configuration: Configuration, _ server: ServerState,
+    _ sent: BackendRequest, _ invocation: Invocation, presenting certificate: PEMCertificate?, _ stageGuard: StageGuard,
+    _ configuration: Configuration, _ server: ServerState,
     _ outcome: inout TestInvocation.Outcome
   ) throws(BackendFailure) -> StageAnswer {
     guard let integration = invocation.operation?.integration else { throw BackendFailure(reason: "the path matches no method") }
@@ -180,7 +182,9 @@ final class TestInvoker: Sendable {
       url = "\(upstream.tls == nil ? "http" : "https")://\(address)\(text.target)"
     }
     let denied: [AddressRange] = if case .server(let target) = backend { stageGuard.deniedAddresses(port: target.port) } else { [] }
-    let client = HTTPClient(denying: denied)
+    var tls = TLSClientOptions(certificate: certificate.map { TLSCertificateFiles(name: $0.name, pem: $0.pem) })
+    if case .server(let target) = backend { tls.verify = !target.skipsVerification }
+    let client = HTTPClient(tls: tls, denying: denied)
     defer { client.shutdown() }
     do throws(AWSFailure) {
       let response: HTTPClient.Response = try client.sendAndWait(

@@ -53,7 +53,9 @@ extension Deployments {
         rules.append(try RoutingRule(rule.condition, basePath: rule.basePath, stripsBasePath: rule.stripsBasePath, api: api, stage: stage))
       } catch { faults += error.faults.map { places.fault("\(place).rules[\(index)].base_path", $0.message) } }
     }
-    do throws(BasePathFaults) { domains.append(try DeployedDomain(name: domain.name, mappings: mappings, rules: rules)) } catch {
+    do throws(BasePathFaults) {
+      domains.append(try DeployedDomain(name: domain.name, mappings: mappings, rules: rules, mode: domain.routingMode))
+    } catch {
       faults += error.faults.map { places.fault(path($0.key), $0.message) }
     }
   }
@@ -64,13 +66,20 @@ extension Deployments {
     var warnings: [String] = []
     for var domain in remainder.domains {
       for mapping in exchange(&domain.mappings, with: []) {
-        if let reason = obstacle(to: mapping, at: domain.name) {
+        if let reason = obstacle(to: mapping.target, path: mapping.path, at: domain.name) {
           warnings.append("stack \(remainder.stack): the mapping \(domain.name)/\(Shown.text(mapping.path)) is not served: \(reason)")
         } else {
           domain.mappings.append(mapping)
         }
       }
-      if !domain.mappings.isEmpty {
+      for rule in exchange(&domain.rules, with: []) {
+        if let reason = obstacle(to: rule.target, path: nil, at: domain.name) {
+          warnings.append("stack \(remainder.stack): the routing rule \(rule.priority) of \(domain.name) is not served: \(reason)")
+        } else {
+          domain.rules.append(rule)
+        }
+      }
+      if !domain.targets.isEmpty {
         catalog.add(domain, from: .stack(remainder.stack))
       } else if catalog.domains[domain.name] == nil {
         catalog.add(unserved: domain, from: .stack(remainder.stack))
@@ -79,14 +88,14 @@ extension Deployments {
     return warnings
   }
 
-  private func obstacle(to mapping: DomainDefinition.Mapping, at host: String) -> String? {
-    let target: StageReference = mapping.target
+  /// - Parameter path: of a mapping.
+  private func obstacle(to target: StageReference, path: String?, at host: String) -> String? {
     let stages: [String] = index(of: target.api).map { apis[$0].stages.map(\.plan.identity.stage) } ?? []
     guard target.stage.map(stages.contains) ?? !stages.isEmpty else {
       return "no OpenAPI document and no stack has \(Shown.text(target.description))"
     }
     guard let served = catalog.domains[host]?.value else { return catalog.isTaken(host) ? "an API has this host" : nil }
-    return served.mappings.contains { $0.path == mapping.path } ? "another mapping has its path" : nil
+    return served.mappings.contains { $0.path == path } ? "another mapping has its path" : nil
   }
 
   /// Adds the domains of the management API that can be served, with their mappings to stages that are served.
@@ -94,7 +103,12 @@ extension Deployments {
   mutating func add(managed: [ServedDomain], trustStores: Set<String>) {
     guard !managed.isEmpty else { return }
     let indices: [String: Int] = Dictionary(apis.enumerated().map { ($1.stages[0].plan.identity.apiID, $0) }) { first, _ in first }
-    for domain in managed {
+    func served(_ target: StageReference) -> (api: Int, stage: Int?)? {
+      guard let api = indices[target.api] else { return nil }
+      let stage: Int? = apis[api].stages.firstIndex { $0.plan.identity.stage == target.stage }
+      return target.stage != nil && stage == nil ? nil : (api, stage)
+    }
+    for domain in managed.map(\.definition) {
       if let conflict = catalog.conflict(at: domain.name) {
         managedReview.note(problem: conflict)
         continue
@@ -103,18 +117,20 @@ extension Deployments {
         managedReview.note(problem: "the domain \(domain.name) is not served, because this node lacks its trust store")
         continue
       }
-      let mappings: [(path: String, api: Int, stage: Int?)] = domain.mappings.compactMap { path, id, name, _ in
-        guard let api = indices[id] else { return nil }
-        let stage: Int? = apis[api].stages.firstIndex { $0.plan.identity.stage == name }
-        return name != nil && stage == nil ? nil : (path, api, stage)
+      let mappings: [(path: String, api: Int, stage: Int?)] = domain.mappings.compactMap { mapping in
+        served(mapping.target).map { (mapping.path, $0.api, $0.stage) }
       }
-      if mappings.isEmpty { continue }
-      guard let deployed = try? DeployedDomain(name: domain.name, mappings: mappings) else {
+      let rules: [RoutingRule] = domain.rules.compactMap { rule in
+        guard let (api, stage) = served(rule.target) else { return nil }
+        return try? RoutingRule(rule.condition, basePath: rule.basePath, stripsBasePath: rule.stripsBasePath, api: api, stage: stage)
+      }
+      if mappings.isEmpty && rules.isEmpty { continue }
+      guard let deployed = try? DeployedDomain(name: domain.name, mappings: mappings, rules: rules, mode: domain.routingMode) else {
         managedReview.note(problem: "the domain \(domain.name) is not served, because its base paths are not valid together")
         continue
       }
       domains.append(deployed)
-      catalog.add(domain.definition, from: .awsAPI)
+      catalog.add(domain, from: .awsAPI)
     }
   }
 }

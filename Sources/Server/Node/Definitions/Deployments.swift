@@ -39,6 +39,7 @@ public struct Deployments: Sendable {
   /// Including those of plain routes.
   var firewalls: ServedFirewalls = ServedFirewalls()
   var managedReview: ManagedReview
+  private(set) var restrictedHosts: RestrictedHosts = RestrictedHosts()
   /// How many of `apis` come from configuration files. The managed ones follow.
   private(set) var configuredCount: Int = 0
   var faults: [String] = []
@@ -134,8 +135,10 @@ public struct Deployments: Sendable {
     for domain in node.managed.domains where catalog.domains[Grant.normalized(domain.name), from: .awsAPI] == nil {
       catalog.add(unserved: domain.definition, from: .awsAPI)
     }
-    let declared: [(String, String)] = managed.domains.compactMap { domain in domain.trustStore.map { (domain.name, $0) } }
-    catalog.inheritTrustStores(stacks: node.stacks.domains.trustStores, aws: Dictionary(declared) { first, _ in first })
+    let declared: [(String, DomainDefinition)] = managed.domains.filter(\.settings.isRestricted).map { ($0.name, $0.settings) }
+    catalog.inheritRestrictions(stacks: node.stacks.domains.restricted, aws: Dictionary(declared) { first, _ in first })
+    restrictedHosts = RestrictedHosts(node, apis: entries, domains: catalog.orderedDomains.map(\.value))
+    findings += restrictedHosts.warnings + node.warnings(aboutCertificatesFor: servers)
     for (index, listener) in configuration.listeners.enumerated() {
       let api = listener.api.flatMap { find($0, at: "listeners[\(index)].api") }
       redirects[index] = listener.httpsRedirect

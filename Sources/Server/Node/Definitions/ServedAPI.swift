@@ -41,6 +41,7 @@ final class ServedAPI: Sendable {
       let exposure: StageRestrictions.Exposure
       let hasPolicy: Bool
       let trustStore: String?
+      let security: EndpointSecurity
       let webACL: WebACLAttachment?
       let isWebSocket: Bool
     }
@@ -106,7 +107,8 @@ final class ServedAPI: Sendable {
     let stages: [Outline.Stage] = plans.map {
       Outline.Stage(
         name: $0.identity.stage, exposure: $0.restrictions.exposure, hasPolicy: $0.restrictions.hasPolicy,
-        trustStore: $0.restrictions.trustStore, webACL: $0.restrictions.webACL, isWebSocket: $0.webSocket != nil)
+        trustStore: $0.restrictions.trustStore, security: $0.restrictions.security, webACL: $0.restrictions.webACL,
+        isWebSocket: $0.webSocket != nil)
     }
     let origins: [Outline.Origin] = parts.map {
       Outline.Origin(

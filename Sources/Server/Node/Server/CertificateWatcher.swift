@@ -26,6 +26,7 @@ struct CertificateWatcher {
       paths += [tls.trust, tls.clientCertificate?.certificate, tls.clientCertificate?.key]
     }
     for store in configuration.access.trustStores.values { paths += [store.certificates] + store.revocationLists }
+    for files in configuration.access.clientCertificates.values { paths += [files.certificate, files.key] }
     for case let path? in paths { loaded[path] = FileSignature(path: path) }
     polled = loaded
   }

@@ -11,6 +11,9 @@ struct ServerUpstreams {
     let zone: String?
     let isAdaptive: Bool
     let deniedAddresses: Set<AddressRange>?
+    let clientCertificate: PEMCertificate?
+    /// The upstream that `Backend.Server.pool` names.
+    let pool: UpstreamDefinition?
   }
 
   private(set) var options: [UpstreamOptions] = []
@@ -34,7 +37,7 @@ struct ServerUpstreams {
         continue
       }
       // A file of trusted certificates may have changed.
-      if !isUsed[index], entries[index].settings != wanted || server.trustPath != nil {
+      if !isUsed[index], entries[index].settings != wanted || server.trustPath != nil || server.pool != nil {
         options[index] = try ServerUpstreams.options(server, wanted, compile)
         entries[index].settings = wanted
       }
@@ -52,7 +55,10 @@ struct ServerUpstreams {
   private static func options(
     _ server: Backend.Server, _ settings: Settings, _ compile: (UpstreamDefinition) throws(CompileFault) -> UpstreamOptions
   ) throws(CompileFault) -> UpstreamOptions {
-    var upstream: UpstreamDefinition = try UpstreamDefinition(server)
+    var upstream: UpstreamDefinition = if let pool = settings.pool { pool } else { try UpstreamDefinition(server) }
+    upstream.name = server.name
+    upstream.tls?.clientPEM = settings.clientCertificate
+    if settings.pool != nil { return try compile(upstream) }
     upstream.limits.isAdaptive = settings.isAdaptive
     var compiled: UpstreamOptions = try compile(upstream)
     if let ranges = settings.deniedAddresses {

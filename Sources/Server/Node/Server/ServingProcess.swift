@@ -281,6 +281,7 @@ final class ServingProcess {
     state.logins.use(compiled.configuration, on: state)
     compiler.functions.activate(compiled)
     compiler.clientRequirements.replace(compiled.clientRequirements)
+    compiler.clientRequirements.replace(policies: compiled.tlsPolicies)
     var services: GatewayServices = GatewayServices()
     (services.authorizers, services.recentErrors, services.recorder) = (state.authorizers, state.recentErrors, state.inspector.recorder)
     services.access = compiled.accessServices(identities: compiler.functions.identities.store)

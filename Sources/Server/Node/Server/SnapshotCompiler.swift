@@ -28,6 +28,7 @@ public struct CompiledNode: Sendable {
   var managed: ManagedAccount = ManagedAccount()
   var certificates: CertificateWatcher = CertificateWatcher()
   var trustStores: [String: TLSTrustStore] = [:]
+  var clientCertificates: [String: PEMCertificate] = [:]
 
   func hasSameAccount(as other: CompiledNode) -> Bool {
     managed.version == other.managed.version && managed.problems == other.managed.problems
@@ -123,7 +124,7 @@ public final class SnapshotCompiler {
           configuration, packager: packager, isTolerant: functions.isDevelopment,
           services: functions.services(for: configuration.executeAPI), isServed: functions.registry != nil),
       isTolerant: functions.isDevelopment, rootStage: rootStage, certificates: certificates,
-      trustStores: try configuration.loadTrustStores())
+      trustStores: try configuration.loadTrustStores(), clientCertificates: try configuration.loadClientCertificates())
   }
 
   /// Functions can reach loopback, so an admin listener that asks for nothing would be open to them.
@@ -150,6 +151,7 @@ public final class SnapshotCompiler {
     (served, attempts) = (compiled, [:])
     if !compiled.changesRoutesOnly {
       let apiIDs: [String] = compiled.deployments.entries.map(\.id)
+      clients = clients.filter { ($0.key[0] as? UpstreamDefinition.TLS)?.clientPEM.map(compiled.node.hasClientCertificate) ?? true }
       functions.callbacks.keep(Set(apiIDs + compiled.node.stacks.webSocketAPIs))
     }
     served?.changesRoutesOnly = false
@@ -195,7 +197,10 @@ public final class SnapshotCompiler {
       for index in entry.outline.origins.indices { denied.merge(entry.outline.origins[index].deniedAddresses) { $0.union($1) } }
     }
     try serverUpstreams.update(to: deployments.servers + plain.apis.flatMap(\.servers) + exports.compactMap(\.self)) {
-      ServerUpstreams.Settings(zone: configuration.node.zone, isAdaptive: adaptive.contains($0), deniedAddresses: denied[$0])
+      ServerUpstreams.Settings(
+        zone: configuration.node.zone, isAdaptive: adaptive.contains($0), deniedAddresses: denied[$0],
+        clientCertificate: $0.clientCertificate.flatMap(node.clientCertificate), pool: $0.pool.flatMap { node.catalog.upstreams[$0]?.value }
+      )
     } compile: { upstream throws(CompileFault) in
       try options(upstream, configuration)
     }

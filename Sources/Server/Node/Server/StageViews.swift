@@ -78,6 +78,8 @@ enum StageViews {
     return [
       "name": .string(entry.id), "origin": .string(entry.origin.label), "served": .bool(isServed), "mappings": .array(mappings),
       "rules": JSONValue(entry.value.rules.count), "mutual_tls": .bool(entry.value.trustStore != nil),
+      "private": .bool(entry.value.privateAccess != nil), "strict": .bool(entry.value.security.mode == .strict),
+      "security_policy": entry.value.security.policy.map { .string($0.rawValue) } ?? .null,
     ]
   }
 
@@ -86,7 +88,9 @@ enum StageViews {
     let (name, identity) = (stage.plan.identity.stage, stage.plan.identity)
     let part = name == "$default" ? "" : "/\(name)"
     var urls = api.hosts.map { $0 + part }
-    for domain in domains {
+    for var domain in domains {
+      if domain.routingMode == .mappingsOnly { domain.rules = [] }
+      if domain.routingMode == .rulesOnly { domain.mappings = [] }
       let unconditional = domain.rules.filter { $0.condition.headers.isEmpty }
       for mapping in unconditional.map({ .init(path: $0.stripsBasePath ? $0.basePath : "", target: $0.target) }) + domain.mappings {
         let target: StageReference = mapping.target

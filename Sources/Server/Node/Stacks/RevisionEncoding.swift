@@ -1,6 +1,7 @@
 // Encodes AWS's stage properties, keys, plans and domains as the configuration text that revisions hold.
 // Digests depend on every byte, so the order of members and the spelling of values must not change.
 import APIModel
+import Auth
 import CloudFormation
 import Config
 import ControlPlane
@@ -35,6 +36,7 @@ extension StageProperties {
       stage[at: "canary"][at: "variables"] = JSONValue(texts: canary.variables).unlessEmpty
     }
     (stage[text: "access_log"], stage[text: "web_acl"]) = (accessLogFormat, webACL)
+    stage[text: "client_certificate"] = clientCertificateID
     stage = stage.merging(settings(of: nil))
     stage[at: "methods"] = JSONValue.object(methods.map { JSONMember($0.name, settings(of: $0.name)) }).unlessEmpty
     return stage
@@ -83,17 +85,36 @@ extension StackPart {
       return own.isEmpty
         ? nil : JSONMember(key.name, ["enabled": .bool(key.isEnabled), "sha256": digest, "plans": JSONValue(strings: own)])
     }
-    var hosts: [JSONValue] = []
-    for domain in domains {
-      let own: [JSONMember] = domain.mappings.filter { $0.target.api == api }.map {
-        JSONMember($0.path.isEmpty ? "(none)" : $0.path, .string($0.target.description))
-      }
-      var entry: JSONValue = ["name": .string(domain.name)]
-      (entry[text: "mutual_tls"], entry[at: "mappings"]) = (domain.trustStore, .object(own))
-      if !own.isEmpty, !MissingValue.occurs(in: entry.text()) { hosts.append(entry) }
-    }
+    let served: [DomainDefinition] = domains.map { domain in domain.keeping { $0.api == api } }.filter { !$0.targets.isEmpty }
+    let hosts: [JSONValue] = served.map(\.encoded).filter { !MissingValue.occurs(in: $0.text()) }
     let sections: JSONValue = ["api_keys": .object(keys), "usage_plans": .object(plans), "domains": .array(hosts)]
     return sections.literalConfigurationText
+  }
+}
+
+extension DomainDefinition {
+  fileprivate var encoded: JSONValue {
+    var entry: JSONValue = ["name": .string(name)]
+    entry[text: "mutual_tls"] = trustStore
+    entry[at: "mappings"] = .object(mappings.map { JSONMember($0.path.isEmpty ? "(none)" : $0.path, .string($0.target.description)) })
+    entry[at: "rules"] = JSONValue.array(rules.map(\.encoded)).unlessEmpty
+    entry[text: "routing_mode"] = routingMode?.rawValue
+    entry[text: "security_policy"] = security.policy?.rawValue
+    entry[text: "endpoint_access_mode"] = security.mode?.rawValue.lowercased()
+    guard let privateAccess else { return entry }
+    // A policy that cannot be enforced closes its domain, and not the whole stack. `StackDomains` still has it for the warning.
+    entry[text: "policy"] = privateAccess.policy.flatMap { (try? PolicyDocument.ofDomain(name, text: $0)) == nil ? nil : $0 }
+    return entry.merging(["private": true, "vpc_endpoints": JSONValue(strings: privateAccess.endpoints ?? [])])
+  }
+}
+
+extension DomainDefinition.Rule {
+  fileprivate var encoded: JSONValue {
+    var headers: JSONValue = .null
+    // Both conditions may name the same header, and the keys of a map must differ.
+    for test in condition.headers { headers[text: headers[test.name] == nil ? test.name : test.name.uppercased()] = test.pattern.text }
+    let rule: JSONValue = ["priority": JSONValue(priority), "strip_base_path": .bool(stripsBasePath), "to": .string(target.description)]
+    return rule.merging(["headers": headers, "base_path": JSONValue.string(basePath).unlessEmpty])
   }
 }
 
@@ -120,6 +141,7 @@ extension ServedStage {
     stage[at: "methods"] = JSONValue.object(properties.methods.map { JSONMember($0.name, settings(of: $0.name)) }).unlessEmpty
     if let variables = properties.variables { stage[at: "variables"] = JSONValue(texts: variables) }
     (stage[text: "access_log"], stage[text: "web_acl"]) = (properties.accessLogFormat, properties.webACL)
+    stage[text: "client_certificate"] = properties.clientCertificateID
     if let canary = properties.canary {
       stage[at: "canary"] = ["percent": canary.percent, "variables": JSONValue(texts: canary.variables)]
       stage[at: "canary"][text: "openapi"] = canary.document

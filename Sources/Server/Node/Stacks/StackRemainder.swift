@@ -19,9 +19,7 @@ struct StackRemainder: Sendable {
     func qualified(_ name: String) -> String { "\(stack).\(name)" }
     let own: Set<String> = Set(definition.apis.map(\.id))
     self.stack = stack
-    self.domains = domains.map {
-      DomainDefinition(name: $0.name, mappings: $0.mappings.filter { !own.contains($0.target.api) }, trustStore: $0.trustStore)
-    }
+    self.domains = domains.map { domain in domain.keeping { !own.contains($0.api) } }
     plans = definition.plans.compactMap { plan in
       var rest: PlanProperties = plan
       (rest.name, rest.stages) = (qualified(plan.name), plan.stages.filter { !own.contains($0.api) })

@@ -1,5 +1,6 @@
 // Owns the way from a host's path to a stage: the stage as the path's first part, or a domain's mappings of paths to stages (API Gateway
 // developer guide, "Invoke REST APIs", "API mappings for REST APIs"). Which share of requests a canary answers is here too.
+import APIModel
 import Proxy
 
 /// A stage with the canary that may answer in its place.
@@ -85,12 +86,14 @@ public final class DeployedDomain: Sendable {
   public var targets: [Int] { mappings.map(\.api) + rules.map(\.api) }
 
   /// - Parameter mappings: by path, an API's index and a stage's in it; nil where the next part of the path names the stage.
-  public init(name: String, mappings: [(path: String, api: Int, stage: Int?)], rules: [RoutingRule] = []) throws(BasePathFaults) {
+  public init(
+    name: String, mappings: [(path: String, api: Int, stage: Int?)], rules: [RoutingRule] = [], mode: DomainDefinition.RoutingMode? = nil
+  ) throws(BasePathFaults) {
     self.name = name
-    self.rules = rules
+    self.rules = mode == .mappingsOnly ? [] : rules
     self.mappings = mappings.map { ($0.api, $0.stage) }
-    table = try BasePathTable(mappings.enumerated().map { ($1.path, Int32($0)) })
-    let hasUpperCase: Bool = mappings.contains { $0.path != $0.path.lowercased() }
+    table = mode == .rulesOnly ? nil : try BasePathTable(mappings.enumerated().map { ($1.path, Int32($0)) })
+    let hasUpperCase: Bool = mode != .rulesOnly && mappings.contains { $0.path != $0.path.lowercased() }
     lowercased = hasUpperCase ? try? BasePathTable(mappings.enumerated().map { ($1.path.lowercased(), Int32($0)) }) : nil
     closedAPI = nil
   }

@@ -1,4 +1,5 @@
 // Tags of any resource, which calls name by its ARN.
+import APIModel
 import Runtime
 
 enum TagOperations {
@@ -29,24 +30,33 @@ enum TagOperations {
 
   /// The key of a resource's record.
   static func key(arn: String, isV2: Bool) -> String? {
+    if let domain = DomainARN(arn) { return DomainRecord.key(domain.host) }
     let parts: [String] = path(arn)
     let prefixes: [String: String] = [
       "restapis": RecordKey.apis, "apis": RecordKey.apis, "apikeys": RecordKey.keys, "usageplans": RecordKey.plans,
-      "domainnames": RecordKey.domains, "vpclinks": RecordKey.vpcLink("", isV2: isV2),
+      "clientcertificates": RecordKey.clientCertificates, "vpclinks": RecordKey.vpcLink("", isV2: isV2),
     ]
     if parts.count == 4, parts[2] == "stages", let api = apiID(arn: arn) { return RecordKey.stage(api, parts[3]) }
     guard parts.count == 2, let prefix = prefixes[parts[0]] else { return nil }
-    return prefix + (parts[0] == "domainnames" ? parts[1].lowercased() : parts[1])
+    return prefix + parts[1]
   }
 
-  private static func resource(_ request: GatewayRequest) throws -> (key: String, record: JSONValue) {
+  /// The record, and the place of the resource's tags in it.
+  private static func resource(_ request: GatewayRequest) throws -> (key: String, record: JSONValue, place: ArraySlice<String>) {
+    if DomainARN.association(request["arn"]) != nil {
+      let (domain, endpoint) = try AccessAssociationOperations.find(request["arn"], request)
+      return (DomainRecord.key(domain.name), domain.json, ["_associations", endpoint, "tags"])
+    }
     guard let key = key(arn: request["arn"], isV2: request.isV2) else {
       throw ControlError.badRequest("Invalid ARN specified in the request")
     }
-    return (key, try request.record(key, missing: "Invalid resource identifier specified: \(request["arn"])"))
+    return (key, try request.record(key, missing: "Invalid resource identifier specified: \(request["arn"])"), ["tags"])
   }
 
-  private static func get(_ request: GatewayRequest) throws -> JSONValue { ["tags": try resource(request).record[at: "tags"].or([:])] }
+  private static func get(_ request: GatewayRequest) throws -> JSONValue {
+    let (_, record, place) = try resource(request)
+    return ["tags": record[path: place].or([:])]
+  }
 
   private static func tag(_ request: GatewayRequest) throws -> JSONValue {
     let added: JSONValue = try request.tags()
@@ -60,9 +70,9 @@ enum TagOperations {
   }
 
   private static func edit(_ request: GatewayRequest, _ change: (JSONValue) -> JSONValue) throws {
-    var (key, record): (String, JSONValue) = try resource(request)
-    record[at: "tags"] = change(record[at: "tags"]).unlessEmpty
-    try check(record[at: "tags"])
+    var (key, record, place) = try resource(request)
+    record[path: place] = change(record[path: place]).unlessEmpty
+    try check(record[path: place])
     request.write(key, record)
   }
 }

@@ -70,7 +70,8 @@ final class CatalogRecords {
     let host: String = String(key.dropFirst(RecordKey.domains.count))
     guard key.hasPrefix(RecordKey.domains), sites.conflict(at: host) != nil, let record = try? JSONValue.parse(stored) else { return nil }
     let notice: JSONValue = ["domainNameStatusMessage": "The configuration has this host, so the stored mappings are not served."]
-    return record.omitting(["_mappings"]).merging(find(key)?.record.picking(["_mappings"]) ?? [:]).merging(notice)
+    let parts: [String] = ["_mappings", "_rules"]
+    return record.omitting(parts).merging(find(key)?.record.picking(parts) ?? [:]).merging(notice)
   }
 
   /// The name after which a listing continues. Nil if it has nothing more of other origins.
@@ -167,17 +168,30 @@ final class CatalogRecords {
   }
 
   private func record(_ entry: CatalogEntry<DomainDefinition>) -> JSONValue {
-    var record: JSONValue = ["domainName": .string(entry.id), "endpointConfiguration": ["types": ["REGIONAL"]]]
-    if let store = entry.value.trustStore { record[at: "mutualTlsAuthentication"] = ["truststoreUri": .string(store)] }
-    for mapping in entry.value.mappings {
-      guard let api = apis(mapping.target.api).first(where: \.origin.isConfigured), !isScoped || recordGuard?.grants(api: api.id) == true
-      else { continue }
-      let id: String = CatalogRecords.id(of: mapping.path)
-      var item: JSONValue = ["apiMappingId": .string(id), "apiMappingKey": .string(mapping.path), "apiId": .string(api.id)]
-      item[text: "stage"] = mapping.target.stage
-      record[at: "_mappings"][at: id] = item
+    func visibleID(_ target: StageReference) -> String? {
+      guard let api = apis(target.api).first(where: \.origin.isConfigured) else { return nil }
+      return !isScoped || recordGuard?.grants(api: api.id) == true ? api.id : nil
     }
-    return record.merging(frame(entry.origin))
+    var record = DomainRecord(settings: entry.value)
+    record.name = entry.id
+    // A policy or a rule may compare a header with a shared secret.
+    record.policy = nil
+    if entry.value.routingMode == nil, !entry.value.rules.isEmpty { record.routingMode = .rulesThenMappings }
+    for mapping in entry.value.mappings {
+      let id: String = CatalogRecords.id(of: mapping.path)
+      record.mappings[id] = visibleID(mapping.target).map {
+        DomainRecord.Mapping(id: id, path: mapping.path, apiID: $0, stage: mapping.target.stage)
+      }
+    }
+    for (index, var rule) in entry.value.rules.enumerated() {
+      guard let api = visibleID(rule.target) else { continue }
+      if recordGuard?.grants(api: api) != true || recordGuard?.deployer.isReadOnly == true {
+        rule.condition = RouteCondition(headers: rule.condition.headers.map { ($0.name, RecordMask.text) })
+      }
+      let id: String = CatalogRecords.id(of: String(index + 1))
+      record.rules[id] = DomainRecord.Rule(showing: rule, id: id, apiID: api)
+    }
+    return record.json.merging(frame(entry.origin))
   }
 
   private func apis(_ nameOrID: String) -> [CatalogEntry<CatalogAPI>] { sites.apis[nameOrID].map { [$0] } ?? apisByName[nameOrID] ?? [] }

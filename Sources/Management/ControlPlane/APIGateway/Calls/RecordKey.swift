@@ -8,6 +8,7 @@ public enum RecordKey {
   public static let keys: String = "apikey/"
   public static let plans: String = "usageplan/"
   public static let domains: String = "domain/"
+  public static let clientCertificates: String = "gateway/clientcertificate/"
   public static let documents: String = "gateway/document/"
   static let account: String = "gateway/account"
 
@@ -39,6 +40,9 @@ struct GatewayLimit: Sendable {
   static let plans: GatewayLimit = GatewayLimit(what: "usage plans", count: 1_000)
   static let domains: GatewayLimit = GatewayLimit(what: "domain names", count: 1_000)
   static let mappings: GatewayLimit = GatewayLimit(what: "mappings of a domain name", count: 300)
+  static let rules: GatewayLimit = GatewayLimit(what: "routing rules of a domain name", count: 300)
+  static let associations: GatewayLimit = GatewayLimit(what: "access associations of a domain name", count: 100)
+  static let clientCertificates: GatewayLimit = GatewayLimit(what: "client certificates", count: 1_000)
   static let vpcLinks: GatewayLimit = GatewayLimit(what: "VPC links", count: 1_000)
   static let tags: GatewayLimit = GatewayLimit(what: "tags of a resource", count: 50)
   static let patches: GatewayLimit = GatewayLimit(what: "patch operations in a call", count: 1_000)
