@@ -37,7 +37,7 @@ struct OwnedResource: Hashable {
 
   private func isSharedStage(_ client: StackClient) throws -> Bool {
     let parts: [String] = name.split(separator: "/").suffix(3).map(String.init)
-    return try client.call.store.read(RecordKey.stage(parts[0], parts[parts.count - 1]))?.isTrue(StageProvisioner.sharedMember) == true
+    return try client.call.store.read(RecordKey.stage(parts[0], parts[parts.count - 1]), as: StageRecord.self)?.isShared == true
   }
 
   /// It is no error if somebody else has deleted it.

@@ -75,7 +75,12 @@ struct UndoStep: Sendable {
     case .document: _ = try SharedAPI(client: client, target: target).replace(document: old)
     case .apiParts: try SharedAPI(client: client, target: target).replace(partsOfStack: old.string("stack"), with: old[at: "parts"])
     case .logRetention: try LogGroupProvisioner.setRetention(of: String(target.trimmingPrefix("retention:")), to: old, client)
-    case .stage: try client.gateway("PATCH", target) { try $0.store(stage: old.merging($0.stage($0["stage"]).picking(["_flushed"]))) }
+    case .stage:
+      try client.gateway("PATCH", target) { request in
+        var restored = StageRecord(json: old)
+        restored.flushID = try request.stage(request["stage"]).flushID ?? restored.flushID
+        try request.store(stage: restored)
+      }
     case .webACL: try client.firewall().associate(old.stringValue, withStage: target)
     case .usagePlan: try client.replaceSettings(ofPlan: target, with: old)
     case .put: try client.gateway("PUT", target, old)

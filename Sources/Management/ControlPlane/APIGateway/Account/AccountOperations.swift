@@ -59,7 +59,7 @@ enum AccountOperations {
   }
 
   private static func link(_ request: GatewayRequest) throws -> JSONValue {
-    try request.record(RecordKey.vpcLink(request["link"], isV2: request.isV2), missing: "Invalid VPC link identifier specified")
+    try request.record(RecordKey.vpcLink(request["link"], isV2: request.isV2), missing: "Invalid Vpc Link identifier specified")
   }
 
   private static func get(_ request: GatewayRequest) throws -> JSONValue { try link(request).shownWithTags }

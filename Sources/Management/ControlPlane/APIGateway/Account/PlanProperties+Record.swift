@@ -3,19 +3,19 @@ import APIModel
 import Runtime
 
 extension PlanProperties {
-  public init(name: String, record: JSONValue) {
-    func read(_ limits: JSONValue) -> RateProperties {
-      // A burst that was left out is stored as 0.
-      RateProperties(record: limits[at: "rateLimit"], burst: limits.integer("burstLimit") == 0 ? JSONValue.null : limits[at: "burstLimit"])
+  public init(name: String, record json: JSONValue) {
+    func read(_ limits: UsagePlanRecord.Throttle) -> RateProperties {
+      RateProperties(storedRate: limits.rate, burst: limits.burst == 0 ? nil : limits.burst.map { Double($0) })
     }
     self.init(name: name)
-    for stage in record[at: "apiStages"].elements {
-      stages.append(StageReference(api: stage.string("apiId"), stage: stage.string("stage")))
-      for method in stage[at: "throttle"].members { methods[StageProperties.operation(method.name)] = read(method.value) }
+    let record = UsagePlanRecord(json: json)
+    for stage in record.stages {
+      let own: [(String, RateProperties)] = stage.throttles.entries.map { (StageProperties.operation($0.key), read($0.part)) }
+      add(StageReference(api: stage.apiID, stage: stage.stage), methods: NamedValues(own))
     }
-    limits = record["throttle"].map(read)
-    if let given = record["quota"], let unit = QuotaPeriod.Unit(rawValue: given.string("period").lowercased()) {
-      quota = Quota(limit: UInt32(clamping: given.integer("limit") ?? 1), period: QuotaPeriod(unit, offset: given.integer("offset") ?? 0))
+    limits = record.throttle.map(read)
+    if let given = record.quota, let unit = QuotaPeriod.Unit(rawValue: given.period.lowercased()) {
+      quota = Quota(limit: UInt32(clamping: given.limit ?? 1), period: QuotaPeriod(unit, offset: given.offset ?? 0))
     }
   }
 
@@ -25,12 +25,14 @@ extension PlanProperties {
       guard let (rate, burst) = limits?.numbers else { return .null }
       return ["rateLimit": rate, "burstLimit": burst]
     }
-    let throttles: [JSONMember] = methods.map { method in
-      let parts: [Substring] = method.name.split(separator: " ", maxSplits: 1)
-      return JSONMember(parts.reversed().joined(separator: "/"), written(method.value))
+    func throttles(_ stage: StageReference) -> [JSONMember] {
+      limited(to: stage).methods.map { method in
+        let parts: [Substring] = method.name.split(separator: " ", maxSplits: 1)
+        return JSONMember(parts.reversed().joined(separator: "/"), written(method.value))
+      }
     }
     var result: JSONValue = [
-      "apiStages": .array(stages.map { ["apiId": .string($0.api), "stage": .string($0.stage ?? ""), "throttle": .object(throttles)] })
+      "apiStages": .array(stages.map { ["apiId": .string($0.api), "stage": .string($0.stage ?? ""), "throttle": .object(throttles($0))] })
     ]
     result[at: "throttle"] = written(limits)
     if let quota {

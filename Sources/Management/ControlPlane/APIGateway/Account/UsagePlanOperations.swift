@@ -6,22 +6,22 @@ enum UsagePlanOperations {
   static let all: [GatewayOperation] = [
     .init("CreateUsagePlan", "POST /usageplans", 201, [], create),
     .init("GetUsagePlans", "GET /usageplans") { request in
-      let wanted: [String]? = try request.call.parameter("keyId").map { try KeyOperations.key($0, request)[at: "_plans"].strings }
+      let wanted: [String]? = try request.call.parameter("keyId").map { try KeyOperations.key($0, request).planIDs }
       return try request.page(
-        in: RecordKey.plans, where: { wanted?.contains($0.string("id")) != false }, view: { try current($0, request) })
+        in: RecordKey.plans, where: { wanted?.contains($0.string("id")) != false }, view: { try current($0, request).json })
     },
     .init("GetUsagePlan", "GET /usageplans/{plan}") { try plan($0["plan"], $0).shownWithTags },
     .init("UpdateUsagePlan", "PATCH /usageplans/{plan}") { request in
       let patches: [Patch] = try request.patches()
-      var changed: JSONValue = try plan(request["plan"], request)
+      var changed: UsagePlanRecord = try record(request["plan"], request)
       for patch in patches { try apply(patch, to: &changed, request) }
-      return try store(changed, request).shownWithTags
+      return try store(changed.json, request).shownWithTags
     },
     .init("DeleteUsagePlan", "DELETE /usageplans/{plan}", 202) { request in
-      guard try plan(request["plan"], request)[at: "apiStages"].elements.isEmpty else {
+      guard try record(request["plan"], request).stages.isEmpty else {
         throw ControlError.badRequest("Cannot delete Usage Plan \(request["plan"]) because there are API Stages associated with it.")
       }
-      for key in try request.list(RecordKey.keys) where key[at: "_plans"].strings.contains(request["plan"]) {
+      for key in try request.records.readAll(prefix: RecordKey.keys, as: APIKeyRecord.self) where key.planIDs.contains(request["plan"]) {
         KeyOperations.remove(key, fromPlan: request["plan"], request)
       }
       request.delete(RecordKey.plans + request["plan"])
@@ -37,27 +37,29 @@ enum UsagePlanOperations {
   ])
   private static let usageDaysMax: Int64 = 366
 
-  static func plan(_ id: String, _ request: GatewayRequest) throws -> JSONValue {
+  static func record(_ id: String, _ request: GatewayRequest) throws -> UsagePlanRecord {
     try current(try request.record(RecordKey.plans + id, missing: "Invalid Usage Plan ID specified"), request)
   }
 
+  static func plan(_ id: String, _ request: GatewayRequest) throws -> JSONValue { try record(id, request).json }
+
   /// As `API:STAGE`.
-  static func stageNames(_ plan: JSONValue) -> [String] {
-    plan[at: "apiStages"].elements.map { "\($0.string("apiId")):\($0.string("stage"))" }
-  }
+  static func stageNames(_ plan: JSONValue) -> [String] { UsagePlanRecord(json: plan).stageNames }
 
   /// Without the stages that have been deleted. Their API has another owner, so deleting them does not edit the plan.
-  private static func current(_ plan: JSONValue, _ request: GatewayRequest) throws -> JSONValue {
-    plan.merging(["apiStages": .array(try plan[at: "apiStages"].elements.filter { try exists($0, request) })])
+  private static func current(_ stored: JSONValue, _ request: GatewayRequest) throws -> UsagePlanRecord {
+    var plan = UsagePlanRecord(json: stored)
+    plan.stages = try plan.stages.filter { try exists($0, request) }
+    return plan
   }
 
-  private static func exists(_ stage: JSONValue, _ request: GatewayRequest) throws -> Bool {
-    try request.records.bytes(RecordKey.stage(stage.string("apiId"), stage.string("stage"))) != nil
+  private static func exists(_ stage: UsagePlanRecord.Stage, _ request: GatewayRequest) throws -> Bool {
+    try request.records.bytes(RecordKey.stage(stage.apiID, stage.stage)) != nil
   }
 
-  private static func throttle(_ input: JSONValue) throws -> JSONValue {
-    let limits: JSONValue = try input.input(numbers: ["rateLimit", "burstLimit"]).filled(with: ["burstLimit": 0, "rateLimit": 0.0])
-    return limits.merging(["rateLimit": JSONValue(limits["rateLimit"]?.doubleValue ?? 0)])
+  private static func throttle(_ given: UsagePlanRecord.Throttle) throws -> UsagePlanRecord.Throttle {
+    let input: JSONValue = try given.json.input(numbers: ["rateLimit", "burstLimit"])
+    return .init(json: input.filled(with: ["burstLimit": 0]).merging(["rateLimit": JSONValue(given.rate ?? 0)]))
   }
 
   private static func create(_ request: GatewayRequest) throws -> JSONValue {
@@ -71,63 +73,65 @@ enum UsagePlanOperations {
   }
 
   static func store(_ input: JSONValue, _ request: GatewayRequest) throws -> JSONValue {
-    var plan: JSONValue = input
-    if plan.string("name").isEmpty { throw ControlError.badRequest("Usage Plan name must be non-empty") }
-    if let given = plan["throttle"] { plan[at: "throttle"] = try throttle(given) }
-    if let given = plan["quota"] {
-      let quota: JSONValue = try given.input(texts: ["period"], numbers: ["limit", "offset"]).filled(with: ["offset": 0])
-      try Constraint.oneOf(quota.string("period"), ["MONTH", "WEEK", "DAY"], at: request.place("quota.period"))
-      guard (1...Int(Int32.max)).contains(quota.integer("limit") ?? 0) else {
+    var plan = UsagePlanRecord(json: input.filled(with: ["apiStages": []]))
+    if plan.name.isEmpty { throw ControlError.badRequest("Usage Plan name must be non-empty") }
+    plan.throttle = try plan.throttle.map(throttle)
+    if let given = plan.quota {
+      let quota = UsagePlanRecord.Quota(
+        json: try given.json.input(texts: ["period"], numbers: ["limit", "offset"]).filled(with: ["offset": 0]))
+      try Constraint.oneOf(quota.period, ["MONTH", "WEEK", "DAY"], at: request.place("quota.period"))
+      guard (1...Int(Int32.max)).contains(quota.limit ?? 0) else {
         throw ControlError.badRequest("Usage Plan quota limit must be a positive numeric")
       }
-      let latest: Int = ["WEEK": 6, "MONTH": 27][quota.string("period")] ?? 0
-      guard (0...latest).contains(quota.integer("offset") ?? 0) else {
+      let latest: Int = ["WEEK": 6, "MONTH": 27][quota.period] ?? 0
+      guard (0...latest).contains(quota.offset ?? 0) else {
         throw ControlError.badRequest(
-          "Usage Plan quota offset must be between 0 and \(latest) inclusive in the \(quota.string("period")) period")
+          "Usage Plan quota offset must be between 0 and \(latest) inclusive in the \(quota.period) period")
       }
-      plan[at: "quota"] = quota
+      plan.quota = quota
     }
-    let names: [String] = stageNames(plan)
+    let names: [String] = plan.stageNames
     try GatewayLimit.parts.check(names.count)
     if Set(names).count != names.count { throw ControlError.conflict("The API Stage is already part of the Usage Plan") }
-    plan[at: "apiStages"] = .array(
-      try zip(names, plan[at: "apiStages"].elements).map { name, stage in
-        guard try exists(stage, request) else { throw ControlError.notFound("API Stage not found: \(name)") }
-        let methods: [JSONMember] = try stage[at: "throttle"].members.map { JSONMember($0.name, try throttle($0.value)) }
-        return stage.omitting(["throttle"]).merging(["throttle": JSONValue.object(methods).unlessEmpty])
-      })
-    if let fault = request.host.faults(in: PlanProperties(name: "", record: plan).usagePlan).first {
+    plan.stages = try plan.stages.map { given in
+      guard try exists(given, request) else { throw ControlError.notFound("API Stage not found: \(given.name)") }
+      var stage = UsagePlanRecord.Stage(json: given.json.droppingEmpty(["throttle"]))
+      stage.throttles = PartTable(try given.throttles.entries.map { ($0.key, try throttle($0.part)) })
+      return stage
+    }
+    if let fault = request.host.faults(in: PlanProperties(name: "", record: plan.json).usagePlan).first {
       throw ControlError.badRequest("Invalid Usage Plan: \(fault)")
     }
-    request.write(RecordKey.plans + plan.string("id"), plan)
-    return plan
+    request.write(RecordKey.plans + plan.id, plan.json)
+    return plan.json
   }
 
-  private static func apply(_ patch: Patch, to plan: inout JSONValue, _ request: GatewayRequest) throws {
+  private static func apply(_ patch: Patch, to plan: inout UsagePlanRecord, _ request: GatewayRequest) throws {
     let tokens: [String] = patch.tokens
-    if patch.op == "remove" && ["/throttle", "/quota"].contains(patch.path) { return plan[at: tokens[0]] = .null }
+    if patch.op == "remove" && patch.path == "/throttle" { return plan.throttle = nil }
+    if patch.op == "remove" && patch.path == "/quota" { return plan.quota = nil }
     guard tokens.first == "apiStages" else {
-      return try rules.apply(
-        Patch(op: patch.op == "add" ? "replace" : patch.op, path: patch.path, value: patch.value, from: nil), to: &plan)
+      let replacement = Patch(op: patch.op == "add" ? "replace" : patch.op, path: patch.path, value: patch.value, from: nil)
+      return plan = try rules.applying([replacement], to: plan)
     }
     let name: String = tokens.count > 1 ? tokens[1] : patch.value ?? ""
     let parts: [String] = name.split(separator: ":").map(String.init)
     guard parts.count == 2 else { throw ControlError.badRequest("Invalid API Stage specified") }
-    var stages: [JSONValue] = plan[at: "apiStages"].elements
     if tokens.count == 1 && patch.op == "add" {
-      return plan[at: "apiStages"] = .array(stages + [["apiId": .string(parts[0]), "stage": .string(parts[1])]])
+      return plan.stages.append(.init(apiID: parts[0], stage: parts[1]))
     }
-    guard let index = stageNames(plan).firstIndex(of: name) else {
-      throw ControlError.notFound("Invalid API Stage {api: \(parts[0]), stage: \(parts[1])} specified for usageplan \(plan.string("id"))")
+    guard let index = plan.stageNames.firstIndex(of: name) else {
+      throw ControlError.notFound("Invalid API Stage {api: \(parts[0]), stage: \(parts[1])} specified for usageplan \(plan.id)")
     }
     if tokens.count == 1 {
       guard patch.op == "remove" else { throw Patch.invalidOperation(["add", "remove"]) }
-      stages.remove(at: index)
+      plan.stages.remove(at: index)
     } else {
       guard tokens.count > 2, tokens[2] == "throttle" else { throw patch.invalidPath }
-      try applyToMethods(patch, Array(tokens[3...]), &stages[index][at: "throttle"])
+      var methods: JSONValue = plan.stages[index].throttles.json
+      try applyToMethods(patch, Array(tokens[3...]), &methods)
+      plan.stages[index].throttles = PartTable.decoded(from: methods) ?? PartTable()
     }
-    plan[at: "apiStages"] = .array(stages)
   }
 
   /// - Parameter tokens: `RESOURCE/METHOD`, optionally followed by `rateLimit` or `burstLimit`; or none, for all methods.
@@ -155,20 +159,20 @@ enum UsagePlanOperations {
 
   /// Usage is counted by period, not by day, so the whole current period appears under today.
   private static func usage(_ request: GatewayRequest) throws -> JSONValue {
-    let limit: Int = try plan(request["plan"], request)[at: "quota"].integer("limit") ?? 0
+    let limit: Int = try record(request["plan"], request).quota?.limit ?? 0
     let (first, last): (Int64, Int64) = (try day("startDate", request), try day("endDate", request))
     guard first <= last, last - first < usageDaysMax else {
       throw ControlError.badRequest("The end date must be within \(usageDaysMax) days after the start date")
     }
     let today: Int64 = Int64(request.call.time.secondsSinceEpoch / 86_400)
     let page: JSONValue = try KeyOperations.page(request, plan: request["plan"]) { $0 }
-    let values: [JSONMember] = page[at: "item"].elements.compactMap { key in
-      let name: String = CatalogRecords.name(of: key.string("id")) ?? key.string("id")
+    let values: [JSONMember] = page[at: "item"].elements.map(APIKeyRecord.init(json:)).compactMap { key in
+      let name: String = CatalogRecords.name(of: key.id) ?? key.id
       guard let usage = request.host.usage(key: name, plan: CatalogRecords.planName(of: request["plan"])) else { return nil }
       let days: [JSONValue] = (first...last).map { day in
         [JSONValue(day == today ? usage.used : 0), day < today ? JSONValue(limit) : JSONValue(usage.remaining)]
       }
-      return JSONMember(key.string("id"), .array(days))
+      return JSONMember(key.id, .array(days))
     }
     var response: JSONValue = page.picking(["position"]).merging(["usagePlanId": .string(request["plan"]), "values": .object(values)])
     for name in ["startDate", "endDate"] { response[text: name] = request.call.parameter(name) }

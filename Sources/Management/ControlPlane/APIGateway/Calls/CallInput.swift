@@ -27,7 +27,7 @@ extension JSONValue {
   private var javaType: String {
     switch self {
     case .bool: "java.lang.Boolean"
-    case .number: "java.lang.Number"
+    case .number: "com.amazon.coral.value.json.numbers.TruncatingBigNumber"
     case .string, .null: "java.lang.String"
     case .array: "java.util.List"
     case .object: "java.util.Map"
@@ -53,14 +53,21 @@ enum Constraint {
     return ControlError(400, "ValidationException", "\(count) detected: " + violations.joined(separator: "; "))
   }
 
+  /// AWS reports all violations of a call at once.
+  static func check(_ violations: [String]) throws { if !violations.isEmpty { throw error(violations) } }
+
   /// Passes if `value` is nil.
-  static func oneOf(_ value: String?, _ values: [String], at place: String) throws {
-    if let value, !values.contains(value) { throw error([violation(value, at: place, enumRule(values))]) }
+  static func oneOf(_ value: String?, _ values: [String], at place: String) throws { try check(violations(value, values, at: place)) }
+
+  static func violations(_ value: String?, _ values: [String], at place: String) -> [String] {
+    value.map(values.contains) == false ? [violation(value, at: place, enumRule(values))] : []
   }
 
-  static func statusCode(_ text: String, at place: String = "statusCode") throws {
-    guard text.utf8.count != 3 || !(100...599).contains(Int(text) ?? 0) else { return }
-    throw error([violation(text, at: place, "satisfy regular expression pattern: [1-5]\\d\\d")])
+  static func statusCode(_ text: String, at place: String = "statusCode") throws { try check(violations(statusCode: text, at: place)) }
+
+  static func violations(statusCode text: String, at place: String = "statusCode") -> [String] {
+    let isValid: Bool = text.utf8.count == 3 && (100...599).contains(Int(text) ?? 0)
+    return isValid ? [] : [violation(text, at: place, "satisfy regular expression pattern: [1-5]\\d\\d")]
   }
 
   static func isWord(_ text: some StringProtocol, allowing extra: String = "") -> Bool {

@@ -60,7 +60,7 @@ final class ConfiguredRecords: RecordReader {
     guard let api = host.configuredAPI(id) else { return [:] }
     let isV2: Bool = api.definition.kind == .http || api.definition.webSocket != nil
     let date: JSONValue = GatewayRequest.date(api.deployedAt, isV2: isV2)
-    let draft: JSONValue = isV2 ? V2Draft.draft(of: api.definition, id: id) : RestDraft.draft(of: api.definition, id: id)
+    let draft: JSONValue = isV2 ? V2Draft.draft(of: api.definition, id: id).json : RestDraft.draft(of: api.definition, id: id).json
     let deployment: JSONValue =
       isV2 ? ["deploymentId": .string(api.deploymentID), "deploymentStatus": "DEPLOYED"] : ["id": .string(api.deploymentID)]
     var records: [String: JSONValue] = [

@@ -31,7 +31,7 @@ enum GatewayListing {
 extension GatewayRequest {
   var window: PageWindow {
     let size: Int = call.parameter(isV2 ? "maxResults" : "limit").flatMap { Int($0) } ?? (isV2 ? 500 : 25)
-    return PageWindow(token: call.parameter(isV2 ? "nextToken" : "position"), size: size == 0 ? 25 : min(size, GatewayListing.sizeMax))
+    return PageWindow(token: call.parameter(isV2 ? "nextToken" : "position"), size: size <= 0 ? 25 : min(size, GatewayListing.sizeMax))
   }
 
   /// One page of the records in a folder, by their age.
@@ -55,7 +55,7 @@ extension GatewayRequest {
     _ records: [JSONValue], _ order: GatewayListing.Order = .oldestFirst, view: (JSONValue) throws -> JSONValue = { $0 }
   ) throws -> JSONValue {
     let (sizeName, tokenName): (String, String) = isV2 ? ("maxResults", "nextToken") : ("limit", "position")
-    guard let size = Int(call.parameter(sizeName) ?? "0"), size >= 0 else {
+    guard let size = Int(call.parameter(sizeName) ?? "0"), size >= 0 || !isV2 else {
       throw ControlError.badRequest("Invalid \(sizeName) specified")
     }
     let isDescending: Bool = if case .newestFirst = order { true } else { false }

@@ -13,8 +13,12 @@ final class GatewayRequest {
   private(set) var body: JSONValue
   /// Empty if the call concerns no API.
   let apiID: String
-  /// The API's record; null if there is no such API of this version. `finish` stores it.
-  var draft: JSONValue = .null
+  /// The API's record, if it is a REST API; otherwise empty. `finish` stores it.
+  var rest: RestAPIRecord = RestAPIRecord()
+  /// The same for an HTTP or WebSocket API.
+  var v2: V2APIRecord = V2APIRecord()
+  /// False if there is no such API of this version. Changing it creates or deletes the API.
+  var hasAPI: Bool = false
   /// Replaces the JSON response.
   var rawResponse: LocalResponse?
   /// If true, `finish` leaves the stages with `autoDeploy` to the caller.
@@ -36,11 +40,21 @@ final class GatewayRequest {
     others = call.request.method == "GET" && !call.isNested ? CatalogRecords(host.catalog, guardedBy: call.store.recordGuard) : nil
     records = ConfiguredRecords(over: transaction ?? call.store, and: others, host: host, guardedBy: call.store.recordGuard)
     if !apiID.isEmpty, let stored = try records.read(RecordKey.api(apiID)), (stored["protocolType"] != nil) == isV2 {
-      (draft, storedDraft) = (stored, stored)
+      draft = stored
+      storedDraft = stored
     }
   }
 
   var isV2: Bool { call.segments.first == "v2" }
+
+  /// The API's record as JSON, for code that treats all kinds of parts alike. Null if there is no API.
+  var draft: JSONValue {
+    get { hasAPI ? (isV2 ? v2.json : rest.json) : JSONValue.null }
+    set {
+      hasAPI = !newValue.isNull
+      if isV2 { v2 = V2APIRecord(json: newValue) } else { rest = RestAPIRecord(json: newValue) }
+    }
+  }
 
   /// A variable of the operation's path.
   subscript(name: String) -> String { names[name] ?? "" }
@@ -58,7 +72,7 @@ final class GatewayRequest {
   }
 
   func requireAPI() throws {
-    if draft.isNull { throw ControlError.notFound("Invalid API identifier specified \(call.scope.account):\(apiID)") }
+    if !hasAPI { throw ControlError.notFound("Invalid API identifier specified \(call.scope.account):\(apiID)") }
   }
 
   /// A record that must exist.
@@ -66,14 +80,6 @@ final class GatewayRequest {
     guard let record = try records.read(key) else { throw ControlError.notFound(message) }
     return record
   }
-
-  /// An entry of one of the API's tables that must exist.
-  func part(_ table: String, _ id: String, missing message: String) throws -> JSONValue {
-    guard let part = draft[table]?[id] else { throw ControlError.notFound(message) }
-    return part
-  }
-
-  func parts(_ table: String) -> [JSONValue] { draft[at: table].members.map(\.value) }
 
   /// In the order of their creation.
   func list(_ prefix: String) throws -> [JSONValue] {
@@ -104,6 +110,7 @@ final class GatewayRequest {
   func delete(_ key: String) { writer.delete(key) }
 
   func finish() throws {
+    let draft: JSONValue = draft
     guard draft != storedDraft else { return }
     if draft.isNull { return delete(RecordKey.api(apiID)) }
     for table in draft.members where table.name.hasPrefix("_") { try GatewayLimit.parts.check(table.value.members.count) }

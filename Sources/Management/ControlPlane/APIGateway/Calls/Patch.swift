@@ -26,6 +26,13 @@ struct Patch {
   }
 }
 
+extension Patch {
+  init(json: JSONValue) throws {
+    let input: JSONValue = try json.input(texts: ["op", "path", "value", "from"])
+    self.init(op: input.string("op"), path: input[text: "path"] ?? "null", value: input[text: "value"], from: input[text: "from"])
+  }
+}
+
 /// The paths of a resource that can be patched.
 struct PatchRules {
   enum Field {
@@ -60,6 +67,12 @@ struct PatchRules {
   var listsPaths: Bool = false
 
   func apply(_ patches: [Patch], to record: inout JSONValue) throws { for patch in patches { try apply(patch, to: &record) } }
+
+  func applying<Record: JSONRecord>(_ patches: [Patch], to record: Record) throws -> Record {
+    var json: JSONValue = record.json
+    try apply(patches, to: &json)
+    return Record(json: json)
+  }
 
   func apply(_ patch: Patch, to record: inout JSONValue) throws {
     guard let (prefix, field) = fields.first(where: { matches(patch, $0.key, $0.value) }) else { throw refusal(patch, field: nil) }
@@ -118,14 +131,12 @@ extension GatewayRequest {
     let operations: [String] = ["add", "remove", "move", "test", "replace", "copy"]
     let elements: [JSONValue] = body[at: "patchOperations"].elements
     try GatewayLimit.patches.check(elements.count)
-    let patches: [Patch] = try elements.map { element in
-      let input: JSONValue = try element.input(texts: ["op", "path", "value", "from"])
-      return Patch(op: input.string("op"), path: input[text: "path"] ?? "null", value: input[text: "value"], from: input[text: "from"])
-    }
+    let patches: [Patch] = try elements.map(Patch.init(json:))
     let violations: [String] = patches.enumerated().filter { !operations.contains($1.op) }.map { index, patch in
       Constraint.violation(patch.op, at: place("patchOperations.\(index + 1).member.op"), Constraint.enumRule(operations))
     }
-    if !violations.isEmpty { throw Constraint.error(violations) }
+    let status: String = self["status"]
+    try Constraint.check(violations + (status.isEmpty ? [] : Constraint.violations(statusCode: status)))
     return patches
   }
 }

@@ -10,19 +10,18 @@ enum DocumentationOperations {
     .init("CreateDocumentationPart", "POST \(parts)", 201, [], create),
     .init("GetDocumentationParts", "GET \(parts)", 200, [], list),
     .init("ImportDocumentationParts", "PUT \(parts)", 200, .rawBody, importParts),
-    .init("GetDocumentationPart", "GET \(parts)/{id}", 200, [], part),
+    .init("GetDocumentationPart", "GET \(parts)/{id}") { try part($0).json },
     .init("UpdateDocumentationPart", "PATCH \(parts)/{id}") { request in
       let patches: [Patch] = try request.patches()
-      var changed: JSONValue = try part(request)
-      try PatchRules(fields: ["/properties": .text], listsPaths: true).apply(patches, to: &changed)
+      let changed = try PatchRules(fields: ["/properties": .text], listsPaths: true).applying(patches, to: part(request))
       try checkProperties(changed)
-      request.draft[at: "_documentation"][at: request["id"]] = changed
-      return changed
+      request.rest.documentation[request["id"]] = changed
+      return changed.json
     },
     .init("DeleteDocumentationPart", "DELETE \(parts)/{id}", 202) { request in
       try request.requireAPI()
       _ = try part(request)
-      request.draft[at: "_documentation"][at: request["id"]] = .null
+      request.rest.documentation[request["id"]] = nil
       return .null
     },
     .init("CreateDocumentationVersion", "POST \(versions)", 201, [], createVersion),
@@ -40,7 +39,7 @@ enum DocumentationOperations {
     },
     .init("DeleteDocumentationVersion", "DELETE \(versions)/{version}", 202) { request in
       _ = try version(request["version"], request)
-      if try request.stages().contains(where: { $0[text: "documentationVersion"] == request["version"] }) {
+      if try request.stages().contains(where: { $0.documentationVersion == request["version"] }) {
         throw ControlError.badRequest("Cannot delete documentation version because there are API Stages associated with it.")
       }
       request.delete(RecordKey.documentation(request.apiID, request["version"]))
@@ -58,8 +57,8 @@ enum DocumentationOperations {
     "API": [], "REQUEST_HEADER": ["path", "method", "name"],
   ]
 
-  private static func part(_ request: GatewayRequest) throws -> JSONValue {
-    try request.part("_documentation", request["id"], missing: "Invalid Documentation part identifier specified")
+  private static func part(_ request: GatewayRequest) throws -> DocumentationPart {
+    try request.rest.documentation.require(request["id"], missing: "Invalid Documentation part identifier specified")
   }
 
   static func version(_ name: String, _ request: GatewayRequest) throws -> JSONValue {
@@ -73,8 +72,8 @@ enum DocumentationOperations {
     return .object(names.compactMap { name in filled[name].map { JSONMember(name, $0.numberText.map(JSONValue.string) ?? $0) } })
   }
 
-  private static func checkProperties(_ part: JSONValue) throws {
-    guard (try? JSONValue.parse(Array(part.string("properties").utf8))) != nil else {
+  private static func checkProperties(_ part: DocumentationPart) throws {
+    guard (try? JSONValue.parse(part.properties)) != nil else {
       throw ControlError.badRequest("Invalid documentation part properties specified: they must be valid JSON")
     }
   }
@@ -92,14 +91,14 @@ enum DocumentationOperations {
     if locations[type]?.contains("name") == true && location["name"] == nil {
       throw ControlError.badRequest("Location field 'name' is required for type '\(type)'.")
     }
-    if request.parts("_documentation").contains(where: { $0["location"] == location }) {
+    if request.rest.documentation.all.contains(where: { $0.location == location.texts }) {
       let place: String = location.texts.map { "\($0.name) '\($0.value)'" }.joined(separator: ", ")
       throw ControlError.conflict("Documentation part already exists for the specified location: \(place).")
     }
-    let part: JSONValue = ["id": .string(ControlCall.randomID(6)), "location": location, "properties": .string(properties)]
+    let part = DocumentationPart(id: ControlCall.randomID(6), location: location.texts, properties: properties)
     try checkProperties(part)
-    request.draft[at: "_documentation"][at: part.string("id")] = part
-    return part
+    request.rest.documentation[part.id] = part
+    return part.json
   }
 
   private static func list(_ request: GatewayRequest) throws -> JSONValue {
@@ -109,29 +108,32 @@ enum DocumentationOperations {
       throw ControlError.badRequest("locationStatus must be DOCUMENTED or UNDOCUMENTED")
     }
     return try request.page(
-      request.parts("_documentation").filter { part in
-        let location: JSONValue = part[at: "location"]
-        return ["type", "path"].allSatisfy { call.parameter($0) == nil || call.parameter($0) == location[text: $0] }
-          && call.parameter("name").map { location.string("name").contains($0) } != false
+      request.rest.documentation.all.filter { part in
+        let location: NamedValues<String> = part.location
+        return ["type", "path"].allSatisfy { call.parameter($0) == nil || call.parameter($0) == location[$0] }
+          && call.parameter("name").map { (location["name"] ?? "").contains($0) } != false
           && call.parameter("locationStatus") != "UNDOCUMENTED"
-      })
+      }.map { $0.json })
   }
 
   /// The parts in the value of `x-amazon-apigateway-documentation`, by their ids.
-  static func table(from documentation: JSONValue?, seed: String) -> JSONValue {
-    let parts: [JSONMember] = (documentation?["documentationParts"]?.elements ?? []).compactMap { part in
+  static func table(from documentation: JSONValue?, seed: String) -> PartTable<DocumentationPart> {
+    let parts: [DocumentationPart] = (documentation?["documentationParts"]?.elements ?? []).compactMap { part in
       guard locations.contains(name: part[at: "location"].string("type")) else { return nil }
       let location: JSONValue = normalized(part[at: "location"])
       let id: String = String(String(StableHash.hash(seed + location.text()), radix: 36).suffix(6))
-      return JSONMember(id, ["id": .string(id), "location": location, "properties": .string(part[at: "properties"].or([:]).text())])
+      return DocumentationPart(id: id, location: location.texts, properties: part[at: "properties"].or([:]).text())
     }
-    return JSONValue.object([]).merging(.object(parts))
+    return merged(PartTable(), PartTable(parts) { $0.id })
   }
 
   /// `table` with the parts of `added`, which replace those at the same location.
-  static func merged(_ table: JSONValue, _ added: JSONValue) -> JSONValue {
-    let replaced: Set<JSONValue> = Set(added.members.map { $0.value[at: "location"] })
-    return JSONValue.object(table.members.filter { !replaced.contains($0.value[at: "location"]) }).merging(added)
+  static func merged(_ table: PartTable<DocumentationPart>, _ added: PartTable<DocumentationPart>) -> PartTable<DocumentationPart> {
+    let replaced: Set<NamedValues<String>> = Set(added.all.map { $0.location })
+    var result: PartTable<DocumentationPart> = table
+    result.removeAll { replaced.contains($0.location) }
+    result.merge(added)
+    return result
   }
 
   private static func importParts(_ request: GatewayRequest) throws -> JSONValue {
@@ -139,10 +141,10 @@ enum DocumentationOperations {
     guard let root = try? request.host.parseDocument(request.call.request.body).root, root["openapi"] ?? root["swagger"] != nil else {
       throw ControlError.badRequest("Unable to build importer with provided input.")
     }
-    let added: JSONValue = table(from: root[extensionName], seed: request.call.requestID)
+    let added: PartTable<DocumentationPart> = table(from: root[extensionName], seed: request.call.requestID)
     let overwrites: Bool = request.call.parameter("mode") == "overwrite"
-    request.draft[at: "_documentation"] = overwrites ? added : merged(request.draft[at: "_documentation"], added)
-    return ["ids": JSONValue(strings: added.members.map(\.name))]
+    request.rest.documentation = overwrites ? added : merged(request.rest.documentation, added)
+    return ["ids": JSONValue(strings: added.keys)]
   }
 
   private static func createVersion(_ request: GatewayRequest) throws -> JSONValue {
@@ -151,14 +153,15 @@ enum DocumentationOperations {
     let key: String = RecordKey.documentation(request.apiID, name)
     guard try request.records.bytes(key) == nil else { throw ControlError.conflict("Documentation version already exists") }
     try request.checkRoom(under: RecordKey.documentation(request.apiID, ""), .parts)
-    let parts: [JSONValue] = request.parts("_documentation").map { part in
-      ["location": part[at: "location"], "properties": (try? JSONValue.parse(Array(part.string("properties").utf8))) ?? [:]]
+    let parts: [JSONValue] = request.rest.documentation.all.map { part in
+      ["location": part.location.json, "properties": (try? JSONValue.parse(part.properties)) ?? [:]]
     }
     var version: JSONValue = ["version": .string(name), "createdDate": request.now, "_parts": .array(parts)]
     version[text: "description"] = request.body[text: "description"]
     request.write(key, version)
-    if let stage = request.body[text: "stageName"] {
-      try request.store(stage: request.stage(stage).merging(["documentationVersion": .string(name)]))
+    if var stage = try request.body[text: "stageName"].map(request.stage) {
+      stage.documentationVersion = name
+      try request.store(stage: stage)
     }
     return version.shown
   }

@@ -8,7 +8,7 @@ enum GatewayResponseOperations {
   static let all: [GatewayOperation] = [
     .init("GetGatewayResponses", "GET \(path)") { request in
       try request.requireAPI()
-      return try request.page(APIDefinition.GatewayResponse.types.names.map { response($0, request) })
+      return try request.page(APIDefinition.GatewayResponse.types.names.map { effective($0, request) })
     },
     .init("GetGatewayResponse", "GET \(path)/{type}") { response(try type($0), $0) },
     .init("PutGatewayResponse", "PUT \(path)/{type}", 201) { request in
@@ -25,8 +25,8 @@ enum GatewayResponseOperations {
       return try store(changed, as: request["type"], request)
     },
     .init("DeleteGatewayResponse", "DELETE \(path)/{type}", 202) { request in
-      _ = try request.part("_gatewayResponses", try type(request), missing: "Gateway response type not defined on api")
-      request.draft[at: "_gatewayResponses"][at: request["type"]] = .null
+      _ = try request.rest.gatewayResponses.require(try type(request), missing: "Gateway response type not defined on api")
+      request.rest.gatewayResponses[request["type"]] = nil
       return .null
     },
   ]
@@ -48,24 +48,31 @@ enum GatewayResponseOperations {
     return request["type"]
   }
 
+  /// The API's own response as it was given. AWS fills in defaults here too, which makes Terraform plan a change for ever.
   private static func response(_ type: String, _ request: GatewayRequest) -> JSONValue {
-    if let own = request.draft["_gatewayResponses"]?[type] { return own }
-    var response: JSONValue = [
-      "responseType": .string(type), "defaultResponse": true, "responseParameters": [:],
-      "responseTemplates": ["application/json": "{\"message\":$context.error.messageString}"],
-    ]
-    response[text: "statusCode"] = APIDefinition.GatewayResponse.types[type]?.map { String($0) }
-    return response
+    request.rest.gatewayResponses[type]?.json ?? effective(type, request)
   }
 
-  static func record(_ input: JSONValue, type: String) -> JSONValue {
+  /// With the default status and template. A type without a response of its own has that of DEFAULT_4XX or DEFAULT_5XX.
+  private static func effective(_ type: String, _ request: GatewayRequest) -> JSONValue {
+    let status: Int? = APIDefinition.GatewayResponse.types[type] ?? nil
+    let own: ResponseRecord? = request.rest.gatewayResponses[type]
+    let inherited: ResponseRecord? = status.flatMap { request.rest.gatewayResponses[$0 < 500 ? "DEFAULT_4XX" : "DEFAULT_5XX"] }
+    var shown: ResponseRecord = own ?? inherited ?? record([:], type: type)
+    shown.statusCode = shown.statusCode ?? status.map { String($0) }
+    if shown.templates.isEmpty { shown.templates = ["application/json": "{\"message\":$context.error.messageString}"] }
+    return shown.json.merging(["responseType": .string(type), "defaultResponse": .bool(own == nil)])
+  }
+
+  static func record(_ input: JSONValue, type: String) -> ResponseRecord {
     let frame: JSONValue = ["responseType": .string(type), "responseParameters": [:], "responseTemplates": [:]]
-    return frame.merging(input).merging(["defaultResponse": false])
+    return ResponseRecord(json: frame.merging(input).merging(["defaultResponse": false]))
   }
 
   private static func store(_ input: JSONValue, as type: String, _ request: GatewayRequest) throws -> JSONValue {
-    if let status = input[text: "statusCode"] { try Constraint.statusCode(status, at: request.place("statusCode")) }
-    for entry in input[at: "responseParameters"].texts {
+    let changed: ResponseRecord = record(input, type: type)
+    if let status = changed.statusCode { try Constraint.statusCode(status, at: request.place("statusCode")) }
+    for entry in changed.parameters {
       guard MappingTarget(gatewayResponse: entry.name) != nil else {
         throw Constraint.invalidMapping("Invalid mapping expression parameter specified: \(entry.name)")
       }
@@ -73,7 +80,7 @@ enum GatewayResponseOperations {
         throw Constraint.invalidMapping("Invalid mapping expression specified: \(entry.value)")
       }
     }
-    request.draft[at: "_gatewayResponses"][at: type] = record(input, type: type)
-    return response(type, request)
+    request.rest.gatewayResponses[type] = changed
+    return effective(type, request)
   }
 }

@@ -7,34 +7,30 @@ enum IntegrationOperations {
 
   static let all: [GatewayOperation] = [
     .init("PutIntegration", "PUT \(path)", 201, [], put),
-    .init("GetIntegration", "GET \(path)", 200, [], integration),
+    .init("GetIntegration", "GET \(path)") { try integration($0).json },
     .init("UpdateIntegration", "PATCH \(path)") { request in
       let patches: [Patch] = try request.patches()
-      var changed: JSONValue = try integration(request)
-      try rules.apply(patches, to: &changed)
-      return try store(changed, request)
+      return try store(rules.applying(patches, to: integration(request)), request)
     },
     .init("DeleteIntegration", "DELETE \(path)", 204) { request in
       _ = try integration(request)
-      request.method[at: "methodIntegration"] = .null
+      request.method?.integration = nil
       return .null
     },
     .init("PutIntegrationResponse", "PUT \(path)/responses/{status}", 201, [], putResponse),
-    .init("GetIntegrationResponse", "GET \(path)/responses/{status}", 200, [], response),
+    .init("GetIntegrationResponse", "GET \(path)/responses/{status}") { try response($0).json },
     .init("UpdateIntegrationResponse", "PATCH \(path)/responses/{status}") { request in
       let patches: [Patch] = try request.patches()
-      var changed: JSONValue = try response(request)
-      try responseRules.apply(patches, to: &changed)
+      var changed: ResponseRecord = try responseRules.applying(patches, to: response(request))
       // Unlike other texts, an empty pattern is kept.
-      if patches.last(where: { $0.path == "/selectionPattern" })?.value == "" { changed[text: "selectionPattern"] = "" }
+      if patches.last(where: { $0.path == "/selectionPattern" })?.value == "" { changed.selectionPattern = "" }
       return try store(response: changed, request)
     },
     .init("DeleteIntegrationResponse", "DELETE \(path)/responses/{status}", 204) { request in
       _ = try request.resource()
-      if request.method.isNull { throw ControlError.notFound(missing) }
+      if request.method == nil { throw ControlError.notFound(missing) }
       _ = try response(request)
-      let others: JSONValue = try integration(request)[at: "integrationResponses"].omitting([request["status"]])
-      request.method[at: "methodIntegration"][at: "integrationResponses"] = others.unlessEmpty
+      request.method?.integration?.responses[request["status"]] = nil
       return .null
     },
   ]
@@ -52,8 +48,8 @@ enum IntegrationOperations {
     "/contentHandling": .text, "/selectionPattern": .text, "/responseParameters": .parameters, "/responseTemplates": .byContentType,
   ])
 
-  private static func integration(_ request: GatewayRequest) throws -> JSONValue {
-    guard let integration = try request.requireMethod()["methodIntegration"] else { throw ControlError.notFound(missing) }
+  private static func integration(_ request: GatewayRequest) throws -> IntegrationRecord {
+    guard let integration = try request.requireMethod().integration else { throw ControlError.notFound(missing) }
     return integration
   }
 
@@ -75,61 +71,64 @@ enum IntegrationOperations {
       "passthroughBehavior": "WHEN_NO_MATCH", "timeoutInMillis": 29_000, "cacheNamespace": .string(request["resource"]),
       "cacheKeyParameters": [],
     ]
-    return try store(input.droppingEmpty(["credentials", "cacheNamespace", "passthroughBehavior"]).filled(with: defaults), request)
+    input = input.droppingEmpty(["credentials", "cacheNamespace", "passthroughBehavior"]).filled(with: defaults)
+    return try store(IntegrationRecord(json: input), request)
   }
 
-  private static func store(_ input: JSONValue, _ request: GatewayRequest) throws -> JSONValue {
-    var integration: JSONValue = input
-    integration[text: "passthroughBehavior"] = input[text: "passthroughBehavior"]?.uppercased() ?? "WHEN_NO_MATCH"
+  private static func store(_ input: IntegrationRecord, _ request: GatewayRequest) throws -> JSONValue {
+    var integration: IntegrationRecord = input
+    integration.passthrough = input.passthrough?.uppercased() ?? "WHEN_NO_MATCH"
     try checkBackend(integration)
-    guard APIDefinition.Integration.Passthrough(rawValue: integration.string("passthroughBehavior").lowercased()) != nil else {
+    guard APIDefinition.Integration.Passthrough(rawValue: integration.passthrough?.lowercased() ?? "") != nil else {
       throw ControlError.badRequest("Invalid passthrough behavior specified. Valid options are WHEN_NO_MATCH,WHEN_NO_TEMPLATES,NEVER")
     }
-    try Constraint.oneOf(integration[text: "contentHandling"], contentHandlings, at: "contentHandling")
-    try Constraint.oneOf(integration[text: "connectionType"], ["INTERNET", "VPC_LINK"], at: "connectionType")
-    try Constraint.oneOf(integration[text: "responseTransferMode"], ["BUFFERED", "STREAM"], at: "responseTransferMode")
+    try Constraint.oneOf(integration.contentHandling, contentHandlings, at: "contentHandling")
+    try Constraint.oneOf(integration.connectionType, ["INTERNET", "VPC_LINK"], at: "connectionType")
+    try Constraint.oneOf(integration.transferMode, ["BUFFERED", "STREAM"], at: "responseTransferMode")
     try checkTimeout(integration)
-    if integration[text: "connectionType"] == "VPC_LINK" && integration.string("connectionId").isEmpty {
+    if integration.usesVPCLink && (integration.connectionID ?? "").isEmpty {
       throw ControlError.badRequest("ConnectionId should be set to vpcLinkId or stage variable for connection type VPC_LINK")
     }
-    for entry in integration[at: "requestParameters"].texts {
+    let declared: NamedValues<Bool> = try request.requireMethod().parameters
+    for entry in integration.parameters {
       guard case .integrationRequest? = MappingTarget(entry.name) else {
         throw Constraint.invalidMapping("Invalid mapping expression specified: \(entry.name)")
       }
       guard let source = MappingSource(entry.value) else {
         throw Constraint.invalidMapping("Invalid mapping expression specified: \(entry.value)")
       }
-      if case .methodRequest(_, _, isMultivalue: false) = source, request.method["requestParameters"]?[entry.value] == nil {
+      if case .methodRequest(_, _, isMultivalue: false) = source, declared[entry.value] == nil {
         throw Constraint.invalidMapping("Invalid mapping expression parameter specified: \(entry.value)")
       }
     }
-    request.method[at: "methodIntegration"] = integration
-    return integration
+    request.method?.integration = integration
+    return integration.json
   }
 
-  static func checkTimeout(_ integration: JSONValue) throws {
+  static func checkTimeout(_ integration: IntegrationRecord) throws {
     let longest: Int = DefinitionLimits().timeoutMillisecondsMax
-    if let timeout = integration.integer("timeoutInMillis"), !(50...longest).contains(timeout) {
+    if let timeout = integration.timeoutMilliseconds, !(50...longest).contains(timeout) {
       throw ControlError.badRequest("Timeout should be between 50 ms and \(longest) ms")
     }
   }
 
-  private static func checkBackend(_ integration: JSONValue) throws {
-    let (type, uri): (String, String) = (integration.string("type"), integration.string("uri"))
-    guard type != "MOCK" else { return }
-    guard let verb = integration[text: "httpMethod"], !verb.isEmpty else {
+  private static func checkBackend(_ integration: IntegrationRecord) throws {
+    let uri: String = integration.uri ?? ""
+    guard integration.kind != .mock else { return }
+    guard let verb = integration.verb, !verb.isEmpty else {
       throw ControlError.badRequest("Enumeration value for HttpMethod must be non-empty")
     }
     try MethodOperations.checkVerb(verb.uppercased())
-    if type.hasPrefix("HTTP") { return try checkURL(uri) }
+    if integration.kind?.isHTTP == true { return try checkURL(uri) }
     let parts: [Substring] = uri.split(separator: ":", maxSplits: 5, omittingEmptySubsequences: false)
     guard parts.count == 6, parts[0] == "arn" else { throw ControlError.badRequest("Invalid ARN specified in the request") }
-    if type == "AWS_PROXY" && parts[4] != "lambda" && parts[2] == "apigateway" {
-      throw ControlError.badRequest(
-        "Integrations of type 'AWS_PROXY' currently only supports Lambda function and Firehose stream invocations.")
-    }
     guard parts[5].hasPrefix("path/") || parts[5].hasPrefix("action/") else {
       throw ControlError.badRequest("AWS ARN for integration must contain path or action")
+    }
+    let isFunction: Bool = parts[4] == "lambda" && (uri.contains("/functions/") || uri.contains("${"))
+    if integration.kind == .awsProxy && parts[2] == "apigateway" && !isFunction {
+      throw ControlError.badRequest(
+        "Integrations of type 'AWS_PROXY' currently only supports Lambda function and Firehose stream invocations.")
     }
   }
 
@@ -140,37 +139,39 @@ enum IntegrationOperations {
     }
   }
 
-  private static func response(_ request: GatewayRequest) throws -> JSONValue {
+  private static func response(_ request: GatewayRequest) throws -> ResponseRecord {
     try Constraint.statusCode(request["status"])
-    guard let response = try integration(request)["integrationResponses"]?[request["status"]] else {
-      throw ControlError.notFound(MethodOperations.missingResponse)
-    }
-    return response
+    return try integration(request).responses.require(request["status"], missing: MethodOperations.missingResponse)
   }
 
   private static func putResponse(_ request: GatewayRequest) throws -> JSONValue {
-    let input: JSONValue = try request.body.input(
+    var input: JSONValue = try request.body.input(
       texts: ["selectionPattern", "contentHandling"], maps: ["responseParameters", "responseTemplates"])
     try Constraint.statusCode(request["status"])
     try request.checkEnum("contentHandling", contentHandlings)
     _ = try integration(request)
-    return try store(response: input.merging(["statusCode": .string(request["status"])]), request)
+    // AWS stores an empty template as null.
+    if let templates = input[at: "responseTemplates"].objectValue {
+      input[at: "responseTemplates"] = .object(templates.map { JSONMember($0.name, $0.value.unlessEmpty) })
+    }
+    return try store(response: ResponseRecord(json: input.merging(["statusCode": .string(request["status"])])), request)
   }
 
-  private static func store(response: JSONValue, _ request: GatewayRequest) throws -> JSONValue {
-    try Constraint.oneOf(response[text: "contentHandling"], contentHandlings, at: "contentHandling")
-    for entry in response[at: "responseParameters"].texts {
+  private static func store(response: ResponseRecord, _ request: GatewayRequest) throws -> JSONValue {
+    try Constraint.oneOf(response.contentHandling, contentHandlings, at: "contentHandling")
+    let declared: MethodRecord.Response? = request.method?.responses[request["status"]]
+    for entry in response.parameters {
       guard MappingSource(entry.value) != nil else {
         throw Constraint.invalidMapping("Invalid mapping expression specified: \(entry.value)")
       }
-      guard let declared = request.method["methodResponses"]?[request["status"]] else {
+      guard let declared else {
         throw Constraint.invalidMapping("No method response exists for method.")
       }
-      guard declared["responseParameters"]?[entry.name] != nil else {
+      guard declared.parameters[entry.name] != nil else {
         throw Constraint.invalidMapping("Invalid mapping expression parameter specified: \(entry.name)")
       }
     }
-    request.method[at: "methodIntegration"][at: "integrationResponses"][at: request["status"]] = response
-    return response
+    request.method?.integration?.responses[request["status"]] = response
+    return response.json
   }
 }

@@ -7,48 +7,51 @@ enum ModelOperations {
     .init("CreateModel", "POST /restapis/{api}/models", 201, [], create),
     .init("GetModels", "GET /restapis/{api}/models") { request in
       try request.requireAPI()
-      return try request.page(request.parts("_models").sorted { $0.string("name") < $1.string("name") }, .member("name"))
+      return try request.page(request.rest.models.json.members.sorted { $0.name < $1.name }.map { $0.value }, .member("name"))
     },
     .init("GetModel", "GET /restapis/{api}/models/{model}") { request in
-      request.call.parameter("flatten") == "true" ? try flattened(request) : try model(request)
+      request.call.parameter("flatten") == "true" ? try flattened(request).json : try model(request).json
+    },
+    .init("GetModelTemplate", "GET /restapis/{api}/models/{model}/default_template") {
+      try ModelTemplate.response(for: model($0), among: $0.rest.models.all)
     },
     .init("UpdateModel", "PATCH /restapis/{api}/models/{model}") { request in
       let patches: [Patch] = try request.patches()
-      var changed: JSONValue = try model(request)
-      try PatchRules(fields: ["/description": .text, "/schema": .text], listsPaths: true).apply(patches, to: &changed)
+      let changed = try PatchRules(fields: ["/description": .text, "/schema": .text], listsPaths: true).applying(
+        patches, to: model(request))
       try checkSchema(changed)
-      request.draft[at: "_models"][at: request["model"]] = changed
-      return changed
+      request.rest.models[request["model"]] = changed
+      return changed.json
     },
     .init("DeleteModel", "DELETE /restapis/{api}/models/{model}", 202, [], delete),
     .init("CreateRequestValidator", "POST /restapis/{api}/requestvalidators", 201) { request in
       let input: JSONValue = try request.body.input(texts: ["name"], flags: ["validateRequestBody", "validateRequestParameters"])
-      if request.draft.isNull { throw ControlError.badRequest("Invalid REST API identifier specified") }
-      let validator: JSONValue = ["id": .string(ControlCall.randomID(6)), "validateRequestBody": false, "validateRequestParameters": false]
-      request.draft[at: "_validators"][at: validator.string("id")] = validator.merging(input)
-      return validator.merging(input)
+      if !request.hasAPI { throw ControlError.badRequest("Invalid REST API identifier specified") }
+      var validator = ValidatorRecord(json: input.filled(with: ["validateRequestBody": false, "validateRequestParameters": false]))
+      validator.id = ControlCall.randomID(6)
+      request.rest.validators[validator.id] = validator
+      return validator.json
     },
     .init("GetRequestValidators", "GET /restapis/{api}/requestvalidators") { request in
       try request.requireAPI()
-      return try request.page(request.parts("_validators"))
+      return try request.page(request.rest.validators.encoded)
     },
-    .init("GetRequestValidator", "GET /restapis/{api}/requestvalidators/{id}", 200, [], validator),
+    .init("GetRequestValidator", "GET /restapis/{api}/requestvalidators/{id}") { try validator($0).json },
     .init("UpdateRequestValidator", "PATCH /restapis/{api}/requestvalidators/{id}") { request in
       let patches: [Patch] = try request.patches()
-      var changed: JSONValue = try validator(request)
-      try validatorRules.apply(patches, to: &changed)
-      if patches.contains(where: { $0.path == "/name" }) && changed["name"] == nil {
+      let changed: ValidatorRecord = try validatorRules.applying(patches, to: validator(request))
+      if patches.contains(where: { $0.path == "/name" }) && changed.name == nil {
         throw ControlError.badRequest("Request Validator name cannot be blank")
       }
-      request.draft[at: "_validators"][at: request["id"]] = changed
-      return changed
+      request.rest.validators[request["id"]] = changed
+      return changed.json
     },
     .init("DeleteRequestValidator", "DELETE /restapis/{api}/requestvalidators/{id}", 202) { request in
       _ = try validator(request)
-      if let (path, method) = request.allMethods.first(where: { $0.method[text: "requestValidatorId"] == request["id"] }) {
-        throw ControlError.conflict("Cannot delete request validator, is referenced in method: \(path)/\(method.string("httpMethod"))")
+      if let (path, method) = request.rest.methods.first(where: { $0.method.validatorID == request["id"] }) {
+        throw ControlError.conflict("Cannot delete request validator, is referenced in method: \(path)/\(method.verb)")
       }
-      request.draft[at: "_validators"][at: request["id"]] = .null
+      request.rest.validators[request["id"]] = nil
       return .null
     },
   ]
@@ -66,12 +69,12 @@ enum ModelOperations {
   private static let validatorRules: PatchRules = PatchRules(
     fields: ["/name": .text, "/validateRequestParameters": .flag, "/validateRequestBody": .flag], listsPaths: true)
 
-  private static func model(_ request: GatewayRequest) throws -> JSONValue {
-    try request.part("_models", request["model"], missing: "Invalid model name specified: \(request["model"])")
+  private static func model(_ request: GatewayRequest) throws -> ModelRecord {
+    try request.rest.models.require(request["model"], missing: "Invalid model name specified: \(request["model"])")
   }
 
-  private static func validator(_ request: GatewayRequest) throws -> JSONValue {
-    try request.part("_validators", request["id"], missing: missingValidator)
+  private static func validator(_ request: GatewayRequest) throws -> ValidatorRecord {
+    try request.rest.validators.require(request["id"], missing: missingValidator)
   }
 
   private static func create(_ request: GatewayRequest) throws -> JSONValue {
@@ -79,12 +82,12 @@ enum ModelOperations {
     let name: String = try request.required("name")
     try request.requireAPI()
     try checkName(name)
-    guard request.draft["_models"]?[name] == nil else { throw ControlError.conflict("Model name already exists for this REST API") }
-    try checkSchema(input)
-    let model: JSONValue = JSONValue.object([JSONMember("id", .string(ControlCall.randomID(6)))]).merging(
-      input.droppingEmpty(["description"]))
-    request.draft[at: "_models"][at: name] = model
-    return model
+    guard request.rest.models[name] == nil else { throw ControlError.conflict("Model name already exists for this REST API") }
+    var model = ModelRecord(json: input.droppingEmpty(["description"]))
+    try checkSchema(model)
+    model.id = ControlCall.randomID(6)
+    request.rest.models[name] = model
+    return model.json
   }
 
   static func checkName(_ name: String) throws {
@@ -92,8 +95,8 @@ enum ModelOperations {
     guard Constraint.isWord(name) else { throw ControlError.badRequest("Model name must be alphanumeric: \(name)") }
   }
 
-  static func checkSchema(_ model: JSONValue) throws {
-    let schema: String = model.string("schema")
+  static func checkSchema(_ model: ModelRecord) throws {
+    let schema: String = model.schema
     if schema.isEmpty { throw ControlError.badRequest("Model schema must have at least 1 property or array items defined") }
     guard (try? JSONValue.parse(Array(schema.utf8)))?.objectValue != nil else {
       throw ControlError.badRequest("Invalid model specified: Validation Result: warnings : [], errors : [Invalid model schema specified]")
@@ -101,30 +104,30 @@ enum ModelOperations {
   }
 
   /// The model with the models that it refers to under `definitions`.
-  private static func flattened(_ request: GatewayRequest) throws -> JSONValue {
-    var shown: JSONValue = try model(request)
-    let models: NamedValues<APIDefinition.Model> = ModelSchemas.reachable(from: [request["model"]], in: request.parts("_models"))
+  private static func flattened(_ request: GatewayRequest) throws -> ModelRecord {
+    var shown: ModelRecord = try model(request)
+    let models: NamedValues<APIDefinition.Model> = ModelSchemas.reachable(from: [request["model"]], in: request.rest.models.all)
     func local(_ schema: JSONValue) -> JSONValue {
       ModelSchemas.mappingReferences(in: schema) { $0.replacing(ModelSchemas.prefix, with: "#/definitions/") }
     }
     guard models.count > 1, var schema = models[request["model"]].map({ local($0.schema) }) else { return shown }
     for entry in models { schema[at: "definitions"][at: entry.name] = local(entry.value.schema) }
-    shown[text: "schema"] = schema.text()
+    shown.schema = schema.text()
     return shown
   }
 
   private static func delete(_ request: GatewayRequest) throws -> JSONValue {
     _ = try model(request)
     let name: String = request["model"]
-    for (path, method) in request.allMethods.reversed() {
-      let responseModels: [JSONMember] = method[at: "methodResponses"].members.flatMap { $0.value[at: "responseModels"].members }
-      for (side, models) in [("request", method[at: "requestModels"].members), ("response", responseModels)] {
-        guard models.contains(where: { $0.value == .string(name) }) else { continue }
+    for (path, method) in request.rest.methods.reversed() {
+      let responseModels: [NamedValues<String>.Entry] = method.responses.all.flatMap { $0.models }
+      for (side, models) in [("request", Array(method.models)), ("response", responseModels)] {
+        guard models.contains(where: { $0.value == name }) else { continue }
         throw ControlError.conflict(
-          "Cannot delete model '\(name)', is referenced in method \(side): \(path)/\(method.string("httpMethod"))")
+          "Cannot delete model '\(name)', is referenced in method \(side): \(path)/\(method.verb)")
       }
     }
-    request.draft[at: "_models"][at: name] = .null
+    request.rest.models[name] = nil
     return .null
   }
 }
@@ -134,13 +137,13 @@ enum ModelSchemas {
   static let prefix: String = "#/components/schemas/"
 
   /// The named models and all that they refer to, in the order of `stored`.
-  static func reachable(from names: [String], in stored: [JSONValue]) -> NamedValues<APIDefinition.Model> {
-    let byName: [String: JSONValue] = Dictionary(stored.map { ($0.string("name"), $0) }) { first, _ in first }
+  static func reachable(from names: [String], in stored: [ModelRecord]) -> NamedValues<APIDefinition.Model> {
+    let byName: [String: ModelRecord] = Dictionary(stored.map { ($0.name, $0) }) { first, _ in first }
     var found: [String: APIDefinition.Model] = [:]
     var pending: [String] = names
     while let name = pending.popLast() {
       guard found[name] == nil else { continue }
-      guard let model = byName[name], let schema = try? JSONValue.parse(Array(model.string("schema").utf8)) else {
+      guard let model = byName[name], let schema = try? JSONValue.parse(Array(model.schema.utf8)) else {
         found[name] = ModelOperations.defaults[name]
         continue
       }
@@ -156,10 +159,10 @@ enum ModelSchemas {
         return prefix + target
       }
       found[name] = .init(
-        contentType: model[text: "contentType"] ?? "application/json", description: model[text: "description"], schema: mapped)
+        contentType: model.contentType ?? "application/json", description: model.description, schema: mapped)
     }
     var models: NamedValues<APIDefinition.Model> = [:]
-    for name in stored.map({ $0.string("name") }) + ModelOperations.defaults.names { models[name] = found[name] }
+    for name in stored.map({ $0.name }) + ModelOperations.defaults.names { models[name] = found[name] }
     return models
   }
 

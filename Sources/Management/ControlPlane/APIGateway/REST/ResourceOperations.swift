@@ -7,16 +7,15 @@ enum ResourceOperations {
     .init("CreateResource", "POST /restapis/{api}/resources/{resource}", 201, [], create),
     .init("GetResources", "GET /restapis/{api}/resources") { request in
       try request.requireAPI()
-      return try request.page(request.parts("_resources").sorted { $0.string("path") < $1.string("path") }, .member("path")) {
-        view($0, request)
-      }
+      let resources: [ResourceRecord] = request.rest.resources.all.sorted { $0.path < $1.path }
+      return try request.page(resources.map { $0.json }, .member("path")) { view(ResourceRecord(json: $0), request) }
     },
     .init("GetResource", "GET /restapis/{api}/resources/{resource}") { view(try $0.resource(), $0) },
     .init("UpdateResource", "PATCH /restapis/{api}/resources/{resource}", 200, [], update),
     .init("DeleteResource", "DELETE /restapis/{api}/resources/{resource}", 202) { request in
-      let resource: JSONValue = try request.resource()
-      guard resource["parentId"] != nil else { throw ControlError.badRequest("The root resource of an API cannot be deleted") }
-      request.draft[at: "_resources"] = .object(request.draft[at: "_resources"].members.filter { !isWithin($0.value, resource) })
+      let resource: ResourceRecord = try request.resource()
+      guard resource.parentID != nil else { throw ControlError.badRequest("The root resource of an API cannot be deleted") }
+      request.rest.resources.removeAll { $0.isWithin(resource) }
       return .null
     },
   ]
@@ -24,71 +23,61 @@ enum ResourceOperations {
   static let missing: String = "Invalid Resource identifier specified"
   private static let rules: PatchRules = PatchRules(fields: ["/parentId": .text, "/pathPart": .text], listsPaths: true)
 
-  private static func view(_ resource: JSONValue, _ request: GatewayRequest) -> JSONValue {
-    if request.call.query.contains(where: { $0 == ("embed", "methods") }) { return resource }
-    var shown: JSONValue = resource
-    shown[at: "resourceMethods"] = JSONValue.object(resource[at: "resourceMethods"].members.map { JSONMember($0.name, [:]) }).unlessEmpty
-    return shown
-  }
-
-  private static func isWithin(_ resource: JSONValue, _ ancestor: JSONValue) -> Bool {
-    (resource.string("path") + "/").hasPrefix(ancestor.string("path") + "/")
+  private static func view(_ resource: ResourceRecord, _ request: GatewayRequest) -> JSONValue {
+    if request.call.query.contains(where: { $0 == ("embed", "methods") }) { return resource.json }
+    let verbs: JSONValue = .object(resource.methods.keys.map { JSONMember($0, [:]) })
+    return resource.json.merging(["resourceMethods": verbs]).droppingEmpty(["resourceMethods"])
   }
 
   private static func create(_ request: GatewayRequest) throws -> JSONValue {
     let part: String = try request.required("pathPart")
     try request.requireAPI()
-    let id: String = ControlCall.randomID(6)
-    var resource: JSONValue = ["id": .string(id), "parentId": .string(request["resource"]), "pathPart": .string(part)]
-    resource[text: "path"] = try path(for: resource, in: request.draft)
-    request.draft[at: "_resources"][at: id] = resource
-    return resource
+    var resource = ResourceRecord(id: ControlCall.randomID(6), parentID: request["resource"], pathPart: part)
+    resource.path = try path(for: resource, among: request.rest.resources)
+    request.rest.resources[resource.id] = resource
+    return resource.json
   }
 
   private static func update(_ request: GatewayRequest) throws -> JSONValue {
     let patches: [Patch] = try request.patches()
-    let before: JSONValue = try request.resource()
-    var resource: JSONValue = before
+    let before: ResourceRecord = try request.resource()
+    var resource: ResourceRecord = before
     for patch in patches {
-      try rules.apply(patch, to: &resource)
-      if before["parentId"] == nil { throw ControlError.badRequest("Root resource cannot update its \(patch.tokens[0]).") }
+      resource = try rules.applying([patch], to: resource)
+      if before.parentID == nil { throw ControlError.badRequest("Root resource cannot update its \(patch.tokens[0]).") }
     }
     guard resource != before else { return view(resource, request) }
-    if isWithin(try request.part("_resources", resource.string("parentId"), missing: missing), before) {
+    if try request.rest.resources.require(resource.parentID ?? "", missing: missing).isWithin(before) {
       throw ControlError.badRequest("Resources cannot be cyclical.")
     }
-    let (old, new): (String, String) = (before.string("path"), try path(for: resource, in: request.draft))
-    request.draft[at: "_resources"][at: request["resource"]] = resource
-    request.draft[at: "_resources"] = .object(
-      request.draft[at: "_resources"].members.map { member in
-        guard isWithin(member.value, before) else { return member }
-        return JSONMember(member.name, member.value.merging(["path": .string(new + member.value.string("path").dropFirst(old.count))]))
-      })
+    let moved: String = try path(for: resource, among: request.rest.resources)
+    request.rest.resources[resource.id] = resource
+    request.rest.resources.updateAll { if $0.isWithin(before) { $0.path = moved + $0.path.dropFirst(before.path.count) } }
     return view(try request.resource(), request)
   }
 
   /// The path that a resource gets under its parent, if it can be there.
-  static func path(for resource: JSONValue, in draft: JSONValue) throws -> String {
-    let part: String = resource.string("pathPart")
-    guard let parent = draft["_resources"]?[resource.string("parentId")] else { throw ControlError.notFound(missing) }
+  static func path(for resource: ResourceRecord, among resources: PartTable<ResourceRecord>) throws -> String {
+    let part: String = resource.pathPart
+    let parent: ResourceRecord = try resources.require(resource.parentID ?? "", missing: missing)
     let kind: APIDefinition.PathPart = RestDefinition.part(part)
     guard Constraint.isWord(kind.parameterName ?? part, allowing: "._-:,"), part != ".", part != ".." else {
       throw ControlError.badRequest(
         "Resource's path part only allow a-zA-Z0-9._-: or a valid greedy path variable and curly braces at the beginning and the end "
           + "and an optional plus sign before the closing brace.")
     }
-    if case .greedy = RestDefinition.part(parent.string("pathPart")) {
-      throw ControlError.badRequest("Cannot create a child of a resource with a greedy path variable: \(parent.string("pathPart"))")
+    if case .greedy = RestDefinition.part(parent.pathPart) {
+      throw ControlError.badRequest("Cannot create a child of a resource with a greedy path variable: \(parent.pathPart)")
     }
-    for sibling in draft[at: "_resources"].members.map(\.value) where sibling["parentId"] == parent["id"] && sibling["id"] != resource["id"]
-    {
-      let other: String = sibling.string("pathPart")
+    let path: String = (parent.parentID == nil ? "" : parent.path) + "/" + part
+    let rivals: [ResourceRecord] = resources.all(having: kind.parameterName == nil ? path : parent.id)
+    for sibling in rivals where sibling.parentID == parent.id && sibling.id != resource.id {
+      let other: String = sibling.pathPart
       if other == part { throw ControlError.conflict("Another resource with the same parent already has this name: \(part)") }
       if kind.parameterName != nil && other.hasPrefix("{") {
         throw ControlError.badRequest("A sibling (\(other)) of this resource already has a variable path part -- only one is allowed")
       }
     }
-    let path: String = (parent["parentId"] == nil ? "" : parent.string("path")) + "/" + part
     guard path.utf8.count <= DefinitionLimits().pathBytesMax, path.count(where: { $0 == "/" }) <= DefinitionLimits.segmentsMax else {
       throw ControlError.limitExceeded(
         "A path has at most \(DefinitionLimits().pathBytesMax) bytes and \(DefinitionLimits.segmentsMax) parts.")
@@ -98,24 +87,19 @@ enum ResourceOperations {
 }
 
 extension GatewayRequest {
-  func resource() throws -> JSONValue { try part("_resources", self["resource"], missing: ResourceOperations.missing) }
+  func resource() throws -> ResourceRecord { try rest.resources.require(self["resource"], missing: ResourceOperations.missing) }
 
-  /// The method that the path names; null if there is none.
-  var method: JSONValue {
-    get { draft[at: "_resources"][at: self["resource"]][at: "resourceMethods"][at: self["method"]] }
-    set { draft[at: "_resources"][at: self["resource"]][at: "resourceMethods"][at: self["method"]] = newValue }
+  /// The method that the path names.
+  var method: MethodRecord? {
+    get { try? requireMethod() }
+    set {
+      let (resource, verb): (String, String) = (self["resource"], self["method"])
+      rest.resources[resource]?.methods[verb] = newValue
+    }
   }
 
   @discardableResult
-  func requireMethod() throws -> JSONValue {
-    guard let method = try resource()["resourceMethods"]?[self["method"]] else {
-      throw ControlError.notFound("Invalid Method identifier specified")
-    }
-    return method
-  }
-
-  /// Every method of the API, with the path of its resource.
-  var allMethods: [(path: String, method: JSONValue)] {
-    parts("_resources").flatMap { resource in resource[at: "resourceMethods"].members.map { (resource.string("path"), $0.value) } }
+  func requireMethod() throws -> MethodRecord {
+    try resource().methods.require(self["method"], missing: "Invalid Method identifier specified")
   }
 }

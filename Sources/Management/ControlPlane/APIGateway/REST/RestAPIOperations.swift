@@ -23,11 +23,11 @@ enum RestAPIOperations {
 
   /// AWS returns the policy with its quotes and slashes escaped once more, and Terraform depends on that.
   static func view(_ draft: JSONValue) -> JSONValue {
-    var api: JSONValue = draft.shown
-    api[text: "policy"] = draft[text: "policy"].map {
+    var api = RestAPIRecord(json: draft.shown)
+    api.policy = api.policy.map {
       String(JSONValue.string((try? JSONValue.parse($0))?.text() ?? $0).text().dropFirst().dropLast()).replacing("/", with: "\\/")
     }
-    return api
+    return api.json
   }
 
   private static func create(_ request: GatewayRequest) throws -> JSONValue {
@@ -35,33 +35,33 @@ enum RestAPIOperations {
       texts: ["name", "description", "version", "apiKeySource", "policy", "securityPolicy", "endpointAccessMode"],
       flags: ["disableExecuteApiEndpoint"], numbers: ["minimumCompressionSize"], lists: ["binaryMediaTypes"],
       objects: ["endpointConfiguration"])
-    var endpoint: JSONValue = try input[at: "endpointConfiguration"].input(texts: ["ipAddressType"], lists: ["types", "vpcEndpointIds"])
-    let types: [String] = endpoint[at: "types"].strings
+    let given: JSONValue = try input[at: "endpointConfiguration"].input(texts: ["ipAddressType"], lists: ["types", "vpcEndpointIds"])
+    var endpoint = RestAPIRecord.Endpoint(json: given.droppingEmpty(["types", "vpcEndpointIds"]))
+    let types: [String] = endpoint.types
+    var violations: [String] = []
     if !types.allSatisfy(endpointTypes.contains) {
       let rule: String = "satisfy constraint: [Member must \(Constraint.enumRule(endpointTypes))]"
-      throw Constraint.error([
-        Constraint.violation("[\(types.joined(separator: ", "))]", at: request.place("endpointConfiguration.types"), rule)
-      ])
+      violations.append(Constraint.violation("[\(types.joined(separator: ", "))]", at: request.place("endpointConfiguration.types"), rule))
     }
-    try Constraint.oneOf(endpoint[text: "ipAddressType"], ["ipv4", "dualstack"], at: request.place("endpointConfiguration.ipAddressType"))
+    violations += Constraint.violations(
+      endpoint.ipAddressType, ["ipv4", "dualstack"], at: request.place("endpointConfiguration.ipAddressType"))
+    try Constraint.check(violations)
     try request.checkEnum("apiKeySource", ["AUTHORIZER", "HEADER"])
+    if given[at: "types"] == [] { throw ControlError.badRequest("REGIONAL Configuration and EDGE Configuration cannot be both DISABLED.") }
     if input[text: "description"] == "" { throw ControlError.badRequest("Description cannot be an empty string") }
     if types.count > 1 { throw ControlError.badRequest("Cannot create an api with multiple Endpoint Types.") }
-    endpoint = endpoint.droppingEmpty(["types", "vpcEndpointIds"])
-    input[at: "endpointConfiguration"] = endpoint.filled(with: [
-      "types": ["EDGE"], "ipAddressType": types == ["PRIVATE"] ? "dualstack" : "ipv4",
-    ])
-    input[at: "tags"] = try request.tags()
+    if types.isEmpty { endpoint.setScope(.edge) }
+    endpoint.ipAddressType = endpoint.ipAddressType ?? (endpoint.isPrivate ? "dualstack" : "ipv4")
+    input = input.merging(["endpointConfiguration": endpoint.json, "tags": try request.tags(), "createdDate": request.now])
 
     var definition = APIDefinition(kind: .rest, name: try request.required("name"))
     definition.models = ModelOperations.defaults
     if let source = request.body[text: "cloneFrom"] {
       let missing: String = "Invalid API identifier specified \(request.call.scope.account):\(source)"
-      definition = RestDefinition(try request.record(RecordKey.api(source), missing: missing)).whole
+      definition = RestDefinition(RestAPIRecord(json: try request.record(RecordKey.api(source), missing: missing))).whole
       definition.description = nil
     }
-    request.draft = RestDraft.draft(of: definition, id: request.apiID).merging(input.droppingEmpty(["binaryMediaTypes", "policy"]))
-    request.draft[at: "createdDate"] = request.now
+    request.draft = RestDraft.draft(of: definition, id: request.apiID).json.merging(input.droppingEmpty(["binaryMediaTypes", "policy"]))
     try check(request)
     return view(request.draft)
   }
@@ -74,32 +74,37 @@ enum RestAPIOperations {
         guard ["add", "remove", "replace"].contains(patch.op) else { throw Patch.invalidOperation(["add", "remove", "replace"]) }
         let type: String = patch.tokens.dropFirst().joined(separator: "/")
         let added: String? = patch.op == "add" ? type : patch.op == "replace" ? patch.value.map(Patch.unescaped) : nil
-        let others: [String] = request.draft[at: "binaryMediaTypes"].strings.filter { $0 != type && $0 != added }
-        request.draft[at: "binaryMediaTypes"] = JSONValue(strings: others + (added.map { [$0] } ?? [])).unlessEmpty
+        let others: [String] = request.rest.binaryMediaTypes.filter { $0 != type && $0 != added }
+        request.rest.binaryMediaTypes = others + (added.map { [$0] } ?? [])
       } else if patch.path == "/minimumCompressionSize" {
         guard patch.op == "replace" else { throw Patch.invalidOperation(["replace"]) }
         let text: String = patch.value ?? ""
-        request.draft[at: "minimumCompressionSize"] = text.isEmpty ? JSONValue.null : JSONValue(Int32(text) ?? -1)
+        request.rest.minimumCompressionSize = text.isEmpty ? nil : Int(text) ?? -1
       } else if patch.path.hasPrefix("/endpointConfiguration/types/") {
-        try setEndpointType(patch, in: &request.draft[at: "endpointConfiguration"])
+        request.rest.endpoint.setScope(try scope(patch))
       } else {
-        try rules.apply(patch, to: &request.draft)
+        request.rest = try rules.applying([patch], to: request.rest)
       }
     }
-    request.draft[at: "endpointConfiguration"] = request.draft[at: "endpointConfiguration"].droppingEmpty(["vpcEndpointIds"])
+    request.rest.endpoint = .init(json: request.rest.endpoint.json.droppingEmpty(["vpcEndpointIds"]))
     try check(request)
     return view(request.draft).shownWithTags
   }
 
-  static func setEndpointType(_ patch: Patch, in endpoint: inout JSONValue) throws {
+  static func setEndpointType(_ patch: Patch, in json: inout JSONValue) throws {
+    var endpoint = RestAPIRecord.Endpoint(json: json)
+    endpoint.setScope(try scope(patch))
+    json = endpoint.json
+  }
+
+  static func scope(_ patch: Patch) throws -> APIDefinition.Endpoint.Scope {
     guard patch.op == "replace" else {
       throw ControlError.badRequest("Invalid patch operation specified. Must be 'add'|'remove'|'replace'")
     }
-    guard let type = patch.value, endpointTypes.contains(type) else {
+    guard let scope = APIDefinition.Endpoint.Scope(rawValue: patch.value ?? "") else {
       throw ControlError.badRequest("Invalid EndpointTypes specified. Valid options are REGIONAL,EDGE,PRIVATE")
     }
-    endpoint[at: "types"] = [.string(type)]
-    if type == "PRIVATE" { endpoint[at: "ipAddressType"] = "dualstack" }
+    return scope
   }
 
   static func checkName(_ name: String) throws {
@@ -107,26 +112,26 @@ enum RestAPIOperations {
   }
 
   static func check(_ request: GatewayRequest) throws {
-    let draft: JSONValue = request.draft
-    try checkName(draft.string("name"))
-    if let size = draft.integer("minimumCompressionSize"), !(0...10_485_760).contains(size) {
+    let draft: RestAPIRecord = request.rest
+    try checkName(draft.name)
+    if let size = draft.minimumCompressionSize, !(0...10_485_760).contains(size) {
       throw ControlError.badRequest("Invalid minimum compression size, must be between 0 and 10485760")
     }
-    guard APIDefinition.APIKeySource(rawValue: draft.string("apiKeySource")) != nil else {
+    guard APIDefinition.APIKeySource(rawValue: draft.apiKeySource) != nil else {
       throw ControlError.badRequest("Invalid API Key Source specified. Valid options are HEADER,AUTHORIZER")
     }
-    let endpoint: JSONValue = draft[at: "endpointConfiguration"]
-    guard ["ipv4", "dualstack"].contains(endpoint.string("ipAddressType")) else {
+    let endpoint: RestAPIRecord.Endpoint = draft.endpoint
+    guard ["ipv4", "dualstack"].contains(endpoint.ipAddressType ?? "") else {
       throw ControlError.badRequest("ipAddressType must be either ipv4 or dualstack.")
     }
-    if endpoint[at: "types"].strings == ["PRIVATE"] && endpoint[text: "ipAddressType"] != "dualstack" {
+    if endpoint.isPrivate && endpoint.ipAddressType != "dualstack" {
       throw ControlError.badRequest("Only dualstack ipAddressType is supported for Private APIs.")
     }
     try checkPolicy(of: draft, request)
   }
 
-  static func checkPolicy(of draft: JSONValue, _ request: GatewayRequest) throws {
-    if let fault = draft[text: "policy"].flatMap(request.host.fault(inPolicy:)) {
+  static func checkPolicy(of draft: RestAPIRecord, _ request: GatewayRequest) throws {
+    if let fault = draft.policy.flatMap(request.host.fault(inPolicy:)) {
       throw ControlError.badRequest(
         "Invalid policy document. Please check the policy syntax and ensure that Principals are valid: \(fault)")
     }
@@ -140,7 +145,7 @@ enum RestAPIOperations {
     for prefix in [RecordKey.stage(id, ""), RecordKey.deployment(id, ""), RecordKey.document(id, ""), RecordKey.documentation(id, "")] {
       request.records.keys(prefix: prefix).forEach(request.delete)
     }
-    request.draft = .null
+    request.hasAPI = false
     return .null
   }
 }

@@ -4,107 +4,100 @@ import Runtime
 
 enum RestDraft {
   /// Ids are derived from the API's id and from names, so that another import of the same document gives the same ones.
-  static func draft(of definition: APIDefinition, id: String) -> JSONValue {
+  static func draft(of definition: APIDefinition, id: String) -> RestAPIRecord {
     let view = ControlPlaneView(definition, apiID: id)
-    func table(_ parts: [JSONValue], by key: String) -> JSONValue { .object(parts.map { JSONMember($0.string(key), $0) }) }
-    let resources: [JSONValue] = zip(definition.resources, view.resources()).map { resource, record in
-      let methods: [JSONMember] = resource.methods.map { JSONMember($0.method.text, method($0, of: resource, view)) }
-      return record.merging(["resourceMethods": JSONValue.object(methods).unlessEmpty])
+    let resources: [ResourceRecord] = zip(definition.resources, view.resources()).map { resource, json in
+      var record = ResourceRecord(json: json)
+      record.methods = PartTable(resource.methods.map { method($0, of: resource, view) }) { $0.verb }
+      return record
     }
-    let validators: [JSONValue] = definition.requestValidators.map { entry in
-      [
-        "id": .string(view.validatorID(entry.name)), "name": .string(entry.name), "validateRequestBody": .bool(entry.value.validatesBody),
-        "validateRequestParameters": .bool(entry.value.validatesParameters),
-      ]
+    let validators: [ValidatorRecord] = definition.requestValidators.map {
+      ValidatorRecord(
+        id: view.validatorID($0.name), name: $0.name, validatesBody: $0.value.validatesBody,
+        validatesParameters: $0.value.validatesParameters)
     }
-    let responses: [JSONValue] = definition.gatewayResponses.map { entry in
-      var input: JSONValue = [
-        "responseParameters": JSONValue(texts: entry.value.parameters), "responseTemplates": JSONValue(texts: entry.value.templates),
-      ]
-      input[text: "statusCode"] = entry.value.statusCode.map { String($0) }
-      return GatewayResponseOperations.record(input, type: entry.name)
+    let responses: [(key: String, part: ResponseRecord)] = definition.gatewayResponses.map { entry in
+      let input = ResponseRecord(
+        statusCode: entry.value.statusCode.map { String($0) }, parameters: entry.value.parameters, templates: entry.value.templates)
+      return (entry.name, GatewayResponseOperations.record(input.json, type: entry.name))
     }
-    let authorizers: [JSONValue] = zip(view.authorizers(), definition.authorizers).map { $0.merging(tokenRules(of: $1.value)) }
-    var draft: JSONValue = view.restAPI().merging([
-      "_resources": table(resources, by: "id"), "_models": table(view.models(), by: "name"), "_validators": table(validators, by: "id"),
-      "_authorizers": table(authorizers, by: "id"), "_gatewayResponses": table(responses, by: "responseType"),
-      "_cors": definition.cors.map(V2Draft.cors) ?? JSONValue.null,
-      "_documentation": DocumentationOperations.table(from: definition.documentation, seed: id),
-    ])
-    if draft[at: "endpointConfiguration"][at: "types"].strings.contains("PRIVATE") {
-      draft[at: "endpointConfiguration"][at: "types"] = ["PRIVATE"]
-      draft[at: "endpointConfiguration"][at: "ipAddressType"] = "dualstack"
-    }
+    var draft = RestAPIRecord(json: view.restAPI())
+    draft.resources = PartTable(resources) { $0.id }
+    draft.models = PartTable(view.models().map(ModelRecord.init(json:))) { $0.name }
+    draft.validators = PartTable(validators) { $0.id }
+    draft.authorizers = PartTable(zip(view.authorizers(), definition.authorizers).map { authorizer($1.value, view: $0) }) { $0.id }
+    draft.gatewayResponses = PartTable(responses)
+    draft.cors = definition.cors.map { CORSRecord($0) }
+    draft.documentation = DocumentationOperations.table(from: definition.documentation, seed: id)
+    if draft.endpoint.isPrivate { draft.endpoint.setScope(.private) }
     return draft
   }
 
-  /// The members of an authorizer that AWS's record of a REST API's authorizer has no place for.
-  private static func tokenRules(of authorizer: APIDefinition.Authorizer) -> JSONValue {
-    let issuers: [JSONValue] = authorizer.issuers.map { issuer in
-      let claims: [JSONValue] = issuer.claims.map { rule in
-        [
-          "claimName": .string(rule.name), "expectedValues": JSONValue(strings: rule.values), "required": .bool(rule.isRequired),
-          "format": rule.isSingleString ? "SINGLE_STRING" : JSONValue.null,
-        ]
+  private static func authorizer(_ authorizer: APIDefinition.Authorizer, view: JSONValue) -> AuthorizerRecord {
+    let issuers: [JWTRecord.Issuer] = authorizer.issuers.map { issuer in
+      let claims: [JWTRecord.Claim] = issuer.claims.map {
+        JWTRecord.Claim(name: $0.name, values: $0.values, isRequired: $0.isRequired, format: $0.isSingleString ? "SINGLE_STRING" : nil)
       }
-      return ["issuer": .string(issuer.url), "audiences": JSONValue(strings: issuer.audiences), "additionalClaims": .array(claims)]
+      return JWTRecord.Issuer(url: issuer.url, audiences: issuer.audiences, claims: claims)
     }
-    var jwt: JSONValue = [
-      "audience": JSONValue(strings: authorizer.audience), "issuers": .array(issuers),
-      "defaultAlgorithms": JSONValue(strings: authorizer.algorithms),
-    ]
-    jwt[text: "issuer"] = authorizer.issuer
-    var record: JSONValue = ["jwtConfiguration": jwt.droppingEmpty(["audience", "issuers", "defaultAlgorithms"]).unlessEmpty]
-    record[text: "authorizerPayloadFormatVersion"] = authorizer.payloadFormatVersion
-    if let flag = authorizer.enablesSimpleResponses { record[at: "enableSimpleResponses"] = .bool(flag) }
+    var record = AuthorizerRecord(json: view)
+    record.jwt = JWTRecord(issuer: authorizer.issuer, issuers: issuers, algorithms: authorizer.algorithms)
+    if !authorizer.audience.isEmpty { record.jwt.audience = authorizer.audience }
+    record.payloadFormatVersion = authorizer.payloadFormatVersion
+    record.enablesSimpleResponses = authorizer.enablesSimpleResponses
     return record
   }
 
-  static func method(_ method: APIDefinition.Method, of resource: APIDefinition.Resource, _ view: ControlPlaneView) -> JSONValue {
-    var record: JSONValue = view.method(method, of: resource)
+  static func method(_ method: APIDefinition.Method, of resource: APIDefinition.Resource, _ view: ControlPlaneView) -> MethodRecord {
+    var record = MethodRecord(json: view.method(method, of: resource))
     guard let integration = method.operation.integration else { return record }
-    record[at: "methodIntegration"][text: "responseTransferMode"] = integration.transferMode?.rawValue
-    record[at: "methodIntegration"][text: "integrationTarget"] = integration.target
-    record[at: "methodIntegration"][text: "integrationSubtype"] = integration.subtype
+    record.integration?.transferMode = integration.transferMode?.rawValue
+    record.integration?.target = integration.target
+    record.integration?.subtype = integration.subtype
     // AWS has one response for each status, the last. A document may have more, and those get a number after the status.
     let last: [String: Int] = Dictionary(integration.responses.enumerated().map { ($1.statusCode, $0) }) { $1 }
-    let responses: [JSONMember] = integration.responses.enumerated().map { index, response in
-      JSONMember(response.statusCode + (last[response.statusCode] == index ? "" : "-\(index + 1)"), view.integrationResponse(response))
+    guard last.count < integration.responses.count else { return record }
+    let responses: [(key: String, part: ResponseRecord)] = integration.responses.enumerated().map { index, response in
+      let suffix: String = last[response.statusCode] == index ? "" : "-\(index + 1)"
+      return (response.statusCode + suffix, ResponseRecord(json: view.integrationResponse(response)))
     }
-    record[at: "methodIntegration"][at: "integrationResponses"] = JSONValue.object(responses).unlessEmpty
+    record.integration?.responses = PartTable(responses)
     return record
   }
 
   /// `PutRestApi` in merge mode, for the tables: what `added` has replaces what `draft` has under the same name or path, and keeps its id.
-  static func mergingTables(of added: JSONValue, into draft: JSONValue) throws -> JSONValue {
-    var merged: JSONValue = draft.merging(added.picking(["_cors"]))
-    for table in ["_models", "_gatewayResponses"] { merged[at: table] = draft[at: table].merging(added[at: table]) }
-    merged[at: "_documentation"] = DocumentationOperations.merged(draft[at: "_documentation"], added[at: "_documentation"])
-    var ids: [JSONValue: JSONValue] = [:]
-    for (table, name) in [("_validators", "name"), ("_authorizers", "name"), ("_resources", "path")] {
-      let known: [JSONValue: JSONValue] = Dictionary(draft[at: table].members.map { ($0.value[at: name], $0.value) }) { first, _ in first }
-      for member in added[at: table].members {
-        let existing: JSONValue? = known[member.value[at: name]]
-        let id: String = existing?.string("id") ?? (draft[table]?[member.name] == nil ? member.name : ControlCall.randomID(6))
-        ids[.string(member.name)] = .string(id)
-        var part: JSONValue = renaming(member.value, ids)
-        if table == "_resources" {
-          if existing == nil { _ = try ResourceOperations.path(for: part, in: merged) }
-          let methods: [JSONMember] = part[at: "resourceMethods"].members.map { JSONMember($0.name, renaming($0.value, ids)) }
-          part[at: "resourceMethods"] = (existing?["resourceMethods"] ?? [:]).merging(.object(methods)).unlessEmpty
-        }
-        merged[at: table][at: id] = part
+  static func mergingTables(of added: RestAPIRecord, into draft: RestAPIRecord) throws -> RestAPIRecord {
+    var merged: RestAPIRecord = draft
+    merged.cors = added.cors ?? draft.cors
+    merged.models.merge(added.models)
+    merged.gatewayResponses.merge(added.gatewayResponses)
+    merged.documentation = DocumentationOperations.merged(draft.documentation, added.documentation)
+    var ids: [String: String] = [:]
+    func assignIDs<Part>(_ new: PartTable<Part>, _ old: PartTable<Part>, by name: (Part) -> String?) {
+      let known: [String?: String] = Dictionary(old.entries.map { (name($0.part), $0.key) }) { first, _ in first }
+      for (id, part) in new.entries { ids[id] = known[name(part)] ?? (old[id] == nil ? id : ControlCall.randomID(6)) }
+    }
+    assignIDs(added.validators, draft.validators) { $0.name }
+    assignIDs(added.authorizers, draft.authorizers) { $0.name }
+    assignIDs(added.resources, draft.resources) { $0.path }
+    for var validator in added.validators.all {
+      validator.id = ids[validator.id] ?? validator.id
+      merged.validators[validator.id] = validator
+    }
+    for var authorizer in added.authorizers.all {
+      authorizer.id = ids[authorizer.id] ?? authorizer.id
+      merged.authorizers[authorizer.id] = authorizer
+    }
+    for var resource in added.resources.all {
+      resource.replaceIDs(ids)
+      if var methods = draft.resources[resource.id]?.methods {
+        methods.merge(resource.methods)
+        resource.methods = methods
+      } else {
+        _ = try ResourceOperations.path(for: resource, among: merged.resources)
       }
+      merged.resources[resource.id] = resource
     }
     return merged
-  }
-
-  private static func renaming(_ part: JSONValue, _ ids: [JSONValue: JSONValue]) -> JSONValue {
-    .object(
-      part.members.map { member in
-        if member.name == "methodIntegration" { return JSONMember(member.name, renaming(member.value, ids)) }
-        let isID: Bool = ["id", "parentId", "authorizerId", "requestValidatorId", "cacheNamespace"].contains(member.name)
-        return JSONMember(member.name, isID ? ids[member.value] ?? member.value : member.value)
-      })
   }
 }

@@ -8,7 +8,9 @@ enum RestImportOperations {
   static let all: [GatewayOperation] = [
     .init("ImportRestApi", "POST /restapis", 201, [.createsAPI, .rawBody, .isImport]) { request in
       let upload = try UploadedDocument(request.call.request.body, kind: .rest, request)
-      request.draft = RestDraft.draft(of: upload.definition, id: request.apiID).merging(["createdDate": request.now])
+      request.rest = RestDraft.draft(of: upload.definition, id: request.apiID)
+      request.rest.createdDate = request.now
+      request.hasAPI = true
       return try finish(request, upload)
     },
     .init("PutRestApi", "PUT /restapis/{api}", 200, .rawBody, put),
@@ -20,7 +22,8 @@ enum RestImportOperations {
     try Constraint.oneOf(mode, ["merge", "overwrite"], at: "mode")
     let upload = try UploadedDocument(request.call.request.body, kind: .rest, request)
     try request.requireAPI()
-    let (before, added): (JSONValue, JSONValue) = (request.draft, RestDraft.draft(of: upload.definition, id: request.apiID))
+    let before: RestAPIRecord = request.rest
+    let added: RestAPIRecord = RestDraft.draft(of: upload.definition, id: request.apiID)
     // These have defaults, which must not replace what the API has.
     var unstated: [String] = upload.root["x-amazon-apigateway-api-key-source"] == nil ? ["apiKeySource"] : []
     if upload.definition.endpoint.scopes.isEmpty && upload.definition.endpoint.vpcEndpointIDs.isEmpty {
@@ -28,46 +31,45 @@ enum RestImportOperations {
     }
     if !upload.statesDefaultEndpoint { unstated.append("disableExecuteApiEndpoint") }
     if mode == "overwrite" {
-      request.draft = added.merging(before.picking(unstated + ["createdDate", "_created", "securityPolicy", "endpointAccessMode"]))
+      request.draft = added.json.merging(
+        before.json.picking(unstated + ["createdDate", "_created", "securityPolicy", "endpointAccessMode"]))
     } else {
-      request.draft = try RestDraft.mergingTables(of: added, into: before).merging(added.shown.omitting(unstated))
-      let types: [String] = before[at: "binaryMediaTypes"].strings
-      request.draft[at: "binaryMediaTypes"] =
-        JSONValue(strings: types + upload.definition.binaryMediaTypes.filter { !types.contains($0) }).unlessEmpty
+      request.draft = try RestDraft.mergingTables(of: added, into: before).json.merging(added.json.shown.omitting(unstated))
+      request.rest.binaryMediaTypes = before.binaryMediaTypes + added.binaryMediaTypes.filter { !before.binaryMediaTypes.contains($0) }
     }
-    request.draft[at: "tags"] = before[at: "tags"].merging(added[at: "tags"]).unlessEmpty
+    request.rest.tags = before.tags
+    request.rest.tags.merge(added.tags)
     return try finish(request, upload).shownWithTags
   }
 
   private static func finish(_ request: GatewayRequest, _ upload: UploadedDocument) throws -> JSONValue {
     if let type = request.call.parameter("endpointConfigurationTypes") {
-      try RestAPIOperations.setEndpointType(
-        Patch(op: "replace", path: "", value: type, from: nil), in: &request.draft[at: "endpointConfiguration"])
+      request.rest.endpoint.setScope(try RestAPIOperations.scope(Patch(op: "replace", path: "", value: type, from: nil)))
     }
-    if request.call.parameter("ignore") == "documentation" { request.draft[at: "_documentation"] = .null }
+    if request.call.parameter("ignore") == "documentation" { request.rest.documentation = PartTable() }
     try RestAPIOperations.check(request)
-    try upload.requireKept(in: RestDefinition(request.draft).used.exported(DefinitionExportOptions(format: .oas30)))
+    try upload.requireKept(in: RestDefinition(request.rest).used.exported(DefinitionExportOptions(format: .oas30)))
     return RestAPIOperations.view(request.draft).merging(["warnings": JSONValue(strings: upload.warnings).unlessEmpty])
   }
 
   private static func export(_ request: GatewayRequest) throws -> JSONValue {
     try request.requireAPI()
-    let (stage, type): (JSONValue, String) = (try request.stage(request["stage"]), request["type"])
+    let (stage, type): (StageRecord, String) = (try request.stage(request["stage"]), request["type"])
     guard type == "oas30" || type == "swagger" else { throw ControlError.badRequest("No API exporter for type '\(type)'") }
     let wanted: [Substring] = (request.call.parameter("extensions") ?? "").split { $0 == "," || $0 == " " }
     var extensions: DefinitionExportOptions.Extensions = wanted.contains("apigateway") ? .apigateway : []
     if wanted.contains("integrations") { extensions.insert(.integrations) }
     if wanted.contains("authorizers") { extensions.insert(.authorizers) }
-    let deployment: JSONValue = try request.deployment(stage.string("deploymentId"))
-    let date: WallTime = WallTime(secondsSinceEpoch: UInt64(max(0, deployment.integer("createdDate") ?? 0)))
-    var definition: APIDefinition = try request.deployedDefinition(stage.string("deploymentId"), kind: .rest)
+    let deployment: DeploymentRecord = try request.deployment(stage.deploymentID ?? "")
+    let date: WallTime = WallTime(secondsSinceEpoch: UInt64(max(0, deployment.createdDate.intValue ?? 0)))
+    var definition: APIDefinition = try request.deployedDefinition(stage.deploymentID ?? "", kind: .rest)
     // AWS exports no other type.
     definition.endpoint.scopes.removeAll { $0 != .private }
     let version: String = definition.version ?? GatewayRequest.date(date, isV2: true).stringValue ?? ""
     let server = DefinitionExportOptions.Server(host: request.awsHost, stage: request["stage"])
     var document: JSONValue = definition.exported(
       DefinitionExportOptions(format: type == "oas30" ? .oas30 : .swagger, extensions: extensions, server: server, version: version))
-    if let name = stage[text: "documentationVersion"], extensions == .apigateway || wanted.contains("documentation") {
+    if let name = stage.documentationVersion, extensions == .apigateway || wanted.contains("documentation") {
       let parts: JSONValue = try DocumentationOperations.version(name, request)[at: "_parts"]
       document[at: DocumentationOperations.extensionName] = ["version": .string(name), "documentationParts": parts]
     }

@@ -4,6 +4,28 @@ import APIModel
 import Runtime
 
 enum TestInvokeOperations {
+  private struct Input: JSONRecord {
+    var target: String = ""
+    var body: String = ""
+    var headers: NamedValues<String> = [:]
+    var multiValueHeaders: NamedValues<[String]> = [:]
+    var stageVariables: NamedValues<String> = [:]
+    var source: JSONSource = JSONSource()
+
+    mutating func members(_ map: inout MemberMap) {
+      map("pathWithQueryString", &target, omitEmpty: true)
+      map("body", &body, omitEmpty: true)
+      map.texts("headers", &headers, omitEmpty: true)
+      map("multiValueHeaders", &multiValueHeaders, omitEmpty: true)
+      map.texts("stageVariables", &stageVariables, omitEmpty: true)
+    }
+
+    var fields: [(name: String, value: String)] {
+      let repeated: [(name: String, value: String)] = multiValueHeaders.flatMap { entry in entry.value.map { (entry.name, $0) } }
+      return repeated + headers.filter { multiValueHeaders[$0.name]?.contains($0.value) != true }.map { ($0.name, $0.value) }
+    }
+  }
+
   static let all: [GatewayOperation] = [
     .init("TestInvokeMethod", "POST \(MethodOperations.path)", 200, .writesNoRecord, invoke),
     .init("TestInvokeAuthorizer", "POST /restapis/{api}/authorizers/{id}", 200, .writesNoRecord, authorize),
@@ -12,23 +34,29 @@ enum TestInvokeOperations {
   private static let lineBytesMax: Int = 1_024
 
   private static func invoke(_ request: GatewayRequest) throws -> JSONValue {
-    let input: JSONValue = try request.body.input(
+    let body: JSONValue = try request.body.input(
       texts: ["pathWithQueryString", "body"], maps: ["headers", "stageVariables"], objects: ["multiValueHeaders"])
-    let resource: JSONValue = try request.resource()
-    guard let method = resource["resourceMethods"]?[request["method"]] ?? resource["resourceMethods"]?["ANY"] else {
+    let input = Input(json: body)
+    let resource: ResourceRecord = try request.resource()
+    guard let method = resource.methods[request["method"]] ?? resource.methods["ANY"] else {
       throw ControlError.notFound("Invalid Method identifier specified")
     }
-    guard method["methodIntegration"] != nil else { throw ControlError.badRequest("No integration defined for method") }
+    guard method.integration != nil else { throw ControlError.badRequest("No integration defined for method") }
     // The backend is really called.
     request.call.auditedResource = RecordKey.api(request.apiID)
     var stage = StageDefinition(name: TestInvocation.stageName)
-    stage.variables = input[at: "stageVariables"].texts
-    let given: String = input.string("pathWithQueryString")
-    let target: String = given.isEmpty || given.hasPrefix("?") ? resource.string("path") + given : (given.hasPrefix("/") ? "" : "/") + given
+    stage.variables = input.stageVariables
+    let given: String = input.target
+    let target: String = given.isEmpty || given.hasPrefix("?") ? resource.path + given : (given.hasPrefix("/") ? "" : "/") + given
+    let path: Substring = target.prefix { $0 != "?" }
+    // AWS calls the method whatever the path is. A path that does not fit gives its variables no values.
+    let isFitting: Bool = fits(path, resource)
+    let called: ResourceRecord = isFitting || !resource.path.contains("{") ? resource : root(request)
     let test = TestInvocation(
-      apiID: request.apiID, definition: try definition(of: method, in: resource, request), stage: stage,
-      method: request["method"] == "ANY" ? "GET" : request["method"], target: target,
-      request: .init(fields: fields(of: input), body: Array(input.string("body").utf8)))
+      apiID: request.apiID, definition: try definition(of: method, in: called, request), stage: stage,
+      method: request["method"] == "ANY" ? "GET" : request["method"],
+      target: isFitting ? target : called.path + target.dropFirst(path.count),
+      request: .init(fields: input.fields, body: Array(input.body.utf8)))
     let start: MonotonicTime = SystemTime().monotonic()
     let outcome: TestInvocation.Outcome = try request.host.invoke(test, by: request.call.deployer)
     var values: NamedValues<[String]> = [:]
@@ -37,37 +65,37 @@ enum TestInvokeOperations {
       "status": JSONValue(outcome.status), "body": .string(String(decoding: outcome.response.body, as: UTF8.self)),
       "headers": .object(values.map { JSONMember($0.name, .string($0.value.joined(separator: ","))) }),
       "multiValueHeaders": .object(values.map { JSONMember($0.name, JSONValue(strings: $0.value)) }),
-      "log": .string(log(test, outcome, at: request.call.time)),
+      "log": .string(log(test, outcome, path: path, at: request.call.time)),
       "latency": JSONValue(SystemTime().monotonic().nanoseconds(since: start) / 1_000_000),
     ]
   }
 
-  private static func fields(of input: JSONValue) -> [(name: String, value: String)] {
-    let repeated: [(name: String, value: String)] = input[at: "multiValueHeaders"].members.flatMap { member in
-      member.value.strings.map { (member.name, $0) }
-    }
-    return repeated
-      + input[at: "headers"].texts.filter { entry in !repeated.contains { $0 == (entry.name, entry.value) } }.map { ($0.name, $0.value) }
+  private static func root(_ request: GatewayRequest) -> ResourceRecord {
+    request.rest.resources[request.rest.rootResourceID] ?? ResourceRecord()
+  }
+
+  private static func fits(_ path: Substring, _ resource: ResourceRecord) -> Bool {
+    let segments: [Substring] = path.split(separator: "/")
+    let pattern: [Substring] = resource.path.split(separator: "/")
+    let hasLength: Bool = resource.path.hasSuffix("+}") ? segments.count >= pattern.count : segments.count == pattern.count
+    return hasLength && zip(pattern, segments).allSatisfy { $0.hasPrefix("{") || $0 == $1 }
   }
 
   private static func authorize(_ request: GatewayRequest) throws -> JSONValue {
-    let input: JSONValue = try request.body.input(
+    let body: JSONValue = try request.body.input(
       texts: ["pathWithQueryString", "body"], maps: ["headers", "stageVariables", "additionalContext"], objects: ["multiValueHeaders"])
-    let record: JSONValue = try request.part("_authorizers", request["id"], missing: AuthorizerOperations.missing)
-    guard let authorizer = RestDefinition(request.draft).whole.authorizers[record.string("name")], authorizer.kind != .cognitoUserPools
-    else {
+    let input = Input(json: body)
+    let authorizer: APIDefinition.Authorizer = try AuthorizerOperations.authorizer(request).definition
+    guard authorizer.kind == .token || authorizer.kind == .request else {
       throw ControlError.badRequest("Only Lambda authorizers can be tested. Deploy the API and call its stage with a token")
     }
     request.call.auditedResource = RecordKey.api(request.apiID)
     var stage: StageDefinition = StageDefinition(name: "ESTestInvoke-stage")
-    stage.variables = input[at: "stageVariables"].texts
-    let root: JSONValue = request.parts("_resources").first { $0.string("path") == "/" } ?? .null
-    let method: JSONValue = [
-      "httpMethod": "GET", "methodIntegration": ["type": "AWS", "httpMethod": "POST", "uri": .string(authorizer.uri ?? "")],
-    ]
+    stage.variables = input.stageVariables
+    let method = MethodRecord(verb: "GET", integration: IntegrationRecord(type: "AWS", verb: "POST", uri: authorizer.uri ?? ""))
     var test: TestInvocation = TestInvocation(
-      apiID: request.apiID, definition: try definition(of: method, in: root, request), stage: stage, method: "GET",
-      target: "/" + input.string("pathWithQueryString").drop { $0 != "?" }, request: .init(fields: fields(of: input), body: []))
+      apiID: request.apiID, definition: try definition(of: method, in: root(request), request), stage: stage, method: "GET",
+      target: "/" + input.target.drop { $0 != "?" }, request: .init(fields: input.fields, body: []))
     test.authorizer = authorizer
     let start: MonotonicTime = SystemTime().monotonic()
     let outcome: TestInvocation.Outcome = try request.host.invoke(test, by: request.call.deployer)
@@ -89,15 +117,20 @@ enum TestInvokeOperations {
     ])
   }
 
-  private static func definition(of method: JSONValue, in resource: JSONValue, _ request: GatewayRequest) throws -> APIDefinition {
-    var draft: JSONValue = request.draft.omitting(["policy", "endpointConfiguration", "disableExecuteApiEndpoint"])
-    let open: JSONValue = method.omitting(["authorizationType", "apiKeyRequired"])
-    draft[at: "_resources"] = .object(draft[at: "_resources"].members.map { JSONMember($0.name, $0.value.omitting(["resourceMethods"])) })
-    draft[at: "_resources"][at: resource.string("id")][at: "resourceMethods"][at: method.string("httpMethod")] = open
+  private static func definition(of method: MethodRecord, in resource: ResourceRecord, _ request: GatewayRequest) throws -> APIDefinition {
+    var open: MethodRecord = method
+    open.authorizationType = nil
+    open.apiKeyRequired = nil
+    var draft: RestAPIRecord = request.rest
+    draft.policy = nil
+    draft.endpoint = .init()
+    draft.disablesOwnHost = nil
+    draft.resources.updateAll { $0.methods = PartTable() }
+    draft.resources[resource.id]?.methods[method.verb] = open
     return RestDefinition(draft, upstreams: try AccountOperations.upstreams(request)).used
   }
 
-  private static func log(_ test: TestInvocation, _ outcome: TestInvocation.Outcome, at time: WallTime) -> String {
+  private static func log(_ test: TestInvocation, _ outcome: TestInvocation.Outcome, path: Substring, at time: WallTime) -> String {
     func map(_ pairs: [(name: String, value: String)], masksSecrets: Bool = false) -> String {
       "{" + pairs.map { "\($0.name)=\(masksSecrets && SecretName.matches($0.name) ? "****" : $0.value)" }.joined(separator: ", ") + "}"
     }
@@ -106,7 +139,7 @@ enum TestInvokeOperations {
     }
     var lines: [String] = [
       "Starting execution for request: \(outcome.requestID)",
-      "HTTP Method: \(test.method), Resource Path: \(test.target.prefix { $0 != "?" })",
+      "HTTP Method: \(test.method), Resource Path: \(path)",
       "Method request path: \(map(outcome.pathParameters))", "Method request query string: \(map(outcome.query))",
       "Method request headers: \(map(test.request.fields, masksSecrets: true))",
       "Method request body before transformations: \(text(test.request.body))",

@@ -4,6 +4,23 @@ import OpenAPI
 import Runtime
 
 enum DeploymentOperations {
+  private struct Input: JSONRecord {
+    var stageName: String?
+    var stageDescription: String = ""
+    var description: String = ""
+    var variables: NamedValues<String> = [:]
+    var canary: StageRecord.Canary?
+    var source: JSONSource = JSONSource()
+
+    mutating func members(_ map: inout MemberMap) {
+      map("stageName", &stageName)
+      map("stageDescription", &stageDescription, omitEmpty: true)
+      map("description", &description, omitEmpty: true)
+      map.texts("variables", &variables, omitEmpty: true)
+      map("canarySettings", &canary)
+    }
+  }
+
   private static let path: String = "/restapis/{api}/deployments"
 
   static let all: [GatewayOperation] = [
@@ -13,13 +30,13 @@ enum DeploymentOperations {
       return try request.page(in: RecordKey.deployment(request.apiID, ""), isNewestFirst: true)
     },
     .init("GetDeployment", "GET \(path)/{id}") { request in
-      var deployment: JSONValue = try request.deployment(request["id"]).shown
+      var deployment: JSONValue = try request.deployment(request["id"]).json.shown
       if request.call.parameter("embed") == "apisummary" { deployment[at: "apiSummary"] = try summary(request) }
       return deployment
     },
     .init("UpdateDeployment", "PATCH \(path)/{id}") { request in
       let patches: [Patch] = try request.patches()
-      var changed: JSONValue = try request.deployment(request["id"])
+      var changed: JSONValue = try request.deployment(request["id"]).json
       try PatchRules(fields: ["/description": .text], listsPaths: true).apply(patches, to: &changed)
       request.write(RecordKey.deployment(request.apiID, request["id"]), changed)
       return changed.shown
@@ -28,48 +45,47 @@ enum DeploymentOperations {
   ]
 
   private static func create(_ request: GatewayRequest) throws -> JSONValue {
-    let input: JSONValue = try request.body.input(
+    let body: JSONValue = try request.body.input(
       texts: ["stageName", "stageDescription", "description", "cacheClusterSize"], flags: ["cacheClusterEnabled", "tracingEnabled"],
       maps: ["variables"], objects: ["canarySettings"])
     try request.requireAPI()
-    let name: String = input.string("stageName")
-    var stage: JSONValue = name.isEmpty ? JSONValue.null : try request.records.read(RecordKey.stage(request.apiID, name)) ?? JSONValue.null
-    if input["canarySettings"] != nil && stage.isNull {
+    let input = Input(json: body)
+    let name: String = input.stageName ?? ""
+    let stored: StageRecord? = name.isEmpty ? nil : try request.records.read(RecordKey.stage(request.apiID, name), as: StageRecord.self)
+    if input.canary != nil && stored == nil {
       throw ControlError.badRequest(
         "Invalid deployment content specified."
           + (name.isEmpty
             ? "Non null and non empty stageName must be provided for canary deployment. "
-              + "Provided value is \(input[text: "stageName"] ?? "null")"
+              + "Provided value is \(input.stageName ?? "null")"
             : "Stage \(name) must already be created before making a canary release deployment"))
     }
-    let methods: [JSONValue] = request.allMethods.map(\.method)
+    let methods: [MethodRecord] = request.rest.methods.map { $0.method }
     if methods.isEmpty { throw ControlError.badRequest("The REST API doesn't contain any methods") }
-    if methods.contains(where: { $0["methodIntegration"] == nil }) { throw ControlError.badRequest("No integration defined for method") }
-    if request.draft[at: "endpointConfiguration"][at: "types"].strings == ["PRIVATE"] && request.draft["policy"] == nil {
+    if methods.contains(where: { $0.integration == nil }) { throw ControlError.badRequest("No integration defined for method") }
+    if request.rest.endpoint.isPrivate && request.rest.policy == nil {
       throw ControlError.badRequest("Private REST API doesn't have a resource policy attached to it")
     }
 
     let id: String = ControlCall.randomID(6)
-    let definition: APIDefinition = RestDefinition(request.draft, upstreams: try AccountOperations.upstreams(request)).used
-    let record: JSONValue = JSONValue.object([JSONMember("id", .string(id))]).merging(
-      input.picking(["description"]).droppingEmpty(["description"]))
+    let definition: APIDefinition = RestDefinition(request.rest, upstreams: try AccountOperations.upstreams(request)).used
+    let record = DeploymentRecord(id: id, description: input.description.isEmpty ? nil : input.description)
     try request.createDeployment(id, record: record, document: definition.exported(DefinitionExportOptions(format: .oas30)), kind: .rest)
-    guard !name.isEmpty else { return try request.deployment(id).shown }
+    guard !name.isEmpty else { return try request.deployment(id).json.shown }
 
-    if stage.isNull {
-      try request.checkNewStage(name)
-      stage = StageOperations.newStage(name)
-    }
-    if let canary = input["canarySettings"] {
-      stage[at: "canarySettings"] = try StageOperations.canary(canary).merging(["deploymentId": .string(id)])
+    if stored == nil { try request.checkNewStage(name) }
+    let settings: JSONValue = body.picking(["cacheClusterEnabled", "cacheClusterSize", "tracingEnabled"])
+    var stage = StageRecord(json: (stored ?? StageOperations.newStage(name)).json.merging(settings))
+    if let canary = input.canary {
+      stage.canary = try StageOperations.canary(canary.json)
+      stage.canary?.deploymentID = id
     } else {
-      stage[text: "deploymentId"] = id
+      stage.deploymentID = id
     }
-    stage = stage.merging(input.picking(["cacheClusterEnabled", "cacheClusterSize", "tracingEnabled"]))
-    stage[text: "description"] = input[at: "stageDescription"].unlessEmpty.stringValue ?? stage[text: "description"]
-    stage[at: "variables"] = stage[at: "variables"].merging(input[at: "variables"])
+    if !input.stageDescription.isEmpty { stage.description = input.stageDescription }
+    stage.variables.merge(input.variables)
     try StageOperations.store(stage, request)
-    return try request.deployment(id).shown
+    return try request.deployment(id).json.shown
   }
 
   private static func summary(_ request: GatewayRequest) throws -> JSONValue {

@@ -9,18 +9,18 @@ extension GatewayRequest {
   /// The host that AWS would give the API. It is routed too.
   var awsHost: String { "\(apiID).execute-api.\(call.clientRegion).amazonaws.com" }
 
-  func stages() throws -> [JSONValue] { try list(RecordKey.stage(apiID, "")) }
+  func stages() throws -> [StageRecord] { try list(RecordKey.stage(apiID, "")).map(StageRecord.init(json:)) }
 
-  func stage(_ name: String) throws -> JSONValue {
+  func stage(_ name: String) throws -> StageRecord {
     let missing: String = "Invalid stage identifier specified"
-    if draft.isNull { throw ControlError.notFound(missing) }
-    return try record(RecordKey.stage(apiID, name), missing: missing)
+    if !hasAPI { throw ControlError.notFound(missing) }
+    return StageRecord(json: try record(RecordKey.stage(apiID, name), missing: missing))
   }
 
-  func deployment(_ id: String) throws -> JSONValue {
+  func deployment(_ id: String) throws -> DeploymentRecord {
     let missing: String = "Invalid Deployment identifier specified"
-    if draft.isNull { throw ControlError.notFound(missing) }
-    return try record(RecordKey.deployment(apiID, id), missing: missing)
+    if !hasAPI { throw ControlError.notFound(missing) }
+    return DeploymentRecord(json: try record(RecordKey.deployment(apiID, id), missing: missing))
   }
 
   func deployedDefinition(_ id: String, kind: APIDefinition.Kind) throws -> APIDefinition {
@@ -30,7 +30,7 @@ extension GatewayRequest {
 
   /// Checks that a new stage can have this name.
   func checkNewStage(_ name: String) throws {
-    guard name.utf8.count <= 128, Constraint.isWord(name, allowing: "_-") || name == "$default" && draft[text: "protocolType"] == "HTTP"
+    guard name.utf8.count <= 128, Constraint.isWord(name, allowing: "_-") || name == "$default" && v2.protocolType == .http
     else {
       throw ControlError.badRequest("Stage name only allows a-zA-Z0-9_")
     }
@@ -40,23 +40,28 @@ extension GatewayRequest {
 
   /// Writes a stage, which all nodes then serve.
   @discardableResult
-  func store(stage input: JSONValue) throws -> JSONValue {
-    var stage: JSONValue = input.filled(with: ["createdDate": now, "_region": .string(call.clientRegion)])
-    stage[at: "lastUpdatedDate"] = now
-    stage[text: "_protocol"] = draft[text: "protocolType"]?.lowercased() ?? "rest"
-    for variables in [stage[at: isV2 ? "stageVariables" : "variables"], stage[at: "canarySettings"][at: "stageVariableOverrides"]] {
+  func store(stage input: StageRecord) throws -> JSONValue {
+    var stage: StageRecord = input
+    stage.createdDate = stage.createdDate.or(now)
+    stage.lastUpdatedDate = now
+    stage.region = stage.region ?? call.clientRegion
+    stage.flavour = isV2 ? (v2.isWebSocket ? .websocket : .http) : .rest
+    if stage.clientCertificateID != nil {
+      throw ControlError.badRequest("Client certificates of stages are not supported. Set `tls.certificate` on an upstream instead.")
+    }
+    for variables in [isV2 ? stage.v2Variables : stage.variables, stage.canary?.variables ?? [:]] {
       var checked = StageDefinition(name: "stage")
-      checked.variables = variables.texts
+      checked.variables = variables
       if let fault = checked.faults(for: APIDefinition(kind: .rest, name: "")).first {
         throw ControlError.badRequest("Invalid stage variable: \(fault)")
       }
     }
-    let key: String = RecordKey.stage(apiID, stage.string("stageName"))
-    write(key, stage)
+    let key: String = RecordKey.stage(apiID, stage.name)
+    write(key, stage.json)
     if let fault = try ServedStage(key: key, records: records).flatMap({ host.faults(in: $0).first }) {
       throw ControlError.badRequest("Invalid stage settings: \(fault)")
     }
-    return stage.shown
+    return stage.json.shown
   }
 
   func deleteStage() throws -> JSONValue {
@@ -68,13 +73,15 @@ extension GatewayRequest {
 
   /// Gives the stage new caches for responses and for the results of authorizers.
   func flushStage() throws -> JSONValue {
-    write(RecordKey.stage(apiID, self["stage"]), try stage(self["stage"]).merging(["_flushed": .string(call.requestID)]))
+    var flushed: StageRecord = try stage(self["stage"])
+    flushed.flushID = call.requestID
+    write(RecordKey.stage(apiID, flushed.name), flushed.json)
     return .null
   }
 
   /// Freezes the API as an OpenAPI document.
   /// - Parameter record: what AWS returns for the deployment.
-  func createDeployment(_ id: String, record: JSONValue, document root: JSONValue, kind: APIDefinition.Kind) throws {
+  func createDeployment(_ id: String, record: DeploymentRecord, document root: JSONValue, kind: APIDefinition.Kind) throws {
     try checkRoom(under: RecordKey.deployment(apiID, ""), .deployments)
     try GatewayRequest.checkSize(of: root, limit: DefinitionDocument.bytesMax, "A deployed API")
     let bytes: [UInt8] = root.serialized()
@@ -82,9 +89,10 @@ extension GatewayRequest {
     let imported: DefinitionImport = RecentDeployments.imported(root, kind: kind)
     guard let definition = imported.definition else { throw UploadedDocument.error("The API cannot be deployed", imported.errors) }
     write(RecordKey.document(apiID, id), bytes: bytes)
-    write(
-      RecordKey.deployment(apiID, id),
-      record.merging(["createdDate": now, "_operations": JSONValue(strings: definition.operationNames.sorted())]))
+    var deployment: DeploymentRecord = record
+    deployment.createdDate = now
+    deployment.operations = definition.operationNames.sorted()
+    write(RecordKey.deployment(apiID, id), deployment.json)
   }
 
   /// Routes share parts that their document repeats, so its size is checked before it is serialized.
@@ -98,7 +106,7 @@ extension GatewayRequest {
 
   func deleteDeployment(_ id: String) throws -> JSONValue {
     _ = try deployment(id)
-    if try stages().contains(where: { $0[text: "deploymentId"] == id || $0[at: "canarySettings"][text: "deploymentId"] == id }) {
+    if try stages().contains(where: { $0.deploymentIDs.contains(id) }) {
       throw GatewayRequest.deploymentInUse
     }
     delete(RecordKey.deployment(apiID, id))

@@ -16,21 +16,19 @@ public struct ServedStage: Sendable {
 
   /// Nil if the stage does not exist or has no deployment.
   public init?(key: String, records: any RecordReader) throws {
-    guard let stage = try records.read(key), let deploymentID = stage[text: "deploymentId"] else { return nil }
+    guard let stage = try records.read(key, as: StageRecord.self), let deploymentID = stage.deploymentID else { return nil }
     let apiID: String = String(key.dropFirst(RecordKey.stages.count).prefix { $0 != "/" })
-    let canary: JSONValue = stage[at: "canarySettings"]
-    let ids: [String] = [deploymentID] + (canary[text: "deploymentId"].map { $0 == deploymentID ? [] : [$0] } ?? [])
     var operations: Set<String> = []
-    documents = try ids.map { id in
+    documents = try stage.deploymentIDs.map { id in
       guard let document = try records.bytes(RecordKey.document(apiID, id)), let record = try records.read(RecordKey.deployment(apiID, id))
       else { throw ControlError.notFound("the deployment \(id) is not stored on this node") }
-      operations.formUnion(record[at: "_operations"].strings)
+      operations.formUnion(DeploymentRecord(json: record).operations)
       return document
     }
-    (self.apiID, self.deploymentID, region) = (apiID, deploymentID, stage[text: "_region"])
-    flavour = APISettings.Flavour(rawValue: stage.string("_protocol")) ?? .rest
+    (self.apiID, self.deploymentID, region) = (apiID, deploymentID, stage.region)
+    flavour = stage.flavour ?? .rest
     properties = StageProperties(record: stage, operations: operations)
-    cacheGeneration = stage.picking(["_created", "_flushed"]).text()
+    cacheGeneration = stage.json.picking(["_created", "_flushed"]).text()
   }
 
   public var name: String { properties.name }

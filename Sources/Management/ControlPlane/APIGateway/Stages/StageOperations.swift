@@ -1,4 +1,5 @@
 // The stages of a REST API: their deployment, variables, canary and method settings.
+import APIModel
 import Runtime
 
 enum StageOperations {
@@ -9,12 +10,12 @@ enum StageOperations {
     .init("GetStages", "GET \(path)") { request in
       try request.requireAPI()
       let deployment: String? = request.call.parameter("deploymentId")
-      return ["item": .array(try request.stages().filter { deployment == nil || $0[text: "deploymentId"] == deployment }.map(\.shown))]
+      return ["item": .array(try request.stages().filter { deployment == nil || $0.deploymentID == deployment }.map { $0.json.shown })]
     },
-    .init("GetStage", "GET \(path)/{stage}") { try $0.stage($0["stage"]).shown },
+    .init("GetStage", "GET \(path)/{stage}") { try $0.stage($0["stage"]).json.shown },
     .init("UpdateStage", "PATCH \(path)/{stage}") { request in
       let patches: [Patch] = try request.patches()
-      var stage: JSONValue = try request.stage(request["stage"])
+      var stage: StageRecord = try request.stage(request["stage"])
       for patch in patches { try apply(patch, to: &stage) }
       return try store(stage, request)
     },
@@ -42,16 +43,17 @@ enum StageOperations {
   ]
   private static let rules: PatchRules = PatchRules(fields: [
     "/deploymentId": .text, "/description": .text, "/cacheClusterEnabled": .flag, "/cacheClusterSize": .text, "/clientCertificateId": .text,
-    "/documentationVersion": .text, "/tracingEnabled": .flag, "/accessLogSettings/destinationArn": .optionalText,
-    "/accessLogSettings/format": .optionalText, "/canarySettings/deploymentId": .text, "/canarySettings/percentTraffic": .number,
+    "/documentationVersion": .text, "/tracingEnabled": .flag,
+    "/canarySettings/deploymentId": .text, "/canarySettings/percentTraffic": .number,
     "/canarySettings/useStageCache": .flag,
   ])
 
-  static func newStage(_ name: String) -> JSONValue { JSONValue.object([JSONMember("stageName", .string(name))]).merging(defaults) }
+  static func newStage(_ name: String) -> StageRecord { StageRecord(json: (["stageName": .string(name)] as JSONValue).merging(defaults)) }
 
-  static func canary(_ input: JSONValue) throws -> JSONValue {
-    try input.input(texts: ["deploymentId"], flags: ["useStageCache"], numbers: ["percentTraffic"], maps: ["stageVariableOverrides"])
-      .filled(with: canaryDefaults)
+  static func canary(_ given: JSONValue) throws -> StageRecord.Canary {
+    let input: JSONValue = try given.input(
+      texts: ["deploymentId"], flags: ["useStageCache"], numbers: ["percentTraffic"], maps: ["stageVariableOverrides"])
+    return StageRecord.Canary(json: input.filled(with: canaryDefaults))
   }
 
   private static func create(_ request: GatewayRequest) throws -> JSONValue {
@@ -62,86 +64,91 @@ enum StageOperations {
     try request.requireAPI()
     _ = try request.deployment(try request.required("deploymentId"))
     try request.checkNewStage(name)
-    var stage: JSONValue = newStage(name).merging(input)
-    if let given = input["canarySettings"] { stage[at: "canarySettings"] = try canary(given) }
-    stage[at: "tags"] = try request.tags()
+    var stage = StageRecord(json: newStage(name).json.merging(input).merging(["tags": try request.tags()]))
+    stage.canary = try stage.canary.map { try canary($0.json) }
     return try store(stage, request)
   }
 
   @discardableResult
-  static func store(_ input: JSONValue, _ request: GatewayRequest) throws -> JSONValue {
-    var stage: JSONValue = input.droppingEmpty(["variables", "accessLogSettings", "description", "documentationVersion"])
-    if let canary = stage["canarySettings"] {
-      stage[at: "canarySettings"] = canary.droppingEmpty(["stageVariableOverrides"]).filled(with: stage.picking(["deploymentId"]))
-      guard (0...100).contains(canary["percentTraffic"]?.doubleValue ?? 0) else {
+  static func store(_ input: StageRecord, _ request: GatewayRequest) throws -> JSONValue {
+    var stage = StageRecord(json: input.json.droppingEmpty(["variables", "accessLogSettings", "description", "documentationVersion"]))
+    if let canary = stage.canary {
+      stage.canary = .init(json: canary.json.droppingEmpty(["stageVariableOverrides"]))
+      stage.canary?.deploymentID = canary.deploymentID ?? input.deploymentID
+      guard (0...100).contains(canary.percent.doubleValue ?? 0) else {
         throw ControlError.badRequest("Invalid percentTraffic specified. It must be between 0.0 and 100.0")
       }
     }
-    for holder in [stage, stage["canarySettings"] ?? stage] {
-      guard try request.records.bytes(RecordKey.deployment(request.apiID, holder.string("deploymentId"))) != nil else {
-        throw ControlError.badRequest("Deployment id does not exist")
-      }
-    }
-    if let version = stage[text: "documentationVersion"] { _ = try DocumentationOperations.version(version, request) }
-    try refuseClientCertificate(stage)
-    let hasCache: Bool = stage.isTrue("cacheClusterEnabled")
-    stage[text: "cacheClusterStatus"] = hasCache ? "AVAILABLE" : "NOT_AVAILABLE"
-    return try request.store(stage: hasCache ? stage.filled(with: ["cacheClusterSize": "0.5"]) : stage)
+    let areStored: Bool = try stage.deploymentIDs.allSatisfy { try request.records.bytes(RecordKey.deployment(request.apiID, $0)) != nil }
+    guard stage.deploymentID != nil, areStored else { throw ControlError.badRequest("Deployment id does not exist") }
+    if let version = stage.documentationVersion { _ = try DocumentationOperations.version(version, request) }
+    stage.cacheClusterStatus = stage.hasCacheCluster ? "AVAILABLE" : "NOT_AVAILABLE"
+    if stage.hasCacheCluster { stage.cacheClusterSize = stage.cacheClusterSize ?? "0.5" }
+    return try request.store(stage: stage)
   }
 
-  static func refuseClientCertificate(_ stage: JSONValue) throws {
-    guard !stage.string("clientCertificateId").isEmpty else { return }
-    throw ControlError.badRequest("Client certificates of stages are not supported. Set `tls.client_certificate` on an upstream instead.")
-  }
-
-  private static func apply(_ patch: Patch, to stage: inout JSONValue) throws {
+  private static func apply(_ patch: Patch, to stage: inout StageRecord) throws {
     let tokens: [String] = patch.tokens
-    let value: JSONValue = patch.op == "remove" ? JSONValue.null : .string(patch.value ?? "")
+    let value: String? = patch.op == "remove" ? nil : patch.value ?? ""
     if patch.op == "copy" { return try promote(patch, in: &stage) }
     guard ["add", "remove", "replace"].contains(patch.op) else { throw Patch.invalidOperation(["add", "remove", "replace", "copy"]) }
-    if tokens.count == 2 && tokens[0] == "variables" { return stage[at: "variables"][at: tokens[1]] = value }
-    if patch.op == "remove" && ["/canarySettings", "/accessLogSettings"].contains(patch.path) { return stage[at: tokens[0]] = .null }
+    if tokens.count == 2 && tokens[0] == "variables" { return stage.variables[tokens[1]] = value }
+    if patch.op == "remove" && patch.path == "/canarySettings" { return stage.canary = nil }
+    if patch.op == "remove" && patch.path == "/accessLogSettings" { return stage.accessLog = .init() }
     if tokens.first == "canarySettings" && patch.op != "remove" {
       if patch.op == "add" && tokens.count < 3 { throw ControlError.badRequest("Invalid add operation with path: \(patch.path)") }
-      stage[at: "canarySettings"] = stage[at: "canarySettings"].filled(with: canaryDefaults.merging(stage.picking(["deploymentId"])))
+      stage.canary = try stage.canary ?? canary(["deploymentId": stage.deploymentID.json])
     }
     if tokens.count == 3 && tokens.starts(with: ["canarySettings", "stageVariableOverrides"]) {
-      return stage[at: tokens[0]][at: tokens[1]][at: tokens[2]] = value
+      stage.canary?.variables[tokens[2]] = value
+      return
     }
-    if let field = rules.fields.first(where: { $0.key == patch.path })?.value, patch.op != "remove" || field.operations.contains("remove") {
-      return try rules.apply(patch, to: &stage)
+    if tokens.first == "accessLogSettings" && tokens.count < 3 && patch.op != "remove" { return try apply(patch, to: &stage.accessLog) }
+    if patch.op != "remove", rules.fields.contains(where: { $0.key == patch.path }) {
+      return stage = try rules.applying([patch], to: stage)
     }
-    try applyToMethod(patch, in: &stage[at: "methodSettings"])
+    try applyToMethod(patch, in: &stage.methodSettings)
   }
 
-  private static func promote(_ patch: Patch, in stage: inout JSONValue) throws {
+  private static func apply(_ patch: Patch, to log: inout StageRecord.AccessLog) throws {
+    switch patch.path {
+    case "/accessLogSettings/destinationArn": log.destination = patch.value
+    case "/accessLogSettings/format": log.format = patch.value
+    case _:
+      throw ControlError.badRequest(
+        "Invalid accessLogSettings path. Must be one of : [/accessLogSettings/destinationArn, /accessLogSettings/format]")
+    }
+    if (patch.value ?? "").isEmpty { throw ControlError.badRequest("Access Log value must not be empty") }
+  }
+
+  private static func promote(_ patch: Patch, in stage: inout StageRecord) throws {
     let sources: [String: String] = ["/deploymentId": "deploymentId", "/variables": "stageVariableOverrides"]
     guard let member = sources[patch.path], patch.from == "/canarySettings/\(member)" else {
       throw ControlError.badRequest(
         "Invalid copy operation with path: \(patch.path) and from \(patch.from ?? "null"). Valid copy:path are [/deploymentId, /variables] "
           + "and valid copy:from are [/canarySettings/deploymentId, /canarySettings/stageVariableOverrides]")
     }
-    guard let canary = stage["canarySettings"] else { throw ControlError.badRequest("Promotion not available. Canary does not exist.") }
+    guard let canary = stage.canary else { throw ControlError.badRequest("Promotion not available. Canary does not exist.") }
     if member == "deploymentId" {
-      stage[at: member] = canary[at: member]
+      stage.deploymentID = canary.deploymentID
     } else {
-      stage[at: "variables"] = stage[at: "variables"].merging(canary[at: member])
+      stage.variables.merge(canary.variables)
     }
   }
 
   /// The path is `/RESOURCE/METHOD/SETTING`. The settings are stored under `RESOURCE/METHOD` as the patch spells it.
-  private static func applyToMethod(_ patch: Patch, in all: inout JSONValue) throws {
+  private static func applyToMethod(_ patch: Patch, in all: inout PartTable<StageRecord.Settings>) throws {
     let path: String = String(patch.path.dropFirst())
     if patch.op == "remove" {
       guard all[path] != nil else {
         throw ControlError.badRequest("Cannot remove method setting \(path) because there is no method setting for this method ")
       }
-      return all[at: path] = .null
+      return all[path] = nil
     }
     guard let (suffix, member) = methodPaths.first(where: { path.hasSuffix("/" + $0.key) }),
       case let method = String(path.dropLast(suffix.count + 1)), method.contains("/")
     else { throw invalidPath(patch.path) }
-    var settings: JSONValue = all[method] ?? methodDefaults.merging(all[at: "*/*"])
+    var settings: JSONValue = all[method]?.json ?? methodDefaults.merging(all["*/*"].json)
     switch member {
     case "loggingLevel", "unauthorizedCacheControlHeaderStrategy":
       let levels: [String] = ["OFF", "ERROR", "INFO"]
@@ -153,12 +160,13 @@ enum StageOperations {
     case "throttlingRateLimit": settings[at: member] = try patch.number(isInteger: false)
     default: settings[at: member] = patch.flag
     }
-    try checkCacheTTL(settings)
-    all[at: method] = settings
+    let changed = StageRecord.Settings(json: settings)
+    try checkCacheTTL(changed)
+    all[method] = changed
   }
 
-  static func checkCacheTTL(_ settings: JSONValue) throws {
-    guard (0...3_600).contains(settings.integer("cacheTtlInSeconds") ?? 0) else {
+  static func checkCacheTTL(_ settings: StageRecord.Settings) throws {
+    guard (0...3_600).contains(settings.cacheSeconds ?? 0) else {
       throw ControlError.badRequest("Cache TTL must be between 0 and 3600 seconds")
     }
   }

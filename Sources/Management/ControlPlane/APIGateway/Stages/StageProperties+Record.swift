@@ -3,9 +3,6 @@ import APIModel
 import Runtime
 
 extension StageProperties {
-  /// The management API fills in every setting that a method does not state. For a stack's stage, this member lists by method which
-  /// of `limits` and `metrics` the template states, because a stated value can equal the filled-in one.
-  private static let statedMember: String = "_stated"
   private static let allMethods: String = "*/*"
 
   /// From `pets/{id}/GET` or `~1pets~1{id}/GET` to `GET /pets/{id}`.
@@ -15,33 +12,29 @@ extension StageProperties {
   }
 
   /// - Parameter operations: those of the stage's deployments. AWS keeps the settings of other methods, without effect.
-  init(record: JSONValue, operations: Set<String>) {
-    self.init(name: record.string("stageName"))
-    let isREST: Bool = record[text: "_protocol"] == "rest"
-    variables = record[isREST ? "variables" : "stageVariables"]?.texts
-    if let given = record["canarySettings"] {
-      let isOther: Bool = given[text: "deploymentId"].map { $0 != record[text: "deploymentId"] } ?? false
-      canary = Canary(
-        percent: given[at: "percentTraffic"].or(0), variables: given[at: "stageVariableOverrides"].texts, document: isOther ? "1" : nil)
+  init(record: StageRecord, operations: Set<String>) {
+    self.init(name: record.name)
+    let isREST: Bool = record.flavour == .rest
+    variables = isREST ? (record.variables.isEmpty ? nil : record.variables) : record.v2Variables
+    if let given = record.canary {
+      canary = Canary(percent: given.percent.or(0), variables: given.variables, document: record.deploymentIDs.count > 1 ? "1" : nil)
     }
-    accessLogFormat = record[at: "accessLogSettings"][text: "format"]
-    accessLogDestination = record[at: "accessLogSettings"][text: "destinationArn"]
-    hasCacheCluster = record.isTrue("cacheClusterEnabled")
-    webACL = record[text: "webAclArn"]
-    let stated: JSONValue = record[at: StageProperties.statedMember]
-    let shared: JSONValue = isREST ? record[at: "methodSettings"][at: StageProperties.allMethods] : record[at: "defaultRouteSettings"]
-    defaults = Method(record: shared, stated: stated[at: StageProperties.allMethods].strings, filledIn: .account)
-    for member in record[at: isREST ? "methodSettings" : "routeSettings"].members {
-      let operation: String = isREST ? StageProperties.operation(member.name) : member.name
+    accessLogFormat = record.accessLog.format
+    accessLogDestination = record.accessLog.destination
+    hasCacheCluster = record.hasCacheCluster
+    webACL = record.webACL
+    let shared: StageRecord.Settings? = isREST ? record.methodSettings[StageProperties.allMethods] : record.defaultRouteSettings
+    defaults = Method(record: shared ?? .init(), stated: record.stated[StageProperties.allMethods] ?? [], filledIn: .account)
+    for (key, settings) in (isREST ? record.methodSettings : record.routeSettings).entries {
+      let operation: String = isREST ? StageProperties.operation(key) : key
       guard operations.contains(operation) else { continue }
       // A method that a template gives no limits has a copy of the stage's, and shares the stage's throttle.
-      let isCopy: Bool = isREST && stated[member.name] != nil && !shared.isNull
-      methods[operation] = Method(
-        record: member.value, stated: stated[at: member.name].strings, filledIn: isCopy ? defaults.limits : .account)
+      let isCopy: Bool = isREST && record.stated.contains(name: key) && shared != nil
+      methods[operation] = Method(record: settings, stated: record.stated[key] ?? [], filledIn: isCopy ? defaults.limits : .account)
     }
   }
 
-  /// Replaces all settings of a record that a template can state.
+  /// Replaces all settings of a record that a template can state. Stages store a digest of this JSON, so its order must not change.
   func write(to record: inout JSONValue, _ request: GatewayRequest) throws {
     let isREST: Bool = !request.isV2
     record[at: isREST ? "variables" : "stageVariables"] = JSONValue(texts: variables ?? [:])
@@ -56,14 +49,14 @@ extension StageProperties {
       let key: String =
         isREST && parts.count == 2 ? "\(parts[1].replacing("/", with: "~1"))/\(parts[0])" : operation ?? StageProperties.allMethods
       let own: JSONValue = members(of: operation, isREST: isREST)
-      try StageOperations.checkCacheTTL(own)
+      try StageOperations.checkCacheTTL(.init(json: own))
       all[at: key] = isREST ? StageOperations.methodDefaults.merging(all[at: StageProperties.allMethods]).merging(own) : own
       stated[at: key] = JSONValue(
         strings: (limits(of: operation) == nil ? [] : ["limits"]) + (self[operation].isDetailed == nil ? [] : ["metrics"]))
     }
-    record[at: StageProperties.statedMember] = stated.unlessEmpty
+    record[at: "_stated"] = stated.unlessEmpty
     guard isREST else {
-      let initial: JSONValue = V2StageOperations.newStage(name, request)[at: "defaultRouteSettings"]
+      let initial: JSONValue = V2StageOperations.newStage(name, request).defaultRouteSettings.json
       record[at: "defaultRouteSettings"] = initial.merging(all[at: StageProperties.allMethods])
       return record[at: "routeSettings"] = all.omitting([StageProperties.allMethods])
     }
@@ -71,7 +64,7 @@ extension StageProperties {
     if let canary {
       record[at: "canarySettings"] = try StageOperations.canary([
         "percentTraffic": canary.percent, "stageVariableOverrides": JSONValue(texts: canary.variables),
-      ])
+      ]).json
     }
   }
 
@@ -100,27 +93,25 @@ extension StageProperties {
 
 extension StageProperties.Method {
   /// - Parameter filledIn: the default limits, for a method that specifies none.
-  fileprivate init(record: JSONValue, stated: [String], filledIn: RateProperties) {
+  fileprivate init(record: StageRecord.Settings, stated: [StageRecord.Stated], filledIn: RateProperties) {
     self.init()
-    limits = RateProperties(record: record[at: "throttlingRateLimit"], burst: record[at: "throttlingBurstLimit"])
-    hasFilledInLimits = limits == filledIn && !stated.contains("limits")
-    (isCached, cacheSeconds) = (record["cachingEnabled"]?.boolValue, record["cacheTtlInSeconds"]?.doubleValue)
-    isCacheEncrypted = record["cacheDataEncrypted"]?.boolValue
+    limits = RateProperties(storedRate: record.rate, burst: record.burst)
+    hasFilledInLimits = limits == filledIn && !stated.contains(.limits)
+    isCached = record.isCached
+    cacheSeconds = record.cacheSeconds.map { Double($0) }
+    isCacheEncrypted = record.isCacheEncrypted
     let strategies: [String: StageCaching.Invalidation] = ["FAIL_WITH_403": .fail, "SUCCEED_WITHOUT_RESPONSE_HEADER": .ignore]
-    invalidation =
-      record["requireAuthorizationForCacheControl"] == false
-      ? .allow : strategies[record.string("unauthorizedCacheControlHeaderStrategy")] ?? .warn
-    (logLevel, tracesData) = (record[text: "loggingLevel"]?.lowercased(), record["dataTraceEnabled"]?.boolValue)
-    let isOn: Bool = record.isTrue("metricsEnabled") || record.isTrue("detailedMetricsEnabled")
-    isDetailed = isOn || stated.contains("metrics") ? isOn : nil
+    invalidation = record.guardsInvalidation == false ? .allow : strategies[record.invalidationStrategy] ?? .warn
+    logLevel = record.logLevel?.lowercased()
+    tracesData = record.tracesData
+    let isOn: Bool = record.hasMetrics == true || record.hasV2Metrics == true
+    isDetailed = isOn || stated.contains(.metrics) ? isOn : nil
   }
 }
 
 extension RateProperties {
   /// In a record, a negative rate also turns the burst limit off.
-  init(record rate: JSONValue, burst: JSONValue) {
-    self.init(rate: rate.doubleValue, burst: rate.doubleValue ?? 0 < 0 ? -1 : burst.doubleValue)
-  }
+  init(storedRate rate: Double?, burst: Double?) { self.init(rate: rate, burst: rate ?? 0 < 0 ? -1 : burst) }
 
   /// Both limits as a record has them, or nil for none.
   var numbers: (rate: JSONValue, burst: JSONValue)? {

@@ -21,7 +21,7 @@ enum V2APIOperations {
     .init("DeleteApi", "DELETE /v2/apis/{api}", 204, [], RestAPIOperations.delete),
     .init("DeleteCorsConfiguration", "DELETE /v2/apis/{api}/cors", 204) { request in
       try request.requireAPI()
-      request.draft[at: "corsConfiguration"] = .null
+      request.v2.cors = nil
       return .null
     },
     .init("ImportApi", "PUT /v2/apis", 201, .createsAPI, importDocument),
@@ -38,7 +38,8 @@ enum V2APIOperations {
   ]
 
   private static func view(_ draft: JSONValue, _ request: GatewayRequest) -> JSONValue {
-    let address: String = request.call.scope.address(ofAPI: draft.string("apiId"), isWebSocket: draft[text: "protocolType"] == "WEBSOCKET")
+    let api = V2APIRecord(json: draft.shown)
+    let address: String = request.call.scope.address(ofAPI: api.id, isWebSocket: api.isWebSocket)
     return draft.shownWithTags.merging(["apiEndpoint": .string(address)])
   }
 
@@ -54,7 +55,7 @@ enum V2APIOperations {
     }
     let frame: JSONValue = ["apiId": .string(request.apiID), "protocolType": .string(type), "createdDate": request.now]
     request.draft = frame.merging(defaults).merging(["tags": try request.tags()])
-    if type == "HTTP" { request.draft[text: "routeSelectionExpression"] = httpRouteSelection }
+    if type == "HTTP" { request.v2.routeSelection = httpRouteSelection }
     return try edit(request)
   }
 
@@ -62,18 +63,18 @@ enum V2APIOperations {
     var input: JSONValue = try request.body.input(
       texts: ["name", "description", "version", "apiKeySelectionExpression", "routeSelectionExpression", "ipAddressType"],
       flags: ["disableSchemaValidation", "disableExecuteApiEndpoint"], objects: ["corsConfiguration"])
-    if let cors = input["corsConfiguration"] {
+    if let cors = V2APIRecord(json: input).cors {
       if request.isWebSocket { throw ControlError.badRequest("CORS is only supported for HTTP APIs") }
-      input[at: "corsConfiguration"] = try cors.input(
+      input[at: "corsConfiguration"] = try cors.json.input(
         flags: ["allowCredentials"], numbers: ["maxAge"], lists: ["allowOrigins", "allowMethods", "allowHeaders", "exposeHeaders"])
-      if cors.isTrue("allowCredentials") && cors[at: "allowOrigins"].strings.contains("*") {
+      if cors.allowCredentials == true && cors.allowOrigins.contains("*") {
         throw ControlError.badRequest("allow-credentials is not supported if 'allow-origin' is *")
       }
+      request.v2.hasCORSWithoutOrigins = nil
     }
-    if input["corsConfiguration"] != nil { request.draft[at: "_corsWithoutOrigins"] = .null }
     request.draft = request.draft.merging(input).droppingEmpty(["description", "version"])
-    try RestAPIOperations.checkName(request.draft.string("name"))
-    let selection: String = request.draft.string("routeSelectionExpression")
+    try RestAPIOperations.checkName(request.v2.name)
+    let selection: String = request.v2.routeSelection
     if request.isWebSocket ? selection.isEmpty : selection.filter({ $0 != "{" && $0 != "}" }) != httpRouteSelection {
       throw ControlError.badRequest(
         request.isWebSocket
@@ -86,39 +87,37 @@ enum V2APIOperations {
   /// AWS's "quick create": one integration, one route and a `$default` stage that deploys itself.
   private static func quickCreate(_ target: String, _ request: GatewayRequest) throws {
     if request.isWebSocket { throw ControlError.badRequest("A target is only supported for HTTP APIs") }
-    func managed(_ table: String) -> String {
-      request.draft[at: table].members.first { $0.value.isTrue("apiGatewayManaged") }?.name ?? ControlCall.randomID(7)
-    }
-    let (integrationID, routeID): (String, String) = (managed("_integrations"), managed("_routes"))
     let isFunction: Bool = target.hasPrefix("arn:")
-    var integration: JSONValue = [
-      "integrationId": .string(integrationID), "apiGatewayManaged": true, "integrationType": isFunction ? "AWS_PROXY" : "HTTP_PROXY",
-      "integrationUri": .string(target), "integrationMethod": isFunction ? "POST" : "ANY",
-      "payloadFormatVersion": isFunction ? "2.0" : "1.0",
-    ]
-    integration[text: "credentialsArn"] = request.body[text: "credentialsArn"]
-    request.draft[at: "_integrations"][at: integrationID] = try V2PartRules.integration(integration, request)
-    let route: JSONValue = [
-      "routeId": .string(routeID), "apiGatewayManaged": true, "target": "integrations/\(integrationID)",
-      "routeKey": request.body["routeKey"] ?? request.draft[at: "_routes"][at: routeID]["routeKey"] ?? "$default",
-    ]
-    request.draft[at: "_routes"][at: routeID] = try V2PartRules.route(request.draft[at: "_routes"][at: routeID].merging(route), request)
+    let integration = V2IntegrationRecord(
+      id: request.v2.integrations.all.first { $0.isManaged == true }?.id ?? ControlCall.randomID(7),
+      type: isFunction ? "AWS_PROXY" : "HTTP_PROXY", uri: target, verb: isFunction ? "POST" : "ANY",
+      credentials: request.body[text: "credentialsArn"], payloadFormatVersion: isFunction ? "2.0" : "1.0", isManaged: true)
+    request.v2.integrations[integration.id] = try V2PartRules.integration(integration.json, request)
+    var route: RouteRecord =
+      request.v2.routes.all.first { $0.isManaged == true } ?? RouteRecord(id: ControlCall.randomID(7), key: "$default", isManaged: true)
+    route.integrationID = integration.id
+    route.key = try request.body.input(texts: ["routeKey"])[text: "routeKey"] ?? route.key
+    request.v2.routes[route.id] = try V2PartRules.route(route.json, request)
     guard try request.records.bytes(RecordKey.stage(request.apiID, "$default")) == nil else { return }
-    try request.store(stage: V2StageOperations.newStage("$default", request).merging(["autoDeploy": true, "apiGatewayManaged": true]))
+    var stage: StageRecord = V2StageOperations.newStage("$default", request)
+    stage.autoDeploy = true
+    stage.isManaged = true
+    try request.store(stage: stage)
   }
 
   private static func importDocument(_ request: GatewayRequest) throws -> JSONValue {
     let upload = try UploadedDocument(Array(try request.required("body").utf8), kind: request.isWebSocket ? .rest : .http, request)
-    let before: JSONValue = request.draft
-    let added: JSONValue =
+    let before: V2APIRecord = request.v2
+    let added: V2APIRecord =
       request.isWebSocket ? WebSocketDraft.draft(of: upload, id: request.apiID) : V2Draft.draft(of: upload.definition, id: request.apiID)
     let unstated: [String] =
       ["createdDate", "_created", "ipAddressType"] + (upload.statesDefaultEndpoint ? [] : ["disableExecuteApiEndpoint"])
-    request.draft = added.merging(["createdDate": request.now]).merging(before.picking(unstated))
-    request.draft[at: "tags"] = before[at: "tags"].merging(added[at: "tags"]).unlessEmpty
-    try RestAPIOperations.checkName(request.draft.string("name"))
-    try RestAPIOperations.checkPolicy(of: request.draft[at: "_rest"], request)
-    try upload.requireKept(in: V2Definition(request.draft, upstreams: [:]).document)
+    request.draft = added.json.merging(["createdDate": request.now]).merging(request.draft.picking(unstated))
+    request.v2.tags = before.tags
+    request.v2.tags.merge(added.tags)
+    try RestAPIOperations.checkName(request.v2.name)
+    try RestAPIOperations.checkPolicy(of: request.v2.rest, request)
+    try upload.requireKept(in: V2Definition(request.v2, upstreams: [:]).document)
     return view(request.draft, request).merging(["warnings": JSONValue(strings: upload.warnings).unlessEmpty])
   }
 
@@ -130,12 +129,12 @@ enum V2APIOperations {
     }
     let stage: String? = request.call.parameter("stageName")
     let definition: APIDefinition =
-      try stage.map { try request.deployedDefinition(request.stage($0).string("deploymentId"), kind: .http) }
-      ?? V2Definition(request.draft, upstreams: [:]).definition
+      try stage.map { try request.deployedDefinition(request.stage($0).deploymentID ?? "", kind: .http) }
+      ?? V2Definition(request.v2, upstreams: [:]).definition
     let document: JSONValue = definition.exported(
       DefinitionExportOptions(
         format: .oas30, extensions: request.call.parameter("includeExtensions") == "false" ? [] : .apigateway,
-        server: .init(host: request.awsHost, stage: stage == "$default" ? "" : stage ?? ""), version: request.draft[text: "createdDate"]))
+        server: .init(host: request.awsHost, stage: stage == "$default" ? "" : stage ?? ""), version: request.v2.createdDate))
     try GatewayRequest.checkSize(of: document, limit: DefinitionLimits().expandedBytesMax, "An exported API")
     request.rawResponse = LocalResponse(
       status: 200, fields: [("Content-Type", "application/octet-stream")],
@@ -145,5 +144,5 @@ enum V2APIOperations {
 }
 
 extension GatewayRequest {
-  var isWebSocket: Bool { draft[text: "protocolType"] == "WEBSOCKET" }
+  var isWebSocket: Bool { v2.isWebSocket }
 }

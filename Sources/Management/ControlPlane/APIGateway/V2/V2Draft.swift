@@ -2,69 +2,67 @@
 import APIModel
 import Runtime
 
-/// What AWS has only for REST APIs is stored in a member `_rest` of the API, route, integration or authorizer, in a REST API's form.
 enum V2Draft {
   /// Ids are derived from the API's id and from names, so that another import of the same document gives the same ones.
-  static func draft(of definition: APIDefinition, id: String) -> JSONValue {
+  static func draft(of definition: APIDefinition, id: String) -> V2APIRecord {
     func partID(_ kind: String, _ name: String) -> String {
       String(String(StableHash.hash("\(kind)\n\(id)\n\(name)"), radix: 36).suffix(7))
     }
-    var draft: JSONValue = [
-      "apiId": .string(id), "name": .string(definition.name), "protocolType": definition.webSocket != nil ? "WEBSOCKET" : "HTTP",
-      "routeSelectionExpression": .string(definition.webSocket?.routeSelection.text ?? V2APIOperations.httpRouteSelection),
-    ]
-    draft = draft.merging(V2APIOperations.defaults).merging(["disableExecuteApiEndpoint": .bool(definition.endpoint.disablesOwnHost)])
-    draft[text: "description"] = definition.description
-    draft[text: "version"] = definition.version
-    draft[at: "tags"] = JSONValue(texts: definition.tags).unlessEmpty
-    draft[at: "corsConfiguration"] = definition.cors.map(cors) ?? JSONValue.null
-    // AWS's calls turn CORS off with a configuration that has no origins. In a document it allows no origin.
-    if definition.cors?.allowOrigins.isEmpty == true { draft[at: "_corsWithoutOrigins"] = true }
-    let (rest, view): (JSONValue, ControlPlaneView) = (RestDraft.draft(of: definition, id: id), ControlPlaneView(definition, apiID: id))
-    draft[at: "_rest"] = settings(rest, of: definition)
-    var (routes, integrations): ([JSONMember], [JSONMember]) = ([], [])
+    var draft = V2APIRecord(json: V2APIOperations.defaults)
+    draft.id = id
+    draft.name = definition.name
+    draft.protocolType = definition.webSocket == nil ? .http : .webSocket
+    draft.routeSelection = definition.webSocket?.routeSelection.text ?? V2APIOperations.httpRouteSelection
+    draft.disablesOwnHost = definition.endpoint.disablesOwnHost
+    draft.description = definition.description
+    draft.version = definition.version
+    draft.tags = definition.tags
+    draft.cors = definition.cors.map { CORSRecord($0) }
+    if definition.cors?.allowOrigins.isEmpty == true { draft.hasCORSWithoutOrigins = true }
+    let rest: RestAPIRecord = RestDraft.draft(of: definition, id: id)
+    let view = ControlPlaneView(definition, apiID: id)
+    draft.rest = settings(rest, of: definition)
+    var routes: [RouteRecord] = []
+    var integrations: [V2IntegrationRecord] = []
     for entry in definition.routes {
-      let (operation, routeID): (APIDefinition.Operation, String) = (entry.operation, partID("route", entry.key.text))
-      var route: JSONValue = [
-        "routeId": .string(routeID), "routeKey": .string(entry.key.text), "apiKeyRequired": .bool(operation.apiKeyRequired),
-        "authorizationType": .string(operation.authorization.kind.rawValue),
-      ]
-      route[text: "operationName"] = operation.name
-      route[text: "authorizerId"] = operation.authorization.authorizer.map { partID("authorizer", $0) }
-      route[at: "authorizationScopes"] = JSONValue(strings: operation.authorization.scopes).unlessEmpty
-      let method: JSONValue = restMethod(operation, view)
+      let operation: APIDefinition.Operation = entry.operation
+      var route = RouteRecord(
+        id: partID("route", entry.key.text), key: entry.key.text, apiKeyRequired: operation.apiKeyRequired,
+        authorizationType: operation.authorization.kind.rawValue, operationName: operation.name,
+        authorizerID: operation.authorization.authorizer.map { partID("authorizer", $0) }, scopes: operation.authorization.scopes)
+      let method: MethodRecord = restMethod(operation, view)
       if definition.webSocket == nil, needsDeclarations(operation) {
-        route[at: "_rest"] = method.picking(["requestParameters", "requestModels", "requestValidatorId"]).unlessEmpty
+        route.rest = MethodRecord(validatorID: method.validatorID, parameters: method.parameters, models: method.models)
       }
-      if let backend = operation.integration {
-        let integrationID: String = partID("integration", entry.key.text)
-        route[text: "target"] = "integrations/\(integrationID)"
-        var extra: JSONValue = method[at: "methodIntegration"].picking(
-          ["cacheKeyParameters", "responseTransferMode", "integrationTarget"]
-            + (definition.webSocket == nil ? ["integrationResponses"] : []))
-        extra[text: "cacheNamespace"] = backend.cacheNamespace
-        let record: JSONValue = integration(backend, id: integrationID)
-        integrations.append(JSONMember(integrationID, record.merging(["_rest": extra.droppingEmpty(["cacheKeyParameters"]).unlessEmpty])))
+      if let backend = operation.integration, let full = method.integration {
+        var record: V2IntegrationRecord = integration(backend, id: partID("integration", entry.key.text))
+        record.rest = IntegrationRecord(
+          cacheNamespace: backend.cacheNamespace, cacheKeyParameters: full.cacheKeyParameters,
+          responses: definition.webSocket == nil ? full.responses : PartTable(), transferMode: full.transferMode, target: full.target)
+        route.integrationID = record.id
+        integrations.append(record)
       }
-      routes.append(JSONMember(routeID, route))
+      routes.append(route)
     }
-    let authorizers: [JSONMember] = zip(definition.authorizers, rest[at: "_authorizers"].members).map { entry, stored in
-      let authorizerID: String = partID("authorizer", entry.name)
-      return JSONMember(authorizerID, authorizer(entry.value, name: entry.name, id: authorizerID).merging(["_rest": stored.value]))
+    let authorizers: [V2AuthorizerRecord] = zip(definition.authorizers, rest.authorizers.all).map { entry, stored in
+      authorizer(entry.value, rest: stored, id: partID("authorizer", entry.name))
     }
-    return draft.merging(["_routes": .object(routes), "_integrations": .object(integrations), "_authorizers": .object(authorizers)])
+    draft.routes = PartTable(routes) { $0.id }
+    draft.integrations = PartTable(integrations) { $0.id }
+    draft.authorizers = PartTable(authorizers) { $0.id }
+    return draft
   }
 
   /// The settings of a WebSocket API's definition include some that the importer has made up, and makes up again.
-  private static func settings(_ rest: JSONValue, of definition: APIDefinition) -> JSONValue {
+  private static func settings(_ rest: RestAPIRecord, of definition: APIDefinition) -> RestAPIRecord {
     var names: [String] = ["policy", "minimumCompressionSize", "endpointConfiguration", "_gatewayResponses"]
     if definition.webSocket == nil {
       names += ["apiKeySource", "binaryMediaTypes"] + (definition.requestValidators.isEmpty ? [] : ["_validators", "_models"])
     }
-    return rest.picking(names)
+    return RestAPIRecord(json: rest.json.picking(names))
   }
 
-  private static func restMethod(_ given: APIDefinition.Operation, _ view: ControlPlaneView) -> JSONValue {
+  private static func restMethod(_ given: APIDefinition.Operation, _ view: ControlPlaneView) -> MethodRecord {
     var operation: APIDefinition.Operation = given
     operation.responses = [:]
     if operation.requestValidator == nil { operation.requestModels = [:] }
@@ -76,52 +74,31 @@ enum V2Draft {
     operation.requestValidator != nil || operation.integration.map { !$0.kind.isProxy || !$0.cacheKeyParameters.isEmpty } == true
   }
 
-  static func cors(_ cors: APIDefinition.CORS) -> JSONValue {
-    var record: JSONValue = [
-      "allowOrigins": JSONValue(strings: cors.allowOrigins), "allowMethods": JSONValue(strings: cors.allowMethods),
-      "allowHeaders": JSONValue(strings: cors.allowHeaders), "exposeHeaders": JSONValue(strings: cors.exposeHeaders),
-    ]
-    if let flag = cors.allowCredentials { record[at: "allowCredentials"] = .bool(flag) }
-    if let seconds = cors.maxAgeSeconds { record[at: "maxAge"] = JSONValue(seconds) }
-    return record.droppingEmpty(record.members.map(\.name))
-  }
-
-  private static func integration(_ integration: APIDefinition.Integration, id: String) -> JSONValue {
-    var record: JSONValue = [
-      "integrationId": .string(id), "integrationType": .string(integration.kind.rawValue.uppercased()), "connectionType": "INTERNET",
-      "timeoutInMillis": JSONValue(integration.timeoutMilliseconds ?? APIDefinition.defaultTimeoutMilliseconds(.http)),
-      "requestParameters": JSONValue(texts: integration.requestParameters),
-      "requestTemplates": JSONValue(texts: integration.requestTemplates),
-      "responseParameters": .object(integration.responseParameters.map { JSONMember($0.name, JSONValue(texts: $0.value)) }),
-    ]
-    let texts: KeyValuePairs<String, String?> = [
-      "integrationUri": integration.uri, "integrationMethod": integration.httpMethod, "integrationSubtype": integration.subtype,
-      "credentialsArn": integration.credentials, "payloadFormatVersion": integration.effectivePayloadFormat,
-    ]
-    for (name, text) in texts { record[text: name] = text }
-    record[at: "tlsConfig"][text: "serverNameToVerify"] = integration.tls?.serverNameToVerify
-    if integration.tls?.skipsVerification == true { record[at: "tlsConfig"][at: "insecureSkipVerification"] = true }
-    if integration.passthrough != .whenNoMatch { record[text: "passthroughBehavior"] = integration.passthrough.rawValue.uppercased() }
-    record[text: "contentHandlingStrategy"] = integration.contentHandling?.rawValue
-    if case .vpcLink(let link) = integration.connection {
-      record = record.merging(["connectionType": "VPC_LINK", "connectionId": .string(link)])
+  private static func integration(_ integration: APIDefinition.Integration, id: String) -> V2IntegrationRecord {
+    func stated(_ text: String?) -> String? { text == "" ? nil : text }
+    var record = V2IntegrationRecord(
+      id: id, type: integration.kind.rawValue.uppercased(), connectionType: "INTERNET",
+      timeoutMilliseconds: integration.timeoutMilliseconds ?? APIDefinition.defaultTimeoutMilliseconds(.http),
+      parameters: integration.requestParameters, templates: integration.requestTemplates,
+      responseParameters: integration.responseParameters, uri: stated(integration.uri), verb: stated(integration.httpMethod),
+      subtype: stated(integration.subtype), credentials: stated(integration.credentials),
+      payloadFormatVersion: integration.effectivePayloadFormat, contentHandling: integration.contentHandling?.rawValue)
+    if let tls = integration.tls, tls.skipsVerification || tls.serverNameToVerify != nil {
+      record.tls = .init(serverName: tls.serverNameToVerify ?? "", skipsVerification: tls.skipsVerification ? true : nil)
     }
-    return record.droppingEmpty(record.members.map(\.name))
-  }
-
-  private static func authorizer(_ authorizer: APIDefinition.Authorizer, name: String, id: String) -> JSONValue {
-    var record: JSONValue = [
-      "authorizerId": .string(id), "name": .string(name), "authorizerType": authorizer.kind == .jwt ? "JWT" : "REQUEST",
-      "identitySource": JSONValue(strings: authorizer.identitySources),
-    ]
-    record[text: "authorizerUri"] = authorizer.uri
-    record[text: "authorizerCredentialsArn"] = authorizer.credentials
-    record[text: "authorizerPayloadFormatVersion"] = authorizer.payloadFormatVersion
-    if let flag = authorizer.enablesSimpleResponses { record[at: "enableSimpleResponses"] = .bool(flag) }
-    if let seconds = authorizer.resultTTLSeconds { record[at: "authorizerResultTtlInSeconds"] = JSONValue(seconds) }
-    if let issuer = authorizer.issuer {
-      record[at: "jwtConfiguration"] = ["issuer": .string(issuer), "audience": JSONValue(strings: authorizer.audience)]
+    if integration.passthrough != .whenNoMatch { record.passthrough = integration.passthrough.rawValue.uppercased() }
+    if case .vpcLink(let link) = integration.connection {
+      record.connectionType = "VPC_LINK"
+      record.connectionID = stated(link)
     }
     return record
+  }
+
+  private static func authorizer(_ authorizer: APIDefinition.Authorizer, rest: AuthorizerRecord, id: String) -> V2AuthorizerRecord {
+    V2AuthorizerRecord(
+      id: id, name: rest.name, type: authorizer.kind == .jwt ? "JWT" : "REQUEST", identitySources: authorizer.identitySources,
+      uri: authorizer.uri, credentials: authorizer.credentials, payloadFormatVersion: authorizer.payloadFormatVersion,
+      enablesSimpleResponses: authorizer.enablesSimpleResponses, ttlSeconds: authorizer.resultTTLSeconds,
+      jwt: authorizer.issuer.map { JWTRecord(issuer: $0, audience: authorizer.audience) } ?? JWTRecord(), rest: rest)
   }
 }

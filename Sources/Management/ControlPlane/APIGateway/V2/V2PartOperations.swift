@@ -11,8 +11,8 @@ struct V2Part: Sendable {
   let input: @Sendable (JSONValue) throws -> JSONValue
   /// Fills in defaults and checks the part against the rest of the API.
   let checked: @Sendable (JSONValue, GatewayRequest) throws -> JSONValue
-  /// The member by which a route refers to such a part, and what precedes the id there.
-  var reference: (member: String, prefix: String)?
+  /// The id of the part of this kind that a route refers to.
+  var reference: (@Sendable (RouteRecord) -> String?)?
 
   private var idName: String { name.prefix(1).lowercased() + name.dropFirst() + "Id" }
   private static func table(_ name: String) -> String { "_\(name.lowercased())s" }
@@ -31,8 +31,10 @@ struct V2Part: Sendable {
   func table(_ request: GatewayRequest) throws -> JSONValue {
     try request.requireAPI()
     guard let parent else { return request.draft[at: V2Part.table(name)] }
-    let missing: String = "Invalid \(parent) identifier specified \(request["parent"])"
-    return try request.part(V2Part.table(parent), request["parent"], missing: missing)[at: V2Part.table(name)]
+    guard let holder = request.draft[V2Part.table(parent)]?[request["parent"]] else {
+      throw ControlError.notFound("Invalid \(parent) identifier specified \(request["parent"])")
+    }
+    return holder[at: V2Part.table(name)]
   }
 
   func part(_ request: GatewayRequest) throws -> JSONValue {
@@ -62,8 +64,8 @@ struct V2Part: Sendable {
 
   private func delete(_ request: GatewayRequest) throws -> JSONValue {
     _ = try part(request)
-    if let (member, prefix) = reference {
-      let users: [String] = request.parts("_routes").filter { $0[text: member] == prefix + request["id"] }.map { $0.string("routeKey") }
+    if let reference {
+      let users: [String] = request.v2.routes.all.filter { reference($0) == request["id"] }.map { $0.key }
       guard users.isEmpty else {
         throw ControlError.conflict(
           "Cannot delete \(name) because it is referenced by the following Routes: [\(users.joined(separator: ", "))]")
@@ -78,11 +80,15 @@ enum V2PartOperations {
   static let all: [GatewayOperation] =
     [route, integration, authorizer, model, routeResponse, integrationResponse].flatMap(\.operations) + [
       .init("DeleteRouteRequestParameter", "DELETE /v2/apis/{api}/routes/{id}/requestparameters/{key}", 204) { request in
-        let parameters: JSONValue = try route.part(request)[at: "requestParameters"]
-        guard parameters[request["key"]] != nil else { throw ControlError.notFound("Invalid request parameter key specified") }
-        request.draft[at: "_routes"][at: request["id"]][at: "requestParameters"] = parameters.omitting([request["key"]]).unlessEmpty
+        var changed = RouteRecord(json: try route.part(request))
+        _ = try changed.parameters.require(request["key"], missing: "Invalid request parameter key specified")
+        changed.parameters[request["key"]] = nil
+        request.v2.routes[changed.id] = changed
         return .null
-      }
+      },
+      .init("GetModelTemplate", "GET /v2/apis/{api}/models/{id}/template") {
+        try ModelTemplate.response(for: ModelRecord(json: model.part($0)), among: $0.v2.models.all)
+      },
     ]
 
   private static let route: V2Part = V2Part(
@@ -93,7 +99,7 @@ enum V2PartOperations {
           "routeKey", "target", "authorizationType", "authorizerId", "operationName", "modelSelectionExpression",
           "routeResponseSelectionExpression",
         ], flags: ["apiKeyRequired"], lists: ["authorizationScopes"], maps: ["requestModels"], objects: ["requestParameters"])
-    }, checked: V2PartRules.route)
+    }, checked: { try V2PartRules.route($0, $1).json })
 
   private static let integration: V2Part = V2Part(
     name: "Integration",
@@ -104,7 +110,7 @@ enum V2PartOperations {
           "credentialsArn",
           "contentHandlingStrategy", "description", "passthroughBehavior", "payloadFormatVersion", "templateSelectionExpression",
         ], numbers: ["timeoutInMillis"], maps: ["requestParameters", "requestTemplates"], objects: ["responseParameters", "tlsConfig"])
-    }, checked: V2PartRules.integration, reference: ("target", "integrations/"))
+    }, checked: { try V2PartRules.integration($0, $1).json }, reference: { $0.integrationID })
 
   private static let authorizer: V2Part = V2Part(
     name: "Authorizer",
@@ -115,7 +121,7 @@ enum V2PartOperations {
           "identityValidationExpression",
         ], flags: ["enableSimpleResponses"], numbers: ["authorizerResultTtlInSeconds"], lists: ["identitySource"],
         objects: ["jwtConfiguration"])
-    }, checked: V2PartRules.authorizer, reference: ("authorizerId", ""))
+    }, checked: V2PartRules.authorizer, reference: { $0.authorizerID })
 
   private static let model: V2Part = V2Part(
     name: "Model", input: { try $0.input(texts: ["name", "contentType", "description", "schema"]) }, checked: V2PartRules.model)

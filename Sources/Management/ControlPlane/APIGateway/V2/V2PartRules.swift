@@ -12,10 +12,10 @@ enum V2PartRules {
     if part[member] == nil { throw ControlError.badRequest("\(member) must be specified") }
   }
 
-  static func route(_ input: JSONValue, _ request: GatewayRequest) throws -> JSONValue {
-    var route: JSONValue = input.filled(with: ["apiKeyRequired": false, "authorizationType": "NONE"])
-    try require(route, "routeKey")
-    let (key, type): (String, String) = (route.string("routeKey"), route.string("authorizationType"))
+  static func route(_ input: JSONValue, _ request: GatewayRequest) throws -> RouteRecord {
+    try require(input, "routeKey")
+    var route = RouteRecord(json: input.filled(with: ["apiKeyRequired": false, "authorizationType": "NONE"]))
+    let key: String = route.key
     if !request.isWebSocket && (try? RouteKey(key)) == nil {
       throw ControlError.badRequest(
         "The provided route key is not formatted properly for HTTP protocol. "
@@ -25,87 +25,86 @@ enum V2PartRules {
     if request.isWebSocket, let reason = WebSocketDefinition.refusal(ofRouteKey: key) {
       throw ControlError.badRequest("Invalid route key: \(reason)")
     }
-    if request.parts("_routes").contains(where: { $0[text: "routeKey"] == key && $0["routeId"] != route["routeId"] }) {
+    if let other = request.v2.route(key: key), other.id != route.id {
       throw ControlError.conflict("Route with key \(key) already exists for this API")
     }
-    try oneOf(route, "authorizationType", ["NONE", "AWS_IAM", "CUSTOM"] + (request.isWebSocket ? [] : ["JWT"]))
-    if request.isWebSocket && type != "NONE" && key != "$connect" {
+    try oneOf(input, "authorizationType", ["NONE", "AWS_IAM", "CUSTOM"] + (request.isWebSocket ? [] : ["JWT"]))
+    let kind: APIDefinition.Authorization.Kind = route.authorization ?? .custom
+    if request.isWebSocket && kind != .none && key != "$connect" {
       throw ControlError.badRequest("Currently, authorization is restricted to the $connect route only")
     }
-    if type == "NONE" || type == "AWS_IAM" {
-      route[text: "authorizerId"] = nil
-    } else if request.draft["_authorizers"]?[route.string("authorizerId")]?[text: "authorizerType"] != (type == "JWT" ? "JWT" : "REQUEST") {
+    if kind == .none || kind == .iam {
+      route.authorizerID = nil
+    } else if request.v2.authorizers[route.authorizerID ?? ""]?.kind != (kind == .jwt ? .jwt : .request) {
       throw ControlError.badRequest(
-        "Invalid authorizer ID specified. Setting the authorization type to \(type) requires a valid authorizer.")
+        "Invalid authorizer ID specified. Setting the authorization type to \(kind.rawValue) requires a valid authorizer.")
     }
-    if let target = route[text: "target"], V2Definition.integration(of: route, in: request.draft) == nil {
+    if let target = route.target, request.v2.integration(of: route) == nil {
       throw ControlError.badRequest("Invalid Integration identifier specified in the target \(target)")
     }
-    for name in route[at: "requestModels"].texts.map(\.value) where !request.parts("_models").contains(where: { $0[text: "name"] == name })
-    {
+    for name in route.models.map(\.value) where !request.v2.models.all(having: name).contains(where: { $0.name == name }) {
       throw ControlError.badRequest("Invalid model identifier specified: \(name)")
     }
     return route
   }
 
-  static func integration(_ input: JSONValue, _ request: GatewayRequest) throws -> JSONValue {
-    var integration: JSONValue = input.filled(with: [
-      "connectionType": "INTERNET", "payloadFormatVersion": "1.0", "timeoutInMillis": request.isWebSocket ? 29_000 : 30_000,
-    ])
-    if request.isWebSocket { integration = integration.filled(with: ["passthroughBehavior": "WHEN_NO_MATCH"]) }
-    try require(integration, "integrationType")
-    try oneOf(integration, "integrationType", request.isWebSocket ? IntegrationOperations.types : ["AWS_PROXY", "HTTP_PROXY"])
-    try oneOf(integration, "connectionType", ["INTERNET", "VPC_LINK"])
-    try oneOf(integration, "contentHandlingStrategy", IntegrationOperations.contentHandlings)
-    try oneOf(integration, "passthroughBehavior", ["WHEN_NO_MATCH", "WHEN_NO_TEMPLATES", "NEVER"])
-    let type: String = integration.string("integrationType")
-    try oneOf(integration, "payloadFormatVersion", type == "AWS_PROXY" && !request.isWebSocket ? ["1.0", "2.0"] : ["1.0"])
-    try IntegrationOperations.checkTimeout(integration)
-    guard type != "MOCK", integration["integrationSubtype"] == nil else { return integration }
-    try require(integration, "integrationUri")
-    if integration[text: "connectionType"] == "VPC_LINK" {
-      try require(integration, "connectionId")
-    } else if type.hasPrefix("HTTP") {
-      try IntegrationOperations.checkURL(integration.string("integrationUri"))
+  static func integration(_ input: JSONValue, _ request: GatewayRequest) throws -> V2IntegrationRecord {
+    try require(input, "integrationType")
+    try oneOf(input, "integrationType", request.isWebSocket ? IntegrationOperations.types : ["AWS_PROXY", "HTTP_PROXY"])
+    try oneOf(input, "connectionType", ["INTERNET", "VPC_LINK"])
+    try oneOf(input, "contentHandlingStrategy", IntegrationOperations.contentHandlings)
+    try oneOf(input, "passthroughBehavior", ["WHEN_NO_MATCH", "WHEN_NO_TEMPLATES", "NEVER"])
+    var integration = V2IntegrationRecord(json: input.filled(with: ["connectionType": "INTERNET", "payloadFormatVersion": "1.0"]))
+    integration.timeoutMilliseconds = integration.timeoutMilliseconds ?? (request.isWebSocket ? 29_000 : 30_000)
+    if request.isWebSocket { integration.passthrough = integration.passthrough ?? "WHEN_NO_MATCH" }
+    let backend: IntegrationRecord = integration.asREST
+    try oneOf(input, "payloadFormatVersion", backend.kind == .awsProxy && !request.isWebSocket ? ["1.0", "2.0"] : ["1.0"])
+    try IntegrationOperations.checkTimeout(backend)
+    guard backend.kind != .mock, backend.subtype == nil else { return integration }
+    try require(input, "integrationUri")
+    if backend.usesVPCLink { try require(input, "connectionId") }
+    if backend.kind?.isHTTP == true {
+      if !backend.usesVPCLink { try IntegrationOperations.checkURL(backend.uri ?? "") }
+      try require(input, "integrationMethod")
+    } else if backend.uri?.hasPrefix("arn:") != true {
+      throw ControlError.badRequest("Invalid ARN specified in the request")
     }
-    if type.hasPrefix("AWS") {
-      guard integration.string("integrationUri").hasPrefix("arn:") else {
-        throw ControlError.badRequest("Invalid ARN specified in the request")
-      }
-      integration = integration.filled(with: ["integrationMethod": "POST"])
-    }
-    try require(integration, "integrationMethod")
-    try MethodOperations.checkVerb(integration.string("integrationMethod").uppercased())
+    let verb: String = backend.verb ?? "POST"
+    try MethodOperations.checkVerb(verb.uppercased())
+    integration.verb = verb
     return integration
   }
 
   static func authorizer(_ input: JSONValue, _ request: GatewayRequest) throws -> JSONValue {
-    var authorizer: JSONValue = input
+    try require(input, "authorizerType")
+    try oneOf(input, "authorizerType", request.isWebSocket ? ["REQUEST"] : ["REQUEST", "JWT"])
+    try oneOf(input, "authorizerPayloadFormatVersion", ["1.0", "2.0"])
+    var authorizer = V2AuthorizerRecord(json: input)
     // A call that names the issuer replaces those of an imported document. The document's other rules stay.
-    if request.body[at: "jwtConfiguration"].objectValue != nil { authorizer[at: "_rest"][at: "jwtConfiguration"][at: "issuers"] = .null }
-    try require(authorizer, "authorizerType")
-    try oneOf(authorizer, "authorizerType", request.isWebSocket ? ["REQUEST"] : ["REQUEST", "JWT"])
-    try oneOf(authorizer, "authorizerPayloadFormatVersion", ["1.0", "2.0"])
-    try AuthorizerOperations.checkShared(
-      authorizer, among: request.parts("_authorizers").filter { $0["authorizerId"] != authorizer["authorizerId"] })
-    if authorizer[text: "authorizerType"] == "JWT" {
-      try require(try authorizer[at: "jwtConfiguration"].input(texts: ["issuer"], lists: ["audience"]), "issuer")
-      try require(authorizer, "identitySource")
-    } else {
-      try require(authorizer, "authorizerUri")
-      if !request.isWebSocket { try require(authorizer, "authorizerPayloadFormatVersion") }
+    if request.body[at: "jwtConfiguration"].objectValue != nil { authorizer.rest?.jwt.issuers = [] }
+    let isTaken: Bool = request.v2.authorizers.all(having: authorizer.name).contains {
+      $0.name == authorizer.name && $0.id != authorizer.id
     }
-    return authorizer
+    try AuthorizerOperations.checkShared(name: authorizer.name, isTaken: isTaken, ttlSeconds: authorizer.ttlSeconds)
+    if authorizer.kind == .jwt {
+      try require(try authorizer.jwt.json.input(texts: ["issuer"], lists: ["audience"]), "issuer")
+      try require(input, "identitySource")
+    } else {
+      try require(input, "authorizerUri")
+      if !request.isWebSocket { try require(input, "authorizerPayloadFormatVersion") }
+    }
+    return authorizer.json
   }
 
-  static func model(_ model: JSONValue, _ request: GatewayRequest) throws -> JSONValue {
+  static func model(_ input: JSONValue, _ request: GatewayRequest) throws -> JSONValue {
     guard request.isWebSocket else { throw ControlError.badRequest("Models are only supported for WebSocket APIs") }
-    try ModelOperations.checkName(model.string("name"))
+    let model = ModelRecord(json: input)
+    try ModelOperations.checkName(model.name)
     try ModelOperations.checkSchema(model)
-    if request.parts("_models").contains(where: { $0["name"] == model["name"] && $0["modelId"] != model["modelId"] }) {
+    if request.v2.models.all(having: model.name).contains(where: { $0.name == model.name && $0.v2ID != model.v2ID }) {
       throw ControlError.conflict("Model name already exists for this API")
     }
-    return model
+    return input
   }
 
   /// - Parameter kind: `route` or `integration`.

@@ -3,63 +3,88 @@ import APIModel
 import Runtime
 
 enum WebSocketDraft {
-  /// The definition has the routes in the form of a REST API, so all but their authorization is taken from the document.
-  static func draft(of upload: UploadedDocument, id: String) -> JSONValue {
-    var draft: JSONValue = V2Draft.draft(of: upload.definition, id: id)
-      .merging(upload.root[at: WebSocketDefinition.documentKey].picking(["apiKeySelectionExpression"]))
-    if upload.definition.apiKeySource == .authorizer, !draft.string("apiKeySelectionExpression").contains("usageIdentifierKey") {
-      draft[text: "apiKeySelectionExpression"] = "$context.authorizer.usageIdentifierKey"
+  /// An operation's `x-tidegate-websocket`.
+  struct RouteExtension: JSONRecord {
+    var modelSelection: String?
+    var models: NamedValues<String> = [:]
+    var templateSelection: String?
+    var isTwoWay: Bool = false
+    var isEcho: Bool?
+    /// Each is a flag, or an object with the flag `required`.
+    var parameters: NamedValues<JSONValue> = [:]
+    var responseTemplateSelections: NamedValues<String> = [:]
+    var source: JSONSource = JSONSource()
+
+    mutating func members(_ map: inout MemberMap) {
+      map("modelSelectionExpression", &modelSelection)
+      map.texts("requestModels", &models, omitEmpty: true)
+      map("templateSelectionExpression", &templateSelection)
+      map("twoWay", &isTwoWay)
+      map("echo", &isEcho)
+      map("requestParameters", &parameters, omitEmpty: true)
+      map("responseTemplateSelectionExpressions", &responseTemplateSelections, omitEmpty: true)
     }
-    var (routes, integrations): ([JSONMember], [JSONMember]) = ([], [])
-    for member in draft[at: "_routes"].members {
-      guard let operation = upload.root["paths"]?["/" + member.value.string("routeKey")]?["x-amazon-apigateway-any-method"] else {
-        continue
-      }
-      let own: JSONValue = operation[at: WebSocketDefinition.documentKey]
-      var route: JSONValue = member.value.omitting(["target"]).merging(own.picking(["modelSelectionExpression", "requestModels"]))
-      for parameter in own[at: "requestParameters"].members {
-        route[at: "requestParameters"][at: parameter.name] = ["required": parameter.value["required"] ?? parameter.value]
-      }
-      if own.isTrue("echo") { route[at: "_echo"] = true }
-      if own.isTrue("twoWay") {
-        route[text: "routeResponseSelectionExpression"] = "$default"
-        route[at: "_routeresponses"][at: member.name] = ["routeResponseId": .string(member.name), "routeResponseKey": "$default"]
-      }
-      let integrationID: String = String(member.value.string("target").dropFirst("integrations/".count))
-      if let given = operation["x-amazon-apigateway-integration"] {
-        route[at: "target"] = member.value[at: "target"]
-        integrations.append(JSONMember(integrationID, integration(draft[at: "_integrations"][at: integrationID], given, own)))
-      }
-      routes.append(JSONMember(member.name, route))
-    }
-    let authorizers: [JSONMember] = draft[at: "_authorizers"].members.map { member in
-      let sources: [String] = member.value[at: "identitySource"].strings.map { $0.replacing("method.request.", with: "route.request.") }
-      let isCached: Bool = member.value[at: "_rest"][text: "type"] != "REQUEST"
-      return JSONMember(
-        member.name,
-        member.value.omitting(isCached ? [] : ["authorizerResultTtlInSeconds"]).merging(["identitySource": JSONValue(strings: sources)]))
-    }
-    for model in ControlPlaneView(upload.definition, apiID: id).models() {
-      draft[at: "_models"][at: model.string("id")] = JSONValue.object([JSONMember("modelId", model[at: "id"])]).merging(
-        model.omitting(["id"]))
-    }
-    return draft.merging(["_routes": .object(routes), "_integrations": .object(integrations), "_authorizers": .object(authorizers)])
   }
 
-  private static func integration(_ imported: JSONValue, _ given: JSONValue, _ own: JSONValue) -> JSONValue {
-    var record: JSONValue = imported.omitting(
-      ["requestParameters"] + (given[at: "requestTemplates"].members.isEmpty ? ["requestTemplates"] : [])
-    )
-    .merging(given.picking(["requestParameters"])).merging(own.picking(["templateSelectionExpression"]))
-    record[at: "timeoutInMillis"] = given["timeoutInMillis"] == nil ? 29_000 : imported[at: "timeoutInMillis"]
-    record[text: "passthroughBehavior"] = given[text: "passthroughBehavior"]?.uppercased() ?? "WHEN_NO_MATCH"
-    record[text: "contentHandlingStrategy"] = given[text: "contentHandling"]
-    for (index, member) in given[at: "responses"].members.enumerated() {
-      let id: String = imported.string("integrationId") + String(index)
-      var response: JSONValue = ["integrationResponseId": .string(id), "integrationResponseKey": .string(member.name)]
-      response[text: "contentHandlingStrategy"] = member.value[text: "contentHandling"]
-      response[text: "templateSelectionExpression"] = own[at: "responseTemplateSelectionExpressions"][text: member.name]
-      record[at: "_integrationresponses"][at: id] = response.merging(member.value.picking(["responseTemplates", "responseParameters"]))
+  /// The definition has the routes in the form of a REST API, so all but their authorization is taken from the document.
+  static func draft(of upload: UploadedDocument, id: String) -> V2APIRecord {
+    var draft: V2APIRecord = V2Draft.draft(of: upload.definition, id: id)
+    draft.keySelection = upload.root[at: WebSocketDefinition.documentKey][text: "apiKeySelectionExpression"] ?? draft.keySelection
+    if upload.definition.apiKeySource == .authorizer, !draft.keySelection.contains("usageIdentifierKey") {
+      draft.keySelection = "$context.authorizer.usageIdentifierKey"
+    }
+    var routes: [RouteRecord] = []
+    var integrations: [V2IntegrationRecord] = []
+    for var route in draft.routes.all {
+      guard let operation = upload.root["paths"]?["/" + route.key]?["x-amazon-apigateway-any-method"] else { continue }
+      let own = RouteExtension(json: operation[at: WebSocketDefinition.documentKey])
+      route.modelSelection = own.modelSelection
+      route.models = own.models
+      for parameter in own.parameters {
+        route.parameters[parameter.name] = .init(isRequired: parameter.value.boolValue ?? parameter.value.isTrue("required"))
+      }
+      if own.isEcho == true { route.isEcho = true }
+      if own.isTwoWay {
+        route.responseSelection = "$default"
+        route.responses[route.id] = .init(id: route.id, key: "$default")
+      }
+      if let given = operation["x-amazon-apigateway-integration"], let imported = draft.integration(of: route) {
+        integrations.append(integration(imported, given, own))
+      } else {
+        route.target = nil
+      }
+      routes.append(route)
+    }
+    draft.routes = PartTable(routes) { $0.id }
+    draft.integrations = PartTable(integrations) { $0.id }
+    draft.authorizers.updateAll { authorizer in
+      authorizer.identitySources = authorizer.identitySources.map { $0.replacing("method.request.", with: "route.request.") }
+      if authorizer.rest?.kind == .request { authorizer.ttlSeconds = nil }
+    }
+    for var model in ControlPlaneView(upload.definition, apiID: id).models().map(ModelRecord.init(json:)) {
+      swap(&model.id, &model.v2ID)
+      draft.models[model.v2ID ?? ""] = model
+    }
+    return draft
+  }
+
+  private static func integration(_ imported: V2IntegrationRecord, _ json: JSONValue, _ own: RouteExtension) -> V2IntegrationRecord {
+    // A document names these members as a REST API's record does.
+    let given = IntegrationRecord(json: json)
+    var record: V2IntegrationRecord = imported
+    record.parameters = given.parameters
+    if given.templates.isEmpty { record.templates = [:] }
+    record.templateSelection = own.templateSelection
+    if json["timeoutInMillis"] == nil { record.timeoutMilliseconds = 29_000 }
+    record.passthrough = given.passthrough?.uppercased() ?? "WHEN_NO_MATCH"
+    record.contentHandling = given.contentHandling
+    for (index, member) in json[at: "responses"].members.enumerated() {
+      var response = V2IntegrationRecord.Response(json: member.value.picking(["responseTemplates", "responseParameters"]))
+      response.id = imported.id + String(index)
+      response.key = member.name
+      response.contentHandling = ResponseRecord(json: member.value).contentHandling
+      response.templateSelection = own.responseTemplateSelections[member.name]
+      record.responses[response.id] = response
     }
     return record
   }

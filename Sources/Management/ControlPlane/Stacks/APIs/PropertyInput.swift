@@ -11,6 +11,7 @@ enum PropertyInput {
   private static let words: Set<String> = ["AuthorizationType", "AuthorizerType", "IntegrationType", "Type"]
   private static let lists: Set<String> = [
     "Audience", "AuthorizationScopes", "CacheKeyParameters", "IdentitySource", "IntegrationResponses", "MethodResponses", "ProviderARNs",
+    "AdditionalClaims", "Audiences", "DefaultAlgorithms", "ExpectedValues", "Issuers",
   ]
   /// The endings of properties whose members the user names.
   private static let maps: [String] = ["Parameters", "Templates", "Models", "Overrides"]

@@ -61,7 +61,7 @@ struct SharedAPI {
     let all: [(stack: String, part: APIPart)] = additions.members.flatMap { stack in
       stack.value.elements.compactMap { APIPart(json: $0) }.map { (stack.name, $0.resolvingRoot(of: request)) }
     }
-    let parents: [String: String] = Dictionary(all.map { ($0.part.id, $0.part.input.string("parentId")) }) { $1 }
+    let parents: [String: String] = Dictionary(all.map { ($0.part.id, $0.part.input.parentID) }) { $1 }
     let depths: [String: Int] = parents.mapValues { Array(sequence(first: $0) { parents[$0] }.prefix(parents.count)).count }
     return APIPart.Kind.allCases.flatMap { kind in
       all.filter { $0.part.kind == kind }.sorted { depths[$0.part.id, default: 0] < depths[$1.part.id, default: 0] }
@@ -73,59 +73,63 @@ struct SharedAPI {
     var unlisted: JSONValue = before
     let listed: [APIPart] = ordered(before[at: additionsMember], request).map(\.part)
     for part in listed where part.kind == .method { unlisted[path: part.location[...]] = .null }
+    let used: Set<String?> = usedIDs(in: request)
     for part in listed {
       let (old, new): (JSONValue, JSONValue) = (unlisted[path: part.location[...]], request.draft[path: part.location[...]])
       guard [.resource, .authorizer, .validator, .integration].contains(part.kind), !old.isNull else { continue }
-      let methods: JSONValue = old[at: "resourceMethods"].unlessEmpty
-      if !new.isNull, !methods.isNull {
-        request.draft[path: part.location[...]][at: "resourceMethods"] = methods.merging(new[at: "resourceMethods"])
+      let (resource, current): (ResourceRecord, ResourceRecord) = (ResourceRecord(json: old), ResourceRecord(json: new))
+      var methods: PartTable<MethodRecord> = resource.methods
+      if !new.isNull, !methods.isEmpty {
+        methods.merge(current.methods)
+        request.rest.resources[part.id]?.methods = methods
       }
-      guard new.isNull || new["path"] != old["path"] else { continue }
-      let users: [JSONValue] = request.parts("_resources") + request.parts("_routes") + request.allMethods.map(\.method)
-      let isOrphaning: Bool = users.contains { user in
-        references.contains { user.string($0).hasSuffix(part.id) }
-          && (new.isNull || !user.string("path").hasPrefix(new.string("path") + "/"))
-      }
-      if isOrphaning || new.isNull && !methods.isNull {
+      guard new.isNull || current.path != resource.path else { continue }
+      let children: [ResourceRecord] = request.rest.resources.all(having: part.id).filter { $0.parentID == part.id }
+      let isOrphaning: Bool =
+        new.isNull
+        ? !children.isEmpty || !methods.isEmpty || used.contains(part.id) : children.contains { !$0.path.hasPrefix(current.path + "/") }
+      if isOrphaning {
         throw ControlError.conflict("\(part.logicalID) is used by a part of the API \(request.apiID) that no stack has added.")
       }
     }
   }
 
-  private static let references: [String] = ["parentId", "authorizerId", "requestValidatorId", "target"]
+  /// The authorizers, validators and integrations that methods and routes refer to.
+  private static func usedIDs(in request: GatewayRequest) -> Set<String?> {
+    if request.isV2 { return Set(request.v2.routes.all.flatMap { [$0.authorizerID, $0.integrationID] }) }
+    return Set(request.rest.methods.flatMap { [$0.method.authorizerID, $0.method.validatorID] })
+  }
 
   /// An import has made its own ids, and has left out what no route uses.
   private static func publish(_ parts: [APIPart], in request: GatewayRequest) throws {
+    var ids: [String: String] = [:]
     for part in parts {
       guard let imported = importedID(of: part, in: request) else {
         try part.add(to: request)
         continue
       }
       part.takeOver(imported, in: request)
-      func renamed(_ record: JSONValue) -> JSONValue {
-        var result: JSONValue = record
-        for name in references where record[text: name] == imported { result[text: name] = part.id }
-        if record[at: "methodIntegration"][text: "cacheNamespace"] == imported {
-          result[at: "methodIntegration"][text: "cacheNamespace"] = part.id
-        }
-        for table in ["_resources", "resourceMethods", "_routes"] where record[table] != nil {
-          result[at: table] = .object(record[at: table].members.map { JSONMember($0.name, renamed($0.value)) })
-        }
-        return result
+      ids[imported] = part.id
+      // The next parts are found by their parents' new ids.
+      for child in request.rest.resources.all(having: imported) where child.parentID == imported {
+        request.rest.resources[child.id]?.parentID = part.id
       }
-      request.draft = renamed(request.draft)
     }
+    guard !ids.isEmpty else { return }
+    request.rest.resources.updateAll { $0.replaceIDs(ids) }
+    request.v2.routes.updateAll { route in route.authorizerID = route.authorizerID.map { ids[$0] ?? $0 } }
   }
 
   private static func importedID(of part: APIPart, in request: GatewayRequest) -> String? {
-    let wanted: JSONValue
+    let input: APIPart.Input = part.input
     switch part.kind {
-    case .resource: wanted = ["parentId": part.input[at: "parentId"], "pathPart": part.input[at: "pathPart"]]
-    case .authorizer: wanted = ["name": part.input[at: "name"].or(.string(part.logicalID))]
-    case .validator: wanted = ["name": .string(part.logicalID)]
+    case .resource:
+      return request.rest.resources.all(having: input.pathPart).first { $0.parentID == input.parentID && $0.pathPart == input.pathPart }?.id
+    case .authorizer:
+      let name: String = input.name ?? part.logicalID
+      return request.rest.authorizers.all.first { $0.name == name }?.id ?? request.v2.authorizers.all.first { $0.name == name }?.id
+    case .validator: return request.rest.validators.all.first { $0.name == part.logicalID }?.id
     case .model, .gatewayResponse, .method, .integration, .integrationResponse, .route, .routeResponse: return nil
     }
-    return request.draft[at: part.location[0]].members.first { stored in wanted.members.allSatisfy { stored.value[$0.name] == $0.value } }?
-      .name
   }
 }

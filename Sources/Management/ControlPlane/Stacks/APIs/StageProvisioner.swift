@@ -6,10 +6,6 @@ import Runtime
 /// A stage's record has what each stack declared for it last. Only a difference from that changes the stage, so an update leaves alone
 /// what another stack or a management call has deployed to it. Stages that the template does not declare, such as Zappa's, stay too.
 struct StageProvisioner {
-  /// Marks a stage that a deployment has created in an API outside its stack. All stacks that deploy to the stage own it.
-  static let sharedMember: String = "_shared"
-  private static let declaredMember: String = "_declared"
-
   let operation: StackOperation
   let api: APIOutline
   let plan: StackPlan
@@ -23,13 +19,13 @@ struct StageProvisioner {
     for stage in api.stages { try apply(stage, apiHasChanged: hasChanged) }
     operation.current = resource ?? api.parts.first.flatMap { plan[$0] }
     guard hasNewRoutes else { return }
-    let stored: [JSONValue] = try client.call.store.readAll(prefix: RecordKey.stage(api.id, ""))
-    let automatic: [String] = stored.filter { $0.isTrue("autoDeploy") }.map { $0.string("stageName") }
+    let stored: [StageRecord] = try client.call.store.readAll(prefix: RecordKey.stage(api.id, ""), as: StageRecord.self)
+    let automatic: [String] = stored.filter { $0.autoDeploy }.map { $0.name }
     for name in automatic where !api.stages.contains(where: { $0.settings.name == name && $0.isAutomatic }) {
       try client.gateway("PATCH", api.path) { try StageProvisioner.deployAutomatically(name, $0) }
     }
-    let stale: [String] = stored.map { $0.string("stageName") }.filter { !automatic.contains($0) }
-    guard !stale.isEmpty, !stored.contains(where: deployments.isFresh) else { return }
+    let stale: [String] = stored.map { $0.name }.filter { !automatic.contains($0) }
+    guard !stale.isEmpty, !stored.contains(where: { deployments.isFresh($0.json) }) else { return }
     operation.warn(
       "the API \(api.id) has changed without a new Deployment, so these stages serve it as before: \(stale.joined(separator: ", ")); "
         + "add a Deployment with a new logical id, and let the stage serve it")
@@ -41,10 +37,10 @@ struct StageProvisioner {
     operation.current = plan[stage.logicalID]
     let name: String = stage.settings.name
     let owned: OwnedResource = OwnedResource(.gateway, "\(api.path)/stages/\(StackClient.segment(name))")
-    let old: JSONValue? = try client.call.store.read(RecordKey.stage(api.id, name))
+    let old: StageRecord? = try client.call.store.read(RecordKey.stage(api.id, name), as: StageRecord.self)
     let isImplied: Bool = operation.current?.type.hasSuffix("::Deployment") == true
     let isOwn: Bool =
-      api.logicalID != nil || old == nil || operation.stack.owned.contains(owned) || old?.isTrue(StageProvisioner.sharedMember) == true
+      api.logicalID != nil || old == nil || operation.stack.owned.contains(owned) || old?.isShared == true
     var bare: StageProperties = StageProperties(name: name)
     (bare.variables, bare.canary) = ([:], stage.settings.canary)
     let hasSettings: Bool = !isImplied || stage.settings != bare || api.logicalID != nil && !stage.deploymentIDs.isEmpty
@@ -56,15 +52,16 @@ struct StageProvisioner {
     let write: () throws -> Void = {
       try client.gateway(old == nil ? "POST" : "PATCH", old == nil ? api.path + "/stages" : owned.name) { request in
         try request.requireAPI()
-        var before: JSONValue = request.isV2 ? V2StageOperations.newStage(name, request) : StageOperations.newStage(name)
+        var before: StageRecord = request.isV2 ? V2StageOperations.newStage(name, request) : StageOperations.newStage(name)
         if old == nil { try request.checkNewStage(name) } else { before = try request.stage(name) }
-        var record: JSONValue = try updated(
+        var record: StageRecord = try updated(
           before, stage, to: target, hasSettings: hasSettings, isStale: old == nil || apiHasChanged, request)
-        if old == nil { record[text: "webAclArn"] = plan.definition.firewall.webACL(api: api.id, stage: name) }
-        if old == nil, isImplied, api.logicalID == nil { record[at: StageProvisioner.sharedMember] = true }
-        if request.isV2, !isImplied { record[at: "autoDeploy"] = .bool(stage.isAutomatic) }
-        if stage.isAutomatic, apiHasChanged || !before.isTrue("autoDeploy") {
-          try request.store(stage: record.omitting(["deploymentId"]))
+        if old == nil { record.webACL = plan.definition.firewall.webACL(api: api.id, stage: name) }
+        if old == nil, isImplied, api.logicalID == nil { record.isShared = true }
+        if request.isV2, !isImplied { record.autoDeploy = stage.isAutomatic }
+        if stage.isAutomatic, apiHasChanged || !before.autoDeploy {
+          record.deploymentID = nil
+          try request.store(stage: record)
           try StageProvisioner.deployAutomatically(name, request)
         } else if record != before {
           if request.isV2 { try request.store(stage: record) } else { try StageOperations.store(record, request) }
@@ -72,7 +69,7 @@ struct StageProvisioner {
       }
     }
     if let old {
-      try operation.journal.change(undo: UndoStep(.stage, owned.name, old: old), write)
+      try operation.journal.change(undo: UndoStep(.stage, owned.name, old: old.json), write)
     } else {
       try operation.journal.create(owned, write)
     }
@@ -80,10 +77,10 @@ struct StageProvisioner {
   }
 
   /// Nil if the stage is not moved.
-  private func deployment(for stage: APIOutline.Stage, old: JSONValue?, isImplied: Bool, apiHasChanged: Bool) throws -> String? {
+  private func deployment(for stage: APIOutline.Stage, old: StageRecord?, isImplied: Bool, apiHasChanged: Bool) throws -> String? {
     if stage.isAutomatic { return nil }
-    let current: String? = old?[text: "deploymentId"]
-    let declared: [String]? = old?[at: StageProvisioner.declaredMember][operation.stack.name]?[at: "deployments"].strings
+    let current: String? = old?.deploymentID
+    let declared: [String]? = old?.declarations[operation.stack.name]?.deploymentIDs
     let isOutdated: Bool = apiHasChanged || resource?.properties[at: "AlwaysDeploy"].scalarText == "true"
     guard stage.deploymentIDs.isEmpty else {
       let earlier: [String] = declared ?? [current ?? ""]
@@ -107,33 +104,39 @@ struct StageProvisioner {
 
   /// - Parameter isStale: decides for a stage without an earlier declaration whether its settings are written.
   private func updated(
-    _ before: JSONValue, _ stage: APIOutline.Stage, to target: String?, hasSettings: Bool, isStale: Bool, _ request: GatewayRequest
-  ) throws -> JSONValue {
-    let earlier: JSONValue = before[at: StageProvisioner.declaredMember][at: operation.stack.name]
-    var (record, settings): (JSONValue, JSONValue) = (before, [:])
+    _ before: StageRecord, _ stage: APIOutline.Stage, to target: String?, hasSettings: Bool, isStale: Bool, _ request: GatewayRequest
+  ) throws -> StageRecord {
+    let earlier: StageRecord.Declaration? = before.declarations[operation.stack.name]
+    var settings: JSONValue = [:]
     try stage.settings.write(to: &settings, request)
-    var declared: JSONValue = ["deployments": JSONValue(strings: stage.deploymentIDs), "settings": .string(settings.digest)]
-    declared[text: "canary"] = stage.canary.isNull ? nil : stage.canary.digest
-    record[at: StageProvisioner.declaredMember][at: operation.stack.name] = declared
+    var declared: StageRecord.Declaration = earlier ?? .init()
+    declared.deploymentIDs = stage.deploymentIDs
+    declared.settingsDigest = settings.digest
+    declared.canaryDigest = stage.canary.isNull ? nil : stage.canary.digest
+    var record: StageRecord = before
+    record.declarations[operation.stack.name] = declared
     if let target {
       _ = try request.deployment(target)
-      record[text: "deploymentId"] = target
+      record.deploymentID = target
     }
-    let isRewritten: Bool = hasSettings && (earlier.isNull ? isStale : earlier["settings"] != declared["settings"])
-    if isRewritten { try stage.settings.write(to: &record, request) }
-    if api.isREST, isRewritten || hasSettings && target != nil || earlier["canary"] != declared["canary"] {
-      record[at: "canarySettings"] =
-        stage.canary.isNull ? JSONValue.null : try StageOperations.canary(PropertyInput.converted(stage.canary))
+    let isRewritten: Bool = hasSettings && (earlier == nil ? isStale : earlier?.settingsDigest != declared.settingsDigest)
+    if isRewritten {
+      var json: JSONValue = record.json
+      try stage.settings.write(to: &json, request)
+      record = StageRecord(json: json)
+    }
+    if api.isREST, isRewritten || hasSettings && target != nil || earlier?.canaryDigest != declared.canaryDigest {
+      record.canary = stage.canary.isNull ? nil : try StageOperations.canary(PropertyInput.converted(stage.canary))
     }
     return record
   }
 
   /// The management API only notes a failure in the stage.
   private static func deployAutomatically(_ name: String, _ request: GatewayRequest) throws {
-    let before: JSONValue? = try request.stage(name)["deploymentId"]
+    let before: String? = try request.stage(name).deploymentID
     try V2StageOperations.autoDeploy(request, only: name)
-    let after: JSONValue = try request.stage(name)
-    guard after["deploymentId"] == before, !request.parts("_routes").isEmpty else { return }
-    throw ControlError.badRequest(after.string("lastDeploymentStatusMessage"))
+    let after: StageRecord = try request.stage(name)
+    guard after.deploymentID == before, !request.v2.routes.isEmpty else { return }
+    throw ControlError.badRequest(after.deploymentStatus ?? "")
   }
 }
