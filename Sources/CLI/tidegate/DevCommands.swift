@@ -141,6 +141,7 @@ struct Invoke: ParsableCommand {
   @Option(name: .shortAndLong, help: ArgumentHelp("A file with the event as JSON, or - for standard input.", valueName: "file"))
   var event: String?
   @Option(help: ArgumentHelp("The event itself. The default is {}.", valueName: "json")) var payload: String?
+  @Option(help: ArgumentHelp("The tenant, for a function with tenant isolation.", valueName: "id")) var tenantId: String?
   @Flag(help: "Wait for a debugger to attach, and suspend the timeout.") var debug: Bool = false
   @OptionGroup var debugger: DebugPortArgument
   @Option(name: .shortAndLong, help: ArgumentHelp("The configuration file. By default tidegate.yaml, if it exists.", valueName: "file"))
@@ -152,6 +153,7 @@ struct Invoke: ParsableCommand {
     guard config == nil || template == nil else { throw ValidationError("pass either --config or --template, not both") }
     guard event == nil || payload == nil else { throw ValidationError("pass either --event or --payload, not both") }
     var command = InvokeCommand(name: name)
+    command.tenantID = tenantId
     (command.configuration, command.template, command.eventFile, command.payload) = (config, template, event, payload)
     (command.debugs, command.debugPort) = (debug, try debugger.port(isDebugging: debug))
     command.project = try project.options()

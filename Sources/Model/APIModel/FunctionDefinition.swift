@@ -38,6 +38,8 @@ public struct FunctionDefinition: Hashable, Sendable {
   public var concurrencyMax: Int = 10
   /// The highest number of concurrent calls in one process: Lambda's `PerExecutionEnvironmentMaxConcurrency`.
   public var callsPerProcess: Int = 1
+  /// Whether every call needs a tenant id, and a process serves only one tenant.
+  public var isolatesTenants: Bool = false
   /// The reserved concurrency of a function with several calls per process, which `concurrencyMax` alone cannot express.
   public var reservedCalls: Int?
   /// The highest number of calls that wait for a process. Further calls are throttled.

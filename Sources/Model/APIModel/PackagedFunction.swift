@@ -52,6 +52,7 @@ extension PackagedFunction {
     ]
     for case (let name, let text?) in optional { members.append(JSONMember(name, .string(text))) }
     for (name, path) in PackagedFunction.numbers { members.append(JSONMember(name, JSONValue(definition[keyPath: path]))) }
+    if definition.isolatesTenants { members.append(JSONMember("tenant_isolation", true)) }
     if definition.isWebServer { members.append(JSONMember("web", true)) }
     if definition.callsPerProcess > 1 { members.append(JSONMember("per_process", JSONValue(definition.callsPerProcess))) }
     if let calls = definition.reservedCalls { members.append(JSONMember("reserved", JSONValue(calls))) }
@@ -71,6 +72,7 @@ extension PackagedFunction {
     (definition.runtime, definition.handler) = (json["runtime"]?.stringValue, json["handler"]?.stringValue)
     (definition.command, definition.logFormat, blockers) = (texts("command"), format, texts("blockers"))
     (definition.applicationLogLevel, definition.systemLogLevel) = (json["log_level"]?.stringValue, json["system_log_level"]?.stringValue)
+    definition.isolatesTenants = json.isTrue("tenant_isolation")
     definition.isWebServer = json["web"]?.boolValue ?? false
     definition.callsPerProcess = Int(json["per_process"]?.intValue ?? 1)
     definition.reservedCalls = json["reserved"]?.intValue.map { Int(max($0, 0)) }

@@ -21,6 +21,8 @@ public struct FunctionRequest: Sendable {
   public var traceID: String?
   /// The value of `X-Amz-Client-Context`: JSON in Base64.
   public var clientContext: String?
+  /// The value of `X-Amz-Tenant-Id`.
+  public var tenantID: String?
   /// The request id that a local function sees. Nil generates one.
   public var requestID: String?
 

@@ -21,6 +21,7 @@ public struct InvokeCommand {
   /// The event as JSON, or the file that holds it (`-` for standard input). Without either, the event is `{}`.
   public var payload: String?
   public var eventFile: String?
+  public var tenantID: String?
   public var debugs: Bool = false
   public var debugPort: UInt16?
   public var project: ProjectOptions = ProjectOptions()
@@ -63,7 +64,11 @@ public struct InvokeCommand {
   public func run() -> Int32 {
     signal(SIGPIPE, SIG_IGN)
     do throws(CompileFault) {
-      let request: FunctionRequest = FunctionRequest(payload: try event())
+      var request: FunctionRequest = FunctionRequest(payload: try event())
+      request.tenantID = tenantID
+      guard tenantID == nil || TenantID.isValid(tenantID) else {
+        throw CompileFault(faults: ["--tenant-id has 1 to 256 letters, digits, spaces and characters of ._:/=+-@"])
+      }
       guard let folder = TemporaryFolder(prefix: "tidegate-invoke") else {
         throw CompileFault(faults: ["cannot create a temporary folder"])
       }
@@ -91,7 +96,9 @@ public struct InvokeCommand {
     defer { client.shutdown() }
     do throws(AWSFailure) {
       let response: HTTPClient.Response = try client.sendAndWait(
-        HTTPClient.Request(method: "POST", url: url, body: request.payload, timeout: .seconds(910), bodyBytesMax: 8 << 20))
+        HTTPClient.Request(
+          method: "POST", url: url, fields: tenantID.map { [(TenantID.header, $0)] } ?? [], body: request.payload, timeout: .seconds(910),
+          bodyBytesMax: 8 << 20))
       guard response.status == 200 else { throw AWSFailure(String(decoding: response.body, as: UTF8.self)) }
       Terminal.output.write(data: response.body + [0x0A])
       return response.field("x-amz-function-error") == nil ? 0 : 1

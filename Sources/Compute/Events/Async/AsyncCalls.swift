@@ -35,6 +35,7 @@ public final class AsyncCalls: Sendable {
   public func submit(_ request: FunctionRequest, to function: FunctionID, completion: @escaping @Sendable (FunctionEvent) -> Void) {
     var event: AsyncEvent = AsyncEvent(id: .random(), function: function)
     (event.qualifier, event.traceID) = (request.qualifier, request.traceID.flatMap { $0.utf8.count <= 256 ? $0 : nil })
+    event.tenantID = request.tenantID
     driver.submit(event, payload: request.payload, completion: completion)
   }
 

@@ -139,6 +139,7 @@ final class AsyncDriver: AsyncHost, @unchecked Sendable {
       }
       var next: AsyncEvent = AsyncEvent(id: .random(), function: function)
       (next.qualifier, next.traceID, next.depth) = (qualifier, source.traceID, source.depth + 1)
+      next.tenantID = source.tenantID
       submit(next, payload: message.body) { outcome in
         guard case .failure(let rejection) = outcome.result else { return completion(nil) }
         completion(
@@ -161,6 +162,7 @@ extension PeerResult {
 extension FunctionRequest {
   fileprivate init(_ event: AsyncEvent, payload: [UInt8], mode: Mode) {
     self.init(payload: payload, mode: mode)
+    tenantID = event.tenantID
     (qualifier, traceID, requestID) = (event.qualifier, event.traceID, event.id.description)
   }
 }

@@ -6,6 +6,7 @@ struct CallContext {
   let arn: String
   let traceID: String
   let deadline: WallTime
+  let tenantID: String?
 
   var deadlineMilliseconds: JSONValue { JSONValue(deadline.nanoseconds / 1_000_000) }
 }

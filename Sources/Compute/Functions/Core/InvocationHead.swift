@@ -6,7 +6,7 @@ final class InvocationHead {
   enum Format {
     /// The head of the response to `GET invocation/next`.
     case http
-    /// For `EventPipe`: the request id, the deadline, the ARN, the trace id and the client context, each on a line.
+    /// For `EventPipe`: the request id, the deadline, the ARN, the trace id, the client context and the tenant, each on a line.
     case lines
   }
 
@@ -59,6 +59,8 @@ final class InvocationHead {
       text.append(string: call.traceID)
       if !isHTTP || client != nil { text.append(isHTTP ? "\r\nLambda-Runtime-Client-Context: " : "\n") }
       if let client { text.append(line: String(decoding: client, as: UTF8.self)) }
+      if !isHTTP || call.tenantID != nil { text.append(isHTTP ? "\r\nLambda-Runtime-Aws-Tenant-Id: " : "\n") }
+      if let tenant = call.tenantID { text.append(line: tenant) }
       text.append(isHTTP ? "\r\n" : "\n")
     }
   }

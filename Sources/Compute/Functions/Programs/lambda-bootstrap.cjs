@@ -223,12 +223,13 @@ let isExiting = false;
 
 // One call. A subclass for each transport implements `respond`, which sets `isDone`.
 class Invocation {
-  constructor(id, deadline, arn, traceId, clientContext) {
+  constructor(id, deadline, arn, traceId, clientContext, tenantId) {
     this.id = id;
     this.deadline = Number(deadline);
     this.arn = arn;
     this.traceId = traceId;
     this.clientContext = clientContext;
+    this.tenantId = tenantId || undefined;
     this.isDone = false;
     // What to do if the event loop runs empty before the call has ended.
     this.whenIdle = () => this.succeed(null);
@@ -267,6 +268,7 @@ function makeContext(invocation) {
     identity: undefined,
     invokedFunctionArn: invocation.arn,
     awsRequestId: invocation.id,
+    tenantId: invocation.tenantId,
     xRayTraceId: isConcurrent ? invocation.traceId : undefined,
     getRemainingTimeInMillis: () => deadline - Date.now(),
     succeed: (result) => invocation.succeed(result),
@@ -383,7 +385,7 @@ function field(head, name) {
   return at < 0 ? undefined : head.slice(at + name.length + 3, head.indexOf('\r', at));
 }
 
-const EVENT_FIELDS = ['Aws-Request-Id', 'Deadline-Ms', 'Invoked-Function-Arn', 'Trace-Id', 'Client-Context'];
+const EVENT_FIELDS = ['Aws-Request-Id', 'Deadline-Ms', 'Invoked-Function-Arn', 'Trace-Id', 'Client-Context', 'Aws-Tenant-Id'];
 const clients = [];
 let occupiedClients = 0;
 
@@ -585,7 +587,7 @@ function startCall(handler, event, length) {
   const fields = event.toString('utf8', 12, payloadStart);
   let at = 0;
   const line = () => fields.slice(at, (at = fields.indexOf('\n', at) + 1) - 1);
-  const invocation = new ChannelInvocation(line(), line(), line(), line(), line());
+  const invocation = new ChannelInvocation(line(), line(), line(), line(), line(), line());
   invocation.number = event.readUInt32LE(4);
   invoke(handler, invocation, event.toString('utf8', payloadStart, length));
   if (!isConcurrent) settledPromise.then(pauseAfterMicrotasks);
@@ -643,7 +645,7 @@ if (storage) {
     hasContext: () => storage.getStore() !== undefined,
     getRequestId: () => get(REQUEST_ID) ?? '-',
     getXRayTraceId: () => get(TRACE_ID),
-    getTenantId: () => undefined,
+    getTenantId: () => get(CALL)?.tenantId,
   };
 }
 

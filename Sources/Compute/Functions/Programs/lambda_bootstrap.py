@@ -65,7 +65,7 @@ def use_channel(marker: bytes) -> None:
 
     class Request:
         content_type = "application/json"
-        cognito_identity = tenant_id = invocation_id = None
+        cognito_identity = invocation_id = None
 
         def __getattr__(self, name: str) -> None:
             return None  # A header that a later awslambdaric knows.
@@ -92,7 +92,8 @@ def use_channel(marker: bytes) -> None:
             data += read_exactly(length - slot)
         request: "Any" = Request()
         fields = data[12:offset].decode(errors="replace").split("\n")
-        request.invoke_id, deadline, request.invoked_function_arn, request.x_amzn_trace_id, context, _ = fields
+        request.invoke_id, deadline, request.invoked_function_arn, request.x_amzn_trace_id, context, tenant, _ = fields
+        request.tenant_id = tenant or None
         request.deadline_time_in_ms, request.client_context, request.event_body = int(deadline), context or None, data[offset:length]
         return request
 

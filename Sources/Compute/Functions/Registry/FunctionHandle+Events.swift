@@ -33,6 +33,11 @@ extension FunctionHandle {
     guard target.id.origin.isConfigured || target.state.withLock({ $0.function?.version(version) != nil }) else {
       return completion(.rejected(.unavailable(reason: "there is no function \(target.id.name):\(version)")))
     }
+    let isolatesTenants: Bool = target.state.withLock { $0.function?.version(version)?.definition.isolatesTenants == true }
+    if !TenantID.isValid(request.tenantID) {
+      if isolatesTenants { return completion(.rejected(TenantID.missing)) }
+      request.tenantID = nil
+    }
     guard let sink = registry.eventSink.function else { return runUnqueued(request, completion: completion) }
     sink(target.id, request, completion)
   }

@@ -33,9 +33,9 @@ final class FunctionPool: @unchecked Sendable {
   private let limits: FunctionLimits
   private let runningCallsMax: Int
   private let observer: (any FunctionObserver)?
-  private var processes: [FunctionProcess] = []
+  private(set) var processes: [FunctionProcess] = []
   /// The processes that can take a call. The most recently used one is last and is preferred, so that the others can expire.
-  private var available: [FunctionProcess] = []
+  private(set) var available: [FunctionProcess] = []
   private var runningCalls: Int = 0
   /// The calls that wait in the pipes of busy processes.
   private var callsAhead: Int = 0
@@ -43,7 +43,7 @@ final class FunctionPool: @unchecked Sendable {
   private var wasContended: Bool = false
   private var sendAhead: SendAheadPolicy = SendAheadPolicy()
   private var probe: ActivityProbe = ActivityProbe()
-  private var queue: CallQueue = CallQueue()
+  private(set) var queue: CallQueue = CallQueue()
   private var scaling: ScalingPolicy = ScalingPolicy(cpuCount: ProcessInfo.processInfo.activeProcessorCount)
   /// Delays all starts after processes failed to initialize.
   private var initBackoff: RestartBackoff = RestartBackoff()
@@ -56,6 +56,8 @@ final class FunctionPool: @unchecked Sendable {
   var version: String { deployment.definition.version }
   var holdsFixedPort: Bool { hasFixedPort == true && !processes.isEmpty }
   var isUnused: Bool { !isActive && processes.isEmpty && queue.count == 0 }
+  var canRunCall: Bool { runningCalls < runningCallsMax }
+  private var tenants: TenantDispatcher? { deployment.definition.isolatesTenants ? TenantDispatcher(pool: self) : nil }
   private var now: UInt64 { supervisor.worker.now }
   private var hasRunningProcess: Bool { processes.contains { $0.isRunning } }
   private var sharesProcess: Bool { callsPerProcess > 1 && processes.contains { $0.calls.count > 1 } }
@@ -86,8 +88,10 @@ final class FunctionPool: @unchecked Sendable {
     supervisor.noteChange(of: self)
     let size: Int = call.request.payload.count
     guard size <= limits.requestBytesMax else { return supervisor.send(.rejected(.payloadTooLarge), to: call) }
+    if tenants != nil, !TenantID.isValid(call.request.tenantID) { return supervisor.send(.rejected(TenantID.missing), to: call) }
+    if tenants == nil, call.request.tenantID.take() != nil { warnOnce("it has no tenant isolation, so tenant ids are ignored") }
     dispatchQueue()
-    let process: FunctionProcess? = availableProcess()
+    let process: FunctionProcess? = if let tenants { tenants.process(for: call.request.tenantID) } else { availableProcess() }
     guard process != nil || canQueue(bytes: size) else { return throttle(call) }
     call.requestID = call.request.requestID ?? supervisor.head.makeRequestID()
     (call.pool, call.submittedAt) = (self, now)
@@ -238,7 +242,7 @@ final class FunctionPool: @unchecked Sendable {
 
   /// The process with the fewest calls among those that can take one.
   private func availableProcess() -> FunctionProcess? {
-    while runningCalls < runningCallsMax, var best = available.last {
+    while canRunCall, var best = available.last {
       if !best.calls.isEmpty { for other in available.reversed() where other.calls.count < best.calls.count { best = other } }
       if best.canTakeCall { return best }
       // Its runtime has closed the connection.
@@ -247,18 +251,20 @@ final class FunctionPool: @unchecked Sendable {
     return nil
   }
 
-  private func dequeue(_ call: LocalCall) {
+  func dequeue(_ call: LocalCall) {
     queue.remove(call)
     supervisor.queuedBytes -= call.request.payload.count
     supervisor.noteChange(of: self)
   }
 
-  private func dispatch(_ call: LocalCall, to process: FunctionProcess) {
+  func dispatch(_ call: LocalCall, to process: FunctionProcess) {
+    if tenants != nil { process.tenant = call.request.tenantID }
     process.begin(call)
     if !process.canTakeCall { unlist(process) }
   }
 
   private func dispatchQueue() {
+    if let tenants { return _ = tenants.dispatch(now: now) }
     while let call = queue.oldest, let process = availableProcess() {
       dequeue(call)
       dispatch(call, to: process)
@@ -267,7 +273,7 @@ final class FunctionPool: @unchecked Sendable {
 
   /// Spreads the queue evenly over the pipes of the busy processes.
   private func sendQueueAhead() {
-    guard sendAhead.depth > 0 && plan.offersPipe else { return }
+    guard sendAhead.depth > 0 && plan.offersPipe && tenants == nil else { return }
     let takers: [FunctionProcess] = processes.filter { $0.isRunning && $0.canTakeCallAhead }
     for process in takers {
       let share: Int = min(sendAhead.depth, (queue.count + callsAhead + takers.count - 1) / takers.count)
@@ -327,7 +333,7 @@ final class FunctionPool: @unchecked Sendable {
   }
 
   /// A process that only finishes its remaining calls is replaced at once, unless it holds the port.
-  private var spareProcesses: Int {
+  var spareProcesses: Int {
     let retired: Int = hasFixedPort == false ? processes.count { $0.retirement != nil && $0.state == .busy } : 0
     return maximum + min(retired, maximum) - processes.count
   }
@@ -352,7 +358,7 @@ final class FunctionPool: @unchecked Sendable {
 
   private func scale() {
     let load: ScalingPolicy.Load = currentLoad()
-    var count: Int = scaling.processesToStart(load, now: now)
+    var count: Int = tenants.map { $0.dispatch(now: now) - load.starting } ?? scaling.processesToStart(load, now: now)
     wasContended = isContended
     if wasContended { supervisor.wake(by: now + FunctionPool.queueInterval) }
     let belowMinimum: Int = isActive ? min(deployment.definition.concurrencyMin, maximum) - load.running - load.starting : 0

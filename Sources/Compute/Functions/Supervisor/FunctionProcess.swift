@@ -46,6 +46,8 @@ final class FunctionProcess {
   var isListed: Bool = false
   /// The thread that `ActivityProbe` last found computing.
   var busyThread: String?
+  /// With tenant isolation: the tenant of its first call.
+  var tenant: String?
 
   private let listener: RuntimeListener
   private let child: GuardedProcess

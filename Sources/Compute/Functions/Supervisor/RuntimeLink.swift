@@ -43,7 +43,7 @@ final class RuntimeLink {
     if call.traceID.isEmpty { call.traceID = head.traceID(given: call.request.traceID, now: time) }
     let context: CallContext = CallContext(
       requestID: call.requestID, arn: call.request.qualifier.map { "\(pool.arn):\($0)" } ?? pool.arn, traceID: call.traceID,
-      deadline: time.advanced(byNanoseconds: remaining))
+      deadline: time.advanced(byNanoseconds: remaining), tenantID: call.request.tenantID)
     if let pipe {
       lastNumber &+= 1
       call.number = lastNumber

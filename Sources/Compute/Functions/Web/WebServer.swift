@@ -1,4 +1,5 @@
 // The web server of one function process: waits until it is ready, and sends it the calls. This replaces the Lambda Web Adapter.
+import APIModel
 import AWSWire
 import CProcess
 import Glibc
@@ -126,9 +127,10 @@ final class WebServer {
       "function_name": .string(process.pool.name), "memory": JSONValue(process.pool.deployment.definition.memoryBytes >> 20),
       "version": .string(process.pool.version), "log_group": .string("/aws/lambda/" + process.pool.name),
     ]
-    return [
+    let described: JSONValue = [
       "request_id": .string(context.requestID), "deadline": context.deadlineMilliseconds, "invoked_function_arn": .string(context.arn),
       "xray_trace_id": .string(context.traceID), "env_config": function,
     ]
+    return context.tenantID.map { described.merging(["tenant_id": .string($0)]) } ?? described
   }
 }

@@ -31,6 +31,7 @@ struct FunctionReader {
       definition.scratchBytes = megabytes << 20
     }
     readManagedInstances()
+    readTenancy()
     // Concurrency only tunes a function, so a value that is missing leaves the default.
     if let reserved = resource["ReservedConcurrentExecutions"].integer, reserved >= 0 { definition.reserve(calls: min(reserved, 1_000)) }
     if let provisioned = resource["ProvisionedConcurrencyConfig"]["ProvisionedConcurrentExecutions"].integer {
@@ -40,6 +41,16 @@ struct FunctionReader {
     definition.applicationLogLevel = logLevel("ApplicationLogLevel", ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"])
     definition.systemLogLevel = logLevel("SystemLogLevel", ["DEBUG", "INFO", "WARN"])
     unresolved = unresolved.distinct
+  }
+
+  /// There is only one mode. If it is misspelled or not known, tenants are still kept apart.
+  private mutating func readTenancy() {
+    definition.isolatesTenants = !resource["TenancyConfig"].isNull
+    guard definition.isolatesTenants else { return }
+    let events: [Node] = resource["Events"].members.map { $1 }.filter { $0["Type"].text != "Api" }
+    for caller in events + [resource["FunctionUrlConfig"]] where !caller.isNull {
+      warnings.append((caller, "these calls fail, because TenancyConfig needs a tenant id, which only REST APIs and Invoke can pass"))
+    }
   }
 
   /// SAM has the settings directly in `CapacityProviderConfig`.

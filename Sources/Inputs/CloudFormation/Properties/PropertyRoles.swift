@@ -200,7 +200,8 @@ enum PropertyRoles {
       Layers LoggingConfig MemorySize PackageType ProvisionedConcurrencyConfig ReservedConcurrentExecutions Role Runtime Timeout
       CapacityProviderConfig ignored: Architectures CodeSigningConfigArn Description FunctionScalingConfig ImageConfig KmsKeyArn
       PublishToLatestPublished RecursiveLoop RuntimeManagementConfig SnapStart Tags VpcConfig
-      noticed: AcceleratorConfig DurableConfig FileSystemConfigs RuntimeConfig TenancyConfig ;
+      noticed: AcceleratorConfig DurableConfig FileSystemConfigs RuntimeConfig implemented: TenancyConfig ;
+    Serverless::Function.TenancyConfig Lambda::Function.TenancyConfig implemented: TenantIsolationMode ;
     Lambda::Function ignored: TracingConfig ;
     Serverless::Function implemented: AutoPublishAlias Events:x PermissionsBoundary Policies:lmt FunctionUrlConfig:x
       DeploymentPreference VersionDeletionPolicy VersionDescription

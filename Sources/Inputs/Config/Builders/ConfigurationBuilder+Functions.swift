@@ -59,6 +59,7 @@ extension ConfigurationBuilder {
     function.role = (section.text("role") ?? arn?.split(separator: "/").last.map(String.init)).map(ExecutionRole.init(name:))
     function.role?.arn = arn
     function.isWebServer = section.needFlag("web")
+    function.isolatesTenants = section.needFlag("tenant_isolation")
     function.logFormat = section.word("log_format")
     return function
   }

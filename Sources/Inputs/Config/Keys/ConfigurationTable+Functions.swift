@@ -18,6 +18,7 @@ extension ConfigurationTable {
       .init("memory", .size(zero: nil), "128MiB", "A process that uses more memory is stopped."),
       .init("scratch", .size(zero: nil), "512MiB", "The size of the function's `/tmp`."),
       .init("concurrency", .section(concurrency), "{}", "How many processes run on this node."),
+      .init("tenant_isolation", .flag, "false", "Every call needs a tenant id, and a process serves only one tenant."),
       .init("idle", .duration(zero: nil), "5m", "How long a process above `concurrency.min` may be idle before it is stopped."),
       .init("log_format", .choice(["text", "json"]), "text", "Lambda's log format."),
       .init("sources", .list(.section(SourceSection.table), atLeast: 0), "[]", "Queues and streams whose records the function gets."),

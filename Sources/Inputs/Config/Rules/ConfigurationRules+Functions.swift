@@ -32,6 +32,10 @@ extension ConfigurationRules {
 
   private func localFunction(_ function: ConfigurationSection, _ checker: inout ConfigurationChecker) {
     func require(_ key: String, _ reason: String) { checker.fault(function.mark, "\(function.path).\(key)", "is required: \(reason)") }
+    for key in ["url", "sources", "schedules"] where function["tenant_isolation"]?.flag == true {
+      guard let value = function[key], value.given else { continue }
+      checker.fault(value.mark, value.path, "cannot pass the tenant id that `tenant_isolation` needs; remove one of them")
+    }
     if function["command"] == nil {
       if function["runtime"] == nil { require("runtime", "for example `nodejs20.x`; or set `command` or `remote`") }
       if function["code"] == nil && function["inline"] == nil { require("code", "a folder or a zip file; or set `inline`") }

@@ -47,6 +47,7 @@ extension FunctionRecord {
     if definition.logFormat == .json { version.logging.format = "JSON" }
     version.logging.applicationLevel = definition.applicationLogLevel
     version.logging.systemLevel = definition.systemLogLevel
+    if definition.isolatesTenants { version.tenancy = .perTenant }
     if !function.blockers.isEmpty { version.state = "Failed" }
     current = FunctionVersion(json: version.json.merging([ManagedInstances.member: ManagedInstances.describe(definition, for: call)]))
   }

@@ -50,7 +50,7 @@ struct FunctionSettings {
   private static let settable: [String] = [
     "Runtime", "Role", "Handler", "Description", "Timeout", "MemorySize", "Environment", "EphemeralStorage", "LoggingConfig",
     "Architectures", ManagedInstances.member,
-    "TracingConfig", "DeadLetterConfig", "VpcConfig", "KMSKeyArn",
+    "TracingConfig", "DeadLetterConfig", "VpcConfig", "KMSKeyArn", "TenancyConfig",
   ]
 
   let call: ControlCall
@@ -79,6 +79,13 @@ struct FunctionSettings {
     guard input.fileSystems.isEmpty else { throw FunctionSettings.invalid("File systems cannot be mounted here.") }
     guard input.codeSigning.isEmpty else {
       throw FunctionSettings.invalid("Code signatures are not verified here. Remove CodeSigningConfigArn.")
+    }
+    guard input.durability.isNull else {
+      throw FunctionSettings.invalid(
+        "Durable functions are not run here, because nodes store no checkpoints to replay. Remove DurableConfig.")
+    }
+    guard input.tenancy.isNull || FunctionVersion(json: body).tenancy != nil else {
+      throw FunctionSettings.invalid("TenancyConfig.TenantIsolationMode must be PER_TENANT.")
     }
     try ManagedInstances.check(body)
     if !input.deadLetterARN.isEmpty, let reason = AsyncSettings.Destination.deadLetter.refusal(of: input.deadLetterARN) {

@@ -111,6 +111,7 @@ extension PackagedFunction {
     definition.applicationLogLevel = version.logging.applicationLevel
     definition.systemLogLevel = version.logging.systemLevel
     definition.isWebServer = version.layers.contains { FunctionDefinition.isWebAdapter(layer: $0.arn) }
+    definition.isolatesTenants = version.tenancy != nil
     ManagedInstances.apply(version.json, to: &definition)
     if let reserved { definition.reserve(calls: reserved) }
     code = SHA256Digest(hex: version.blob ?? "")

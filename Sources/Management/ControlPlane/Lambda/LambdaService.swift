@@ -139,6 +139,7 @@ public struct LambdaService: ControlService {
     let zip: UploadedZip? = try request?.zip(body, in: call.store)
     let changes: JSONValue = try zip?.members.merging(body.picking(["Architectures"])) ?? settings.changes(body)
     let version: FunctionVersion = settings.apply(changes, to: before)
+    guard version.tenancy == before.tenancy else { throw FunctionSettings.invalid("TenancyConfig can be set only for a new function.") }
     let checked = PackagedFunction(version: version)
     try input.requireRevision(before.revisionID)
     if input.isDryRun {
@@ -171,6 +172,10 @@ public struct LambdaService: ControlService {
     var request = FunctionRequest(payload: payload, mode: type == "Event" ? .event : .buffered)
     (request.qualifier, request.clientContext) = (target.configured == nil ? target.qualifier : nil, call.header("x-amz-client-context"))
     if call.header("x-amz-log-type") == "Tail" { call.warning = "LogType Tail has no effect; the response has no LogResult" }
+    request.tenantID = call.header("x-amz-tenant-id")
+    guard request.tenantID == nil || version.tenancy != nil || target.configured?.value.remote != nil else {
+      throw FunctionSettings.invalid("The function has no TenancyConfig, so its tenants would share processes. Remove the tenant ID.")
+    }
     request.traceID = call.header("x-amzn-trace-id")
     call.invocation = PendingInvocation(
       runner: runner, function: FunctionID(target.name, from: target.configured?.origin ?? .awsAPI), request: request,

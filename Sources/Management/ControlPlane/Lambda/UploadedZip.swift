@@ -40,7 +40,7 @@ struct UploadedZip {
       throw FunctionSettings.invalid("Give the code as ZipFile, or as S3Bucket and S3Key. Container images are not run here.")
     }
     let version: String? = source.version.flatMap { $0.isEmpty ? nil : $0 }
-    guard let blob = try StoredObject(bucket: bucket, key: key).read(version: version, in: store)?[text: "blob"] else {
+    guard let blob = try StoredObject(bucket: bucket, key: key).read(version: version, in: store)?.blob else {
       let code: String = version == nil ? "NoSuchKey" : "NoSuchVersion"
       throw FunctionSettings.invalid("Error occurred while GetObject. S3 Error Code: \(code). Upload \(bucket)/\(key) to this endpoint.")
     }

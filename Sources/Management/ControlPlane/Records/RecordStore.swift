@@ -106,9 +106,13 @@ public final class RecordStore: RecordReader, Sendable {
   public func acquireLease(_ name: String) throws -> HeldLease? { try ControlError.translating { try replica.acquireLease(name) } }
 
   /// A view whose changes throw `ControlError.leaseLost` unless the lease is still held when they are applied.
-  /// - Parameter beforeCommit: runs without the guard in each transaction that has written something.
+  /// - Parameter beforeCommit: runs without the guard in each transaction that has written something, after that of this view.
   public func fenced(by lease: HeldLease, beforeCommit: @escaping @Sendable (RecordTransaction) throws -> Void = { _ in }) -> RecordStore {
-    RecordStore(self, recordGuard, (lease, beforeCommit))
+    let both: @Sendable (RecordTransaction) throws -> Void = { [fence] transaction in
+      try fence?.beforeCommit(transaction)
+      try beforeCommit(transaction)
+    }
+    return RecordStore(self, recordGuard, (lease, both))
   }
 }
 

@@ -4,17 +4,32 @@ import Proxy
 import Runtime
 
 public struct CodeDeployService: ControlService {
+  private struct Input {
+    let id: String
+    let rollsBack: Bool?
+    let hookID: String
+    let status: String
+
+    init(json: JSONValue) {
+      id = json.string("deploymentId")
+      rollsBack = json[at: "autoRollbackEnabled"].boolValue
+      hookID = json.string("lifecycleEventHookExecutionId")
+      status = json.string("status")
+    }
+  }
+
   static let reportOperation: String = "PutLifecycleEventHookExecutionStatus"
 
   public init() {}
 
   public func handle(_ call: ControlCall) throws -> LocalResponse {
-    let (operation, body): (String, JSONValue) = (ControlOperation(call, .codedeploy).name, try call.jsonBody())
+    let operation: String = ControlOperation(call, .codedeploy).name
+    let body: Input = Input(json: try call.jsonBody())
     call.operation = operation
     guard operation == CodeDeployService.reportOperation || operation == "StopDeployment" else {
       throw ControlError(400, "InvalidOperationException", "Tidegate's CodeDeploy does not provide \(operation).")
     }
-    let id: String = body.string("deploymentId")
+    let id: String = body.id
     guard let record = try call.store.readAll(prefix: RolloutRecord.prefix).map(RolloutRecord.init(json:)).first(where: { $0.id == id })
     else { throw ControlError(400, "DeploymentDoesNotExistException", "No deployment \(Shown.text(id)) is in progress.") }
     call.auditedResource = record.key
@@ -33,20 +48,20 @@ public struct CodeDeployService: ControlService {
     return [:]
   }
 
-  private func stop(_ record: RolloutRecord, _ body: JSONValue, _ call: ControlCall) throws -> JSONValue {
-    guard body["autoRollbackEnabled"]?.boolValue != false else {
+  private func stop(_ record: RolloutRecord, _ body: Input, _ call: ControlCall) throws -> JSONValue {
+    guard body.rollsBack != false else {
       throw ControlError(400, "InvalidOperationException", "A stopped deployment is always rolled back here.")
     }
     try record.change(in: call.store) { try $0.stop("the deployment was stopped") }
     return ["status": "Pending", "statusMessage": "The deployment is being rolled back."]
   }
 
-  private func report(to record: RolloutRecord, _ body: JSONValue, _ call: ControlCall) throws -> JSONValue {
-    guard let status = RolloutRecord.HookStatus(rawValue: body.string("status")) else {
+  private func report(to record: RolloutRecord, _ body: Input, _ call: ControlCall) throws -> JSONValue {
+    guard let status = RolloutRecord.HookStatus(rawValue: body.status) else {
       throw ControlError(400, "InvalidLifecycleEventHookExecutionStatusException", "The status must be Succeeded or Failed.")
     }
     try record.change(in: call.store) { current in
-      guard current.hookID == body.string("lifecycleEventHookExecutionId") else {
+      guard current.hookID == body.hookID else {
         throw ControlError(400, "InvalidLifecycleEventHookExecutionIdException", "The deployment is not waiting for this hook.")
       }
       guard current.hookStatus ?? status == status else {
@@ -54,7 +69,7 @@ public struct CodeDeployService: ControlService {
       }
       current.hookStatus = status
     }
-    return body.picking(["lifecycleEventHookExecutionId"])
+    return ["lifecycleEventHookExecutionId": .string(body.hookID)]
   }
 }
 

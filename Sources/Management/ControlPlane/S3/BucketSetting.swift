@@ -69,13 +69,13 @@ struct BucketSetting: Sendable {
 
   func handle(_ call: ControlCall, bucket: String) throws -> LocalResponse {
     switch call.request.method {
-    case "GET": return try response(S3Service.bucket(bucket, in: call.store)[at: "settings"][at: name])
+    case "GET": return try response(S3Service.bucket(bucket, in: call.store).settings[at: name])
     case "PUT":
       let setting: JSONValue = try checked(call)
-      try S3Service.changeBucket(bucket, call) { $0[at: "settings"][at: name] = setting }
+      try S3Service.changeBucket(bucket, call) { $0.settings[at: name] = setting }
       return LocalResponse(status: 200, fields: fields(of: setting))
     case "DELETE":
-      try S3Service.changeBucket(bucket, call) { $0[at: "settings"][at: name] = .null }
+      try S3Service.changeBucket(bucket, call) { $0.settings[at: name] = .null }
       return LocalResponse(status: 204)
     case _: throw S3Service.unsupported(call)
     }

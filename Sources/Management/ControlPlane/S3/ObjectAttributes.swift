@@ -38,17 +38,18 @@ enum ObjectAttributes {
   }
 
   /// The header fields that name a version or a delete marker.
-  static func versionFields(of entry: JSONValue) -> [(name: String, value: String)] {
-    guard let id = entry[text: "VersionId"] else { return [] }
-    return [("x-amz-version-id", id)] + (ObjectHistory.isMarker(entry) ? [("x-amz-delete-marker", "true")] : [])
+  static func versionFields(of entry: ObjectVersion) -> [(name: String, value: String)] {
+    guard let id = entry.versionID else { return [] }
+    return [("x-amz-version-id", id)] + (entry.isMarker ? [("x-amz-delete-marker", "true")] : [])
   }
 
   /// The header fields of a download.
-  static func fields(of object: JSONValue) -> [(name: String, value: String)] {
-    var headers: [String: String] = object[at: "headers"].textMap
-    headers["content-type"] = headers["content-type"] ?? "application/octet-stream"
-    (headers["ETag"], headers["Last-Modified"]) = (object[text: "ETag"], object[text: "modified"])
-    headers["x-amz-tagging-count"] = object["tags"].map { String($0.elements.count) }
+  static func fields(of object: ObjectVersion) -> [(name: String, value: String)] {
+    let implied: [String: String?] = [
+      "content-type": "application/octet-stream", "ETag": object.entityTag, "Last-Modified": object.modified,
+      "x-amz-tagging-count": object.tags.arrayValue.map { String($0.count) },
+    ]
+    let headers: [String: String] = implied.compactMapValues { $0 }.merging(object.headers) { $1 }
     return headers.sorted { $0.key < $1.key }.map { ($0.key, $0.value) } + versionFields(of: object)
   }
 

@@ -14,7 +14,7 @@ struct ObjectCalls {
     }
     guard call.header("x-amz-copy-source") == nil else { throw S3Service.unsupported("copying") }
     if call.parameter("tagging") != nil || call.parameter("acl") != nil {
-      let version: JSONValue = try existing()
+      let version: ObjectVersion = try existing()
       var response: LocalResponse =
         try call.parameter("acl") != nil ? S3Access.acl(call) : S3Tagging(call: call).handle(object, version: version)
       response.fields += ObjectAttributes.versionFields(of: version)
@@ -28,19 +28,19 @@ struct ObjectCalls {
     case "PUT":
       let (attributes, content): (JSONValue, any ByteSource) = (try ObjectAttributes.read(call), try S3Service.content(of: call))
       let tag: String = ObjectAttributes.entityTag(try ObjectAttributes.md5(of: content, declared: call.header("content-md5")))
-      let version: JSONValue = try object.put(content, entityTag: tag, attributes: attributes, call)
+      let version: ObjectVersion = try object.put(content, entityTag: tag, attributes: attributes, call)
       return LocalResponse(status: 200, fields: [("ETag", tag)] + ObjectAttributes.versionFields(of: version))
     case "DELETE":
-      let entries: [JSONValue] = try call.change(object.recordKey) {
+      let entries: [ObjectVersion?] = try call.change(object.recordKey) {
         try object.delete(versions: [call.parameter("versionId")], in: $0, call)
       }
-      return LocalResponse(status: 204, fields: entries.flatMap(ObjectAttributes.versionFields))
+      return LocalResponse(status: 204, fields: entries.compactMap { $0 }.flatMap(ObjectAttributes.versionFields))
     case "GET", "HEAD": return try download(existing())
     case _: throw S3Service.unsupported(call)
     }
   }
 
-  private func existing() throws -> JSONValue {
+  private func existing() throws -> ObjectVersion {
     let id: String? = call.parameter("versionId")
     guard let version = try object.read(version: id, in: call.store) else {
       throw id == nil ? StoredObject.missing : ControlError(404, "NoSuchVersion", "The specified version does not exist.")
@@ -49,8 +49,8 @@ struct ObjectCalls {
   }
 
   /// Clients download a large object as ranges. The content is read only while the response is sent.
-  private func download(_ object: JSONValue) throws -> LocalResponse {
-    let content: any ByteSource = try BlobStore(call.store).open(object[text: "blob"] ?? "")
+  private func download(_ object: ObjectVersion) throws -> LocalResponse {
+    let content: any ByteSource = try BlobStore(call.store).open(object.blob ?? "")
     let fields: [(name: String, value: String)] = ObjectAttributes.fields(of: object)
     guard try StoredObject.meetsConditions(object, call) else { return LocalResponse(status: 304, fields: fields) }
     guard let header = call.header("range") else {

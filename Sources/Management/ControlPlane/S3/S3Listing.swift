@@ -61,13 +61,13 @@ struct S3Listing {
         items.append(JSONMember("CommonPrefixes", ["Prefix": .string(encoded(entry.name))]))
         continue
       }
-      let history: [JSONValue] = try StoredObject(bucket: bucket, key: entry.name).history(in: call.store).entries
-      let listed: Int? = entry.bytes == marker ? history.firstIndex { ObjectHistory.id(of: $0) == lastID } : nil
+      let history: [ObjectVersion] = try StoredObject(bucket: bucket, key: entry.name).history(in: call.store).entries
+      let listed: Int? = entry.bytes == marker ? history.firstIndex { $0.id == lastID } : nil
       for (index, version) in history.enumerated() where index > listed ?? -1 {
-        let shown: JSONValue = version.picking(["Size", "ETag", "LastModified"]).merging([
-          "Key": .string(encoded(entry.name)), "VersionId": .string(ObjectHistory.id(of: version)), "IsLatest": .bool(index == 0),
+        let shown: JSONValue = version.json.picking(["Size", "ETag", "LastModified"]).merging([
+          "Key": .string(encoded(entry.name)), "VersionId": .string(version.id), "IsLatest": .bool(index == 0),
         ])
-        items.append(JSONMember(ObjectHistory.isMarker(version) ? "DeleteMarker" : "Version", shown))
+        items.append(JSONMember(version.isMarker ? "DeleteMarker" : "Version", shown))
       }
     }
     let last: JSONValue = items.count > count ? items[count - 1].value : .null

@@ -52,8 +52,8 @@ public struct S3Service: ControlService {
 
   /// Nil if there is no such object.
   /// - Parameter address: as for `location`, with an optional `?versionId=`.
-  static func object(at address: String, in store: RecordStore) throws -> JSONValue? {
-    guard let (bucket, key) = location(address) else { return Optional<JSONValue>.none }
+  static func object(at address: String, in store: RecordStore) throws -> ObjectVersion? {
+    guard let (bucket, key) = location(address) else { return nil }
     return try StoredObject(bucket: bucket, key: key).read(version: version(in: address), in: store)
   }
 
@@ -102,16 +102,16 @@ public struct S3Service: ControlService {
     }
   }
 
-  static func bucket(_ name: String, in reader: any RecordReader) throws -> JSONValue {
-    guard let bucket = try reader.read(bucketPrefix + name) else { throw noBucket }
+  static func bucket(_ name: String, in reader: any RecordReader) throws -> BucketRecord {
+    guard let bucket = try reader.read(bucketPrefix + name, as: BucketRecord.self) else { throw noBucket }
     return bucket
   }
 
-  static func changeBucket(_ name: String, _ call: ControlCall, _ edit: (inout JSONValue) throws -> Void) throws {
+  static func changeBucket(_ name: String, _ call: ControlCall, _ edit: (inout BucketRecord) throws -> Void) throws {
     try call.change(bucketPrefix + name) { transaction in
-      var record: JSONValue = try bucket(name, in: transaction)
+      var record: BucketRecord = try bucket(name, in: transaction)
       try edit(&record)
-      transaction.write(bucketPrefix + name, record)
+      transaction.write(bucketPrefix + name, record.json)
     }
   }
 
@@ -173,7 +173,7 @@ public struct S3Service: ControlService {
     case "GET" where call.parameter("location") != nil:
       return .xml("LocationConstraint", .string(call.scope.region == "us-east-1" ? "" : call.scope.region))
     case "GET" where call.parameter("versioning") != nil:
-      return .xml("VersioningConfiguration", ["Status": try S3Service.bucket(bucket, in: call.store)[at: "versioning"]])
+      return .xml("VersioningConfiguration", ["Status": try S3Service.bucket(bucket, in: call.store).versioning.json])
     case "PUT" where call.parameter("versioning") != nil: return try setVersioning(of: bucket, call)
     case "GET" where call.parameter("versions") != nil: return try S3Listing(call: call).versions(in: bucket)
     case "GET" where S3Service.hasOnly(listing, call): return try S3Listing(call: call).objects(in: bucket)
@@ -188,10 +188,10 @@ public struct S3Service: ControlService {
   private func setVersioning(of bucket: String, _ call: ControlCall) throws -> LocalResponse {
     let body: ResponseElement = try call.xmlBody()
     if body["MfaDelete"]?.text == "Enabled" { throw S3Service.unsupported("MFA delete") }
-    guard let status = body["Status"]?.text, ["Enabled", "Suspended"].contains(status) else {
+    guard let status = BucketRecord.Versioning(rawValue: body["Status"]?.text ?? "") else {
       throw ControlError(400, "MalformedXML", "Status must be Enabled or Suspended.")
     }
-    try S3Service.changeBucket(bucket, call) { $0[text: "versioning"] = status }
+    try S3Service.changeBucket(bucket, call) { $0.versioning = status }
     return LocalResponse(status: 200)
   }
 
@@ -212,8 +212,8 @@ public struct S3Service: ControlService {
         let versions: [String?] = items.map { $0["VersionId"]?.text }
         return zip(versions, try object.delete(versions: versions, in: transaction, call)).map { version, entry in
           let result: JSONValue = ["Key": .string(object.key), "VersionId": version.map(JSONValue.string) ?? .null]
-          guard !entry.isNull, ObjectHistory.isMarker(entry) else { return result }
-          return result.merging(["DeleteMarker": true, "DeleteMarkerVersionId": entry[at: "VersionId"]])
+          guard let entry, entry.isMarker else { return result }
+          return result.merging(["DeleteMarker": true, "DeleteMarkerVersionId": entry.versionID.json])
         }
       }
     }
@@ -227,5 +227,24 @@ extension ControlCall {
       throw ControlError(400, "MalformedXML", "The body is not well-formed XML.")
     }
     return root
+  }
+}
+
+struct BucketRecord: JSONRecord {
+  enum Versioning: String, JSONMemberValue {
+    case enabled = "Enabled"
+    case suspended = "Suspended"
+  }
+
+  var versioning: Versioning?
+  var tags: JSONValue = .null
+  /// By the name of a `BucketSetting`.
+  var settings: JSONValue = .null
+  var source: JSONSource = JSONSource()
+
+  mutating func members(_ map: inout MemberMap) {
+    map("versioning", &versioning)
+    map("tags", &tags)
+    map("settings", &settings)
   }
 }

@@ -23,35 +23,36 @@ struct S3Tagging {
     else { throw ControlError(501, "NotImplemented", "Tidegate's S3 Control provides only the tags of buckets.") }
     let name: String = String(call.segments[2].dropFirst(S3Tagging.bucketARN.count))
     if call.request.method == "GET" {
-      let tags: JSONValue = try S3Service.bucket(name, in: call.store)[at: "tags"]
+      let tags: JSONValue = try S3Service.bucket(name, in: call.store).tags
       return .xml("ListTagsForResourceResult", ["Tags": ["Tag": tags]], flattensLists: true)
     }
     let added: [JSONValue] = call.request.method == "POST" ? S3Tagging.tags(in: try call.xmlBody()["Tags"]) : []
     let removed: [String] = call.query.filter { $0.name == "tagKeys" }.map(\.value)
     try S3Service.changeBucket(name, call) {
-      $0[at: "tags"] = try TagRules.bucket.apply(to: $0[at: "tags"], adding: added, removing: removed)
+      $0.tags = try TagRules.bucket.apply(to: $0.tags, adding: added, removing: removed)
     }
     return LocalResponse(status: 204)
   }
 
   func handle(bucket name: String) throws -> LocalResponse {
     if call.request.method == "GET" {
-      guard let tags = try S3Service.bucket(name, in: call.store)["tags"] else {
+      let tags: JSONValue = try S3Service.bucket(name, in: call.store).tags
+      guard !tags.isNull else {
         throw ControlError(404, "NoSuchTagSet", "The TagSet does not exist")
       }
       return response(tags)
     }
     let tags: JSONValue = try requested(.bucket)
-    try S3Service.changeBucket(name, call) { $0[at: "tags"] = tags }
+    try S3Service.changeBucket(name, call) { $0.tags = tags }
     return LocalResponse(status: 204)
   }
 
-  func handle(_ object: StoredObject, version: JSONValue) throws -> LocalResponse {
-    if call.request.method == "GET" { return response(version[at: "tags"]) }
+  func handle(_ object: StoredObject, version: ObjectVersion) throws -> LocalResponse {
+    if call.request.method == "GET" { return response(version.tags) }
     let tags: JSONValue = try requested(.object)
     try call.change(object.recordKey) { transaction in
       guard var entry = try object.read(version: call.parameter("versionId"), in: transaction) else { throw StoredObject.missing }
-      entry[at: "tags"] = tags
+      entry.tags = tags
       try object.edit(in: transaction) { $0.update(entry) }
     }
     return LocalResponse(status: call.request.method == "PUT" ? 200 : 204)

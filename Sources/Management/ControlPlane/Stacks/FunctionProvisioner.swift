@@ -109,6 +109,7 @@ struct FunctionProvisioner {
       "Layers": JSONValue(strings: definition.layers.compactMap { if case .path(let arn) = $0 { arn } else { nil } }),
       ManagedInstances.member: ManagedInstances.describe(definition, for: call),
       "Runtime": definition.runtime.json, "Handler": definition.handler.json, "Role": role.json,
+      "TenancyConfig": definition.isolatesTenants ? ["TenantIsolationMode": FunctionVersion.Tenancy.perTenant.json] : .null,
     ])
   }
 

@@ -8,11 +8,11 @@ struct LogRetentionProvisioner: ResourceProvisioner {
   let operation: StackOperation
 
   static func provides(_ type: String, properties: JSONValue, _ context: StackContext) -> Bool {
-    type == LogRetentionProvisioner.type && properties["LogGroupName"] != nil && context.environment.dispatcher.service(.logs) != nil
+    type == LogRetentionProvisioner.type && LogGroupInput(json: properties).hasName && context.environment.dispatcher.service(.logs) != nil
   }
 
   static func values(of entry: StackOutline.Entry, _ context: StackContext) -> [String: String] {
-    let name: String = entry.properties.string("LogGroupName")
+    let name: String = LogGroupInput(json: entry.properties).name ?? ""
     return [entry.logicalID: name, entry.logicalID + ".LogGroupName": name]
   }
 
@@ -29,12 +29,24 @@ struct LogRetentionProvisioner: ResourceProvisioner {
       let name: JSONValue = ["logGroupName": .string(resource.physicalID)]
       do { try client.logs("CreateLogGroup", name) } catch let error as ControlError where error.code.contains("AlreadyExists") {}
       try LogGroupProvisioner(operation: operation).updateRetention(of: resource, plan)
-      if resource.properties[text: "RemovalPolicy"] == "destroy" {
+      if LogGroupInput(json: resource.properties).removalPolicy == "destroy" {
         try operation.own(owned)
       } else if !plan.resources(ofType: "AWS::Logs::LogGroup").contains(where: { $0.physicalID == resource.physicalID }) {
         operation.stack.remove(owned)
       }
       operation.warnOfIdleProperties(of: resource)
     }
+  }
+}
+
+private struct LogGroupInput {
+  let hasName: Bool
+  let name: String?
+  let removalPolicy: String?
+
+  init(json: JSONValue) {
+    hasName = json["LogGroupName"] != nil
+    name = json[text: "LogGroupName"]
+    removalPolicy = json[text: "RemovalPolicy"]
   }
 }

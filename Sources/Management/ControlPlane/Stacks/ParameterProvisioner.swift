@@ -4,6 +4,20 @@ import CloudFormation
 import Runtime
 
 struct ParameterProvisioner: ResourceProvisioner {
+  private struct Properties {
+    let name: String?
+    let type: String
+    let description: String
+    let tags: [JSONMember]
+
+    init(json: JSONValue) {
+      name = json[text: "Name"]
+      type = json.string("Type")
+      description = json.string("Description")
+      tags = json[at: "Tags"].members
+    }
+  }
+
   private static let type: String = "AWS::SSM::Parameter"
   private static let settings: [String] = ["Type", "Value", "Description", "Tier", "DataType", "Policies"]
 
@@ -13,8 +27,9 @@ struct ParameterProvisioner: ResourceProvisioner {
 
   static func values(of entry: StackOutline.Entry, _ context: StackContext) -> [String: String] {
     let id: String = entry.logicalID
-    let name: String = entry.properties[text: "Name"] ?? "\(context.stack.name)-\(id)"
-    return [id: name, id + ".Type": entry.properties.string("Type"), id + ".Arn": StoredParameter.arn(name, context.call.scope)]
+    let given: Properties = Properties(json: entry.properties)
+    let name: String = given.name ?? "\(context.stack.name)-\(id)"
+    return [id: name, id + ".Type": given.type, id + ".Arn": StoredParameter.arn(name, context.call.scope)]
   }
 
   /// What a template reads with a parameter of an SSM type or with `{{resolve:ssm:NAME}}`. As at AWS, that excludes secure strings.
@@ -27,7 +42,7 @@ struct ParameterProvisioner: ResourceProvisioner {
   func apply(_ plan: StackPlan, in phase: StackPhase) throws {
     // Templates read only this store, so it gets a copy of a companion's parameters.
     let copies: [StackPlan.Resource] = plan.resources.filter {
-      $0.isInCompanion && $0.type == ParameterProvisioner.type && $0.properties[text: "Name"] != nil
+      $0.isInCompanion && $0.type == ParameterProvisioner.type && Properties(json: $0.properties).name != nil
         && !MissingValue.occurs(in: $0.properties.text())
     }
     for resource in plan.resources(ofType: ParameterProvisioner.type) + copies where phase == .afterStages {
@@ -37,8 +52,10 @@ struct ParameterProvisioner: ResourceProvisioner {
         throw ControlError.validation("Its Value refers to something that is not known here.")
       }
       guard !StoredParameter.Version(json: given).isSecure else { throw ControlError.validation("A stack cannot create a SecureString.") }
-      let request: JSONValue = given.merging(["Name": .string(resource.physicalID), "Description": given[at: "Description"].or("")])
-      let tags: [JSONValue] = resource.properties[at: "Tags"].members.map { ["Key": .string($0.name), "Value": $0.value] }
+      let request: JSONValue = given.merging([
+        "Name": .string(resource.physicalID), "Description": .string(Properties(json: given).description),
+      ])
+      let tags: [JSONValue] = Properties(json: resource.properties).tags.map { ["Key": .string($0.name), "Value": $0.value] }
       try operation.write(StoredParameter.key(resource.physicalID)) { stored in
         var parameter: StoredParameter = StoredParameter(json: stored ?? [:])
         // As at AWS, a value that was changed by hand stays until the template changes the parameter.

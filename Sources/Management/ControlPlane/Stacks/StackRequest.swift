@@ -77,10 +77,10 @@ extension StackRequest {
     guard let key = S3Service.location(address)?.key, let object = try S3Service.object(at: address, in: store) else {
       return nil
     }
-    guard object["Size"]?.intValue ?? 0 <= DefinitionDocument.bytesMax else {
+    guard object.bytes <= DefinitionDocument.bytesMax else {
       throw ControlError.validation("\(key) is larger than the limit of \(DefinitionDocument.bytesMax) bytes.")
     }
-    return try BlobStore(store).read(object[text: "blob"] ?? "")
+    return try BlobStore(store).read(object.blob ?? "")
   }
 
   func document(_ environment: StackEnvironment) throws -> DefinitionDocument {

@@ -60,7 +60,7 @@ public struct IAMService: ControlService {
       let relevant: [JSONValue] = IAMDocument(json: document).statements.filter { given in
         let statement: IAMDocument.Statement = IAMDocument.Statement(json: given)
         return statement.hasNotAction
-          || statement.actions.map { $0.lowercased() }.contains {
+          || (statement.actions ?? []).map { $0.lowercased() }.contains {
             $0.hasPrefix("execute-api:") || $0.prefix { $0 != ":" }.contains("*") || FunctionURL.concernsURL(action: $0)
               || $0.hasPrefix("lambda:") && $0.contains(where: "*?".contains)
           }

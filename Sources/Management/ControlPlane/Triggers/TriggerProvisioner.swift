@@ -52,6 +52,7 @@ struct TriggerProvisioner: ResourceProvisioner {
     guard let function = try FunctionRecord(trigger.function, in: call.store), function.version(trigger.qualifier) != nil else {
       throw ControlError.validation("\(trigger.name) calls \(Shown.text(trigger.function)), which is not deployed or lacks the alias.")
     }
+    if trigger.asyncSettings == nil { try function.version(trigger.qualifier)?.requireSharedProcesses(for: "A trigger") }
     guard trigger.mapping != nil || trigger.notification != nil, try TriggerRecord.read(trigger.id, in: call.store) != trigger else {
       return
     }

@@ -72,6 +72,7 @@ struct InvokeRelay {
     (call.qualifier, call.clientContext, call.traceID) = (
       qualifier, request.field("x-amz-client-context"), request.field("x-amzn-trace-id")
     )
+    call.tenantID = request.field("x-amz-tenant-id")
     let running: any FunctionCall = function.invoke(call, on: reply.worker) { [reply] event in
       do throws(ControlError) {
         reply.send(try LambdaService.response(to: event, version: CatalogFunction.latest, hidesReason: true))

@@ -20,6 +20,7 @@ enum InvokeRequest {
     var request = ServiceRequest(endpoint: endpoint, method: "POST", path: endpoint.path(path), body: call.payload, timeout: timeout)
     if let qualifier = call.qualifier { request.query = "Qualifier=\(AWSText.uriEncoded(qualifier))" }
     request.fields = [("Content-Type", "application/json"), ("X-Amz-Invocation-Type", call.mode == .event ? "Event" : "RequestResponse")]
+    if let tenant = call.tenantID, TenantID.isValid(tenant) { request.fields.append((TenantID.header, tenant)) }
     if let context = call.clientContext { request.fields.append(("X-Amz-Client-Context", context)) }
     request.sign(with: credentials, region: region, service: "lambda", at: now)
     // Proxies may change the trace id, so it is not signed. It can come from a client, so an unusable one is dropped.

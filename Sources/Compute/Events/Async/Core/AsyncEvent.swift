@@ -53,6 +53,7 @@ struct AsyncEvent: Equatable, Sendable {
   let function: FunctionID
   var qualifier: String?
   var traceID: String?
+  var tenantID: String?
   /// How many functions have passed it on as each other's destinations.
   var depth: Int = 0
   var firing: Firing?

@@ -101,6 +101,8 @@ extension AsyncEvent: EventFormat {
     writer.writeLengthPrefixed(reports.map(\.rawValue))
     writer.write(number: superseded.count)
     for word in superseded + [partner, epoch] { writer.write(word) }
+    // Release 0.3.0 reads no further, and writes no tenant.
+    if let tenantID { writer.write(string: tenantID) }
   }
 
   init(from reader: inout ByteReader) throws {
@@ -120,6 +122,7 @@ extension AsyncEvent: EventFormat {
     reports = try reader.part().compactMap(Report.init)
     for _ in 0..<(try reader.number()) { superseded.append(try reader.readUInt64()) }
     (partner, epoch) = try (reader.readUInt64(), reader.readUInt64())
+    if reader.remaining > 0 { tenantID = try reader.text() }
   }
 }
 

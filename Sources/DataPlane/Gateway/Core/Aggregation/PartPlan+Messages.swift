@@ -42,6 +42,7 @@ extension PartPlan {
     case .function(let plan):
       var call = FunctionRequest(
         payload: body == nil ? ProxyEvent(values.invocation, plan, changes: []).serialized() : content, mode: .buffered)
+      call.tenantID = fields.value("X-Amz-Tenant-Id").map { String(decoding: $0, as: UTF8.self) }
       call.qualifier = plan.reference.qualifier
       call.traceID = String(decoding: values.invocation.identifiers.trace, as: UTF8.self)
       return BackendRequest(head: [], body: call.payload[...], function: call)

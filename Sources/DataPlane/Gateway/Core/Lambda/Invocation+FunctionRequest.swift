@@ -6,7 +6,7 @@ import VTL
 extension Invocation {
   /// - Parameters:
   ///   - body: the request's body, after any mapping template.
-  ///   - mapped: the result of a REST API's parameter mapping. Proxy integrations ignore it, as at AWS.
+  ///   - mapped: the result of a REST API's parameter mapping. Proxy integrations take only the tenant id from it, as at AWS.
   ///   - changes: the result of an HTTP API's parameter mapping.
   func functionRequest(
     _ integration: IntegrationPlan, body: ArraySlice<UInt8>, mapped: MappedParameters = MappedParameters(), changes: [MessageChange] = []
@@ -24,6 +24,7 @@ extension Invocation {
     call.qualifier = plan.reference.qualifier
     call.traceID = String(decoding: identifiers.trace, as: UTF8.self)
     if stage.isFunctionURL { call.requestID = String(decoding: identifiers.request, as: UTF8.self) }
+    call.tenantID = mapped.headers.value("X-Amz-Tenant-Id").map { String(decoding: $0, as: UTF8.self) }
     if plan.format == .custom { try apply(mapped, to: &call, plan) }
     return BackendRequest(head: [], body: payload[...], function: call)
   }

@@ -39,6 +39,7 @@ extension FunctionRejection {
     case .throttled: (GatewayError(.throttled), "the function is at its concurrency limit")
     case .payloadTooLarge: (GatewayError(.requestTooLarge), "the event is larger than Lambda accepts")
     case .unavailable(let reason): (GatewayError(.apiConfigurationError), reason)
+    case .service(_, _, let message) where self == TenantID.missing: (GatewayError(.default4XX, message: message, status: 400), message)
     case .service(let status, let type, let message):
       (GatewayError(.apiConfigurationError), "Lambda returned \(status) \(type): \(message)")
     }

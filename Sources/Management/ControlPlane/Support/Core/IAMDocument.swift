@@ -4,11 +4,17 @@ import Runtime
 
 struct IAMDocument {
   struct Statement {
-    let actions: [String]
+    let allows: Bool
+    let principals: JSONValue?
+    let conditions: JSONValue
+    let actions: [String]?
     let hasNotAction: Bool
 
     init(json: JSONValue) {
-      actions = IAMDocument.list(json[at: "Action"]).compactMap(\.stringValue)
+      allows = json["Effect"] == "Allow"
+      principals = json["Principal"].map { $0["AWS"] ?? $0 }
+      conditions = json["Condition"] ?? [:]
+      actions = json["Action"].map { IAMDocument.list($0).compactMap(\.scalarText) }
       hasNotAction = json["NotAction"] != nil
     }
   }

@@ -11,19 +11,19 @@ struct TrustRequest {
 
   func isAllowed(by policy: JSONValue) -> Bool {
     guard PolicyGrammar.problem(in: policy) == nil else { return false }
-    let statements: [JSONValue] = list(policy["Statement"])
-    return statements.contains { $0["Effect"] == "Allow" && applies($0) == true }
-      && !statements.contains { $0["Effect"] != "Allow" && applies($0) != false }
+    let statements: [IAMDocument.Statement] = IAMDocument(json: policy).statements.map(IAMDocument.Statement.init(json:))
+    return statements.contains { $0.allows && applies($0) == true }
+      && !statements.contains { !$0.allows && applies($0) != false }
   }
 
   /// Nil if that is unknown.
-  private func applies(_ statement: JSONValue) -> Bool? {
-    guard let principal = statement["Principal"], let actions = statement["Action"] else { return nil }
+  private func applies(_ statement: IAMDocument.Statement) -> Bool? {
+    guard let principal = statement.principals, let actions = statement.actions else { return nil }
     var results: [Bool?] = [
-      texts(principal["AWS"] ?? principal).contains { $0 == "*" || principals.contains($0) },
-      texts(actions).contains { WildcardPattern($0.lowercased()).matches("sts:assumerole") },
+      texts(principal).contains { $0 == "*" || principals.contains($0) },
+      actions.contains { WildcardPattern($0.lowercased()).matches("sts:assumerole") },
     ]
-    guard let conditions = (statement["Condition"] ?? [:]).objectValue else { return nil }
+    guard let conditions = statement.conditions.objectValue else { return nil }
     for condition in conditions {
       results += condition.value.objectValue?.map { holds(condition.name, key: $0.name.lowercased(), texts($0.value)) } ?? [nil]
     }
