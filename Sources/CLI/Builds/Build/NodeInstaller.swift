@@ -118,6 +118,9 @@ struct NodeInstaller {
       try depart("does not match package.json or this version of \(program); run `\(program) install`")
     }
     try run(program, as: tool, isFrozen: false)
+    if !locals.isEmpty, let other = lock?.deviation(among: published, in: [target + "/node_modules"]) {
+      try depart("lacks \(other), which package.json needs; run `\(program) install`")
+    }
   }
 
   // MARK: Manifests

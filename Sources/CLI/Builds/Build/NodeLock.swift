@@ -70,8 +70,8 @@ struct NodeLock {
     mentions(tool == .classicYarn ? "\(package.name)@\(package.value.stringValue ?? "")" : package.name)
   }
 
-  /// Reports a dependency that the user has installed in a version which is not the locked one.
-  func checkInstalled(_ packages: [JSONMember], in modules: [String], _ context: BuildContext) throws {
+  /// The name and version of the first of these packages that is installed in another version than the locked one.
+  func deviation(among packages: [JSONMember], in modules: [String]) -> String? {
     for name in packages.filter({ NodeLock.isRange($0.value) }).map(\.name) where !path.hasSuffix(".lockb") {
       guard let file = modules.map({ "\($0)/\(name)/package.json" }).first(where: BuildFiles.exists),
         URL(fileURLWithPath: file).resolvingSymlinksInPath().path.contains("/node_modules/"),
@@ -79,10 +79,9 @@ struct NodeLock {
       else { continue }
       let separators: [String] = ["-", "@", "@npm:", "/", #"":{"version":""#]
       guard !separators.contains(where: { mentions(BuildFiles.name(name) + $0 + version) }) else { continue }
-      return try context.departFromLock(
-        "node_modules has \(Shown.text(name)) \(Shown.text(version)), which \(BuildFiles.shown(path)) does not name; install the project again"
-      )
+      return "\(Shown.text(name)) \(Shown.text(version))"
     }
+    return nil
   }
 
   private static func compact(_ text: String) -> String { String(decoding: text.utf8.filter { $0 > 0x20 }, as: UTF8.self) }

@@ -51,7 +51,9 @@ struct NodePackage {
       try NodeInstaller(root: root, workspace: workspace, context: context)
     }
     // Node.js and esbuild prefer the project's own packages to those in the cache.
-    if withDevelopment || !context.isProduction { try installer.lock?.checkInstalled(wanted, in: own, context) }
+    if withDevelopment || !context.isProduction, let lock = installer.lock, let other = lock.deviation(among: wanted, in: own) {
+      try context.departFromLock("node_modules has \(other), which \(BuildFiles.shown(lock.path)) does not name; install the project again")
+    }
     if isComplete, !context.isProduction || withDevelopment && workspace != nil { return own }
     let installed: String = try installer.install(withDevelopment: withDevelopment)
     if context.isProduction, !withDevelopment, workspace != nil || installer.tool == .modernYarn {

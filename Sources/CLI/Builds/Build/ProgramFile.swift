@@ -11,7 +11,8 @@ enum ProgramFile {
 
   /// Completes "its program". Nil if nothing is known against the file.
   static func obstacle(of path: String) -> String? {
-    guard let bytes = try? Data(contentsOf: URL(fileURLWithPath: path), options: .alwaysMapped), bytes.count > 20 else { return nil }
+    guard BuildFiles.isFile(path), let bytes = try? Data(contentsOf: URL(fileURLWithPath: path), options: .alwaysMapped) else { return nil }
+    guard bytes.count > 20 else { return bytes.isEmpty ? "is an empty file; build it" : nil }
     let isELF: Bool = bytes.starts(with: [0x7F, 0x45, 0x4C, 0x46])
     let isMachO: Bool = bytes.starts(with: [0xCF, 0xFA, 0xED, 0xFE])
     if isMachO || isELF && bytes[18] != machine { return "is compiled for another kind of machine; compile it for this one" }

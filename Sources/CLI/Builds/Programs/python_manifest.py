@@ -1,27 +1,36 @@
-"""Converts pyproject.toml, Pipfile and their lock files into a requirements file. PythonManifestScript.swift has the arguments."""
+"""Converts pyproject.toml, Pipfile and their lock files into a requirements file. PythonManifest.swift has the arguments."""
+import glob
+import hashlib
 import importlib
+import json
 import os
+import pathlib
 import re
 import sys
+import urllib.parse
+import zipfile
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
-output, with_groups = sys.argv[1], sys.argv[2] == "groups"
+output, store, purpose, mode, *listed = sys.argv[1:]
+result: "dict[str, Any]" = {key: [] for key in ("lines", "inputs", "siblings", "sources", "problems", "downloads")}
 
 
-def load(file: str) -> "Any":
+def load(folder: str, name: str = "pyproject.toml") -> "Any":
+    file = os.path.join(folder, name)
+    result["inputs"].append(file)
     if not os.path.exists(file):
         return {}
-    for parser in ["json"] if file == "Pipfile.lock" else ["tomllib", "pip._vendor.tomli", "pip._vendor.toml"]:
+    for parser in ["json"] if name == "Pipfile.lock" else ["tomllib", "pip._vendor.tomli", "pip._vendor.toml"]:
         try:
             with open(file, encoding="utf-8-sig") as stream:
                 return importlib.import_module(parser).loads(stream.read())
         except ImportError:
             continue
         except ValueError as error:
-            sys.exit("%s: %s" % (file, error))
+            sys.exit("%s: %s" % (os.path.relpath(file), error))
     sys.exit("this Python has no TOML parser; install pip for it")
 
 
@@ -43,8 +52,19 @@ def version_range(text: str) -> str:
     return ",".join(clauses)
 
 
+def as_list(value: "Any") -> "list[Any]":
+    return value if isinstance(value, list) else [value]
+
+
+def tool(document: "Any", name: str) -> "Any":
+    return document.get("tool", {}).get(name, {})
+
+
+def name_of(document: "Any") -> str:
+    return normalized(document.get("project", {}).get("name") or tool(document, "poetry").get("name", ""))
+
+
 def requirement(name: str, entry: "Any") -> str:
-    entry = {"version": entry} if isinstance(entry, str) else entry
     extras = "[%s]" % ",".join(entry["extras"]) if entry.get("extras") else ""
     place = entry.get("path") or entry.get("url") or entry.get("file")
     if "git" in entry:
@@ -54,70 +74,279 @@ def requirement(name: str, entry: "Any") -> str:
     if place:
         line = "%s%s @ %s" % (name, extras, place) if "://" in place else os.path.join(".", place) + extras
     else:
-        line = name + extras + version_range(entry.get("version", ""))
-    markers = ["(%s)" % entry["markers"]] if entry.get("markers") else []
+        line = name + extras + (entry.get("specifier") or version_range(entry.get("version", "")))
+    markers = ["(%s)" % entry[key].strip() for key in ("markers", "marker") if entry.get(key)]
     markers += ["python_version %s '%s'" % pair for pair in re.findall(r"([<>=!~]+)([^,]+)", version_range(entry.get("python", "")))]
     markers += ["sys_platform == '%s'" % entry["platform"]] if "platform" in entry else []
     return line + (" ; " + " and ".join(markers) if markers else "")
 
 
-def table(packages: "dict[str, Any]") -> "list[str]":
-    entries = [(name, each) for name, entry in packages.items() for each in (entry if isinstance(entry, list) else [entry])]
-    return [requirement(name, entry) for name, entry in entries
-            if name != "python" and not (isinstance(entry, dict) and entry.get("optional"))]
+def table(packages: "dict[str, Any]", folder: str) -> "list[tuple[str, Any]]":
+    """The entries of a table of Poetry, Pipenv or uv, with absolute paths."""
+    entries = [(normalized(name), {"version": each} if isinstance(each, str) else dict(each))
+               for name, entry in packages.items() for each in as_list(entry) if name != "python"]
+    for _, entry in entries:
+        if "path" in entry:
+            entry["path"] = os.path.normpath(os.path.join(folder, entry["path"]))
+    return entries
 
 
-def with_source(line: str) -> str:
-    name, extras = re.findall(r"\s*([\w.-]*)\s*(?:\[(.*?)\])?", line)[0]
-    source = {normalized(key): value for key, value in uv.get("sources", {}).items()}.get(normalized(name))
-    if source is None or isinstance(source, dict) and "index" in source:
-        return line
-    if isinstance(source, list) or "workspace" in source:
-        sys.exit("the source of %s is not supported; run `uv export --no-dev --no-hashes -o requirements.txt`" % name)
-    return requirement(name, dict(source, extras=extras and [extras], markers=line.partition(";")[2]))
+def find_workspace(folder: str) -> "tuple[str, dict[str, str]]":
+    """The folder with the lock file for this one, and the folders of the packages that belong to it, by name."""
+    for parent in map(str, [folder, *pathlib.Path(folder).parents]):
+        declared = tool(load(parent), "uv").get("workspace")
+        if declared is not None:
+            included, excluded = ({os.path.normpath(path) for pattern in declared.get(key, [])
+                                   for path in glob.glob(os.path.join(glob.escape(parent), pattern), recursive=True)}
+                                  for key in ("members", "exclude"))
+            folders = included - excluded | {parent}
+        else:
+            sources = [package.get("source", {}) for package in load(parent, "poetry.lock").get("package", [])]
+            folders = {os.path.normpath(os.path.join(parent, source["url"])) for source in sources if source.get("type") == "directory"}
+            folders |= {parent} if sources else set()
+        if folder in folders or folders and not load(folder):
+            named = {name_of(load(member)): member for member in sorted(folders)}
+            return parent, {name: member for name, member in named.items() if name}
+        if os.path.exists(parent + "/.git"):
+            break
+    return folder, {}
 
 
-def refuse_private_indexes(indexes: "list[dict[str, str]]") -> None:
-    """An installer that also asks PyPI could take a stranger's package of the same name."""
-    names = [index.get("name", "?") for index in indexes
-             if "url" in index and not re.match(r"https?://(www\.)?pypi\.(python\.)?org(/|$)", index["url"])]
-    if names and not {"PIP_INDEX_URL", "UV_DEFAULT_INDEX"} & set(os.environ):
-        sys.exit("it names the package index %s; set PIP_INDEX_URL, or export a requirements.txt" % names[0])
+def with_sources(lines: "list[str]", folder: str) -> "list[tuple[str, Any]]":
+    """PEP 508 lines as entries, completed with what the manifest in this folder or its workspace says about their origin."""
+    document = load(folder)
+    top, siblings = (root, members) if folder in members.values() else find_workspace(folder)
+    tables = [table(tool(document, "uv").get("sources", {}), folder), table(tool(document, "poetry").get("dependencies", {}), folder),
+              table(tool(load(top), "uv").get("sources", {}), top)]
+    entries = []
+    for line in lines:
+        name, extras, specifier, markers = re.findall(r"\s*([\w.-]*)\s*(?:\[(.*?)\])?([^;]*);?(.*)", line)[0]
+        name = normalized(name)
+        written = {"extras": re.findall(r"[\w.-]+", extras), "specifier": specifier.rstrip(), "markers": markers}
+        relative = re.match(r"\s*@\s*(?:file:///\$\{PROJECT_ROOT\}/|\{root:uri\}/|(?:file:)?(?=\.))(.*\S)", specifier)
+        if relative:
+            written["path"] = os.path.normpath(os.path.join(folder, relative[1]))
+        sources: "list[Any]" = next(filter(None, ([entry for key, entry in each if key == name] for each in tables)), [{}])
+        for source in sources:
+            if source.get("workspace") and name not in siblings:
+                sys.exit("%s is not a member of the workspace; add its folder to tool.uv.workspace.members" % name)
+            is_sibling = name in siblings and "@" not in specifier and not {"path", "git", "url", "index", "source"} & set(source)
+            entries.append((name, {**written, **source, **({"path": siblings[name]} if is_sibling else {})}))
+    return entries
 
 
-document = load("pyproject.toml")
-project, tools = document.get("project", {}), document.get("tool", {})
-poetry, uv = tools.get("poetry", {}), tools.get("uv", {})
+def dependencies(folder: str, extras: "list[str]") -> "list[tuple[str, Any]]":
+    document = load(folder)
+    project, poetry = document.get("project", {}), tool(document, "poetry")
+    offered = {**poetry.get("extras", {}), **project.get("optional-dependencies", {})}
+    optional = [line for extra, lines in offered.items() if normalized(extra) in map(normalized, extras) for line in lines]
+    older = [(name, entry) for name, entry in table(poetry.get("dependencies", {}), folder) if not entry.get("optional")]
+    return (with_sources(project.get("dependencies", []), folder) or older) + with_sources(optional, folder)
+
+
+def stored(name: str, text: str, members_of_zip: "dict[str, str] | None" = None) -> str:
+    """A file whose path changes only with its text, so that equal lists are installed once."""
+    file = pathlib.Path(store, hashlib.sha256(text.encode()).hexdigest()[:24], name)
+    if not file.exists():
+        file.parent.mkdir(parents=True, exist_ok=True)
+        draft = file.with_name(str(os.getpid()))
+        if members_of_zip:
+            with zipfile.ZipFile(draft, "w") as archive:
+                for member, content in members_of_zip.items():
+                    archive.writestr(member, content)
+        else:
+            draft.write_text(text, encoding="utf-8")
+        draft.replace(file)
+    return str(file)
+
+
+def installable(folder: str) -> str:
+    """The folder, or a wheel with only its metadata if there is nothing to build. `dev` imports plain Python from its source."""
+    document = load(folder)
+    project, module = document.get("project", {}), name_of(document).replace("-", "_")
+    needs_backend = (project.get("dynamic") or "entry-points" in project or tool(document, "poetry") or lock_name == "poetry.lock"
+                     or {"setup.py", "Cargo.toml", "CMakeLists.txt", "meson.build"} & set(os.listdir(folder)))
+    has_module = os.path.isdir(os.path.join(folder, "src" if os.path.isdir(folder + "/src") else "", module))
+    if purpose == "dev" and folder in members.values() and has_module and not needs_backend:
+        result["sources"].append(folder)
+    elif tool(document, "uv").get("package") is not False:
+        for name, entry in with_sources(document.get("build-system", {}).get("requires", []), folder):
+            if "path" in entry:
+                sys.exit("%s is built with the local package %s; build its wheel, and list that in a requirements.txt" % (folder, name))
+        return folder
+    version = project.get("version", "0")
+    fields = ["Metadata-Version: 2.1", "Name: " + module, "Version: " + version]
+    fields += ["Requires-Dist: " + line for line in project.get("dependencies", [])]
+    for extra, lines in project.get("optional-dependencies", {}).items():
+        fields.append("Provides-Extra: " + extra)
+        for wanted, _, marker in (line.partition(";") for line in lines):
+            fields.append("Requires-Dist: %s ; %sextra == '%s'" % (wanted, marker and "(%s) and " % marker, extra))
+    stem = re.sub(r"[^\w.+!-]", "_", module + "-" + version.replace("-", "_"))
+    files = {"METADATA": "\n".join(fields), "WHEEL": "Wheel-Version: 1.0\nRoot-Is-Purelib: true\nTag: py3-none-any\n", "RECORD": ""}
+    return stored(stem + "-py3-none-any.whl", files["METADATA"], {stem + ".dist-info/" + name: text for name, text in files.items()})
+
+
+def follow(entries: "list[tuple[str, Any]]") -> "dict[str, Any]":
+    """Lists the entries, and all local packages behind them: an installer asks the index for every name that it has no path for.
+
+    Returns the entries that are not local."""
+    remote, visited = {}, set()
+    pending = [(name, entry, here) for name, entry in entries]
+    for name, entry, owner in pending:
+        folder, extras = entry.get("path", ""), entry.get("extras", [])
+        if os.path.isdir(folder):
+            if (folder, *extras) not in visited:
+                visited.add((folder, *extras))
+                pending += [(*dependency, folder) for dependency in dependencies(folder, extras)]
+            result["siblings"].append(name_of(load(folder)) or name)
+            entry = dict(entry, path=installable(folder), extras=extras if owner == here else [])
+        elif not folder:
+            remote[name] = entry
+        # Poetry writes a URL into the package's metadata, and uv does not.
+        has_url = bool({"git", "url"} & set(entry)) and owner != here
+        if folder or owner == here and mode != "siblings" or has_url and not tool(load(owner), "poetry"):
+            result["lines"].append(requirement(name, entry))
+        elif has_url and commits.get(name) and not commits[name].startswith(entry.get("rev", "?")):
+            result["problems"].append("%s has a commit of %s that %s does not name; set its `rev`" % (lock_name, name, owner))
+    return remote
+
+
+def allows(name: str, entry: "Any", version: str) -> bool:
+    try:
+        wanted = importlib.import_module("pip._vendor.packaging.requirements").Requirement(requirement(name, entry))
+        return bool(wanted.marker or wanted.specifier.contains(version, prereleases=True))
+    except (ImportError, ValueError):
+        return True  # The installer reports the conflict.
+
+
+def pins(remote: "dict[str, Any]") -> "dict[str, list[str]]":
+    """The locked versions of the packages that these may need."""
+    found: "dict[str, list[str]]" = {}
+    pending = [*remote, *result["siblings"]]
+    for name in pending:
+        if name in found:
+            continue
+        found[name] = []
+        choices = locked.get(name, [])
+        is_current = name not in remote or any(allows(name, remote[name], package.get("version", "0")) for package in choices)
+        if locked and not is_current and (choices or not {"python", "platform"} & set(remote[name]) and not remote[name].get("markers")):
+            result["problems"].append("%s has no version of %s that the manifest allows; lock the project again" % (lock_name, name))
+        for package in choices if is_current else []:
+            for group in [package.get("dependencies", []), *package.get("optional-dependencies", {}).values()]:
+                pending += [normalized(re.split(r"[^\w.-]", each)[0] if isinstance(each, str) else each["name"]) for each in group]
+            found[name] += pin(package, len(choices) > 1)
+    return found
+
+
+def pin(package: "Any", has_rivals: bool) -> "list[str]":
+    source = package.get("source", {})
+    if "version" not in package or source and "registry" not in source and source.get("type") != "legacy":
+        return []
+    markers = package.get("resolution-markers") or package.get("markers") or package.get("marker") or []
+    marker = " or ".join("(%s)" % each for each in (markers.values() if isinstance(markers, dict) else as_list(markers)))
+    line = "%s==%s" % (package["name"], package["version"])
+    return [line] if not has_rivals else [line + " ; " + marker] if marker else []
+
+
+def is_private(index: "Any") -> bool:
+    return "url" in index and not re.match(r"https?://(www\.)?pypi\.(python\.)?org(/|$)", index["url"])
+
+
+def choose_indexes(indexes: "list[Any]", remote: "dict[str, Any]", needed: "dict[str, list[str]]") -> None:
+    """Each package comes from one index. An installer that is given two could take a stranger's package of the same name."""
+    def place(url: str) -> str:
+        return re.sub(r"//.*@", "//", url).rstrip("/")
+
+    given = os.environ.get("PIP_INDEX_URL") or os.environ.get("UV_DEFAULT_INDEX")
+    searched = [index for index in indexes if not index.get("explicit") and index.get("priority") != "explicit"]
+    origins: "dict[str, Any]" = {}
+    for name in set(needed) - set(result["siblings"]):
+        entry, source = remote.get(name, {}), locked.get(name, [{}])[0].get("source", {})
+        url = place(source.get("registry") or source.get("url", ""))
+        origins[name] = next((index for index in indexes if index.get("name", "") == entry.get("index", entry.get("source"))
+                              or url and place(index.get("url", "")) == url), {})
+    has_all = [index for index in searched if locked and not given and all(index == origin for origin in origins.values())]
+    default: "Any" = next(iter(has_all + [index for index in searched if index.get("default")]), {})
+    unclear = [index for index in searched if is_private(index) and index != default]
+    if unclear and not locked and not given and not all(origins.values()):
+        sys.exit("it does not say which packages come from the package index %s; lock the project, or set PIP_INDEX_URL"
+                 % unclear[0].get("name", ""))
+    if is_private(default) and not given:
+        result["index"] = default
+    for name, index in sorted(origins.items()):
+        is_given = given and urllib.parse.urlsplit(place(given)).netloc == urllib.parse.urlsplit(place(index.get("url", ""))).netloc
+        if is_private(index) and index != default and not is_given:
+            result["downloads"].append({"name": name, "index": index, "lines": needed[name] or [requirement(name, remote.get(name, {}))]})
+
+
+def declared_indexes(folder: str) -> "list[Any]":
+    document = load(folder)
+    uv = {**tool(document, "uv"), **load(folder, "uv.toml")}
+    indexes: "list[Any]" = uv.get("index", []) + [{"url": url} for url in uv.get("extra-index-url", [])]
+    indexes += [{"url": uv["index-url"], "default": True}] if "index-url" in uv else []
+    sources = tool(document, "poetry").get("source", [])
+    primary = [each for each in sources if each.get("priority", "primary") in ("primary", "default") and not each.get("secondary")]
+    # Poetry's lock file names no source for a package from PyPI.
+    uses_pypi = any("source" not in choices[0] for choices in locked.values()) or not all(map(is_private, sources))
+    return indexes + [dict(source, default=source in primary and not uses_pypi) for source in sources]
+
+
+def convert() -> "list[str]":
+    """Lists the manifest's requirements, and returns the constraints."""
+    document = load(here)
+    poetry = tool(document, "poetry")
+    entries = dependencies(here, [])
+    files = as_list(tool(document, "setuptools").get("dynamic", {}).get("dependencies", {}).get("file", []))
+    result["lines"] += ["-r " + file for file in files]
+    if mode == "groups":
+        groups = [*document.get("dependency-groups", {}).values(), *document.get("project", {}).get("optional-dependencies", {}).values(),
+                  tool(document, "uv").get("dev-dependencies", [])]
+        entries += with_sources([line for group in groups for line in group if isinstance(line, str)], here)
+        for group in [poetry.get("dev-dependencies", {})] + [group.get("dependencies", {}) for group in poetry.get("group", {}).values()]:
+            entries += table(group, here)
+    indexes = [index for folder in dict.fromkeys([here, root]) for index in declared_indexes(folder)]
+    if not entries and not files:
+        locked.clear()
+        pipfile = load(here, "Pipfile.lock") or load(here, "Pipfile")
+        sources = pipfile.get("_meta", {}).get("sources", pipfile.get("source", []))
+        indexes = [dict(source, default=at == 0, url=re.sub(r"\$(\w+)", r"${\1}", source["url"])) for at, source in enumerate(sources)]
+        for index in indexes[1:]:
+            index["explicit"] = "_meta" in pipfile
+        for section in ["default", "packages"] + (["develop", "dev-packages"] if mode == "groups" else []):
+            entries += table(pipfile.get(section, {}), here)
+    remote = follow(entries)
+    needed = pins(remote)
+    indexes += [dict(index, explicit=True) for name in result["siblings"] if name in members for index in declared_indexes(members[name])]
+    choose_indexes(indexes, remote, needed)
+    result["problems"] += ["%s does not say which version of %s is for this platform; lock it with a newer tool" % (lock_name, name)
+                           for name in needed if len({package.get("version") for package in locked.get(name, [])}) > 1 and not needed[name]]
+    return [line for name, choices in locked.items()
+            for line in needed.get(name, [line for package in choices for line in pin(package, len(choices) > 1)])]
+
+
+here = os.getcwd()
+root, members = find_workspace(here)
+locks = ((name, load(root, name)) for name in ("uv.lock", "poetry.lock", "pdm.lock", "pylock.toml") if mode != "siblings")
+lock: "Any"
+lock_name, lock = next(((name, content) for name, content in locks if content), ("", {}))
 commits: "dict[str, str]" = {}
-versions: "dict[str, list[tuple[str, str]]]" = {}
-for package in (load("uv.lock") or load("poetry.lock")).get("package", []):
-    name, source = normalized(package["name"]), package.get("source", {})
-    commits[name] = source.get("resolved_reference") or source.get("git", "").partition("#")[2]
-    if not source or "registry" in source or source.get("type") == "legacy":
-        markers = package.get("resolution-markers") or package.get("markers") or []
-        markers = [markers] if isinstance(markers, str) else markers.values() if isinstance(markers, dict) else markers
-        versions.setdefault(name, []).append((package["version"], " or ".join("(%s)" % marker for marker in markers)))
-
-lines = [with_source(line) for line in project.get("dependencies", [])] or table(poetry.get("dependencies", {}))
-files = tools.get("setuptools", {}).get("dynamic", {}).get("dependencies", {}).get("file", [])
-lines += ["-r " + file for file in ([files] if isinstance(files, str) else files)]
-if with_groups:
-    groups = [*document.get("dependency-groups", {}).values(), *project.get("optional-dependencies", {}).values()]
-    lines += [with_source(line) for group in groups + [uv.get("dev-dependencies", [])] for line in group if isinstance(line, str)]
-    for group in [poetry.get("dev-dependencies", {})] + [group.get("dependencies", {}) for group in poetry.get("group", {}).values()]:
-        lines += table(group)
-if lines:
-    refuse_private_indexes(poetry.get("source", []) + uv.get("index", []))
-    with open(output + ".constraints", "w", encoding="utf-8") as stream:
-        for name, choices in versions.items():
-            for version, marker in choices:
-                if marker or len(choices) == 1:
-                    print("%s==%s%s" % (name, version, " ; " + marker if len(choices) > 1 else ""), file=stream)
-    lines += ["-c " + output + ".constraints"] if versions else []
+locked: "dict[str, list[Any]]" = {}
+for item in lock.get("package", lock.get("packages", [])):
+    locked.setdefault(normalized(item["name"]), []).append(item)
+    origin = item.get("source", {})
+    commits[normalized(item["name"])] = origin.get("resolved_reference") or origin.get("git", "").partition("#")[2]
+if mode == "siblings":
+    paths = [re.findall(r"([^[;]*)(?:\[(.*?)\])?\s*;?(.*)", line)[0] for line in listed if line.startswith("/")]
+    follow([("", {"path": path.strip(), "extras": re.findall(r"[\w.-]+", extras), "markers": marker}) for path, extras, marker in paths]
+           + [each for each in with_sources([line for line in listed if not line.startswith("/")], here) if each[1].get("path") != here])
+    constraints = []
 else:
-    pipfile = load("Pipfile.lock") or load("Pipfile")
-    refuse_private_indexes(pipfile.get("_meta", {}).get("sources", pipfile.get("source", [])))
-    for section in ["default", "packages"] + (["develop", "dev-packages"] if with_groups else []):
-        lines += table(pipfile.get(section, {}))
-with open(output, "w", encoding="utf-8") as stream:
-    stream.write("\n".join(lines))
+    constraints = convert()
+# Metadata that only a build reveals can name a sibling too.
+constraints += ["%s @ %s" % (name, pathlib.Path(folder).as_uri()) for name, folder in members.items()
+                if name not in result["siblings"] and folder != here]
+if result["lines"] and constraints:
+    result["lines"].append("-c " + stored("constraints.txt", "\n".join(constraints)))
+result["lines"] = list(dict.fromkeys(result["lines"]))
+result["inputs"] = sorted(set(result["inputs"]))
+pathlib.Path(output).write_text(json.dumps(result), encoding="utf-8")

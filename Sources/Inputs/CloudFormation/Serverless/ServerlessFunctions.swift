@@ -116,6 +116,9 @@ struct ServerlessFunctions {
     }
     var properties: Node = Node(members: ServerlessFunctions.bundlerOptions.map { (ServerlessNames.capitalized($0), options[$0]) })
     if !patterns.isEmpty { properties["PackagePatterns"] = Node(patterns) }
+    for (name, folder) in custom["bundle"]["aliases"].items.flatMap(\.members) {
+      properties["Alias"][name] = Node("./" + (folder.text ?? ""))
+    }
     if options["sourcemap"].isMap { properties["Sourcemap"] = options["sourcemap"]["type"] }
     // These ship `node_modules` beside the compiled code.
     if service.plugins.has("plugin-typescript") || !ProtectionSigns.isOff(custom["webpack"]["includeModules"])

@@ -6,6 +6,7 @@ struct ServerlessPlugins {
   private static let bundlers: [String] = ["esbuild", "webpack", "bundle", "plugin-typescript", "plugin-optimize"]
   private static let covered: [String] = [
     "wsgi", "python-requirements", "dotenv-plugin", "apigw-binary", "pseudo-parameters", "cf-vars", "iam-roles-per-function", "go-plugin",
+    "go-build", "rust", "rust-plugin",
   ]
   /// Local emulators, test runners, documentation, and what concerns only the deployment or the monitoring at AWS.
   private static let harmless: Set<String> = Set(
