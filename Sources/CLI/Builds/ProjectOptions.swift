@@ -1,9 +1,11 @@
 // The command-line options that `tidegate dev`, `tidegate invoke` and `tidegate build` share.
+import APIModel
 import CloudFormation
 import Config
 import Foundation
 import Functions
 import Node
+import Runtime
 
 /// Values and settings that complete a template or a document when there is no configuration file.
 public struct ProjectOptions: Codable, Equatable, Sendable {
@@ -23,24 +25,43 @@ public struct ProjectOptions: Codable, Equatable, Sendable {
   public var resourceFiles: [String] = []
   public var awsEndpoint: String?
   public var callsAWS: Bool = false
+  /// Whether the section `local_invoke` of samconfig.toml applies.
+  public var isInvocation: Bool = false
+  /// By the absolute path of a `serverless.ts`: the folder with its result.
+  public var evaluations: [String: String] = [:]
 
   public var region: String { givenRegion ?? "us-east-1" }
 
   public init() {}
 
-  /// The files that are looked for in the current folder when none is named.
-  public static let conventionalFiles: [String] =
-    [
-      "template.yaml", "template.yml", "template.json", "cdk.out", ".serverless/cloudformation-template-update-stack.json", "openapi.yaml",
-      "openapi.yml", "openapi.json", "swagger.yaml", "swagger.json", "serverless.yml", "serverless.yaml", "serverless.json",
-    ] + FrameworkProject.markers.map(\.name)
+  /// The Serverless Framework's files, in its own order.
+  public static let serviceFiles: [String] = ([".yml", ".yaml", ".json"] + TemplateFile.programSuffixes).map { "serverless" + $0 }
+  public static let composeFiles: [String] = serviceFiles.map { $0.replacing("serverless", with: "serverless-compose") }
+  public static let documentFiles: [String] = ["openapi.yaml", "openapi.yml", "openapi.json", "swagger.yaml", "swagger.json"]
 
-  public static var conventionalFile: String? { conventionalFiles.first { access($0, F_OK) == 0 } }
+  /// The files that are looked for in the current folder when none is named. A document beside a project only describes it.
+  public static let conventionalFiles: [String] = [
+    ["template.yaml", "template.yml", "template.json", "cdk.out", ".serverless/cloudformation-template-update-stack.json"],
+    serviceFiles.filter { !TemplateFile.isProgram($0) }, FrameworkProject.markers.map(\.name), composeFiles,
+    serviceFiles.filter(TemplateFile.isProgram), documentFiles,
+  ].flatMap { (names: [String]) in names }
+
+  public static var conventionalFile: String? { conventionalFiles.first(where: isProjectFile) }
+
+  /// Whether a file with a conventional name exists and is what that name suggests.
+  public static func isProjectFile(_ path: String) -> Bool {
+    TemplateFile.isProgram(path) ? ServerlessProgram.looksLikeConfiguration(path) : BuildFiles.exists(path)
+  }
+
+  public func document(_ file: String) throws(DefinitionFileFault) -> DefinitionDocument {
+    try TemplateFile.document(file, build: evaluations[BuildFiles.absolute(file)])
+  }
 
   public func stack(template: String) -> Configuration.Stack {
     let absolute: String = URL(fileURLWithPath: template).standardizedFileURL.path
     var stack = Configuration.Stack(name: Configuration.Stack.defaultName(forTemplate: absolute), template: template)
     (stack.parameters, stack.values) = (parameters, values)
+    stack.build = evaluations[BuildFiles.absolute(template)]
     if let service = service(in: template) {
       stack.name = Configuration.Stack.plainName(service.stackName)
       stack.values.merge(service.values) { given, _ in given }
@@ -56,9 +77,9 @@ public struct ProjectOptions: Codable, Equatable, Sendable {
 extension ProjectOptions {
   /// Nil unless the file is a `serverless.yml`. Its `${env:NAME}` reads this shell's variables and those of `--env`.
   public func service(in file: String) -> ServerlessSummary? {
-    guard let bytes = try? DefinitionFile.bytes(of: file), Data(bytes).range(of: Data("provider".utf8)) != nil,
-      let document = try? DefinitionFile.document(bytes, file: file)
-    else { return nil }
+    let mayBeService: Bool =
+      TemplateFile.isProgram(file) || Data((try? DefinitionFile.bytes(of: file)) ?? []).range(of: Data("provider".utf8)) != nil
+    guard mayBeService, let document = try? document(file) else { return nil }
     var inputs: TemplateInputs = TemplateInputs(stackName: "service")
     (inputs.region, inputs.parameters, inputs.values) = (region, parameters, values)
     inputs.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }

@@ -100,12 +100,15 @@ public struct TemplateFinding: Hashable, Sendable, CustomStringConvertible {
   public var file: String
   public var position: DocumentPosition?
   public var message: String
+  /// The message for `tidegate dev`, which names an option in place of a line of the configuration. Nil if it is the same.
+  public var commandLineMessage: String?
 
-  public init(_ kind: Kind, file: String, position: DocumentPosition?, message: String) {
+  public init(_ kind: Kind, file: String, position: DocumentPosition?, message: String, commandLineMessage: String? = nil) {
     self.kind = kind
     self.file = file
     self.position = position
     self.message = message
+    self.commandLineMessage = commandLineMessage
   }
 
   public var description: String { file + (position.map { ":\($0.line):\($0.column)" } ?? "") + ": " + message }

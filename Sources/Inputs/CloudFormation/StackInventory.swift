@@ -16,6 +16,20 @@ public struct StackInventory: Sendable {
     public let runtime: String?
   }
 
+  /// Code that the template expects in a bucket. The value `ID.Source` replaces it with a folder.
+  public struct RemoteCode: Sendable {
+    public let key: String
+    public let runtime: String
+    /// Nil for a layer.
+    public let handler: String?
+  }
+
+  /// Whether a trigger was left out because `TemplateInputs.startsTriggers` is off.
+  public private(set) var withholdsTriggers: Bool = false
+  /// By logical id.
+  public private(set) var remoteCode: [String: RemoteCode] = [:]
+  /// The layers whose content is on this machine, by ARN.
+  public private(set) var layers: [String: BuildRecipe.Source] = [:]
   /// Without those whose condition is false.
   public private(set) var resources: [Entry] = []
   /// The `Parameters` of the outermost template.
@@ -30,6 +44,8 @@ public struct StackInventory: Sendable {
   public init() {}
 
   init(_ stack: Stack) {
+    remoteCode = stack.expansion.remoteCode
+    withholdsTriggers = stack.expansion.withholdsTriggers
     for resource in stack.allResources where !resource.existence.isFalse {
       let properties: Node = StackInventory.properties(of: resource)
       resources.append(
@@ -90,6 +106,11 @@ public struct StackInventory: Sendable {
       derivedValues[id] = generated
       derivedValues[id + ".Arn"] = roles + (resource["RoleName"].knownText ?? generated)
     case "AWS::Serverless::Function": derivedValues[id + "Role.Arn"] = roles + generated + "Role"
+    case "AWS::Serverless::LayerVersion", "AWS::Lambda::LayerVersion":
+      let location: Node = resource["ContentUri"].or(resource["Content"])
+      let written: String? = location.knownText ?? resource.metadata("aws:asset:path").knownText
+      guard let path = written ?? CDKAssets.path(for: location, of: resource), !path.includes("://") else { break }
+      layers[resource.layerARN] = BuildRecipe.Source(resource, path: Expansion.path(path, besides: resource.template.file))
     case "AWS::Logs::LogGroup":
       let name: String = resource["LogGroupName"].knownText ?? generated
       derivedValues[id] = name
@@ -100,5 +121,12 @@ public struct StackInventory: Sendable {
         "\(isSocket ? "wss" : "https")://\(resource.physicalID).execute-api.\(expansion.region).amazonaws.com"
     case _: break
     }
+  }
+}
+
+extension StackInventory.Entry {
+  /// A data resource that no template has.
+  public init(logicalID: String, type: String, properties: JSONValue) {
+    self.init(logicalID: logicalID, type: type, properties: properties, doubts: [], functionName: nil, runtime: nil)
   }
 }

@@ -43,6 +43,10 @@ const unsigned char *const tg_program_wsgi_handler = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/tidegate_wsgi.py"
   , 0};
 
+const unsigned char *const tg_program_serverless_loader = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/serverless-loader.cjs"
+  , 0};
+
 const unsigned char *const tg_program_zappa_template = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/zappa_template.py"
   , 0};

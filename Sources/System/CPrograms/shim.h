@@ -19,6 +19,7 @@ extern const unsigned char *_Nonnull const tg_program_page_style;
 // Sources/CLI/Builds/Programs
 extern const unsigned char *_Nonnull const tg_program_python_manifest;
 extern const unsigned char *_Nonnull const tg_program_wsgi_handler;
+extern const unsigned char *_Nonnull const tg_program_serverless_loader;
 extern const unsigned char *_Nonnull const tg_program_zappa_template;
 extern const unsigned char *_Nonnull const tg_program_cdk_node_hook;
 extern const unsigned char *_Nonnull const tg_program_cdk_python_hook;

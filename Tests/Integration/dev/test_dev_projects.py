@@ -28,6 +28,8 @@ deploy.parameters = { parameter_overrides = [
   "ParameterKey=A,ParameterValue=l\u00f6ng", # the form of the AWS CLI
   "B=it's",
 ] }
+[[release.targets]]
+name = "eu"
 '''
 
 
@@ -90,8 +92,18 @@ class Settings(unittest.TestCase):
         with Dev(folder) as dev:
             self.assertEqual(seen(dev, "A", "B", "AWS_REGION", "STACK"), ["two words", "x=1#2", "eu-west-1", "shop"])
             write(folder, {"samconfig.toml": 'version = 1\nname = "open\n'})
-            dev.wait_for("samconfig.toml:2: ")
+            dev.wait_for("samconfig.toml:2:")
             self.assertEqual(seen(dev, "A"), ["a"])
+
+    def test_samconfig_names_a_file_of_variables_for_each_command(self) -> None:
+        sections = {"local_" + name: {"parameters": {"env_vars": name + ".json"}} for name in ("invoke", "start_api")}
+        folder = self.enterContext(Project({"template.yaml": application(A="template"), "samconfig.yaml": {"default": sections},
+                                            "invoke.json": {"Hello": {"A": "for-invoke"}}}))
+        self.assertIn("for-invoke", command("invoke", "Hello", folder=folder).stdout)
+        with Dev(folder) as dev:
+            self.assertIn("start_api.json", dev.process.output)
+            write(folder, {"start_api.json": {"Hello": {"A": "for-dev"}}})
+            self.assertEqual(seen(dev, "A"), ["for-dev"])
 
     def test_env_wins_over_the_file_which_wins_over_the_template(self):
         overrides = {"Parameters": {"A": "all", "B": "all", "Other": "x"}, "Hello": {"B": 2, "C": "own"}}

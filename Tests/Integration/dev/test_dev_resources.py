@@ -151,6 +151,43 @@ class Resources(Case):
             self.probe(call, 500)
             dev.wait_for(f"{kind} absent")
 
+    def test_what_triggers_and_variables_name_is_created(self) -> None:
+        topic = "arn:aws:sns:eu-west-1:123456789012:news"
+        files = project({"TOPIC": topic, "UPLOAD_BUCKET": "uploads", "JOBS": {"Fn::ImportValue": "base-JobQueueUrl"}, "TABLE": "people"})
+        events = {"Job": {"Type": "SQS", "Properties": {"Queue": {"Fn::ImportValue": "base-JobQueueArn"}}},
+                  "News": {"Type": "SNS", "Properties": {"Topic": topic}}}
+        files["template.yaml"]["Resources"]["Worker"] = python("work", Events=events)
+        files["src/probe.py"] += "def work(event, context): print(event)"
+        dev = self.serve(files)
+        self.probe("aws('sqs').send_message(QueueUrl=env['JOBS'], MessageBody='a-job'), aws('s3').put_object(Bucket='uploads', Key='k'), "
+                   "aws('sns').publish(TopicArn=env['TOPIC'], Message='a-headline')")
+        dev.wait_for("a-job")
+        dev.wait_for("a-headline")
+        advice = re.search(r"--setup '(aws dynamodb .*)'", dev.process.output)[1].split()
+        keys = {"AWS_ACCESS_KEY_ID": "test", "AWS_SECRET_ACCESS_KEY": "test", "AWS_DEFAULT_REGION": "us-east-1"}
+        subprocess.run([ROOT / "var/test/venv/bin/aws", *advice[1:], "--endpoint-url", self.probe("env['AWS_ENDPOINT_URL']")],
+                       env={**keys, "AWS_EC2_METADATA_DISABLED": "true"}, check=True, capture_output=True)
+        self.assertEqual(self.probe("table('people').item_count"), 0)
+
+    def test_code_in_a_bucket_a_layer_of_a_sibling_and_a_function_url_are_local(self) -> None:
+        files = project({"URL": {"Fn::GetAtt": ["OrdersUrl", "FunctionUrl"]}})
+        layer = {**resource("Serverless::LayerVersion", ContentUri="shared"), "Metadata": {"BuildMethod": "python3.11"}}
+        files["template.yaml"]["Resources"]["Orders"] = python(
+            "main", CodeUri={"Bucket": "releases", "Key": "orders-1.2.zip"}, Events={}, FunctionUrlConfig={"AuthType": "NONE"},
+            Layers=[{"Fn::ImportValue": "layer"}])
+        self.serve({**files, "orders/probe.py": "import words\ndef main(*_): return words.ALL", "base/shared/words.py": "ALL = [1]",
+                    "base/layers.yaml": {**template(L=layer), "Outputs": {"L": {"Value": {"Ref": "L"}, "Export": {"Name": "layer"}}}}})
+        self.assertEqual(self.probe("env['URL'], fetch(env['URL'])"), [f"http://127.0.0.1:{self.dev.port + 1}/", "[1]"])
+
+    def test_a_function_cannot_restart_itself_by_a_write_or_a_long_error(self) -> None:
+        files = project()
+        files["src/probe.py"] = files["src/probe.py"].replace("except Exception", "except OSError")
+        dev = self.serve(files)
+        process = self.probe("os.getpid()")
+        self.assertIn("Read-only", self.probe("open('cache.json', 'w')", 500))
+        self.assertEqual(dev.get("/probe", [("Content-Type", "text/plain")], "POST", b"{}['x' * 600_000]").status, 500)
+        self.assertEqual(self.probe("os.getpid()"), process)
+
     def test_a_service_integration_and_invoke_use_the_same_table(self):
         request = sub('{"TableName": "${Table}", "Item": {"id": {"S": "direct"}}}')
         integration = {"type": "aws", "httpMethod": "POST", "uri": "arn:aws:apigateway:us-east-1:dynamodb:action/PutItem",

@@ -118,6 +118,7 @@ class Logs(unittest.TestCase):
 
     def test_an_error_is_logged_with_its_properties_and_its_cause(self) -> None:
         source = """exports.handler = async () => {
+          console.warn({ nested: new Error('in-an-' + 'object') });
           const socket = {}; socket.self = socket;
           throw Object.assign(new Error('outer', { cause: new RangeError('inner') }), { $metadata: { attempts: 3 }, socket, big: 1n });
         }"""
@@ -126,6 +127,7 @@ class Logs(unittest.TestCase):
             line = next(line for line in log.splitlines() if "Invoke Error" in line)
             record = json.loads(line[line.index("{"):])
             self.assertEqual((record["$metadata"], record["cause"]["errorType"]), ({"attempts": 3}, "RangeError"))
+            self.assertIn("in-an-object", log)
 
     def test_a_very_long_error_arrives_whole(self) -> None:
         files = {"src/index.js": "exports.handler = async () => { throw new TypeError('x'.repeat(600000)) }",

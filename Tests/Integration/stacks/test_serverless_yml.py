@@ -205,11 +205,6 @@ class Discovery(BuildCase):
         done = command("invoke", "main", folder=folder, environment=self.environment)
         self.assertIn("shop-dev-main", done.stdout, done.stderr)
 
-    def test_a_configuration_in_typescript_is_named_as_unsupported(self) -> None:
-        done = command("dev", folder=self.project({"serverless.ts": "export default {};"}))
-        self.assertNotEqual(done.returncode, 0)
-        self.assertRegex(done.stderr, "serverless.ts.*not supported")
-
 
 if __name__ == "__main__":
     unittest.main()

@@ -42,8 +42,14 @@ public struct BuildCommand {
       throw FunctionError(
         "\(file): for production, package the project with its own tool: `cdk synth`, `chalice package` or `zappa package`")
     }
+    guard !ProjectOptions.composeFiles.contains(BuildFiles.name(file)) else {
+      throw FunctionError("\(file): each service is a stack of its own; run `tidegate build` in its folder")
+    }
+    var evaluated: ProjectOptions = project
+    try evaluated.evaluatePrograms(
+      [file], in: BuildContext(root: BuildFiles.absolute("."), sessionFolder: nil) { NodeCommands.complain($0) })
     let stack: StackDefinition = try ExpandedStack(
-      project.stack(template: file), region: project.region, account: ExecuteAPISettings().account
+      evaluated.stack(template: file), region: project.region, account: ExecuteAPISettings().account
     )
     .definition
     let errors: [String] = stack.findings.filter { $0.kind == .error }.map(\.description)
@@ -75,6 +81,7 @@ public struct BuildCommand {
     }
     let text: String = manifest.text
     try BuildFiles.write("*\n", to: folder + "/.gitignore")
+    try evaluated.copyEvaluation(of: file, to: folder)
     try BuildFiles.write(text, to: folder + "/" + BuildManifest.fileName)
     for name in BuildFiles.names(in: folder) where name.hasPrefix(BuildCommand.partPrefix) && !text.contains(name) {
       BuildFiles.remove("\(folder)/\(name)")
@@ -85,7 +92,8 @@ public struct BuildCommand {
   }
 
   private static func isOwn(_ name: String) -> Bool {
-    name == ".gitignore" || name == BuildManifest.fileName || name.hasPrefix(partPrefix) && name.prefix { $0 != "." }.count == 29
+    [".gitignore", BuildManifest.fileName, TemplateFile.evaluatedName].contains(name)
+      || name.hasPrefix(partPrefix) && name.prefix { $0 != "." }.count == 29
   }
 
   /// Copies a function's folders out of the cache. Each folder of packages becomes a layer, so that functions share it.

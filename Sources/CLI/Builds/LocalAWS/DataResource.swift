@@ -19,6 +19,8 @@ public struct DataResource: Equatable {
   public private(set) var name: String?
   /// Whether the template sends its events to a function or to an address, which is left out.
   private(set) var dropsTargets: Bool = false
+  /// Whether a resource that has this name already is used as it is.
+  public var keepsExisting: Bool = false
   private var properties: JSONValue
   private let stack: String
   private let doubts: [String]
@@ -49,7 +51,7 @@ public struct DataResource: Equatable {
     let identity: UInt64 = StableHash.hash(type + " " + (name ?? "\(stack) \(logicalID)"))
     return [
       "stack": .string("tidegate-" + String(identity, radix: 36)), "type": .string("AWS::" + type), "properties": properties,
-      "name": name.map(JSONValue.string) ?? .null,
+      "name": name.map(JSONValue.string) ?? .null, "keep": .bool(keepsExisting),
     ]
   }
 

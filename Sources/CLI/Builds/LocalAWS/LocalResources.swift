@@ -47,9 +47,10 @@ public final class LocalResources {
     return outcome
   }
 
-  /// The value of a dynamic reference, if the server has it. A server without data is not started for this.
+  /// The value of a dynamic reference or the ARN of `dynamodb:TABLE`, if the server has it. A server without data is not started for this.
   public func lookUp(_ name: String) -> String? {
-    guard ["ssm:", "ssm-secure:", "secretsmanager:"].contains(where: name.hasPrefix), aws.server.hasData || aws.target != .local,
+    guard ["ssm:", "ssm-secure:", "secretsmanager:", "dynamodb:"].contains(where: name.hasPrefix),
+      aws.server.hasData || aws.target != .local,
       !aws.server.hasFailed
     else { return nil }
     return (try? aws.server.call("lookup", ["name": .string(name)]))?["value"]?.stringValue

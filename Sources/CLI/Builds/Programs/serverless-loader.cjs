@@ -16,6 +16,7 @@ const environment = process.env;
 const files = new Set();
 const variables = new Set();
 const sources = [];
+const absent = new Set();
 
 const isOwn = (file) => !file.includes('/node_modules/');
 const lackOfPackage = (message) => Object.assign(new Error(message), { needsPackages: true });
@@ -90,7 +91,7 @@ function resolveWith(aliases) {
       }
     }
     const error = new Error(`cannot find '${name}'; ${isPath ? 'create that file' : "install the project's packages"}`);
-    throw Object.assign(error, { code: 'MODULE_NOT_FOUND', needsPackages: !isPath });
+    throw Object.assign(error, { code: 'MODULE_NOT_FOUND', needsPackages: !isPath, absentPackage: !isPath && name });
   };
 }
 
@@ -102,15 +103,36 @@ function loadDotenv({ path: names = '.env', override = false } = {}) {
   return { parsed };
 }
 
+// A configuration often imports handlers, and so their packages, without using them. A stand-in fails as soon as its value is needed.
+function standIn(error, isModule = false) {
+  const fail = () => {
+    throw error;
+  };
+  const target = Object.bind();
+  return new Proxy(target, {
+    get(_, name) {
+      if (name === 'then' || name === '__esModule') return undefined;
+      return name === 'toJSON' || typeof name === 'symbol' ? fail : standIn(error);
+    },
+    apply: () => standIn(error),
+    construct: () => standIn(error),
+    // esbuild copies a module into a new object with the same prototype.
+    getPrototypeOf: () => (isModule ? standIn(error) : null),
+    ownKeys: isModule ? () => [] : fail,
+  });
+}
+
 const load = Module._load;
 Module._load = (name, ...rest) => {
   try {
     return load.call(Module, name, ...rest);
   } catch (error) {
-    if (!error.needsPackages || !util.parseEnv) throw error;
-    if (name === 'dotenv') return { config: loadDotenv, configDotenv: loadDotenv, parse: (text) => util.parseEnv(String(text)) };
-    if (name === 'dotenv/config') return loadDotenv();
-    throw error;
+    if (error?.absentPackage !== name) throw error;
+    if (util.parseEnv && name === 'dotenv') return { config: loadDotenv, parse: (text) => util.parseEnv(String(text)) };
+    if (util.parseEnv && name === 'dotenv/config') return loadDotenv();
+    if (!environment.TIDEGATE_PACKAGES_FAILED) throw error;
+    absent.add(name);
+    return standIn(error, true);
   }
 };
 
@@ -172,11 +194,13 @@ function describe(error) {
 function finish(failure, needsPackages = false) {
   const words = new Set(sources.join('\n').split(/\W+/));
   const unset = [...variables].filter((name) => environment[name] === undefined && words.has(name));
-  const report = { files: [...files], variables: [...variables], unset, failure, needsPackages };
+  const report = { files: [...files], variables: [...variables], unset, absent: [...absent], failure, needsPackages };
   fs.writeFileSync(path.join(output, 'report.json'), JSON.stringify(report));
+  process.removeAllListeners('exit');
   process.exit(0);
 }
 
+process.on('exit', (status) => finish(`it exited with status ${status} before it had a result`));
 Error.stackTraceLimit = 30;
 evaluate().then(
   () => finish(),

@@ -34,10 +34,12 @@ public enum DevCommand {
     if options.framework == nil, options.file != given.file ?? ProjectOptions.conventionalFile || !options.siblings.isEmpty {
       report("Serving \(ExternalCommand([options.file ?? ""] + options.siblings))")
     }
-    if given.file == nil, options.framework == nil, options.file?.hasPrefix("serverless.") == false,
-      let source = ["serverless.yml", "serverless.yaml", "cdk.json"].first(where: BuildFiles.exists)
-    {
-      report("Serving \(options.file ?? ""); to serve \(source) instead, run `tidegate dev \(source)`")
+    let isSource: Bool = options.framework != nil || options.file?.hasPrefix("serverless.") == true
+    let others: [String] = isSource ? ProjectOptions.documentFiles : ProjectOptions.serviceFiles + ["cdk.json"]
+    if given.file == nil, let source = others.first(where: ProjectOptions.isProjectFile) {
+      report(
+        "Serving \(BuildFiles.shown(options.framework?.file ?? options.file ?? "")); to serve \(source) instead, run `tidegate dev \(source)`"
+      )
     }
     if options.needsLocalServer { options.serverFailure = LocalServer.install(report: report) }
     guard let folder = TemporaryFolder(prefix: "tidegate-dev") else {

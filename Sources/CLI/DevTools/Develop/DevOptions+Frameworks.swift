@@ -12,10 +12,6 @@ extension DevOptions {
   ///
   /// The tool runs in a child process: it needs the local AWS server, which has threads, and the master process must have none.
   mutating func resolveFramework() throws(FunctionError) {
-    if let file, ProjectSearch.isProgram(file) {
-      throw FunctionError(
-        "\(file): a configuration that is a program is not supported; save the output of `serverless print` as serverless.yml")
-    }
     guard let found = FrameworkProject(marker: file ?? "", options: project) else { return }
     (framework, projectFolder) = (found, found.folder)
     // They are the module's variables, and the template has none.
@@ -56,6 +52,26 @@ extension DevOptions {
   }
 
   private var failureFile: String { dataFolder + "/failure" }
+
+  /// Replaces a Compose file with its services, and evaluates each configuration that is a program.
+  mutating func resolvePrograms() throws(FunctionError) {
+    let main: String = file ?? ""
+    let isCompose: Bool = ProjectOptions.composeFiles.contains(BuildFiles.name(main))
+    guard isCompose || ([main] + siblings).contains(where: TemplateFile.isProgram) else { return }
+    guard let folder = TemporaryFolder(prefix: "tidegate-evaluate") else { throw FunctionError("cannot create a temporary folder") }
+    defer { withExtendedLifetime(folder) {} }
+    let context: BuildContext = BuildContext(root: BuildFiles.absolute("."), sessionFolder: folder.path) { NodeCommands.complain($0) }
+    project.parameters["stage"] = project.parameters["stage"] ?? stage
+    if isCompose {
+      try project.evaluatePrograms([main], in: context)
+      do { services = try ComposedService.all(in: main, options: project) { NodeCommands.complain("warning: " + $0) } } catch {
+        throw FunctionError("\(error)")
+      }
+      file = services[0].file
+      siblings = services.dropFirst().map(\.file) + project.resourceFiles
+    }
+    try project.evaluatePrograms([file ?? ""] + siblings, in: context)
+  }
 
   /// Takes the region of a `serverless.yml`, and lets `--stage` choose its stage as the framework's option does.
   mutating func resolveService() {

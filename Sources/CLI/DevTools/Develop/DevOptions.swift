@@ -38,6 +38,8 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
   var adminPort: UInt16 = 0
   /// The templates that are served together with `file`.
   var siblings: [String] = []
+  /// Those of a Compose file, in the order of `file` and `siblings`.
+  var services: [ComposedService] = []
   /// The absolute path that identifies the project's stored data.
   public var projectFolder: String = ""
   /// Why the local AWS server could not be installed.
@@ -64,8 +66,9 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
     let main: String = (try? TemplateFile.locate(found[0])) ?? found[0]
     projectFolder = BuildFiles.parent(BuildFiles.absolute(main))
     try resolveFramework()
+    try resolvePrograms()
     resolveService()
-    project.givenRegion = project.givenRegion ?? SAMConfiguration(for: main, environment: project.configurationEnvironment).region
+    project.givenRegion = project.givenRegion ?? SAMConfiguration(for: main, options: project).region
   }
 
   var needsLocalServer: Bool {

@@ -39,12 +39,14 @@ struct DevProject {
       paths = [options.file ?? ""]
       let file: String = try TemplateFile.locate(options.file ?? "")
       paths = [file]
-      let root: JSONValue = try DefinitionFile.document(try DefinitionFile.bytes(of: file), file: file).root
+      let files: [String] = [file] + options.siblings
+      try options.project.evaluatePrograms(files, in: context)
+      let root: JSONValue = try options.project.document(file).root
       guard root["listeners"] == nil else {
         throw DefinitionFileFault(file: file, position: nil, reason: "is a node's configuration; serve it with `tidegate run --config`")
       }
       let isTemplate: Bool = StackDefinition.isTemplate(root)
-      try reader.read((isTemplate ? [file] : []) + options.siblings)
+      try reader.read((isTemplate ? [file] : []) + options.siblings, evaluations: options.project.evaluations)
       let documents: [Served] = isTemplate ? [] : [try document(file, options)]
       notices += reader.warnings.map { "warning: \($0)" } + reader.builds.flatMap(\.notices)
       let stacks: [Served] = reader.stacks.compactMap { stack($0, isMain: $0.settings.template == file) }
@@ -55,7 +57,7 @@ struct DevProject {
       let served: [String] = (documents + stacks).flatMap(\.apis)
       apis = earlier.filter(served.contains) + served.filter { !earlier.contains($0) }
       configuration = node(options, apis: apis, adminToken: adminToken).setting("functions", functions(options, aws: reader.aws))
-        .setting("apis", .array(documents.map(\.entry))).setting("stacks", .array(stacks.map(\.entry)))
+        .setting("apis", .array(documents.map(\.entry))).setting("stacks", .array(stacks.map { withLocalURLs($0.entry, options) }))
         .setting("aws", reader.aws?.configuration).setting("issuers", issuers(reader))
     } catch { faults.append("\(error)") }
   }
@@ -72,7 +74,7 @@ struct DevProject {
       for case .path(let path) in (function.code.map { [$0] } ?? []) + function.layers { paths.append(path) }
     }
     notices += stack.definition.findings.compactMap(DevProject.notice)
-    if stack.definition.findings.contains(where: { $0.message.contains("`triggers: true`") }) {
+    if stack.inventory.withholdsTriggers {
       notices.append("warning: no trigger of \(settings.name) is started, because it would consume the events at AWS")
     }
     let functions: [JSONMember] = settings.functions.sorted { $0.key < $1.key }.map { id, function in
@@ -84,6 +86,19 @@ struct DevProject {
       "values": JSONValue(texts: settings.values), "functions": .object(functions), "triggers": .bool(settings.startsTriggers),
     ]
     return (entry.setting("build", settings.build.map { .string($0) }), stack.definition.apis.map(\.id))
+  }
+
+  /// Replaces the function URLs in a stack's variables with their local addresses.
+  private func withLocalURLs(_ entry: JSONValue, _ options: DevOptions) -> JSONValue {
+    let values: [JSONMember] = entry[at: "values"].members.map { member in
+      guard member.name.hasSuffix(".Environment"), var text = member.value.stringValue else { return member }
+      for (index, api) in apis.enumerated() {
+        let url: String = "https://\(api).lambda-url.\(options.project.region).on.aws"
+        text = text.replacingOccurrences(of: url, with: "http://" + options.localAddress(ofAPI: index))
+      }
+      return JSONMember(member.name, .string(text))
+    }
+    return entry.setting("values", .object(values))
   }
 
   /// Makes authorizers fetch the keys of local user pools from the local server.
@@ -162,13 +177,12 @@ struct DevProject {
 
   /// A finding that does not stop `tidegate dev`, with the option that resolves it.
   static func notice(_ finding: TemplateFinding) -> String? {
+    var shown: TemplateFinding = finding
+    shown.message = finding.commandLineMessage ?? finding.message
     switch finding.kind {
     case .error, .warning: return nil
-    case .unsupported:
-      let parts: [String] = finding.description.components(separatedBy: "add `values: { ")
-      guard parts.count == 2, parts[1].hasSuffix(": ignore }`") else { return "not supported: \(finding)" }
-      return "not supported: \(parts[0])pass `--value \(parts[1].dropLast(": ignore }`".count))=ignore`"
-    case .missing: return "missing: " + DevelopmentMode.naming(optionIn: finding.description)
+    case .unsupported: return "not supported: \(shown)"
+    case .missing: return "missing: \(shown)"
     }
   }
 }

@@ -109,6 +109,7 @@ public struct InvokeCommand {
   private func projectCatalog(in folder: TemporaryFolder) throws(CompileFault) -> Catalog {
     var options: DevOptions = DevOptions()
     (options.file, options.project, options.dataFolder) = (template, project, folder.path)
+    options.project.isInvocation = true
     do {
       try options.locate()
       ProjectBuilder(sessionFolder: folder.path) { _ in }.extendSearchPath()

@@ -33,7 +33,8 @@ struct LocalValues {
   }
 
   /// For a parameter without a default. Nil if its value could decide who may call an API, unless it only selects the stage.
-  func value(ofParameter name: String) -> String? {
+  /// - Parameter address: that of a local queue or topic, if the name asks for one.
+  func value(ofParameter name: String, address: String?) -> String? {
     guard let declaration = inventory.parameters.first(where: { $0.name == name })?.value,
       declaration["Type"]?.stringValue?.hasPrefix("AWS::SSM") != true
     else { return nil }
@@ -42,6 +43,7 @@ struct LocalValues {
     {
       return "dev"
     }
+    if let address, declaration["AllowedValues"] == .none { return address }
     guard inventory.plainParameters.contains(name) else { return nil }
     if let first = declaration["AllowedValues"]?[0] ?? declaration["MinValue"] { return first.stringValue ?? first.text() }
     if declaration["Type"] == "Number" { return "1" }

@@ -119,7 +119,8 @@ struct ProjectSearch {
 
   private func candidate(_ file: String) -> Candidate? {
     // Its code runs only once it is chosen, so nothing is known about it.
-    if FrameworkProject(marker: file, options: options) != nil {
+    let isCompose: Bool = ProjectOptions.composeFiles.contains(BuildFiles.name(file))
+    if isCompose || TemplateFile.isProgram(file) || FrameworkProject(marker: file, options: options) != nil {
       return Candidate(file: file, rank: 2, hasErrors: false, needs: [], offers: StackOffers(StackInventory(), stack: ""), included: [])
     }
     var lenient: ProjectOptions = options
@@ -145,6 +146,10 @@ struct ProjectSearch {
     }
     guard let tool = tools.first(where: { tool in files.contains { $0.hasSuffix(tool.ending) } }) else { return nil }
     if tool.name == "Terraform" { return "its Terraform files declare no function and no API; name a root module's main.tf" }
+    if tool.name == "SST" {
+      return "SST needs an AWS account to evaluate a project, so `dev` cannot run it; with SST 2, run `npx sst build` and then "
+        + "`tidegate dev .sst/dist`; SST 3 makes no template, so list its routes and handlers in a serverless.yml"
+    }
     return "\(tool.name) projects are not supported by `dev`; "
       + (tool.ending.hasSuffix("tf.json") ? "apply it to a node (docs/guides/terraform.md)" : "describe its API in a SAM template")
   }
@@ -153,31 +158,42 @@ struct ProjectSearch {
     BuildFiles.name(file).hasPrefix("serverless.") || BuildFiles.text(file)?.contains("::Function") == true
   }
 
-  /// A configuration of the Serverless Framework that would have to be run.
-  static func isProgram(_ file: String) -> Bool { ["ts", "js", "cjs", "mjs"].contains { BuildFiles.name(file) == "serverless." + $0 } }
-
-  /// The files that look like templates, nearest first. Links to folders are not followed.
-  private static func templates(below root: String) -> (files: [String], folders: [String], isComplete: Bool) {
-    var (files, folders, next): ([String], [String], Int) = ([], [root == "." ? "" : root.hasSuffix("/") ? root : root + "/"], 0)
-    while next < min(folders.count, foldersMax), files.count <= templatesMax {
-      let (folder, names): (String, [String]) = (folders[next], BuildFiles.names(in: folders[next] + "."))
-      next += 1
-      if next > 1, names.contains(where: { $0 == "pyvenv.cfg" || $0 == "conda-meta" || $0.hasSuffix(".dist-info") }) { continue }
-      files += FrameworkProject.markers.map { folder + $0.name }.filter(BuildFiles.exists)
-      for name in names where !name.hasPrefix(".") {
+  /// The folders that may have the project's own files, nearest first, as prefixes of paths. Links are not followed.
+  static func folders(below root: String) -> (paths: [String], isComplete: Bool) {
+    var pending: ArraySlice<String> = [root == "." ? "" : root.hasSuffix("/") ? root : root + "/"]
+    var paths: [String] = []
+    while paths.count < foldersMax, let folder = pending.popFirst() {
+      let names: [String] = BuildFiles.names(in: folder + ".")
+      if !paths.isEmpty, names.contains(where: { $0 == "pyvenv.cfg" || $0 == "conda-meta" || $0.hasSuffix(".dist-info") }) { continue }
+      paths.append(folder)
+      for name in names where !name.hasPrefix(".") && !skippedFolders.contains(name) {
         var status: stat = stat()
-        if lstat(folder + name, &status) == 0, status.st_mode & S_IFMT == S_IFDIR {
-          if !skippedFolders.contains(name) { folders.append(folder + name + "/") }
-        } else if looksLikeTemplate(folder + name) {
-          files.append(folder + name)
-        }
+        if lstat(folder + name, &status) == 0, status.st_mode & S_IFMT == S_IFDIR { pending.append(folder + name + "/") }
       }
     }
-    return (Array(files.prefix(templatesMax)), Array(folders.prefix(next)), next == folders.count && files.count <= templatesMax)
+    return (paths, pending.isEmpty)
+  }
+
+  /// The files that look like templates, nearest first. A Compose file stands for everything below it.
+  private static func templates(below root: String) -> (files: [String], folders: [String], isComplete: Bool) {
+    let search: (paths: [String], isComplete: Bool) = folders(below: root)
+    var files: [String] = []
+    var composed: [String] = []
+    for folder in search.paths where files.count <= templatesMax && !composed.contains(where: folder.hasPrefix) {
+      let names: [String] = BuildFiles.names(in: folder + ".").filter { !$0.hasPrefix(".") }
+      if let compose = ProjectOptions.composeFiles.first(where: names.contains), folder != "", folder != "../" {
+        files.append(folder + compose)
+        composed.append(folder)
+        continue
+      }
+      files += FrameworkProject.markers.map { folder + $0.name }.filter(BuildFiles.exists)
+      let service: String? = ProjectOptions.serviceFiles.first { names.contains($0) && ProjectOptions.isProjectFile(folder + $0) }
+      files += names.filter { $0 == service || looksLikeTemplate(folder + $0) }.map { folder + $0 }
+    }
+    return (Array(files.prefix(templatesMax)), search.paths, search.isComplete && files.count <= templatesMax)
   }
 
   private static func looksLikeTemplate(_ file: String) -> Bool {
-    if ["serverless.yml", "serverless.yaml", "serverless.json"].contains(BuildFiles.name(file)) || isProgram(file) { return true }
     guard ["yaml", "yml", "json", "template", "cfn", "sam", "txt", ""].contains(URL(fileURLWithPath: file).pathExtension.lowercased()),
       let bytes = try? NamedFile.read(file, bytesMax: fileBytesMax).get()
     else { return false }

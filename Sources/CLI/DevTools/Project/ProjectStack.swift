@@ -22,7 +22,7 @@ struct ProjectStack {
   /// Applies the options that concern this template, and below them its samconfig.toml.
   /// - Parameter takenNames: those of the project's other stacks.
   init(_ file: String, options: ProjectOptions, takenNames: [String] = []) throws(DefinitionFileFault) {
-    (sam, region) = (SAMConfiguration(for: file, environment: options.configurationEnvironment), options.region)
+    (sam, region) = (SAMConfiguration(for: file, options: options), options.region)
     let given: Configuration.Stack = options.stack(template: file)
     let names: [String] = [sam.stackName.map(Configuration.Stack.plainName) ?? given.name, given.name]
     settings = given

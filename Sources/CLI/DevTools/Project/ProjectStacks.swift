@@ -18,11 +18,13 @@ final class ProjectStacks {
   private(set) var outcomes: [LocalResources.Outcome] = []
   private(set) var warnings: [String] = []
   private(set) var builds: [ProjectBuilder.Outcome] = []
-  private let options: DevOptions
+  private var options: DevOptions
   private let resources: LocalResources?
   private let report: (String) -> Void
   private var builtRecipes: [BuildRecipe] = []
   private var fillsParameters: Bool = false
+  /// Whether the undeclared topics and buses exist. Their subscriptions and rules wait for that.
+  private var hasAllSources: Bool = false
   private var hasRunSetup: Bool = false
   /// Of the files from which `stacks` got their settings.
   private var fingerprints: [String] = []
@@ -32,7 +34,10 @@ final class ProjectStacks {
     resources = aws.flatMap { $0.target.createsResources ? LocalResources($0) : nil }
   }
 
-  var files: [String] { stacks.flatMap(\.definition.files) + (stacks.map(\.sam.file) + [options.project.variablesFile]).compactMap { $0 } }
+  var files: [String] {
+    let settings: [String?] = stacks.flatMap { [$0.sam.file, $0.sam.variablesFile] } + [options.project.variablesFile]
+    return stacks.flatMap(\.definition.files) + settings.compactMap { $0 }
+  }
 
   /// A key for each usage plan. It is an additional one, so that no key of the template or of the user is printed.
   var keys: [(plan: String, value: String)] {
@@ -42,13 +47,19 @@ final class ProjectStacks {
   }
 
   /// Reads the templates again. The server is called only if one of `files` has changed.
-  func read(_ templates: [String]) throws {
+  /// - Parameter evaluations: newer results of the templates that are programs.
+  func read(_ templates: [String], evaluations: [String: String]? = nil) throws {
+    if let evaluations, evaluations != options.project.evaluations {
+      options.project.evaluations = evaluations
+      fingerprints = []
+    }
     var current: [String] { templates + [String(aws?.server.hasFailed == true)] + files.map { BuildFiles.fingerprint($0) } }
     guard current != fingerprints else { return try build() }
     (stacks, outcomes, warnings, fingerprints) = ([], [], [], [])
-    var overrides: VariableOverrides = try VariableOverrides(file: options.project.variablesFile)
+    hasAllSources = aws?.target != .local
     for file in templates { stacks.append(try ProjectStack(file, options: options.project, takenNames: stacks.map(\.settings.name))) }
     let before: [String] = current
+    var overrides: VariableOverrides = try variableOverrides()
     try distributeOptions()
     // The node refuses such an edit, so it must not change any resource.
     guard !hasErrors else { return }
@@ -65,8 +76,17 @@ final class ProjectStacks {
       runSetup()
       try resolve()
     }
+    var undeclared: UndeclaredResources? = aws?.target == .local ? resources.map(UndeclaredResources.init) : nil
+    try supplyPlaceholders()
+    undeclared?.createSources(of: stacks)
+    hasAllSources = true
+    if undeclared?.outcomes.isEmpty == false { try resolve() }
+    try findRemoteCode()
     if stacks.flatMap(\.definition.recipes) != builtRecipes { try build() }
     for index in stacks.indices { try setEnvironments(of: &stacks[index], overrides: &overrides) }
+    undeclared?.createThoseInVariables(of: stacks)
+    outcomes += undeclared?.outcomes ?? []
+    warnings += (undeclared?.warnings ?? []) + unresolvedComposeParameters
     var seen: Set<String> = []
     warnings = (stacks.flatMap(\.sam.warnings) + warnings + outcomes.compactMap(\.warning) + overrides.warnings).filter {
       seen.insert($0).inserted
@@ -74,12 +94,87 @@ final class ProjectStacks {
     fingerprints = before
   }
 
-  private func build() throws(DefinitionFileFault) {
+  /// A mistake in the file of `--env-vars` is an error. One in the file that samconfig.toml names is a warning.
+  private func variableOverrides() throws(FunctionError) -> VariableOverrides {
+    if options.project.variablesFile == nil, let file = stacks.first?.sam.variablesFile {
+      do throws(FunctionError) { return try VariableOverrides(file: file) } catch {
+        warnings.append("env_vars is ignored, so functions get the template's values: \(error)")
+      }
+    }
+    return try VariableOverrides(file: options.project.variablesFile)
+  }
+
+  private func findRemoteCode() throws(DefinitionFileFault) {
+    for index in stacks.indices where !stacks[index].inventory.remoteCode.isEmpty {
+      for (id, folder) in RemoteCodeSearch(stacks[index]).sources.sorted(by: <) {
+        stacks[index].settings.values[id + ".Source"] = folder
+        let shown: String = Shown.text(BuildFiles.shown(folder))
+        warnings.append("the code of \(Shown.text(id)) is in a bucket, so it is taken from \(shown); choose another folder with --code")
+      }
+      try stacks[index].expand()
+    }
+  }
+
+  /// Gives a name to each queue, topic, bucket or table that is imported from a stack outside the project.
+  private func supplyPlaceholders() throws(DefinitionFileFault) {
+    let offers: [StackOffers] = stacks.map(\.offers)
+    var hasNews: Bool = false
+    for (index, stack) in stacks.enumerated() {
+      for (name, source) in stack.needs.sorted(by: <) where !stack.declares(source) && StackOffers.find(source, among: offers).isEmpty {
+        // `LocalValues` has the plain names for these.
+        let isStored: Bool = ["env:", "ssm", "secretsmanager:"].contains(where: source.hasPrefix)
+        let isMistake: Bool = ["self:", "file("].contains(where: source.hasPrefix)
+        guard !isMistake, let value = placeholder(for: name, allowsName: !isStored) else { continue }
+        warnings.append("\(Shown.text(name)) has no value, so it is \"\(value)\"; set it with --value")
+        stacks[index].settings.values[name] = value
+      }
+      guard stacks[index].settings != stack.settings else { continue }
+      try stacks[index].expand()
+      hasNews = true
+    }
+    if hasNews { try resolve() }
+  }
+
+  private func placeholder(for name: String, allowsName: Bool) -> String? {
+    guard fillsParameters, aws?.target == .local else { return nil }
+    return NamedResource.placeholder(for: name, region: options.project.region, allowsName: allowsName)
+  }
+
+  private func localized(_ value: JSONValue) -> JSONValue {
+    aws?.target == .local ? UndeclaredResources.localized(value, region: options.project.region) : value
+  }
+
+  /// The layers of other templates that the stack uses.
+  private func sharedLayers(of stack: ProjectStack) -> [(String, String)] {
+    stack.definition.recipes.flatMap(\.remoteLayers).flatMap { arn -> [(String, String)] in
+      guard let layer = stacks.compactMap({ $0.inventory.layers[arn] }).first else { return [] }
+      return [(arn, BuildFiles.absolute(layer.path)), (arn + ".LogicalId", layer.id), (arn + ".Metadata", layer.metadata.text())]
+    }
+  }
+
+  private func composeValues(of stack: ProjectStack) -> [(String, String)] {
+    var outputs: [String: String] = [:]
+    for (service, other) in zip(options.services, stacks) {
+      for (name, value) in other.inventory.outputs where !MissingValue.occurs(in: value) { outputs["\(service.name).\(name)"] = value }
+    }
+    return options.services.first { $0.file == stack.settings.template }?.values(options: options.project, outputs: outputs) ?? []
+  }
+
+  private var unresolvedComposeParameters: [String] {
+    zip(options.services, stacks).flatMap { service, stack in
+      service.parameters.sorted(by: <).filter { stack.settings.values["param:" + $0.key] == nil }.map {
+        "\(Shown.text(service.name)): cannot resolve \(Shown.text($0.value)); pass `--parameter \(Shown.text($0.key))=...`"
+      }
+    }
+  }
+
+  private func build() throws {
     let builder: ProjectBuilder = ProjectBuilder(sessionFolder: options.dataFolder, progress: report)
     builtRecipes = stacks.flatMap(\.definition.recipes)
     builds = stacks.map { builder.build($0.definition.recipes, stack: $0.settings.name) }
     for index in stacks.indices {
       stacks[index].settings.build = builds[index].folder
+      if let folder = builds[index].folder { try options.project.copyEvaluation(of: stacks[index].settings.template, to: folder) }
       try stacks[index].expand()
     }
   }
@@ -93,6 +188,7 @@ final class ProjectStacks {
       var settings: Configuration.Stack = stack.settings
       settings.parameters = settings.parameters.filter { belongs($0.key) }
       settings.functions = settings.functions.filter { belongs($0.key) }
+      settings.values.merge(composeValues(of: stack)) { given, _ in given }
       guard settings != stack.settings else { continue }
       stacks[index].settings = settings
       try stacks[index].expand()
@@ -124,7 +220,8 @@ final class ProjectStacks {
     defer { warnings += local.warnings(for: "resources") { $0.hasPrefix("env:") } }
     var values: [(String, String)] = []
     for var entry in stack.inventory.resources where entry.functionName == nil {
-      entry.properties = local.filling(entry.properties)
+      if !hasAllSources, let source = NamedResource(sourceOf: entry), !UndeclaredResources.isDeclared(source, in: stacks) { continue }
+      entry.properties = localized(local.filling(entry.properties))
       guard let resource = DataResource(entry, stack: stack.settings.name, givenName: options.project.values[entry.logicalID]) else {
         continue
       }
@@ -138,7 +235,7 @@ final class ProjectStacks {
   private func supply(_ stack: ProjectStack, asksServer: Bool) -> [(String, String)] {
     let offers: [StackOffers] = stacks.map(\.offers)
     let local: LocalValues = LocalValues(stack)
-    var values: [(String, String)] = []
+    var values: [(String, String)] = sharedLayers(of: stack) + composeValues(of: stack)
     for (name, source) in stack.needs.sorted(by: <) where stack.settings.values[name] == nil {
       let own: Int? = stacks.firstIndex { $0.settings.name == stack.settings.name }
       if !stack.declares(source), let offer = StackOffers.find(source, among: offers, for: own).first {
@@ -151,7 +248,7 @@ final class ProjectStacks {
         values.append((name, options.apiKey(named: "\(stack.settings.name) \(name)")))
       } else if aws?.assumesAnyRole == true, let value = stack.inventory.derivedValues[name] {
         values.append((name, value))
-      } else if fillsParameters, let value = local.value(ofParameter: name) {
+      } else if fillsParameters, let value = local.value(ofParameter: name, address: placeholder(for: name, allowsName: false)) {
         warnings.append("the parameter \(Shown.text(name)) has no value, so it is \"\(Shown.text(value))\"; set it with --parameter")
         values.append((name, value))
       } else if asksServer, let value = resources?.lookUp(source) {
@@ -183,9 +280,11 @@ final class ProjectStacks {
       var function: FunctionDefinition = FunctionDefinition(name: entry.logicalID)
       function.runtime = entry.runtime
       for variable in entry.properties.objectValue ?? [] where changes[variable.name] == nil {
-        let value: JSONValue = resources != nil && options.isLoopback ? local.filling(variable.value) : variable.value
+        let value: JSONValue = localized(resources != nil && options.isLoopback ? local.filling(variable.value) : variable.value)
         function.environment[variable.name] = value.stringValue
-        if value != variable.value { changes[variable.name] = value.stringValue }
+        // `DevProject` replaces the URL, because it assigns the ports.
+        let hasFunctionURL: Bool = value.stringValue?.contains(".lambda-url.") == true
+        if value != variable.value || hasFunctionURL { changes[variable.name] = value.stringValue }
       }
       function.environment.merge(changes) { $1 }
       changes.merge(aws?.environment(for: function) ?? [:]) { $1 }

@@ -1,4 +1,4 @@
-// The region, stack name and parameters that the SAM CLI's configuration file gives a template.
+// The region, stack name, parameters and variables that the SAM CLI's configuration file gives a template.
 import Builds
 import Foundation
 import Functions
@@ -7,29 +7,31 @@ import Runtime
 /// What cannot be read is a warning, because the template may run without it.
 struct SAMConfiguration {
   /// Each setting comes from the first of these sections that has it.
-  private static let commands: [String] = ["local_start_api", "global", "deploy"]
+  private let commands: [String]
 
   let file: String?
   private(set) var region: String?
   private(set) var stackName: String?
+  /// `env_vars`. The file may not exist, because it is rarely committed.
+  private(set) var variablesFile: String?
   private(set) var parameters: [String: String] = [:]
   private(set) var warnings: [String] = []
 
   /// Takes the nearest file from the template's folder up to the current one.
-  /// - Parameter environment: the value of `--config-env`.
-  init(for template: String, environment: String?) {
+  init(for template: String, options: ProjectOptions) {
+    let environment: String? = options.configurationEnvironment
+    commands = (options.isInvocation ? ["local_invoke"] : []) + ["local_start_api", "global", "deploy"]
     let folders: [String] = BuildFiles.folders(from: BuildFiles.parent(BuildFiles.absolute(template)), upTo: BuildFiles.absolute("."))
     file = folders.flatMap { folder in ["toml", "yaml", "yml"].map { "\(folder)/samconfig.\($0)" } }.first(where: BuildFiles.exists)
     guard let file else {
       if environment != nil { warnings.append("--config-env has no effect, because \(template) has no samconfig.toml") }
       return
     }
-    let (shown, isTOML): (String, Bool) = (BuildFiles.shown(file), file.hasSuffix(".toml"))
     do throws(FunctionError) {
-      guard let text = BuildFiles.text(file) else { throw FunctionError(" cannot read it") }
-      read(isTOML ? try TOMLReader.read(text) : try BuildFiles.document(file), environment: environment)
-      warnings = warnings.map { "\(shown): \($0)" }
-    } catch { warnings.append((isTOML ? shown + ":" : "") + "\(error); the file is ignored") }
+      read(file.hasSuffix(".toml") ? try TOMLFile.read(file) : try BuildFiles.document(file), environment: environment)
+      variablesFile = variablesFile.map { BuildFiles.shown(BuildFiles.absolute($0, in: BuildFiles.parent(file))) }
+      warnings = warnings.map { "\(BuildFiles.shown(file)): \($0)" }
+    } catch { warnings.append("\(error); the file is ignored") }
   }
 
   private mutating func read(_ root: JSONValue, environment: String?) {
@@ -40,7 +42,7 @@ struct SAMConfiguration {
       return warnings.append("it has no environment \(Shown.text(environment ?? "default")); choose one with --config-env: \(list)")
     }
     func setting(_ name: String) -> JSONValue? {
-      SAMConfiguration.commands.compactMap { chosen[$0]?["parameters"]?[name] }.first { $0 != "" }
+      commands.compactMap { chosen[$0]?["parameters"]?[name] }.first { $0 != "" }
     }
     (region, stackName) = (setting("region")?.stringValue, setting("stack_name")?.stringValue)
     if let given = region, given.last?.isNumber != true || !given.allSatisfy({ $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "-") })
@@ -48,6 +50,7 @@ struct SAMConfiguration {
       warnings.append("\(Shown.text(given)) is not a region and is ignored")
       region = nil
     }
+    variablesFile = setting("env_vars").map { $0.stringValue ?? $0.text() }
     if let overrides = setting("parameter_overrides") { add(overrides) }
   }
 

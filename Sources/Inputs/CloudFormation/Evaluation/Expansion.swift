@@ -11,6 +11,7 @@ final class Expansion {
     var kind: TemplateFinding.Kind
     var origin: Origin?
     var message: String
+    var commandLine: String?
   }
 
   let inputs: TemplateInputs
@@ -19,6 +20,8 @@ final class Expansion {
   /// The names from `TemplateInputs.exports` that were used.
   var imports: Set<String> = []
   var recipes: [BuildRecipe] = []
+  var remoteCode: [String: StackInventory.RemoteCode] = [:]
+  var withholdsTriggers: Bool = false
   private(set) var missingNames: Set<String> = []
   /// By the name of its marker: a call of an intrinsic function that is left to the companion stack.
   var deferredCalls: [String: JSONValue] = [:]
@@ -79,18 +82,18 @@ final class Expansion {
 
   // MARK: Findings
 
-  func report(_ kind: TemplateFinding.Kind, at origin: Origin?, _ message: String) {
+  func report(_ kind: TemplateFinding.Kind, at origin: Origin?, _ message: String, commandLine: String? = nil) {
     if reports.count >= Limits.findings { refuse("the file has more than \(Limits.findings) problems", at: origin) }
-    if !isRefused { reports.append(Report(kind: kind, origin: origin, message: message)) }
+    if !isRefused { reports.append(Report(kind: kind, origin: origin, message: message, commandLine: commandLine)) }
   }
 
   func warn(at origin: Origin?, _ message: String) { report(.warning, at: origin, message) }
 
   /// Records why `name` is unresolved, without reporting it yet.
   /// - Returns: the name as it appears in markers and doubts.
-  func cause(_ name: String, _ kind: TemplateFinding.Kind, at origin: Origin?, _ message: String) -> String {
+  func cause(_ name: String, _ kind: TemplateFinding.Kind, at origin: Origin?, _ message: String, commandLine: String? = nil) -> String {
     let key: String = name.replacingAll(">", with: "")
-    if causes[key] == nil { causes[key] = Report(kind: kind, origin: origin, message: message) }
+    if causes[key] == nil { causes[key] = Report(kind: kind, origin: origin, message: message, commandLine: commandLine) }
     return key
   }
 
@@ -98,7 +101,10 @@ final class Expansion {
   func missing(_ name: String, section: String = "values", example: String = "VALUE", at origin: Origin?, _ reason: String) -> String {
     let key: String = name.isWord(allowing: "._-") ? name : JSONValue.string(name).text()
     let line: String = "\(section): { \(key): \(example) }"
-    return cause(name, .missing(name: name, line: line), at: origin, "\(reason); add `\(line)`")
+    let option: String? = ["parameters": "--parameter", "values": "--value"][section]
+    return cause(
+      name, .missing(name: name, line: line), at: origin, "\(reason); add `\(line)`",
+      commandLine: option.map { "\(reason); pass `\($0) \(name)=...`" })
   }
 
   /// The user's value for `name`, or its marker.
@@ -126,21 +132,25 @@ final class Expansion {
       warn(at: origin, "\(reason); it is ignored as `values` says")
       return []
     }
-    let advice: String = "the routes that it may protect are not served; to serve them without it, add `values: { \"\(name)\": ignore }`"
-    return [cause(name, .unsupported, at: origin, "\(reason), so \(advice)")]
+    let problem: String = "\(reason), so the routes that it may protect are not served; to serve them without it"
+    let message: String = "\(problem), add `values: { \"\(name)\": ignore }`"
+    return [cause(name, .unsupported, at: origin, message, commandLine: "\(problem), pass `--value \"\(name)\"=ignore`")]
   }
 
   /// Reports a feature that this build cannot serve and that protects nothing, unless the user has chosen to do without it.
   func reportUnsupported(_ name: String, at origin: Origin?, _ reason: String) {
     guard inputs.values[name] != "ignore" else { return warn(at: origin, reason) }
-    report(.unsupported, at: origin, "\(reason); to serve the rest of the stack, add `values: { \(Shown.text(name)): ignore }`")
+    let problem: String = "\(reason); to serve the rest of the stack"
+    report(
+      .unsupported, at: origin, "\(problem), add `values: { \(Shown.text(name)): ignore }`",
+      commandLine: "\(problem), pass `--value \(Shown.text(name))=ignore`")
   }
 
   /// Reports the causes of unresolved names that have reached the result.
   func demand(_ names: [String]) {
     for name in names where reported.insert(name).inserted {
       let cause: Report = self.cause(of: name)
-      report(cause.kind, at: cause.origin, cause.message)
+      report(cause.kind, at: cause.origin, cause.message, commandLine: cause.commandLine)
     }
   }
 
@@ -154,7 +164,8 @@ final class Expansion {
   func findings() -> [TemplateFinding] {
     let all: [Report] = refusal.map { [$0] } ?? reports
     var findings: [TemplateFinding] = all.map {
-      TemplateFinding($0.kind, file: $0.origin?.document.file ?? source.file, position: nil, message: $0.message)
+      TemplateFinding(
+        $0.kind, file: $0.origin?.document.file ?? source.file, position: nil, message: $0.message, commandLineMessage: $0.commandLine)
     }
     let located: [(index: Int, origin: Origin)] = all.enumerated().compactMap { index, report in report.origin.map { (index, $0) } }
     for group in Dictionary(grouping: located, by: \.origin.document.file).values {

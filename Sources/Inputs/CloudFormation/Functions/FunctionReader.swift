@@ -94,7 +94,8 @@ struct FunctionReader {
     let line: String = "functions: { \(owner.id): { \(field): \(example) } }"
     unresolved.append(
       expansion.cause(
-        name, .missing(name: name, line: line), at: node.origin ?? owner.origin, "\(Shown.text(owner.id)): \(reason); add `\(line)`"))
+        name, .missing(name: name, line: line), at: node.origin ?? owner.origin, "\(Shown.text(owner.id)): \(reason); add `\(line)`",
+        commandLine: "\(Shown.text(owner.id)): \(reason); pass `--\(field) \(owner.id)=...`"))
   }
 
   private mutating func readProgram() {
@@ -132,7 +133,7 @@ struct FunctionReader {
   private mutating func code(of owner: Resource, at location: Node) -> FunctionDefinition.Code? {
     if expansion.inputs.isUploaded { return uploadedCode(of: owner, at: location) }
     let file: String = owner.template.file
-    let written: String? = location.knownText.flatMap { $0.includes("://") ? nil : $0 }
+    let written: String? = location.knownText.flatMap { $0.includes("://") ? nil : $0 } ?? expansion.inputs.values[owner.id + ".Source"]
     var path: String? = expansion.inputs.code[owner.id].map { Expansion.path($0, besides: expansion.source.file) }
     if path == nil, let relative = written ?? owner.metadata("aws:asset:path").knownText ?? CDKAssets.path(for: location, of: owner) {
       path = buildOutput(for: Expansion.path(relative, besides: file), of: owner, at: location)
@@ -142,6 +143,9 @@ struct FunctionReader {
     } else if path.map(expansion.exists) != true {
       let reason: String =
         path.map { "its code \(Shown.text($0)) does not exist" } ?? "its code is not on this machine and is not downloaded"
+      if path == nil, let key = location["S3Key"].or(location["Key"]).or(location).text {
+        expansion.remoteCode[owner.id] = .init(key: key, runtime: definition.runtime ?? "", handler: owner["Handler"].text)
+      }
       missing("code", of: owner, example: "PATH", at: location, reason)
     }
     return path.map(FunctionDefinition.Code.path)
@@ -194,7 +198,7 @@ struct FunctionReader {
       } else if expansion.inputs.isUploaded {
         definition.layers.append(.path(arn))
       } else if let given = expansion.inputs.values[arn] ?? (arn.hasPrefix("arn:") || arn.isEmpty ? nil : arn) {
-        let path: String = Expansion.path(given, besides: expansion.source.file)
+        let path: String = buildOutput(forLayer: arn, at: Expansion.path(given, besides: expansion.source.file))
         definition.layers.append(.path(path))
         if !expansion.exists(path) {
           unresolved.append(expansion.missing(arn, example: "PATH", at: item.origin, "the layer \(Shown.text(path)) does not exist"))
@@ -204,6 +208,14 @@ struct FunctionReader {
         warnings.append((item, "it runs without a layer that is stored at AWS; to use a local copy, add `\(line)`"))
       }
     }
+  }
+
+  /// Under `tidegate dev`, a layer of another template is built like one of this template.
+  private mutating func buildOutput(forLayer arn: String, at path: String) -> String {
+    guard let id = expansion.inputs.values[arn + ".LogicalId"] else { return path }
+    let metadata: JSONValue = (try? JSONValue.parse(expansion.inputs.values[arn + ".Metadata"] ?? "")) ?? .null
+    recipe.layers.append(BuildRecipe.Source(id: id, path: path, metadata: metadata))
+    return built?.layers[id] ?? path
   }
 
   private mutating func readEnvironment() {

@@ -58,6 +58,7 @@ struct TriggerTargets {
     if inputs.boundIDs.contains(id) { return false }
     let isIgnored: Bool = inputs.values[id] == "ignore"
     if !isIgnored, inputs.startsTriggers || inputs.isUploaded { return true }
+    if !isIgnored { expansion.withholdsTriggers = true }
     let reason: String = isIgnored ? ", as `values` says" : "; to start it, add `triggers: true` to the stack's entry"
     expansion.warn(at: origin, "the trigger \(Shown.text(id)) is skipped\(reason)")
     return false

@@ -36,6 +36,8 @@ extension TemplateFinding {
   /// A value that the user supplies under `values`.
   static func missingValue(_ name: String, example: String, file: String, reason: String) -> TemplateFinding {
     let line = "values: { \(YAMLValue.written(name)): \(example) }"
-    return TemplateFinding(.missing(name: name, line: line), file: file, position: nil, message: "\(reason); add `\(line)`")
+    return TemplateFinding(
+      .missing(name: name, line: line), file: file, position: nil, message: "\(reason); add `\(line)`",
+      commandLineMessage: "\(reason); pass `--value \(name)=...`")
   }
 }

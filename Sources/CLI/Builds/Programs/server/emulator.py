@@ -5,6 +5,7 @@ import json
 import logging
 import os
 import re
+import shlex
 import sys
 import time
 import types
@@ -31,6 +32,13 @@ SAVE_SECONDS: int = 5
 ABSENCES: list[tuple[bytes, str, str]] = [
     (b"ResourceNotFound", "table", "TableName|RequestItems"), (b"NonExistentQueue|QueueDoesNotExist", "queue", "QueueUrl|QueueName"),
     (b"NotFound", "topic", "TopicArn"), (b"ParameterNotFound", "parameter", "Name"), (b"ResourceNotFound", "secret", "SecretId")]
+# The arguments of the AWS CLI that create each kind.
+CREATIONS: dict[str, str] = {
+    "bucket": "s3 mb s3://{}", "queue": "sqs create-queue --queue-name {}", "topic": "sns create-topic --name {}",
+    "parameter": "ssm put-parameter --name {} --type String --value VALUE",
+    "secret": "secretsmanager create-secret --name {} --secret-string VALUE",
+    "table": "dynamodb create-table --table-name {} --billing-mode PAY_PER_REQUEST --key-schema AttributeName=KEY,KeyType=HASH "
+             "--attribute-definitions AttributeName=KEY,AttributeType=S"}
 POLLS: tuple[bytes, ...] = (
     b".ReceiveMessage", b".GetQueueAttributes", b".GetRecords", b".ListShards", b".DescribeStream",
     b".ListTables", b".DescribeTable", b".Scan", b".ListQueues", b".GetQueueUrl")
@@ -152,14 +160,18 @@ def save() -> None:
 def name_absent_resource(host: str, path: str, request: bytes, response: bytes) -> None:
     found = None
     if b"<Code>NoSuchBucket<" in response:
-        found = "bucket " + (app._extract_s3_vhost_bucket(host) or path.split("/")[1])
+        found = "bucket", app._extract_s3_vhost_bucket(host) or path.split("/")[1]
     for sign, kind, member in ABSENCES:
         named = re.search(rf'\b(?:{member})(?:":[\s{{]*"|=)([^"&]+)', request.decode("latin-1"))
         if named and re.search(sign, response):
-            found = f"{kind} {urllib.parse.unquote(named[1])}"
+            found = kind, urllib.parse.unquote(named[1])
     if found:
-        warn(f"the code uses the {found}, which does not exist; "
-             "declare it in a template (--resources FILE) or create it (--setup COMMAND)")
+        kind, address = found
+        name = re.split(":" if kind in ("parameter", "secret") else "[:/]", address)[-1]
+        command = "aws " + CREATIONS[kind].format(shlex.quote(name))
+        if kind in ("queue", "topic") and name.endswith(".fifo"):
+            command += f" --attributes Fifo{kind.title()}=true"
+        warn(f"the code uses the {kind} {address}, which does not exist; create it with --setup {shlex.quote(command)}")
 
 
 async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callable[[Any], Any], host: str) -> None:

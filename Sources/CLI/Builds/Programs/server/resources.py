@@ -117,6 +117,9 @@ def attributes(request: dict[str, Any]) -> dict[str, str | None]:
 
 def apply(request: dict[str, Any]) -> dict[str, Any]:
     """A resource whose update fails stays in use. One that was deleted is created again."""
+    if request.get("keep"):
+        with contextlib.suppress(ClientError, LookupError, ValueError):
+            return {"values": attributes(request)}
     problem = None
     for is_lost in (False, True):
         try:
@@ -133,6 +136,8 @@ def apply(request: dict[str, Any]) -> dict[str, Any]:
 def lookup(request: dict[str, str]) -> dict[str, str]:
     """The value of a dynamic reference, such as `ssm:/shop/url` or `secretsmanager:login:SecretString:password`."""
     service, *parts = request["name"].split(":")
+    if service == "dynamodb":
+        return {"value": client(service).describe_table(TableName=parts[0])["Table"]["TableArn"]}
     length = 7 if parts[0] == "arn" else 1
     if service != "secretsmanager":
         return {"value": client("ssm").get_parameter(Name=":".join(parts), WithDecryption=True)["Parameter"]["Value"]}

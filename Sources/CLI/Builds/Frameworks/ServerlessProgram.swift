@@ -1,0 +1,135 @@
+// Evaluates a configuration of the Serverless Framework that is a program, such as `serverless.ts`.
+import CPrograms
+import CloudFormation
+import Foundation
+import Functions
+import Node
+import Runtime
+
+/// The result is a build folder without functions, from which `TemplateFile.document` reads the configuration.
+public struct ServerlessProgram {
+  /// What Programs/serverless-loader.cjs has seen.
+  private struct Report: Decodable {
+    let files: [String]
+    let variables: [String]
+    let unset: [String]
+    let absent: [String]
+    let failure: String?
+    let needsPackages: Bool
+
+    init(in folder: String) throws {
+      guard let text = BuildFiles.text(folder + "/report.json") else { throw FunctionError("it ended without a result") }
+      self = try JSONDecoder().decode(Report.self, from: Data(text.utf8))
+    }
+
+    var advice: String? {
+      let names: String = unset.prefix(20).map { Shown.text($0) }.joined(separator: ", ")
+      return unset.isEmpty ? nil : "reads variables that are not set: \(names); set one with --value env:NAME=VALUE"
+    }
+  }
+
+  private static let loader: String = String(cString: tg_program_serverless_loader)
+  private static let timeoutSeconds: Int = 120
+
+  /// Absolute.
+  let file: String
+  let options: ProjectOptions
+  let context: BuildContext
+
+  private var folder: String { BuildFiles.parent(file) }
+
+  /// Many projects have a `serverless.ts` that is a function's handler. Such a file is run only if the user names it.
+  public static func looksLikeConfiguration(_ file: String) -> Bool {
+    let signs: String = #"\b(services?|provider)["']?\s*:|\bprovider,|@serverless/typescript|serverless/aws"#
+    return BuildFiles.text(file)?.range(of: signs, options: .regularExpression) != nil
+  }
+
+  /// Runs the program, unless no file or variable that it read the last time has changed.
+  func evaluate() throws(FunctionError) -> String {
+    let identity: [String] = [file, ServerlessProgram.loader, JSONValue(texts: variables).text()] + arguments
+    do {
+      return try context.result(of: identity, inputs: [file, folder + "/tsconfig.json", folder + "/package.json"], build: fill)
+    } catch { throw FunctionError("cannot evaluate \(BuildFiles.shown(file)): \(error)") }
+  }
+
+  /// - Returns: the inputs of the result.
+  private func fill(_ output: String) throws -> [String] {
+    guard !ExternalCommand.locate("node").isEmpty else { throw FunctionError("`node` is not on PATH; install Node.js") }
+    // The result may have secrets from the environment.
+    chmod(output, 0o700)
+    context.progress("Evaluating \(BuildFiles.shown(file)) with Node.js")
+    var report: Report = try run(into: output, modules: [])
+    if report.needsPackages {
+      let modules: [String] = try installPackages()
+      report = try run(into: output, modules: modules, allowsAbsent: modules.isEmpty && !context.isProduction && !context.notices.isEmpty)
+    }
+    context.inputs.formUnion(report.files)
+    if let failure = report.failure {
+      // The fix may be a file that does not exist yet.
+      context.inputs.insert(folder)
+      throw FunctionError(TerminalText.singleLine(String(failure.prefix(1_000))) + (report.advice.map { "; it " + $0 } ?? ""))
+    }
+    if let advice = report.advice { context.progress("  It " + advice) }
+    try BuildFiles.write(BuildManifest().text, to: output + "/" + BuildManifest.fileName)
+    let inputs: [String] = report.files + report.variables.map { BuildContext.variablePrefix + $0 }
+    guard !report.absent.isEmpty, let session = context.sessionFolder else { return inputs }
+    context.progress("warning: it was evaluated without the packages \(Shown.text(report.absent.joined(separator: ", ")))")
+    // This folder ends with the command, so the next one tries the installation again.
+    return inputs + [session + "/failures"]
+  }
+
+  private func run(into output: String, modules: [String], allowsAbsent: Bool = false) throws -> Report {
+    let script: String = output + "/serverless-loader.cjs"
+    try BuildFiles.write(ServerlessProgram.loader, to: script)
+    var command: ExternalCommand = ExternalCommand(
+      ["node", "--enable-source-maps", script, file, output, esbuild(in: modules) ?? ""] + arguments, in: folder, adding: variables)
+    if !modules.isEmpty { command.environment["NODE_PATH"] = modules.joined(separator: ":") }
+    if withholdsCredentials { for name in ["AWS_PROFILE", "AWS_SESSION_TOKEN"] { command.environment[name] = nil } }
+    command.environment["TIDEGATE_PACKAGES_FAILED"] = allowsAbsent ? "1" : nil
+    command.timeoutSeconds = ServerlessProgram.timeoutSeconds
+    try command.run { context.progress("  " + $0) }
+    return try Report(in: output)
+  }
+
+  private func esbuild(in modules: [String]) -> String? {
+    ExternalCommand.locate("esbuild").first
+      ?? (modules + NodePackage.searchPath(from: folder)).map { $0 + "/.bin/esbuild" }.first(where: BuildFiles.exists)
+  }
+
+  /// - Returns: `node_modules` folders.
+  private func installPackages() throws -> [String] {
+    let builder: NodeBuilder = NodeBuilder(recipe: BuildRecipe(logicalID: "", file: file), context: context)
+    let modules: [String] = try builder.packages(in: BuildFiles.folders(from: folder, upTo: context.root), withDevelopment: true)
+    guard esbuild(in: modules) == nil else { return modules }
+    return try modules + (context.tolerating { [try builder.install(["esbuild@0"])] } ?? [])
+  }
+
+  /// Programs look for the framework's options in `process.argv`.
+  private var arguments: [String] { options.parameters.sorted(by: <).flatMap { ["--" + $0.key, $0.value] } }
+
+  private var withholdsCredentials: Bool { !context.isProduction && AWSTarget(options) != .aws }
+
+  private var variables: [String: String] {
+    var result: [String: String] = withholdsCredentials ? LocalAWS.testKeys : [:]
+    result.merge(options.environment) { $1 }
+    for (name, value) in options.values where name.hasPrefix("env:") { result[String(name.trimmingPrefix("env:"))] = value }
+    return result
+  }
+}
+
+extension ProjectOptions {
+  /// Evaluates those of the files that are programs. Call it before they are read.
+  public mutating func evaluatePrograms(_ files: [String], in context: BuildContext) throws(FunctionError) {
+    for file in files.filter(TemplateFile.isProgram).map({ BuildFiles.absolute($0) }) {
+      let output: String = try ServerlessProgram(file: file, options: self, context: context).evaluate()
+      evaluations[file] = output
+    }
+  }
+
+  /// Copies the result of a program into the build folder of its stack. Does nothing for another template.
+  public func copyEvaluation(of file: String, to build: String) throws(FunctionError) {
+    let name: String = "/" + TemplateFile.evaluatedName
+    guard let folder = evaluations[BuildFiles.absolute(file)], let text = BuildFiles.text(folder + name) else { return }
+    try BuildFiles.write(text, to: build + name)
+  }
+}

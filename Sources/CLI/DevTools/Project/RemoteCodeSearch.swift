@@ -1,0 +1,51 @@
+// Finds the source of code that a template expects in a bucket, where the project's own script would upload it.
+import Builds
+import CloudFormation
+import Foundation
+import Runtime
+
+struct RemoteCodeSearch {
+  private let remoteCode: [String: StackInventory.RemoteCode]
+  /// Absolute.
+  private let folders: [String]
+
+  init(_ stack: ProjectStack) {
+    remoteCode = stack.inventory.remoteCode
+    let template: String = BuildFiles.absolute(stack.settings.template)
+    let root: String = BuildFiles.shown(template) == template ? BuildFiles.parent(template) : BuildFiles.absolute(".")
+    folders = remoteCode.isEmpty ? [] : ProjectSearch.folders(below: root).paths.map { String($0.dropLast()) }
+  }
+
+  /// By logical id. Code that several folders could stand for is left out.
+  var sources: [String: String] {
+    Dictionary(uniqueKeysWithValues: remoteCode.compactMap { id, code in source(of: code, id: id).map { (id, $0) } })
+  }
+
+  private func source(of code: StackInventory.RemoteCode, id: String) -> String? {
+    let signs: [String] = RemoteCodeSearch.signs(of: code)
+    let candidates: [String] = folders.filter { folder in signs.contains { BuildFiles.exists("\(folder)/\($0)") } }
+    let names: [String] = (code.key.components(separatedBy: "/") + [id]).map(RemoteCodeSearch.stem)
+    let named: [String] = candidates.filter { folder in
+      let name: String = BuildFiles.name(folder)
+      return names.contains(RemoteCodeSearch.stem(name == "src" ? BuildFiles.name(BuildFiles.parent(folder)) : name))
+    }
+    if named.count == 1 { return named[0] }
+    // A function whose source is elsewhere must not get the code of another one.
+    let hasRival: Bool = remoteCode.values.contains { $0.handler == code.handler && $0.key != code.key }
+    return candidates.count == 1 && !hasRival ? candidates[0] : nil
+  }
+
+  /// The files of which the source folder has one.
+  private static func signs(of code: StackInventory.RemoteCode) -> [String] {
+    let isPython: Bool = code.runtime.hasPrefix("python")
+    guard isPython || code.runtime.hasPrefix("nodejs") else { return [] }
+    guard let handler = code.handler else { return [isPython ? "python" : "nodejs"] }
+    let module: String = handler.split(separator: ".").dropLast().joined(separator: "/")
+    return (isPython ? [".py", "/__init__.py"] : [".js", ".mjs", ".cjs", ".ts"]).map { module + $0 }
+  }
+
+  /// `GetOrderFunction`, `get-order-1.2.zip` and `get_order` have the same stem.
+  private static func stem(_ name: String) -> String {
+    name.lowercased().replacingOccurrences(of: #"[-_]v?\d+\.\d.*|\.zip$|function|lambda|[^a-z0-9]"#, with: "", options: .regularExpression)
+  }
+}

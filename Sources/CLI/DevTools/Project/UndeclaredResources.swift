@@ -1,0 +1,75 @@
+// Creates the resources that triggers and variables name, and that no template of the project declares.
+import APIModel
+import Builds
+import CloudFormation
+import Config
+import Runtime
+
+struct UndeclaredResources {
+  private static let countMax: Int = 200
+
+  private let resources: LocalResources
+  private var seen: Set<NamedResource> = []
+  private(set) var outcomes: [LocalResources.Outcome] = []
+  private(set) var warnings: [String] = []
+
+  init(in resources: LocalResources) { self.resources = resources }
+
+  static func isDeclared(_ named: NamedResource, in stacks: [ProjectStack]) -> Bool {
+    stacks.contains { stack in
+      stack.inventory.resources.contains { entry in
+        guard DataResourceKind(entry.type)?.type == DataResourceKind(named.kind.rawValue)?.type else { return false }
+        return DataResource(entry, stack: stack.settings.name, givenName: stack.settings.values[entry.logicalID])?.name == named.name
+      }
+    }
+  }
+
+  /// The local server finds a topic, a stream or a bus only in its own account and region.
+  static func localized(_ value: JSONValue, region: String) -> JSONValue {
+    switch value {
+    case .array(let items): return .array(items.map { localized($0, region: region) })
+    case .object(let members): return .object(members.map { JSONMember($0.name, localized($0.value, region: region)) })
+    case .null, .bool, .number: return value
+    case .string(let text):
+      guard let arn = ResourceARN(text), let kind = NamedResource(address: text)?.kind, [.topic, .stream, .bus].contains(kind) else {
+        return value
+      }
+      return .string("arn:\(arn.partition):\(arn.service):\(region):\(ExecuteAPISettings().account):\(arn.resource)")
+    }
+  }
+
+  /// Those from which functions get events.
+  mutating func createSources(of stacks: [ProjectStack]) {
+    for stack in stacks {
+      for trigger in stack.definition.triggers {
+        let source: String = trigger.summary.source
+        create(NamedResource(address: trigger.notification?.service == .s3 ? "s3://" + source : source), besides: stacks)
+      }
+      for entry in stack.inventory.resources { create(NamedResource(sourceOf: entry), besides: stacks) }
+    }
+  }
+
+  mutating func createThoseInVariables(of stacks: [ProjectStack]) {
+    for function in stacks.flatMap(\.definition.functions) {
+      for (name, value) in function.definition.environment.sorted(by: <) {
+        create(NamedResource(variable: name, value: value), besides: stacks)
+      }
+    }
+  }
+
+  private mutating func create(_ named: NamedResource?, besides stacks: [ProjectStack]) {
+    guard let named, seen.insert(named).inserted, !UndeclaredResources.isDeclared(named, in: stacks) else { return }
+    guard outcomes.count < UndeclaredResources.countMax else {
+      return warnings.append("only \(UndeclaredResources.countMax) undeclared resources are created; declare the others with --resources")
+    }
+    if var resource = named.declaration.flatMap({ DataResource($0, stack: "", givenName: named.name) }) {
+      resource.keepsExisting = true
+      outcomes.append(resources.apply(resource))
+    } else if resources.lookUp("dynamodb:" + named.name) == nil {
+      warnings.append(
+        "no template declares the table \(named.name); if it is in DynamoDB, create it with your key in place of `id`: "
+          + "--setup 'aws dynamodb create-table --table-name \(named.name) --billing-mode PAY_PER_REQUEST "
+          + "--key-schema AttributeName=id,KeyType=HASH --attribute-definitions AttributeName=id,AttributeType=S'")
+    }
+  }
+}

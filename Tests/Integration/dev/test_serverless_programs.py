@@ -1,0 +1,95 @@
+"""`serverless.ts`, `serverless.js`, Compose and `.env` files."""
+import json
+import unittest
+from typing import Any
+
+from support.harness import ROOT
+from support.registries import BuildCase
+from support.serverless import Dev, command, get, node_settings, node_with, write
+
+CODE: str = "exports.main = async () => ({statusCode: 200, body: process.env.WORD});"
+FUNCTIONS: dict[str, Any] = {"app": {"handler": "app.main", "timeout": 20, "events": [{"httpApi": "GET /hello"}]}}
+
+
+def configuration(word: str) -> str:
+    return f"{{service: 'shop', provider: {{name: 'aws', environment: {{WORD: {word}}}}}, functions: {json.dumps(FUNCTIONS)}}}"
+
+
+def service(word: str) -> dict[str, Any]:
+    return {"service": "shop", "provider": {"name": "aws", "environment": {"WORD": word}}, "functions": FUNCTIONS}
+
+
+class Programs(BuildCase):
+    def test_the_example_runs_beside_a_document_and_follows_edits(self) -> None:
+        example = ROOT / "examples/typescript-serverless"
+        files = {str(path.relative_to(example)): path.read_text() for path in example.rglob("*.*")}
+        files["swagger.json"] = '{"swagger": "2.0", "paths": {}}'
+        dev = self.serve(files)
+        self.assert_body(dev, '{"message":"Hello, Ada!"}', "/hello/Ada")
+        write(self.folder, {"src/hello/index.ts": "export default {\n  handler: ;"})
+        self.assertEqual(dev.get("/hello/Ada").status, 200)
+        dev.wait_for("src/hello/index.ts:2:")
+        write(self.folder, {"src/hello/index.ts": files["src/hello/index.ts"].replace("GET /hello", "GET /hi")})
+        self.assert_body(dev, '{"message":"Hello, Bo!"}', "/hi/Bo")
+        self.assert_only_files(files)
+
+    def test_a_result_is_reused_until_a_variable_changes_and_no_credentials_reach_the_program(self) -> None:
+        word = "[process.env.COLOUR, process.env.AWS_ACCESS_KEY_ID, '${sls:stage}'].join()"
+        program = f"require('fs').appendFileSync('runs.log', 'x'); module.exports = Promise.resolve({configuration(word)});"
+        self.project({"api/serverless.js": program, "api/app.js": CODE, "web/serverless.js": CODE})
+        for colour in ("red", "red", "blue"):
+            environment = {**self.environment, "COLOUR": colour, "AWS_ACCESS_KEY_ID": "mine"}
+            done = command("invoke", "app", folder=self.folder, environment=environment)
+            self.assertIn(f"{colour},test,dev", done.stdout, done.stderr)
+        self.assertEqual((self.folder / "api/runs.log").read_text(), "xx")
+
+    def test_a_node_serves_the_built_result_and_never_runs_the_program(self) -> None:
+        self.project({"serverless.ts": "import {word} from '~/word.js'; export default " + configuration("word"), "app.js": CODE,
+                      "tsconfig.json": '{"extends": "./base/paths", /* a comment */}', "lib/word.ts": "export const word = 'built';",
+                      "base/paths.json": {"compilerOptions": {"paths": {"~/*": ["../lib/*"]}}}})
+        done = command("build", folder=self.folder, environment=self.environment)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        write(self.folder, {"lib/word.ts": "export const word = 'edited';"})
+        stack = {"template": str(self.folder / "serverless.ts")}
+        with node_with(node_settings(stacks=[{**stack, "build": str(self.folder / ".tidegate/build")}]), {}) as gateway:
+            self.assertEqual(get(gateway.port(), "/hello").body, b"built")
+        self.assertIn("tidegate build", command("validate", folder=self.project({"tidegate.yaml": node_settings(stacks=[stack])})).stderr)
+
+    def test_a_package_that_cannot_be_installed_matters_only_if_its_value_is_used(self) -> None:
+        for word, expected in (("'unused'", '"unused"'), ("client.name", "cannot find 'absent'")):
+            source = "import {Client} from 'absent'; const client = new Client(); export default " + configuration(word)
+            self.project({"serverless.ts": source, "package.json": {"devDependencies": {"absent": "1"}}, "app.js": CODE})
+            done = command("invoke", "app", folder=self.folder, environment=self.environment)
+            self.assertIn(expected, done.stdout + done.stderr)
+
+    def test_a_failure_names_its_place_and_cause(self) -> None:
+        for source, message in (("type A = 1;\n\nprocess.env.ABSENT_NAME!.trim();", r"serverless.ts:3:.*trim.*ABSENT_NAME"),
+                                ("import './secrets';", "serverless.ts:1:.*'./secrets'"), ("export default {};", "`service`")):
+            done = command("dev", "serverless.ts", folder=self.project({"serverless.ts": source}), environment=self.environment)
+            self.assertEqual(done.returncode, 1)
+            self.assertRegex(done.stderr, message)
+
+
+class Services(BuildCase):
+    def test_compose_passes_outputs_as_parameters(self) -> None:
+        base = {"service": "base", "provider": {"name": "aws"}, "resources": {"Outputs": {"Word": {"Value": "${param:size}-output"}}}}
+        services = {"shop": {"path": "shop", "params": {"word": "${base.Word} ${sls:stage}"}},
+                    "base": {"path": "base", "params": {"size": 2}}}
+        self.project({"serverless-compose.yml": {"services": services}, "base/serverless.yml": base, "shop/app.js": CODE,
+                      "shop/serverless.ts": "export default " + configuration("'${param:word}'")})
+        with Dev(self.folder, "--stage", "prod", environment=self.environment) as dev:
+            self.assert_body(dev, "2-output prod")
+
+    def test_dotenv_files_have_references_defaults_and_escapes(self) -> None:
+        forms = {"=$LATER/v1": "db/v1", "=${NO:-${NONE:-$LATER}}!": "db!", r"=pa\$word": "pa$word", "='$LATER'": "db", "=5$ ${": "5$ ${",
+                 ": plain # note": "plain", '="a # b" # "c"': "a # b", '="{"a":1}"': '{"a":1}', "=${LATER:+on}": "on", "=$LOOP": "x"}
+        text = "".join(f"V{index}{form}\n" for index, form in enumerate(forms)) + "LATER=db\nLOOP=x$LOOP"
+        word = "|".join(f"${{env:V{index}}}" for index in range(len(forms)))
+        self.assert_body(self.serve({"serverless.yml": service(word), "app.js": CODE, ".env": text}), "|".join(forms.values()))
+
+    def test_sst_gets_the_nearest_way(self) -> None:
+        self.assertIn("sst build", command("dev", folder=self.project({"sst.config.ts": ""})).stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
