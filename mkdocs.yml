@@ -66,6 +66,7 @@ nav:
       - Events: guides/events.md
   - Secure:
       - TLS and certificates: guides/tls.md
+      - Custom domains: guides/domains.md
       - Authorizers: guides/authorization.md
       - Login: guides/login.md
       - IAM and private APIs: guides/iam.md

@@ -32,7 +32,8 @@ provider: {name: aws, runtime: nodejs20.x, environment: {LOG_LEVEL: "${env:LOG_L
 functions: {list: {handler: server.handler, events: [{httpApi: GET /items}]}}
 """
 # Sections whose blocks are added to the page's first block.
-CONTINUED = {("guides/waf", "See what the rules did")}
+CONTINUED = {("guides/waf", "See what the rules did"), ("guides/domains", "Require TLS 1.3"),
+             ("guides/domains", "Serve a private domain")}
 # Sections whose blocks need AWS, Kubernetes or earlier steps, and the tests that read them. None stands for all sections.
 ELSEWHERE = {
     ("tutorials/proxy", None): "server/test_tutorials",

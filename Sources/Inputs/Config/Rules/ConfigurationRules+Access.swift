@@ -35,7 +35,8 @@ extension ConfigurationRules {
       return
     }
     guard let policy = domain["policy"] else { return checker.fault(flag.mark, flag.path, "a private domain needs a `policy`") }
-    guard let text = policy.text, let host = domain["name"]?.text else { return }
+    // It is still a path if files are not read.
+    guard let text = policy.text, text.hasPrefix("{"), let host = domain["name"]?.text else { return }
     do { _ = try PolicyDocument.ofDomain(host, text: text) } catch { checker.fault(policy.mark, policy.path, error.description) }
   }
 

@@ -28,6 +28,9 @@ struct OwnedResource: Hashable {
 
   var text: String { "\(kind.rawValue) \(name)" }
 
+  /// Stages refer to it, and may be older than it.
+  var isUsedByStages: Bool { isDeployment || kind == .gateway && name.hasPrefix("/clientcertificates/") }
+
   var isDeployment: Bool { kind == .gateway && name.split(separator: "/").dropLast().last == "deployments" }
 
   /// How many stacks own it. Only a domain or a stage can have several owners.

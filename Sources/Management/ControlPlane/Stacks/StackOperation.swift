@@ -274,7 +274,7 @@ final class StackOperation {
   private func deleteOwned(where isDoomed: (OwnedResource) -> Bool) throws -> String? {
     var failure: String?
     let owned: [OwnedResource] = stack.owned
-    let newestFirst: [OwnedResource] = (owned.filter(\.isDeployment) + owned.filter { !$0.isDeployment }).reversed()
+    let newestFirst: [OwnedResource] = (owned.filter(\.isUsedByStages) + owned.filter { !$0.isUsedByStages }).reversed()
     for resource in FirewallProvisioner.orderedForDeletion(newestFirst) where isDoomed(resource) {
       do { try journal.delete(resource, client) } catch let error as ControlError where error == GatewayRequest.deploymentInUse {
         // A stage keeps serving a removed deployment. The update that moves the stage deletes it.

@@ -136,7 +136,7 @@ public struct Deployments: Sendable {
       catalog.add(unserved: domain.definition, from: .awsAPI)
     }
     let declared: [(String, DomainDefinition)] = managed.domains.filter(\.settings.isRestricted).map { ($0.name, $0.settings) }
-    catalog.inheritRestrictions(stacks: node.stacks.domains.restricted, aws: Dictionary(declared) { first, _ in first })
+    catalog.inheritRestrictions(stacks: node.stacks.domains.restrictions(for: catalog), aws: Dictionary(declared) { first, _ in first })
     restrictedHosts = RestrictedHosts(node, apis: entries, domains: catalog.orderedDomains.map(\.value))
     findings += restrictedHosts.warnings + node.warnings(aboutCertificatesFor: servers)
     for (index, listener) in configuration.listeners.enumerated() {

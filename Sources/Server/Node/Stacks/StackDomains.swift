@@ -1,5 +1,6 @@
 // Gives a domain the settings that one stack declares, also where another stack or the configuration maps an API onto it.
 import APIModel
+import Catalog
 import CloudFormation
 import Config
 import Runtime
@@ -7,7 +8,7 @@ import Runtime
 /// The settings of the domains that the stacks of a configuration declare.
 struct StackDomains {
   /// By host name.
-  private(set) var restricted: [String: DomainDefinition] = [:]
+  private var restricted: [String: DomainDefinition] = [:]
   private var routingModes: [String: DomainDefinition.RoutingMode] = [:]
   private var conflicts: Set<String> = []
   /// The first stack that has errors. It may declare any domain.
@@ -27,6 +28,16 @@ struct StackDomains {
       restricted[domain.name, default: DomainDefinition(name: domain.name)].inheritRestrictions(of: domain)
       if let store = domain.trustStore, store != restricted[domain.name]?.trustStore { conflicts.insert(domain.name) }
     }
+  }
+
+  /// A revision from another node can be newer than this node's templates, so they must not bring back an association that it lacks.
+  func restrictions(for catalog: SiteCatalog) -> [String: DomainDefinition] {
+    var result: [String: DomainDefinition] = restricted
+    for host in restricted.keys {
+      guard let served = catalog.domains[host], served.origin != .file, served.value.privateAccess != nil else { continue }
+      result[host]?.privateAccess?.endpoints = []
+    }
+    return result
   }
 
   /// Whether a domain with mutual TLS leads to none of the stack's APIs. An API at the host `*` would answer there without a certificate.

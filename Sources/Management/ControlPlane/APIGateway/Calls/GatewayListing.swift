@@ -14,7 +14,7 @@ enum GatewayListing {
   /// The members that identify records. A record's own comes before those by which it refers to others.
   private static let identifiers: [String] = [
     "id", "routeId", "integrationResponseId", "routeResponseId", "integrationId", "authorizerId", "modelId", "apiMappingId", "vpcLinkId",
-    "stageName", "deploymentId", "domainName", "apiId", "responseType", "version",
+    "stageName", "deploymentId", "domainName", "apiId", "responseType", "version", "clientCertificateId",
   ]
 
   /// The parts of an API have no time of creation, so their ids decide the page that they are on.

@@ -60,7 +60,9 @@ enum ClientCertificateOperations {
     let id: String = request["id"]
     _ = try request.clientCertificate(id)
     // Stages outside the caller's scope count too.
-    let users: Int = try request.call.store.unguarded.readAll(prefix: RecordKey.stages).count { $0[text: "clientCertificateId"] == id }
+    let users: Int = try request.call.store.unguarded.readAll(prefix: RecordKey.stages, as: StageRecord.self).count {
+      $0.clientCertificateID == id
+    }
     guard users == 0 else {
       throw ControlError.badRequest("Cannot delete the client certificate \(id), because it is in use by \(users) stage(s).")
     }

@@ -41,8 +41,7 @@ extension EndpointSecurity {
       return strstr(text, "\"SecurityPolicy_") != nil || strstr(text, "\"STRICT\"") != nil
     }
     guard mayRestrict else { return nil }
-    let record: JSONValue = try RecordGuard.parse(bytes)
-    self.init(policy: record[text: "securityPolicy"], mode: record[text: "endpointAccessMode"])
+    self = RestAPIRecord(json: try RecordGuard.parse(bytes).shown).security
     if !isRestricting { return nil }
   }
 }

@@ -61,7 +61,9 @@ enum RestAPIOperations {
       definition = RestDefinition(RestAPIRecord(json: try request.record(RecordKey.api(source), missing: missing))).whole
       definition.description = nil
     }
-    request.draft = RestDraft.draft(of: definition, id: request.apiID).json.merging(input.droppingEmpty(["binaryMediaTypes", "policy"]))
+    request.draft = RestDraft.draft(of: definition, id: request.apiID).json.merging(
+      input.droppingEmpty(["binaryMediaTypes", "policy", "securityPolicy", "endpointAccessMode"]))
+    try request.checkEndpointSecurity(policy: request.rest.securityPolicy, mode: request.rest.endpointAccessMode)
     try check(request)
     return view(request.draft)
   }
@@ -84,6 +86,8 @@ enum RestAPIOperations {
         request.rest.endpoint.setScope(try scope(patch))
       } else {
         request.rest = try rules.applying([patch], to: request.rest)
+        if patch.path == "/securityPolicy" { try request.checkEndpointSecurity(policy: request.rest.securityPolicy, mode: nil) }
+        if patch.path == "/endpointAccessMode" { try request.checkEndpointSecurity(policy: nil, mode: request.rest.endpointAccessMode) }
       }
     }
     request.rest.endpoint = .init(json: request.rest.endpoint.json.droppingEmpty(["vpcEndpointIds"]))

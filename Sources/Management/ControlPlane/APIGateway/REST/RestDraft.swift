@@ -29,6 +29,8 @@ enum RestDraft {
     draft.gatewayResponses = PartTable(responses)
     draft.cors = definition.cors.map { CORSRecord($0) }
     draft.documentation = DocumentationOperations.table(from: definition.documentation, seed: id)
+    draft.securityPolicy = definition.endpoint.security.policy?.rawValue
+    draft.endpointAccessMode = definition.endpoint.security.mode?.rawValue
     if draft.endpoint.isPrivate { draft.endpoint.setScope(.private) }
     return draft
   }

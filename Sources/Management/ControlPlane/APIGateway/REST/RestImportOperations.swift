@@ -32,7 +32,9 @@ enum RestImportOperations {
     if !upload.statesDefaultEndpoint { unstated.append("disableExecuteApiEndpoint") }
     if mode == "overwrite" {
       request.draft = added.json.merging(
-        before.json.picking(unstated + ["createdDate", "_created", "securityPolicy", "endpointAccessMode"]))
+        before.json.picking(unstated + ["createdDate", "_created"]))
+      request.rest.securityPolicy = added.securityPolicy ?? before.securityPolicy
+      request.rest.endpointAccessMode = added.endpointAccessMode ?? before.endpointAccessMode
     } else {
       request.draft = try RestDraft.mergingTables(of: added, into: before).json.merging(added.json.shown.omitting(unstated))
       request.rest.binaryMediaTypes = before.binaryMediaTypes + added.binaryMediaTypes.filter { !before.binaryMediaTypes.contains($0) }
@@ -63,6 +65,7 @@ enum RestImportOperations {
     let deployment: DeploymentRecord = try request.deployment(stage.deploymentID ?? "")
     let date: WallTime = WallTime(secondsSinceEpoch: UInt64(max(0, deployment.createdDate.intValue ?? 0)))
     var definition: APIDefinition = try request.deployedDefinition(stage.deploymentID ?? "", kind: .rest)
+    definition.endpoint.security = request.rest.security.restrictions.filled(with: definition.endpoint.security)
     // AWS exports no other type.
     definition.endpoint.scopes.removeAll { $0 != .private }
     let version: String = definition.version ?? GatewayRequest.date(date, isV2: true).stringValue ?? ""

@@ -10,11 +10,13 @@ enum TestInvokeOperations {
     var headers: NamedValues<String> = [:]
     var multiValueHeaders: NamedValues<[String]> = [:]
     var stageVariables: NamedValues<String> = [:]
+    var clientCertificateID: String = ""
     var source: JSONSource = JSONSource()
 
     mutating func members(_ map: inout MemberMap) {
       map("pathWithQueryString", &target, omitEmpty: true)
       map("body", &body, omitEmpty: true)
+      map("clientCertificateId", &clientCertificateID, omitEmpty: true)
       map.texts("headers", &headers, omitEmpty: true)
       map("multiValueHeaders", &multiValueHeaders, omitEmpty: true)
       map.texts("stageVariables", &stageVariables, omitEmpty: true)
@@ -35,7 +37,7 @@ enum TestInvokeOperations {
 
   private static func invoke(_ request: GatewayRequest) throws -> JSONValue {
     let body: JSONValue = try request.body.input(
-      texts: ["pathWithQueryString", "body"], maps: ["headers", "stageVariables"], objects: ["multiValueHeaders"])
+      texts: ["pathWithQueryString", "body", "clientCertificateId"], maps: ["headers", "stageVariables"], objects: ["multiValueHeaders"])
     let input = Input(json: body)
     let resource: ResourceRecord = try request.resource()
     guard let method = resource.methods[request["method"]] ?? resource.methods["ANY"] else {
@@ -52,11 +54,14 @@ enum TestInvokeOperations {
     // AWS calls the method whatever the path is. A path that does not fit gives its variables no values.
     let isFitting: Bool = fits(path, resource)
     let called: ResourceRecord = isFitting || !resource.path.contains("{") ? resource : root(request)
-    let test = TestInvocation(
+    var test = TestInvocation(
       apiID: request.apiID, definition: try definition(of: method, in: called, request), stage: stage,
       method: request["method"] == "ANY" ? "GET" : request["method"],
       target: isFitting ? target : called.path + target.dropFirst(path.count),
       request: .init(fields: input.fields, body: Array(input.body.utf8)))
+    if !input.clientCertificateID.isEmpty {
+      test.clientCertificate = PEMCertificate(clientCertificate: try request.clientCertificate(input.clientCertificateID))
+    }
     let start: MonotonicTime = SystemTime().monotonic()
     let outcome: TestInvocation.Outcome = try request.host.invoke(test, by: request.call.deployer)
     var values: NamedValues<[String]> = [:]

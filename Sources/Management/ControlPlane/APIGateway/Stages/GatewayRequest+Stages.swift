@@ -46,8 +46,11 @@ extension GatewayRequest {
     stage.lastUpdatedDate = now
     stage.region = stage.region ?? call.clientRegion
     stage.flavour = isV2 ? (v2.isWebSocket ? .websocket : .http) : .rest
-    if stage.clientCertificateID != nil {
-      throw ControlError.badRequest("Client certificates of stages are not supported. Set `tls.certificate` on an upstream instead.")
+    if stage.clientCertificateID == "" { stage.clientCertificateID = nil }
+    if let id = stage.clientCertificateID,
+      try id != records.read(RecordKey.stage(apiID, stage.name), as: StageRecord.self)?.clientCertificateID
+    {
+      _ = try clientCertificate(id)
     }
     for variables in [isV2 ? stage.v2Variables : stage.variables, stage.canary?.variables ?? [:]] {
       var checked = StageDefinition(name: "stage")

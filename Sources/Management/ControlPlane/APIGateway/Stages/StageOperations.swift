@@ -42,7 +42,8 @@ enum StageOperations {
     "caching/unauthorizedCacheControlHeaderStrategy": "unauthorizedCacheControlHeaderStrategy",
   ]
   private static let rules: PatchRules = PatchRules(fields: [
-    "/deploymentId": .text, "/description": .text, "/cacheClusterEnabled": .flag, "/cacheClusterSize": .text, "/clientCertificateId": .text,
+    "/deploymentId": .text, "/description": .text, "/cacheClusterEnabled": .flag, "/cacheClusterSize": .text,
+    "/clientCertificateId": .optionalText,
     "/documentationVersion": .text, "/tracingEnabled": .flag,
     "/canarySettings/deploymentId": .text, "/canarySettings/percentTraffic": .number,
     "/canarySettings/useStageCache": .flag,

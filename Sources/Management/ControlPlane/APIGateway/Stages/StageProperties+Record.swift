@@ -23,6 +23,7 @@ extension StageProperties {
     accessLogDestination = record.accessLog.destination
     hasCacheCluster = record.hasCacheCluster
     webACL = record.webACL
+    clientCertificateID = record.clientCertificateID
     let shared: StageRecord.Settings? = isREST ? record.methodSettings[StageProperties.allMethods] : record.defaultRouteSettings
     defaults = Method(record: shared ?? .init(), stated: record.stated[StageProperties.allMethods] ?? [], filledIn: .account)
     for (key, settings) in (isREST ? record.methodSettings : record.routeSettings).entries {
@@ -38,6 +39,7 @@ extension StageProperties {
   func write(to record: inout JSONValue, _ request: GatewayRequest) throws {
     let isREST: Bool = !request.isV2
     record[at: isREST ? "variables" : "stageVariables"] = JSONValue(texts: variables ?? [:])
+    record[text: "clientCertificateId"] = try storedCertificateID(in: request.records)
     record[at: "accessLogSettings"] = .null
     if let accessLogFormat {
       record[at: "accessLogSettings"][text: "format"] = accessLogFormat
@@ -66,6 +68,11 @@ extension StageProperties {
         "percentTraffic": canary.percent, "stageVariableOverrides": JSONValue(texts: canary.variables),
       ]).json
     }
+  }
+
+  /// Nil also for a certificate that exists only at AWS, with which earlier releases deployed the template.
+  func storedCertificateID(in records: any RecordReader) throws -> String? {
+    try clientCertificateID.flatMap { try records.bytes(RecordKey.clientCertificates + $0) == nil ? nil : $0 }
   }
 
   /// The members for what an operation, or with nil the stage, states.

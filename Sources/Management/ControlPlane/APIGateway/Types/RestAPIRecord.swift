@@ -157,3 +157,7 @@ struct DocumentationPart: JSONRecord {
     map("properties", &properties, omitEmpty: true)
   }
 }
+
+extension RestAPIRecord {
+  var security: EndpointSecurity { EndpointSecurity(policy: securityPolicy, mode: endpointAccessMode) }
+}

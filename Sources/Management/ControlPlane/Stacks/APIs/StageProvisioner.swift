@@ -36,6 +36,9 @@ struct StageProvisioner {
   private func apply(_ stage: APIOutline.Stage, apiHasChanged: Bool) throws {
     operation.current = plan[stage.logicalID]
     let name: String = stage.settings.name
+    if let id = stage.settings.clientCertificateID, try stage.settings.storedCertificateID(in: client.call.store) == nil {
+      operation.warn("the stage presents no client certificate, because this cluster has none with the id \(Shown.text(id))")
+    }
     let owned: OwnedResource = OwnedResource(.gateway, "\(api.path)/stages/\(StackClient.segment(name))")
     let old: StageRecord? = try client.call.store.read(RecordKey.stage(api.id, name), as: StageRecord.self)
     let isImplied: Bool = operation.current?.type.hasSuffix("::Deployment") == true

@@ -10,6 +10,8 @@ struct StickySettings {
   private static let all: [Setting] = [
     types, (["x-amazon-apigateway-api-key-source"], ["apiKeySource"], "HEADER"),
     ([UploadedDocument.endpointExtension, "disableExecuteApiEndpoint"], ["disableExecuteApiEndpoint"], false),
+    (["x-amazon-apigateway-security-policy"], ["securityPolicy"], "TLS_1_2"),
+    (["x-amazon-apigateway-endpoint-access-mode"], ["endpointAccessMode"], "BASIC"),
   ]
 
   let old: JSONValue?
@@ -18,7 +20,7 @@ struct StickySettings {
   let stored: JSONValue
 
   var forUpdate: JSONValue { old.map { filled(new, whereStatedBy: $0) { $0.initial } } ?? new }
-  var forRollback: JSONValue? { old.map { filled($0, whereStatedBy: new) { stored[path: $0.inRecord] } } }
+  var forRollback: JSONValue? { old.map { filled($0, whereStatedBy: new) { stored[path: $0.inRecord].or($0.initial) } } }
 
   var staysPrivate: Bool {
     let types: Setting = StickySettings.types
