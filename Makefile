@@ -311,6 +311,7 @@ bench-cache: build-optimized ## measure the cache beside nginx, HAProxy and Varn
 docs: build-tests build ## regenerate docs/reference from the code
 	TIDEGATE_WRITE_REFERENCE=1 $(SWIFT_TESTS) ReferenceTests
 	TIDEGATE_WRITE_REFERENCE=1 $(PYTHON_TESTS) --binary $(BINARY) test_monitoring.Monitoring.test_the_reference_has_every_metric
+	TIDEGATE_WRITE_REFERENCE=1 $(PYTHON_TESTS) --binary $(BINARY) test_the_reference_has_every_operation
 
 site: ## build the manual's site into var/site/html; a broken link fails the build
 	@ops/setup site

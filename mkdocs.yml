@@ -89,6 +89,7 @@ nav:
       - Differences from AWS: reference/aws-compatibility.md
       - Templates: reference/templates.md
       - AWS APIs: reference/aws-apis.md
+      - API Gateway operations: reference/api-gateway-operations.md
       - OpenAPI and mapping: reference/openapi.md
       - Cache: reference/cache.md
       - Web ACLs: reference/waf.md

@@ -6,11 +6,6 @@ import re
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
-# What a file of this number needs as a whole, and the gateway does not have yet.
-LATER = {
-    "12": "needs execution logs",
-}
-
 # Members for people: where a case comes from, and remarks.
 REMARKS = frozenset(("id", "api", "source", "note", "confidence", "endpoint"))
 
@@ -75,11 +70,6 @@ class VectorFile:
         self.path, self.name = path, path.name
         content = json.loads(path.read_text())
         self.cases, self.definitions = content["cases"], content.get("definitions", {})
-
-    @property
-    def later(self):
-        """Why none of the file's cases can be tried, or None."""
-        return LATER.get(self.name[:2])
 
 
 def vector_files(folder):

@@ -3,12 +3,20 @@ import json
 import re
 
 import commands
+import key_calls
 import transcripts
 from cases import Unclear
 from compare import ControlPlaneRecording
 from documents import written
 
-POOL = "arn:aws:cognito-idp:us-east-1:111111111111:userpool/us-east-1_ABC123"
+# What the recorded tests put into their documents.
+FILLED_IN = {
+    r"arn:aws:iam::account-id:role\b": "arn:aws:iam::111111111111:role/recorded",
+    r"\$\{cognito_pool_arn\}": "arn:aws:cognito-idp:us-east-1:111111111111:userpool/us-east-1_ABC123",
+    r"\$\{uri\}": "http://petstore.execute-api.us-east-1.amazonaws.com/petstore/pets",
+    r"\$\{\w*lambda_invocation_arn\}": "arn:aws:apigateway:us-east-1:lambda:path/2015-03-31/functions/"
+                                       "arn:aws:lambda:us-east-1:111111111111:function:recorded/invocations",
+}
 PART = re.compile(r"(?:^|-)(method-response|integration-response|method|integration)-(.+)-(get|head|post|put|patch|delete|options|any)$")
 MISSING = "Invalid Response status code specified"
 
@@ -18,17 +26,21 @@ def imported(case, bed):
     call, name, text, answers = case.part("call"), case.take("specFile", "api.json"), case.take("spec"), case.take("expected")
     case.take("expectedKeyConvention")
     parameters = call.take("parameters", {})
-    if (operation := call.take("op")) not in ("import_rest_api", "put_rest_api") or call.take("mode", "overwrite") != "overwrite":
+    if (operation := call.take("op")) not in ("import_rest_api", "put_rest_api"):
         raise Unclear("only imports of whole documents are known")
     if parameters.keys() - {"basepath"}:
         raise Unclear(f"no setting is known for {sorted(parameters)}")
-    # The recorded test put the pool's name in.
-    text = text.replace("${cognito_pool_arn}", POOL)
+    for placeholder, value in FILLED_IN.items():
+        text = re.sub(placeholder, value, text)
+    mode = call.take("mode", "overwrite")
+    settings = {name: value for name, value in answers.get("create-rest-api", {}).items() if name == "binaryMediaTypes"}
 
     def check():
         differences = []
-        for told in (commands.described(text, name, parameters.get("basepath", "ignore")),
-                     transcripts.described(transcripts.fresh_client(bed), text, operation, parameters)):
+        served = transcripts.described(transcripts.fresh_client(bed), text, operation, parameters, mode, settings)
+        # The command line knows no earlier state of an API, and lists no validators.
+        is_plain = "create-rest-api" not in answers and not any("validators" in question for question in answers)
+        for told in [served] + ([commands.described(text, name, parameters.get("basepath", "ignore"))] if is_plain else []):
             recording = ControlPlaneRecording()
             for question, answer in answers.items():
                 differences += recording.values(answer, _answer(question, answer, told), question)
@@ -39,14 +51,17 @@ def imported(case, bed):
 
 def _answer(question, recorded, told):
     """What the description has of the answer to one question."""
+    if question in ("create-rest-api", "get-rest-api") and question in told:
+        return told[question]
     if part := PART.search(question):
         return _part(part[1], "/" if part[2] == "root" else f"/{part[2]}", part[3].upper(), told["resources"])
     if "resources" in question:
         return {"items": [{**r, "resourceMethods": {m: {} for m in r.get("resourceMethods", {})}} for r in told["resources"]]}
-    for word in ("models", "authorizers"):
-        if f"get-{word}" in question:
+    for word in ("models", "authorizers", "validators"):
+        if word in question:
             # One of the recordings is the bare list.
-            return told[word] if isinstance(recorded, list) else {"items": told[word]}
+            items = sorted(told[word], key=lambda item: item["name"]) if word == "validators" else told[word]
+            return items if isinstance(recorded, list) else {"items": items}
     return told["restApi"]
 
 
@@ -75,7 +90,7 @@ def exported(case, bed):
     exports = {question: answer["body"] for question, answer in answers.items() if question.startswith("get-export") and "body" in answer}
     full = next((body for question, body in exports.items() if "extensions" in question), None)
     if not full:
-        return transcripts.about_keys(answers, bed)
+        return key_calls.replayed(answers, bed)
     text = json.dumps(full).replace("<region>", "us-east-1")
     source = json.loads(re.sub(r"<api-id:\d+>", commands.API, text))
     if source["info"].get("version") == "date":

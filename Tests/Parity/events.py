@@ -8,10 +8,11 @@ import urllib.parse
 import authorizers
 import handlers
 import policies
-from cases import Fields, Later
+import websocket_cases
+from cases import Fields
 from compare import shown
 from documents import document, operation, verb
-from lambdas import proxy
+from lambdas import proxy, returned
 from testbed import Request
 
 # The request chooses the keys of these maps. Headers are compared without case, and the request may have more.
@@ -25,7 +26,11 @@ def shaped(case, bed):
     case.take("checks")
     sample = case.take("event")
     context = sample.get("requestContext") or {}
-    _require_support(context, case.take("api", "REST"))
+    if context.get("connectionId"):
+        provoke = websocket_cases.event_like(sample, bed)
+        return lambda: _differences(sample, provoke(), "event")
+    if "statusCode" in sample:
+        return _result(sample, case.take("api", "REST"), bed)
     if "policyDocument" in sample or "isAuthorized" in sample:
         return authorizers.result_is_read(sample, bed)
     version, is_input = sample.get("version"), "type" in sample
@@ -75,9 +80,10 @@ def shaped(case, bed):
     return check
 
 
-def _require_support(context, protocol):
-    if protocol == "WEBSOCKET" or context.get("connectionId"):
-        raise Later("the events of WebSocket APIs are checked in test_websocket_templates.py")
+def _result(sample: dict, protocol: str, bed):
+    """A function returns the sample, and the client gets its status and body."""
+    expected = {"status": sample["statusCode"], "bodyText": sample.get("body", "")}
+    return returned(Fields({"api": protocol, "backend": {"kind": "lambda-static", "returns": sample}, "expected": expected}), bed)
 
 
 def _request(sample, method, template):

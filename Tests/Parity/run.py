@@ -26,9 +26,6 @@ class Outcome:
 def tried(file):
     """Runs the cases of a file through one gateway."""
     outcome, checks = Outcome(len(file.cases)), []
-    if file.later:
-        outcome.later = [(case["id"], file.later) for case in file.cases]
-        return outcome
     try:
         with Testbed() as bed:
             for case in file.cases:

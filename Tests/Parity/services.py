@@ -11,6 +11,8 @@ from testbed import ACCOUNT, Request
 
 SERVICE = re.compile(r"arn:aws:apigateway:[^:]+:(?!lambda:|s3:)[\w.-]+:(action|path)/.*")
 RECORD = '{"StreamName": "{{stream}}", "PartitionKey": $input.json(\'$.key\'), "Data": "$util.base64Encode($input.path(\'$.data\'))"}'
+RECORDS = ('{"StreamName": "{{stream}}", "Records": [#foreach($one in $input.path(\'$\'))'
+           '{"PartitionKey": "$one.key", "Data": "$util.base64Encode($one.data)"}#if($foreach.hasNext),#end#end]}')
 
 
 def is_service_call(members):
@@ -65,8 +67,10 @@ def called(case, bed):
     sent, records = case.take("request"), wanted.take("kinesis_records", {}).get("Records")
     if records and given.take("templateRef"):
         # The case has neither the template nor the request, only the record that they made. The recorder wrote its bytes as b'…'.
-        integration["requestTemplates"] = {"application/json": RECORD}
-        sent = {"method": "POST", "bodyJson": {"key": records[0]["PartitionKey"], "data": records[0]["Data"][2:-1]}}
+        is_batch = integration["uri"].endswith("/PutRecords")
+        items = [{"key": one["PartitionKey"], "data": one["Data"][2:-1]} for one in records]
+        integration["requestTemplates"] = {"application/json": RECORDS if is_batch else RECORD}
+        sent = {"method": "POST", "bodyJson": items if is_batch else items[0]}
     status, body = wanted.take("status", 200), wanted.take("bodyJson", wanted.take("apigateway_response"))
     message, attributes = wanted.take("messageBody"), wanted.take("messageAttributes")
     if parameter := (body or {}).get("GetParameterResponse", {}).get("GetParameterResult", {}).get("Parameter"):

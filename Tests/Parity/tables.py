@@ -8,7 +8,7 @@ import backends
 import commands
 import policies
 import websocket_cases
-from cases import Fields, Later, Unclear
+from cases import Fields, Unclear
 from documents import ANY, INTEGRATION, document, keyed, mock, operation
 from expected import Expected
 from integrations import url
@@ -82,6 +82,8 @@ def _provocation(kind, bed):
             return _calling(f"http://127.0.0.1:{bed.closed_port()}/"), posted("{}")
         case "INTEGRATION_TIMEOUT":
             return _calling(url(bed.upstream(backends.silence), "/"), timeoutInMillis=50), posted("{}")
+        case "WAF_FILTERED":
+            return document({"/": {"post": operation(mock("{}"))}}), posted("{}")
         case "INVALID_API_KEY" | "THROTTLED" | "QUOTA_EXCEEDED":
             return keyed("/", "POST"), posted("{}")
     return None
@@ -93,7 +95,7 @@ PLANS = {"THROTTLED": {"throttle": {"rate": "1/m", "burst": 1}}, "QUOTA_EXCEEDED
 
 def _asking(kind, bed, members, request, **options):
     """Adds the API of a provocation; what gives its response, which where a usage plan is to refuse is the second one."""
-    api = bed.api(members, **options)
+    api = bed.api(members, **options, **({"web_acl": "closed"} if kind == "WAF_FILTERED" else {}))
     if kind not in PLANS:
         return lambda: api.ask(request)
     request.fields.append(("x-api-key", bed.key(api, PLANS[kind])))
@@ -138,10 +140,7 @@ CONDITIONS = (
     ("payload|too large", "REQUEST_TOO_LARGE"), ("media type", "UNSUPPORTED_MEDIA_TYPE"), ("request body", "BAD_REQUEST_BODY"),
     ("request parameter", "BAD_REQUEST_PARAMETERS"),
     (r"(no|unknown|missing|wrong) (route|resource|method|path)\b(?! policy)", "MISSING_AUTHENTICATION_TOKEN"),
-    ("throttl", "THROTTLED"), ("quota", "QUOTA_EXCEEDED"), ("api key", "INVALID_API_KEY"),
-)
-ABSENT = (
-    ("waf", "needs a web application firewall"),
+    ("throttl", "THROTTLED"), ("quota", "QUOTA_EXCEEDED"), ("api key", "INVALID_API_KEY"), (r"\bwaf\b", "WAF_FILTERED"),
 )
 
 
@@ -156,8 +155,6 @@ def failed(case, bed):
     kind = next((kind for words, kind in CONDITIONS if re.search(words, condition, re.IGNORECASE)), None)
     guarded = authorizers.provocation(condition, protocol, bed)
     if not kind and not guarded:
-        if reason := next((reason for words, reason in ABSENT if re.search(words, condition, re.IGNORECASE)), None):
-            raise Later(reason)
         raise Unclear(f"nothing is known to lead to {condition!r}")
     status, name, message = wanted.take("status"), wanted.take("x-amzn-ErrorType"), wanted.take("message", "")
     members, request = guarded or _provocation(kind, bed)

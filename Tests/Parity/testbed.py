@@ -30,7 +30,8 @@ class Request:
         self.query, self.host = fields.take("query", ""), fields.take("host")
         self.stage = None
         if target := fields.take("rawTarget"):
-            self.stage, slash, rest = target[1:].partition("/")
+            # That client sends one slash where a path starts with several.
+            self.stage, slash, rest = target.lstrip("/").partition("/")
             self.path = slash + rest
         named = {name.lower(): (name, value) for name, value in {**CLIENT, **fields.take("headers", {})}.items()}
         self.body = None
@@ -210,6 +211,8 @@ class Testbed:
             if any(entry["name"] == api for entry in entries):
                 sections["usage_plans"][value] = plan
                 sections["api_keys"][value] = {"value": value, "plans": [value], "enabled": enabled}
+        if any("web_acl" in entry for entry in entries):
+            sections["waf"] = {"web_acls": {"closed": {"DefaultAction": {"Block": {}}, "Rules": []}}}
         config = configuration(upstreams={}, apis=list(entries), **{name: section for name, section in sections.items() if section})
         if self._functions:
             config |= {"functions": self._functions, "function_host": {"isolation": "none"},

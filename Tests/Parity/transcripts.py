@@ -116,16 +116,18 @@ def replayed(case, bed):
     return check
 
 
-def described(aws, text, operation, parameters):
-    """Imports a document, and returns the API with everything that the Get calls return for it."""
+def described(aws, text, operation, parameters, mode="overwrite", settings=None):
+    """Imports a document, and returns the API with everything that the Get calls return for it. `settings` are the API's before a put."""
+    before = {}
     if operation == "put_rest_api":
-        empty = aws.create_rest_api(name="empty")["id"]
-        api = response(aws, operation, restApiId=empty, mode="overwrite", body=text, parameters=parameters)
+        created = response(aws, "create_rest_api", name="empty", **settings or {})
+        before = {"create-rest-api": created, "get-rest-api": response(aws, "get_rest_api", restApiId=created["id"])}
+        api = response(aws, operation, restApiId=created["id"], mode=mode, body=text, parameters=parameters)
     else:
         api = response(aws, operation, body=text, parameters=parameters)
     place = {"restApiId": api["id"], "limit": 500}
     return {"restApi": api, "resources": aws.get_resources(**place, embed=["methods"])["items"], "models": aws.get_models(**place)["items"],
-            "authorizers": aws.get_authorizers(**place)["items"]}
+            "authorizers": aws.get_authorizers(**place)["items"], "validators": aws.get_request_validators(**place)["items"], **before}
 
 
 def exports(aws, document, stage, questions):
@@ -135,46 +137,3 @@ def exports(aws, document, stage, questions):
     return {name: response(aws, "get_export", restApiId=api, stageName=stage, exportType=form,
                            parameters={"extensions": extensions} if extensions else {})
             for name, (form, extensions) in questions.items()}
-
-
-def about_keys(answers, bed):
-    """Only the responses are recorded, so each call is inferred from its label and its response."""
-    def check():
-        aws, recording, differences, made = fresh_client(bed), TranscriptRecording(), [], {"keys": [], "joined": [], "plan": "none"}
-        for label, recorded in answers.items():
-            differences += recording.values(recorded, _key_call(aws, label, recorded, made), label)
-        return differences
-
-    return check
-
-
-def _chosen(name, values, label):
-    """The parameter with the value of the last word that the label has; nothing if it has none."""
-    found = [value for word, value in values.items() if word in label]
-    return {name: found[-1]} if found else {}
-
-
-def _key_call(aws, label, recorded, made):
-    keys, plan = made["keys"], made["plan"]
-    if label.startswith("create-api-key"):
-        values = {"short": "x" * 19, "too-long": "x" * 129, "empty": ""}
-        parameters = _chosen("value", values, label)
-        result = response(aws, "create_api_key", **parameters, **({"name": f"key-{len(keys)}"} if "name" in recorded else {}))
-        keys.append(result)
-        return result
-    if label.startswith("get-api-keys"):
-        return response(aws, "get_api_keys")
-    if label.startswith("create-usage-plan"):
-        result = response(aws, "create_usage_plan", name="plan")
-        made["plan"] = result["id"]
-        return result
-    if label.startswith("create-up-key"):
-        made["joined"].append(keys[len(made["joined"])]["id"])
-        return response(aws, "create_usage_plan_key", usagePlanId=plan, keyId=made["joined"][-1], keyType="API_KEY")
-    if not label.startswith("get-up-keys"):
-        raise Unclear(f"no call is known for {label}")
-    for key in made["joined"] if "after-delete" in label else []:
-        aws.delete_api_key(apiKey=key)
-    queries = {"name-query": "key", "cased": "KEY", "key-name": "key-0", "bad-query": "nothing"}
-    return response(aws, "get_usage_plan_keys", usagePlanId="none" if "bad-usage-plan" in label else plan,
-                    **_chosen("nameQuery", queries, label))

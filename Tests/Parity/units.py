@@ -46,17 +46,33 @@ def _mapped_request(case, given, wanted, bed):
     api = bed.api(
         document({"/" + "/".join(f"{{{name}}}" for name in parts): {"post": operation(integration)}}),
         variables=given.take("stageVariables"))
+    headers = headers | _context(given, api, mappings, expected)
     request = posted(given.take("body", ""), "/" + "/".join(parts.values()), {**JSON, **headers}, query)
 
     def check():
         response = api.ask(request)
         if error:
-            message = error["message"].encode()
-            found = answered(response, error["status"])
-            return found or ([] if message in response.body else [f"the message is {shown(response.body)} instead of {message}"])
+            return _failed(response, error)
         return answered(response) or _unlike(_sent(upstream.last(), targets), expected)
 
     return check
+
+
+def _failed(response, error: dict) -> list[str]:
+    message = error["message"].encode()
+    found = answered(response, error["status"])
+    return found or ([] if message in response.body else [f"the message is {shown(response.body)} instead of {message}"])
+
+
+def _context(given: Fields, api, mappings: dict, expected: dict) -> dict:
+    """The headers that give a request the identity in the input's `context`. The gateway's own API id replaces the one in `expected`."""
+    context = given.take("context", {})
+    identity = context.get("identity", {})
+    for target, source in mappings.items():
+        _, _, place, name = target.split(".", 3)
+        if source == "context.apiId" and name in expected[place]:
+            expected[place] = {**expected[place], name: api.name}
+    return {header: identity[name] for name, header in (("apiKey", "x-api-key"), ("userAgent", "User-Agent")) if name in identity}
 
 
 def _refuse_contradiction(mappings, values, expected, error):
@@ -83,19 +99,22 @@ def _unlike(came, expected):
 
 
 def _mapped_response(case, given, wanted, bed):
-    mappings, expected = case.take("responseParameters"), wanted.take("header", {})
+    mappings, expected, error = case.take("responseParameters"), {"header": wanted.take("header", {})}, wanted.take("error")
     fields = [(n, one) for n, v in given.take("responseHeaders", {}).items() for one in (v if isinstance(v, list) else [v])]
     upstream = bed.upstream(backends.static((given.take("body") or given.take("responseBody", "{}")).encode(), fields=fields))
     integration = {
         "type": "http", "httpMethod": "GET", "uri": url(upstream, "/"),
         "responses": {"default": {"statusCode": "200", "responseParameters": mappings}}}
     api = bed.api(document({"/": {"get": operation(integration)}}), variables=given.take("stageVariables"))
+    request = Request(Fields({"headers": _context(given, api, mappings, expected)}))
 
     def check():
-        response = api.ask(Request(Fields({})))
+        response = api.ask(request)
+        if error:
+            return _failed(response, error)
         names = [target.split(".", 3)[3] for target in mappings]
         came = {name: response.get(name) for name in names if response.all(name)}
-        return answered(response) or _unlike({"header": came}, {"header": expected})
+        return answered(response) or _unlike({"header": came}, expected)
 
     return check
 
@@ -129,13 +148,13 @@ def mock_status(case, bed):
     rendered, wanted = case.take("renderedRequestTemplate"), case.part("expected")
     status, refusal, message = wanted.take("integrationStatus"), wanted.take("status"), wanted.take("bodyJson", {}).get("message", "")
     integration = {"type": "mock", "requestTemplates": {"application/json": "$input.body"}, "responses": {"default": {"statusCode": "299"}}}
-    if status:
+    if status is not None:
         integration["responses"][str(status)] = {"statusCode": "298"}
     api = bed.api(document({"/": {"post": operation(integration)}}))
 
     def check():
         response = api.ask(posted(rendered))
-        found = answered(response, 298 if status else refusal)
+        found = answered(response, refusal if status is None else 298)
         return found or ([] if message.encode() in response.body else [f"the message is {shown(response.body)} instead of {message!r}"])
 
     return check

@@ -1,25 +1,28 @@
 """Shows on real connections what the developer guide says about WebSocket APIs (file 19)."""
 import json
 import re
+import urllib.parse
 
+import backends
 from cases import Unclear
 from documents import ANY, INTEGRATION
+from support.harness import wait_until
 from support.sockets import TEXT, Socket, frame
 from testbed import Refused
 
 EXTENSION = "x-tidegate-websocket"
 
 
-def _api(bed, routes, expression="$request.body.action"):
+def _api(bed, routes, expression="$request.body.action", **options):
     """Adds an API with these operations by route key, and returns the means to connect to it."""
     paths = {f"/{key}": {ANY: operation} for key, operation in routes.items()}
     members = {"openapi": "3.0.1", "info": {"title": "sockets"}, EXTENSION: {"routeSelectionExpression": expression}, "paths": paths}
-    api = bed.api(json.dumps(members), protocol="websocket")
+    api = bed.api(json.dumps(members), protocol="websocket", **options)
 
-    def connect(fields=()):
+    def connect(fields=(), query=""):
         if api.refusal:
             raise Refused(api.refusal)
-        return Socket(bed.gateway.port(), api.prefix, fields, host=f"{api.name}.execute-api.localhost")
+        return Socket(bed.gateway.port(), api.prefix + (query and f"?{query}"), fields, host=f"{api.name}.execute-api.localhost")
 
     return connect
 
@@ -45,6 +48,28 @@ def selected(case, bed):
             return _differs("the route", socket.ask(message), wanted)
 
     return check
+
+
+def event_like(sample: dict, bed):
+    """Returns a function that connects, sends a message and disconnects, and gives the event of the sample's type."""
+    kind = sample["requestContext"].get("eventType")
+    route = {"CONNECT": "$connect", "DISCONNECT": "$disconnect"}.get(kind, "$default")
+    sink = bed.upstream(backends.static(b"{}"))
+    handler = f"await fetch('http://127.0.0.1:{sink.port}', {{method: 'POST', body: JSON.stringify(event)}}); return {{statusCode: 200}};"
+    routes = {"$default": _naming("$default")} | {route: {INTEGRATION: {"type": "aws_proxy", "uri": bed.function(handler)}}}
+    connect = _api(bed, routes, variables=sample.get("stageVariables"))
+    own = re.compile("host|connection|upgrade|content-length|sec-websocket-(key|version)|x-forwarded-.*|x-amzn-.*", re.IGNORECASE)
+    fields = [field for field in (sample.get("headers") or {}).items() if kind == "CONNECT" and not own.fullmatch(field[0])]
+    if kind != "CONNECT" and (agent := sample["requestContext"].get("identity", {}).get("userAgent")):
+        fields.append(("User-Agent", agent))
+
+    def provoke() -> dict:
+        with connect(fields, urllib.parse.urlencode(sample.get("queryStringParameters") or {})) as socket:
+            socket.wire.send(frame(TEXT, (sample.get("body") or "{}").encode()) if route == "$default" else frame(8, b"\x03\xe8"))
+            wait_until(lambda: sink.seen and sink.last().body, "the function reports its event")
+        return json.loads(sink.last().body)
+
+    return provoke
 
 
 def provoked(condition, wanted, bed):

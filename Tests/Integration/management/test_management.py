@@ -103,7 +103,7 @@ class Access(Managed):
         self.assertIn("at most 50 tags", self.refusal(self.aws.create_rest_api, name="a", tags={f"t{n}": "" for n in range(51)})[1])
         for body in (b"{", b"[]", b'{"name": 1}', b'{"name": "a", "minimumCompressionSize": 1e300}'):
             self.assertEqual(deployers.signed(self.gateway, "POST", "/restapis", body).status, 400)
-        self.assertEqual(deployers.signed(self.gateway, "GET", "/sdktypes").status, 404)
+        self.assertEqual(deployers.signed(self.gateway, "GET", "/absent").status, 404)
 
     def test_apis_of_the_configuration_are_visible_and_read_only(self):
         self.assertIn("filed", [api["id"] for api in self.aws.get_rest_apis(limit=500)["items"]])
