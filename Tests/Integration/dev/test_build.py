@@ -95,7 +95,7 @@ class PythonDependencies(BuildCase):
         self.assertEqual(dev.process.output.count("Installing src/requirements.txt"), 1)
 
     def test_a_manifest_that_cannot_be_used_is_named(self) -> None:
-        private = '[[source]]\nname = "inner"\nurl = "http://127.0.0.1:9/"\n[packages]\ntop = "*"'
+        private = '[[source]]\nurl = "http://127.0.0.1:8/"\n[[source]]\nname = "inner"\nurl = "http://127.0.0.1:9/"\n[packages]\ntop = "*"'
         for file, text, words in (("pyproject.toml", "[project\n", "line 1"), ("Pipfile", private, "the package index inner"),
                                   ("requirements.txt", "-r gone.txt", "src/gone.txt")):
             folder = self.project({"template.yaml": template(Hello=python()), "src/" + file: text})

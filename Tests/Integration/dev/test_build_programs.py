@@ -1,0 +1,96 @@
+"""Finding the Go and Rust source of a function, and compiling it for this machine."""
+import json
+import unittest
+import zipfile
+from typing import Any
+
+from support.harness import full_only
+from support.registries import BuildCase
+from support.serverless import command, function, template, write
+from test_build import GO, LOOP, RUST, built
+
+MAIN = "package main\nfunc main() { lambda.Start(handle) }"
+FOREIGN = b"\x7fELF" + bytes(60)
+
+
+def provided(code: str, path: str = "/hello") -> dict[str, Any]:
+    return function(path, Runtime="provided.al2023", Handler="bootstrap", CodeUri=code)
+
+
+class Search(BuildCase):
+    def setUp(self) -> None:
+        super().setUp()
+        self.environment["PATH"] = f"{self.wheels}:{self.environment['PATH']}"
+        self.install("go", 'output=$3; shift 3; echo "$PWD" $GOARCH "$@" >"$output"')
+
+    def install(self, name: str, script: str) -> None:
+        (self.wheels / name).write_text("#!/bin/sh\n" + script)
+        (self.wheels / name).chmod(0o755)
+
+    def test_the_source_of_each_kind_of_artifact_is_compiled(self) -> None:
+        cases = {"A": (provided("bin/users-create.zip"), "cmd/users/create ."),
+                 "B": (provided("dist/orders/create"), "cmd/orders/create ."),
+                 "C": (provided("bin/v2.zip"), "legacy -tags=live ."), "RefundFunction": (provided("."), "cmd/refund ."),
+                 "D": (function(Runtime="go1.x", Handler="bin/list", CodeUri="."), "todos ./list.go ./shared.go"),
+                 "E": (provided("out/refund"), "cmd/refund ."), "F": (built(provided("made"), "makefile"), "made .")}
+        cases["F"][0]["Metadata"]["WorkingDirectory"] = "made"
+        for resource, _ in cases.values():
+            del resource["Properties"]["Events"]
+        folder = self.project({
+            "template.yaml": template(**{name: case[0] for name, case in cases.items()}), "out/refund/bootstrap": FOREIGN,
+            **{name + "/main.go": MAIN for name in ("cmd/users/create", "cmd/orders/create", "cmd/refund", "legacy", "todos")},
+            "todos/list.go": MAIN, "todos/shared.go": "package main", "dist/orders/create/bootstrap": "",
+            "made/Makefile": "build-F:\n\tGOARCH=mips go build -o $(ARTIFACTS_DIR)/bootstrap .\n",
+            "Makefile": "OUT := bin\nall:\n\tcd legacy && go build -tags live \\\n\t-o ../tmp/x\n\t@zip -j $(OUT)/v2.zip tmp/x\n"})
+        done = command("build", folder=folder, environment=self.environment)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        output = folder / ".tidegate/build"
+        functions = json.loads((output / "build.json").read_text())["functions"]
+        for name, (_, expected) in cases.items():
+            self.assertEqual((output / functions[name]["code"] / "bootstrap").read_text(), f"{folder}/{expected}\n", name)
+
+    def test_a_function_that_cannot_be_built_fails_the_build_unless_it_is_skipped(self) -> None:
+        for resource, files, words in (
+                (provided("bin/create.zip"), {"a/create/main.go": MAIN, "b/create/main.go": MAIN}, "a/create/main.go, b/create"),
+                (provided("scr"), {"src/main.go": MAIN}, "nor its source"),
+                (provided("."), {"bootstrap": FOREIGN}, "another kind of machine"),
+                (provided("."), {"main.go": MAIN, "go.mod": "require github.com/aws/aws-lambda-go v1.6.0"}, "RPC mode"),
+                (function(Runtime="java21"), {"src/pom.xml": ""}, "cannot build Hello")):
+            folder = self.project({"template.yaml": template(Hello=resource), **files})
+            done = command("build", folder=folder, environment=self.environment)
+            self.assertEqual(done.returncode, 1, done.stderr)
+            self.assertIn(words, done.stderr)
+        self.assertEqual(command("build", "--skip", "Hello", folder=folder, environment=self.environment).returncode, 0)
+
+    def test_a_command_is_found_on_the_users_path(self) -> None:
+        self.install("shop-runtime", LOOP.replace("NUMBER", "7"))
+        self.assert_body(self.serve({"template.yaml": template(Hello=provided("."))}, "--command", "Hello=shop-runtime"), "7")
+
+
+class Toolchains(BuildCase):
+    @full_only
+    def test_dev_replaces_an_aws_lambda_go_that_has_only_the_rpc_mode(self) -> None:
+        module = "github.com/aws/aws-lambda-go"
+        write(self.wheels, {f"{module}/@v/v1.18.0.mod": f"module {module}\n", f"{module}/@v/v1.18.0.info": {"Version": "v1.18.0"}})
+        with zipfile.ZipFile(self.wheels / module / "@v/v1.18.0.zip", "w") as archive:
+            code = GO.replace("package main", "package lambda").replace("main()", "Start()").replace("NUMBER", "18")
+            archive.writestr(f"{module}@v1.18.0/lambda/entry.go", code)
+        self.environment.update(GOPROXY=self.wheels.as_uri(), GOSUMDB="off", GOPATH=str(self.cache / "go"), GOFLAGS="-modcacherw")
+        files = {"template.yaml": template(Hello=provided("bin/api.zip")), "go.mod": f"module shop\ngo 1.19\nrequire {module} v1.6.0\n",
+                 "api/main.go": f'package main\nimport "{module}/lambda"\nfunc main() {{ lambda.Start() }}'}
+        self.assert_body(self.serve(files), "18")
+        self.assert_only_files(files)
+
+    @full_only
+    def test_a_cargo_workspace_that_names_another_target(self) -> None:
+        dev = self.serve({
+            "template.yaml": template(A=provided("target/lambda/get-item"), B=provided("dist/second.zip", "/b")),
+            "Cargo.toml": '[workspace]\nmembers = ["crates/*"]', ".cargo/config.toml": '[build]\ntarget = "wasm32-unknown-unknown"',
+            **{f"crates/{name}/Cargo.toml": f'[package]\nname = "{name}"\nversion = "0.1.0"' for name in ("first", "second")},
+            "crates/first/src/bin/get_item.rs": RUST.replace("NUMBER", "1"), "crates/second/src/main.rs": RUST.replace("NUMBER", "2")})
+        self.assert_body(dev, "1")
+        self.assert_body(dev, "2", "/b")
+
+
+if __name__ == "__main__":
+    unittest.main()

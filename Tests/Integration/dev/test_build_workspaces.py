@@ -1,0 +1,237 @@
+"""Builds follow a project's workspace, lock file, indexes and patches."""
+import base64
+import functools
+import http.server
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+import threading
+import unittest
+from typing import Any
+
+from support.harness import ROOT, full_only
+from support.registries import BuildCase, wheel
+from support.serverless import Dev, command, function, template, write
+from test_build import built, python, requiring, versions
+
+BACKEND = """import tomllib, zipfile
+def build_wheel(folder, *_, **__):
+    project = tomllib.load(open("pyproject.toml", "rb"))["project"]
+    name, needs = project["name"], "".join(f"Requires-Dist: {each}\\n" for each in project["dependencies"])
+    with zipfile.ZipFile(f"{folder}/{name}-1-py3-none-any.whl", "w") as wheel:
+        wheel.write(name + "/__init__.py")
+        wheel.writestr(name + "-1.dist-info/METADATA", f"Metadata-Version: 2.1\\nName: {name}\\nVersion: 1\\n{needs}")
+        wheel.writestr(name + "-1.dist-info/WHEEL", "Wheel-Version: 1.0\\nRoot-Is-Purelib: true\\n")
+        wheel.writestr(name + "-1.dist-info/RECORD", "")
+    return name + "-1-py3-none-any.whl"
+"""
+PATCH = ("diff --git a/{0} b/{0}\n--- a/{0}\n+++ b/{0}\n@@ -1 +1 @@\n-exports.id = 'left@1.0.0';\n"
+         "\\ No newline at end of file\n+exports.id = 'patched';\n")
+
+
+def pyproject(name: str, *needs: str) -> str:
+    return f'[project]\nname = "{name}"\nversion = "1"\ndependencies = {json.dumps(needs)}\n'
+
+
+def library(name: str, *needs: str) -> dict[str, str]:
+    system = '[build-system]\nrequires = []\nbuild-backend = "backend"\nbackend-path = ["."]\n'
+    return {f"{name}/pyproject.toml": pyproject(name, *needs) + system, f"{name}/backend.py": BACKEND,
+            f"{name}/{name}/__init__.py": "VERSION = 'own'"}
+
+
+class PrivateIndex(http.server.SimpleHTTPRequestHandler):
+    def send_head(self) -> Any:
+        is_known = self.headers["Authorization"] == "Basic " + base64.b64encode(b"me:a/b").decode()
+        return super().send_head() if is_known else self.send_error(401)
+
+    def log_message(self, *_: Any) -> None:
+        pass
+
+
+class ProductionCase(BuildCase):
+    def build(self, *arguments: str, status: int = 0) -> str:
+        done = command("build", "--output", str(self.cache / "out"), *arguments, folder=self.folder, environment=self.environment)
+        self.assertEqual(done.returncode, status, done.stderr)
+        return done.stderr
+
+    def shipped(self, pattern: str) -> list[str]:
+        """The first quoted text in each of these files of the build."""
+        return sorted(file.read_text().split("'")[1] for file in (self.cache / "out").rglob(pattern))
+
+
+class Python(ProductionCase):
+    def setUp(self) -> None:
+        super().setUp()
+        for name, version in (("near", "9.0"), ("far", "9.0"), ("top", "1.0"), ("top", "2.0")):
+            wheel(self.wheels, name, version)
+        self.workspace = {"pyproject.toml": '[tool.uv.workspace]\nmembers = ["*"]\n[tool.uv.sources]\nnear = {workspace = true}',
+                          "uv.lock": '[[package]]\nname = "top"\nversion = "1.0"', **library("near", "far"), **library("far", "top"),
+                          "src/template.yaml": template(Hello=python(CodeUri=".")), "src/pyproject.toml": pyproject("api", "near"),
+                          "src/index.py": versions("near", "far", "top")}
+
+    def test_the_example_runs_with_the_bare_command_and_its_package_stays_editable(self) -> None:
+        shutil.copytree(ROOT / "examples/uv-workspace", self.project({}), dirs_exist_ok=True)
+        with Dev(self.folder, environment=self.environment) as dev:
+            self.assertEqual(json.loads(dev.get("/price").body), {"cents": 1200}, dev.process.output)
+            write(self.folder, {"packages/pricing/src/shop_pricing/__init__.py": "with_tax = abs"})
+            self.assertEqual(json.loads(dev.get("/price").body), {"cents": 1000})
+
+    def test_siblings_come_from_their_source_and_the_rest_from_the_lock_above_the_template(self) -> None:
+        self.project(self.workspace)
+        self.folder /= "src"
+        self.build()
+        self.assertEqual(self.shipped("__init__.py"), ["1.0", "own", "own"])
+
+    def test_a_requirements_file_does_not_hide_the_siblings(self) -> None:
+        dev = self.serve({**self.workspace, "src/requirements.txt": "-e ../near\ntop==2.0"}, "src/template.yaml")
+        self.assert_body(dev, "own own 2.0")
+
+    def test_an_outdated_lock_stops_the_build_unless_that_is_waived(self) -> None:
+        self.project({**self.workspace, "src/pyproject.toml": pyproject("api", "top>1.0")})
+        self.assertRegex(self.build("src/template.yaml", status=1), "uv.lock has no version of top.*--allow-unlocked")
+        self.assertRegex(self.build("src/template.yaml", "--allow-unlocked"), "warning: .*uv.lock")
+        self.assertEqual(self.shipped("__init__.py"), ["2.0"])
+
+    def test_each_package_comes_from_its_own_index(self) -> None:
+        for index, name, version in (("private", "near", "1.1"), ("private", "top", "8.0"),
+                                     ("open", "near", "9.0"), ("open", "top", "2.0")):
+            (self.wheels / index / name).mkdir(parents=True)
+            wheel(self.wheels / index / name, name, version)
+            write(self.wheels / index / name, {"index.html": f'<a href="{name}-{version}-py3-none-any.whl">wheel</a>'})
+        handler = functools.partial(PrivateIndex, directory=self.wheels)
+        server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler))
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.shutdown)
+        self.environment.update(PIP_NO_INDEX="0", PIP_FIND_LINKS="", PIP_EXTRA_INDEX_URL="", PIP_CONFIG_FILE=os.devnull,
+                                PIP_INDEX_URL=(self.wheels / "open").as_uri(), UV_INDEX_OURS_USERNAME="me", UV_INDEX_OURS_PASSWORD="a/b")
+        settings = (f'[[tool.uv.index]]\nname = "ours"\nurl = "http://127.0.0.1:{server.server_port}/private"\nexplicit = true\n'
+                    '[tool.uv.sources]\nnear = {index = "ours"}')
+        self.project({"template.yaml": template(Hello=python()), "src/pyproject.toml": pyproject("api", "near", "top") + settings})
+        self.build()
+        self.assertEqual(self.shipped("__init__.py"), ["1.1", "2.0"])
+
+
+class Node(ProductionCase):
+    def setUp(self) -> None:
+        super().setUp()
+        for name, version in (("left", "1.0.0"), ("left", "2.0.0"), ("left", "3.0.0"), ("linter", "1.0.0"), ("words", "1.0.0")):
+            self.npm.publish(name, version)
+
+    def workspace(self, sibling: str, more: dict[str, Any]) -> pathlib.Path:
+        return self.project({
+            "package.json": {"private": True, "workspaces": ["api", "words"]}, ".npmrc": "registry=" + self.npm.url,
+            "api/template.yaml": template(Hello=function(CodeUri=".")), "api/index.js": requiring("words"),
+            "api/package.json": {"name": "api", "version": "1.0.0", "dependencies": {"words": sibling, "left": "2.0.0"},
+                                 "devDependencies": {"linter": "1"}},
+            "words/package.json": {"name": "words", "version": "1.0.0", "dependencies": {"left": "^1.0.0"}},
+            "words/index.js": "exports.id = 'own';", **more})
+
+    def check_tool(self, tool: str, sibling: str, more: dict[str, Any], left: str = "left@1.0.0") -> None:
+        """The tool locks a workspace. A build in one member ships only that member's locked dependencies."""
+        if not shutil.which(tool, path=self.environment["PATH"]):
+            self.skipTest(f"{tool} is not installed")
+        self.environment.update(HOME=str(self.cache), CI="")
+        root = self.workspace(sibling, more)
+        done = subprocess.run([tool, "install"], cwd=root, env=self.environment, capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        for folder in (".", "api", "words"):
+            shutil.rmtree(root / folder / "node_modules", ignore_errors=True)
+        self.npm.publish("left", "1.1.0")
+        self.folder /= "api"
+        self.build()
+        self.assertEqual(self.shipped("index.js"), sorted([left, "left@2.0.0", "own"]))
+        self.assertEqual(self.shipped("words/node_modules/left/index.js"), [left])
+        write(root, {"words/package.json": {"name": "words", "version": "1.0.0", "dependencies": {"left": "3.0.0"}}})
+        self.assertIn("--allow-unlocked", self.build(status=1))
+
+    def test_npm(self) -> None:
+        self.check_tool("npm", "*", {})
+
+    @full_only
+    def test_yarn_1(self) -> None:
+        self.environment["NODE_PATH"] = "/usr/share/nodejs"
+        self.check_tool("yarnpkg", "*", {})
+
+    def use_managers(self) -> None:
+        folder = ROOT / "var/node-managers/bin"
+        if not folder.exists():
+            self.skipTest("run TIDEGATE_FULL=1 ops/setup to install pnpm, Yarn 4 and Bun")
+        self.environment = {name: value for name, value in self.environment.items() if not name.startswith("YARN_")}
+        self.environment["PATH"] = f"{folder}:{self.environment['PATH']}"
+
+    @full_only
+    def test_yarn_4(self) -> None:
+        self.use_managers()
+        settings = {"npmRegistryServer": self.npm.url, "unsafeHttpWhitelist": ["127.0.0.1"], "enableTelemetry": False,
+                    "npmMinimalAgeGate": 0}
+        self.check_tool("yarn", "workspace:^", {".yarnrc.yml": settings})
+
+    @full_only
+    def test_pnpm(self) -> None:
+        self.use_managers()
+        settings = {"packages": ["*"], "patchedDependencies": {"left@1.0.0": "fix/left.patch"}, "updateNotifier": False}
+        files = {"package.json": {}, "pnpm-workspace.yaml": settings, "fix/left.patch": PATCH.format("index.js")}
+        self.check_tool("pnpm", "workspace:^", files, "patched")
+
+    @full_only
+    def test_bun(self) -> None:
+        self.use_managers()
+        self.check_tool("bun", "workspace:*", {})
+
+    def test_a_lerna_sibling_is_not_taken_from_the_registry(self) -> None:
+        self.workspace("^1.0.0", {"package.json": {}, "lerna.json": {"packages": ["*"]}})
+        self.build("api/template.yaml")
+        self.assertEqual(self.shipped("words/index.js"), ["own"])
+
+    @unittest.skipIf(shutil.which("bun"), "Bun is installed")
+    def test_a_lock_without_its_tool_needs_a_waiver_each_time(self) -> None:
+        self.workspace("workspace:*", {"bun.lock": "{}"})
+        self.assertIn("warning: bun.lock needs bun", self.build("api/template.yaml", "--allow-unlocked"))
+        self.assertEqual(self.shipped("words/index.js"), ["own"])
+        self.build("api/template.yaml", status=1)
+
+    def test_the_files_of_patch_package_are_applied(self) -> None:
+        self.project({"template.yaml": template(Hello=function()),
+                      "src/patches/left+1.0.0.patch": PATCH.format("node_modules/left/index.js"),
+                      "src/package.json": {"dependencies": {"left": "1"}, "scripts": {"postinstall": "patch-package"}}})
+        self.build()
+        self.assertEqual(self.shipped("index.js"), ["patched"])
+
+    def test_the_aliases_of_serverless_bundle_reach_shared_folders(self) -> None:
+        service = {"service": "shop", "provider": {"name": "aws"}, "plugins": ["serverless-bundle"],
+                   "custom": {"bundle": {"aliases": [{"words": "../libs"}]}}, "functions": {"app": {"handler": "app.handler"}}}
+        self.project({"api/serverless.yml": service, "api/app.js": requiring("words"), "libs/index.js": "exports.id = `'own'`;"})
+        self.build("api/serverless.yml")
+        self.assertEqual(self.shipped("app.js"), ["own"])
+
+    def test_outdated_node_modules_are_not_bundled(self) -> None:
+        self.project({"template.yaml": template(Hello=built(function(), "esbuild")), "src/index.js": requiring("left"),
+                      "package.json": {"dependencies": {"left": "*"}}, "node_modules/left/package.json": {"version": "1.0.0"},
+                      "package-lock.json": {"packages": {"node_modules/left": {"version": "2.0.0"}}}})
+        self.assertIn("node_modules has left 1.0.0", self.build(status=1))
+
+    def test_typescript_stands_in_for_absent_output_of_tsc(self) -> None:
+        dev = self.serve({"template.yaml": template(Hello=function(CodeUri=".", Handler="api/dist/index.handler")),
+                          "package.json": {"workspaces": ["*"]}, "api/package.json": {"dependencies": {"words": "*"}},
+                          "api/src/index.ts": requiring("words"), "words/src/index.ts": "export const id: string = 'own';",
+                          "words/package.json": {"name": "words", "main": "dist/index.js"}})
+        self.assert_body(dev, "own")
+
+    def test_a_bundle_has_the_files_of_its_patterns_and_sams_target(self) -> None:
+        code = """let body; export const handler = async () =>
+                    ({statusCode: 200, body: body ??= require('fs').readFileSync(__dirname + '/../mails/en/a.txt', 'utf8')});"""
+        dev = self.serve({"src/app.ts": code, "mails/en/a.txt": "'a'", "mails/drafts/b.txt": "'b'", "c.txt": "'c'", "serverless.yml": {
+            "service": "shop", "provider": {"name": "aws"}, "package": {"patterns": ["./mails/**/*.{txt,html}", "!**/drafts"]},
+            "functions": {"app": {"handler": "src/app.handler", "events": [{"httpApi": "GET /hello"}]}}}})
+        self.assert_body(dev, "'a'")
+        write(self.folder, {"mails/en/a.txt": "'edited'"})
+        self.assert_body(dev, "'edited'")
+        self.build()
+        self.assertEqual(self.shipped("*.txt"), ["edited"])
+        self.assertNotIn("??=", next((self.cache / "out").rglob("app.js")).read_text())
+
+
+if __name__ == "__main__":
+    unittest.main()
