@@ -1,0 +1,218 @@
+"""Terraform projects under `tidegate dev`, with OpenTofu and no provider."""
+import os
+import random
+import runpy
+import shutil
+import subprocess
+import unittest
+import zipfile
+
+from support.harness import ROOT
+from support.registries import BuildCase
+from support.serverless import Dev, command, write
+
+TOFU = ROOT / "var/tofu/bin/tofu"
+VECTORS = ROOT / "Tests/Vectors/terraform-dev"
+MODULES = {name: (VECTORS / name).read_text() for name in ("dev/main.tf", "function/main.tf")}
+DENY = """
+data "aws_iam_policy_document" "api" {
+  dynamic "statement" {
+    for_each = { Allow = "*", Deny = "v1/GET${aws_api_gateway_resource.route["hello"].path}" }
+    iterator = rule
+    content {
+      effect    = rule.key
+      actions   = ["execute-api:Invoke"]
+      resources = ["${aws_api_gateway_rest_api.shop.execution_arn}/${rule.value}"]
+      principals {
+        type        = "*"
+        identifiers = ["*"]
+      }
+    }
+  }
+}
+resource "aws_api_gateway_rest_api_policy" "api" {
+  rest_api_id = aws_api_gateway_rest_api.shop.id
+  policy      = data.aws_iam_policy_document.api.json
+}
+"""
+EVENTS = """
+module "worker" {
+  source      = "git::file://REPOSITORY//function"
+  name        = "worker"
+  source_path = "src"
+  variables   = { QUEUE = aws_sqs_queue.jobs.url, TOPIC = aws_sns_topic.news.arn, BUCKET = aws_s3_bucket.files.id }
+}
+resource "aws_apigatewayv2_api" "api" {
+  protocol_type = "HTTP"
+  body          = templatefile("openapi.yaml", { uri = module.worker.function.invoke_arn })
+}
+resource "aws_apigatewayv2_stage" "api" {
+  api_id      = aws_apigatewayv2_api.api.id
+  name        = "$default"
+  auto_deploy = true
+}
+resource "aws_sqs_queue" "jobs" {}
+resource "aws_sns_topic" "news" {}
+resource "aws_s3_bucket" "files" { bucket_prefix = "files-" }
+resource "aws_lambda_event_source_mapping" "jobs" {
+  event_source_arn = aws_sqs_queue.jobs.arn
+  function_name    = module.worker.function.arn
+}
+resource "aws_sns_topic_subscription" "news" {
+  topic_arn = aws_sns_topic.news.arn
+  protocol  = "lambda"
+  endpoint  = module.worker.function.arn
+}
+resource "aws_s3_bucket_notification" "files" {
+  bucket = aws_s3_bucket.files.id
+  lambda_function {
+    lambda_function_arn = module.worker.function.arn
+    events              = ["s3:ObjectCreated:*"]
+  }
+}
+"""
+FUNCTION_URL = """
+data "archive_file" "code" {
+  output_path = "code.zip"
+  source {
+    filename = "index.js"
+    content  = "exports.handler = async () => ({statusCode: 200, body: 'inline'});"
+  }
+}
+resource "aws_lambda_layer_version" "packages" { filename = "layer.zip" }
+resource "aws_lambda_function" "hello" {
+  function_name = "hello"
+  runtime       = "nodejs20.x"
+  handler       = "index.handler"
+  timeout       = 30
+  filename      = "./code.zip"
+  layers        = [aws_lambda_layer_version.packages.arn]
+}
+resource "aws_lambda_function_url" "hello" {
+  function_name      = aws_lambda_function.hello.function_name
+  authorization_type = "NONE"
+}
+"""
+OPENAPI = """
+openapi: 3.0.1
+info: {title: events, version: "1"}
+paths:
+  /hello:
+    get:
+      x-amazon-apigateway-integration: {type: aws_proxy, httpMethod: POST, payloadFormatVersion: "2.0", uri: "${uri}"}
+"""
+WORKER = """
+from os import environ
+def handler(event, context):
+    for record in event.get("Records", []):
+        return print("received from", record.get("eventSource") or record["EventSource"])
+    from boto3 import client
+    client("sqs").send_message(QueueUrl=environ["QUEUE"], MessageBody="a")
+    client("sns").publish(TopicArn=environ["TOPIC"], Message="a")
+    client("s3").put_object(Bucket=environ["BUCKET"], Key="a")
+    return {"statusCode": 200, "body": "sent"}
+"""
+
+
+def handler(body: str, imports: str = "os") -> str:
+    return f"import {imports}\ndef handler(event, context): return {{'statusCode': 200, 'body': {body}}}\n"
+
+
+@unittest.skipUnless(TOFU.exists(), "OpenTofu is not installed; `make test` installs it if micromamba is there")
+class TerraformProjects(BuildCase):
+    def setUp(self) -> None:
+        super().setUp()
+        # If a module were downloaded by mistake, this would keep the attempt on this machine.
+        self.environment |= {"HTTPS_PROXY": self.npm.url, "NO_PROXY": "127.0.0.1"}
+        (self.cache / "bin").mkdir()
+        (self.cache / "bin/terraform").symlink_to(TOFU)
+        self.environment["PATH"] = f"{self.cache}/bin:{self.environment.get('PATH', os.environ['PATH'])}"
+
+    def test_the_example_keeps_its_data_and_starts_again_without_terraform(self) -> None:
+        shutil.copytree(ROOT / "examples/notes-terraform", self.project({}) / "notes-terraform")
+        with Dev(self.folder / "notes-terraform", environment=self.environment) as dev:
+            self.assertEqual(dev.get("/notes", method="POST", body=b'{"text": "milk"}').status, 201, dev.process.output)
+        (self.cache / "bin/terraform").unlink()
+        (self.cache / "bin/terraform").symlink_to("/bin/false")
+        with Dev(self.folder / "notes-terraform", environment=self.environment) as dev:
+            self.assertIn(b"milk", dev.get("/notes").body)
+
+    def test_variables_code_and_edits_without_any_effect_outside(self) -> None:
+        files = {
+            **MODULES, "prod/main.tf": MODULES["dev/main.tf"], "dev/terraform.tfstate": "not a state", "dev/word.txt": "word",
+            "dev/a.auto.tfvars": 'from_file = "file"\r\nfrom_option = "loses"', "unbuilt/app.py": handler("'source'"),
+            "hello/app.py": handler("os.environ['SEEN'] + os.environ['AWS_REGION']"), "dev/packaged.zip": "",
+            "joined/app.py": handler("shared.words.WORD", "shared.words"), "shared/words.py": "WORD = 'joined'"}
+        with zipfile.ZipFile(self.project(files) / "dev/packaged.zip", "w") as archive:
+            archive.writestr("app.py", handler("only_here.WORD", "only_here"))
+            archive.writestr("only_here.py", "WORD = 'zip'")
+        self.environment |= {"TF_VAR_from_shell": "shell", "TF_CLI_ARGS_apply": f"-state={self.folder}/dev/terraform.tfstate"}
+        options = ["--stage", "v1", "--parameter", "from_option=s3cret", "--value", "terraform:data.aws_route53_zone.site.zone_id=Z1"]
+        dev = self.enterContext(Dev(self.folder, *options, environment=self.environment))
+        seen = 'file s3cret shell unset word Z1\n"null_resource.build # ${path.module} 20 1\neu-west-2'
+        for path, body in {"/hello": seen, "/joined": "joined", "/unbuilt": "source", "/packaged": "zip"}.items():
+            self.assert_body(dev, body, path)
+        for named in ("--parameter unset=", "aws_cloudfront_distribution.site", "module.network", "null_resource.build (dev/main.tf:23)"):
+            self.assertIn(named, dev.process.output)
+        self.assertNotIn("s3cret", dev.process.output)
+        write(self.folder, {"unbuilt/app.py": handler("'edited'")})
+        self.assert_body(dev, "edited", "/unbuilt")
+        self.assertEqual(dev.process.output.count(" apply -auto-approve"), 1)
+        write(self.folder, {"dev/word.txt": "other"})
+        self.assert_body(dev, seen.replace("word", "other"))
+        self.assert_only_files(files)
+        self.assertEqual((self.folder / "dev/terraform.tfstate").read_text(), "not a state")
+        needs_key = 'resource "aws_api_gateway_method" "route" { api_key_required = each.key == "joined" }'
+        write(self.folder, {"dev/policy.tf": DENY, "dev/override.tf": needs_key})
+        self.assertEqual([dev.get(path).status for path in ("/hello", "/joined", "/unbuilt")], [403, 403, 200], dev.process.output)
+
+    def test_a_downloaded_module_an_openapi_body_and_triggers(self) -> None:
+        repository = self.project(MODULES)
+        for arguments in (["init"], ["add", "."], ["-c", "user.name=a", "-c", "user.email=a@example.com", "commit", "-m", "a"]):
+            subprocess.run(["git", *arguments], cwd=repository, check=True, capture_output=True)
+        dev = self.serve({"main.tf": EVENTS.replace("REPOSITORY", str(repository)), "openapi.yaml": OPENAPI, "src/app.py": WORKER})
+        self.assert_body(dev, "sent")
+        for service in ("sqs", "sns", "s3"):
+            dev.wait_for(f"received from aws:{service}")
+
+    def test_a_public_function_url_with_inline_code_and_an_unbuilt_layer(self) -> None:
+        self.assert_body(self.serve({"main.tofu": FUNCTION_URL}, "--value", f"terraform:program={TOFU}"), "inline")
+
+    def test_errors_name_their_place_in_the_project(self) -> None:
+        api = 'resource "aws_apigatewayv2_api" "api" {\n  protocol_type = "HTTP"\n  name = %s\n}\n'
+        cases = [
+            (api % "var.absent", [], "api.tf:3: Reference to undeclared input variable"),
+            (api % '"open', [], "api.tf:3: this string is not closed"),
+            (api % "file(terraform.workspace)", ["--value", "terraform:workspace=blue"], '/blue"'),
+            (api % '"a"', ["--value", "terraform:var-file=absent.tfvars"], "absent.tfvars must be a file"),
+            (api % '"a"', ["--parameter", "typo=1"], "does not use var.typo"),
+            (api % '"a"', ["--value", "terraform:program=absent"], "needs `absent` on PATH"),
+            (api % '"a"' + 'module "self" { source = "./" }', [], "api.tf:5: the limit is"),
+            (api % '"a"' + 'module "bad" { source = "./inner" }', [], "inner/main.tf:2: ")]
+        for text, options, message in cases:
+            with self.subTest(message):
+                folder = self.project({"api.tf": text, "inner/main.tf": "locals {\n  sum = 1 +* 2\n}"})
+                done = command("dev", *options, folder=folder, environment=self.environment)
+                self.assertNotEqual(done.returncode, 0)
+                self.assertIn(message, done.stderr)
+
+
+class TerraformSyntax(unittest.TestCase):
+    def test_fuzzed_files_are_split_or_refused_with_a_place(self) -> None:
+        hcl = runpy.run_path(str(ROOT / "Sources/CLI/Builds/Programs/terraform/hcl.py"))
+        generator = random.Random(1)
+        pieces = [*'"{}[]()\n#\\=\0é', "${", "$${", "%{", "/*", "*/", "<<A\n", "\nA\n", "a {" * 2000, ""]
+        for _ in range(50_000 if os.environ.get("TIDEGATE_FULL") == "1" else 1_000):
+            text = MODULES["dev/main.tf"]
+            for offset in generator.sample(range(len(text)), 3):
+                text = text[:offset] + generator.choice(pieces) + text[offset + generator.randrange(3):]
+            try:
+                for expression in hcl["Parser"](text, "main.tf").parse().expressions():
+                    self.assertIn(expression.text, text)
+                    self.assertEqual(len(expression.text), len(expression.code))
+            except hcl["ProjectError"] as error:
+                self.assertRegex(str(error), r"^main\.tf:\d+: ")
+
+
+if __name__ == "__main__":
+    unittest.main()
