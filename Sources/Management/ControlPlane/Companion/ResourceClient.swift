@@ -79,7 +79,7 @@ struct ResourceClient {
   private func conflict(of resource: CompanionResource, was old: CompanionResource?) throws -> String? {
     if let old {
       if old.plainType != resource.plainType { return "its type was \(old.type) and cannot change; use another logical id" }
-      if old.givenName == resource.givenName, old.properties[at: "EventBusName"] == resource.properties[at: "EventBusName"] {
+      if old.givenName == resource.givenName, old.eventBus == resource.eventBus {
         let changed: String? = ["KeySchema", "LocalSecondaryIndexes"].first {
           old.properties[at: $0].inNameOrder != resource.properties[at: $0].inNameOrder
         }
@@ -92,7 +92,7 @@ struct ResourceClient {
 
   /// Nil if that is not checked, or the server does not tell.
   private func exists(_ resource: CompanionResource, named name: String) throws -> Bool? {
-    let bus: JSONValue = resource.properties[at: "EventBusName"]
+    let bus: JSONValue = resource.eventBus
     // A bus that is no text is one of the companion's own.
     guard let calls = ResourceClient.calls[resource.plainType], bus.objectValue == nil else { return nil }
     let service: ServiceCaller = try caller(calls.service)
@@ -148,4 +148,8 @@ extension JSONValue {
     if let items = arrayValue { return .array(items.map(\.inNameOrder)) }
     return objectValue == nil ? self : .object(members.sorted { $0.name < $1.name }.map { JSONMember($0.name, $0.value.inNameOrder) })
   }
+}
+
+extension CompanionResource {
+  fileprivate var eventBus: JSONValue { properties[at: "EventBusName"] }
 }

@@ -53,9 +53,9 @@ struct FirewallProvisioner: ResourceProvisioner {
   private func associate(_ association: StackFirewall.Association, needsStage: Bool) throws {
     let (store, key): (FirewallStore, String) = (try operation.client.firewall(), RecordKey.stage(association.apiID, association.stage))
     let arn: String = try store.find(.webACL, store.arn(association.webACL)).arn
-    let stage: JSONValue? = try store.records.read(key)
+    let stage: StageRecord? = try store.records.read(key, as: StageRecord.self)
     if stage != nil || needsStage {
-      try operation.journal.change(undo: UndoStep(.webACL, key, old: stage?["webAclArn"] ?? JSONValue.null)) {
+      try operation.journal.change(undo: UndoStep(.webACL, key, old: (stage?.webACL).json)) {
         try store.associate(arn, withStage: key)
       }
     }

@@ -146,7 +146,7 @@ struct FirewallStore {
   private func isUsed(_ arn: String, _ kind: WAFResource.Kind) throws -> Bool {
     guard kind == .webACL else { return try !users(of: arn, among: [.ruleGroup, .webACL]).isEmpty }
     return try host.configuredStages.contains { $0.webACL == arn }
-      || everyKey(RecordKey.stages).contains { try call.store.unguarded.read($0)?[text: "webAclArn"] == arn }
+      || everyKey(RecordKey.stages).contains { try call.store.unguarded.read($0, as: StageRecord.self)?.webACL == arn }
   }
 
   static func require(_ lockToken: String, of record: FirewallRecord) throws {
@@ -163,11 +163,11 @@ struct FirewallStore {
     }
     call.auditedResource = call.auditedResource ?? key
     try call.change(RecordKey.api(api)) { transaction in
-      let old: JSONValue? = try transaction.read(key)
-      guard expected == nil || old?[text: "webAclArn"] == expected else { return }
+      let old: StageRecord? = try transaction.read(key, as: StageRecord.self)
+      guard expected == nil || old?.webACL == expected else { return }
       guard var stage = old else { throw ControlError.waf("NonexistentItem", "The \(Shown.text(key)) does not exist.") }
-      stage[text: "webAclArn"] = try acl.map { try within(transaction).find(.webACL, arn($0)).arn }
-      if stage != old { transaction.write(key, stage) }
+      stage.webACL = try acl.map { try within(transaction).find(.webACL, arn($0)).arn }
+      if stage != old { transaction.write(key, stage.json) }
     }
   }
 }

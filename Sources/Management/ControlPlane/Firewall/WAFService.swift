@@ -189,11 +189,11 @@ private struct WAFCall {
 
   private func webACLOfStage() throws -> JSONValue {
     let (api, name): (String, String) = try stage()
-    let record: JSONValue? = try call.store.read(RecordKey.stage(api, name))
+    let record: StageRecord? = try call.store.read(RecordKey.stage(api, name), as: StageRecord.self)
     guard record != nil || store.host.catalog.read({ $0.sites.apis[api]?.origin.isConfigured }) == true else {
       throw ControlError.waf("NonexistentItem", "The stage \(Shown.text(name)) of the API \(Shown.text(api)) does not exist.")
     }
-    guard let arn = record?[text: "webAclArn"] ?? configuredStages.first(where: { $0.api == api && $0.stage == name })?.webACL else {
+    guard let arn = record?.webACL ?? configuredStages.first(where: { $0.api == api && $0.stage == name })?.webACL else {
       return [:]
     }
     return view(of: try store.find(.webACL, store.arn(arn)), .webACL).omitting(["LockToken"])
@@ -205,9 +205,9 @@ private struct WAFCall {
     guard input.resourceType == "API_GATEWAY" else { return [] }
     var paths: [String] = configuredStages.filter { $0.webACL == arn }.map { "restapis/\($0.api)/stages/\($0.stage)" }
     for key in call.store.keys(prefix: RecordKey.stages) {
-      guard let stage = try call.store.read(key), stage[text: "webAclArn"] == arn else { continue }
-      let collection: String = stage[text: "_protocol"] == "rest" ? "restapis" : "apis"
-      paths.append("\(collection)/\(key.split(separator: "/")[1])/stages/\(stage.string("stageName"))")
+      guard let stage = try call.store.read(key, as: StageRecord.self), stage.webACL == arn else { continue }
+      let collection: String = stage.flavour == .rest ? "restapis" : "apis"
+      paths.append("\(collection)/\(key.split(separator: "/")[1])/stages/\(stage.name)")
     }
     return paths.map { "arn:aws:apigateway:\(call.clientRegion)::/\($0)" }
   }

@@ -74,15 +74,15 @@ struct RecordWriteCheck {
   }
 
   private func stage(_ key: String, from old: JSONValue, to new: JSONValue) throws -> Bool {
-    func destination(_ stage: JSONValue) -> String { stage[at: "accessLogSettings"].string("destinationArn") }
+    func destination(_ stage: JSONValue) -> String { StageRecord(json: stage).accessLog.destination ?? "" }
     let arn: [Substring] = destination(new).split(separator: ":", omittingEmptySubsequences: false)
     if destination(new) != destination(old), arn.count >= 7, let error = recordGuard.refusal(ofLogGroup: String(arn[6])) { throw error }
     // What decides where the routes lead. The members of an object have no order.
-    func deployed(_ stage: JSONValue) -> [[String: String]] {
-      let canary: JSONValue = stage[at: "canarySettings"]
+    func deployed(_ json: JSONValue) -> [[String: String]] {
+      let stage: StageRecord = StageRecord(json: json)
       return [
-        ["stage": stage.string("deploymentId"), "canary": canary.string("deploymentId")], stage[at: "variables"].textMap,
-        stage[at: "stageVariables"].textMap, canary[at: "stageVariableOverrides"].textMap,
+        ["stage": stage.deploymentID ?? "", "canary": stage.canary?.deploymentID ?? ""], stage.variables.json.textMap,
+        stage.v2Variables.json.textMap, stage.canary?.variables.json.textMap ?? [:],
       ]
     }
     guard old.isNull || deployed(old) != deployed(new) else { return false }
@@ -137,16 +137,18 @@ struct RecordWriteCheck {
 
   private func plan(from old: JSONValue, to new: JSONValue) throws -> Bool {
     guard old.isNull || !Set(UsagePlanOperations.stageNames(new)).isSubset(of: UsagePlanOperations.stageNames(old)) else { return false }
-    for stage in new[at: "apiStages"].elements { try requireAPI(stage.string("apiId"), to: "give a usage plan") }
+    for stage in UsagePlanRecord(json: new).stages { try requireAPI(stage.apiID, to: "give a usage plan") }
     return true
   }
 
   private func apiKey(from old: JSONValue, to new: JSONValue) throws -> Bool {
     // It would take the place of the operator's key.
-    if old.isNull && recordGuard.host.isOperatorKey(value: new.string("value")) { throw ControlError.conflict("API Key already exists") }
-    for id in Set(new[at: "_plans"].strings).subtracting(old[at: "_plans"].strings) {
-      for stage in try transaction.read(RecordKey.plans + id)?[at: "apiStages"].elements ?? [] {
-        try requireAPI(stage.string("apiId"), to: "issue a key for")
+    if old.isNull && recordGuard.host.isOperatorKey(value: APIKeyRecord(json: new).value) {
+      throw ControlError.conflict("API Key already exists")
+    }
+    for id in Set(APIKeyRecord(json: new).planIDs).subtracting(APIKeyRecord(json: old).planIDs) {
+      for stage in try transaction.read(RecordKey.plans + id, as: UsagePlanRecord.self)?.stages ?? [] {
+        try requireAPI(stage.apiID, to: "issue a key for")
       }
     }
     return old.isNull

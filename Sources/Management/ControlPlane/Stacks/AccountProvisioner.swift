@@ -43,7 +43,7 @@ struct AccountProvisioner {
     operation.current = plan.definition.outline.accountOwners[entry.name].flatMap { plan[$0] }
     let name: String = plan.definition.displayNames[entry.name] ?? "\(operation.stack.name)-\(entry.name)"
     let old: JSONValue = try ensure(entry.name, in: "/usageplans", storedUnder: RecordKey.plans, ["name": .string(name)])
-    let id: String = old.string("id")
+    let id: String = UsagePlanRecord(json: old).id
     try operation.journal.change(undo: UndoStep(.usagePlan, "/usageplans/\(id)", old: old)) {
       try client.replaceSettings(ofPlan: "/usageplans/\(id)", with: entry.record.merging(["name": .string(name)]))
     }
@@ -56,8 +56,10 @@ struct AccountProvisioner {
     let isEnabled: Bool = try entry.isEnabled && !isRevoked(entry, plan)
     if isEnabled != entry.isEnabled { operation.warn("the API key was disabled or deleted outside the stack, so it is disabled") }
     let body: JSONValue = ["value": .string(entry.value), "enabled": .bool(isEnabled), "name": .string(name)]
-    let stored: JSONValue = try ensure(entry.name, in: "/apikeys", storedUnder: RecordKey.keys, body) { $0["value"] == body["value"] }
-    let id: String = stored[text: "id"] ?? ""
+    let stored: JSONValue = try ensure(entry.name, in: "/apikeys", storedUnder: RecordKey.keys, body) {
+      APIKeyRecord(json: $0).value == entry.value
+    }
+    let id: String = APIKeyRecord(json: stored).id
     let changed: [String] = ["enabled", "name"].filter { stored[$0] != body[$0] }
     func patches(_ key: JSONValue) -> [JSONValue] { changed.map { StackClient.patch("replace", "/\($0)", key[at: $0].scalarText ?? "") } }
     try operation.journal.change(undo: UndoStep(.patch, "/apikeys/\(id)", old: ["patchOperations": .array(patches(stored))])) {
@@ -75,7 +77,7 @@ struct AccountProvisioner {
     var earlier: StackPlan.Resource = owner
     earlier.physicalID = id
     if owner.type == "AWS::ApiGateway::ApiKey", operation.hasChanged(earlier, in: plan) { return false }
-    return try client.find("/apikeys/\(id)")?.isTrue("enabled") != true
+    return try client.find("/apikeys/\(id)").map(APIKeyRecord.init(json:))?.isEnabled != true
   }
 
   /// If another's key is in the plan already, the call fails. The stack would otherwise remove a membership that it has not created.

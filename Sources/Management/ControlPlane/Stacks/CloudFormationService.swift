@@ -72,10 +72,13 @@ struct StackCalls {
       return ["TemplateBody": .string(try applied(to: stack())?.shownTemplate(environment) ?? ""), "StagesAvailable": ["Original"]]
     case "GetTemplateSummary", "ValidateTemplate": return try summary()
     case "ListExports":
-      let all: [JSONValue] = try all().flatMap { stack in
-        stack.exports.map { ["Name": .string($0.key), "Value": .string($0.value), "ExportingStackId": .string(stack.id)] as JSONValue }
+      let all: [(name: String, value: String, stack: String)] = try all().flatMap { stack in
+        stack.exports.map { ($0.key, $0.value, stack.id) }
       }
-      return ["Exports": .array(all.sorted { $0.string("Name") < $1.string("Name") })]
+      let shown: [JSONValue] = all.sorted { $0.name < $1.name }.map {
+        JSONValue(texts: ["Name": $0.name, "Value": $0.value, "ExportingStackId": $0.stack])
+      }
+      return ["Exports": .array(shown)]
     case "ListImports":
       let name: String = try query.required("ExportName")
       let importers: [String] = try exports.importers(of: name)

@@ -41,9 +41,8 @@ extension StackRequest {
     } else {
       template = try (query["UsePreviousTemplate"] == "true" ? previous?.template : nil) ?? query.required("TemplateBody")
     }
-    for given in query.structures("Parameters", ["ParameterKey", "ParameterValue", "UsePreviousValue"]) {
-      let name: String = given[text: "ParameterKey"] ?? ""
-      parameters[name] = given[text: "UsePreviousValue"] == "true" ? previous?.parameters[name] : given[text: "ParameterValue"] ?? ""
+    for given in query.structures("Parameters", ["ParameterKey", "ParameterValue", "UsePreviousValue"]).map(GivenParameter.init(json:)) {
+      parameters[given.name] = given.usesPrevious == "true" ? previous?.parameters[given.name] : given.value
     }
     let given: [(String, String)] = query.structures("Tags", ["Key", "Value"]).map(ResourceTag.init(json:)).map { ($0.key, $0.value) }
     // Without the member the tags stay; an empty list removes them.
@@ -115,4 +114,16 @@ extension JSONValue {
   var scalarText: String? { stringValue ?? numberText ?? boolValue.map(String.init) }
 
   var textMap: [String: String] { Dictionary(members.compactMap { member in member.value.scalarText.map { (member.name, $0) } }) { $1 } }
+}
+
+private struct GivenParameter {
+  let name: String
+  let value: String
+  let usesPrevious: String
+
+  init(json: JSONValue) {
+    name = json.string("ParameterKey")
+    value = json.string("ParameterValue")
+    usesPrevious = json.string("UsePreviousValue")
+  }
 }

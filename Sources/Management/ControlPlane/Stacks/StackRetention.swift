@@ -52,7 +52,8 @@ extension StackRetention {
   /// What release 0.2.0 may have created for a resource, apart from APIs and stages.
   private static func owned(by entry: StackOutline.Entry, _ stack: StackRecord) -> [OwnedResource] {
     let (name, given): (String, JSONValue) = (entry.reference, entry.properties)
-    let domain: String = "/v2/domainnames/" + StackClient.segment(given[at: "Domain"].or(given).string("DomainName"))
+    let gateway: GatewayProperties = GatewayProperties(json: given)
+    let domain: String = "/v2/domainnames/" + StackClient.segment(gateway.domain ?? "")
     switch entry.type.split(separator: ":").last {
     case "Function":
       let role: String? = !FunctionProperties(json: given).hasRole ? stack.values[entry.logicalID + "Role"] : nil
@@ -63,7 +64,7 @@ extension StackRetention {
     case "Bucket": return [OwnedResource(.bucket, name)]
     case "ApiKey": return [OwnedResource(.gateway, "/apikeys/\(name)")]
     case "UsagePlan": return [OwnedResource(.gateway, "/usageplans/\(name)")]
-    case "UsagePlanKey": return [OwnedResource(.gateway, "/usageplans/\(given.string("UsagePlanId"))/keys/\(given.string("KeyId"))")]
+    case "UsagePlanKey": return [OwnedResource(.gateway, "/usageplans/\(gateway.planID)/keys/\(gateway.keyID)")]
     case "DomainName": return [OwnedResource(.gateway, domain)]
     case "BasePathMapping", "ApiMapping": return stack.owned.filter { $0.name.hasPrefix(domain + "/") }
     case "Api", "HttpApi":

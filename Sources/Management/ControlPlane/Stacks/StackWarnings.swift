@@ -69,7 +69,7 @@ struct StackWarnings {
     func isKept(_ id: String) -> Bool { plan[id]?.policies.deletion?.hasPrefix("Retain") == true }
     let keptAPIs: [String] = plan.definition.outline.apis.filter { $0.logicalID.map(isKept) ?? $0.parts.allSatisfy(isKept) }.map(\.id)
     let parts: [StackPlan.Resource] = plan.resources.filter { part in
-      guard isKept(part.logicalID), let api = part.properties[text: "RestApiId"] ?? part.properties[text: "ApiId"] else { return false }
+      guard isKept(part.logicalID), let api = GatewayProperties(json: part.properties).apiID else { return false }
       return APIPart(part) != nil && !keptAPIs.contains(api)
     }
     return parts.isEmpty ? [] : ["DeletionPolicy has no effect on single parts of an API: \(StackWarnings.list(parts))"]

@@ -90,10 +90,11 @@ struct UndoStep: Sendable {
 
   /// After a success. An API has a limited number of deployments.
   func deleteReplacedDeployment(ofStack name: String, _ client: StackClient) throws {
-    guard kind == .stage, let id = old[text: "deploymentId"] else { return }
+    guard kind == .stage, let id = StageRecord(json: old).deploymentID else { return }
     let api: String = target.split(separator: "/").dropLast(2).joined(separator: "/")
     let path: String = "/\(api)/deployments/\(id)"
-    guard try client.find(path)?[text: "description"] == DeploymentProvisioner.implicitDescription(ofStack: name) else { return }
+    guard try client.find(path).map(DeploymentRecord.init(json:))?.description == DeploymentProvisioner.implicitDescription(ofStack: name)
+    else { return }
     try client.gateway("DELETE", path)
   }
 }

@@ -6,6 +6,20 @@ import Proxy
 import Runtime
 
 struct EventInvokeCalls {
+  private struct Destinations {
+    let onSuccess: JSONValue
+    let onFailure: JSONValue
+    let successARN: JSONValue
+    let failureARN: JSONValue
+
+    init(json: JSONValue) {
+      onSuccess = json[at: "DestinationConfig"][at: "OnSuccess"]
+      onFailure = json[at: "DestinationConfig"][at: "OnFailure"]
+      successARN = json[at: "DestinationConfig"][at: "OnSuccess"][at: "Destination"]
+      failureARN = json[at: "DestinationConfig"][at: "OnFailure"][at: "Destination"]
+    }
+  }
+
   private static let missingFunction: ControlError = .resourceNotFound("The function doesn't exist.")
   private static let destinationPattern: String =
     #"$|kafka://([^.]([a-zA-Z0-9\-_.]{0,248}))|arn:(aws[a-zA-Z0-9-]*):([a-zA-Z0-9\-])+:"#
@@ -102,9 +116,9 @@ struct EventInvokeCalls {
       }
       settings.retries = try body.integer("MaximumRetryAttempts", in: AsyncSettings.retryRange) ?? settings.retries
       settings.ageMaxSeconds = try body.integer("MaximumEventAgeInSeconds", in: AsyncSettings.ageRange) ?? settings.ageMaxSeconds
-      let given: JSONValue = body[at: "DestinationConfig"]
-      if !given[at: "OnSuccess"].isNull { settings.onSuccess = try destination(.onSuccess, in: given, transaction) }
-      if !given[at: "OnFailure"].isNull { settings.onFailure = try destination(.onFailure, in: given, transaction) }
+      let given: Destinations = Destinations(json: body)
+      if !given.onSuccess.isNull { settings.onSuccess = try destination(.onSuccess, in: given, transaction) }
+      if !given.onFailure.isNull { settings.onFailure = try destination(.onFailure, in: given, transaction) }
       var trigger: FunctionTrigger = FunctionTrigger(
         name: target.name, scope: "", function: target.name, qualifier: qualifier, kind: .asyncSettings(settings))
       trigger.id = AsyncSettings.triggerID(function: target.name, qualifier: qualifier)
@@ -114,9 +128,9 @@ struct EventInvokeCalls {
     }
   }
 
-  private func destination(_ kind: AsyncSettings.Destination, in config: JSONValue, _ reader: any RecordReader) throws -> String? {
+  private func destination(_ kind: AsyncSettings.Destination, in config: Destinations, _ reader: any RecordReader) throws -> String? {
     let outcome: String = kind == .onSuccess ? "Success" : "Failure"
-    let value: JSONValue = config[at: "On" + outcome][at: "Destination"].unlessEmpty
+    let value: JSONValue = (kind == .onSuccess ? config.successARN : config.failureARN).unlessEmpty
     if value.isNull { return nil }
     let text: String = value.stringValue ?? value.text()
     guard let arn = ResourceARN(text) else {
@@ -125,9 +139,10 @@ struct EventInvokeCalls {
           + "constraint: Member must satisfy regular expression pattern: \(EventInvokeCalls.destinationPattern)")
     }
     guard kind.refusal(of: text) == nil else {
-      func shown(_ name: String) -> String { config[at: name][text: "Destination"].map { "\(name)(destination=\($0))" } ?? "null" }
+      func shown(_ name: String, _ arn: JSONValue) -> String { arn.stringValue.map { "\(name)(destination=\($0))" } ?? "null" }
       throw FunctionSettings.invalid(
-        "The provided destination config DestinationConfig(onSuccess=\(shown("OnSuccess")), onFailure=\(shown("OnFailure"))) is invalid.")
+        "The provided destination config DestinationConfig(onSuccess=\(shown("OnSuccess", config.successARN)), "
+          + "onFailure=\(shown("OnFailure", config.failureARN))) is invalid.")
     }
     guard arn.service == "lambda", arn.account == call.scope.account else { return text }
     guard let other = FunctionReference(text), try FunctionRecord(other.name, in: reader)?.version(other.qualifier) != nil else {

@@ -29,10 +29,11 @@ struct APIProvisioner {
         if api.kind == .websocket { body[text: "routeSelectionExpression"] = "$request.body.action" }
         try operation.journal.create(under: RecordKey.apis) {
           try client.gateway("POST", collection(api), body)
-        } note: { [logicalID = api.logicalID, collection = collection(api)] stack, record in
-          let id: String = record[text: "id"] ?? record.string("apiId")
+        } note: { [logicalID = api.logicalID, collection = collection(api), isREST = api.kind == .rest] stack, record in
+          let rest: RestAPIRecord? = isREST ? RestAPIRecord(json: record) : nil
+          let id: String = isREST ? record.string("id") : V2APIRecord(json: record).id
           stack.physicalIDs[logicalID] = id
-          stack.physicalIDs[logicalID + ".RootResourceId"] = record[text: "rootResourceId"]
+          stack.physicalIDs[logicalID + ".RootResourceId"] = rest?.rootResourceID
           stack.add(OwnedResource(.gateway, "\(collection)/\(id)"))
         }
         id = operation.stack.physicalIDs[api.logicalID] ?? ""
