@@ -295,12 +295,14 @@ class Disks(RecordsCase):
         with machine.network():
             api = deploy(a, "first")
             machine.run(f"cat /dev/zero > {full.data}/filler 2> /dev/null || true")
+            # Opening the database again frees the space that RocksDB has reserved, so the node could catch up on the full disk.
+            machine.run(f"mount --bind -o ro {full.data}/control-plane {full.data}/control-plane")
             # A node that only lags is not ready either.
             wait_until(lambda: mock_api(client(a), "x" * 200_000) and "cannot store" in full.admin("/readyz").text,
                        "the reserved space is used", 120)
             client(b).delete_rest_api(restApiId=api)
             self.assertEqual(full.admin("/readyz").status, 503)
-            machine.run(f"rm {full.data}/filler")
+            machine.run(f"rm {full.data}/filler; umount --lazy {full.data}/control-plane")
             wait_until(lambda: full.is_ready() and text(full, api) == 404, "the node has caught up", 60)
 
     def test_a_node_that_cannot_unpack_a_function_is_not_ready_until_it_can(self):

@@ -7,6 +7,8 @@ public final class ReplicaLifecycle: Sendable {
     var lag: (index: UInt64, since: MonotonicTime)?
     /// The last change that another node has reported or announced.
     var newestChange: (cluster: UInt64, index: UInt64) = (0, 0)
+    /// The last change that was acknowledged without this node because it could not store it. 0 once the node has it.
+    var unstoredIndex: UInt64 = 0
     /// Acknowledgements do not wait for the node meanwhile.
     var isCatchingUp: Bool = false
     var isStarting: Bool = false
@@ -130,7 +132,10 @@ public final class ReplicaLifecycle: Sendable {
     let isFailing: Bool = driver.summary.failure != nil
     let isExcused: Bool = state.withLock { state in
       state.newestChange = (cluster, state.newestChange.cluster == cluster ? max(index, state.newestChange.index) : index)
-      if isFailing { state.isCatchingUp = true }
+      if isFailing {
+        state.isCatchingUp = true
+        state.unstoredIndex = state.newestChange.index
+      }
       return state.isCatchingUp
     }
     if isExcused { completion() } else { records.observers.whenServed(index, completion) }
@@ -151,7 +156,9 @@ public final class ReplicaLifecycle: Sendable {
       // Without a leader a node cannot catch up, and serves what it has.
       let isBehind: Bool =
         state.lag.map { own.isFailing || !own.hasRecords || survey.leader != nil && now - $0.since > Self.lagMax } ?? false
-      state.isCatchingUp = isBehind || state.isCatchingUp && lacksUploads
+      if min(newest, state.unstoredIndex) <= own.appliedIndex { state.unstoredIndex = 0 }
+      let isRecovering: Bool = state.unstoredIndex > 0 && survey.leader != nil
+      state.isCatchingUp = isBehind || isRecovering || state.isCatchingUp && lacksUploads
       if own.leader != 0 || !survey.hasCluster { state.leaderTime = now }
       (state.isSuperseded, state.rivals, state.leader) = (survey.isSuperseded, rivals, own.leader)
       return before
