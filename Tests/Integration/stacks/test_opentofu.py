@@ -8,6 +8,7 @@ import zipfile
 
 from support import deployers
 from support.harness import ROOT, full_only
+from support.issuers import AUDIENCE, Issuer, Key, bearer
 from support.machines import Machine
 from support.serverless import Project
 from support.sockets import Socket
@@ -25,6 +26,7 @@ class OpenTofu(unittest.TestCase):
         self.enterContext(Machine(self).network())
         self.backend = self.enterContext(Upstream())
         self.backend.on(None, lambda exchange: exchange.respond(body=exchange.request.get("x-greeting").encode()))
+        self.issuer = self.enterContext(Issuer(Key("a", "ES256")))
         scope = {"prefixes": ["hello", "http", "shop", "chat", "client", "gold"], "hosts": ["*.test"]}
         self.nodes = deployers.cluster(self.enterContext, permissions=scope, function_host={"isolation": "none"})
         self.folder = self.enterContext(Project({}))
@@ -35,7 +37,8 @@ class OpenTofu(unittest.TestCase):
     def tofu(self, *arguments, node=0, greeting="hello"):
         environment = {
             **deployers.tool_environment(self.nodes[node]), "CHECKPOINT_DISABLE": "1", "TF_CLI_CONFIG_FILE": os.devnull, "TF_INPUT": "0",
-            "TF_VAR_greeting": greeting, "TF_VAR_backend_port": str(self.backend.port)}
+            "TF_VAR_greeting": greeting, "TF_VAR_backend_port": str(self.backend.port), "TF_VAR_issuer": self.issuer.url,
+            "TF_VAR_audience": AUDIENCE}
         done = subprocess.run([TOFU / "bin/tofu", *arguments, "-no-color"], cwd=self.folder, env=environment, capture_output=True,
                               text=True, timeout=900, check=False)
         self.assertEqual(done.returncode, 0, f"tofu {arguments[0]}:\n{done.stdout[-6000:]}{done.stderr[-6000:]}")
@@ -53,6 +56,7 @@ class OpenTofu(unittest.TestCase):
             responses = {
                 "REST mock": deployers.text(node, outputs["rest"], "/prod/mock", fields=key),
                 "REST function": deployers.text(node, outputs["rest"], "/prod/function"),
+                "REST JWT": deployers.text(node, outputs["jwt"], fields=bearer(self.issuer.token(sub=greeting))),
                 "REST domain": deployers.text(node, None, "/v1/mock", fields=key, host="shop.test"),
                 "HTTP function": deployers.text(node, outputs["http"], "/function"),
                 "HTTP proxy": deployers.text(node, outputs["http"], "/open"),
@@ -61,6 +65,7 @@ class OpenTofu(unittest.TestCase):
             self.assertEqual(responses, dict.fromkeys(responses, greeting))
             self.assertEqual(deployers.text(node, outputs["rest"], "/prod/mock"), 401)
             self.assertEqual(deployers.text(node, outputs["http"], "/protected"), 401)
+            self.assertEqual(deployers.text(node, outputs["jwt"], fields=bearer(self.issuer.token(aud="other"))), 401)
 
     def test_apply_plan_update_and_destroy_through_different_nodes(self):
         self.tofu("init", f"-plugin-dir={TOFU / 'plugins'}")
