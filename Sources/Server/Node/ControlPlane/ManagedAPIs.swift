@@ -56,6 +56,8 @@ final class ManagedAPIs: Sendable {
     var failure: String?
   }
 
+  private struct MissingAPI: Error {}
+
   private struct State {
     /// By `API/STAGE`.
     var stages: [String: APISource] = [:]
@@ -173,7 +175,8 @@ final class ManagedAPIs: Sendable {
         // A partition can leave stages of a deleted API.
         stages.formUnion(store.keys(prefix: RecordKey.stage(String(key.dropFirst(RecordKey.apis.count)), "")))
       }
-      for key in stages { loadStage(key, into: &state) }
+      let read: [(String, Result<APISource?, any Error>)] = Array(stages).concurrentMap { key in (key, Result { try readStage(key) }) }
+      for (key, source) in read { loadStage(key, source, into: &state) }
       for key in keys where key.hasPrefix(FunctionRecord.prefix) { stages.formUnion(loadFunctionURLs(key, into: &state)) }
       let domains: [String] = keys.filter { $0.hasPrefix(RecordKey.domains) }
       let firewall: [String] = keys.filter { $0.hasPrefix(FirewallRecord.prefix) }
@@ -201,26 +204,31 @@ final class ManagedAPIs: Sendable {
     return account.security != before.security || account.clientCertificates != before.clientCertificates
   }
 
-  private func loadStage(_ key: String, into state: inout State) {
+  /// Nil if the stage does not exist or has no deployment. A start calls it on all processors.
+  private func readStage(_ key: String) throws -> APISource? {
+    let id: String = String(key.dropFirst(RecordKey.stages.count))
+    guard let stamp = try store.stamp(key), let stage = try ServedStage(key: key, records: store) else { return nil }
+    guard store.header(RecordKey.api(stage.apiID)) != nil else { throw MissingAPI() }
+    if let fault = stage.faults.first { throw ControlError.badRequest(fault) }
+    let revision = Revision(settings: stage.digestedSettings, documents: stage.documents)
+    let author: Deployer? = try store.read(key).flatMap { Deployer(authorOf: $0) }
+    let identity: String = "\n\(id)\n\(stage.deploymentID)\n\(stage.cacheGeneration)" + (author.map { "\n" + $0.keyID } ?? "")
+    var source = APISource(id: id, digest: RevisionDigest(of: revision.bytes + identity.utf8)) { revision }
+    source.managed = ManagedStage(
+      apiID: stage.apiID, api: stage.api, deploymentID: stage.deploymentID, region: stage.region, stamp: stamp, author: author)
+    return source
+  }
+
+  private func loadStage(_ key: String, _ source: Result<APISource?, any Error>, into state: inout State) {
     let id: String = String(key.dropFirst(RecordKey.stages.count))
     state.pending.insert(id)
     let wasIncomplete: Bool = state.incomplete.remove(key) != nil
     state.problems[key] = nil
     do {
-      guard let stamp = try store.stamp(key), let stage = try ServedStage(key: key, records: store) else { return state.stages[id] = nil }
-      guard store.header(RecordKey.api(stage.apiID)) != nil else {
-        state.incomplete.insert(key)
-        return state.stages[id] = nil
-      }
-      if let fault = stage.faults.first { throw ControlError.badRequest(fault) }
-      let revision = Revision(settings: stage.digestedSettings, documents: stage.documents)
-      let author: Deployer? = try store.read(key).flatMap { Deployer(authorOf: $0) }
-      let identity: String = "\n\(id)\n\(stage.deploymentID)\n\(stage.cacheGeneration)" + (author.map { "\n" + $0.keyID } ?? "")
-      let digest = RevisionDigest(of: revision.bytes + identity.utf8)
-      var source = APISource(id: id, digest: digest) { revision }
-      source.managed = ManagedStage(
-        apiID: stage.apiID, api: stage.api, deploymentID: stage.deploymentID, region: stage.region, stamp: stamp, author: author)
-      state.stages[id] = source
+      state.stages[id] = try source.get()
+    } catch is MissingAPI {
+      state.incomplete.insert(key)
+      state.stages[id] = nil
     } catch {
       state.incomplete.insert(key)
       let reason: String = (error as? ControlError)?.message ?? "\(error)"

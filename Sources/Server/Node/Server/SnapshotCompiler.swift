@@ -205,10 +205,7 @@ public final class SnapshotCompiler {
       try options(upstream, configuration)
     }
     let upstreams: [UpstreamOptions] = node.upstreams.isEmpty ? serverUpstreams.options : node.upstreams + serverUpstreams.options
-    let apis: HTTPAPISet
-    do throws(APIFaults) { apis = try HTTPAPISet(plain.apis, sites: deployments.sites) } catch {
-      throw CompileFault(unplaced: error.faults.map(\.description))
-    }
+    let apis: HTTPAPISet = try hostSet(plain, deployments)
     deployments.firewalls = ServedFirewalls(node, deployments, after: served?.deployments.firewalls, monitor: firewallMonitor)
     deployments.localFunctions += plain.localFunctions
     deployments.managedReview.reserved.functions.formUnion(plain.reservedNames)
@@ -218,6 +215,19 @@ public final class SnapshotCompiler {
       node: node, plain: plain, apis: apis, deployments: deployments, upstreams: upstreams,
       limits: configuration.limits,
       forwarding: ForwardingOptions(configuration.forwarding, traces: configuration.openTelemetry?.traces))
+  }
+
+  /// The served one, unless a host or an API of plain routes has changed.
+  private func hostSet(_ plain: PlainAPIs, _ deployments: Deployments) throws(CompileFault) -> HTTPAPISet {
+    if let served, served.deployments.apiHosts == deployments.apiHosts,
+      served.deployments.domains.map(\.name) == deployments.domains.map(\.name),
+      served.plain.apis.elementsEqual(plain.apis, by: { $0.routes === $1.routes })
+    {
+      return served.apis
+    }
+    do throws(APIFaults) { return try HTTPAPISet(plain.apis, sites: deployments.sites) } catch {
+      throw CompileFault(unplaced: error.faults.map(\.description))
+    }
   }
 
   private func options(_ upstream: UpstreamDefinition, _ configuration: Configuration) throws(CompileFault) -> UpstreamOptions {
