@@ -16,16 +16,23 @@ ACCOUNT = "123456789012"
 UPSTREAM = "link"
 TRUST_STORE = "s3://trust/store.pem"
 CODE = "exports.handler = async () => ({statusCode: 200});"
-# The other properties of a function concern its code, its process or other kinds of events.
-FUNCTION_PROPERTIES = ("FunctionName", "AutoPublishAlias", "Events", "Role", "FunctionUrlConfig")
+# The other properties of a function concern its code or its network, or would start processes.
+FUNCTION_PROPERTIES = ("FunctionName", "AutoPublishAlias", "Events", "Role", "FunctionUrlConfig", "Timeout", "MemorySize", "Environment",
+                       "EphemeralStorage", "LoggingConfig", "ReservedConcurrentExecutions", "EventInvokeConfig")
+# The other events need a companion stack at AWS.
+EVENT_TYPES = ("Api", "HttpApi", "Schedule", "ScheduleV2", "SQS", "Kinesis", "DynamoDB")
 CREATED_TYPES = re.compile(r"AWS::(ApiGateway(V2)?::(?!VpcLink|ClientCertificate)|Serverless::(Function|\w*Api)$|"
-                           r"Lambda::(Function|Permission|Alias|Version|Url)$)")
+                           r"Lambda::(Function|Permission|Alias|Version|Url|EventSourceMapping|EventInvokeConfig)$|Logs::LogGroup$)")
 MISSING = re.compile(r"add `(values|parameters): \{ (.+?): (VALUE|UPSTREAM|true) \}`")
 # The first pattern that matches a missing value's name and type gives the value. `NAME` stands for the name.
 VALUES = (
     (r"apikey.*\.value", "a-key-of-more-than-twenty-characters-NAME"),
     (r"userpool.*arn|cognito.*arn|arn.*userpool", f"arn:aws:cognito-idp:us-east-1:{ACCOUNT}:userpool/us-east-1_NAME"),
     (r"role.*arn|arn.*role|^\w*role $", f"arn:aws:iam::{ACCOUNT}:role/NAME"),
+    (r"arn aws::sqs::queue$", f"arn:aws:sqs:us-east-1:{ACCOUNT}:NAME"),
+    (r"arn aws::kinesis::stream$", f"arn:aws:kinesis:us-east-1:{ACCOUNT}:stream/NAME"),
+    (r"\.streamarn ", f"arn:aws:dynamodb:us-east-1:{ACCOUNT}:table/NAME/stream/2026-01-01T00:00:00.000"),
+    (r"arn aws::logs::loggroup$", f"arn:aws:logs:us-east-1:{ACCOUNT}:log-group:NAME:*"),
     (r"queue.*url|sqs::queue$", f"https://sqs.us-east-1.amazonaws.com/{ACCOUNT}/NAME"),
     (r"statemachine", f"arn:aws:states:us-east-1:{ACCOUNT}:stateMachine:NAME"),
     (r"arn\b", f"arn:aws:lambda:us-east-1:{ACCOUNT}:function:NAME"),
@@ -49,7 +56,7 @@ def simplify_function(resource):
     properties = {name: value for name, value in mapping(resource.get("Properties")).items() if name in FUNCTION_PROPERTIES}
     if "Events" in properties:
         properties["Events"] = {name: event for name, event in mapping(properties["Events"]).items()
-                                if mapping(event).get("Type") in ("Api", "HttpApi")}
+                                if mapping(event).get("Type") in EVENT_TYPES}
     code = {"InlineCode": CODE} if is_sam else {"Code": {"ZipFile": CODE}}
     resource["Properties"] = {**properties, **code, "Runtime": "nodejs20.x", "Handler": "index.handler"}
     resource.pop("Metadata", None)
@@ -74,8 +81,10 @@ def simplified(path):
     """The template with its documents inline, one code for all functions and one trust store, without outputs and nested stacks."""
     template = load(path)
     template.pop("Outputs", None)
-    for section in ("Function", "LayerVersion"):
-        mapping(template.get("Globals")).pop(section, None)
+    shared = mapping(template.get("Globals"))
+    shared.pop("LayerVersion", None)
+    if "Function" in shared:
+        shared["Function"] = {name: value for name, value in mapping(shared["Function"]).items() if name in FUNCTION_PROPERTIES}
     resources = mapping(template.get("Resources"))
     for name, resource in list(resources.items()):
         kind, properties = mapping(resource).get("Type"), mapping(mapping(resource).get("Properties"))
@@ -84,6 +93,9 @@ def simplified(path):
         if kind in ("AWS::Serverless::Application", "AWS::CloudFormation::Stack"):
             del resources[name]
         properties.pop("CodeSha256", None)
+        if isinstance(properties.get("RetentionInDays"), dict):
+            properties["RetentionInDays"] = 7
+        mapping(resource).pop("DeletionPolicy", None)
         include = mapping(mapping(properties.get("DefinitionBody")).get("Fn::Transform"))
         if not (location := properties.pop("DefinitionUri", None) or mapping(include.get("Parameters")).get("Location")):
             continue

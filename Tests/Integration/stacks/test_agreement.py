@@ -1,4 +1,5 @@
 """A template compiles to the same plans as a file under `stacks:` and through CloudFormation, and so does an export that is imported again.
+Both ways also give the same keys, usage plans, functions, triggers, domains and log groups.
 
 The plans are those that `/stages` shows under TIDEGATE_DEBUG_PLANS. The templates name real hosts, so the nodes have only loopback."""
 import concurrent.futures
@@ -17,6 +18,7 @@ from support.corpus import CORPUS
 from support.harness import ROOT, free_port, full_only, loopback, wait_until
 from support.machines import Machine, Node
 from support.serverless import reload, write
+from support.upstream import Upstream
 from support.wire import Wire
 
 OWN = [*sorted(ROOT.glob("examples/*/template.yaml")), *sorted(ROOT.glob("Tests/Vectors/templates/*.yaml"))]
@@ -63,6 +65,30 @@ def normalized(stage, names):
     return json.loads(text)
 
 
+def in_order(value):
+    """Sorts the lists of texts and of objects."""
+    if isinstance(value, dict):
+        return {name: in_order(value[name]) for name in sorted(value, key=lambda name: (name != "name", name))}
+    if isinstance(value, list) and all(isinstance(item, str | dict) for item in value):
+        return sorted(map(in_order, value), key=json.dumps)
+    return value
+
+
+def normalized_resources(resources, names):
+    """Replaces generated ids and names as `normalized` does, and drops the stack's name from the start of a name."""
+    for trigger in resources["triggers"]:
+        del trigger["id"]
+        # The function of a file has no versions or aliases.
+        trigger.pop("qualifier", None)
+    for function in resources["functions"]:
+        # `servable` binds a template's roles to existing ones. Only CloudFormation then ignores their properties.
+        function["role"] = function.get("role", {}).get("name")
+    text = json.dumps(resources)
+    for name in sorted(names, key=len, reverse=True):
+        text = text.replace(masked(name), masked(names[name]))
+    return in_order(json.loads(re.sub(rf"{masked(STACK)}[-.]", "", text)))
+
+
 def has_several_body_models(document):
     """Swagger 2.0 has one body schema for all content types of an operation, so it cannot express such an API."""
     return any(len({json.dumps(media) for media in operation.get("requestBody", {}).get("content", {}).values()}) > 1
@@ -77,40 +103,61 @@ def by_name(stages, names):
     return {f"{names[stage['api_id']]}/{stage['stage']}": normalized(stage, names) for stage in stages}
 
 
+def describe_only(exchange):
+    """Stands for queues and streams that exist and cannot be polled."""
+    exchange.read()
+    is_check = exchange.request.get("X-Amz-Target", "").endswith(("GetQueueAttributes", "ListShards", "DescribeStream"))
+    exchange.respond(200 if is_check else 503, body=b"{}")
+
+
 class Agreement(unittest.TestCase):
     maxDiff = None
 
     def setUp(self):
         machine = Machine(self)
-        sections = {"upstreams": {UPSTREAM: loopback(free_port())}, "permissions": {"aws_credentials": True},
+        sections = {"upstreams": {UPSTREAM: loopback(free_port())},
+                    "permissions": {"aws_credentials": True, "apis": ["*"], "functions": ["*"]},
                     "trust_stores": {TRUST_STORE: {"certificates": str(self.enterContext(Authority()).certificate)}}}
         self.filed, self.managed = (Node(self, deployers.settings(**sections), machine) for _ in "ab")
+        with machine.network():
+            sources = self.enterContext(Upstream())
+        sources.on("/", describe_only)
         for node in (self.filed, self.managed):
-            node.environment = {"TIDEGATE_DEBUG_PLANS": PLAN_KEY}
+            node.environment = {"TIDEGATE_DEBUG_PLANS": PLAN_KEY, "AWS_ENDPOINT_URL": f"http://{loopback(sources.port)}",
+                                "AWS_ACCESS_KEY_ID": "dummy", "AWS_SECRET_ACCESS_KEY": "dummy"}
             node.start()
         self.enterContext(machine.network())
+        self.logs = {node: deployers.client(node, "logs") for node in (self.filed, self.managed)}
         self.v1, self.v2, self.stacks = (deployers.client(self.managed, name) for name in ("apigateway", "apigatewayv2", "cloudformation"))
 
     @staticmethod
-    def stages(node):
+    def served(node):
         # Reflection takes long for an API with hundreds of templates.
         with Wire(node.admin_port, timeout=300) as wire:
-            return json.loads(wire.request("GET", "/stages", list(deployers.AUTHORIZED.items())).body)["stages"]
+            return json.loads(wire.request("GET", "/stages", list(deployers.AUTHORIZED.items())).body)
+
+    def resources(self, node, served, names):
+        """A group that a schedule's first call has created is left out."""
+        pages = self.logs[node].get_paginator("describe_log_groups").paginate()
+        groups = [{"name": masked(group["logGroupName"]), "days": group.get("retentionInDays")} for group in pages.search("logGroups")
+                  if not group["storedBytes"] or "retentionInDays" in group]
+        return normalized_resources(served["resources"] | {"log_groups": groups}, names)
 
     def deploy_file(self, source):
-        """Returns the stages by API and name, or None if the node refuses the stack."""
+        """Returns the stages by API and name and the other resources, or None if the node refuses the stack."""
         write(self.filed.folder, {"template.json": source.template})
         hosts = {f"api{index}.test": api for index, api in enumerate(source.apis)}
-        stack = {"template": "template.json", "name": STACK, "parameters": source.parameters, "values": source.values,
+        stack = {"template": "template.json", "name": STACK, "parameters": source.parameters, "values": source.values, "triggers": True,
                  "apis": {api: {"hosts": [host]} for host, api in hosts.items()}}
         self.filed.write({**self.filed.config, "stacks": [stack]})
         if reload(self.filed)[0] != 200:
             return None
-        stages = self.stages(self.filed)
+        served = self.served(self.filed)
+        stages = served["stages"]
         apis = {stage["api_id"]: hosts[url.split("/")[0]] for stage in stages for url in stage["urls"] if url.split("/")[0] in hosts}
         for stage in stages:
             stage["urls"] = [url for url in stage["urls"] if url.split("/")[0] not in hosts]
-        return by_name(stages, apis)
+        return by_name(stages, apis), self.resources(self.filed, served, apis)
 
     @staticmethod
     def request(source):
@@ -191,14 +238,16 @@ class Agreement(unittest.TestCase):
             self.v2.create_stage(ApiId=each, StageName="bare", DeploymentId=deployment, StageVariables=variables)
         return {"oas30": copy}
 
-    def compare(self, source, filed):
+    def compare(self, source, filed, resources):
         names = self.create_stack(source)
         self.add_default_stages(names, filed)
-        stages = self.stages(self.managed)
+        served = self.served(self.managed)
+        stages = served["stages"]
         found = differences(filed, by_name(stages, names), "file != CloudFormation: ")
+        found += differences(resources, self.resources(self.managed, served, names), "file != CloudFormation: ")
         exported = {stage["api_id"]: stage for stage in stages if stage["protocol"] != "websocket" and not is_function_url(stage)}
         copies = {api: self.import_exports(stage) for api, stage in exported.items()}
-        bare = {stage["api_id"]: stage for stage in self.stages(self.managed) if stage["stage"] == "bare"}
+        bare = {stage["api_id"]: stage for stage in self.served(self.managed)["stages"] if stage["stage"] == "bare"}
         for api, kinds in copies.items():
             for kind, copy in kinds.items():
                 pair = [normalized(bare[each], {**names, copy: names[api]})["plans"] for each in (api, copy)]
@@ -215,7 +264,7 @@ class Agreement(unittest.TestCase):
                 try:
                     if self.complete(source) and (filed := self.deploy_file(source)) is not None:
                         compared += 1
-                        self.compare(source, filed)
+                        self.compare(source, *filed)
                 finally:
                     self.clear()
         self.assertGreaterEqual(compared, least, f"only {compared} of {len(paths)} templates can be served")

@@ -37,7 +37,9 @@ extension CatalogPlan {
 extension DomainDefinition {
   /// By reflection, so that a new property is included.
   fileprivate var structure: JSONValue {
-    let members: [JSONMember] = Mirror(reflecting: self).children.map { child in
+    var domain: DomainDefinition = self
+    if rules.isEmpty && routingMode == nil { domain.routingMode = .mappingsOnly }
+    let members: [JSONMember] = Mirror(reflecting: domain).children.map { child in
       let items: [Any] = child.value as? [Any] ?? [child.value]
       return JSONMember(child.label ?? "", JSONValue(strings: items.map { String(describing: $0) }))
     }
