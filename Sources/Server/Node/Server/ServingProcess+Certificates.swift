@@ -33,14 +33,13 @@ extension ServingProcess {
     let changed = compiler.pollCertificates() + state.automaticCertificates.changedNames().map { "acme:\($0)" }
     if changed.isEmpty { return }
     let files = JSONValue.array(changed.map { .string($0) })
-    var renewed: CompiledConfiguration = current
-    do throws(CompileFault) { renewed.node = try compiler.node(current.node.configuration, codeOf: current.node) } catch {
+    let renewed: CompiledConfiguration
+    do throws(CompileFault) { renewed = try compiler.reloadingTLSFiles(of: current) } catch {
       log.error(
         "cannot load the changed TLS files; still using the previous certificates; correct the files",
         ["files": files, "faults": .array(error.faults.map { .string($0) })])
       return
     }
-    renewed.upstreams.replaceSubrange(0..<current.node.upstreams.count, with: renewed.node.upstreams)
     publish(renewed)
     let (state, compiled) = (state, renewed)
     // As in a reload, settings for another admin address must not apply to this one.
@@ -51,5 +50,19 @@ extension ServingProcess {
     }
     link.status("serving, revision \(revision)")
     log.info("loaded the changed TLS files", ["files": files, "revision": JSONValue(revision)])
+  }
+}
+
+extension SnapshotCompiler {
+  fileprivate func reloadingTLSFiles(of current: CompiledConfiguration) throws(CompileFault) -> CompiledConfiguration {
+    var renewed: CompiledConfiguration = current
+    renewed.node = try node(current.configuration, codeOf: current.node)
+    renewed.node.managed = current.node.managed
+    // Linking makes the upstreams that present a stage's certificate.
+    if current.deployments.servers.contains(where: { $0.clientCertificate != nil }) {
+      return try compile(renewed.node, current.deployments.entries.flatMap(\.sources))
+    }
+    renewed.upstreams.replaceSubrange(0..<current.node.upstreams.count, with: renewed.node.upstreams)
+    return renewed
   }
 }
