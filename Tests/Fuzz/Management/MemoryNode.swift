@@ -27,6 +27,7 @@ struct MemoryNode {
     func yaml(_ value: JSONValue) -> [UInt8] { value.serialized() }
     func configuredAPI(_ id: String) -> ConfiguredAPI? { nil }
     func hasTrustStore(_ name: String) -> Bool { true }
+    func generateClientCertificate(id: String, seconds: Int) -> (certificate: String, key: String) { ("certificate", "key") }
     func fault(inPolicy text: String) -> String? { nil }
     func faults(in stage: ServedStage) -> [String] { [] }
     func faults(in plan: UsagePlan) -> [String] { [] }

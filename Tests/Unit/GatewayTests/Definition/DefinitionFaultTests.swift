@@ -89,7 +89,7 @@ struct BadDocument: Sendable, CustomTestStringConvertible {
 
   @Test(arguments: [
     (##""pathz":{}"##, "/pathz", "paths"),
-    (##""x-amazon-apigateway-security-policy":"TLS_1_2""##, "/x-amazon-apigateway-security-policy", nil),
+    (##""x-amazon-apigateway-security-policy":"TLS_9""##, "/x-amazon-apigateway-security-policy", nil),
   ])
   func whatHasNoEffectIsAWarning(_ members: String, _ pointer: String, _ suggestion: String?) throws {
     let result = try Sample.import(Sample.openAPI("", members))

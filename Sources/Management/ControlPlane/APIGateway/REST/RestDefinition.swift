@@ -57,6 +57,7 @@ struct RestDefinition {
     // A text that is not JSON stays text, so that the deployment is refused.
     definition.policy = draft.policy.map { (try? JSONValue.parse($0)) ?? JSONValue.string($0) }
     if draft.endpoint.scopes == [.regional] { definition.endpoint.scopes = [.regional] }
+    definition.endpoint.security = draft.security
     if draft.endpoint.isPrivate {
       definition.endpoint.scopes = [.private]
       definition.endpoint.vpcEndpointIDs = draft.endpoint.vpcEndpointIDs

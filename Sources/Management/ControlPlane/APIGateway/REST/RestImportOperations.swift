@@ -65,7 +65,7 @@ enum RestImportOperations {
     let deployment: DeploymentRecord = try request.deployment(stage.deploymentID ?? "")
     let date: WallTime = WallTime(secondsSinceEpoch: UInt64(max(0, deployment.createdDate.intValue ?? 0)))
     var definition: APIDefinition = try request.deployedDefinition(stage.deploymentID ?? "", kind: .rest)
-    definition.endpoint.security = request.rest.security.restrictions.filled(with: definition.endpoint.security)
+    definition.endpoint.security = request.rest.security
     // AWS exports no other type.
     definition.endpoint.scopes.removeAll { $0 != .private }
     let version: String = definition.version ?? GatewayRequest.date(date, isV2: true).stringValue ?? ""

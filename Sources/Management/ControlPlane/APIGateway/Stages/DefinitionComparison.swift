@@ -61,8 +61,8 @@ struct DefinitionComparison {
     result.webSocket?.routes = [:]
     result.endpoint.scopes = isPrivate(wanted.endpoint) && isPrivate(definition.endpoint) ? [.private] : []
     (result.endpoint.addressFamily, result.endpoint.vpcEndpointIDs) = (nil, [])
-    // Nodes read it from the API's record, and not from a deployment.
-    result.endpoint.security = EndpointSecurity()
+    if wanted.endpoint.security.policy == nil { result.endpoint.security.policy = nil }
+    if wanted.endpoint.security.mode == nil { result.endpoint.security.mode = nil }
     if !wanted.endpoint.disablesOwnHost { result.endpoint.disablesOwnHost = false }
     if wanted.policy == .none { result.policy = .none }
     if wanted.cors == nil { result.cors = nil }
