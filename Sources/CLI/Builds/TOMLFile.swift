@@ -13,8 +13,10 @@ public enum TOMLFile {
   /// - Throws: `FILE:LINE:COLUMN: REASON`.
   public static func read(_ path: String) throws(FunctionError) -> JSONValue {
     let file: String = BuildFiles.shown(path)
-    guard let text = BuildFiles.text(path) else { throw FunctionError("\(file): cannot read it") }
+    guard var text = BuildFiles.text(path) else { throw FunctionError("\(file): cannot read it") }
     guard text.utf8.count <= bytesMax else { throw FunctionError("\(file): the file is larger than \(bytesMax >> 20) MiB") }
+    // TOML has no lines that end with CR alone, but release 0.3.0 read them.
+    if !text.utf8.contains(0x0A) { text = text.replacingOccurrences(of: "\r", with: "\n") }
     try checkDots(in: text, file: file)
     var isValid: Bool = false
     guard let output = tg_toml_to_json(text, text.utf8.count, &isValid) else { throw FunctionError("\(file): out of memory") }

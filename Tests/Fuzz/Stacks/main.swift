@@ -31,6 +31,7 @@ func testOneInput(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
       let root: JSONValue? = path == document.file ? document.root : document.root["Files"]?[path]
       return root.map { .document(DefinitionDocument(file: path, root: $0)) } ?? .absent
     }, exists: { $0.hasPrefix("code") })
+  inputs.readText = { document.root["Files"]?[$0]?.stringValue }
   inputs.values = ["Given": "value", "Flag": "true"]
   guard StackDefinition.isTemplate(document.root) else {
     let (first, second) = (ResolvedDocument(document, inputs: inputs), ResolvedDocument(document, inputs: inputs))

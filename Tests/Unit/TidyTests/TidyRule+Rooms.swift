@@ -54,7 +54,9 @@ enum House {
       "ACME", "AWSWire", "ClusterServices", "Config", "DNS", "Dispatch", "Gossip", "Observability", "Proxy", "Runtime", "Storage",
     ],
     "ClusterDNS": ["ACME", "ClusterServices", "Config", "DNS", "Dispatch", "Gossip", "Observability", "Runtime"],
-    "Logs": ["AWSWire", "Cache", "Config", "Dispatch", "Foundation", "Gateway", "Observability", "Proxy", "Runtime", "Storage", "VTL"],
+    "Logs": [
+      "APIModel", "AWSWire", "Cache", "Config", "Dispatch", "Foundation", "Gateway", "Observability", "Proxy", "Runtime", "Storage", "VTL",
+    ],
     "Instrumentation": [
       "APIModel", "AWSWire", "Dispatch", "Functions", "Gateway", "Logs", "Observability", "Proxy", "Runtime", "Telemetry", "WAF",
     ],
@@ -62,7 +64,7 @@ enum House {
       "APIModel", "AWSWire", "CEpoll", "Cache", "ClusterServices", "Config", "Dispatch", "Foundation", "Gateway", "Gossip",
       "Instrumentation", "Logs", "Observability", "Proxy", "Runtime", "Storage", "Telemetry",
     ],
-    "LogsAPI": ["ControlPlane", "Dispatch", "Gateway", "Logs", "Proxy", "Runtime"],
+    "LogsAPI": ["APIModel", "ControlPlane", "Dispatch", "Gateway", "Logs", "Proxy", "Runtime"],
     "APIKeys": [
       "APIModel", "Admin", "Catalog", "ClusterServices", "Config", "ControlPlane", "Dispatch", "Foundation", "Gateway", "Gossip",
       "Observability", "Proxy", "RateLimits", "Runtime", "Storage",
@@ -80,7 +82,7 @@ enum House {
     ],
     "Builds": [
       "APIModel", "AWSWire", "Admin", "CEpoll", "CloudFormation", "Commands", "Config", "Foundation", "Functions", "Gateway",
-      "MasterProcess", "Node", "Proxy", "Runtime", "CPrograms",
+      "MasterProcess", "Node", "Proxy", "Runtime", "CPrograms", "CTOML",
     ],
     "OriginService": ["Builds", "CEpoll", "Foundation", "MasterProcess", "Proxy", "Runtime"],
     "DevTools": [
@@ -96,7 +98,7 @@ enum House {
   static let heartless: Set<String> = ["CEpoll", "CDatagram", "COpenSSL", "CNghttp2", "CCares", "CRocksDB", "CDiskHooks", "Foundation"]
 
   /// Targets of ours in another language, for what a library's C interface lacks.
-  static let bridges: Set<String> = ["CBuildInfo", "CDiskHooks", "CProcess", "CProgramFiles", "CSignalStacks"]
+  static let bridges: Set<String> = ["CBuildInfo", "CDiskHooks", "CProcess", "CProgramFiles", "CSignalStacks", "CTOML"]
 
   static func isSystemLibrary(_ room: String) -> Bool {
     let name = Array(room.utf8)

@@ -40,8 +40,10 @@ public struct ServerlessProgram {
 
   /// Many projects have a `serverless.ts` that is a function's handler. Such a file is run only if the user names it.
   public static func looksLikeConfiguration(_ file: String) -> Bool {
-    let signs: String = #"\b(services?|provider)["']?\s*:|\bprovider,|@serverless/typescript|serverless/aws"#
-    return BuildFiles.text(file)?.range(of: signs, options: .regularExpression) != nil
+    guard let text = BuildFiles.text(file) else { return false }
+    func has(_ pattern: String) -> Bool { text.range(of: pattern, options: .regularExpression) != nil }
+    if BuildFiles.name(file).hasPrefix("serverless-compose.") || has("@serverless/typescript|serverless/aws") { return true }
+    return ["service", "provider", "functions", "resources"].count { has(#"\b\#($0)["']?\s*[:,}]"#) } >= 2
   }
 
   /// Runs the program, unless no file or variable that it read the last time has changed.

@@ -41,6 +41,9 @@ struct SAMConfiguration {
       let list: String = names.joined(separator: ", ")
       return warnings.append("it has no environment \(Shown.text(environment ?? "default")); choose one with --config-env: \(list)")
     }
+    for command in commands where chosen[command]?["parameters"]?.stringValue != nil {
+      warnings.append("\(command).parameters is not a map and is ignored")
+    }
     func setting(_ name: String) -> JSONValue? {
       commands.compactMap { chosen[$0]?["parameters"]?[name] }.first { $0 != "" }
     }
