@@ -107,6 +107,13 @@ def synchronous(site, node):
     check(json.load(site.aws(node, "lambda").invoke(FunctionName="worker", Payload=json.dumps(event))["Payload"]), event)
 
 
+@kind(1)
+def new_tenant(site, node):
+    """Replaces the process of the previous tenant."""
+    name = site.name()
+    check(json.load(site.aws(node, "lambda").invoke(FunctionName="tenants", TenantId=name)["Payload"]), name)
+
+
 def call_later(site, node, function_name, name):
     response = site.aws(node, "lambda").invoke(FunctionName=function_name, InvocationType="Event", Payload=json.dumps({"name": name}))
     check(response["StatusCode"], 202)

@@ -85,9 +85,11 @@ class Site(contextlib.ExitStack):
         worker = {**inline(WORKER), "memory": "512MiB", "environment": {"DONE": f"http://{loopback(self.backend.port)}/done"},
                   "concurrency": {"min": 2, "max": 2},
                   "sources": [{"arn": QUEUE, "batch": 1}, {"arn": STREAM, "start": "trim_horizon", "batch": 1}]}
+        tenants = {**inline("exports.handler = async (_, context) => globalThis.first ??= context.tenantId"), "memory": "512MiB",
+                   "tenant_isolation": True, "concurrency": {"min": 1, "max": 1}}
         config = settings(
-            "abc"[index], [gossip_address(node) for node in self.nodes[:1]] if self.size > 1 else None, {"functions": ["worker"]},
-            upstreams={"main": loopback(self.backend.port)}, functions={"worker": worker}, iam=IAM,
+            "abc"[index], [gossip_address(node) for node in self.nodes[:1]] if self.size > 1 else None, {"functions": ["*"]},
+            upstreams={"main": loopback(self.backend.port)}, functions={"worker": worker, "tenants": tenants}, iam=IAM,
             apis=[{"name": "site", "protocol": "http", "hosts": ["a.test"], "routes": routes},
                   {"name": "chat", "id": "chat", "protocol": "websocket", "hosts": ["chat.test"], "websocket": {"routes": sockets},
                    "stages": {"live": {}}}],
