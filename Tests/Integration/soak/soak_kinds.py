@@ -7,7 +7,7 @@ import time
 
 from soak_services import DEADLINE
 from soak_site import KEY, check, post
-from support import deployments, stack_case
+from support import deployments, secure_hosts, stack_case
 from support.deployers import AUTHORIZED, admin, mock_api, replace, text
 from support.function_uploads import upload
 from support.harness import wait_until
@@ -144,6 +144,37 @@ def deploy_api(site, node):
     finally:
         aws.delete_rest_api(restApiId=api)
     site.on_all_nodes(lambda each: text(each, api) in (403, 404), True)
+
+
+@kind(1)
+def deploy_domain(site, node):
+    """A private domain with a security policy, and a rule that leads to a stage with a client certificate."""
+    aws, name = site.aws(node, "apigateway"), site.name()
+    host = f"{name}.test"
+
+    def reached(each):
+        with each.wire(-1, timeout=DEADLINE) as wire:
+            return body(wire.request("GET", "/", host=host))
+    with contextlib.ExitStack() as created:
+        certificate = aws.generate_client_certificate()["clientCertificateId"]
+        created.callback(aws.delete_client_certificate, clientCertificateId=certificate)
+        place = {**mock_api(aws, name, name), "httpMethod": "POST"}
+        api = place["restApiId"]
+        created.callback(aws.delete_rest_api, restApiId=api)
+        # It is never called, but each node makes a TLS context and an upstream for it.
+        aws.put_method(**place, authorizationType="NONE")
+        aws.put_integration(**place, type="HTTP_PROXY", integrationHttpMethod="POST", uri=f"https://127.0.0.1:{site.backend.port}/",
+                            tlsConfig={"insecureSkipVerification": True})
+        aws.create_deployment(restApiId=api, stageName="prod")
+        aws.update_stage(restApiId=api, stageName="prod", patchOperations=[replace("/clientCertificateId", certificate)])
+        domain = secure_hosts.private_domain(aws, host)
+        created.callback(aws.delete_domain_name, domainName=host)
+        aws.update_domain_name(domainName=host, patchOperations=[
+            replace("/routingMode", "ROUTING_RULE_ONLY"), replace("/securityPolicy", secure_hosts.TLS13)])
+        secure_hosts.associate(aws, domain, "vpce-soak")
+        site.aws(node, "apigatewayv2").create_routing_rule(DomainName=host, **secure_hosts.rule(1, api))
+        site.on_all_nodes(reached, name)
+    site.on_all_nodes(reached, 404)
 
 
 @kind(1)

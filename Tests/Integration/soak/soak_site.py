@@ -102,6 +102,7 @@ class Site(contextlib.ExitStack):
             kubernetes={"kubeconfig": "kubeconfig", "bind": f"127.0.0.{index + 1}", "addresses": ["127.0.0.1"],
                         "ingress": {"http_port": self.ingress_port, "https_port": free_port(), "without_class": True}})
         config["node"]["workers"] = 2
+        config["listeners"].append({"address": loopback(free_port()), "private": True, "vpc_endpoint": "vpce-soak"})
         return deploying(config)
 
     def name(self):
