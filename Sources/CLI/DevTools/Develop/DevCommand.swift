@@ -37,9 +37,8 @@ public enum DevCommand {
     let isSource: Bool = options.framework != nil || options.file?.hasPrefix("serverless.") == true
     let others: [String] = isSource ? ProjectOptions.documentFiles : ProjectOptions.serviceFiles + ["cdk.json"]
     if given.file == nil, let source = others.first(where: ProjectOptions.isProjectFile) {
-      report(
-        "Serving \(BuildFiles.shown(options.framework?.file ?? options.file ?? "")); to serve \(source) instead, run `tidegate dev \(source)`"
-      )
+      let served: String = BuildFiles.shown(options.framework?.file ?? options.file ?? "")
+      report("Serving \(served); to serve \(source) instead, run `tidegate dev \(source)`")
     }
     if options.needsLocalServer { options.serverFailure = LocalServer.install(report: report) }
     guard let folder = TemporaryFolder(prefix: "tidegate-dev") else {
