@@ -78,7 +78,7 @@ extension ConfigurationTable {
 
   private static let endpointSecurityKeys: [KeyEntry] = [
     .optional(
-      "security_policy", .choice(EndpointSecurity.Policy.allCases.map(\.rawValue)), "AWS's name for the accepted TLS versions and ciphers."),
+      "security_policy", .choice(EndpointSecurity.Policy.allCases.map(\.rawValue)), "The accepted TLS versions and ciphers."),
     .optional("endpoint_access_mode", .choice(["basic", "strict"]), "`strict` requires that the TLS server name is the request's host."),
   ]
 
