@@ -5,28 +5,28 @@ import Testing
 @testable import ControlPlane
 
 @Suite struct ObjectHistoryTests {
-  private let plain: JSONValue = ["blob": "a"]
-  private let versioned: JSONValue = ["blob": "b", "VersionId": "1"]
+  private let plain = ObjectVersion(json: ["blob": "a"])
+  private let versioned = ObjectVersion(json: ["blob": "b", "VersionId": "1"])
 
   @Test func withoutVersioningAWriteReplacesAndADeletionLeavesNothing() {
-    var history = ObjectHistory(entries: [["blob": "old"]])
+    var history = ObjectHistory(entries: [ObjectVersion(json: ["blob": "old"])])
     history.add(plain)
     #expect(history.entries == [plain])
-    #expect(history.delete(nil, marker: [:]) == plain)
+    #expect(history.delete(nil, marker: ObjectVersion(json: [:])) == plain)
     #expect(history.entries.isEmpty)
   }
 
   @Test func aMarkerHidesTheObjectUntilItIsDeleted() {
     var history = ObjectHistory(entries: [versioned, plain])
-    _ = history.delete(nil, marker: ["VersionId": "2"])
+    _ = history.delete(nil, marker: ObjectVersion(json: ["VersionId": "2"]))
     #expect(history.noncurrent.count == 3)
-    _ = history.delete("2", marker: ["VersionId": "3"])
+    _ = history.delete("2", marker: ObjectVersion(json: ["VersionId": "3"]))
     #expect(history.current == versioned && history.noncurrent == [plain])
   }
 
   @Test func whileVersioningIsSuspendedOnlyTheNullVersionIsReplaced() {
     var history = ObjectHistory(entries: [versioned, plain])
-    _ = history.delete(nil, marker: ["VersionId": "null"])
-    #expect(history.entries == [["VersionId": "null"], versioned])
+    _ = history.delete(nil, marker: ObjectVersion(json: ["VersionId": "null"]))
+    #expect(history.entries == [ObjectVersion(json: ["VersionId": "null"]), versioned])
   }
 }
