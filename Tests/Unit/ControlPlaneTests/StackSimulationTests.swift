@@ -51,7 +51,7 @@ struct StackSimulationTests {
       guard value.objectValue != nil else { return ["\(path) = \(value.text())"] }
       return value.omitting(["lastUpdatedDate", "published"]).members.flatMap { lines($0.value, "\(path).\($0.name)") }
     }
-    let skipped = [StackRecord.prefix, "blob", "lease", "audit"]
+    let skipped = [StackRecord.prefix, "blob", "lease", "audit", "cluster/changed"]
     let keys = store.keys(prefix: "").filter { key in !skipped.contains { key.hasPrefix($0) } }
     return Set(try keys.flatMap { lines(try store.read($0) ?? JSONValue.null, $0) })
   }

@@ -250,11 +250,14 @@ apis:
     protocol: rest
     hosts: [pets.example.com]
     basepath: prepend
+    security_policy: SecurityPolicy_TLS13_1_3_2025_09
+    endpoint_access_mode: strict
     stages:
       prod:
         variables: { backend: pets.internal }
         canary: { percent: 10, openapi: next.yaml, variables: { backend: next.internal }, sticky: X-User }
         remap_headers: false
+        client_certificate: gateway
         web_acl: front
         access_log: "$context.requestId $context.status"
         execution_log: info
@@ -269,6 +272,14 @@ domains:
   - { name: api.example.com, mutual_tls: partners, mappings: { "": pets/prod, v1/pets: pets } }
   - name: next.example.com
     rules: [{ priority: 1, headers: { X-Version: "2*" }, base_path: pets, strip_base_path: true, to: pets/prod }]
+    routing_mode: rules_only
+    security_policy: SecurityPolicy_TLS13_1_3_2025_09
+    endpoint_access_mode: strict
+    private: true
+    vpc_endpoints: [vpce-1a2b3c4d]
+    policy: { Statement: { Effect: Allow, Principal: "*", Action: "execute-api:Invoke", Resource: "execute-api:/*" } }
+client_certificates:
+  gateway: { certificate: cert.pem, key: key.pem }
 aws:
   endpoint: http://127.0.0.1:5000
   endpoints: { dynamodb: "http://127.0.0.1:8000" }
@@ -297,6 +308,7 @@ functions:
     scratch: 1GiB
     concurrency: { min: 1, max: 4, per_process: 8, queue: 9 }
     idle: 1m
+    tenant_isolation: false
     log_format: json
     sources:
       - { arn: "arn:aws:sqs:eu-west-1:123456789012:orders", enabled: false, batch: 50, window: 2s, filters: ['{"body": {"a": [1]}}'],
