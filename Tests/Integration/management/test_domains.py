@@ -78,6 +78,7 @@ class Managed(DomainCase):
                 ("/policy", json.dumps(NO_CRAWLERS), "Only a private"), ("/endpointConfiguration/types/EDGE", "PRIVATE", "cannot change")]:
             self.assert_refused(message, self.aws.update_domain_name, domainName=name, patchOperations=[replace(path, value)])
         self.assert_refused("enum", self.aws.create_rest_api, name="a", securityPolicy="TLS_9")
+        self.assert_refused("enum", self.aws.create_domain_name, domainName="a.example.test", endpointConfiguration={"types": ["private"]})
         for message, change in {"whole domain": {"Resource": "execute-api:/prod/*"}, "apart": {"Principal": {"AWS": "1" * 12}}}.items():
             self.assert_refused(message, private_domain, self.aws, "new.example.test", {"Statement": {**ALLOW, **change}})
 
@@ -210,6 +211,10 @@ class Configured(DomainCase):
                 (0, "because no listener has `tls`", {"listeners": config["listeners"][:1]}),
                 (0, "without its client certificate", {"client_certificates": {}}),
                 (0, "is not associated", {"listeners": config["listeners"][:2]}),
+                (0, "its private listeners have no `tls`", {
+                    "listeners": [{**config["listeners"][PLAIN], "private": True, "vpc_endpoint": "vpce-office"},
+                                  config["listeners"][PUBLIC]],
+                    "domains": [{**config["domains"][0], "endpoint_access_mode": "strict"}]}),
                 (1, "only to a private domain", {"domains": [{**config["domains"][0], "private": False}]}),
                 (1, "needs a `policy`", {"domains": [{**config["domains"][1], "private": True}]})]:
             (self.node.folder / "other.json").write_text(json.dumps({**config, **change}))

@@ -14,7 +14,7 @@ from support.issuers import AUDIENCE, Issuer, Key, bearer
 from support.machines import Machine
 from support.secure_hosts import ALLOW, CRAWLER, NO_CRAWLERS, OFFICE, PARTNER, PUBLIC, REFUSED, TLS13, SecureHosts, fetch, rule
 from support.serverless import Project, node_with
-from support.stack_case import API, ROOT_ID, StackCase, deployment, method, ref, resource, rest_api, stage
+from support.stack_case import API, ROOT_ID, StackCase, deployment, function, method, ref, resource, rest_api, stage
 
 TOFU = ROOT / "var/tofu"
 SHOP, LEDGER = "shop.example.test", "ledger.example.test"
@@ -165,6 +165,17 @@ class Templates(ShopCase):
         self.assert_served()
         self.delete()
         self.assert_gone()
+
+    def test_no_setting_is_dropped_silently(self):
+        self.add_node()
+        resources = {"Shop": resource("DomainName", DomainName=SHOP, SecurityPolicy=TLS13, EndpointAccessMode=""),
+                     "Durable": function(DurableConfig={"ExecutionTimeout": 60})}
+        self.assertIn("DurableConfig has no effect", self.deploy(resources))
+        self.assertEqual(self.aws.get_domain_name(domainName=SHOP)["securityPolicy"], TLS13)
+        for message, slip in [("SecurityPolicy cannot", {"SecurityPolicy": "TLS_1_3"}), ("Mode cannot", {"EndpointAccessMode": "STRIC"}),
+                              ("is public", {"EndpointConfiguration": {"Types": ["PRIVATE"]}})]:
+            with self.assertRaisesRegex(deployers.ClientError, message):
+                self.deploy({"Shop": resource("DomainName", DomainName=SHOP, **slip)})
 
     def test_a_stack_in_the_configuration_reaches_other_nodes(self):
         certificates = {"Certificate": self.hosts.issue("configured")}

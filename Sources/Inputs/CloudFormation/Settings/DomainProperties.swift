@@ -12,22 +12,26 @@ enum DomainProperties {
     let policy: Node = resource["SecurityPolicy"]
     let mode: Node = resource["EndpointAccessMode"]
     let security = EndpointSecurity(policy: policy.text, mode: mode.text)
-    if security.policy == nil { warn(of: "SecurityPolicy", policy, in: resource) }
-    if security.mode == nil { warn(of: "EndpointAccessMode", mode, in: resource) }
+    if security.policy == nil { report(unknown: "SecurityPolicy", policy, in: resource) }
+    if security.mode == nil { report(unknown: "EndpointAccessMode", mode, in: resource) }
     return security
   }
 
   /// Nil for AWS's default, so that rules of the configuration still apply to the domain.
   static func routingMode(of domain: Resource) -> DomainDefinition.RoutingMode? {
     let mode: DomainDefinition.RoutingMode? = domain["RoutingMode"].text.flatMap { .init(awsName: $0.uppercased()) }
-    if mode == nil { warn(of: "RoutingMode", domain["RoutingMode"], in: domain) }
+    if mode == nil { report(unknown: "RoutingMode", domain["RoutingMode"], in: domain) }
     return mode == .mappingsOnly ? nil : mode
   }
 
-  private static func warn(of name: String, _ value: Node, in resource: Resource) {
-    guard !value.isNull else { return }
-    let cause: String = value.unresolved.first.map { resource.expansion.explanation(of: $0) } ?? "AWS has no such value"
-    resource.warn(at: value, "\(name) has no effect: \(cause)")
+  private static func report(unknown name: String, _ value: Node, in resource: Resource) {
+    if value.isNull { return }
+    if let unresolved = value.unresolved.first {
+      resource.warn(at: value, "\(name) has no effect: \(resource.expansion.explanation(of: unresolved))")
+    } else if value.text != "" {
+      // In an update, a misspelled value would turn the setting off.
+      resource.omit(at: value, "\(name) cannot apply: AWS has no such value")
+    }
   }
 
   /// As JSON text. Nil if there is none or it cannot be read, which closes the domain.

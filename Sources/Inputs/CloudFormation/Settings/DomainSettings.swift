@@ -33,6 +33,9 @@ struct DomainSettings {
       expansion.demand(doubts)
       doubtsByHost[DomainSettings.host(domain["DomainName"]) ?? "", default: []] += doubts
       if domain["DomainName"].knownText == nil { sharedDoubts += doubts }
+      for type in domain["EndpointConfiguration"]["Types"].items where type.text?.uppercased() == "PRIVATE" {
+        domain.omit(at: type, "a domain of this type is public; for a private one, use \(DomainProperties.privateType)")
+      }
       declare(domain, isPrivate: false)
     }
     for (_, draft) in catalog.drafts.entries { addSAMDomain(of: draft, ifPrivate: true) }

@@ -32,6 +32,8 @@ public struct FunctionRecord: JSONRecord {
   var urls: NamedValues<StoredFunctionURL> = [:]
   var reservedCalls: Int?
   var recursion: String?
+  /// Nil if release 0.3.0 or an older one created the function, and so may have dropped its `TenancyConfig`.
+  var isTenancyKnown: Bool?
   /// By `DeclaredPart.Kind`.
   var declaredParts: NamedValues<[String]> = [:]
   var source: JSONSource = JSONSource()
@@ -46,6 +48,7 @@ public struct FunctionRecord: JSONRecord {
     map("urls", &urls)
     map("reserved", &reservedCalls)
     map("recursion", &recursion)
+    map("tenancy_known", &isTenancyKnown)
     map("declared", &declaredParts)
   }
 

@@ -114,6 +114,7 @@ public struct LambdaService: ControlService {
         try requireNew(transaction)
         var record = FunctionRecord(json: ["tags": input.tags.or([:])])
         record.current = version
+        record.isTenancyKnown = true
         // Lambda reports the new version's number with the unqualified ARN.
         var shown: FunctionVersion = version
         if input.publishes { shown.number = try record.publish(description: nil).number }
@@ -173,8 +174,12 @@ public struct LambdaService: ControlService {
     (request.qualifier, request.clientContext) = (target.configured == nil ? target.qualifier : nil, call.header("x-amz-client-context"))
     if call.header("x-amz-log-type") == "Tail" { call.warning = "LogType Tail has no effect; the response has no LogResult" }
     request.tenantID = call.header("x-amz-tenant-id")
-    guard request.tenantID == nil || version.tenancy != nil || target.configured?.value.remote != nil else {
-      throw FunctionSettings.invalid("The function has no TenancyConfig, so its tenants would share processes. Remove the tenant ID.")
+    let ignoresTenant: Bool = request.tenantID != nil && version.tenancy == nil && target.configured?.value.remote == nil
+    if ignoresTenant {
+      guard target.configured == nil, try target.record().isTenancyKnown == nil else {
+        throw FunctionSettings.invalid("The function has no TenancyConfig, so its tenants would share processes. Remove the tenant ID.")
+      }
+      call.warning = "the tenant id is ignored, so tenants share processes; create the function again with TenancyConfig"
     }
     request.traceID = call.header("x-amzn-trace-id")
     call.invocation = PendingInvocation(

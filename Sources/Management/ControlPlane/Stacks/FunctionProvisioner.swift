@@ -84,6 +84,7 @@ struct FunctionProvisioner {
   private func record(of function: Checked, stored: JSONValue?, _ plan: StackPlan) throws -> FunctionRecord {
     operation.current = function.resource
     var record = FunctionRecord(json: stored ?? [:])
+    if stored == nil { record.isTenancyKnown = true }
     let incidental: [String] = ["LastModified", "RevisionId"]
     if record.current.json.omitting(incidental) != function.version.json.omitting(incidental) { record.current = function.version }
     let reserved: Int? = function.resource.asFunction.reservedCalls

@@ -55,8 +55,10 @@ struct RestrictedHosts: Sendable {
     guard let access = domain.privateAccess else { return nil }
     guard let policy = access.policy else { return "it has no policy" }
     do { _ = try PolicyDocument.ofDomain(domain.name, text: policy) } catch { return "its policy is not valid: \(error)" }
-    let isReachable: Bool = listeners.compactMap(\.endpoint).contains { access.endpoints?.contains($0.id ?? "") != false }
-    return isReachable ? nil : "it is not associated with the `vpc_endpoint` of a private listener"
+    let associated = listeners.filter { $0.endpoint != nil && access.endpoints?.contains($0.endpoint?.id ?? "") != false }
+    if associated.isEmpty { return "it is not associated with the `vpc_endpoint` of a private listener" }
+    let needsTLS: Bool = domain.security.mode == .strict && listeners.contains { $0.hasTLS }
+    return needsTLS && !associated.contains { $0.hasTLS } ? "its access mode is strict, and its private listeners have no `tls`" : nil
   }
 }
 

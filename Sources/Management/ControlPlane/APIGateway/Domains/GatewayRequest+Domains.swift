@@ -70,6 +70,9 @@ extension GatewayRequest {
         "The trust store is not read from S3. Add \(JSONValue.string(uri).text()) to `trust_stores` on every node.")
     }
     try checkEndpointSecurity(policy: domain.securityPolicy == old?.securityPolicy ? nil : domain.securityPolicy, mode: domain.accessMode)
+    for type in domain.endpointTypes where domain.endpointTypes != old?.endpointTypes {
+      try Constraint.oneOf(type, RestAPIOperations.endpointTypes, at: place(isV2 ? "endpointType" : "endpointConfiguration.types"))
+    }
     if let old, old.isPrivate != domain.isPrivate {
       throw ControlError.badRequest("A domain name cannot change between public and private. Delete it, and create it again.")
     }

@@ -14,7 +14,7 @@ enum RestAPIOperations {
     .init("DeleteRestApi", "DELETE /restapis/{api}", 202, [], delete),
   ]
 
-  private static let endpointTypes: [String] = ["PRIVATE", "EDGE", "REGIONAL"]
+  static let endpointTypes: [String] = ["PRIVATE", "EDGE", "REGIONAL"]
   private static let rules: PatchRules = PatchRules(fields: [
     "/name": .text, "/description": .optionalText, "/version": .optionalText, "/apiKeySource": .text, "/policy": .optionalText,
     "/disableExecuteApiEndpoint": .flag, "/endpointConfiguration/ipAddressType": .text, "/endpointConfiguration/vpcEndpointIds": .list,
