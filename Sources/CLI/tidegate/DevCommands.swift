@@ -24,7 +24,7 @@ extension ConfigurationOption {
 }
 
 struct ProjectArguments: ParsableArguments {
-  @Option(name: .customLong("parameter"), help: ArgumentHelp("A value for a template parameter.", valueName: "name=value"))
+  @Option(name: .customLong("parameter"), help: ArgumentHelp("A template parameter or a Terraform variable.", valueName: "name=value"))
   var parameters: [Assignment] = []
   @Option(name: .customLong("value"), help: ArgumentHelp("A value that is reported as missing.", valueName: "name=value"))
   var values: [Assignment] = []
@@ -76,8 +76,9 @@ struct DebugPortArgument: ParsableArguments {
 
 struct Dev: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Serve a SAM or CloudFormation template, or an OpenAPI document, for local development.",
+    abstract: "Serve a serverless project or an OpenAPI document for local development.",
     discussion: """
+      Reads SAM, CloudFormation, Serverless Framework, CDK, Chalice, Zappa, Terraform and OpenTofu projects. \
       Needs no configuration file, Docker or AWS account. The first API answers at ADDRESS/STAGE/, further APIs on the next ports. \
       The template's tables, buckets, queues and user pools are created in a local server, which keeps their data. \
       Edits to code and template apply to the next request. A route that cannot be served or protected answers 501 with the reason. \
@@ -85,7 +86,7 @@ struct Dev: ParsableCommand {
 
       Example: tidegate dev template.yaml --listen 3000
       """)
-  @Argument(help: "A template, a cdk.out folder or an OpenAPI document. By default, the one in or below the current folder.") var file:
+  @Argument(help: "A project's file or folder, or an OpenAPI document. By default, the one in or below the current folder.") var file:
     String?
   @Option(name: .shortAndLong, help: ArgumentHelp("Where the first API listens.", valueName: "address"))
   var listen: String = "127.0.0.1:3000"

@@ -182,6 +182,7 @@ class TerraformProjects(BuildCase):
         api = 'resource "aws_apigatewayv2_api" "api" {\n  protocol_type = "HTTP"\n  name = %s\n}\n'
         cases = [
             (api % "var.absent", [], "api.tf:3: Reference to undeclared input variable"),
+            (FUNCTION_URL.replace("  handler ", "  handlr "), [], "api.tf:10: aws_lambda_function.hello needs `handler`"),
             (api % '"open', [], "api.tf:3: this string is not closed"),
             (api % "file(terraform.workspace)", ["--value", "terraform:workspace=blue"], '/blue"'),
             (api % '"a"', ["--value", "terraform:var-file=absent.tfvars"], "absent.tfvars must be a file"),
@@ -194,6 +195,18 @@ class TerraformProjects(BuildCase):
                 folder = self.project({"api.tf": text, "inner/main.tf": "locals {\n  sum = 1 +* 2\n}"})
                 done = command("dev", *options, folder=folder, environment=self.environment)
                 self.assertNotEqual(done.returncode, 0)
+                self.assertIn(message, done.stderr)
+
+    def test_build_and_invoke_name_the_next_step(self) -> None:
+        folder = self.project({"a/main.tf": FUNCTION_URL, "b/main.tf": FUNCTION_URL})
+        cases = [
+            (["build"], "a Terraform project packages its own functions"),
+            (["build", "b/main.tf"], "b/main.tf: a Terraform project"),
+            (["invoke", "hello", "--region", "eu-west-1"], "tidegate invoke hello --template b/main.tf")]
+        for arguments, message in cases:
+            with self.subTest(message):
+                done = command(*arguments, folder=folder, environment=self.environment)
+                self.assertEqual(done.returncode, 1)
                 self.assertIn(message, done.stderr)
 
 

@@ -34,9 +34,13 @@ public struct BuildCommand {
   }
 
   private func build() throws {
-    guard let file = template ?? ProjectOptions.conventionalFile
-    else {
+    let nearFolders: [String] = [""] + BuildFiles.names(in: ".").map { $0 + "/" }
+    guard let file = template ?? ProjectOptions.conventionalFile ?? TerraformModule.roots(among: nearFolders).first else {
       throw FunctionError("found no template in this folder; name one: `tidegate build path/to/template.yaml`")
+    }
+    guard !TerraformModule.isSource(file) else {
+      throw FunctionError(
+        "\(file): a Terraform project packages its own functions; apply it to a node (docs/guides/terraform.md), or name a template")
     }
     guard FrameworkProject(marker: file, options: project) == nil else {
       throw FunctionError(

@@ -52,7 +52,7 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
   public init() {}
 
   /// Finds the project's files and its region.
-  mutating func locate() throws(FunctionError) {
+  mutating func locate(command: String = "tidegate dev") throws(FunctionError) {
     if let url = project.awsEndpoint {
       if let refusal = TextForm.serviceURL.refusal(of: url) { throw FunctionError("--aws-endpoint \(Shown.text(url)): \(refusal.reason)") }
       if project.callsAWS { throw FunctionError("pass either --aws or --aws-endpoint, not both") }
@@ -60,7 +60,7 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
         throw FunctionError("--aws-endpoint creates resources; to call AWS, pass --aws")
       }
     }
-    let found: [String] = try ProjectSearch(options: project).files(named: file)
+    let found: [String] = try ProjectSearch(options: project, command: command).files(named: file)
     var seen: Set<String> = [BuildFiles.absolute(found[0])]
     (file, siblings) = (found[0], (found + project.resourceFiles).filter { seen.insert(BuildFiles.absolute($0)).inserted })
     let main: String = (try? TemplateFile.locate(found[0])) ?? found[0]

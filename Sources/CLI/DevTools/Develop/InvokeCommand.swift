@@ -111,7 +111,7 @@ public struct InvokeCommand {
     (options.file, options.project, options.dataFolder) = (template, project, folder.path)
     options.project.isInvocation = true
     do {
-      try options.locate()
+      try options.locate(command: "tidegate invoke \(Shown.text(name)) --template")
       ProjectBuilder(sessionFolder: folder.path) { _ in }.extendSearchPath()
       let aws: LocalAWS? = try LocalAWS(options, lambdaURL: nil) { NodeCommands.complain($0) }
       let reader: ProjectStacks = ProjectStacks(options, aws: aws) { NodeCommands.complain($0) }
@@ -122,8 +122,7 @@ public struct InvokeCommand {
       for stack in reader.stacks { try catalog.add(stack.expanded, named: stack.settings.name) }
       return catalog
     } catch {
-      let text: String = "\(error)".replacingOccurrences(of: "tidegate dev ", with: "tidegate invoke \(Shown.text(name)) --template ")
-      throw error as? CompileFault ?? CompileFault(faults: [text])
+      throw error as? CompileFault ?? CompileFault(faults: ["\(error)"])
     }
   }
 

@@ -27,6 +27,8 @@ struct ProjectSearch {
   ]
 
   let options: ProjectOptions
+  /// What the user types before a file's name, for the advice in errors.
+  let command: String
 
   /// The template or document to serve, followed by the templates that exports or SSM parameters join to it.
   /// - Parameter named: the user's choice.
@@ -81,12 +83,12 @@ struct ProjectSearch {
       isComplete ? "" : " (the search stops after \(ProjectSearch.foldersMax) folders or \(ProjectSearch.templatesMax) templates)"
     guard !groups.isEmpty else {
       let place: String = folder == "." ? "this folder" : folder
-      let advice: String = ProjectSearch.otherTool(in: folder) ?? "name one: `tidegate dev path/to/template.yaml`"
+      let advice: String = otherTool(in: folder) ?? "name one: `\(command) path/to/template.yaml`"
       throw FunctionError("found no template or OpenAPI document in \(place)\(limit); \(advice)")
     }
     let names: [String] = groups.map { ExternalCommand([$0[0]]).description }
     guard isatty(STDIN_FILENO) == 1, isatty(STDERR_FILENO) == 1 else {
-      throw FunctionError("found these applications\(limit); name one:" + names.map { "\n  tidegate dev \($0)" }.joined())
+      throw FunctionError("found these applications\(limit); name one:" + names.map { "\n  \(command) \($0)" }.joined())
     }
     NodeCommands.complain(names.enumerated().map { "  \($0 + 1). \($1)\n" }.joined() + "Which application\(limit)? Type its number.")
     guard let number = Int(readLine()?.trimmingCharacters(in: .whitespaces) ?? ""), (1...groups.count).contains(number) else {
@@ -135,20 +137,20 @@ struct ProjectSearch {
   }
 
   /// Names the tool of a project that `dev` cannot read, from the files in the folder and directly below it.
-  private static func otherTool(in folder: String) -> String? {
+  private func otherTool(in folder: String) -> String? {
     let tools: [(ending: String, name: String)] = [
       (".tf", "Terraform"), ("cdktf.json", "CDKTF"), (".tf.json", "Terraform JSON"), ("Pulumi.yaml", "Pulumi"), ("sst.config.ts", "SST"),
       ("sst.json", "SST"),
       (".arc", "Architect"), ("claudia.json", "Claudia"), ("amplify/backend.ts", "Amplify"),
     ]
-    let files: [String] = BuildFiles.names(in: folder).prefix(foldersMax).flatMap { name in
+    let files: [String] = BuildFiles.names(in: folder).prefix(ProjectSearch.foldersMax).flatMap { name in
       [name] + BuildFiles.names(in: "\(folder)/\(name)").map { "\(name)/\($0)" }
     }
     guard let tool = tools.first(where: { tool in files.contains { $0.hasSuffix(tool.ending) } }) else { return nil }
     if tool.name == "Terraform" { return "its Terraform files declare no function and no API; name a root module's main.tf" }
     if tool.name == "SST" {
       return "SST needs an AWS account to evaluate a project, so `dev` cannot run it; with SST 2, run `npx sst build` and then "
-        + "`tidegate dev .sst/dist`; SST 3 makes no template, so list its routes and handlers in a serverless.yml"
+        + "`\(command) .sst/dist`; SST 3 makes no template, so list its routes and handlers in a serverless.yml"
     }
     return "\(tool.name) projects are not supported by `dev`; "
       + (tool.ending.hasSuffix("tf.json") ? "apply it to a node (docs/guides/terraform.md)" : "describe its API in a SAM template")

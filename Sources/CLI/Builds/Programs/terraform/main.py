@@ -103,7 +103,7 @@ def generate(project: Project) -> dict[str, object]:
     resources, region = evaluate(project)
     if not any(each.kind in ("aws_lambda_function", "aws_api_gateway_rest_api", "aws_apigatewayv2_api") for each in resources):
         raise ProjectError(f"{shown(project.folder)} creates no function and no API with these variables; "
-                           "set them with --parameter, or name another root module: `tidegate dev FOLDER`")
+                           "set them with --parameter, or name the folder of another root module")
     sources = Sources(project, resources)
     template = Template(resources, sources)
     text = json.dumps(template.document(), indent=1, ensure_ascii=False)

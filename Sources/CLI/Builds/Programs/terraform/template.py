@@ -142,6 +142,9 @@ class Template:
         given = resource.arguments
         match resource.kind.removeprefix("aws_"):
             case "lambda_function":
+                is_image = "image_uri" in given or given.get("package_type") == "Image"
+                if not is_image and (absent := {"handler", "runtime"} - given.keys()):
+                    raise ProjectError(f"{resource.place}: {resource.address} needs `{min(absent)}`")
                 return {"Code": self.sources.code(resource)}
             case "lambda_layer_version":
                 return {"Content": str(self.sources.layer(resource))}
