@@ -35,6 +35,14 @@ public enum ServerProcess {
     return set
   }
 
+  /// Limits the freed memory that malloc keeps out of the reach of `malloc_trim`.
+  private static let mallocTunables: String = [
+    // A batch of requests frees more blocks of a size than the default of 7. But each unit lets every thread hold another 33 KiB.
+    "glibc.malloc.tcache_count=16",
+    // By default these rise with the largest block freed so far, and each arena keeps up to twice that size.
+    "glibc.malloc.mmap_threshold=1048576", "glibc.malloc.trim_threshold=1048576",
+  ].joined(separator: ":")
+
   /// The master's environment without what is the master's alone.
   private static func serverEnvironment(control: Int32, crash: Int32) -> [String] {
     var result: [String] = []
@@ -49,8 +57,8 @@ public enum ServerProcess {
       "\(controlVariable)=\(control)", "\(crashVariable)=\(crash)", "\(masterVariable)=\(getpid())",
       // The runtime's own crash catcher would take the signals before CrashRecorder.
       "SWIFT_BACKTRACE=enable=no",
-      // A cohort of requests frees more blocks of a size than the seven that malloc keeps for a thread. Of two values the later holds.
-      "GLIBC_TUNABLES=glibc.malloc.tcache_count=128" + (getenv("GLIBC_TUNABLES").map { ":" + String(cString: $0) } ?? ""),
+      // The operator's values come last, so they take precedence.
+      "GLIBC_TUNABLES=" + mallocTunables + (getenv("GLIBC_TUNABLES").map { ":" + String(cString: $0) } ?? ""),
     ]
   }
 

@@ -17,6 +17,7 @@ public final class TrafficRecorder: @unchecked Sendable {
   private static let interval: UInt64 = 2
   /// So many looks pass between two writes.
   private static let looksPerSave: UInt64 = 5
+  private static let looksPerCompaction: UInt64 = 150
   /// Minutes for which memory has everything: whoever keeps them has asked by then.
   private static let minutesInHand: UInt32 = 5
   /// Minutes, of one series or of all together, from which on they are summed up where they are, if whoever asks does not need them one by
@@ -114,6 +115,7 @@ public final class TrafficRecorder: @unchecked Sendable {
     functions.removeDeleted(now: lookedAt)
     looks += 1
     if looks % TrafficRecorder.looksPerSave == 0 { save() }
+    if looks % TrafficRecorder.looksPerCompaction == 0 { store.compactIfSmall() }
     // Each hour, and a minute after the start: a node may never get older than an hour.
     if looks % (3600 / TrafficRecorder.interval) == 60 / TrafficRecorder.interval { expire() }
     keepForOthers()

@@ -23,6 +23,7 @@ final class TrafficStore {
   private static let seriesMark: UInt8 = 1
   private static let sentKey: [UInt8] = [3]
   private static let rolledUpKey: [UInt8] = [5]
+  private static let smallStoreBytes: UInt64 = 8 << 20
 
   let folder: String
   private let log: NodeLog
@@ -149,6 +150,9 @@ final class TrafficStore {
 
   /// Gives back the room of what was removed.
   func compact() { _ = use { database throws(DiskFault) in database.compact() } }
+
+  /// Each minute is saved several times, and all versions stay in memory until the write buffer is full. With few series that takes hours.
+  func compactIfSmall() { if database != nil && bytes < TrafficStore.smallStoreBytes { compact() } }
 
   /// The last minute that was sent to CloudWatch.
   var sent: UInt32? {
