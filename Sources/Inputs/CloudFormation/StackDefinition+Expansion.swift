@@ -73,14 +73,19 @@ extension StackDefinition {
   private static func reportUnused(_ stack: Stack) {
     let expansion: Expansion = stack.expansion
     var skipped: OrderedMap<[Resource]> = OrderedMap()
-    for resource in stack.allResources where !resource.isUsed {
+    func isDisabled(_ resource: Resource) -> Bool {
       let isRouting: Bool = ["AWS::Serverless::", "AWS::ApiGateway", "AWS::Lambda::Function"].contains(where: resource.type.hasPrefix)
-      let reason: String = isRouting && resource.existence.isFalse ? "its condition is false" : "it is not part of an API here"
+      return isRouting && resource.existence.isFalse
+    }
+    for resource in stack.allResources where !resource.isUsed {
+      let reason: String = isDisabled(resource) ? "its condition is false" : "it is not part of an API here"
       let group: String = "\(Shown.text(resource.type)), because \(reason)"
       skipped.set(group, (skipped[group] ?? []) + [resource])
     }
     for (group, resources) in skipped.entries {
-      expansion.warn(at: resources[0].origin, "skipped \(group): \(resources.map { Shown.text($0.id) }.joined(separator: ", "))")
+      let topic: TemplateFinding.Topic = isDisabled(resources[0]) ? .disabledResources : .unusedResources(resources.map(\.id))
+      expansion.warn(
+        at: resources[0].origin, "skipped \(group): \(resources.map { Shown.text($0.id) }.joined(separator: ", "))", topic: topic)
     }
     for template in stack.templates { template.checkGivenParameters() }
     for name in expansion.inputs.parameters.keys.sorted() {

@@ -38,6 +38,8 @@ public struct StackDefinition: Sendable {
     public var definition: FunctionDefinition
     /// Why the function cannot run, for example because its code is in S3. Empty if it can.
     public var blockers: [String]
+    /// The same reasons, with the option that supplies a missing value in place of a line of the configuration.
+    public var commandLineBlockers: [String]
   }
 
   public struct Key: Hashable, Sendable {
@@ -96,12 +98,26 @@ public struct TemplateFinding: Hashable, Sendable, CustomStringConvertible {
     case error
   }
 
+  /// Identifies the findings that some callers treat specially.
+  public enum Topic: Hashable, Sendable {
+    /// The logical ids of resources that are skipped, because they are not part of an API.
+    case unusedResources([String])
+    /// Resources that are skipped, because their condition is false.
+    case disabledResources
+    /// A function that cannot run and that no API calls.
+    case skippedFunction(logicalID: String)
+    case apiKeyValue
+  }
+
   public var kind: Kind
+  public var topic: Topic?
   public var file: String
   public var position: DocumentPosition?
   public var message: String
   /// The message for `tidegate dev`, which names an option in place of a line of the configuration. Nil if it is the same.
   public var commandLineMessage: String?
+  /// For a value that an expansion lacks: the message without the advice.
+  public var cause: String?
 
   public init(_ kind: Kind, file: String, position: DocumentPosition?, message: String, commandLineMessage: String? = nil) {
     self.kind = kind
@@ -111,5 +127,16 @@ public struct TemplateFinding: Hashable, Sendable, CustomStringConvertible {
     self.commandLineMessage = commandLineMessage
   }
 
-  public var description: String { file + (position.map { ":\($0.line):\($0.column)" } ?? "") + ": " + message }
+  public var description: String { located(message) }
+  public var commandLineDescription: String { located(commandLineMessage ?? message) }
+  public var descriptionWithoutAdvice: String { located(cause ?? message) }
+
+  public var listsSkippedResources: Bool {
+    switch topic {
+    case .unusedResources, .disabledResources: true
+    case .skippedFunction, .apiKeyValue, nil: false
+    }
+  }
+
+  private func located(_ text: String) -> String { file + (position.map { ":\($0.line):\($0.column)" } ?? "") + ": " + text }
 }

@@ -2,7 +2,7 @@
 import APIModel
 import Admin
 import Builds
-import Foundation
+import CloudFormation
 import Functions
 import Node
 import Proxy
@@ -35,10 +35,9 @@ final class DevData: DevelopmentData {
     created.withLock { $0 = current }
   }
 
-  func resolves(warning: String) -> Bool {
-    let parts: [String] = warning.components(separatedBy: ", because it is not part of an API here: ")
-    let logicalIDs: Set<String> = created.withLock { $0.logicalIDs }
-    return parts.count == 2 && logicalIDs.isSuperset(of: parts[1].components(separatedBy: ", "))
+  func resolves(_ finding: TemplateFinding) -> Bool {
+    guard case .unusedResources(let logicalIDs) = finding.topic else { return false }
+    return created.withLock { $0.logicalIDs.isSuperset(of: logicalIDs) }
   }
 
   func respond(to path: AdminPath, _ body: JSONValue) -> LocalResponse {

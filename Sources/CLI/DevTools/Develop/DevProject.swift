@@ -177,8 +177,7 @@ struct DevProject {
 
   /// A finding that does not stop `tidegate dev`, with the option that resolves it.
   static func notice(_ finding: TemplateFinding) -> String? {
-    var shown: TemplateFinding = finding
-    shown.message = finding.commandLineMessage ?? finding.message
+    let shown: String = finding.commandLineDescription
     switch finding.kind {
     case .error, .warning: return nil
     case .unsupported: return "not supported: \(shown)"

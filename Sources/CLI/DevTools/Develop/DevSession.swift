@@ -121,9 +121,9 @@ final class DevSession: DevelopmentSession {
 
   /// The node does not know that the local server has the resources which it skips, nor who waived a web ACL.
   private func warnings(_ compiled: CompiledConfiguration) -> [String] {
-    compiled.deployments.warnings.compactMap { warning in
-      if resources.resolves(warning: warning) { return nil }
-      return "warning: " + warning.replacingOccurrences(of: "it is ignored as `values` says", with: "the routes are served without it")
+    compiled.deployments.typedWarnings.compactMap { warning -> String? in
+      guard case .finding(let finding) = warning else { return "warning: \(warning)" }
+      return resources.resolves(finding) ? nil : "warning: \(finding.commandLineDescription)"
     }
   }
 

@@ -53,7 +53,7 @@ public struct InvokeCommand {
       if !errors.isEmpty { throw CompileFault(faults: errors) }
       for function in expanded.definition.functions {
         let names: [String] = [function.logicalID, function.definition.name, "\(stack)/\(function.logicalID)"]
-        targets.append((names, .local(function.definition, blockers: function.blockers.map(DevelopmentMode.naming))))
+        targets.append((names, .local(function.definition, blockers: function.commandLineBlockers)))
       }
     }
   }

@@ -1,7 +1,6 @@
 // Says why the gateway responded with 401, 403 or 5xx, and what makes the request pass under `tidegate dev`.
 import APIModel
 import Gateway
-import Node
 import Proxy
 import Runtime
 
@@ -29,7 +28,7 @@ struct RefusalAdvice: Sendable {
       let isUnrouted: Bool = exchange.pointee.route < 0 && !stages.isEmpty && !(stages + [".tidegate"]).contains(first)
       return isUnrouted ? "a path of a REST API begins with its stage, such as /\(stages[0])/, unless you pass --stage" : nil
     }
-    if exchange.pointee.status == 501 { return DevelopmentMode.naming(optionIn: reason) }
+    if exchange.pointee.status == 501 { return reason }
     if error.type.rawValue == "INVALID_API_KEY" { return "the API key is missing or not valid here; send a usage plan's key in x-api-key" }
     let checks: [String] = operations.filter { route.hasSuffix($0.name) }.flatMap(RefusalAdvice.protections)
     if checks.contains("IAM") {

@@ -110,7 +110,7 @@ struct CompanionReader {
   }
 
   private mutating func reportMissing(_ name: String) {
-    result.problems.append(expansion.explanation(of: name).parts(separatedBy: "; add `")[0])
+    result.problems.append(expansion.explanationWithoutAdvice(of: name))
   }
 
   private mutating func hidingSecrets(in text: String) -> [JSONValue] {

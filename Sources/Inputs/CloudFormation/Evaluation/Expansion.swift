@@ -12,6 +12,8 @@ final class Expansion {
     var origin: Origin?
     var message: String
     var commandLine: String?
+    var cause: String?
+    var topic: TemplateFinding.Topic?
   }
 
   let inputs: TemplateInputs
@@ -83,35 +85,56 @@ final class Expansion {
   // MARK: Findings
 
   func report(_ kind: TemplateFinding.Kind, at origin: Origin?, _ message: String, commandLine: String? = nil) {
-    if reports.count >= Limits.findings { refuse("the file has more than \(Limits.findings) problems", at: origin) }
-    if !isRefused { reports.append(Report(kind: kind, origin: origin, message: message, commandLine: commandLine)) }
+    add(Report(kind: kind, origin: origin, message: message, commandLine: commandLine))
   }
 
-  func warn(at origin: Origin?, _ message: String) { report(.warning, at: origin, message) }
+  func warn(at origin: Origin?, _ message: String, topic: TemplateFinding.Topic? = nil) {
+    add(Report(kind: .warning, origin: origin, message: message, topic: topic))
+  }
+
+  private func add(_ report: Report) {
+    if reports.count >= Limits.findings { refuse("the file has more than \(Limits.findings) problems", at: report.origin) }
+    if !isRefused { reports.append(report) }
+  }
 
   /// Records why `name` is unresolved, without reporting it yet.
   /// - Returns: the name as it appears in markers and doubts.
   func cause(_ name: String, _ kind: TemplateFinding.Kind, at origin: Origin?, _ message: String, commandLine: String? = nil) -> String {
+    record(Report(kind: kind, origin: origin, message: message, commandLine: commandLine), for: name)
+  }
+
+  private func record(_ report: Report, for name: String) -> String {
     let key: String = name.replacingAll(">", with: "")
-    if causes[key] == nil { causes[key] = Report(kind: kind, origin: origin, message: message, commandLine: commandLine) }
+    if causes[key] == nil { causes[key] = report }
     return key
   }
 
   /// Records that the user has to supply `name` in the section `section` of the entry in tidegate.yaml.
-  func missing(_ name: String, section: String = "values", example: String = "VALUE", at origin: Origin?, _ reason: String) -> String {
+  func missing(
+    _ name: String, section: String = "values", example: String = "VALUE", topic: TemplateFinding.Topic? = nil, at origin: Origin?,
+    _ reason: String
+  ) -> String {
     let key: String = name.isWord(allowing: "._-") ? name : JSONValue.string(name).text()
     let line: String = "\(section): { \(key): \(example) }"
     let option: String? = ["parameters": "--parameter", "values": "--value"][section]
-    return cause(
-      name, .missing(name: name, line: line), at: origin, "\(reason); add `\(line)`",
-      commandLine: option.map { "\(reason); pass `\($0) \(name)=...`" })
+    return missing(name, line: line, option: option.map { "\($0) \(name)" }, topic: topic, at: origin, reason)
+  }
+
+  /// Records that the user has to supply `name`, with `line` in tidegate.yaml or with `option`, such as `--value NAME`.
+  func missing(
+    _ name: String, line: String, option: String?, topic: TemplateFinding.Topic? = nil, at origin: Origin?, _ reason: String
+  ) -> String {
+    let report: Report = Report(
+      kind: .missing(name: name, line: line), origin: origin, message: "\(reason); add `\(line)`",
+      commandLine: option.map { "\(reason); pass `\($0)=...`" }, cause: reason, topic: topic)
+    return record(report, for: name)
   }
 
   /// The user's value for `name`, or its marker.
-  func value(_ name: String, at origin: Origin?, _ reason: @autoclosure () -> String) -> Node {
+  func value(_ name: String, topic: TemplateFinding.Topic? = nil, at origin: Origin?, _ reason: @autoclosure () -> String) -> Node {
     if let given = inputs.values[name] { return Node(given, at: origin) }
     missingNames.insert(name)
-    return .markers([missing(name, at: origin, reason())], at: origin)
+    return .markers([missing(name, topic: topic, at: origin, reason())], at: origin)
   }
 
   /// Records a mistake in the file.
@@ -129,7 +152,7 @@ final class Expansion {
   /// - Returns: the doubts for whatever it protects.
   func unenforced(_ name: String, at origin: Origin?, _ reason: String) -> [String] {
     guard inputs.values[name] != "ignore" else {
-      warn(at: origin, "\(reason); it is ignored as `values` says")
+      report(.warning, at: origin, "\(reason); it is ignored as `values` says", commandLine: "\(reason); the routes are served without it")
       return []
     }
     let problem: String = "\(reason), so the routes that it may protect are not served; to serve them without it"
@@ -148,13 +171,19 @@ final class Expansion {
 
   /// Reports the causes of unresolved names that have reached the result.
   func demand(_ names: [String]) {
-    for name in names where reported.insert(name).inserted {
-      let cause: Report = self.cause(of: name)
-      report(cause.kind, at: cause.origin, cause.message, commandLine: cause.commandLine)
-    }
+    for name in names where reported.insert(name).inserted { add(cause(of: name)) }
   }
 
   func explanation(of name: String) -> String { cause(of: name).message }
+
+  func explanationWithoutAdvice(of name: String) -> String { cause(of: name).cause ?? explanation(of: name) }
+
+  /// For a missing value, it names the option that supplies it.
+  func commandLineExplanation(of name: String) -> String {
+    let report: Report = cause(of: name)
+    guard case .missing = report.kind else { return report.message }
+    return report.commandLine ?? report.message
+  }
 
   private func cause(of name: String) -> Report {
     causes[name] ?? Report(kind: .error, origin: nil, message: "the text `\(Shown.text(MissingValue.marker(name)))` is reserved; remove it")
@@ -164,8 +193,11 @@ final class Expansion {
   func findings() -> [TemplateFinding] {
     let all: [Report] = refusal.map { [$0] } ?? reports
     var findings: [TemplateFinding] = all.map {
-      TemplateFinding(
+      var finding: TemplateFinding = TemplateFinding(
         $0.kind, file: $0.origin?.document.file ?? source.file, position: nil, message: $0.message, commandLineMessage: $0.commandLine)
+      finding.cause = $0.cause
+      finding.topic = $0.topic
+      return finding
     }
     let located: [(index: Int, origin: Origin)] = all.enumerated().compactMap { index, report in report.origin.map { (index, $0) } }
     for group in Dictionary(grouping: located, by: \.origin.document.file).values {

@@ -94,7 +94,9 @@ final class Resource {
   /// Reports a mistake in this resource.
   func fail(at node: Node = .null, _ message: String) { expansion.demand([mistake(at: node, message)]) }
 
-  func warn(at node: Node = .null, _ message: String) { expansion.warn(at: node.origin ?? origin, "\(Shown.text(id)): \(message)") }
+  func warn(at node: Node = .null, _ message: String, topic: TemplateFinding.Topic? = nil) {
+    expansion.warn(at: node.origin ?? origin, "\(Shown.text(id)): \(message)", topic: topic)
+  }
 
   /// Reports what CloudFormation refuses, and what a file is served without.
   func omit(at node: Node = .null, unresolved: [String] = [], _ message: String) {

@@ -93,9 +93,8 @@ struct FunctionReader {
     let name: String = "\(owner.id).\(field)"
     let line: String = "functions: { \(owner.id): { \(field): \(example) } }"
     unresolved.append(
-      expansion.cause(
-        name, .missing(name: name, line: line), at: node.origin ?? owner.origin, "\(Shown.text(owner.id)): \(reason); add `\(line)`",
-        commandLine: "\(Shown.text(owner.id)): \(reason); pass `--\(field) \(owner.id)=...`"))
+      expansion.missing(
+        name, line: line, option: "--\(field) \(owner.id)", at: node.origin ?? owner.origin, "\(Shown.text(owner.id)): \(reason)"))
   }
 
   private mutating func readProgram() {

@@ -33,7 +33,9 @@ enum StackFunctions {
         resource.fail(at: resource["FunctionName"], "the FunctionName \(Shown.text(given)) may have only letters, digits, _ and -")
       }
       guard needed.contains(name) || reader.unresolved.isEmpty else {
-        resource.warn("skipped, because no API calls the function and it cannot run: \(expansion.explanation(of: reader.unresolved[0]))")
+        resource.warn(
+          "skipped, because no API calls the function and it cannot run: \(expansion.explanation(of: reader.unresolved[0]))",
+          topic: .skippedFunction(logicalID: resource.id))
         continue
       }
       expansion.demand(reader.unresolved)
@@ -46,8 +48,12 @@ enum StackFunctions {
       let (role, mistakes): (ExecutionRole, [String]) = roles.role(of: resource)
       definition.role = role
       expansion.demand(mistakes)
-      let blockers: [String] = (reader.unresolved + mistakes).map(expansion.explanation) + [reader.built?.failure].compactMap { $0 }
-      functions.append(.init(logicalID: resource.id, definition: definition, blockers: blockers))
+      let unresolved: [String] = reader.unresolved + mistakes
+      let failures: [String] = [reader.built?.failure].compactMap { $0 }
+      functions.append(
+        .init(
+          logicalID: resource.id, definition: definition, blockers: unresolved.map(expansion.explanation) + failures,
+          commandLineBlockers: unresolved.map(expansion.commandLineExplanation) + failures))
     }
     for alias in stack.take("AWS::Lambda::Alias") {
       warnWithoutVersions(of: "RoutingConfig", in: alias)

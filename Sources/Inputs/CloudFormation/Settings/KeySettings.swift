@@ -178,7 +178,8 @@ struct KeySettings {
         key.owner.warn("the API key is not created; give it 20 to 128 characters with `values: { \(Shown.text(valueName)): VALUE }`")
         continue
       }
-      let value: Node = given.or(expansion.value(valueName, at: key.owner.origin, "the API key \(Shown.text(key.id)) has no value"))
+      let value: Node = given.or(
+        expansion.value(valueName, topic: .apiKeyValue, at: key.owner.origin, "the API key \(Shown.text(key.id)) has no value"))
       expansion.demand(value.unresolved)
       guard let text = value.knownText else { continue }
       guard KeySettings.isKeyValue(text) else {

@@ -194,7 +194,7 @@ final class StackOperation {
   /// Events are what deployment tools print. A skipped resource is bound or provided, and has an event of its own.
   private func reportWarnings(of plan: StackPlan) {
     var warnings: [String] = self.warnings
-    warnings += plan.definition.findings.filter { $0.kind == .warning && !$0.message.hasPrefix("skipped ") }.map(\.message)
+    warnings += plan.definition.findings.filter { $0.kind == .warning && !$0.listsSkippedResources }.map(\.message)
     for api in plan.definition.apis { warnings += (importWarnings[api.logicalID] ?? []).map { "\(api.logicalID): \($0)" } }
     let rest: Int = warnings.count - StackOperation.warningsMax
     for text in Array(warnings.prefix(StackOperation.warningsMax)) + (rest > 0 ? ["\(rest) more; `tidegate import` lists them"] : []) {

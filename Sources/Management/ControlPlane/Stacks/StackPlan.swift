@@ -111,7 +111,7 @@ struct StackPlan {
     // What is missing because of an unbound resource would only repeat the cause.
     if problems.isEmpty { problems = definition.findings.filter { $0.kind != .warning }.map { StackPlan.explain($0, standIns: standIns) } }
     for resource in resources where problems.isEmpty && resource.isFunction && function(resource)?.blockers.isEmpty != true {
-      let warning: String? = definition.findings.first { $0.message.hasPrefix(resource.logicalID + ": skipped") }?.message
+      let warning: String? = definition.findings.first { $0.topic == .skippedFunction(logicalID: resource.logicalID) }?.message
       problems.append(warning ?? "\(resource.logicalID) cannot run: \(function(resource)?.blockers.first ?? "its settings are incomplete")")
     }
   }
@@ -288,8 +288,8 @@ struct StackPlan {
       case _: break
       }
     }
-    for finding in definition.findings where finding.message.hasPrefix("the API key") {
-      if case .missing(let name, _) = finding.kind, name.hasSuffix(".Value") { values[name] = ControlCall.randomID(40) }
+    for finding in definition.findings where finding.topic == .apiKeyValue {
+      if case .missing(let name, _) = finding.kind { values[name] = ControlCall.randomID(40) }
     }
     return values
   }
@@ -301,9 +301,8 @@ struct StackPlan {
     if let secret = standIns.filter({ (name + ":").hasPrefix("secretsmanager:\($0.value):") }).keys.min() {
       return "a dynamic reference cannot read \(secret), which is in the companion stack; pass its Ref, and read it in the function"
     }
-    let cause: String = String(finding.description.split(separator: "; add `", maxSplits: 1)[0])
     let isValue: Bool = line.map { $0.hasPrefix("values") && !$0.contains("PATH") } ?? false
-    return cause + (isValue ? "; give it with the stack tag \(bindingPrefix)\(name)=VALUE" : "")
+    return finding.descriptionWithoutAdvice + (isValue ? "; give it with the stack tag \(bindingPrefix)\(name)=VALUE" : "")
   }
 }
 

@@ -22,7 +22,7 @@ public struct Deployments: Sendable {
   var domains: [DeployedDomain] = []
   /// Backends that documents name by their address, once for each API that calls them.
   private(set) var servers: [Backend.Server] = []
-  private var findings: [String] = []
+  private var findings: [DeploymentWarning] = []
   private var managedPlans: [UsagePlan] = []
   /// Including those of plain routes, once they are compiled.
   var localFunctions: [any FunctionInvoker] = []
@@ -65,9 +65,12 @@ public struct Deployments: Sendable {
   var places: ConfigurationPlaces { configuration.places }
 
   /// What was found in documents and does not keep them from being served.
-  public var warnings: [String] {
+  public var warnings: [String] { typedWarnings.map(\.description) }
+
+  public var typedWarnings: [DeploymentWarning] {
     let plans: [UsagePlan] = declarations.plans.map(\.value.plan) + managedPlans
-    return findings + catalog.conflicts + PlanCoverage.warnings(configuration, plans: plans, keys: declarations.flatMap(\.keys), apis)
+    let coverage: [String] = PlanCoverage.warnings(configuration, plans: plans, keys: declarations.flatMap(\.keys), apis)
+    return findings + (catalog.conflicts + coverage).map(DeploymentWarning.text)
   }
 
   subscript(group: String) -> ServedAPI? { indexes[group].map { entries[$0] } }
@@ -122,7 +125,7 @@ public struct Deployments: Sendable {
     declarations += node.stacks.remainders.map { $0.declarations(besides: declarations) }
     for remainder in node.stacks.remainders {
       let skipped: [String] = add(domainsOf: remainder)
-      findings += skipped
+      findings += skipped.map(DeploymentWarning.text)
     }
     managedReview.reserve(node, apis: apis.prefix(configuredCount), domains: catalog.orderedDomains.map(\.id), roles: resources.roles)
     let managed: ManagedAccount = managedReview.admit(node.managed, besides: catalog)
@@ -138,14 +141,15 @@ public struct Deployments: Sendable {
     let declared: [(String, DomainDefinition)] = managed.domains.filter(\.settings.isRestricted).map { ($0.name, $0.settings) }
     catalog.inheritRestrictions(stacks: node.stacks.domains.restrictions(for: catalog), aws: Dictionary(declared) { first, _ in first })
     restrictedHosts = RestrictedHosts(node, apis: entries, domains: catalog.orderedDomains.map(\.value))
-    findings += restrictedHosts.warnings + node.warnings(aboutCertificatesFor: servers)
+    findings += (restrictedHosts.warnings + node.warnings(aboutCertificatesFor: servers)).map(DeploymentWarning.text)
     for (index, listener) in configuration.listeners.enumerated() {
       let api = listener.api.flatMap { find($0, at: "listeners[\(index)].api") }
       redirects[index] = listener.httpsRedirect
       listeners.append(api.map { site(of: $0, rootStage: node.rootStage) })
     }
     for (index, api) in apis.enumerated() { domains += api.closedHosts.map { DeployedDomain(closing: $0, of: index) } }
-    (faults, findings) = (faults + review.faults, findings + review.warnings)
+    faults += review.faults
+    findings += review.warnings.map(DeploymentWarning.text)
     if !faults.isEmpty { throw CompileFault(faults: faults) }
     (apiHosts, managedPlans) = (hosts(in: configuration), managed.plans)
     for hosts in apiHosts { catalog.add(apiHosts: hosts) }
@@ -160,8 +164,8 @@ public struct Deployments: Sendable {
     if !entry.isManaged { configuredCount = apis.count }
     catalog.add(hostsOf: entry, in: configuration)
     for part in entry.parts {
-      findings += part.source.warnings
-      findings += part.compiled.warnings
+      findings += part.source.warnings.map(DeploymentWarning.finding)
+      findings += part.compiled.warnings.map(DeploymentWarning.text)
       if entry.isRestricted { review.check(part.compiled.api, file: part.source.file(0), isDocument: entry.origin == .file) }
       if !entry.isManaged { managedReview.reserved.functions.formUnion(part.reservedNames) }
       if entry.isManaged { managedReview.note(stage: part.source.id, uses: part.compiled.uses, by: part.key.stageGuard?.deployer) }

@@ -38,7 +38,7 @@ public struct APISource: Sendable, Equatable {
   /// Reads `documents` for an API whose files were skipped as unchanged, in case it has to be compiled after all.
   var readDocuments: (@Sendable () -> [DefinitionDocument])?
   /// What resolving those documents has warned about.
-  var warnings: [String] = []
+  var warnings: [TemplateFinding] = []
   /// Its first document, where that has been read already.
   var first: DefinitionSource?
   /// The files hold the revision that is active already, which keeps serving like any stored one.
@@ -227,7 +227,7 @@ extension FiledAPI {
     source = APISource(
       id: id, digest: digest, files: settings.generated == nil ? settings.files : [settings.path], place: place,
       documents: loaded.map(\.document),
-      warnings: findings.filter { $0.kind == .warning }.map(\.description), first: first, isStored: known[digest] != nil
+      warnings: findings.filter { $0.kind == .warning }, first: first, isStored: known[digest] != nil
     ) {
       revision
     }

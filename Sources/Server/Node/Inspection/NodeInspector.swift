@@ -144,7 +144,11 @@ final class NodeInspector: Inspector {
   }
 
   private func stacks(named name: String?, deployed: [JSONValue]) -> [JSONValue] {
-    let own: [JSONValue] = compiled?.node.stacks.views ?? []
+    let own: [JSONValue] = (compiled?.node.stacks.views ?? []).map { view -> JSONValue in
+      guard let localData else { return view.json }
+      let events: [JSONValue] = zip(view.json[at: "events"].elements, view.findings).compactMap { localData.resolves($1) ? nil : $0 }
+      return view.json.merging(["events": .array(events)])
+    }
     let filed: [JSONValue] = (own + StackViews.received(server.catalog.read(\.sites.apis), besides: own)).filter {
       name == nil || $0[text: "name"] == name
     }
@@ -152,7 +156,7 @@ final class NodeInspector: Inspector {
     let mask: SecretMask = secrets.makeMask(showing: identifiers)
     return (filed + deployed).map { stack -> JSONValue in
       if name == nil { return StackViews.masked(stack.omitting(StackViews.details), by: mask) }
-      let events: [JSONValue] = stack[at: "events"].elements.filter { localData?.resolves(warning: $0[text: "reason"] ?? "") != true }
+      let events: [JSONValue] = stack[at: "events"].elements
       return StackViews.masked(stack.merging(["events": .array(events)]), by: mask, showing: identifiers)
     }
   }

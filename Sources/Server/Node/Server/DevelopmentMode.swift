@@ -1,7 +1,7 @@
 // The ways in which `tidegate dev` changes the serving process. The command itself is in the module DevTools.
 import Admin
+import CloudFormation
 import Config
-import Foundation
 import Gateway
 import Logs
 import Proxy
@@ -23,19 +23,6 @@ public struct DevelopmentMode {
   ) {
     (self.file, self.rootStage, self.functions, self.makeSession) = (file, rootStage, functions, makeSession)
   }
-
-  /// A message whose advice to add a configuration line is replaced with the command-line option that has the same effect.
-  ///
-  /// The line is `parameters: { NAME: ... }`, `values: { NAME: ... }` or `functions: { ID: { code: ... } }`.
-  public static func naming(optionIn message: String) -> String {
-    guard let advice = message.range(of: "; add `", options: .backwards), message.hasSuffix("}`") else { return message }
-    let parts: [String] = message[advice.upperBound...].components(separatedBy: ": ").map { part in
-      part.trimmingCharacters(in: CharacterSet(charactersIn: "{ \""))
-    }
-    let options: [String: String] = ["parameters": "parameter", "values": "value"]
-    guard parts.count > 2, let option = parts[0] == "functions" ? parts[2] : options[parts[0]] else { return message }
-    return message[..<advice.lowerBound] + "; pass `--\(option) \(parts[1])=...`"
-  }
 }
 
 /// The data resources that `tidegate dev` has created, for the admin API. Any thread may call it.
@@ -45,8 +32,8 @@ public protocol DevelopmentData: Sendable {
   /// Their names, ARNs and URLs. They reach the node as a stack's `values`, but are not secret.
   var identifiers: Set<String> { get }
 
-  /// Whether a warning only says that the node has skipped resources which do exist locally.
-  func resolves(warning: String) -> Bool
+  /// Whether a finding only says that the node has skipped resources which do exist locally.
+  func resolves(_ finding: TemplateFinding) -> Bool
   /// Responds to `/local-data` and the paths below it. It blocks.
   func respond(to path: AdminPath, _ body: JSONValue) -> LocalResponse
 }

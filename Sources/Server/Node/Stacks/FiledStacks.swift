@@ -14,15 +14,15 @@ public struct FiledStacks: Sendable {
   /// One for each stack that cannot be deployed. None of its APIs is in `apis`.
   private(set) var refusals: [FiledAPI.Refusal] = []
   private(set) var refusedWithTriggers: Set<ResourceOrigin> = []
-  private(set) var warnings: [String] = []
+  private(set) var warnings: [DeploymentWarning] = []
   /// The ids of those that are WebSocket APIs.
   private(set) var webSocketAPIs: [String] = []
   /// All functions of the stacks, whether or not an API calls them.
   public private(set) var functions: [CatalogEntry<CatalogFunction>] = []
   public private(set) var triggers: [CatalogEntry<FunctionTrigger>] = []
   private(set) var domains: StackDomains = StackDomains()
-  /// For `/stacks`.
-  private(set) var views: [JSONValue] = []
+  /// For `/stacks`. A view has one event for each finding, in the same order.
+  private(set) var views: [(json: JSONValue, findings: [TemplateFinding])] = []
   private(set) var logGroups: [LogGroupDefinition] = []
   private(set) var remainders: [StackRemainder] = []
 
@@ -42,7 +42,7 @@ public struct FiledStacks: Sendable {
     }
     if isServed { expander.save() }
     let associations: StackAssociations = StackAssociations(applyingTo: &expanded, isTolerant: isTolerant)
-    warnings = expander.warnings + associations.warnings
+    warnings = (expander.warnings + associations.warnings).map(DeploymentWarning.text)
     // A stack that only adds a web ACL must not change the hosts of the API that it protects.
     let stackCount: Int = expanded.count { result in
       guard case .success(let stack) = result else { return true }
@@ -82,7 +82,7 @@ public struct FiledStacks: Sendable {
       let stack: ExpandedStack? = try? expanded[index].get()
       let refusal: String? = refusals.last { $0.path == FiledStacks.origin(settings) }?.fault
       let view: JSONValue = StackViews.filed(settings.name, template: settings.template, stack?.definition, refusal: refusal)
-      views.append(StackViews.masked(view, by: SecretMask(stack?.secrets ?? [])))
+      views.append((StackViews.masked(view, by: SecretMask(stack?.secrets ?? [])), stack?.definition.findings ?? []))
     }
   }
 
@@ -101,7 +101,7 @@ public struct FiledStacks: Sendable {
       let fault: String = "\(stack.settings.template): the template has no API and no function, API key, usage plan or domain"
       throw CompileFault(faults: [fault] + findings.map(\.description))
     }
-    warnings += findings.filter { $0.kind == .warning }.map(\.description)
+    warnings += findings.filter { $0.kind == .warning }.map(DeploymentWarning.finding)
   }
 
   /// A function that cannot run refuses the routes that call it, or the stack if that has nothing but functions.
@@ -112,7 +112,7 @@ public struct FiledStacks: Sendable {
     var (packaged, faults): ([String: PackagedFunction], [String]) = ([:], [])
     for function in stack.definition.functions {
       let result: PackagedFunction = packager.package(
-        function.definition, blockers: isTolerant ? function.blockers.map(DevelopmentMode.naming) : function.blockers)
+        function.definition, blockers: isTolerant ? function.commandLineBlockers : function.blockers)
       packaged[function.logicalID] = result
       faults += result.blockers.map { "\(stack.settings.template): the function \(function.logicalID) cannot run: \($0)" }
     }
