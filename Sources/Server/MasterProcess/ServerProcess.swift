@@ -35,13 +35,8 @@ public enum ServerProcess {
     return set
   }
 
-  /// Limits the freed memory that malloc keeps out of the reach of `malloc_trim`.
-  private static let mallocTunables: String = [
-    // A batch of requests frees more blocks of a size than the default of 7. But each unit lets every thread hold another 33 KiB.
-    "glibc.malloc.tcache_count=16",
-    // By default these rise with the largest block freed so far, and each arena keeps up to twice that size.
-    "glibc.malloc.mmap_threshold=1048576", "glibc.malloc.trim_threshold=1048576",
-  ].joined(separator: ":")
+  /// A batch of requests frees more blocks of a size than the default of 7. But each unit lets every thread hold another 33 KiB.
+  private static let mallocTunables: String = "glibc.malloc.tcache_count=16"
 
   /// The master's environment without what is the master's alone.
   private static func serverEnvironment(control: Int32, crash: Int32) -> [String] {
