@@ -594,9 +594,10 @@ class FullDisk(DiskCase):
         self.fill(gateway, "/s/a/200000")
         self.from_disk(gateway, "/s/a/200000")
         # All but a little is taken by somebody else.
-        with open(folder / "other", "wb") as other:
-            room = os.statvfs(folder)
-            other.write(b"x" * (room.f_bavail * room.f_frsize - (1 << 20)))
+        with open(folder / "other", "wb", buffering=0) as other:
+            # In small steps, because the node's stores reserve space at the same time.
+            while (room := os.statvfs(folder)).f_bavail * room.f_frsize > 1 << 20:
+                other.write(b"x" * 65536)
         number = 0
 
         def is_off():
