@@ -267,7 +267,7 @@ let fuzzers: [Target] = [
   fuzzer("paths", "Paths", ["VTL"]),
   fuzzer("schemas", "Schemas", ["Gateway"]),
   fuzzer("definitions", "Definitions", ["Gateway", "OpenAPI", "Runtime"]),
-  fuzzer("stacks", "Stacks", ["CloudFormation", "APIModel", "Runtime"]),
+  fuzzer("stacks", "Stacks", ["CloudFormation", "APIModel", "Builds", "Runtime"]),
   fuzzer("frames", "Frames", ["Gateway", "Proxy"]),
   fuzzer("tokens", "Tokens", ["Auth", "Runtime"]),
   fuzzer("firewall", "Firewall", ["WAF", "APIModel", "Proxy", "Runtime"]),

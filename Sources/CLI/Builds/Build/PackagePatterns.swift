@@ -49,7 +49,7 @@ struct PackagePatterns {
     }
   }
 
-  private static func matches(_ pattern: [String], _ path: [String]) -> Bool {
+  static func matches(_ pattern: [String], _ path: [String]) -> Bool {
     var positions: [Int] = [0]
     for part in pattern {
       guard let first = positions.first else { return false }
