@@ -21,9 +21,11 @@ func require(_ holds: Bool, _ what: @autoclosure () -> String) {
 }
 
 /// The input is a template or a document. Its member `Files` holds the files that it can include or nest, by path.
+/// `BuildFileProperties` describes the other inputs.
 @_cdecl("LLVMFuzzerTestOneInput")
 func testOneInput(_ bytes: UnsafePointer<UInt8>?, _ count: Int) -> Int32 {
   let input: [UInt8] = Array(UnsafeBufferPointer(start: bytes, count: count))
+  BuildFileProperties.check(input)
   guard let document = try? DefinitionDocument(file: "template.json", json: input) else { return 0 }
   var inputs = TemplateInputs(
     stackName: "fuzz",

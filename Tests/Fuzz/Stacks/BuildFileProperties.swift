@@ -1,0 +1,63 @@
+// Fuzzes what a build reads beside the template: makefiles, shell scripts, TOML files and `package.patterns`.
+import Glibc
+
+@testable import Builds
+
+enum BuildFileProperties {
+  /// The first line of the input names its kind. An input of another kind is ignored.
+  static func check(_ input: [UInt8]) {
+    guard let end = input.firstIndex(of: 0x0A) else { return }
+    let kind: String = String(decoding: input[..<end], as: UTF8.self)
+    let body: [UInt8] = Array(input[(end + 1)...])
+    switch kind {
+    case "Makefile", "build.sh": withFile(named: kind, holding: body, checkScript)
+    case "samconfig.toml": withFile(named: kind, holding: body, checkTOML)
+    case "patterns": checkPatterns(body.split(separator: 0x0A).map { String(decoding: $0, as: UTF8.self) })
+    default: break
+    }
+  }
+
+  private static func withFile(named name: String, holding bytes: [UInt8], _ body: (String) -> Void) {
+    guard let folder = TemporaryFolder(prefix: "fuzz") else { fatalError("cannot create a temporary folder") }
+    let path: String = folder.path + "/" + name
+    let file: Int32 = creat(path, 0o600)
+    require(write(file, bytes, bytes.count) == bytes.count, "cannot write \(path)")
+    _ = close(file)
+    withExtendedLifetime(folder) { body(path) }
+  }
+
+  /// No variable, folder or target carries over from one script to the next, so a second copy adds nothing.
+  private static func checkScript(_ path: String) {
+    let home: String = BuildFiles.parent(path)
+    let program: ProgramSource = ProgramSource(
+      path: home + "/api/main.go", folder: home + "/api", kind: .go(files: [], tags: nil), usesLambda: true)
+    let once: BuildScripts = BuildScripts(among: [path])
+    let twice: BuildScripts = BuildScripts(among: [path, path])
+    for artifact in ["build-Api", home + "/bin/bootstrap", home + "/api.zip"] {
+      let first: [ProgramSource] = once.programs(making: artifact, among: [program])
+      let second: [ProgramSource] = twice.programs(making: artifact, among: [program])
+      require(first.count == second.count && first.allSatisfy { second.contains($0) }, "a second reading changes \(artifact)")
+    }
+  }
+
+  private static func checkTOML(_ path: String) {
+    do { _ = try TOMLFile.read(path) } catch {
+      require("\(error)".utf8.starts(with: BuildFiles.shown(path).utf8), "the error does not name the file")
+    }
+  }
+
+  /// The first line is a path, and the others are patterns. Nothing is copied, since a pattern can name any folder.
+  private static func checkPatterns(_ lines: [String]) {
+    func parts(_ line: String) -> [String] { line.split(whereSeparator: { $0 == "/" }).map { String($0) } }
+    let path: [String] = parts(lines.first ?? "")
+    let patterns: [String] = Array(lines.dropFirst())
+    if let expanded = try? PackagePatterns(patterns, in: "/service") {
+      require(expanded.inputs.count <= 1_000, "the patterns expand past their limit")
+    }
+    for pattern in patterns.map(parts) where !pattern.isEmpty {
+      let matches: Bool = PackagePatterns.matches(pattern, path)
+      require(PackagePatterns.matches(["a"] + pattern, ["a"] + path) == matches, "a common folder changes the match")
+      require(!matches || PackagePatterns.matches(["**"] + pattern, ["a", "b"] + path), "`**` does not skip folders")
+    }
+  }
+}
