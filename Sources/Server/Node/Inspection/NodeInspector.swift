@@ -153,7 +153,9 @@ final class NodeInspector: Inspector {
       name == nil || $0[text: "name"] == name
     }
     let identifiers: Set<String> = localData?.identifiers ?? []
-    let mask: SecretMask = secrets.makeMask(showing: identifiers)
+    // The mask visits every stack and function. In a summary, only the reason can hold a secret.
+    let needsMask: Bool = name != nil || (filed + deployed).contains { $0[text: "reason"]?.isEmpty == false }
+    let mask: SecretMask = needsMask ? secrets.makeMask(showing: identifiers) : SecretMask()
     return (filed + deployed).map { stack -> JSONValue in
       if name == nil { return StackViews.masked(stack.omitting(StackViews.details), by: mask) }
       let events: [JSONValue] = stack[at: "events"].elements
