@@ -153,8 +153,9 @@ final class NodeInspector: Inspector {
       name == nil || $0[text: "name"] == name
     }
     let identifiers: Set<String> = localData?.identifiers ?? []
-    // The mask visits every stack and function. In a summary, only the reason can hold a secret.
-    let needsMask: Bool = name != nil || (filed + deployed).contains { $0[text: "reason"]?.isEmpty == false }
+    // The mask visits every stack and function. In a summary, only the reason of a stack that was deployed can hold a secret.
+    let hasReason: Bool = (filed + deployed).contains { $0[text: "reason"]?.isEmpty == false && $0[text: "status"] != "REVIEW_IN_PROGRESS" }
+    let needsMask: Bool = name != nil || hasReason
     let mask: SecretMask = needsMask ? secrets.makeMask(showing: identifiers) : SecretMask()
     return (filed + deployed).map { stack -> JSONValue in
       if name == nil { return StackViews.masked(stack.omitting(StackViews.details), by: mask) }
