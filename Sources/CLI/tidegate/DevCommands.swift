@@ -96,6 +96,7 @@ struct Dev: ParsableCommand {
     name: .customLong("function"),
     help: ArgumentHelp("A function that the file calls but does not define.", valueName: "name=folder/module.handler"))
   var functions: [Assignment] = []
+  @Flag(help: "Serve all applications in and below the folder, instead of asking for one.") var all: Bool = false
   @Flag(help: "Delete the data of the local AWS server before starting.") var reset: Bool = false
   @Flag(help: "Fire schedules at their times, and not only with `tidegate schedules run`.") var schedules: Bool = false
   @Flag(help: "Serve each stage's GET operations as MCP tools at /mcp.") var mcp: Bool = false
@@ -122,6 +123,7 @@ struct Dev: ParsableCommand {
     (options.file, options.listen, options.stage, options.flavour) = (file, listen, stage, flavour)
     (options.resets, options.setupCommands, options.firesSchedules) = (reset, setup, schedules)
     options.servesMCP = mcp
+    options.servesAll = all
     (options.functions, options.variables) = (Assignment.dictionary(functions), Assignment.dictionary(variables))
     (options.debugged, options.debugPort) = (debug, try debugger.port(isDebugging: debug != nil))
     (options.allowedHosts, options.allowedOrigins) = (allowedHosts, allowedOrigins)

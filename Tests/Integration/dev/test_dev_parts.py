@@ -40,7 +40,7 @@ class Parts(BuildCase):
         (tools / "bin/chalice").chmod(0o755)
         self.environment["VIRTUAL_ENV"] = str(tools)
         dev = self.serve({"a/.chalice/config.json": {"app_name": "a"}, "a/app.py": "1 / 0", "b/app.py": "",
-                          "b/.chalice/config.json": {"app_name": "b"}, "b/saved.data": application("b")})
+                          "b/.chalice/config.json": {"app_name": "b"}, "b/saved.data": application("b")}, "--all")
         self.assert_body(dev, "b")
         dev.wait_for("one application is not served: a/.chalice/config.json")
 

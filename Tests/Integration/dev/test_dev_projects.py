@@ -71,11 +71,19 @@ class Search(unittest.TestCase):
     def test_applications_with_different_functions_are_served_together(self) -> None:
         files = {"a/api.yaml": application(A="a"), "b/jobs.yaml": template(Other=function(InlineCode=returning("b"))),
                  "c/serverless.yml": "service: ["}
-        with Machine(self).network(), Project(files) as folder, Dev(folder, port=3000) as dev:
+        with Machine(self).network(), Project(files) as folder, Dev(folder, "--all", port=3000) as dev:
+            unasked = command("dev", folder=folder)
+            self.assertEqual(unasked.returncode, 1)
+            self.assertIn("add --all", unasked.stderr)
             self.assertEqual(seen(dev, "A"), ["a"])
             self.assertIn("tidegate dev c/serverless.yml", dev.process.output)
             dev.port += 1
             self.assertEqual(dev.get("/hello").body, b"b")
+
+    def test_all_refuses_a_file_and_variants_of_one_application(self) -> None:
+        with Project({"template.yaml": application(), "b/api.yaml": application()}) as folder:
+            self.assertIn("--all searches a folder", command("dev", "--all", "b/api.yaml", folder=folder).stderr)
+            self.assertRegex(command("dev", "--all", folder=folder).stderr, "names differ.*name one")
 
     def test_the_output_of_cdk_synth_is_no_second_application(self) -> None:
         saved = {**application(), "Metadata": {"aws:cdk:path": "Shop"}}

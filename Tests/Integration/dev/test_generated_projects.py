@@ -133,7 +133,7 @@ class Tools(BuildCase):
             variables = {"WORD": name, "TABLE": "${var.table}" if name == "b" else ""}
             files |= {f"{name}/.chalice/config.json": {"version": "2.0", "app_name": name, "environment_variables": variables},
                       f"{name}/app.py": CHALICE, f"{name}/vendor/bundled.py": "WORD = '1'"}
-        dev = self.enterContext(Dev(self.project(files), environment=self.environment, port=free_port(2)))
+        dev = self.enterContext(Dev(self.project(files), "--all", environment=self.environment, port=free_port(2)))
         self.assert_body(dev, "a1", "/api/hello")
         write(self.folder, {"b/app.py": CHALICE.replace("/hello", "/moved")})
         self.assertEqual(get(dev.port + 1, "/api/moved", host="localhost").body, b"b1")

@@ -24,6 +24,7 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
   public var resets: Bool = false
   public var firesSchedules: Bool = false
   public var servesMCP: Bool = false
+  public var servesAll: Bool = false
   public var setupCommands: [String] = []
   /// Host names that requests may name, besides IP addresses and loopback names.
   public var allowedHosts: [String] = []
@@ -61,7 +62,8 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
         throw FunctionError("--aws-endpoint creates resources; to call AWS, pass --aws")
       }
     }
-    let search: ProjectSearch = ProjectSearch(options: project, command: command, servesSeveral: command == "tidegate dev")
+    let search: ProjectSearch = ProjectSearch(
+      options: project, command: command, servesSeveral: command == "tidegate dev", choosesAll: servesAll)
     let found: [String] = try search.files(named: file)
     var seen: Set<String> = [BuildFiles.absolute(found[0])]
     (file, siblings) = (found[0], (found + project.resourceFiles).filter { seen.insert(BuildFiles.absolute($0)).inserted })

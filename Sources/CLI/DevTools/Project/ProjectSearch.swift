@@ -34,10 +34,17 @@ struct ProjectSearch {
   /// What the user types before a file's name, for the advice in errors.
   let command: String
   var servesSeveral: Bool = false
+  /// Whether the user has chosen all applications with `--all`.
+  var choosesAll: Bool = false
 
   /// The template or document to serve, followed by the templates that exports or SSM parameters join to it.
   /// - Parameter named: the user's choice.
   func files(named: String?) throws(FunctionError) -> [String] {
+    if choosesAll {
+      let folder: String = named ?? "."
+      guard BuildFiles.isFolder(folder) else { throw FunctionError("--all searches a folder, and \(Shown.text(folder)) is not one") }
+      if !ProjectSearch.templates(below: folder).files.isEmpty { return addingSharedData(to: try choose(in: folder)) }
+    }
     var chosen: String? = named ?? ProjectOptions.conventionalFile
     if named == nil, ["openapi.", "swagger."].contains(where: { chosen?.hasPrefix($0) == true }) {
       chosen = TerraformModule.roots(among: [""]).first ?? chosen
@@ -103,12 +110,15 @@ struct ProjectSearch {
     }
     let names: [String] = groups.map { ExternalCommand([$0[0]]).description }
     let together: [String]? = isComplete && servesSeveral ? combined(groups, among: all) : nil
+    let listing: String = "found these applications\(limit); name one:" + names.map { "\n  \(command) \($0)" }.joined()
+    if choosesAll {
+      if let together { return together }
+      throw FunctionError(
+        "--all serves up to \(ProjectSearch.applicationsMax) templates without errors whose functions' names differ, "
+          + "or as many Chalice or Zappa projects with different names; \(listing)")
+    }
     guard isatty(STDIN_FILENO) == 1, isatty(STDERR_FILENO) == 1 else {
-      if let together {
-        NodeCommands.complain("Found several applications; to serve only one, name it:" + names.map { "\n  \(command) \($0)" }.joined())
-        return together
-      }
-      throw FunctionError("found these applications\(limit); name one:" + names.map { "\n  \(command) \($0)" }.joined())
+      throw FunctionError(listing + (together == nil ? "" : "\nTo serve them together, add --all."))
     }
     let choices: String = together == nil ? "Type its number." : "Type its number, or press Enter for all."
     NodeCommands.complain(names.enumerated().map { "  \($0 + 1). \($1)\n" }.joined() + "Which application\(limit)? \(choices)")
