@@ -46,7 +46,25 @@ public struct ProjectOptions: Codable, Equatable, Sendable {
     serviceFiles.filter(TemplateFile.isProgram), documentFiles, ["serverless.template"],
   ].flatMap { (names: [String]) in names }
 
-  public static var conventionalFile: String? { conventionalFiles.first(where: isProjectFile) }
+  public static var conventionalFile: String? { conventionalFiles.first { isProjectFile($0) && !onlyAccompaniesFramework($0) } }
+
+  /// Whether a template beside a framework's project has only data resources, or is saved output of the CDK without its assets.
+  private static func onlyAccompaniesFramework(_ path: String) -> Bool {
+    guard path.hasPrefix("template.") || path == "cdk.out", FrameworkProject.markers.contains(where: { BuildFiles.exists($0.name) }) else {
+      return false
+    }
+    var isServable: Bool = false
+    for file in (try? TemplateFile.all(at: path)) ?? [] {
+      guard let resources = try? BuildFiles.document(file)[at: "Resources"].members else { return false }
+      let assets: [String] = resources.compactMap { $0.value[at: "Metadata"][at: "aws:asset:path"].stringValue }
+      let folder: String = BuildFiles.parent(BuildFiles.absolute(file))
+      if !assets.isEmpty, !assets.contains(where: { BuildFiles.exists(BuildFiles.absolute($0, in: folder)) }) { return true }
+      if BuildFiles.text(file)?.range(of: "::(Function|Api|HttpApi|Application|Stack)", options: .regularExpression) != nil {
+        isServable = true
+      }
+    }
+    return !isServable
+  }
 
   /// Whether a file with a conventional name exists and is what that name suggests.
   public static func isProjectFile(_ path: String) -> Bool {

@@ -91,6 +91,10 @@ const unsigned char *const tg_program_serverless_loader = (const unsigned char[]
 #embed "../../CLI/Builds/Programs/serverless-loader.cjs"
   , 0};
 
+const unsigned char *const tg_program_chalice_events = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/chalice_events.py"
+  , 0};
+
 const unsigned char *const tg_program_zappa_template = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/zappa_template.py"
   , 0};
@@ -173,6 +177,10 @@ const unsigned char *const tg_program_aws_users = (const unsigned char[]){
 
 const unsigned char *const tg_program_terraform_hcl = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/terraform/hcl.py"
+  , 0};
+
+const unsigned char *const tg_program_terraform_guest = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/terraform/guest.py"
   , 0};
 
 const unsigned char *const tg_program_terraform_main = (const unsigned char[]){

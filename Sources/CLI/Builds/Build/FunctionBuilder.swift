@@ -46,6 +46,15 @@ struct FunctionBuilder {
     if let image = recipe.image { return try ImageBuilder(recipe: recipe, context: context).build(image) }
     if recipe.runtime == "python2.7", !recipe.hasCommand, !context.isProduction { return try buildForPython3() }
     guard isPython || isNode || isProgram || toolchain != nil || recipe.code?.method == "makefile" else { return nil }
+    if let code = recipe.code, isUnpackaged(code),
+      case let zappa?? = try context.tolerating({ try ZappaGenerator.recipe(replacing: recipe, in: context) })
+    {
+      context.inputs.insert(code.path)
+      var built: BuiltFunction? = try build(as: zappa)
+      built?.code = zappa.code?.path
+      built?.handler = zappa.handler
+      return built
+    }
     var built: BuiltFunction = BuiltFunction(signature: recipe.signature)
     for layer in recipe.layers {
       let product: BuildProduct =
@@ -100,9 +109,13 @@ struct FunctionBuilder {
     context.note("warning: Lambda has retired python2.7, so its functions run on Python 3; convert them with `2to3 -w` before you deploy")
     var newer: BuildRecipe = recipe
     newer.runtime = "python3.7"
-    var built: BuiltFunction? = try FunctionBuilder(newer, context: context).build()
-    built?.signature = recipe.signature
-    built?.runtime = newer.runtime
+    return try build(as: newer)
+  }
+
+  private func build(as other: BuildRecipe) throws -> BuiltFunction? {
+    guard var built = try FunctionBuilder(other, context: context).build() else { return nil }
+    built.signature = recipe.signature
+    built.runtime = built.runtime ?? other.runtime
     return built
   }
 
@@ -161,7 +174,15 @@ struct FunctionBuilder {
       return BuildProduct()
     }
     let folders: [String] = [layer.path, layer.path + "/" + home]
-    var product: BuildProduct = BuildProduct(packages: isPython ? try python.packages(in: folders) : try node.packages(in: folders))
+    let list: String? = layer.property("RequirementsFile")?.stringValue
+    var product: BuildProduct = BuildProduct(
+      packages: try isPython ? python.packages(in: folders, fileName: list) : node.packages(in: folders))
+    if isPython, !context.isProduction {
+      product.packages += (layer.property("PackageFolders")?.arrayValue ?? []).compactMap(\.stringValue)
+      product.packages += try context.once(["foreign", recipe.runtime, layer.path]) { () -> [String] in
+        try context.tolerating { try ForeignWheels(builder: python).replacements(in: layer.path) } ?? []
+      }
+    }
     if layer.method != nil, !BuildFiles.isFolder(folders[1]) {
       product.folder = try context.result(of: ["layer", layer.path, home], inputs: [layer.path]) {
         try BuildFiles.copySource(layer.path, to: $0 + "/" + home, skipping: product.packages.isEmpty ? [] : ["node_modules"])

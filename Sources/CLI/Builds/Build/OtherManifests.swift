@@ -4,7 +4,7 @@ import Functions
 import Runtime
 
 /// Authors often install all lists into one environment, or make a layer from one by hand. Only `dev` and `invoke` allow for that.
-/// A package that no manifest lists is never installed, because a stranger may own the module's name at the index.
+/// A package that the project does not name is never installed, because a stranger may own the module's name at the index.
 struct OtherManifests {
   private static let filesMax: Int = 50
   private static let manifestPath: String =
@@ -14,6 +14,10 @@ struct OtherManifests {
   ]
   private static let probe: String =
     "import sys, importlib.util as u; sys.path += sys.argv[2:]; print(*(m for m in sys.argv[1].split() if not u.find_spec(m)))"
+  private static let requirement: String = #"^[A-Za-z][\w-]*(\.aws[\w-]+|\.core)?(\[[\w,-]+\])?([=<>~!]=?[\w.*]+,?)*$"#
+  /// The options of `pip install` that take no value.
+  private static let switches: String = #"^(-[Uqv]+|--(upgrade|user|quiet|pre|force-reinstall|no-(cache|deps|compile).*|.*=.*))$"#
+  private static let deploymentTools: Set<String> = ["pip", "virtualenv", "pipenv", "poetry", "zappa", "chalice"]
 
   let builder: PythonBuilder
 
@@ -22,15 +26,62 @@ struct OtherManifests {
   /// The manifests, from the root down, each with its words in the form of `stem`.
   private var files: [(path: String, stems: Set<String>)] {
     context.once(["manifests"]) {
-      let skipped: Set<String> = BuildContext.generatedNames.union(["site-packages", "vendor", "tests", "test"])
-      let all: [String] = ((try? BuildFiles.list(context.root, skipping: skipped))?.entries ?? []).map(\.path)
+      let all: [String] = ProjectCommands.of(context).files
       let paths: [String] = all.filter { $0.range(of: OtherManifests.manifestPath, options: .regularExpression) != nil }
-        .map { "\(context.root)/\($0)" }
-      return paths.sorted { ($0.count, $0) < ($1.count, $1) }.prefix(OtherManifests.filesMax).map { path in
+      return paths.prefix(OtherManifests.filesMax).map { path in
         let words: [Substring] = (BuildFiles.text(path) ?? "").split { !$0.isLetter && !$0.isNumber && !"-_".contains($0) }
         return (path, Set(words.map { OtherManifests.stem(String($0)) }))
       }
     }
+  }
+
+  /// The packages of each `pip install` command and `setup.py`. None if the project has another index, where those names may belong.
+  private var installations: [(file: String, packages: [String], isPackaging: Bool)] {
+    context.once(["installations"]) {
+      let commands: ProjectCommands = ProjectCommands.of(context)
+      let index: String = #"(?i)index.url|find.links|codeartifact|pip\.conf|pip.* -[if] |(?m:^-[if] )|poetry\.source|uv\.index"#
+      let hasIndex: Bool = files.contains { BuildFiles.text($0.path)?.range(of: index, options: .regularExpression) != nil }
+      guard !hasIndex, !commands.mentions(index) else { return [] }
+      let scripts: [ProjectCommands.Command] = commands.files.filter { $0.hasSuffix("/setup.py") }.prefix(OtherManifests.filesMax).map {
+        ProjectCommands.Command(file: $0, arguments: PythonRequirements.literalRequirements(of: $0).map { $0.replacing(" ", with: "") })
+      }
+      return (scripts + commands.calls(of: "pip", "install")).map { command in
+        let words: [String] = command.arguments.prefix { word in !["<", ">", "(", "$(", "//"].contains(where: word.hasPrefix) }
+          .filter { $0.range(of: OtherManifests.switches, options: .regularExpression) == nil }
+        let packages: [String] = zip([""] + words, words).filter { !$0.0.hasPrefix("-") }.map { $0.1 }
+          .filter { $0.range(of: OtherManifests.requirement, options: .regularExpression) != nil }
+          .filter { !OtherManifests.deploymentTools.contains(PythonRequirements.name(in: $0)) }
+        // A README may have a placeholder there.
+        return (command.file, packages, !command.values(of: "-t", "--target").isEmpty && !ProjectCommands.isReadme(command.file))
+      }.filter { !$0.1.isEmpty }
+    }
+  }
+
+  /// All packages of the commands that name one of these stems or fill a function's folder. They are resolved together.
+  private func commanded(providing stems: Set<String>) -> PythonRequirements? {
+    let parts: [Substring] = ProjectCommands.of(context).files.filter { $0.hasSuffix(".py") }
+      .flatMap { $0.dropFirst(context.root.count).dropLast(3).split(separator: "/") }
+    let wanted: Set<String> = stems.subtracting(Set(parts).map { OtherManifests.stem(String($0)) })
+    let isForCDK: Bool = stems == ["awscdk"]
+    func isWanted(_ package: String) -> Bool {
+      let stem: String = OtherManifests.stem(PythonRequirements.name(in: package))
+      // A plug-in's package often starts with its framework's name.
+      return isForCDK ? stem.hasPrefix("awscdk") : wanted.contains { stem == $0 || $0.count > 7 && stem.hasSuffix($0) }
+    }
+    let chosen = installations.filter { $0.packages.contains(where: isWanted) || $0.isPackaging && !wanted.isEmpty && !isForCDK }
+    var seen: Set<String> = []
+    let packages: [String] = chosen.flatMap(\.packages).filter { seen.insert(PythonRequirements.name(in: $0)).inserted }
+    guard let file = chosen.first?.file, var list = try? PythonRequirements(packages, namedIn: file, builder: builder) else { return nil }
+    if !isForCDK { list.removeDevelopmentTools() }
+    guard !list.lines.isEmpty else { return nil }
+    warn(of: list.names, from: file)
+    return list
+  }
+
+  private func warn(of names: [String], from file: String) {
+    context.note(
+      "warning: code imports \(Shown.text(names.joined(separator: ", "))) outside its own requirements, so that is taken from "
+        + "\(Shown.text(BuildFiles.shown(file))); list it beside the code before you deploy")
   }
 
   /// What a package's name usually shares with its module's, as in python-dotenv and PyJWT.
@@ -70,11 +121,9 @@ struct OtherManifests {
       guard !names.isEmpty else { continue }
       wanted.subtract(names.map(OtherManifests.stem))
       found.append(list)
-      context.note(
-        "warning: code imports \(Shown.text(names.joined(separator: ", "))) outside its own requirements, so that is taken from "
-          + "\(Shown.text(BuildFiles.shown(list.file))); list it beside the code before you deploy")
+      warn(of: names, from: list.file)
     }
-    return found
+    return wanted.isEmpty ? found : found + [commanded(providing: wanted)].compactMap { $0 }
   }
 
   /// The folders with the packages that a function imports and does not have.
@@ -83,9 +132,10 @@ struct OtherManifests {
     try context.once(["borrowed", builder.runtime, code] + folders) {
       // The code's own list has been tried.
       let listed: Set<String> = Set(files.filter { $0.path != code + "/requirements.txt" }.flatMap(\.stems))
-      guard !listed.isEmpty else { return [] }
+      guard !listed.isEmpty || !installations.isEmpty else { return [] }
       let present: Set<String> = OtherManifests.runtimeModules.union(([code] + folders).flatMap { BuildFiles.names(in: $0) })
-      let modules: [String] = SourceText(below: code).imports.subtracting(present).filter { listed.contains(OtherManifests.stem($0)) }
+      let modules: [String] = SourceText(below: code).imports.subtracting(present.union(["aws_cdk", "constructs"]))
+        .filter { !installations.isEmpty || listed.contains(OtherManifests.stem($0)) }
       guard !modules.isEmpty, let python = builder.interpreter else { return [] }
       let arguments: [String] = [python.executable, "-I", "-S", "-c", OtherManifests.probe, modules.joined(separator: " "), code] + folders
       let absent: [String] = ((try? ExternalCommand(arguments).run()) ?? "").split(whereSeparator: \.isWhitespace).map(String.init)

@@ -67,6 +67,14 @@ struct PythonRequirements {
     if lines.isEmpty, locals.isEmpty { return nil }
   }
 
+  /// For packages that another kind of file names.
+  init(_ packages: [String], namedIn file: String, builder: PythonBuilder) throws {
+    self.builder = builder
+    self.file = file
+    builder.context.inputs.insert(file)
+    try add(packages.joined(separator: "\n"), of: file, from: BuildFiles.parent(file), builder.context)
+  }
+
   /// A requirements file can name a member of a workspace, or a local package that needs one.
   private mutating func addSiblings(from folder: String) throws {
     let manifests: [String] = ([folder] + localFolders).flatMap(BuildFiles.ancestors).compactMap { BuildFiles.text($0 + "/pyproject.toml") }
@@ -148,11 +156,15 @@ struct PythonRequirements {
   /// Without the local packages. If there is only one, with the requirements that its `setup.py` lists literally.
   var withUnbuiltLocals: PythonRequirements {
     var result: PythonRequirements = withoutLocals
-    let setup: String = locals.count == 1 ? BuildFiles.text(locals[0].folder + "/setup.py") ?? "" : ""
-    let code: String = setup.replacingOccurrences(of: "#.*", with: "", options: .regularExpression).replacing("'", with: "\"")
-    guard let list = code.range(of: #"install_requires\s*=\s*\[(\s*"[^"]+",?)+\s*\]"#, options: .regularExpression) else { return result }
-    result.lines += code[list].components(separatedBy: "\"").enumerated().filter { $0.offset % 2 == 1 }.map(\.element)
+    if locals.count == 1 { result.lines += PythonRequirements.literalRequirements(of: locals[0].folder + "/setup.py") }
     return result
+  }
+
+  static func literalRequirements(of setupScript: String) -> [String] {
+    let setup: String = BuildFiles.text(setupScript) ?? ""
+    let code: String = setup.replacingOccurrences(of: "#.*", with: "", options: .regularExpression).replacing("'", with: "\"")
+    guard let list = code.range(of: #"install_requires\s*=\s*\[(\s*"[^"]+",?)+\s*\]"#, options: .regularExpression) else { return [] }
+    return code[list].components(separatedBy: "\"").enumerated().filter { $0.offset % 2 == 1 }.map(\.element)
   }
 
   /// For a manifest of the whole project, which also lists what deploys and tests it.

@@ -23,6 +23,8 @@ struct CDKGenerator {
     guard let written = settings["app"]?.stringValue else { throw FunctionError("\(BuildFiles.shown(project.file)) has no `app` command") }
     guard !ExternalCommand.locate("node").isEmpty else { throw FunctionError("the CDK needs Node.js; install it (apt-get install nodejs)") }
     var steps: [String] = written.components(separatedBy: " && ")
+    // `prepare` activates the environment, which a fresh clone lacks.
+    if steps.count > 1, steps[0].hasSuffix("activate") { steps.removeFirst() }
     var builds: [String] = [settings["build"]?.stringValue].compactMap { $0 }
     while steps.count > 1, written.contains(".py"), steps[0].range(of: CDKGenerator.packagingStep, options: .regularExpression) != nil {
       builds.append(steps.removeFirst())
@@ -34,13 +36,23 @@ struct CDKGenerator {
         tools.context.note("warning: \(error); the application is synthesized without that step")
       }
     }
-    try configure(&tools, context: try context(settings))
+    let values: JSONValue = try context(settings)
     var read: [String] { Set((BuildFiles.text(output + "/files-read") ?? "").split(separator: "\n").map(String.init)).sorted() }
-    do { try tools.run(["/bin/sh", "-c", app]) } catch {
+    var result: GeneratedProject
+    do {
+      do { result = try synthesize(app, context: values, &tools) } catch  where tools.lastFailure?.absentModule == nil {
+        let added: [JSONMember] = documentedContext(in: tools.context).filter { values[at: $0.name] == .null }
+        if added.isEmpty { throw error }
+        let list: String = added.map { "\($0.name)=\($0.value.stringValue ?? "")" }.joined(separator: " ")
+        tools.context.progress("Trying again with the context \(list)")
+        result = try synthesize(app, context: .object(values.members + added), &tools)
+        result.notices.append(
+          "warning: the context \(list) comes from the project's own commands; change it with --value context:KEY=VALUE")
+      }
+    } catch {
       tools.context.inputs.insert(project.folder)
       throw error
     }
-    var result: GeneratedProject = try CDKAssembly(folder: output).project(choice: project.settings["cdk:stack"])
     // The hooks cannot see what these languages compile.
     let compiled: [String] = try BuildFiles.list(project.folder, skipping: BuildContext.generatedNames.union(["obj", "target"])).entries
       .map { "\(project.folder)/\($0.path)" }.filter { path in
@@ -49,6 +61,23 @@ struct CDKGenerator {
     let sources: [String] = read.filter { !$0.hasPrefix(tools.context.cache.folder + "/") } + compiled
     result.inputs = sources + FrameworkTools.variables(in: sources) + [project.folder + "/cdk.context.json", project.folder + "/.env"]
     return result
+  }
+
+  private func synthesize(_ app: String, context: JSONValue, _ tools: inout FrameworkTools) throws -> GeneratedProject {
+    let environment: [String: String] = tools.environment
+    defer { tools.environment = environment }
+    try configure(&tools, context: context)
+    try tools.run(["/bin/sh", "-c", app])
+    return try CDKAssembly(folder: output).project(choice: project.settings["cdk:stack"])
+  }
+
+  /// What the project passes to `cdk --context`. Of several values, only one for development is taken.
+  private func documentedContext(in context: BuildContext) -> [JSONMember] {
+    let pairs: [String] = ProjectCommands.of(context).calls(of: "cdk", "(deploy|synth)").flatMap { $0.values(of: "-c", "--context") }
+      .map { $0.filter { !"\"'".contains($0) } }.filter { $0.range(of: #"^[\w:.-]+=[\w@.-]+$"#, options: .regularExpression) != nil }
+    let all: [[String]] = Set(pairs).sorted().map { $0.components(separatedBy: "=") }
+    return all.filter { pair in ["dev", "development"].contains(pair[1].lowercased()) || all.count(where: { $0[0] == pair[0] }) == 1 }
+      .map { JSONMember($0[0], .string($0[1])) }
   }
 
   /// Installs what the application imports.

@@ -1,5 +1,6 @@
 // Gets the SAM template of a Chalice application from `chalice package`.
 import APIModel
+import CPrograms
 import Config
 import Foundation
 import Functions
@@ -26,8 +27,19 @@ struct ChaliceGenerator {
     let isPython2: Bool = tools.isPython2
     if isPython2 { _ = try? ExternalCommand(["python", "-m", "lib2to3", "-wn", "."], in: copy, adding: tools.environment).run() }
     let stage: String = project.settings["chalice:stage"] ?? "dev"
-    try tools.run(["chalice", "package", "--stage=" + stage, ".packaged"], in: copy)
-    try BuildFiles.copy(copy + "/.packaged/sam.json", to: "\(output)/\(template)")
+    if SourceText(below: copy).contains("on_s3_event"), let code = BuildFiles.text(copy + "/app.py") {
+      try BuildFiles.write(String(cString: tg_program_chalice_events), to: copy + "/tidegate_events.py")
+      BuildFiles.remove(copy + "/app.py")
+      try BuildFiles.write(code + "\nimport tidegate_events\n", to: copy + "/app.py")
+    }
+    let stageProblem: String? = try problem(withStage: stage)
+    if let stageProblem { tools.context.note("warning: " + stageProblem) }
+    let merging: [String] = mergedTemplate(in: tools.context).map { ["--merge-template", $0] } ?? []
+    do { try tools.run(["chalice", "package", "--stage=" + stage] + merging + [".packaged"], in: copy) } catch {
+      throw FunctionError("\(error)" + (stageProblem.map { "; " + $0 } ?? ""))
+    }
+    let packaged: String = copy + "/.packaged/sam." + (BuildFiles.exists(copy + "/.packaged/sam.yaml") ? "yaml" : "json")
+    try BuildFiles.write(BuildFiles.document(packaged).text(), to: "\(output)/\(template)")
     // Chalice adds the part of itself that a function needs to the zip file.
     let extract: String =
       "import sys, zipfile; z = zipfile.ZipFile(sys.argv[1]); z.extractall('.', [n for n in z.namelist() if n[:8] == 'chalice/'])"
@@ -39,21 +51,26 @@ struct ChaliceGenerator {
       var properties: JSONValue = resource[at: "Properties"].setting("CodeUri", .string(project.folder))
       if isPython2 { properties = properties.setting("Runtime", "python2.7") }
       if project.hasSiblings { properties = properties.setting("FunctionName", .string(String("\(name)-\(id)".suffix(64)))) }
-      warnOfExpressions(in: properties[at: "Environment"][at: "Variables"], context: tools.context)
       return resource.setting("Properties", properties)
         .setting("Metadata", ["BuildProperties": ["PackageFolders": [.string(output + "/runtime"), "vendor"]]])
     }
     return GeneratedProject(templates: [template], inputs: FrameworkTools.variables(in: [project.folder + "/app.py"]))
   }
 
-  /// A project that is packaged with `--pkg-format terraform` can refer to the module around it.
-  private func warnOfExpressions(in variables: JSONValue, context: BuildContext) {
-    let expression: String = #"\$\{(var|local|module|data|aws_\w+)\."#
-    let found: [JSONMember] = variables.members.filter { $0.value.stringValue?.range(of: expression, options: .regularExpression) != nil }
-    guard !found.isEmpty else { return }
-    let options: String = found.map { "--env \(Shown.text($0.name))=..." }.joined(separator: " ")
-    let problem: String = "\(BuildFiles.shown(project.file)) has Terraform expressions, but the module around it is not read"
-    let step: String = "create its resources with --setup and pass \(options)"
-    context.note("warning: \(problem); \(step), or choose a stage without them with --value chalice:stage=NAME")
+  /// The file that the project's own commands pass to `--merge-template`, if they agree.
+  private func mergedTemplate(in context: BuildContext) -> String? {
+    let names: [String] = ProjectCommands.of(context).calls(of: "chalice", "package").flatMap { $0.values(of: "--merge-template") }
+    let files: Set<String> = Set(names.map { BuildFiles.absolute($0, in: project.folder) }.filter(BuildFiles.isFile))
+    context.inputs.formUnion(files)
+    return files.count == 1 ? files.first : nil
+  }
+
+  /// Chalice accepts a stage that its configuration lacks, and then sets none of the stages' variables.
+  private func problem(withStage name: String) throws -> String? {
+    let stages: [JSONMember] = try BuildFiles.document(project.file)[at: "stages"].members
+    let others: [String] = stages.filter { !$0.value[at: "environment_variables"].members.isEmpty }.map { Shown.text($0.name) }
+    guard !others.isEmpty, !stages.contains(where: { $0.name == name }) else { return nil }
+    let problem: String = "\(BuildFiles.shown(project.file)) has no stage \(Shown.text(name)), so variables may be missing"
+    return "\(problem); pass --value chalice:stage=NAME with one of \(others.joined(separator: ", "))"
   }
 }

@@ -45,9 +45,9 @@ public struct FrameworkProject: Codable, Sendable {
     guard let marker = (FrameworkProject.markers + terraform).first(where: { file.hasSuffix("/" + $0.name) }) else { return nil }
     (kind, self.file, folder, defaultRegion) = (marker.kind, file, String(file.dropLast(marker.name.count + 1)), options.region)
     var values: [String: String] = options.values
-    values["terraform:region"] = options.givenRegion
-    for (name, value) in options.parameters { values["terraform:var." + name] = value }
-    settings = values.filter { ["context:", marker.kind.rawValue + ":"].contains(where: $0.key.hasPrefix) }
+    if marker.kind == .terraform { values["terraform:region"] = options.givenRegion }
+    for (name, value) in options.parameters where marker.kind == .terraform { values["terraform:var." + name] = value }
+    settings = values.filter { ["context:", "terraform:", marker.kind.rawValue + ":"].contains(where: $0.key.hasPrefix) }
   }
 
   /// Projects whose names differ can be served together. Nil if this one must be served alone.
@@ -60,6 +60,17 @@ public struct FrameworkProject: Codable, Sendable {
       }
     case .cdk, .terraform: nil
     }
+  }
+
+  /// Whether its tables and buckets must come from another tool.
+  public var declaresNoData: Bool { kind == .chalice || kind == .zappa }
+
+  /// Whether its settings or its code name a resource that its generated template does not declare.
+  public func needs(_ name: String) -> Bool {
+    let generated: String = (try? lastResult())?.templates.first.flatMap(BuildFiles.text) ?? ""
+    if ["Table", "Queue", "Topic"].contains(where: { generated.contains("\"\($0)Name\": \"\(name)\"") }) { return false }
+    let pattern: String = "[\"']\(NSRegularExpression.escapedPattern(for: name))[\"']"
+    return BuildFiles.text(file)?.range(of: pattern, options: .regularExpression) != nil || SourceText(below: folder).contains(pattern)
   }
 
   /// Whether this is a CDK application in Python that shows no sign of an API, such as the pipeline that deploys another project.
@@ -75,7 +86,7 @@ public struct FrameworkProject: Codable, Sendable {
 
   private var identity: [String] {
     [file, defaultRegion, JSONValue(texts: settings).text(), CDKHooks.node, CDKHooks.python, ZappaGenerator.script]
-      + (kind == .terraform ? TerraformGenerator.files.values.sorted() : []) + (hasSiblings ? ["siblings"] : [])
+      + (kind == .cdk ? [] : TerraformGenerator.files.values.sorted()) + (hasSiblings ? ["siblings"] : [])
   }
 
   private var knownInputs: [String] { kind == .terraform ? TerraformModule(folder: folder).inputs : [file] }
@@ -100,6 +111,7 @@ public struct FrameworkProject: Codable, Sendable {
   public func generate(in context: BuildContext, aws: [String: String]) throws -> GeneratedProject {
     let output: String = try context.result(of: identity, inputs: knownInputs) { output in
       var result: GeneratedProject = try runWithFallbacks(FrameworkTools(project: self, context: context, aws: aws), output: output)
+      if declaresNoData { TerraformGenerator(project: self, output: output).addResources(to: &result, in: context) }
       result.notices += context.notices
       try BuildFiles.write(String(decoding: JSONEncoder().encode(result), as: UTF8.self), to: output + "/project.json")
       return result.inputs + context.inputs

@@ -26,6 +26,8 @@ struct FrameworkTools {
   private(set) var omitsGroups: Bool = false
   /// The entries of the project's other manifests that the application has turned out to import.
   var borrowed: [PythonRequirements] = []
+  /// Whether the environment has none of the project's packages.
+  private(set) var hasOnlyTool: Bool = false
   private(set) var lastFailure: ToolFailure?
   /// Chalice and Zappa deploy for the Python that runs them, so only the source shows this.
   var isPython2: Bool {
@@ -141,6 +143,10 @@ struct FrameworkTools {
     var list: PythonRequirements? = lists.dropFirst().reduce(lists.first) { $0?.adding($1) }
     if date != nil { list?.removeTools(unusedIn: project.folder) }
     for other in borrowed { list = list?.adding(other) ?? other }
+    hasOnlyTool = lists.isEmpty
+    // An application may run pip to fill a layer, and uv's environments have none.
+    let runsPrograms: Bool = project.kind == .cdk && SourceText(below: project.folder).contains(#"subprocess|os\.system"#)
+    if runsPrograms, list?.lines.contains(where: { $0.contains("--hash") }) != true { extra.append("pip") }
     let wrapsChalice: Bool = project.wrapsChalice
     if wrapsChalice, list?.names.contains("chalice") != true { extra.append("chalice") }
     if project.kind == .chalice, date?.isEarliest == true {

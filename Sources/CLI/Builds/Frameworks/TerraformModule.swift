@@ -5,10 +5,12 @@ import Runtime
 public struct TerraformModule {
   private static let modulesMax: Int = 500
   private static let servedSigns: [String] = ["aws_lambda_function", "aws_api_gateway_rest_api", "aws_apigatewayv2_api"]
+  private static let dataSigns: [String] = ["aws_dynamodb_table", "aws_s3_bucket", "aws_sqs_queue", "aws_sns_topic"]
 
   /// The absolute paths of this module and of the local modules that it calls, directly or not.
   private var folders: [String]
   private var hasFunctionsOrAPIs: Bool = false
+  private var hasData: Bool = false
   private var configuresProvider: Bool = false
 
   init(folder: String) {
@@ -34,6 +36,7 @@ public struct TerraformModule {
       guard item.count > 1 else { continue }
       switch item[0] {
       case "resource" where TerraformModule.servedSigns.contains(item[1]): hasFunctionsOrAPIs = true
+      case "resource" where TerraformModule.dataSigns.contains(item[1]): hasData = true
       case "provider" where item[1] == "aws" && folder == folders[0]: configuresProvider = true
       case "source" where item[1].hasPrefix("."):
         let called: String = BuildFiles.absolute(item[1], in: folder)
@@ -64,13 +67,14 @@ public struct TerraformModule {
 
   /// One file of each root module with functions or APIs. Of several environments, only the one for development is returned.
   /// - Parameter folders: each is empty for the current folder, or ends with a slash.
-  public static func roots(among folders: [String]) -> [String] {
+  /// - Parameter withData: looks for tables, buckets, queues and topics instead.
+  public static func roots(among folders: [String], withData: Bool = false) -> [String] {
     let all: [(file: String, module: TerraformModule)] = folders.compactMap { folder in
       let names: [String] = BuildFiles.names(in: folder + ".").filter(isSource)
       return names.first.map { (folder + (names.contains("main.tf") ? "main.tf" : $0), TerraformModule(folder: folder + ".")) }
     }
     let called: Set<String> = Set(all.flatMap { $0.module.folders.dropFirst() })
-    var roots = all.filter { $0.module.hasFunctionsOrAPIs && !called.contains($0.module.folders[0]) }
+    var roots = all.filter { (withData ? $0.module.hasData : $0.module.hasFunctionsOrAPIs) && !called.contains($0.module.folders[0]) }
     if roots.contains(where: \.module.configuresProvider) { roots.removeAll { !$0.module.configuresProvider } }
     let top: String = BuildFiles.absolute((folders.first ?? "") + ".")
     if let first = roots.first, first.module.folders[0] == top { return [first.file] }

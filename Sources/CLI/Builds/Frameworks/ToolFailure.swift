@@ -18,12 +18,14 @@ struct ToolFailure {
   private var files: Set<String> = []
   private var isCause: Bool = false
   private var isInTraceback: Bool = false
+  private var isStartingProgram: Bool = false
 
   /// Whether the innermost frame is the project's.
   private var isRaisedInProject: Bool = false
 
   /// The top-level module that Python did not find.
   var absentModule: String? {
+    if exception?.range(of: #"named 'aws_cdk\.|from 'aws_cdk'"#, options: .regularExpression) != nil { return "aws_cdk" }
     let parts: [String] = exception?.components(separatedBy: "'") ?? []
     return parts.count > 2 && parts[0] == "ModuleNotFoundError: No module named " && !parts[1].contains(".") ? parts[1] : nil
   }
@@ -45,6 +47,7 @@ struct ToolFailure {
       // One without a message says less than its cause.
       if line.contains(": ") || exception == nil { exception = TerminalText.singleLine(String(line.prefix(400))) }
       advice = siblingAdvice(for: line) ?? ToolFailure.importAdvice(for: line) ?? advice
+      if isStartingProgram, line.hasPrefix("FileNotFoundError") { advice = "install that program, and put it on PATH" }
       isInTraceback = false
     } else if let match = line.range(of: #"[\w.-]+(?=: (command )?not found$)"#, options: .regularExpression) {
       advice = "install \(line[match]), and put it on PATH"
@@ -58,6 +61,7 @@ struct ToolFailure {
     guard parts.count > 2, parts[2].hasPrefix(", line ") else { return }
     isInTraceback = true
     isRaisedInProject = false
+    isStartingProgram = line.hasSuffix("in _execute_child")
     guard !line.contains("site-packages") else { return }
     let file: String = BuildFiles.absolute(parts[1], in: folder)
     guard file.hasPrefix(folder + "/"), BuildFiles.isFile(file) else { return }

@@ -1,6 +1,7 @@
 // Gets the API and the handler's settings of a Zappa application from Zappa itself.
 import APIModel
 import CPrograms
+import CloudFormation
 import Config
 import Foundation
 import Runtime
@@ -12,13 +13,37 @@ struct ZappaGenerator {
   func run(_ tools: inout FrameworkTools) throws -> GeneratedProject {
     try tools.usePython(with: "zappa", from: "zappa", script: applicationFile)
     let isAlone: Bool = tools.attempts?.first?.ignoresManifest == true
-    let packages: String = isAlone ? "manifest" : "environment"
+    let packages: String = tools.hasOnlyTool ? "manifest" : "environment"
     let arguments: [String] = [project.file, project.settings["zappa:stage"] ?? "", output, ExecuteAPISettings().account, packages]
     try tools.run(
       ["python", "-c", ZappaGenerator.script] + arguments + [tools.isPython2 ? "2" : "3"],
       title: "Running Zappa on \(BuildFiles.shown(project.file))")
     if isAlone { tools.context.note("warning: \(BuildFiles.shown(project.file)) runs with a newer Zappa; list it before you deploy") }
     return try JSONDecoder().decode(GeneratedProject.self, from: Data((BuildFiles.text(output + "/project.json") ?? "").utf8))
+  }
+
+  /// Another tool can deploy the output of `zappa package`. If that is absent, the project's only Zappa application takes its place.
+  static func recipe(replacing given: BuildRecipe, in context: BuildContext) throws -> BuildRecipe? {
+    guard given.handler == "handler.lambda_handler" else { return nil }
+    let files: [String] = ProjectCommands.of(context).files
+    let projects: [FrameworkProject] = files.filter { $0.contains("/zappa_settings.") }.compactMap {
+      FrameworkProject(marker: $0, options: ProjectOptions())
+    }
+    guard projects.count == 1, !files.contains(where: { $0.hasSuffix("/handler.py") }), var project = projects.first else { return nil }
+    project.hasSiblings = true
+    let own: BuildContext = BuildContext(root: context.root, sessionFolder: context.sessionFolder, progress: context.progress)
+    defer { context.inputs.formUnion(own.inputs) }
+    let generated: GeneratedProject = try project.generate(in: own, aws: LocalAWS.testKeys)
+    generated.notices.forEach(context.note)
+    let archive: String = Shown.text(BuildFiles.shown(given.code?.path ?? ""))
+    context.note("warning: \(archive) has not been built, so its functions run the application of \(BuildFiles.shown(project.file))")
+    let function: JSONValue = try BuildFiles.document(generated.templates[0])[at: "Resources"][at: "Function"]
+    var recipe: BuildRecipe = given
+    recipe.handler = "zappa." + given.handler
+    recipe.runtime = function[at: "Properties"][at: "Runtime"].stringValue ?? given.runtime
+    recipe.code?.path = project.folder
+    recipe.code?.metadata = function[at: "Metadata"]
+    return recipe
   }
 
   /// Nil unless the only requirements may be those beside the application's module. The settings can be Hjson, YAML or TOML.

@@ -39,7 +39,10 @@ _Middleware.__call__ = _call
 file, stage, output, account, packages, major = sys.argv[1:]
 cli = ZappaCLI()
 cli.load_settings_file(file)
-cli.api_stage = stage = stage or ("dev" if "dev" in cli.zappa_settings else next(iter(cli.zappa_settings)))
+# The first stage may hold only what the others share.
+signs = {"app_function", "django_settings", "lambda_handler", "extends"}
+complete = [name for name, settings in cli.zappa_settings.items() if isinstance(settings, dict) and signs & set(settings)]
+cli.api_stage = stage = stage or ("dev" if "dev" in cli.zappa_settings else next(iter(complete or cli.zappa_settings)))
 if stage not in cli.zappa_settings:
     sys.exit("there is no stage %s; the stages are %s" % (stage, ", ".join(cli.zappa_settings)))
 region = cli.stage_config.get("aws_region") or os.environ["AWS_REGION"]

@@ -33,6 +33,10 @@ extension DevOptions {
         frameworks = zip(frameworks, failures).filter { $1 == nil }.map { $0.0 }
       }
       let generated: [GeneratedProject] = try frameworks.map { try $0.lastResult() }
+      if found.declaresNoData, project.resourceFiles.isEmpty, setupCommands.isEmpty, AWSTarget(project) == .local {
+        project.resourceFiles = ProjectSearch(options: project, command: "").dataTemplates(for: frameworks)
+        for file in project.resourceFiles { NodeCommands.complain("Creating the resources of \(ExternalCommand([file]))") }
+      }
       use(generated)
       project.givenRegion = project.givenRegion ?? generated[0].region
     }

@@ -58,6 +58,19 @@ struct ProjectSearch {
     return [chosen] + addingSharedData(to: providers(of: main, among: all)).dropFirst()
   }
 
+  /// The templates without functions that declare a table, bucket or queue which these projects name. Of variants, none is chosen.
+  func dataTemplates(for projects: [FrameworkProject]) -> [String] {
+    var declaring: [String: Set<String>] = [:]
+    let files: [String] = ProjectSearch.templates(below: ".").files
+    for each in candidates(files) where each.rank == 0 && !each.hasErrors {
+      for resource in (try? ProjectStack(each.file, options: options))?.inventory.resources ?? [] {
+        guard let name = DataResource(resource, stack: "")?.name, projects.contains(where: { $0.needs(name) }) else { continue }
+        declaring[name, default: []].insert(each.file)
+      }
+    }
+    return Set(declaring.values.filter { $0.count == 1 }.joined()).sorted()
+  }
+
   /// A service of a larger repository often imports from a template in a folder beside its own. Only one without code is added.
   private func addingSharedData(to files: [String]) -> [String] {
     let repository: String? = BuildFiles.repository(of: BuildFiles.absolute("."))
@@ -213,6 +226,14 @@ struct ProjectSearch {
 
   /// Many repositories leave out their tool's settings, which can hold secrets.
   private static func absentSettings(among files: [String]) -> String? {
+    let all: [String] =
+      files + files.filter { $0.hasSuffix("/.chalice") }.flatMap { path in BuildFiles.names(in: path).map { "\(path)/\($0)" } }
+    for file in all {
+      let sample: String = #"(?i)[._-](example|sample|template|dist|tpl)(?=(\.\w+)?$)"#
+      let target: String = file.replacingOccurrences(of: sample, with: "", options: .regularExpression)
+      guard target != file, FrameworkProject.markers.contains(where: { target.hasSuffix("/" + $0.name) }) else { continue }
+      return "the project has only a sample of its settings; run `\(ExternalCommand(["cp", file, target]))`, and fill in its values"
+    }
     let tools: [(sign: String, advice: String)] = [
       ("chalice", #"Chalice needs .chalice/config.json beside app.py; create it with {"version": "2.0", "app_name": "app"}"#),
       ("zappa", "Zappa needs zappa_settings.json; create it with `zappa init`"),

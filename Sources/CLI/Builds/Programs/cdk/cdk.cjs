@@ -4,8 +4,37 @@ const fs = require('fs'), path = require('path'), Module = require('module');
 const { CDK_OUTDIR: output, TIDEGATE_PROJECT: project } = process.env;
 const read = new Set(), sources = new WeakMap();
 
+// Reads which requirements and sources the bundling command or Dockerfile of Python code puts together.
+function layout(script, folder, handler) {
+  const locate = (word) => path.resolve(folder, word.replace(/["']|^.?\/asset-input\/?|\*[^/]*$/g, ''));
+  const isOwn = (file) => (file + '/').startsWith(project + '/') && fs.existsSync(file);
+  const folders = new Set();
+  let list;
+  for (const command of script.split(/[;&|\n]/)) {
+    const [program, ...words] = command.trim().split(/\s+/), operands = words.filter((word) => !word.startsWith('-'));
+    const required = command.match(/pip.* (?:-r|--requirement) +(\S+)/);
+    if (required && isOwn(locate(required[1]))) list ??= locate(required[1]);
+    if (program === 'cd' && operands[0] && isOwn(locate(operands[0]))) folder = locate(operands[0]);
+    if (!['cp', 'rsync', 'COPY', 'ADD'].includes(program)) continue;
+    for (const word of operands.slice(0, -1).filter((each) => isOwn(locate(each)))) {
+      const source = locate(word), keepsName = path.basename(operands.at(-1)) === path.basename(source);
+      const isUnpacked = /\*|\.$/.test(word) || program !== 'cp' && fs.statSync(source).isDirectory();
+      folders.add(isUnpacked && !keepsName ? source : path.dirname(source));
+    }
+  }
+  const module = String(handler).split('.').slice(0, -1).join('/') + '.py';
+  const code = [...folders].find((each) => fs.existsSync(path.join(each, module)));
+  return { code, list, others: [...folders].filter((each) => each !== code && isOwn(each)) };
+}
+
 function describe(resource, { folder, bundling }) {
   const metadata = { 'aws:asset:path': folder }, options = bundling?.props ?? {};
+  const script = bundling?.command?.join('\n') ?? '';
+  if (/\b(pip3?|poetry|uv) /.test(script) || /^python/.test(resource.runtime)) {
+    const { code = folder, list, others } = layout(script, folder, resource.handler);
+    metadata['aws:asset:path'] = code;
+    metadata.BuildProperties = { RequirementsFile: list, PackageFolders: others.filter((each) => each !== code) };
+  }
   if (/\.[cm]?[jt]sx?$/.test(options.entry ?? '')) {
     metadata.BuildMethod = 'esbuild';
     metadata.BuildProperties = {
@@ -26,6 +55,21 @@ function describe(resource, { folder, bundling }) {
   resource.cfnOptions.metadata = { ...resource.cfnOptions.metadata, ...metadata };
 }
 
+// Windows and macOS ignore case, and Windows also accepts backslashes.
+function spelledAsOnDisk(file) {
+  if (fs.existsSync(file)) return file;
+  const plain = path.resolve(file.replaceAll('\\', '/')), parent = spelledAsOnDisk(path.dirname(plain)), name = path.basename(plain);
+  const names = fs.existsSync(parent + '/.') ? fs.readdirSync(parent) : [];
+  return path.join(parent, names.find((each) => each.toLowerCase() === name.toLowerCase()) ?? name);
+}
+
+function wrapCode({ Code }) {
+  Code.fromDockerBuild = (folder, options) => {
+    const command = [fs.readFileSync(path.resolve(folder, options?.file ?? 'Dockerfile'), 'utf8')];
+    return Code.fromAsset(folder, { bundling: { command, image: { image: 'unused' } } });
+  };
+}
+
 function wrapAssets(exports) {
   const { Asset } = exports, addMetadata = Asset.prototype.addResourceMetadata;
   Asset.prototype.addResourceMetadata = function (resource, property) {
@@ -34,7 +78,7 @@ function wrapAssets(exports) {
   };
   exports.Asset = new Proxy(Asset, {
     construct(target, [scope, id, props], subclass) {
-      const folder = path.resolve(props.path), exists = fs.existsSync(folder);
+      const folder = spelledAsOnDisk(path.resolve(props.path)), exists = fs.existsSync(folder);
       // A front end that is not built must not stop the API, and hashing a folder would only cost time.
       const changes = { path: exists ? folder : __dirname, assetHash: folder, assetHashType: 'custom' };
       if (!exists) fs.appendFileSync(path.join(output, 'absent-assets'), folder + '\n');
@@ -50,6 +94,7 @@ Module.prototype.load = function (file, ...rest) {
   read.add(file);
   load.call(this, file, ...rest);
   if (file.endsWith('/aws-s3-assets/lib/asset.js')) wrapAssets(this.exports);
+  if (file.endsWith('/aws-lambda/lib/code.js')) wrapCode(this.exports);
 };
 fs.readFileSync = function (file, ...rest) {
   if (typeof file === 'string') read.add(path.resolve(file));

@@ -7,6 +7,7 @@ import shutil
 import sys
 from pathlib import Path
 
+import guest
 import standins
 import variables
 from hcl import ProjectError
@@ -100,7 +101,12 @@ def omissions(resources: list[Resource], used: set[str], template: str) -> list[
 def generate(project: Project) -> dict[str, object]:
     if any(file.name == "terragrunt.hcl" for file in project.files):
         print("warning: Terragrunt's files are not read; pass their inputs with --parameter, or call the modules from one root module")
+    if project.guest:
+        project.references.update(guest.REFERENCE.findall(Path(project.guest).read_text()))
     resources, region = evaluate(project)
+    if project.guest:
+        notices = project.notices + omissions([], set(), guest.join(Path(project.guest), project, resources))
+        return {"templates": [], "notices": notices, "inputs": sorted(project.inputs)}
     if not any(each.kind in ("aws_lambda_function", "aws_api_gateway_rest_api", "aws_apigatewayv2_api") for each in resources):
         raise ProjectError(f"{shown(project.folder)} creates no function and no API with these variables; "
                            "set them with --parameter, or name the folder of another root module")

@@ -39,6 +39,9 @@ class Project:
     used_settings: set[str] = field(default_factory=set)
     notices: list[str] = field(default_factory=list)
     inputs: set[str] = field(default_factory=set)
+    # The template of a Chalice or Zappa application, and its references that no module has declared yet.
+    guest: str = ""
+    references: set[str] = field(default_factory=set)
 
     def setting(self, name: str) -> str | None:
         self.used_settings.add(name)
@@ -106,7 +109,17 @@ class Project:
                 else:
                     module.blocks.append(block)
                     known.setdefault(key, block)
+        declared = [re.sub(r"^resource\.|(?<=^var)iable", "", ".".join(key)) for key in known]
+        self.add_probes(module, declared + [f"local.{name}" for name in module.attributes])
         return module
+
+    def add_probes(self, module: Block, declared: list[str]) -> None:
+        """Each reference is evaluated, as the value of a parameter, in the first module that declares its subject."""
+        for index, reference in enumerate(sorted(self.references)):
+            if any(f"{reference}.".startswith((name + ".", name + "[")) for name in declared):
+                text = f'resource "aws_ssm_parameter" "tidegate_probe{index}" {{\nname = "{reference}"\nvalue = {reference}\n}}\n'
+                module.blocks += Parser(text, reference).parse().blocks
+                self.references.remove(reference)
 
     def module_folder(self, call: Block, caller: Path, key: str) -> Path:
         """A remote module comes from the project's own `init`, or else is downloaded once."""

@@ -1,0 +1,37 @@
+// Replaces, under `dev`, the compiled packages of a Python layer that cannot load on this machine.
+import Foundation
+import Functions
+import Runtime
+
+/// A layer is often installed for another processor or Python, or committed without its `.so` files.
+struct ForeignWheels {
+  let builder: PythonBuilder
+
+  /// The folder with the same releases for this machine, if any are needed.
+  func replacements(in layer: String) throws -> [String] {
+    let folders: [String] = [layer + "/python", "\(layer)/python/lib/\(builder.runtime)/site-packages"]
+    let pins: [String] = folders.flatMap { folder in
+      BuildFiles.names(in: folder).filter { $0.hasSuffix(".dist-info") && isForeign($0, in: folder) }
+    }.map { $0.dropLast(".dist-info".count).replacingOccurrences(of: "-", with: "==") }.filter(PythonRequirements.isPinned)
+    guard !pins.isEmpty else { return [] }
+    let installer: PythonInstaller = try builder.installer()
+    let title: String = pins.joined(separator: " ")
+    let folder: String = try builder.context.install(title, kind: "python", key: [installer.python.abi, "alone"] + pins) {
+      try installer.install(["--no-deps", "--only-binary=:all:"] + pins, into: $0, from: "/")
+    }
+    let place: String = Shown.text(BuildFiles.shown(layer))
+    builder.context.note("warning: the libraries in \(place) cannot load here, so they are replaced; check that they fit Lambda: \(title)")
+    return [folder]
+  }
+
+  private func isForeign(_ name: String, in folder: String) -> Bool {
+    // Other wheels have no libraries, or did not come from an index.
+    guard let tags = BuildFiles.text("\(folder)/\(name)/WHEEL"), ["-manylinux", "-macosx", "-win"].contains(where: { tags.contains($0) }),
+      !BuildFiles.exists("\(folder)/\(name)/direct_url.json"), let python = builder.interpreter
+    else { return false }
+    let processor: String = python.abi.contains("aarch64") ? "aarch64" : "x86_64"
+    if tags.range(of: "-(cp3\(python.minor)m?|abi3|none)-manylinux\\w*\(processor)", options: .regularExpression) == nil { return true }
+    let files: [String] = (BuildFiles.text("\(folder)/\(name)/RECORD") ?? "").components(separatedBy: [",", "\r", "\n"])
+    return files.first { $0.hasSuffix(".so") && !$0.contains("test") }.map { !BuildFiles.exists("\(folder)/\($0)") } ?? false
+  }
+}

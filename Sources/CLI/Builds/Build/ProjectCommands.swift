@@ -1,0 +1,72 @@
+// Reads the commands with which a project says it is installed and deployed, without running them.
+import Foundation
+import Functions
+
+/// They come from its scripts and pipelines, the code in its READMEs, and the bundling options of a CDK application.
+struct ProjectCommands {
+  struct Command {
+    let file: String
+    let arguments: [String]
+
+    func values(of options: String...) -> [String] {
+      let words: [String] = arguments.flatMap { $0.hasPrefix("--") ? $0.split(separator: "=", maxSplits: 1).map { String($0) } : [$0] }
+      return zip(words, words.dropFirst()).filter { options.contains($0.0) }.map { $0.1 }
+    }
+  }
+
+  private static let filesMax: Int = 300
+  private static let lineBytesMax: Int = 2_000
+  private static let scriptPath: String = #"(?i)/(readme|makefile|dockerfile|buildspec)[^/]*$|\.(sh|bat|ps1)$|/workflows/[^/]+$"#
+
+  /// The absolute paths of the project's own files, from the root down.
+  let files: [String]
+  private var lines: [(file: String, text: String)] = []
+
+  static func of(_ context: BuildContext) -> ProjectCommands { context.once(["commands"]) { ProjectCommands(root: context.root) } }
+
+  private init(root: String) {
+    let skipped: Set<String> = BuildContext.generatedNames.union(["site-packages", "vendor", "tests", "test", ".terraform", ".aws-sam"])
+    files = ((try? BuildFiles.list(root, skipping: skipped))?.entries ?? []).map { "\(root)/\($0.path)" }
+      .sorted { ($0.utf8.count, $0) < ($1.utf8.count, $1) }
+    let hasCDK: Bool = files.contains { $0.hasSuffix("/cdk.json") }
+    for file in files.prefix(ProjectCommands.filesMax) {
+      let isCode: Bool = hasCDK && (file.hasSuffix(".py") || file.hasSuffix(".ts"))
+      guard isCode || file.range(of: ProjectCommands.scriptPath, options: .regularExpression) != nil else { continue }
+      let text: String = (BuildFiles.text(file) ?? "").replacingOccurrences(of: #"\\\r?\n"#, with: " ", options: .regularExpression)
+      var all: [String] = text.components(separatedBy: .newlines).filter { $0.utf8.count < ProjectCommands.lineBytesMax }
+      if isCode { all = all.filter { $0.contains("/asset-output") } }
+      if ProjectCommands.isReadme(file) { all = ProjectCommands.code(in: all) }
+      lines += all.map { (file, $0) }
+    }
+  }
+
+  static func isReadme(_ file: String) -> Bool { BuildFiles.name(file).lowercased().hasPrefix("readme") }
+
+  /// Outside code, the rest of a sentence would look like arguments.
+  private static func code(in lines: [String]) -> [String] {
+    var isFenced: Bool = false
+    return lines.flatMap { line -> [String] in
+      if line.components(separatedBy: "```").count == 2 { isFenced.toggle() }
+      if isFenced || line.range(of: #"^\s*\$ |^(    |\t)\s*(pip|cdk|chalice)|^pip3? install \S+\s*$"#, options: .regularExpression) != nil {
+        return [line]
+      }
+      return line.components(separatedBy: "`").enumerated().filter { $0.offset % 2 == 1 }.map(\.element)
+    }
+  }
+
+  func mentions(_ pattern: String) -> Bool {
+    lines.map(\.text).joined(separator: "\n").range(of: pattern, options: .regularExpression) != nil
+  }
+
+  /// - Parameter verb: a regular expression for what follows the program's name.
+  func calls(of program: String, _ verb: String) -> [Command] {
+    lines.filter { $0.text.contains(program) }.flatMap { file, text -> [Command] in
+      text.prefix { $0 != "#" }.split { ";&|`".contains($0) }.compactMap { command in
+        guard !command.contains("echo "), let start = command.range(of: "\\b\(program)[\\d.]* +\(verb) ", options: .regularExpression)
+        else { return nil }
+        let words: [Substring] = command[start.upperBound...].split(whereSeparator: \.isWhitespace)
+        return Command(file: file, arguments: words.map { $0.trimmingCharacters(in: ["\"", "'", ","]) })
+      }
+    }
+  }
+}
