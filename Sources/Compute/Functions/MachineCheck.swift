@@ -11,6 +11,22 @@ public struct MachineCheck: Sendable {
     runtimes = Runtimes(options)
   }
 
+  /// Completes advice to install a version that the system's packages may lack.
+  static func installation(ofPython version: String) -> String {
+    let folder: String = "/usr/local/lib/conda-python\(version)"
+    return "for example as root with `micromamba create -y -c conda-forge -p \(folder) python=\(version) pip"
+      + " && ln -s \(folder)/bin/python\(version) /usr/local/bin`"
+  }
+
+  /// - Parameter used: the runtimes of the deployed functions, which are checked besides the common ones.
+  public func pythonVersionProblem(used: Set<String>) -> String? {
+    let names: Set<String> = used.filter { $0.hasPrefix("python3.") }.union((9...14).map { "python3.\($0)" })
+    let absent: [String] = names.filter { runtimes.find($0, .python) == nil }.sorted { ($0.count, $0) < ($1.count, $1) }
+    guard let example = absent.first(where: { used.contains($0) }) ?? absent.last else { return nil }
+    return "compiled modules will not load for \(absent.joined(separator: ", ")); install the versions that your functions name, "
+      + MachineCheck.installation(ofPython: Runtimes.pythonVersion(of: example))
+  }
+
   public func sandboxProblem() -> String? {
     do {
       try ProcessTree.checkSupport()

@@ -10,7 +10,7 @@ import Runtime
 
 struct MemoryNode {
   private struct Runner: FunctionRunner {
-    func check(_ function: PackagedFunction, zip: (any ByteSource)?) -> String? { nil }
+    func check(_ function: PackagedFunction, architecture: String, zip: (any ByteSource)?) -> String? { nil }
     func check(layer zip: any ByteSource, digest: String) {}
     func discard(_ function: PackagedFunction) {}
     func invoke(

@@ -11,7 +11,7 @@ import Testing
 
 final class SimulatedStack {
   private struct Runner: FunctionRunner {
-    func check(_ function: PackagedFunction, zip: (any ByteSource)?) -> String? { nil }
+    func check(_ function: PackagedFunction, architecture: String, zip: (any ByteSource)?) -> String? { nil }
     func check(layer zip: any ByteSource, digest: String) {}
     func discard(_ function: PackagedFunction) {}
     func invoke(

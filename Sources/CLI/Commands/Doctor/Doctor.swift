@@ -95,6 +95,7 @@ public struct Doctor {
       let note: String = runtime == "python3" ? "; unless it has awslambdaric and boto3, the first function needs pip and PyPI" : ""
       found.append(Diagnosis(.runtimes, status, problem ?? "\(runtime) has an interpreter\(note)"))
     }
+    if takesUploads, let problem = machine.pythonVersionProblem(used: used) { found.append(Diagnosis(.runtimes, .warning, problem)) }
     return found
   }
 }

@@ -123,7 +123,7 @@ public struct ClusterIAM {
   private var boundaryStatements: [String] {
     let data: KeyValuePairs<String, String> = [
       "dynamodb": "*Item* Query Scan PartiQL* Describe* GetRecords GetShardIterator",
-      "sns": "Publish Subscribe Unsubscribe ListSubscriptionsByTopic GetTopicAttributes",
+      "sns": "Publish Subscribe Unsubscribe ConfirmSubscription *SubscriptionAttributes ListSubscriptionsByTopic GetTopicAttributes",
       "sqs": "SendMessage* ReceiveMessage DeleteMessage* ChangeMessageVisibility* GetQueue*",
       "kinesis": "PutRecord* Get* Describe* ListShards", "events": "PutEvents",
       "s3": "GetObject* PutObject PutObjectTagging DeleteObject* List* AbortMultipartUpload GetBucketLocation", "ssm": "GetParameter*",
@@ -151,15 +151,25 @@ public struct ClusterIAM {
   private var services: String {
     let named: KeyValuePairs<String, String> = [
       "firehose": "*DeliveryStream* UpdateDestination", "events": "*Connection *ApiDestination", "pipes": "*Pipe *Resource",
-      "iot": "*TopicRule *Resource",
+      "iot": "*TopicRule *Resource", "scheduler": "*Schedule *ScheduleGroup *Resource",
     ]
     let names: [String] = [
       prefixed("firehose", "deliverystream/"), prefixed("events", "connection/"), prefixed("events", "api-destination/"),
       prefixed("pipes", "pipe/"), arn("iot", "rule/\(layout.prefix.replacing("-", with: "_"))*"),
+      prefixed("scheduler", "schedule/default/"),
+    ]
+    // A prefix such as "de" must not open the default group, which has everyone's schedules.
+    let groupPrefix: String = layout.prefix + (!layout.prefix.isEmpty && "default".hasPrefix(layout.prefix) ? "-" : "")
+    let groups: [String] = ["schedule-group/\(groupPrefix)*", "schedule/\(groupPrefix)*/*"].map { arn("scheduler", $0) }
+    // SetIdentityPoolRoles is left out, because it takes no ARN and would reach every pool of the account.
+    let pools: KeyValuePairs<String, String> = [
+      "cognito-identity": "*IdentityPool GetIdentityPoolRoles *Resource",
+      "cognito-idp": "AdminCreateUser AdminGetUser AdminDeleteUser Admin*Group* *UICustomization",
     ]
     let linked: String = "StringEquals: { \"iam:AWSServiceName\": apidestinations.events.amazonaws.com }"
     let statements: [String] = [
-      allow(named, on: names),
+      allow(named, on: names + groups), allow(pools, on: ["*"], if: tagged("Resource")),
+      allow(["cognito-identity": "CreateIdentityPool"], on: ["*"], if: tagged("Request")),
       allow(["secretsmanager": "*Secret *SecretValue"], on: [prefixed("secretsmanager", "secret:events!connection/")]),
       allow(["cloudformation": "ValidateTemplate"], on: ["*"]),
       allow(["iam": "CreateServiceLinkedRole"], on: ["*"], if: linked),

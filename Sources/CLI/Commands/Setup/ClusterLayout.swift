@@ -21,7 +21,9 @@ public struct ClusterLayout {
   /// Common types that need no network, for which `ClusterIAM` has the permissions.
   static let companionTypes: [String] = [
     "Pipes::Pipe", "KinesisFirehose::DeliveryStream", "IoT::TopicRule", "Events::Connection", "Events::ApiDestination",
-    "Cognito::UserPoolIdentityProvider",
+    "Cognito::UserPoolIdentityProvider", "Cognito::UserPoolUser", "Cognito::UserPoolUserToGroupAttachment", "Cognito::ManagedLoginBranding",
+    "Cognito::UserPoolUICustomizationAttachment", "Scheduler::Schedule", "Scheduler::ScheduleGroup", "Events::EventBusPolicy",
+    "SQS::QueueInlinePolicy", "SNS::TopicInlinePolicy",
   ]
   private static let machinesMax: Int = 64
 

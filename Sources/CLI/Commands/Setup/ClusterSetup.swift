@@ -170,6 +170,8 @@ public struct ClusterSetup {
 
       \(steps.enumerated().map { "\($0 + 1). \($1)" }.joined(separator: "\n"))
 
+      Functions with compiled modules need their own version of Python on every node. `tidegate doctor` shows how to install it.
+
       Then deploy from your application's folder:
            AWS_CONFIG_FILE=\(profile) sam deploy --profile tidegate --stack-name \(stack) --resolve-s3 --capabilities CAPABILITY_IAM
       """

@@ -16,7 +16,9 @@ final class APICatalog {
     for api in stack.take("AWS::Serverless::Api", "AWS::Serverless::HttpApi") {
       // An implicit API exists only while one of its events does.
       guard api.written["Implicit"].isNull || events[api.id] != nil else { continue }
-      add(SAMAPI(api, events: events[api.id] ?? []).draft)
+      let draft: APIDraft = SAMAPI(api, events: events[api.id] ?? []).draft
+      if events[api.id] != nil { SAMImplicitStage.add(to: draft, in: stack) }
+      add(draft)
     }
     for api in stack.take("AWS::Serverless::WebSocketApi") { add(WebSocketResources.draft(ofSAM: api)) }
     for api in stack.take("AWS::ApiGateway::RestApi") {

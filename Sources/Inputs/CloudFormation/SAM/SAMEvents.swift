@@ -98,26 +98,17 @@ enum SAMEvents {
           }
           if resource.isFunction, TriggerTargets.eventTypes.contains(type) { continue }
           if resource.isFunction, stack.expansion.inputs.copiesFunctions, SAMServiceEvents.types.contains(type) { continue }
+          if SAMStateMachineEvents.expands(type, of: resource) { continue }
           resource.warn(
             at: entry,
             "the event \(Shown.text(name)) of type \(Shown.text(type)) is skipped; Tidegate has no such trigger; use `tidegate invoke`")
           continue
         }
         guard let api = api(of: event, flavor, in: stack) else { continue }
-        if events[api.id] == nil { warnIfReplaced(api, flavor) }
         events[api.id, default: []].append(event)
       }
     }
     return events
-  }
-
-  /// SAM overwrites a declared API that has events and the implicit API's id. Doing so here would remove its authorizers.
-  private static func warnIfReplaced(_ api: Resource, _ flavor: Flavor) {
-    guard api.id == api.template.prefix + flavor.implicitID, api.written["Implicit"].isNull else { return }
-    let stage: String = flavor.event == "Api" ? "Prod" : "$default"
-    api.warn(
-      "its properties apply here, but at AWS, SAM ignores them because of this logical id and serves the stage \(stage); "
-        + "for the same result, remove this resource and each event's \(flavor.idProperty)")
   }
 
   private static func api(of event: SAMEvent, _ flavor: Flavor, in stack: Stack) -> Resource? {

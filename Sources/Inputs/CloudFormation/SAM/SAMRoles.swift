@@ -22,7 +22,10 @@ struct SAMRoles {
       let roles: SAMRoles = SAMRoles(owner: resource)
       if roles.needsRole { roles.addExecutionRole() }
       if resource.isFunction { roles.addTriggerPolicy(queues: stack.triggerQueues[resource.functionName] ?? []) }
-      if resource.type == CompanionStateMachine.samType { roles.addEventRoles() }
+      if resource.type == CompanionStateMachine.samType {
+        roles.addEventRoles()
+        SAMStateMachineEvents(machine: resource).add()
+      }
       SAMConnectors(owner: resource).addPolicies()
     }
   }
@@ -77,11 +80,11 @@ struct SAMRoles {
     addPolicy("TriggerAccess", statements, to: role)
   }
 
-  private static func trust(_ service: String) -> Node {
+  static func trust(_ service: String) -> Node {
     SAMPolicies.document([["Effect": "Allow", "Principal": ["Service": Node(service + ".amazonaws.com")], "Action": "sts:AssumeRole"]])
   }
 
-  private func addRole(_ suffix: String, trust: Node, documents: [[Node]], managed: [String]) {
+  func addRole(_ suffix: String, trust: Node, documents: [[Node]], managed: [String]) {
     let inline: [Node] = documents.filter { !$0.isEmpty }.enumerated().map { (index: Int, statements: [Node]) -> Node in
       ["PolicyName": Node("Policy\(index)"), "PolicyDocument": SAMPolicies.document(statements)]
     }

@@ -32,9 +32,12 @@ struct CompanionPlan {
       if let dot = name.lastIndex(of: ".") { attributes[String(name[..<dot]), default: []].append(String(name[dot...].dropFirst())) }
     }
     let hasCompanion: Bool = context.call.deployer.companion != nil && !context.isArtifactStack
+    let operational: OperationalServices = OperationalServices(outline)
+    let remoteGroups: Set<String> = hasCompanion ? scheduleGroups(context) : []
     for entry in definition.outline.resources where !isBound(entry.logicalID) {
       // The node itself runs the rules that are schedules, and the alarms of rollouts.
-      let isLocal: Bool = context.provisioner(of: entry.type, properties: entry.properties) != nil
+      let isLocal: Bool =
+        !remoteGroups.contains(entry.logicalID) && context.provisioner(of: entry.type, properties: entry.properties) != nil
       if isLocal, entry.type == "AWS::Events::Rule" || !CompanionPlan.takes(entry.type) { continue }
       // At AWS, an alarm on the nodes' metrics would never get data.
       let lacksData: Bool = entry.type.hasSuffix("::Alarm") && AuxiliaryResources.exportAdvice(entry.type, entry.properties) != nil
@@ -50,10 +53,23 @@ struct CompanionPlan {
         let output: String = "\(entry.logicalID).\(RepositoryLayer.attribute)"
         omit(entry.logicalID, entry.type, bindings[output] == nil ? layer.warning : "a tag names its layer", context)
         omittedValues[output] = bindings[output] ?? layer.reference
-      } else if let advice = AuxiliaryResources.advice(for: entry.type), !entry.isConnected {
+      } else if let advice = AuxiliaryResources.advice(for: entry.type) ?? operational.warnings[entry.logicalID], !entry.isConnected {
         omit(entry.logicalID, entry.type, advice, context)
+      } else if hasCompanion, Deployer.Companion.canTake(entry.type) {
+        // It refuses the stack. Planning it anyway finds the obstacles that would remain once its type is listed.
+        ids.insert(entry.logicalID)
+        problems.append(CompanionPlan.refusal(of: entry.logicalID, entry.type, context.call.deployer))
       }
     }
+  }
+
+  /// The logical ids of the groups that have a schedule which only AWS can run.
+  private func scheduleGroups(_ context: StackContext) -> Set<String> {
+    let schedules: [StackOutline.Entry] = outline.resources.filter {
+      $0.type == "AWS::Scheduler::Schedule" && !isBound($0.logicalID) && context.provisioner(of: $0.type, properties: $0.properties) == nil
+    }
+    let names: Set<String> = Set(schedules.flatMap { $0.properties.picking(["GroupName"]).textMap.values })
+    return Set(outline.resources.filter { $0.type == "AWS::Scheduler::ScheduleGroup" && names.contains($0.reference) }.map(\.logicalID))
   }
 
   func isBound(_ id: String) -> Bool { bindings[id] ?? bindings[id + ".Arn"] != nil }
@@ -67,12 +83,20 @@ struct CompanionPlan {
     let location: PhysicalResource.Location = .init(ofARN: context.stack.id)
     omittedValues[id] = PhysicalResource.standIn(type: type, name: name, attribute: nil, at: location)
     for attribute in attributes[id, default: []] + ["Arn", "Name"] {
-      omittedValues["\(id).\(attribute)"] = PhysicalResource.standIn(type: type, name: name, attribute: attribute, at: location)
+      let value: String = PhysicalResource.standIn(type: type, name: name, attribute: attribute, at: location)
+      // IAM refuses a policy whose resource is no ARN.
+      let service: String = type.dropFirst("AWS::".count).prefix { $0 != ":" }.lowercased()
+      let arn: String = "arn:\(location.partition):\(service):\(location.region):\(location.account):\(name)"
+      omittedValues["\(id).\(attribute)"] = attribute.hasSuffix("Arn") && value == name ? arn : value
     }
   }
 
-  /// Completes the refusal of a resource that nothing creates.
-  static func advice(for type: String, _ deployer: Deployer) -> String {
+  /// For a resource that nothing creates.
+  static func refusal(of id: String, _ type: String, _ deployer: Deployer) -> String {
+    "\(id) (\(type)) is not provided here; " + StackPlan.bindingAdvice(id) + advice(for: type, deployer)
+  }
+
+  private static func advice(for type: String, _ deployer: Deployer) -> String {
     if type == "AWS::Serverless::Application" {
       return
         "; if it provides a layer, publish that layer to this gateway and use its ARN, since one at AWS also needs `fetch` in `layers` "
@@ -82,7 +106,8 @@ struct CompanionPlan {
     let isCalled: Bool = SAMServiceEvents.types.contains { type == "AWS::Serverless::Function::\($0)Event" }
     guard takes(type) ? deployer.companion == nil : isCalled || Deployer.Companion.canTake(type) else { return "" }
     let setting: String = takes(type) ? "`companion`" : isCalled ? "`companion.code_bucket`" : "the type to `companion.types`"
-    let access: String = takes(type) || isCalled ? "" : " and allow `companion.role` to manage such resources"
+    let action: String = CompanionPreflight.creations[type].map { ", including \($0)" } ?? ""
+    let access: String = takes(type) || isCalled ? "" : " and allow `companion.role` to manage such resources" + action
     let policy: String = type.hasPrefix(CompanionPreflight.cloudFront) ? " and set AllowCloudFront in iam.yaml" : access
     return ", or have an operator add \(setting) under `admin.permissions.\(deployer.keyID)`" + policy
   }

@@ -19,6 +19,7 @@ struct CompanionPreflight {
   /// Like CloudFront's, these actions take no ARN, so they can be simulated before the resource exists.
   static let creations: [String: String] = [
     "AWS::Cognito::IdentityPool": "cognito-identity:CreateIdentityPool", "AWS::AppConfig::Application": "appconfig:CreateApplication",
+    "AWS::Cognito::IdentityPoolRoleAttachment": "cognito-identity:SetIdentityPoolRoles",
   ]
 
   let plan: StackPlan
@@ -86,11 +87,13 @@ struct CompanionPreflight {
     var types: Set<String> = []
     let examples: [CompanionResource] = added.filter { types.insert($0.type).inserted }
     let unknown: Set<String> = CloudFormationClient(formation, timeout: CompanionPreflight.timeout, retryWindow: .zero).unknownTypes(
-      among: types.filter { deployer.companion?.lists($0) == true }.sorted())
+      among: types.filter { Deployer.Companion.canTake($0) && DataResourceKind($0) == nil }.sorted())
     var found: [(logicalID: String, text: String)] = added.filter { unknown.contains($0.type) }.map {
       ($0.logicalID, "\(formation.url) does not know the type \($0.type); " + StackPlan.bindingAdvice($0.logicalID))
     }
     for resource in examples where deployer.isStrict {
+      // The refusal of a type that is not listed names its permissions.
+      guard DataResourceKind(resource.type) != nil || deployer.companion?.lists(resource.type) == true else { continue }
       let isCloudFront: Bool = resource.type.hasPrefix(CompanionPreflight.cloudFront)
       let action: String? =
         isCloudFront

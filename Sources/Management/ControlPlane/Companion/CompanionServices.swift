@@ -10,8 +10,11 @@ struct CompanionServices {
   private let roles: [JSONValue]
   /// The logical ids of the stack's log groups, by ARN.
   private var locals: [String: String] = [:]
+  /// The logical ids of the deployed resources that a name would replace.
+  private let namedByAWS: Set<String>
 
-  init(_ outline: StackOutline, values: [String: String], _ context: StackContext) {
+  init(_ outline: StackOutline, values: [String: String], _ context: StackContext) throws {
+    namedByAWS = Set(try CompanionState(of: context.stack).template.resources.filter(\.givenName.isNull).map(\.logicalID))
     self.context = context
     apiIDs = Set(outline.apis.map(\.id))
     roles = outline.resources.filter { $0.type == "AWS::IAM::Role" }.map {
@@ -24,21 +27,28 @@ struct CompanionServices {
 
   func adapted(_ given: CompanionResource) throws -> CompanionResource {
     guard DataResourceKind(given.type) == nil, !given.isIdentity, !AuxiliaryResources.monitoringTypes.contains(given.type) else {
-      return given
+      return named(given)
     }
     var resource: CompanionResource = given
     var problems: [String] =
       resource.type == "AWS::Lambda::Function" ? obstacles(ofFunction: FunctionProperties(json: resource.properties)) : []
     resource.properties = redirected(given.properties, &problems)
     resource.problems += Set(problems).sorted()
-    let needsName: Bool = ServiceResourceKind.namedHere.contains(resource.type) && resource.givenName.isNull
-    if needsName, let property = ServiceResourceKind.nameProperties[resource.type] {
-      // A new source replaces a pipe, which CloudFormation does only under a new name.
-      let source: String = resource.properties.picking(["Source"]).text()
-      let suffix: String = String(StableHash.hash(context.stack.id + resource.logicalID + source), radix: 36)
-      resource.properties[text: property] = ServiceResourceKind.spelled("\(context.stack.name.prefix(50))-\(suffix)", for: resource.type)
-    }
     try CompanionCode.locate(&resource, context)
+    return named(resource)
+  }
+
+  private func named(_ given: CompanionResource) -> CompanionResource {
+    let needsName: Bool = ServiceResourceKind.namedHere.contains(given.type) && given.givenName.isNull
+    guard needsName, !namedByAWS.contains(given.logicalID), let property = given.nameProperty else { return given }
+    // Policies for earlier releases, which had no `roles`, expect AWS's names for parameters. Parameter Store reserves two prefixes.
+    let isReserved: Bool = ["aws", "ssm"].contains { context.stack.name.lowercased().hasPrefix($0) }
+    if given.type == "AWS::SSM::Parameter", context.roles == nil || isReserved { return given }
+    var resource: CompanionResource = given
+    // A new source replaces a pipe, which CloudFormation does only under a new name.
+    let source: String = resource.properties.picking(["Source"]).text()
+    let suffix: String = String(StableHash.hash(context.stack.id + resource.logicalID + source), radix: 36)
+    resource.properties[text: property] = ServiceResourceKind.spelled("\(context.stack.name.prefix(50))-\(suffix)", for: resource.type)
     return resource
   }
 
@@ -66,7 +76,7 @@ struct CompanionServices {
     case .string(var text):
       if let id = locals[text] { problems.append("it refers to \(id), which exists only on this gateway") }
       if text.hasPrefix(AuxiliaryResources.standInPrefix) || text.contains(":" + AuxiliaryResources.standInPrefix) {
-        problems.append("it refers to \(Shown.text(text)), which stands for a resource that is only recorded")
+        problems.append("it refers to \(Shown.text(text)), which is only recorded; bind that resource, or add it to `companion.types`")
       }
       guard text.contains("execute-api") else { return value }
       for id in apiIDs.intersection(text.split { !$0.isLetter && !$0.isNumber }.map(String.init)) {

@@ -136,7 +136,7 @@ public protocol FunctionRunner: Sendable {
   /// Throws the reason why the function cannot run. It starts no process of the function.
   /// - Parameter zip: the function's code, if that is not in the `BlobStore` yet.
   /// - Returns: a warning, if a part of its code cannot run.
-  func check(_ function: PackagedFunction, zip: (any ByteSource)?) throws -> String?
+  func check(_ function: PackagedFunction, architecture: String, zip: (any ByteSource)?) throws -> String?
   /// Throws the reason why no function could use this zip file as a layer.
   func check(layer zip: any ByteSource, digest: String) throws
   /// Deletes what `check` has unpacked for a change that was not made.

@@ -75,7 +75,10 @@ public struct LambdaService: ControlService {
   @discardableResult
   func check(_ version: FunctionVersion, zip: UploadedZip? = nil) throws -> String? {
     if version.isImage { try version.requireImageSettings() }
-    do { return try runner.check(PackagedFunction(version: version), zip: zip?.bytes) } catch let error as ControlError {
+    let architecture: String = version.json.picking(["Architectures"]).members.first?.value.strings.first ?? "x86_64"
+    do { return try runner.check(PackagedFunction(version: version), architecture: architecture, zip: zip?.bytes) } catch let error
+      as ControlError
+    {
       throw error
     } catch {
       throw FunctionSettings.invalid("The function \(version.name) cannot run: \(error)")

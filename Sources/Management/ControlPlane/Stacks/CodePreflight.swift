@@ -91,7 +91,9 @@ struct CodePreflight {
     let zip: UploadedZip = try UploadedZip(FunctionProvisioner.code(of: definition, checks.client), in: checks.call.store)
     let code: JSONValue = zip.members.merging(["Layers": .array(layers.map(\.json))])
     let version: FunctionVersion = settings.apply(changes.merging(code), to: settings.defaults(name: definition.name))
-    try lambda.check(version, zip: zip)
+    if let problem = try lambda.check(version, zip: zip), checks.call.deployer.isStrict {
+      try checks.attempt(resource.logicalID) { throw ControlError.validation(problem + ", or set `strict: false`") }
+    }
     return version
   }
 }

@@ -60,11 +60,12 @@ public struct DeploymentNeeds {
   private mutating func addResources(region: String) {
     let functions: Set<String> = Set(definition.outline.resources.filter { $0.type.hasSuffix("::Function") }.map(\.reference))
     var data: [String] = []
+    let operational: OperationalServices = OperationalServices(definition.outline)
     for entry in definition.outline.resources where !DeploymentNeeds.localTypes.contains(where: entry.type.hasPrefix) {
       let isSchedule: Bool = entry.type == "AWS::Events::Rule" && !entry.properties.picking(["ScheduleExpression"]).members.isEmpty
       if DataResourceKind(entry.type) != nil, !(isSchedule && entry.isUsed) {
         data.append(entry.logicalID)
-        if let action = CompanionPreflight.creations[entry.type] {
+        if let action = CompanionPreflight.creations[entry.type], entry.type.hasPrefix("AWS::AppConfig::") {
           lines.append("\(entry.logicalID): `companion.role` needs \(action), which the iam.yaml of `init --cluster` lacks")
         }
         let names: [Substring] = entry.properties.text().split(separator: ":function:").dropFirst().map {
@@ -77,11 +78,10 @@ public struct DeploymentNeeds {
       } else if let layer = RepositoryLayer(entry, region: region) {
         layerOutputs.insert("\(entry.logicalID).\(RepositoryLayer.attribute)")
         lines += ["\(entry.logicalID): \(layer.warning)", RemoteLayers.advice(for: layer.reference, key: DeploymentNeeds.key)]
-      } else if let advice = AuxiliaryResources.advice(for: entry.type) {
+      } else if let advice = AuxiliaryResources.advice(for: entry.type) ?? operational.warnings[entry.logicalID] {
         lines.append("\(entry.logicalID) is optional: " + (AuxiliaryResources.exportAdvice(entry.type, entry.properties) ?? advice))
       } else if entry.isFromRepository || entry.type.hasSuffix("VpcLink") || !entry.isUsed && !StackPlan.isBuiltIn(entry.type) {
-        let setting: String = CompanionPlan.advice(for: entry.type, Deployer(keyID: DeploymentNeeds.key))
-        lines.append("\(entry.logicalID) (\(entry.type)) is not provided here; " + StackPlan.bindingAdvice(entry.logicalID) + setting)
+        lines.append(CompanionPlan.refusal(of: entry.logicalID, entry.type, Deployer(keyID: DeploymentNeeds.key)))
       }
     }
     guard !data.isEmpty else { return }

@@ -217,9 +217,7 @@ struct StackPlan {
   private mutating func add(_ entry: StackOutline.Entry, bindings: [String: String], _ context: StackContext) {
     func bind(_ id: String, _ type: String, _ properties: JSONValue) {
       guard let existing = bindings[id] ?? bindings[id + ".Arn"] else {
-        return problems.append(
-          "\(id) (\(type)) is not provided here; " + StackPlan.bindingAdvice(id)
-            + CompanionPlan.advice(for: type, context.call.deployer))
+        return problems.append(CompanionPlan.refusal(of: id, type, context.call.deployer))
       }
       resources.append(Resource(logicalID: id, type: type, properties: properties, physicalID: existing, isBound: true))
     }
@@ -327,6 +325,8 @@ struct StackPlan {
         let suffix: String = values[roleID + ".NameSuffix"] ?? stack.values[roleID + ".NameSuffix"] ?? ""
         let role: String = IAMProperties(json: entry.properties).roleName ?? "\(stack.name)-\(roleID)\(suffix)"
         name(roleID, role, arn: "arn:aws:iam::\(scope.account):role/\(role)")
+      // An API that is deployed already may have protections on its stage that the template does not show.
+      case _ where SAMImplicitStage.applies(to: entry) && stack.resources[id] == nil: values[id + SAMImplicitStage.setting] = "true"
       case _: break
       }
     }

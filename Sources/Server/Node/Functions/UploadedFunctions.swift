@@ -82,7 +82,7 @@ final class UploadedFunctions: FunctionRunner {
 
   // MARK: FunctionRunner
 
-  func check(_ function: PackagedFunction, zip: (any ByteSource)?) throws -> String? {
+  func check(_ function: PackagedFunction, architecture: String, zip: (any ByteSource)?) throws -> String? {
     let environment: Environment = try current()
     let (registry, preparer): (FunctionRegistry, FunctionPreparer) = (environment.registry, environment.registry.uploaded)
     return try preparer.queue.sync {
@@ -90,7 +90,8 @@ final class UploadedFunctions: FunctionRunner {
         for digest in function.archives { try fetch(digest, from: digest == function.code ? zip : nil, environment) }
         let zips: [SHA256Digest] = function.image == nil ? function.archives : []
         try preparer.code.check(zips.enumerated().map { ($1, $0 == 0 ? "the code" : "layer \($0)") })
-        return try registry.check(function, by: preparer, in: preparer.context.withLock { $0 }).nativeModuleWarning()
+        let local: LocalFunction = try registry.check(function, by: preparer, in: preparer.context.withLock { $0 })
+        return NativeModules.problem(of: local, architecture: architecture)
       } catch {
         registry.pruneUploaded()
         guard (error as? UnavailableFunction)?.isOverDiskLimit == true else { throw error }

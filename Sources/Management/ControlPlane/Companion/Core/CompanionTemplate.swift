@@ -91,13 +91,14 @@ extension CompanionResource {
   }
 
   /// Null if the server chooses the name.
-  var givenName: JSONValue {
+  var givenName: JSONValue { nameProperty.map { properties[at: $0] } ?? JSONValue.null }
+
+  var nameProperty: String? {
     let others: [String: String] = [
       "Events::Rule": "Name", "KMS::Alias": "AliasName", "AWS::CloudWatch::Alarm": "AlarmName",
       "AWS::CloudWatch::Dashboard": "DashboardName",
     ]
-    let property: String? = DataResourceKind(type)?.nameProperty ?? others[plainType] ?? ServiceResourceKind.nameProperties[type]
-    return property.map { properties[at: $0] } ?? JSONValue.null
+    return DataResourceKind(type)?.nameProperty ?? others[plainType] ?? ServiceResourceKind.nameProperties[type]
   }
 
   /// The values that come from outputs, under the names that templates use: `Table` and `Table.Arn`.

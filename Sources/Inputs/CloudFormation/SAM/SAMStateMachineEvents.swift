@@ -1,0 +1,62 @@
+// Expands the schedules and rules among a state machine's events into resources for the companion stack.
+import Runtime
+
+struct SAMStateMachineEvents {
+  private static let types: Set<String> = ["Schedule", "ScheduleV2", "EventBridgeRule", "CloudWatchEvent"]
+  private static let targetProperties: Set<String> = ["Input", "InputPath", "InputTransformer", "RetryPolicy"]
+  private static let scheduleProperties: Set<String> = [
+    "Name", "GroupName", "Description", "State", "ScheduleExpression", "ScheduleExpressionTimezone", "StartDate", "EndDate", "KmsKeyArn",
+  ]
+
+  let machine: Resource
+
+  static func expands(_ type: String, of resource: Resource) -> Bool {
+    types.contains(type) && !resource.isFunction && !resource.isBound && resource.expansion.inputs.companionRoles != nil
+  }
+
+  func add() {
+    for (name, event) in machine["Events"].members {
+      guard let type = event["Type"].text, SAMStateMachineEvents.expands(type, of: machine) else { continue }
+      let given: Node = event["Properties"]
+      machine.expansion.demand(event.allDoubts)
+      let target: Node = target(of: name, given, service: type == "ScheduleV2" ? "scheduler" : "events")
+      if type == "ScheduleV2" { addSchedule(name, given, target: target) } else { addRule(name, given, target: target) }
+    }
+  }
+
+  /// Adds a role for the event, unless it names one.
+  private func target(of name: String, _ given: Node, service: String) -> Node {
+    var target: Node = Node(members: given.members.filter { SAMStateMachineEvents.targetProperties.contains($0.name) })
+    target["Arn"] = ["Ref": Node(machine.localID)]
+    target["RoleArn"] = given["RoleArn"].or(.arn(of: machine.localID + name + "Role"))
+    var statements: [Node] = [SAMPolicies.allow(["states:StartExecution"], on: target["Arn"])]
+    if case let queue = given["DeadLetterConfig"]["Arn"], !queue.isNull {
+      target["DeadLetterConfig"] = ["Arn": queue]
+      statements.append(SAMPolicies.allow(["sqs:SendMessage"], on: queue))
+    } else if !given["DeadLetterConfig"].isNull {
+      machine.warn(at: given["DeadLetterConfig"], "no dead-letter queue is generated for \(Shown.text(name)); give the Arn of one")
+    }
+    if given["RoleArn"].isNull {
+      SAMRoles(owner: machine).addRole(name + "Role", trust: SAMRoles.trust(service), documents: [statements], managed: [])
+    }
+    return target
+  }
+
+  private func addSchedule(_ name: String, _ given: Node, target: Node) {
+    var schedule: Node = Node(members: given.members.filter { SAMStateMachineEvents.scheduleProperties.contains($0.name) })
+    schedule["FlexibleTimeWindow"] = given["FlexibleTimeWindow"].or(["Mode": "OFF"])
+    schedule["Target"] = target
+    SAMRoles(owner: machine).add(name, "AWS::Scheduler::Schedule", schedule)
+  }
+
+  private func addRule(_ name: String, _ given: Node, target: Node) {
+    var target: Node = target
+    target["Id"] = given["Target"]["Id"].or("StateMachine")
+    let rule: Node = [
+      "Name": given["Name"].or(given["RuleName"]), "Description": given["Description"], "EventBusName": given["EventBusName"],
+      "ScheduleExpression": given["Schedule"], "EventPattern": given["Pattern"], "Targets": [target],
+      "State": given["Enabled"].flag == false ? "DISABLED" : given["State"],
+    ]
+    SAMRoles(owner: machine).add(name, "AWS::Events::Rule", rule)
+  }
+}
