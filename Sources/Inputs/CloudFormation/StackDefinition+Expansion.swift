@@ -46,10 +46,12 @@ extension StackDefinition {
       variables += (stage.variables?.map(\.value) ?? []) + (stage.canary?.variables.map(\.value) ?? [])
     }
     let targets: TriggerTargets = TriggerTargets(stack: stack)
-    triggers += StackMappings(targets: targets).read() + stack.notifications
-    triggers += StackSchedules(targets: targets).read() + StackAsyncSettings(targets: targets).read()
-    variables += triggers.filter { $0.isEnabled && $0.asyncSettings == nil }.map(\.function)
-    functions = StackFunctions.read(stack, mentions: mentions, variables: variables, roles: roles)
+    expansion.besideRoutes(if: !apis.isEmpty) {
+      triggers += StackMappings(targets: targets).read() + stack.notifications
+      triggers += StackSchedules(targets: targets).read() + StackAsyncSettings(targets: targets).read()
+    }
+    let triggered: [String] = triggers.filter { $0.isEnabled && $0.asyncSettings == nil }.map(\.function)
+    functions = StackFunctions.read(stack, mentions: mentions, variables: variables, triggered: triggered, roles: roles)
     serviceResources = stack.allResources.compactMap(ServiceResource.init)
     if inputs.isUploaded { outline = StackOutline(catalog, apis: apis, keySettings, domainSettings) }
     StackDefinition.reportUnused(stack)

@@ -123,6 +123,10 @@ public struct TemplateFinding: Hashable, Sendable, CustomStringConvertible {
   public var commandLineMessage: String?
   /// For a missing value: the message without the advice. Nil if the message has no advice.
   public var cause: String?
+  /// Whether it is an error in a function or a trigger that no route needs.
+  public var sparesRoutes: Bool = false
+
+  public var stopsDevelopment: Bool { kind == .error && !sparesRoutes }
 
   public init(_ kind: Kind, file: String, position: DocumentPosition?, message: String, commandLineMessage: String? = nil) {
     self.kind = kind

@@ -53,6 +53,8 @@ public struct StackInventory: Sendable {
   public private(set) var outputs: [String: String] = [:]
   /// The ARNs of roles and log groups and the addresses of APIs, by the name under which they would be missing.
   public private(set) var derivedValues: [String: String] = [:]
+  /// What is wrong in the resources' properties, by the names of the markers.
+  public private(set) var mistakes: [String: String] = [:]
 
   public init() {}
 
@@ -68,6 +70,7 @@ public struct StackInventory: Sendable {
           runtime: resource["Runtime"].text))
       derive(from: resource)
     }
+    mistakes = stack.expansion.mistakes
     for (route, events, filter) in stack.outsideNotifications {
       let owner: Template = route.owner.template
       outsideNotifications.append(
@@ -100,7 +103,13 @@ public struct StackInventory: Sendable {
   private static func decidingWords(in node: Node) -> [String] {
     let labels: Set<String> = ["Cors", "CorsConfiguration", "GatewayResponses", "Name", "StageName", "Stage", "Description", "Tags"]
     if node.isList { return node.items.flatMap(decidingWords) }
-    return node.string?.words() ?? node.members.filter { !labels.contains($0.name) }.flatMap { decidingWords(in: $0.value) }
+    func decides(_ member: Node.Member) -> Bool {
+      // A file in a bucket is looked for by its name, whatever the bucket is.
+      let isUpload: Bool = ["Location", "DefinitionUri"].contains(member.name) && member.value.json.text().includes("s3:")
+      let isCORS: Bool = member.name == "x-amazon-apigateway-cors" || member.name.includes(".header.Access-Control-")
+      return !labels.contains(member.name) && !isUpload && !isCORS
+    }
+    return node.string?.words() ?? node.members.filter(decides).flatMap { decidingWords(in: $0.value) }
   }
 
   private static func properties(of resource: Resource) -> Node {

@@ -21,6 +21,8 @@ public struct DataResource: Equatable {
   private(set) var dropsTargets: Bool = false
   /// Whether a resource that has this name already is used as it is.
   public var keepsExisting: Bool = false
+  /// As `StackInventory.mistakes`.
+  public var mistakes: [String: String] = [:]
   private var properties: JSONValue
   private let stack: String
   private let doubts: [String]

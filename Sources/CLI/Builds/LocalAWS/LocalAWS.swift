@@ -85,6 +85,8 @@ public final class LocalAWS: Sendable {
   public func environment(for function: FunctionDefinition, usesProxy: Bool = true) -> [String: String] {
     var variables: [String: String] = RedirectHooks.hintVariables(in: hooks)
     variables["AWS_ENDPOINT_URL"] = url
+    // The hooks replace a template's own endpoint if nothing listens there, but never this one.
+    variables["TIDEGATE_AWS_ENDPOINT"] = url
     variables["AWS_ENDPOINT_URL_LAMBDA"] = lambdaURL
     variables["TIDEGATE_AWS_REDIRECT"] = "\(server.plain.port) \(server.secure.port) \(AWSTarget.hostPattern)"
     // Some HTTP libraries of Node.js misuse a proxy, so only the functions without a hook get one.

@@ -23,7 +23,9 @@ public final class LocalResources {
     let subject: String = "the \(resource.label) \(Shown.text(resource.logicalID))"
     var outcome: Outcome = Outcome(resource: resource)
     if let name = resource.unresolved.first {
-      if !aws.server.hasFailed {
+      if let mistake = resource.mistakes[name] {
+        outcome.warning = "\(subject) is not created: \(mistake); correct its properties"
+      } else if !aws.server.hasFailed {
         outcome.warning = "\(subject) is not created, because \(Shown.text(name)) has no value; set it with --value"
       }
       return outcome
@@ -47,6 +49,15 @@ public final class LocalResources {
     }
     outcomes[key] = outcome
     return outcome
+  }
+
+  /// Records, beside the server's data, the buckets to which `dev` adds notifications.
+  /// - Returns: the previous record.
+  public func exchangeConnectedBuckets(_ names: [String]) -> [String] {
+    let file: String = (aws.server.lockedFolder ?? aws.server.dataFolder) + "/connected-buckets"
+    let previous: [String] = (BuildFiles.text(file) ?? "").split(separator: "\n").map(String.init)
+    if names != previous { try? BuildFiles.write(names.joined(separator: "\n"), to: file) }
+    return previous
   }
 
   /// The value of a dynamic reference or the ARN of `dynamodb:TABLE`, if the server has it. A server without data is not started for this.

@@ -22,7 +22,7 @@ public final class LocalServer: Sendable {
   /// For connections to AWS's own host names.
   let secure: LoopbackSocket
   private let programFolder: String
-  private let dataFolder: String
+  let dataFolder: String
   private let report: @Sendable (String) -> Void
   private let state: Locked<State>
   private let running: DispatchGroup = DispatchGroup()

@@ -218,7 +218,8 @@ struct DevProject {
   static func notice(_ finding: TemplateFinding) -> String? {
     let shown: String = finding.commandLineDescription
     switch finding.kind {
-    case .error, .warning: return nil
+    case .warning: return nil
+    case .error: return finding.sparesRoutes ? "warning: \(shown); the routes run without that part, but correct it before you deploy" : nil
     case .unsupported: return "not supported: \(shown)"
     case .missing: return "missing: \(shown)"
     }

@@ -79,9 +79,11 @@ final class DevSession: DevelopmentSession {
     authorizers.dropResults()
     let stages: [StagePlan] = compiled.deployments.apis.flatMap(\.stages).map(\.plan)
     let gate = DevGate(options, stages: compiled.configuration.listeners.map { each in stages.filter { $0.identity.apiID == each.api } })
+    let basePaths: [[String: String]] = compiled.deployments.apis.map { compiled.deployments.basePaths(of: $0, rootStage: options.stage) }
     let advice: RefusalAdvice = RefusalAdvice(
       region: options.project.region, operations: stages.flatMap(\.operations),
-      stages: stages.filter { $0.kind == .rest }.map(\.identity.stage).filter { $0 != options.stage }, notices: project?.notices ?? [])
+      stages: stages.filter { $0.kind == .rest }.map(\.identity.stage).filter { $0 != options.stage }, notices: project?.notices ?? [],
+      basePaths: basePaths.count == 1 ? basePaths[0] : [:])
     return Snapshot(
       application: DevApplication(
         snapshot.application, gate: gate, watcher: watcher, log: output, tokens: tokens, lambda: lambda, advice: advice),
@@ -99,6 +101,7 @@ final class DevSession: DevelopmentSession {
       warnings(compiled), project?.notices ?? [], routes(compiled), functions(compiled), schedules(compiled),
       keys.isEmpty ? [] : [""] + keys,
       services.lines(compiled.deployments.apis, local: reader),
+      project?.pools.isEmpty == false ? ["  Token of a pool's user: tidegate token --user ada"] : [],
     ]
     let lines: [String] = sections.flatMap { $0 }
     defer { (summary, lastFaults) = (lines, []) }
@@ -148,6 +151,8 @@ final class DevSession: DevelopmentSession {
     if isAny("::DBInstance", "::DBCluster", "::CacheCluster", "::ReplicationGroup", "OpenSearchService::Domain", "Elasticsearch::Domain") {
       return "; run that server yourself, and pass its address with --env"
     }
+    if isAny("::CustomResource") || finding.message.hasPrefix("skipped Custom::") { return "; if it loads data, do that with --setup" }
+    if isAny("::UserPoolUser") { return "; create a user with `tidegate token --user NAME`" }
     if isAny("::GraphQLApi", "::LoadBalancer") { return "; call the functions behind it with `tidegate invoke`" }
     return isAny("ECS::Service", "EC2::Instance", "AppRunner::Service") ? "; start its program yourself" : ""
   }
@@ -165,9 +170,15 @@ final class DevSession: DevelopmentSession {
         }
         let heading: String = "\(api.name) (\(stage.plan.kind == .rest ? "REST" : "HTTP") API, stage \(name))"
         let tools: [String] = stage.plan.tools.map { ["  MCP tools (\($0.routeKeys.count)): \(base)\($0.path)"] } ?? []
-        let table: [String] = DevSession.table(stage.plan.operations, base: base) + tools
+        let mapped: String? = compiled.deployments.basePaths(of: api, rootStage: options.stage)[name].map {
+          "http://\(listener.address)/\($0)"
+        }
+        var table: [String] = DevSession.table(stage.plan.operations, base: mapped ?? base) + tools
+        if mapped != nil { table.append("  Without the custom domain's base path: \(base)/") }
         return ["", heading] + table
-          + TestToken.authorizers(in: [stage.plan]).map { "  Test token: tidegate token --address \(listener.address) --authorizer \($0)" }
+          + RefusalAdvice.tokenArguments(for: stage.plan.operations).map {
+            "  Test token: tidegate token --address \(listener.address) \($0)"
+          }
       }
     }
   }

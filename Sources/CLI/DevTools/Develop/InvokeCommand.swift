@@ -49,7 +49,7 @@ public struct InvokeCommand {
     }
 
     mutating func add(_ expanded: ExpandedStack, named stack: String) throws(CompileFault) {
-      let errors: [String] = expanded.definition.findings.filter { $0.kind == .error }.map(\.description)
+      let errors: [String] = expanded.definition.findings.filter(\.stopsDevelopment).map(\.description)
       if !errors.isEmpty { throw CompileFault(faults: errors) }
       for function in expanded.definition.functions {
         let names: [String] = [function.logicalID, function.definition.name, "\(stack)/\(function.logicalID)"]

@@ -1,6 +1,8 @@
 // Says why the gateway responded with an error, and what makes the request pass under `tidegate dev`.
 import APIModel
 import Builds
+import Foundation
+import Functions
 import Gateway
 import Proxy
 import Runtime
@@ -12,6 +14,23 @@ struct RefusalAdvice: Sendable {
   let stages: [String]
   /// What was printed at the start about missing values.
   let notices: [String]
+  /// By stage: the base path at which its custom domain has it.
+  let basePaths: [String: String]
+
+  /// The arguments of `tidegate token` for each token that these routes need.
+  static func tokenArguments(for operations: [OperationPlan]) -> [String] {
+    TestToken.needed(by: operations).map { token in
+      (["--authorizer", token.authorizer ?? ""] + token.scopes.flatMap { ["--scope", $0] }).map(ExternalCommand.quoted).joined(
+        separator: " ")
+    }
+  }
+
+  /// What the validator found, without the body's strings, which may be passwords.
+  private static func violations(of error: GatewayError) -> String {
+    guard let found = error.validationErrors, error.type == .badRequestBody else { return "" }
+    return " "
+      + found.replacingOccurrences(of: #"(?s)(?<=string )".*"|(?<=value \().*(?=\) not found)"#, with: "***", options: .regularExpression)
+  }
 
   /// The checks of a route, such as `cognito Users` and `API key`.
   static func protections(of operation: OperationPlan) -> [String] {
@@ -50,20 +69,32 @@ struct RefusalAdvice: Sendable {
   /// - Parameter route: the name of the matched route.
   /// - Parameter hints: those that were just printed. Their steps are not repeated.
   func text(for exchange: ExchangeRef, route: String, hints: String) -> String? {
+    let first: String = String(exchange.path.text.dropFirst().prefix { $0 != "/" })
+    let usual: String? = cause(of: exchange, firstSegment: first, route: route, hints: hints)
+    guard let base = basePaths[first], exchange.pointee.route >= 0, [400, 404, 500, 502].contains(exchange.pointee.status) else {
+      return usual
+    }
+    return (usual.map { $0 + "; " } ?? "") + "if the code expects its domain's base path, call /\(base)/ in place of /\(first)/"
+  }
+
+  private func cause(of exchange: ExchangeRef, firstSegment first: String, route: String, hints: String) -> String? {
     if exchange.pointee.status >= 500, exchange.pointee.status != 501, case let cause = exchange.failureSummary, !cause.isEmpty {
       let step: String =
         FailureAdvice.text(for: cause) ?? RefusalAdvice.step(after: exchange.gatewayError?.error.type ?? .integrationFailure)
-      return TerminalText.singleLine(cause) + "; " + (hints.contains(step) ? "see the hint above" : step)
+      // A hint about the same error knows its line of code, and so has the better step.
+      let isExplained: Bool = hints.contains(step) || hints.contains((cause.components(separatedBy: ": ").last ?? "") + "; ")
+      return TerminalText.singleLine(cause) + "; " + (isExplained ? "see the hint above" : step)
     }
     guard exchange.pointee.status >= 400 else { return nil }
     guard let (error, reason) = exchange.gatewayError else {
       if exchange.pointee.status >= 500 { return "the route's integration returned this status; see its log and any hint above" }
-      let first: String = String(exchange.path.text.dropFirst().prefix { $0 != "/" })
-      let isUnrouted: Bool = exchange.pointee.route < 0 && !stages.isEmpty && !(stages + [".tidegate"]).contains(first)
+      let isUnrouted: Bool =
+        exchange.pointee.route < 0 && !stages.isEmpty && !(stages + [".tidegate"] + Array(basePaths.values)).contains(first)
       return isUnrouted ? "a path of a REST API begins with its stage, such as /\(stages[0])/, unless you pass --stage" : nil
     }
     if exchange.pointee.status == 501 { return unavailable(reason) }
-    let general: String = "\(TerminalText.singleLine(reason)); \(RefusalAdvice.step(after: error.type))"
+    let general: String =
+      "\(TerminalText.singleLine(reason + RefusalAdvice.violations(of: error))); \(RefusalAdvice.step(after: error.type))"
     guard [401, 403].contains(exchange.pointee.status) else { return general }
     if error.type == .invalidAPIKey { return "the API key is missing or not valid here; " + RefusalAdvice.step(after: error.type) }
     let matched: [OperationPlan] = operations.filter { route.hasSuffix($0.name) }
@@ -76,8 +107,8 @@ struct RefusalAdvice: Sendable {
     if error.type == .missingAuthenticationToken {
       return "no route has this method and path; " + RefusalAdvice.step(after: error.type)
     }
-    for case .token(let authorizer) in kinds {
-      return "\(reason); get a token with `tidegate token --authorizer \(authorizer)`, and --scope if the route has scopes"
+    if let arguments = RefusalAdvice.tokenArguments(for: matched).first {
+      return "\(reason); get a token with `tidegate token \(arguments)`"
     }
     let checks: [String] = matched.flatMap(RefusalAdvice.protections)
     if checks.isEmpty { return general }

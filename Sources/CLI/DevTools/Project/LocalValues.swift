@@ -52,6 +52,13 @@ struct LocalValues {
     return text + String(repeating: "0", count: min(max(length, text.count), text.count + 4_096) - text.count)
   }
 
+  /// For the host name of the project's own web site, which an API's CORS settings often name.
+  func siteHost(_ name: String) -> String? {
+    let attributes: [String: String] = ["AWS::CloudFront::Distribution": ".DomainName", "AWS::Amplify::App": ".DefaultDomain"]
+    let isHost: Bool = inventory.resources.contains { entry in attributes[entry.type].map { entry.logicalID + $0 } == name }
+    return isHost ? name.lowercased() + ".invalid" : nil
+  }
+
   /// For a variable of the shell that says where a Serverless Framework project is deployed.
   static func deploymentSetting(_ name: String, region: String) -> String? {
     guard name.hasPrefix("env:") else { return nil }

@@ -47,10 +47,18 @@ struct ProjectStack {
     inventory.parameters.contains { $0.name == name } || inventory.resources.contains { $0.logicalID == name.prefix { $0 != "." } }
   }
 
+  /// The names without a value that an API or a needed function lacks.
+  var missingNames: [String] {
+    definition.findings.compactMap { finding in
+      guard case .missing(let name, _) = finding.kind else { return nil }
+      return name
+    }
+  }
+
   /// The names without a value, each with the name under which another stack would offer it.
   var needs: [String: String] {
     var names: [String] = inventory.resources.flatMap { $0.doubts + MissingValue.names(in: $0.properties.text()) }
-    for finding in definition.findings { if case .missing(let name, _) = finding.kind { names.append(name) } }
+    names += missingNames
     var result: [String: String] = Dictionary(names.map { ($0, $0) }) { $1 }
     for name in names where name.hasPrefix("ssm:") && name.count(where: { $0 == ":" }) == 2 {
       result[name] = name.split(separator: ":").dropLast().joined(separator: ":")

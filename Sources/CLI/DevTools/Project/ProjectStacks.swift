@@ -72,6 +72,7 @@ final class ProjectStacks {
       (stacks, warnings, fillsParameters) = (unresolved, [], false)
       try resolve()
     }
+    if options.isLoopback { try findRemoteDocuments() }
     if !hasRunSetup, !options.setupCommands.isEmpty {
       runSetup()
       try resolve()
@@ -114,6 +115,22 @@ final class ProjectStacks {
         stacks[index].settings.values[name] = "ignore"
         try stacks[index].expand()
       }
+    }
+  }
+
+  private func findRemoteDocuments() throws(DefinitionFileFault) {
+    for index in stacks.indices {
+      let documents: [String: String] = RemoteCodeSearch(stacks[index], origin: nil).documents
+      for (address, file) in documents.sorted(by: <) where stacks[index].settings.values[address] == nil {
+        var changed: ProjectStack = stacks[index]
+        changed.settings.values[address] = file
+        try changed.expand()
+        // The file is only a guess, so it must not stop the other routes.
+        guard !changed.definition.findings.contains(where: \.stopsDevelopment) else { continue }
+        stacks[index] = changed
+        warnings.append("\(Shown.text(address)) is taken from \(Shown.text(BuildFiles.shown(file))); choose another file with --value")
+      }
+      if !documents.isEmpty { try resolve() }
     }
   }
 
@@ -194,7 +211,7 @@ final class ProjectStacks {
     }
   }
 
-  private var hasErrors: Bool { stacks.contains { $0.definition.findings.contains { $0.kind == .error } } }
+  private var hasErrors: Bool { stacks.contains { $0.definition.findings.contains(where: \.stopsDevelopment) } }
 
   /// An option goes to the stacks that declare its name. If none does, the first reports it.
   private func distributeOptions() throws(DefinitionFileFault) {
@@ -237,9 +254,10 @@ final class ProjectStacks {
     for var entry in stack.inventory.resources where entry.functionName == nil {
       if !hasAllSources, let source = NamedResource(sourceOf: entry), !UndeclaredResources.isDeclared(source, in: stacks) { continue }
       entry.properties = localized(local.filling(entry.properties))
-      guard let resource = DataResource(entry, stack: stack.settings.name, givenName: options.project.values[entry.logicalID]) else {
+      guard var resource = DataResource(entry, stack: stack.settings.name, givenName: options.project.values[entry.logicalID]) else {
         continue
       }
+      resource.mistakes = stack.inventory.mistakes
       let outcome: LocalResources.Outcome = resources.apply(resource)
       outcomes.append(outcome)
       values += outcome.values
@@ -259,6 +277,9 @@ final class ProjectStacks {
       } else if fillsParameters, let value = LocalValues.deploymentSetting(name, region: options.project.region) {
         warnings.append("\(Shown.text(name)) has no value, so it is \"\(value)\"; set it with --value")
         values.append((name, value))
+      } else if fillsParameters, let host = local.siteHost(name), stack.missingNames.contains(name) {
+        warnings.append("\(Shown.text(name)) exists only at AWS, so it is \"\(Shown.text(host))\"; set it with --value")
+        values.append((name, host))
       } else if fillsParameters, isEmptyEnvironment(name, of: stack) {
         values.append((name, ""))
       } else if isAPIKey(name, of: stack) {

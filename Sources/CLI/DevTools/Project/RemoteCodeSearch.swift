@@ -1,4 +1,4 @@
-// Finds the source of code that a template expects in a bucket, where the project's own script would upload it.
+// Finds the source of code and documents that a template expects in a bucket, where the project's own script would upload it.
 import Builds
 import CloudFormation
 import Foundation
@@ -6,20 +6,36 @@ import Runtime
 
 struct RemoteCodeSearch {
   private let remoteCode: [String: StackInventory.RemoteCode]
+  /// Of included files, definitions and nested templates.
+  private let addresses: [String]
+  private let template: String
   /// Absolute.
   private let folders: [String]
 
   /// - Parameter origin: the project's file that the template was generated from.
   init(_ stack: ProjectStack, origin: String?) {
     remoteCode = stack.inventory.remoteCode
-    let template: String = BuildFiles.absolute(origin ?? stack.settings.template)
+    addresses = stack.missingNames.filter { $0.hasPrefix("s3://") || $0.hasPrefix("https://") && $0.contains(".amazonaws.com/") }
+    template = BuildFiles.absolute(origin ?? stack.settings.template)
     let root: String = BuildFiles.shown(template) == template ? BuildFiles.parent(template) : BuildFiles.absolute(".")
-    folders = remoteCode.isEmpty ? [] : ProjectSearch.folders(below: root).paths.map { String($0.dropLast()) }
+    folders = max(remoteCode.count, addresses.count) == 0 ? [] : ProjectSearch.folders(below: root).paths.map { String($0.dropLast()) }
   }
 
   /// By logical id. Code that several folders could stand for is left out.
   var sources: [String: String] {
     Dictionary(uniqueKeysWithValues: remoteCode.compactMap { id, code in source(of: code, id: id).map { (id, $0) } })
+  }
+
+  /// By address: the only file of the project that has its name.
+  var documents: [String: String] {
+    var found: [String: String] = [:]
+    for address in Set(addresses) {
+      let name: String = BuildFiles.name(address)
+      let files: [String] = folders.map { "\($0)/\(name)" }.filter { $0 != template && BuildFiles.exists($0) && !BuildFiles.isFolder($0) }
+      let hasRival: Bool = addresses.contains { $0 != address && BuildFiles.name($0) == name }
+      if files.count == 1, !hasRival { found[address] = files[0] }
+    }
+    return found
   }
 
   private func source(of code: StackInventory.RemoteCode, id: String) -> String? {

@@ -59,6 +59,9 @@ struct UndeclaredResources {
       warnings += local.warnings(for: "triggers")
       try stacks[index].expand()
     }
+    for name in resources.exchangeConnectedBuckets(configurations.keys.map(\.name).sorted()) {
+      if let bucket = NamedResource(address: "s3://" + name), configurations[bucket] == nil { configurations[bucket] = [] }
+    }
     for (bucket, entries) in configurations.sorted(by: { $0.key.name < $1.key.name }) {
       seen.insert(bucket)
       guard let outcome = apply(bucket, adding: ["NotificationConfiguration": ["QueueConfigurations": .array(entries)]]) else { continue }

@@ -14,6 +14,7 @@ final class Expansion {
     var commandLine: String?
     var cause: String?
     var topic: TemplateFinding.Topic?
+    var sparesRoutes: Bool = false
   }
 
   let inputs: TemplateInputs
@@ -29,7 +30,9 @@ final class Expansion {
   var deferredCalls: [String: JSONValue] = [:]
   private var reports: [Report] = []
   private var causes: [String: Report] = [:]
-  private var reported: Set<String> = []
+  /// By the name of a cause: its index in `reports`.
+  private var reported: [String: Int] = [:]
+  private var sparesRoutes: Bool = false
   private var trees: [String: Node] = [:]
   private var refusal: Report?
   private var bytesLeft: Int = Limits.expansionBytes
@@ -172,8 +175,27 @@ final class Expansion {
 
   /// Reports the causes of unresolved names that have reached the result.
   func demand(_ names: [String]) {
-    for name in names where reported.insert(name).inserted { add(cause(of: name)) }
+    for name in names where !isRefused {
+      if let index = reported[name] {
+        if !sparesRoutes { reports[index].sparesRoutes = false }
+        continue
+      }
+      var report: Report = cause(of: name)
+      report.sparesRoutes = sparesRoutes && report.kind == .error
+      reported[name] = reports.count
+      add(report)
+    }
   }
+
+  /// Reads a part that no route needs, if `condition` holds. The mistakes that only such parts demand do not stop `tidegate dev`.
+  func besideRoutes(if condition: Bool, _ read: () -> Void) {
+    sparesRoutes = condition
+    read()
+    sparesRoutes = false
+  }
+
+  /// The messages of all mistakes so far, by the names of their markers.
+  var mistakes: [String: String] { causes.filter { $0.value.kind == .error }.mapValues(\.message) }
 
   func explanation(of name: String) -> String { cause(of: name).message }
 
@@ -201,6 +223,7 @@ final class Expansion {
         $0.kind, file: $0.origin?.document.file ?? source.file, position: nil, message: $0.message, commandLineMessage: $0.commandLine)
       finding.cause = $0.cause
       finding.topic = $0.topic
+      finding.sparesRoutes = $0.sparesRoutes
       return finding
     }
     let located: [(index: Int, origin: Origin)] = all.enumerated().compactMap { index, report in report.origin.map { (index, $0) } }

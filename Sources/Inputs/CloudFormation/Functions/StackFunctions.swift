@@ -10,7 +10,10 @@ enum StackFunctions {
   /// function is kept if it can run, so that it can be invoked directly, and is skipped if it cannot.
   /// - Parameter mentions: the documents of the APIs. If there are none, every function is needed.
   /// - Parameter variables: the values of all stage variables.
-  static func read(_ stack: Stack, mentions: [Node], variables: [String], roles: StackRoles) -> [StackDefinition.Function] {
+  /// - Parameter triggered: the names of the functions that triggers call. They are needed too.
+  static func read(
+    _ stack: Stack, mentions: [Node], variables: [String], triggered: [String], roles: StackRoles
+  ) -> [StackDefinition.Function] {
     let expansion: Expansion = stack.expansion
     let layers: [String: Resource] = Dictionary(
       stack.take("AWS::Serverless::LayerVersion", "AWS::Lambda::LayerVersion").map { ($0.layerARN, $0) }, uniquingKeysWith: { $1 })
@@ -19,7 +22,8 @@ enum StackFunctions {
       FunctionReader($0, layers: layers)
     }
     expansion.recipes = readers.map(\.recipe)
-    let needed: Set<String> = mentions.isEmpty ? Set(readers.map(\.definition.name)) : neededNames(readers, mentions, variables)
+    let routed: Set<String> = mentions.isEmpty ? Set(readers.map(\.definition.name)) : neededNames(readers, mentions, variables)
+    let needed: Set<String> = routed.union(neededNames(readers, [], triggered))
     var owners: [String: String] = [:]
     var functions: [StackDefinition.Function] = []
     for reader in readers {
@@ -42,7 +46,7 @@ enum StackFunctions {
           topic: .skippedFunction(logicalID: resource.id))
         continue
       }
-      expansion.demand(reader.unresolved)
+      expansion.besideRoutes(if: !routed.contains(name)) { expansion.demand(reader.unresolved) }
       for (node, message) in reader.warnings { resource.warn(at: node, message) }
       if let other = owners.updateValue(resource.id, forKey: name) {
         if resource.existence.doubts.isEmpty {
@@ -53,7 +57,7 @@ enum StackFunctions {
       var definition: FunctionDefinition = reader.definition
       let (role, mistakes): (ExecutionRole, [String]) = roles.role(of: resource)
       definition.role = role
-      expansion.demand(mistakes)
+      expansion.besideRoutes(if: !routed.contains(name)) { expansion.demand(mistakes) }
       let unresolved: [String] = reader.unresolved + mistakes
       let failures: [String] = [reader.built?.failure].compactMap { $0 }
       functions.append(

@@ -101,7 +101,8 @@ enum SAMEvents {
           if SAMStateMachineEvents.expands(type, of: resource) { continue }
           resource.warn(
             at: entry,
-            "the event \(Shown.text(name)) of type \(Shown.text(type)) is skipped; Tidegate has no such trigger; use `tidegate invoke`")
+            "the event \(Shown.text(name)) of type \(Shown.text(type)) is skipped; Tidegate has no such trigger; use `tidegate invoke`",
+            topic: SAMServiceEvents.topic(ofEvent: name, of: resource))
           continue
         }
         guard let api = api(of: event, flavor, in: stack) else { continue }

@@ -6,10 +6,20 @@ public enum SAMServiceEvents {
   public static let types: Set<String> = ["Cognito", "IoTRule"]
 
   static func add(to stack: Stack) {
+    // Under `tidegate dev`, the local pool calls the function itself.
+    for event in stack.expansion.inputs.takesInventory ? TriggerTargets(stack: stack).events("Cognito") : [] {
+      stack.expansion.besideRoutes(if: true) { addTrigger(event) }
+    }
     guard stack.expansion.inputs.copiesFunctions else { return }
     for event in TriggerTargets(stack: stack).events("Cognito", "IoTRule") where !stack.expansion.inputs.boundIDs.contains(event.id) {
       if event.type == "Cognito" { addTrigger(event) } else { addRule(event) }
     }
+  }
+
+  /// For the warning about a skipped event, which `tidegate dev` drops once it has created the event's pool.
+  static func topic(ofEvent name: String, of function: Resource) -> TemplateFinding.Topic? {
+    let pool: String? = function.properties["Events"][name]["Properties"]["UserPool"]["Ref"].text
+    return function.expansion.inputs.isUploaded ? nil : pool.map { .unusedResources([function.template.prefix + $0]) }
   }
 
   private static func addTrigger(_ event: TriggerTargets.Event) {
@@ -28,7 +38,7 @@ public enum SAMServiceEvents {
       configuration[trigger] = .arn(of: function.localID)
     }
     pool.rewrite(["LambdaConfig": configuration])
-    permit("cognito-idp", source: pool.localID, event)
+    if function.expansion.inputs.copiesFunctions { permit("cognito-idp", source: pool.localID, event) }
   }
 
   private static func addRule(_ event: TriggerTargets.Event) {

@@ -158,6 +158,7 @@ struct ServerlessFunctions {
   private func addSource(of event: ServerlessService.Event) {
     let settings: Node = event.settings
     let given: Node = settings["bucket"].or(settings["topicName"]).or(settings["pool"]).or(settings["eventBus"]).or(settings)
+    let triggers: Node = Node(members: settings["trigger"].text.map { [($0, service.arn(ofFunction: event.function))] } ?? [])
     var created: Node = .null
     if let name = given.knownText, !name.hasPrefix("arn:"), name != "default", settings["arn"].isNull, settings["existing"].flag != true {
       let id: String = ServerlessNames.alphanumeric(name)
@@ -171,17 +172,26 @@ struct ServerlessFunctions {
       case "eventBridge":
         created = service.add(ServerlessNames.normalized(name) + "EventBridgeEventBus", "Events::EventBus", at: settings, ["Name": given])
       case "cognitoUserPool":
-        let triggers: Node = Node(members: settings["trigger"].text.map { [($0, service.arn(ofFunction: event.function))] } ?? [])
         service.add("CognitoUserPool" + id, "Cognito::UserPool", at: settings, ["UserPoolName": given, "LambdaConfig": triggers])
         return
       default: break
       }
     }
     if ServerlessSources(service: service, event: event).add(created: created) { return }
+    // An `existing` pool is often among the file's own resources. `tidegate dev` creates it, and then drops the warning.
+    let pool: String? = event.type == "cognitoUserPool" ? given.knownText.flatMap(declaredPool) : nil
+    if let pool { service.add(pool, "Cognito::UserPool", at: settings, ["LambdaConfig": triggers]) }
     expansion.warn(
       at: settings.origin,
       "the `\(Shown.text(event.type))` event of \(Shown.text(event.function)) is skipped; "
-        + "Tidegate has no such trigger; use `tidegate invoke`"
+        + "Tidegate has no such trigger; use `tidegate invoke`", topic: pool.map { .unusedResources([$0]) }
     )
+  }
+
+  /// - Returns: its logical id.
+  private func declaredPool(named name: String) -> String? {
+    let resources: [Node.Member] = service.root["resources"].items.flatMap { $0["Resources"].members }
+    guard expansion.charge(resources.count * 8, at: nil) else { return nil }
+    return resources.first { $0.value["Properties"]["UserPoolName"].text == name }?.name
   }
 }

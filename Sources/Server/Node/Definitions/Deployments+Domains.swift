@@ -22,11 +22,31 @@ extension Deployments {
     return nil
   }
 
-  /// What a listener that is bound to an API serves: the API, or a domain that maps the root to one of its stages.
-  mutating func site(of api: Int, rootStage: String?) -> Int {
+  /// By stage: a base path that a custom domain gives a REST API. `tidegate dev` serves it too, because a function's event includes it.
+  /// A path that would hide a stage or its routes is left out.
+  public func basePaths(of api: DeployedAPI, rootStage: String?) -> [String: String] {
+    let stages: [String] = api.stages.map(\.plan.identity.stage)
+    guard let plan = api.plans.first, plan.kind == .rest, plan.webSocket == nil, !stages.contains(rootStage ?? "") else { return [:] }
+    var paths: [String: String] = [:]
+    for mapping in catalog.orderedDomains.flatMap(\.value.mappings) where [api.name, plan.identity.apiID].contains(mapping.target.api) {
+      guard let stage = mapping.target.stage, let first = mapping.path.split(separator: "/").first else { continue }
+      let isFree: Bool = !stages.contains(String(first)) && !paths.values.contains(mapping.path)
+      if isFree, paths[stage] == nil, (try? BasePathTable([(mapping.path, 0)])) != nil { paths[stage] = mapping.path }
+    }
+    return paths
+  }
+
+  /// What a listener that is bound to an API serves: the API, or a domain that maps the root or base paths to its stages.
+  mutating func site(of api: Int, rootStage: String?, servesBasePaths: Bool) -> Int {
     let stages = apis[api].stages.map(\.plan.identity.stage)
-    guard let rootStage, stages.contains(rootStage) else { return api }
-    let mappings = stages.enumerated().filter { $1 == rootStage || $1 != "$default" }.map { ($1 == rootStage ? "" : $1, api, Optional($0)) }
+    var mappings: [(path: String, api: Int, stage: Int?)] = [("", api, nil)]
+    if let rootStage, stages.contains(rootStage) {
+      mappings = stages.enumerated().filter { $1 == rootStage || $1 != "$default" }.map { ($1 == rootStage ? "" : $1, api, Optional($0)) }
+    } else if servesBasePaths, case let paths = basePaths(of: apis[api], rootStage: rootStage), !paths.isEmpty {
+      for (stage, path) in paths.sorted(by: <) { mappings.append((path, api, stages.firstIndex(of: stage))) }
+    } else {
+      return api
+    }
     guard let domain = try? DeployedDomain(name: "api-\(api).invalid", mappings: mappings) else { return api }
     domains.append(domain)
     return apis.count + domains.count - 1

@@ -105,7 +105,7 @@ extension TemplateInputs {
 
 extension TemplateFinding {
   /// - Parameter isTolerant: missing values and unsupported features refuse only the routes that need them.
-  func refusesDeployment(isTolerant: Bool) -> Bool { isTolerant ? kind == .error : kind != .warning }
+  func refusesDeployment(isTolerant: Bool) -> Bool { isTolerant ? stopsDevelopment : kind != .warning }
 
   /// The finding with the configuration line that resolves it.
   public var explanation: String {

@@ -40,6 +40,8 @@ start_errors: "dict[str, tuple[str, str]]" = {}
 package_errors: "dict[str, str]" = {}
 shown: "dict[str, None]" = {}
 has_logged_traceback: bool = False
+# The fields of the current call's event.
+event_fields: "list[str]" = []
 
 
 def store(table: "dict[str, Any]", key: str, value: object) -> None:
@@ -127,6 +129,10 @@ def module_advice(name: str) -> str:
 def advice(text: str, code: str = "") -> str:
     module = re.search(r"No module named '(\w+)'", text)
     step = module_advice(module[1]) if module else ""
+    field = re.fullmatch(r"KeyError: '(\w+)'", text)
+    is_absent = field and field[1] not in event_fields and re.search(rf"\bevent\[.{field[1]}.\]", code)
+    if is_absent and event_fields and "requestContext" not in event_fields:
+        step = f"this call's event has only {', '.join(event_fields[:12])}; read one of those, or change what its caller sends"
     subject = f"{text} | {code}" + ("" if "TIDEGATE_AWS_REDIRECT" in os.environ else " | at AWS")
     for pattern, template in [] if step else rules():
         match = re.search(pattern, subject)
@@ -208,12 +214,15 @@ def report_result(result: object) -> None:
     body = " ".join(body.split())
     # Much code reports an error only in the body, or only prints it.
     is_doubtful = status.startswith("4") or content is None or bool(re.search("(?i)error|fail|wrong", body[:60]))
-    is_doubtful |= any(text.partition(": ")[2][:30] in body for text in errors.copy() if not text.endswith(": "))
+    quotes_error = any(text.partition(": ")[2][:30] in body for text in errors.copy() if not text.endswith(": "))
+    is_doubtful |= quotes_error
     is_denied = response.get("isAuthorized") is False or "'Deny'" in str(response.get("policyDocument"))
     has_errors = bool(errors) or (status == "400" or status.startswith("5")) and any(package_errors.copy().values())
     is_refused = is_denied or status in ("401", "403") or "unauthori" in body[:60].lower()
     is_error = status.startswith(("4", "5")) or status == "200" and (is_refused or bool(re.match(r'(?i){ ?"error": ?"\w', body)))
-    if is_error and not has_errors and not unreachable:
+    # The code may have recovered from its errors, and refused the request for another reason.
+    is_unexplained = not has_errors or status.startswith("4") and not quotes_error
+    if is_error and is_unexplained and not unreachable:
         explain_status(status, body)
     report(status.startswith("5") or (is_doubtful or is_denied) and has_errors, is_refused)
 
@@ -344,4 +353,9 @@ def load_handler(load: "Callable[..., Any]", *arguments: object) -> "Callable[..
     watch_connections()
     watch_logs()
     handler = observe(START_SECONDS, load, *arguments)
-    return lambda event, context: observe(min(context.get_remaining_time_in_millis() * 0.0008, CALL_SECONDS), handler, event, context)
+
+    def call(event: object, context: "Any") -> object:
+        event_fields[:] = event if isinstance(event, dict) else []
+        return observe(min(context.get_remaining_time_in_millis() * 0.0008, CALL_SECONDS), handler, event, context)
+
+    return call

@@ -43,7 +43,7 @@ require('http').request = function (options, ...rest) {
   const port = String(options?.port ?? plain);
   const signature = options?.headers?.authorization ?? options?.headers?.Authorization;
   const isForAWS = /\/(?!execute-api|es\/)[\w-]+\/aws4_request/.test(signature);
-  const isChosen = port === plain || [process.env.AWS_ENDPOINT_URL, process.env.AWS_ENDPOINT_URL_LAMBDA].join().includes(`:${port}`);
+  const isChosen = port === plain || [process.env.TIDEGATE_AWS_ENDPOINT, process.env.AWS_ENDPOINT_URL_LAMBDA].join().includes(`:${port}`);
   if (!isForAWS || isChosen || !localHost.test(host) || !isAbsent(host, port)) return request.call(this, options, ...rest);
   const headers = Object.fromEntries(Object.entries(options.headers).filter(([name]) => name.toLowerCase() !== 'host'));
   return request.call(this, { ...options, host: '127.0.0.1', hostname: '127.0.0.1', port: Number(plain), headers }, ...rest);

@@ -70,7 +70,7 @@ def local_url(url: str) -> str:
 def reachable_endpoint(url: "str | None") -> "str | None":
     """Code often has the address of its author's DynamoDB Local or LocalStack. If that does not run, the local server takes its place."""
     parts = re.fullmatch(LOCAL_ENDPOINT, url or "")
-    if not parts or PLAIN in ("0", parts[2]) or url == os.environ.get("AWS_ENDPOINT_URL"):
+    if not parts or PLAIN in ("0", parts[2]) or url == os.environ.get("TIDEGATE_AWS_ENDPOINT"):
         return url
     with contextlib.suppress(socket.gaierror):
         for family, kind, _, _, address in resolve(parts[1], parts[2], type=socket.SOCK_STREAM):
@@ -87,6 +87,8 @@ class SessionLoader(importlib.machinery.SourceFileLoader):
     def exec_module(self, module: "Any") -> None:
         super().exec_module(module)
         create = module.Session.create_client
+        if "AWS_ENDPOINT_URL" in os.environ:
+            os.environ["AWS_ENDPOINT_URL"] = reachable_endpoint(os.environ["AWS_ENDPOINT_URL"]) or ""
 
         def create_client(session: object, service_name: str, *arguments: object, **named: "Any") -> object:
             if "endpoint_url" in named and service_name != "apigatewaymanagementapi":

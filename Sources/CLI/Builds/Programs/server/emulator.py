@@ -44,6 +44,12 @@ UNKNOWN_OPERATION: bytes = rb"InvalidAction|UnknownOperation|Unsupported service
 POLLS: tuple[bytes, ...] = (
     b".ReceiveMessage", b".GetQueueAttributes", b".GetRecords", b".ListShards", b".DescribeStream",
     b".ListTables", b".DescribeTable", b".Scan", b".ListQueues", b".GetQueueUrl")
+# The triggers that MiniStack lacks, each with the functions that it follows.
+POOL_TRIGGERS: dict[str, list[str]] = {
+    "PostConfirmation_ConfirmSignUp": ["_sign_up", "_confirm_sign_up", "_admin_confirm_sign_up"],
+    "PostConfirmation_ConfirmForgotPassword": ["_confirm_forgot_password"],
+    "PostAuthentication_Authentication": [
+        "_initiate_auth", "_admin_initiate_auth", "_respond_to_auth_challenge", "_admin_respond_to_auth_challenge"]}
 TRACE: contextvars.ContextVar[str] = contextvars.ContextVar("trace", default="")
 is_changed: bool = False
 
@@ -70,27 +76,36 @@ def find_function(reference: str) -> tuple[dict[str, Any], dict[str, str], str]:
     return {"config": config}, config, name
 
 
-def with_post_confirmation(action: Callable[[dict[str, Any]], Any]) -> Callable[[dict[str, Any]], Any]:
-    """MiniStack has no PostConfirmation trigger."""
-    def confirm(request: dict[str, Any]) -> Any:
-        response = action(request)
-        if response[0] != 200 or json.loads(response[2]).get("UserConfirmed") is False:
-            return response
-        for pool_id, pool in list(cognito._user_pools.items()):
-            trigger = (pool.get("LambdaConfig") or {}).get("PostConfirmation")
-            if trigger and (pool_id == request.get("UserPoolId") or request.get("ClientId") in pool["_clients"]):
-                user = cognito._resolve_user(pool, request["Username"])[0]
-                attributes = {item["Name"]: item["Value"] for item in user["Attributes"]} | {"cognito:user_status": "CONFIRMED"}
-                result = invoke(find_function(trigger)[0], {
-                    "version": "1", "triggerSource": "PostConfirmation_ConfirmSignUp", "region": SETTINGS["region"],
-                    "userPoolId": pool_id, "userName": user["Username"],
-                    "callerContext": {"awsSdkVersion": "unknown", "clientId": request.get("ClientId")},
-                    "request": {"userAttributes": attributes, "clientMetadata": request.get("ClientMetadata")}, "response": {}})
-                if result["error"]:
-                    reason = f"PostConfirmation failed: {result['body']}"
-                    return cognito.error_response_json("UserLambdaValidationException", reason, 400)
-        return response
-    return confirm
+def run_trigger(source: str, request: dict[str, Any], name: str | None) -> Any:
+    """Calls the pool's function for a user who exists. Returns the error response if it fails."""
+    trigger = source.split("_")[0]
+    for pool_id, pool in list(cognito._user_pools.items()):
+        function = (pool.get("LambdaConfig") or {}).get(trigger)
+        is_meant = pool_id == request.get("UserPoolId") or request.get("ClientId") in pool["_clients"]
+        if not function or not is_meant or not (user := cognito._resolve_user(pool, name)[0]):
+            continue
+        attributes = {item["Name"]: item["Value"] for item in user["Attributes"]} | {"cognito:user_status": user["UserStatus"]}
+        metadata = {"validationData" if trigger == "PreAuthentication" else "clientMetadata": request.get("ClientMetadata")}
+        result = invoke(find_function(function)[0], {
+            "version": "1", "triggerSource": source, "region": SETTINGS["region"], "userPoolId": pool_id, "userName": user["Username"],
+            "callerContext": {"awsSdkVersion": "unknown", "clientId": request.get("ClientId")},
+            "request": {"userAttributes": attributes, **metadata}, "response": {}})
+        if result["error"]:
+            return cognito.error_response_json("UserLambdaValidationException", f"{trigger} failed: {result['body']}", 400)
+    return None
+
+
+def with_triggers(action: Callable[[dict[str, Any]], Any], source: str) -> Callable[[dict[str, Any]], Any]:
+    """`source` names the trigger that follows the action. The start of a sign-in also has one before it."""
+    def serve(request: dict[str, Any]) -> Any:
+        if "REFRESH" in request.get("AuthFlow", ""):
+            return action(request)
+        name = request.get("Username") or (request.get("AuthParameters") or request.get("ChallengeResponses") or {}).get("USERNAME")
+        response = "AuthFlow" in request and run_trigger("PreAuthentication_Authentication", request, name) or action(request)
+        result = json.loads(response[2])
+        is_complete = response[0] == 200 and result.get("UserConfirmed") is not False and not result.get("ChallengeName")
+        return is_complete and run_trigger(source, request, name) or response
+    return serve
 
 
 def pass_trace_ids() -> None:
@@ -137,8 +152,9 @@ def start(loop: asyncio.AbstractEventLoop) -> None:
     # Functions presign URLs with their roles' keys, which MiniStack does not know.
     s3.resolve_credential = lambda *_: types.SimpleNamespace(secret_access_key="", account_id=SETTINGS["account"])
     s3.signatures_match = lambda *_: True
-    for name in ("_sign_up", "_confirm_sign_up", "_admin_confirm_sign_up"):
-        setattr(cognito, name, with_post_confirmation(getattr(cognito, name)))
+    for source, names in POOL_TRIGGERS.items():
+        for name in names:
+            setattr(cognito, name, with_triggers(getattr(cognito, name), source))
     pass_trace_ids()
     find_queues_in_any_account()
     tables.infer_from_code()
@@ -192,6 +208,8 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
     TRACE.set(fields.get(b"x-amzn-trace-id", b"").decode("latin-1"))
     is_own = any(name == b"user-agent" and value.startswith(b"tidegate-dev") for name, value in scope["headers"])
     is_poll = fields.get(b"x-amz-target", b"").endswith(POLLS) or (is_own and scope["method"] in ("GET", "HEAD"))
+    if imitated := re.search(rb"/(bedrock|translate|transcribe)/aws4_request", fields.get(b"authorization", b"")):
+        warn(f"the local AWS server has no models, so it makes up the results of {imitated[1].decode()}; pass --aws to call AWS")
 
     async def receiving() -> dict[str, Any]:
         nonlocal request

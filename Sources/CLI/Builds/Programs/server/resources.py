@@ -9,7 +9,7 @@ from typing import Any
 import botocore.session
 from botocore.config import Config
 from botocore.exceptions import ClientError
-from settings import SETTINGS
+from settings import SETTINGS, warn
 
 SESSION: botocore.session.Session = botocore.session.Session()
 LOCK: threading.Lock = threading.Lock()
@@ -139,6 +139,9 @@ def apply(request: dict[str, Any]) -> dict[str, Any]:
     """A resource whose update fails stays in use. One that was deleted is created again."""
     if request["type"] == "AWS::DynamoDB::Table":
         SETTINGS["declares_tables"] = True
+    for trigger in ("UserMigration", "CustomEmailSender", "CustomSMSSender"):
+        if trigger in (request["properties"].get("LambdaConfig") or {}) and not SETTINGS["upstream"]:
+            warn(f"a local user pool does not run its {trigger} trigger; call that function with `tidegate invoke`")
     if request.get("keep"):
         with contextlib.suppress(ClientError, LookupError, ValueError):
             return {"values": attributes(request), "message": connect_bucket(request) if request["type"] == "AWS::S3::Bucket" else None}

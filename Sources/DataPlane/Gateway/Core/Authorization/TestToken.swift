@@ -23,6 +23,18 @@ public struct TestToken: Sendable {
   /// The authorizers of these stages that test tokens are good for.
   public static func authorizers(in stages: [StagePlan]) -> [String] { Set(plans(in: stages).map(\.name)).sorted() }
 
+  /// The fewest tokens that open these routes. A Cognito authorizer takes a token with scopes only where the route has some.
+  public static func needed(by operations: [OperationPlan]) -> [TestToken] {
+    let plans: [JWTAuthorizerPlan] = operations.flatMap(\.access.authorizers).compactMap { $0 as? JWTAuthorizerPlan }
+    let groups: [String: [JWTAuthorizerPlan]] = Dictionary(grouping: plans) { $0.name + ($0.policy.tokenUse == "access" ? " " : "") }
+    return groups.sorted { $0.key < $1.key }.map { _, group in
+      var token: TestToken = TestToken()
+      token.authorizer = group[0].name
+      token.scopes = Set(group.compactMap(\.route.scopes.first)).sorted()
+      return token
+    }
+  }
+
   public func claims(for stages: [StagePlan], now: WallTime) throws(Failure) -> JSONValue {
     let names: [String] = TestToken.authorizers(in: stages)
     guard !names.isEmpty else { throw Failure(message: "no served route has a JWT or Cognito authorizer") }
@@ -38,10 +50,12 @@ public struct TestToken: Sendable {
     let audience: JSONValue = .string(issuer.audiences.first ?? policy.audiencePattern?.filter { !"^$".contains($0) } ?? "test-client")
     let isCognito: Bool = policy.tokenUse != nil
     members.append(JSONMember(isCognito && !scopes.isEmpty ? "client_id" : "aud", audience))
-    if isCognito {
+    if isCognito || issuer.url.hasPrefix("https://cognito-idp.") {
       members.append(JSONMember("token_use", scopes.isEmpty ? "id" : "access"))
       members.append(JSONMember(scopes.isEmpty ? "cognito:username" : "username", "test-user"))
     }
+    // Code often identifies its user by these claims of an ID token.
+    if scopes.isEmpty { members += [JSONMember("email", "test-user@example.com"), JSONMember("email_verified", .bool(true))] }
     if !scopes.isEmpty { members.append(JSONMember("scope", .string(scopes.joined(separator: " ")))) }
     let required: [JSONMember] = issuer.claims.filter(\.isRequired).map { JSONMember($0.name, .string($0.values.first ?? "test")) }
     for member in required + claims { members = members.filter { $0.name != member.name } + [member] }
