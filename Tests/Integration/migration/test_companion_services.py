@@ -1,5 +1,7 @@
 """Further resource types and copies of functions in a companion stack, with the settings and policies from `init --cluster`."""
 import json
+import platform
+import re
 import time
 
 from support import deployers
@@ -114,6 +116,71 @@ class CompanionServices(GeneratedCluster):
         self.assertEqual((sent["Clicks"]["DeletionPolicy"], sent["Users"].get("DependsOn")), ("Delete", None))
         self.assertIn(".execute-api.localhost:", sent["Join"]["Properties"]["Environment"]["Variables"]["URL"])
 
+    def test_schedules_identity_pools_and_unnamed_resources_are_created_within_the_prefix(self) -> None:
+        def schedule(target: str) -> dict:
+            return resource("Scheduler::Schedule", ScheduleExpression="rate(1 day)", FlexibleTimeWindow={"Mode": "OFF"},
+                            GroupName={"Ref": "Group"}, Target={"Arn": attribute(target + ".Arn"), "RoleArn": attribute("Sender.Arn")})
+        events = {"Daily": {"Type": "ScheduleV2", "Properties": {"ScheduleExpression": "rate(1 day)"}},
+                  "Off": {"Type": "Schedule", "Properties": {"Schedule": "rate(1 day)", "Enabled": False}},
+                  "Order": {"Type": "EventBridgeRule", "Properties": {"Pattern": {"source": ["shop"]}}}}
+        trust = allowing("sts:AssumeRole", Principal={"Service": "scheduler.amazonaws.com"})
+        resources = {
+            "Jobs": resource("SQS::Queue"), "Sender": resource("IAM::Role", AssumeRolePolicyDocument=trust), "Work": idle(),
+            "Group": resource("Scheduler::ScheduleGroup"), "Remote": schedule("Jobs"), "Local": schedule("Work"),
+            "Flow": resource("Serverless::StateMachine", Definition={"StartAt": "A", "States": {"A": {"Type": "Succeed"}}}, Events=events),
+            "Guests": resource("Cognito::IdentityPool", AllowUnauthenticatedIdentities=False),
+            "Mode": resource("SSM::Parameter", Type="String", Value="a"), "Board": resource("CloudWatch::Dashboard", DashboardBody="{}")}
+        ids = self.deploy("app-timed", resources)
+        self.assertEqual(self.deploy("app-timed", resources | {"Work": idle(Timeout=9)}, "UPDATE_COMPLETE"), ids)
+        self.assertEqual({ids[name][:10] for name in ("Group", "Remote", "Mode", "Board")}, {"app-timed-"})
+        created = client(self.aws, "scheduler").get_schedule(Name=ids["Remote"], GroupName=ids["Group"])
+        self.assertIn(":sqs:", created["Target"]["Arn"])
+        sent = self.sent("app-timed")
+        self.assertNotIn("Local", sent)
+        self.assertEqual(sent["FlowDaily"]["Properties"]["Target"]["Arn"], {"Ref": "Flow"})
+        self.assertEqual((sent["FlowOff"]["Properties"]["State"], sent["Remote"]["DeletionPolicy"]), ("DISABLED", "Delete"))
+        client(self.aws, "events").put_events(Entries=[{"Source": "shop", "DetailType": "order", "Detail": "{}"}])
+        machines = client(self.aws, "stepfunctions")
+        wait_until(lambda: machines.list_executions(stateMachineArn=ids["Flow"])["executions"], "the rule has started it", 120)
+
+    def test_operational_resources_are_recorded_unless_the_application_uses_them(self) -> None:
+        role = resource("IAM::Role", AssumeRolePolicyDocument=allowing("sts:AssumeRole", Principal={"Service": "backup.amazonaws.com"}),
+                        Policies=[{"PolicyName": "a", "PolicyDocument": allowing("backup:*", Resource=attribute("Vault.BackupVaultArn"))}])
+        resources = {"Trail": resource("CloudTrail::Trail"), "Vault": resource("Backup::BackupVault"), "Saver": role,
+                     "Catalog": resource("Glue::Database"), "Builder": resource("CodeBuild::Project")}
+        self.deploy("app-audit", resources)
+        self.assertRegex(str(self.stacks.describe_stack_events(StackName="app-audit")), "Trail.* only recorded: it writes no audit log")
+        self.assertIn("'arn:aws:backup:", str(self.sent("app-audit")["Saver"]))
+        source = template(**resources, Calls=resource("Events::Rule", EventPattern={"detail-type": ["AWS API Call via CloudTrail"]}),
+                          Report=idle(Policies="AmazonAthenaFullAccess", Environment={"Variables": {"PROJECT": {"Ref": "Builder"}}}))
+        reason = self.change_set("app-needs", source)["StatusReason"]
+        self.assertEqual(re.findall(r"(\w+) \S+ is not provided", reason), ["Trail", "Catalog", "Builder"])
+        self.assertIn("does not know the type AWS::CloudTrail::Trail", reason)
+
+    def test_a_change_set_names_compiled_code_that_cannot_load(self) -> None:
+        other, machine = ("arm64", 183) if platform.machine() == "x86_64" else ("x86_64", 62)
+        library = b"\x7fELF".ljust(18) + bytes([machine, 0])
+        suffix = ".cpython-399-x86_64-linux-gnu.so"
+        contents = {"Bound": {"core" + suffix: library}, "Stable": {"core.abi3.so": library},
+                    "Optional": {"md" + suffix: library, "md.py": "", "markupsafe/_speedups" + suffix: library}}
+        deployers.client(self.node, "s3").create_bucket(Bucket="uploads")
+        source = template(**{name: resource("Serverless::Function", Runtime="python3.99", Handler="a.b", Architectures=[other],
+                                            CodeUri=self.upload(name, files | {"a.py": ""})) for name, files in contents.items()})
+        self.assertRegex(self.change_set("app-native", source)["StatusReason"],
+                         "^2 obstacles.*Bound: .*set Architectures.*python=3.99.*Stable: core.abi3.so is compiled for another")
+
+    def test_a_change_set_names_the_sdk_packages_that_only_lambda_provides(self) -> None:
+        files = {"src/a.js": "const db = require('../db');\n// const s3 = require('@aws-sdk/client-s3');",
+                 "db.js": 'import {\r\n A\r\n} from "@aws-sdk/lib-dynamodb";\nconst b = require("aws-sdk/b")\nlet a = require("./src/a")',
+                 "test.js": "const sns = require('@aws-sdk/client-sns');", "node_modules/aws-sdk/b.js": ""}
+        deployers.client(self.node, "s3").create_bucket(Bucket="uploads")
+        settings = {"Runtime": "nodejs20.x", "Handler": "src/a.handler", "CodeUri": self.upload("sdk", files)}
+        layer = self.upload("packages", {"nodejs/node_modules/@aws-sdk/lib-dynamodb/index.js": ""})
+        source = template(Bare=resource("Serverless::Function", **settings), Copied=resource("Serverless::Function", **settings),
+                          Layered=resource("Serverless::Function", **settings, Layers=[{"Ref": "Packages"}]),
+                          Packages=resource("Serverless::LayerVersion", ContentUri=layer), Flow=flow({"Ref": "Copied"}))
+        self.assertRegex(self.change_set("app-sdk", source)["StatusReason"], "^Bare: .*--save-prod @aws-sdk/lib-dynamodb`")
+
     def test_a_change_set_names_what_cannot_be_copied_or_reached(self) -> None:
         client(self.aws, "lambda").create_function(FunctionName="app-taken", Runtime="python3.11", Handler="a.b",
                                                    Role=self.companion["role"], Code={"ZipFile": zipped({"a.py": ""})})
@@ -123,7 +190,7 @@ class CompanionServices(GeneratedCluster):
             Hello=function(InlineCode="//", AutoPublishAlias="live"), B=flow({"Ref": "Taken"}),
             Users=resource("Cognito::UserPool", LambdaConfig={"PreSignUp": {"Ref": "Hello.Alias"}}),
             Site=resource("CloudFront::Distribution", DistributionConfig={"Origins": [origin]}), Network=resource("EC2::VPC"))
-        self.assertRegex(self.change_set("app-default", source)["StatusReason"], r"Site [^;]*;[^;]*`companion.types`")
+        self.assertRegex(self.change_set("app-default", source)["StatusReason"], r"Site [^;]*;[^;]*`companion.types`.*port 443")
         self.addCleanup(self.configure)
         self.configure(types=["AWS::CloudFront::*"])
         reason = self.change_set("app-refused", source)["StatusReason"]

@@ -31,6 +31,12 @@ TYPES = {
     f"pipes:{HOME}:pipe/app": "Pipes::Pipe", f"firehose:{HOME}:deliverystream/app": "KinesisFirehose::DeliveryStream",
     f"iot:{HOME}:rule/app": "IoT::TopicRule", f"events:{HOME}:connection/app": "Events::Connection",
     f"events:{HOME}:api-destination/app": "Events::ApiDestination", f"cognito-idp:{HOME}:userpool/2": "Cognito::UserPoolIdentityProvider",
+    f"scheduler:{HOME}:schedule/default/app": "Scheduler::Schedule", f"scheduler:{HOME}:schedule/app/daily": "Scheduler::Schedule",
+    f"scheduler:{HOME}:schedule-group/app": "Scheduler::ScheduleGroup", f"cognito-identity:{HOME}:identitypool/1": "Cognito::IdentityPool",
+    f"cognito-idp:{HOME}:userpool/3": "Cognito::UserPoolUser Cognito::UserPoolUserToGroupAttachment",
+    f"cognito-idp:{HOME}:userpool/4": "Cognito::ManagedLoginBranding Cognito::UserPoolUICustomizationAttachment",
+    f"sqs:{HOME}:app2": "SQS::QueueInlinePolicy", f"sns:{HOME}:app2": "SNS::TopicInlinePolicy",
+    f"events:{HOME}:event-bus/app2": "Events::EventBusPolicy",
     f"cloudfront::{ACCOUNT}:any/1": "CloudFront::Distribution CloudFront::OriginAccessControl CloudFront::CloudFrontOriginAccessIdentity",
     f"cloudfront::{ACCOUNT}:any/2": "CloudFront::CachePolicy CloudFront::OriginRequestPolicy CloudFront::ResponseHeadersPolicy",
     f"cloudfront::{ACCOUNT}:function/1": "CloudFront::Function",
@@ -77,6 +83,8 @@ class GeneratedPolicies(GeneratedCluster):
                 self.assertTrue(actions)
                 self.assertEqual([action for action in actions if not self.companion_may(action, arn, context, "CloudFront")], [])
         for action, arn in (("iam:CreateRole", role), ("iam:DeleteRolePermissionsBoundary", role), ("s3:DeleteBucket", "s3:::payroll"),
+                            ("scheduler:UpdateSchedule", f"scheduler:{HOME}:schedule/default/payroll"),
+                            ("cognito-identity:TagResource", f"cognito-identity:{HOME}:identitypool/1"),
                             ("kms:PutKeyPolicy", f"kms:{HOME}:key/1"), ("dynamodb:Scan", f"dynamodb:{HOME}:table/app")):
             self.assertFalse(self.companion_may(action, arn, {}), action)
         for arn in (f"pipes:{HOME}:pipe/payroll", f"iot:{HOME}:rule/payroll", f"cloudfront::{ACCOUNT}:distribution/1"):

@@ -257,6 +257,23 @@ class UnchangedStacks(unittest.TestCase):
         for text in (self.deploy(), self.imported()):
             self.assertRegex(text, r"ServerlessHttpApi: .*SAM ignores.*stage \$default")
             self.assertEqual(text.count("SAM ignores"), 1)
+        self.assertEqual(self.statuses("ServerlessHttpApi", "/prod/hello", "/hello"), [200, 200])
+
+    def statuses(self, api: str, *paths: str) -> list[int]:
+        with self.node.wire(timeout=60) as wire:
+            return [wire.request("GET", path, [], host=f"{self.ids[api]}.execute-api.localhost").status for path in paths]
+
+    def test_the_stage_that_sam_would_serve_bypasses_no_protection(self) -> None:
+        self.grant()
+        self.resources = {"Hello": function(kind="Api", InlineCode=handler("1"))}
+        steps = (("CREATE", {}, [200, 200]), ("UPDATE", {"DefaultAuthorizer": "AWS_IAM"}, [403, 403]), ("UPDATE", {}, [200, 200]),
+                 ("UPDATE", {"ResourcePolicy": {"IpRangeBlacklist": ["192.0.2.0/24"]}}, [200, 403]))
+        for kind, auth, expected in steps:
+            self.resources["ServerlessRestApi"] = resource("Serverless::Api", StageName="dev", Auth=auth)
+            self.deploy(kind + "_COMPLETE")
+            self.assertEqual(self.statuses("ServerlessRestApi", "/dev/hello", "/Prod/hello"), expected)
+        stages = deployers.client(self.node, "apigateway").get_stages(restApiId=self.ids["ServerlessRestApi"])["item"]
+        self.assertEqual([each["stageName"] for each in stages], ["dev"])
 
     def test_malformed_statements_are_obstacles_only_for_roles_that_go_to_the_companion(self) -> None:
         statements = [{"Effect": "allow", "Actions": "s3:GetObject", "Resource": "*"}, {"Effect": "Allow", "Action": "s3.GetObject"},

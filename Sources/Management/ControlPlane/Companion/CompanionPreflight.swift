@@ -94,6 +94,8 @@ struct CompanionPreflight {
     for resource in examples where deployer.isStrict {
       // The refusal of a type that is not listed names its permissions.
       guard DataResourceKind(resource.type) != nil || deployer.companion?.lists(resource.type) == true else { continue }
+      // iam.yaml allows this by the request's tag, which a compatible server's simulator ignores.
+      if resource.type == "AWS::Cognito::IdentityPool", !formation.isAWS { continue }
       let isCloudFront: Bool = resource.type.hasPrefix(CompanionPreflight.cloudFront)
       let action: String? =
         isCloudFront

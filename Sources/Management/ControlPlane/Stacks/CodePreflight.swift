@@ -54,6 +54,14 @@ struct CodePreflight {
     }
   }
 
+  private func runsOnlyAtAWS(_ function: StackPlan.Resource) -> Bool {
+    guard checks.plan.companion.copies.contains(function.logicalID) else { return false }
+    let definition: StackDefinition = checks.plan.definition
+    let callers: [String] =
+      definition.triggers.map(\.function) + definition.functionURLs.map(\.function) + definition.apis.map { $0.document.root.text() }
+    return !callers.contains { $0.contains(function.physicalID) }
+  }
+
   /// Nil if one of them is unusable or not fetched yet.
   private func content(ofLayers references: [String], _ uploads: [String: FunctionVersion.Layer]) -> [FunctionVersion.Layer]? {
     var found: [FunctionVersion.Layer] = []
@@ -91,7 +99,7 @@ struct CodePreflight {
     let zip: UploadedZip = try UploadedZip(FunctionProvisioner.code(of: definition, checks.client), in: checks.call.store)
     let code: JSONValue = zip.members.merging(["Layers": .array(layers.map(\.json))])
     let version: FunctionVersion = settings.apply(changes.merging(code), to: settings.defaults(name: definition.name))
-    if let problem = try lambda.check(version, zip: zip), checks.call.deployer.isStrict {
+    if let problem = try lambda.check(version, zip: zip), checks.call.deployer.isStrict, !runsOnlyAtAWS(resource) {
       try checks.attempt(resource.logicalID) { throw ControlError.validation(problem + ", or set `strict: false`") }
     }
     return version

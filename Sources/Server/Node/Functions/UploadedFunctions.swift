@@ -91,7 +91,9 @@ final class UploadedFunctions: FunctionRunner {
         let zips: [SHA256Digest] = function.image == nil ? function.archives : []
         try preparer.code.check(zips.enumerated().map { ($1, $0 == 0 ? "the code" : "layer \($0)") })
         let local: LocalFunction = try registry.check(function, by: preparer, in: preparer.context.withLock { $0 })
-        return NativeModules.problem(of: local, architecture: architecture)
+        let problems: [String] = [NativeModules.problem(of: local, architecture: architecture), NodeSDKImports.problem(of: local)]
+          .compactMap { $0 }
+        return problems.isEmpty ? nil : problems.joined(separator: "; also, ")
       } catch {
         registry.pruneUploaded()
         guard (error as? UnavailableFunction)?.isOverDiskLimit == true else { throw error }
