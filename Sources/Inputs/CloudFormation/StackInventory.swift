@@ -80,14 +80,10 @@ public struct StackInventory: Sendable {
     }
     guard let template = stack.templates.first else { return }
     parameters = template.root["Parameters"].json.objectValue ?? []
-    let included: [Node] = stack.expansion.files.compactMap { stack.expansion.read($0, at: nil) }
-    let deciding: [Node] =
-      [template.root["Conditions"]]
-      + template.resources.entries.map(\.value).map { resource in
-        if resource.isFunction { return Node(["Events", "Layers", "CodeUri", "Runtime", "Handler"].map { resource.properties[$0] }) }
-        return StackInventory.isRouting(resource) ? resource.properties : .null
-      }
-    plainParameters = Set(parameters.map(\.name)).subtracting((deciding + included).flatMap(StackInventory.decidingWords))
+    let templateFiles: Set<String> = Set(stack.templates.map(\.file))
+    let included: [Node] = stack.expansion.files.filter { !templateFiles.contains($0) }.compactMap { stack.expansion.read($0, at: nil) }
+    let deciding: Set<String> = StackInventory.decidingNames(of: template, included: Set(included.flatMap(StackInventory.decidingWords)))
+    plainParameters = Set(parameters.map(\.name)).subtracting(deciding)
     for (id, entry) in template.outputs.entries {
       if let condition = entry["Condition"].text, template.condition(condition, at: entry.origin).isFalse { continue }
       let output: Node = template.evaluator.resolve(entry)
@@ -100,12 +96,31 @@ public struct StackInventory: Sendable {
     resource.type.hasPrefix("AWS::ApiGateway") || resource.type.hasSuffix("Api") || Stack.isNesting(resource)
   }
 
+  /// What a template passes to a nested one decides if it does so there, or if an output hands it back.
+  private static func decidingNames(of template: Template, included: Set<String>) -> Set<String> {
+    var parts: [Node] = [template.root["Conditions"]]
+    for (id, resource) in template.resources.entries {
+      if resource.isFunction {
+        parts += ["Events", "Layers", "CodeUri", "Runtime", "Handler"].map { resource.properties[$0] }
+      } else if let child = template.children[id] {
+        let returned: [String] = child.outputs.entries.compactMap { $0.value["Value"]["Ref"].text }
+        let inner: Set<String> = decidingNames(of: child, included: included).union(returned)
+        parts += resource.properties["Parameters"].members.filter { inner.contains($0.name) || !child.declares(parameter: $0.name) }.map(
+          \.value)
+      } else if isRouting(resource) {
+        parts.append(resource.properties)
+      }
+    }
+    return included.union(parts.flatMap(decidingWords))
+  }
+
   private static func decidingWords(in node: Node) -> [String] {
     let labels: Set<String> = ["Cors", "CorsConfiguration", "GatewayResponses", "Name", "StageName", "Stage", "Description", "Tags"]
     if node.isList { return node.items.flatMap(decidingWords) }
     func decides(_ member: Node.Member) -> Bool {
       // A file in a bucket is looked for by its name, whatever the bucket is.
-      let isUpload: Bool = ["Location", "DefinitionUri"].contains(member.name) && member.value.json.text().includes("s3:")
+      let isUpload: Bool =
+        ["Location", "DefinitionUri", "TemplateURL"].contains(member.name) && member.value.json.text().words().contains("s3")
       let isCORS: Bool = member.name == "x-amazon-apigateway-cors" || member.name.includes(".header.Access-Control-")
       return !labels.contains(member.name) && !isUpload && !isCORS
     }

@@ -167,6 +167,10 @@ const unsigned char *const tg_program_terraform_hcl_json = (const unsigned char[
 #embed "../../CLI/Builds/Programs/terraform/hcl_json.py"
   , 0};
 
+const unsigned char *const tg_program_aws_table_definitions = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/server/table_definitions.py"
+  , 0};
+
 const unsigned char *const tg_program_aws_tables = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/server/tables.py"
   , 0};

@@ -46,6 +46,7 @@ extern const unsigned char *_Nonnull const tg_program_aws_schedules;
 extern const unsigned char *_Nonnull const tg_program_python_imports;
 extern const unsigned char *_Nonnull const tg_program_terraform_hcl_json;
 extern const unsigned char *_Nonnull const tg_program_aws_tables;
+extern const unsigned char *_Nonnull const tg_program_aws_table_definitions;
 extern const unsigned char *_Nonnull const tg_program_aws_users;
 extern const unsigned char *_Nonnull const tg_program_terraform_hcl;
 extern const unsigned char *_Nonnull const tg_program_terraform_guest;

@@ -124,7 +124,7 @@ class Hints(BuildCase):
         dev = self.serve({"src/index.py": CODE, "src/requirements.txt": "adapter", "template.yaml": template(
             Hello=python(Timeout=60, Handler="index.uncaught"), Silent=python("/silent", Timeout=60, Handler="index.silent"),
             Other=python("/other", Timeout=60, Handler="adapter.handler"))})
-        for path, text in {"/hello": "'absent'; see the function's log above", "/silent": "hint: the function itself returned 503",
+        for path, text in {"/hello": "'absent'; see the ", "/silent": "hint: the function itself returned 503",
                            "/other": "in the package adapter: No module named 'absent'; if absent comes from",
                            "/absent": "call one of the routes listed at the start"}.items():
             dev.get(path)

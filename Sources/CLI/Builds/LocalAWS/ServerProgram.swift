@@ -11,6 +11,7 @@ enum ServerProgram {
     "emulator.py": String(cString: tg_program_aws_emulator),
     "resources.py": String(cString: tg_program_aws_resources),
     "schedules.py": String(cString: tg_program_aws_schedules),
+    "table_definitions.py": String(cString: tg_program_aws_table_definitions),
     "tables.py": String(cString: tg_program_aws_tables),
     "users.py": String(cString: tg_program_aws_users),
   ]

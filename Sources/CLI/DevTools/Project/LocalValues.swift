@@ -98,8 +98,11 @@ struct LocalValues {
       replaced.insert(name)
       return LocalValues.text(for: String(source.split { ":/".contains($0) }.last ?? ""))
     }
+    // The custom domain itself stays unresolved, since `dev` does not serve it.
+    let isParameter: Bool = inventory.parameters.contains { $0.name == name && $0.value["Type"] == "String" }
+    let isDomain: Bool = isParameter && name.lowercased().contains("domain") && !inventory.plainParameters.contains(name)
     let owners: [String] = inventory.resources.map(\.logicalID).filter { name == $0 || name.hasPrefix($0 + ".") }
-    guard let owner = owners.max(by: { $0.count < $1.count }), foreign.contains(owner) else { return nil }
+    guard isDomain || foreign.contains(owners.max { $0.count < $1.count } ?? "") else { return nil }
     replaced.insert(name)
     // RFC 6761 §6.4: if it is used as a host name, it never resolves.
     return name.lowercased() + ".invalid"

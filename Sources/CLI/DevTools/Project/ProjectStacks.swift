@@ -122,15 +122,11 @@ final class ProjectStacks {
     for index in stacks.indices {
       let documents: [String: String] = RemoteCodeSearch(stacks[index], origin: nil).documents
       for (address, file) in documents.sorted(by: <) where stacks[index].settings.values[address] == nil {
-        var changed: ProjectStack = stacks[index]
-        changed.settings.values[address] = file
-        try changed.expand()
-        // The file is only a guess, so it must not stop the other routes.
-        guard !changed.definition.findings.contains(where: \.stopsDevelopment) else { continue }
-        stacks[index] = changed
+        stacks[index].settings.values[address] = file
+        try stacks[index].expand()
         warnings.append("\(Shown.text(address)) is taken from \(Shown.text(BuildFiles.shown(file))); choose another file with --value")
       }
-      if !documents.isEmpty { try resolve() }
+      if !documents.isEmpty, !hasErrors { try resolve() }
     }
   }
 

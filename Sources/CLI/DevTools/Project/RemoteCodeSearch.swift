@@ -1,4 +1,5 @@
 // Finds the source of code and documents that a template expects in a bucket, where the project's own script would upload it.
+import APIModel
 import Builds
 import CloudFormation
 import Foundation
@@ -47,6 +48,11 @@ struct RemoteCodeSearch {
       return names.contains(RemoteCodeSearch.stem(name == "src" ? BuildFiles.name(BuildFiles.parent(folder)) : name))
     }
     if named.count == 1 { return named[0] }
+    // The builder replaces a Python layer that has not been packaged by the project's own modules and requirements.
+    if candidates.isEmpty, code.handler == nil, code.runtime.hasPrefix("python") {
+      let isNamed: Bool = code.key.hasSuffix(".zip") && !MissingValue.occurs(in: BuildFiles.name(code.key))
+      return BuildFiles.parent(template) + "/" + (isNamed ? BuildFiles.name(code.key) : id + ".zip")
+    }
     // A function whose source is elsewhere must not get the code of another one.
     let hasRival: Bool = remoteCode.values.contains { $0.handler == code.handler && $0.key != code.key }
     return candidates.count == 1 && !hasRival ? candidates[0] : nil

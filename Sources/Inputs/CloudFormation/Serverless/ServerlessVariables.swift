@@ -141,9 +141,11 @@ final class ServerlessVariables {
     }
     // The other names of this form are variables of IAM policies.
     if source.name == "aws" { return Node("${\(name)}") }
+    let hasFile: Bool = source.name == "file" && expansion.exists(Expansion.path(source.argument, besides: expansion.source.file))
+    let absence: String = hasFile ? "names a key that the file lacks" : "names a file that does not exist; create it, or give the value"
     let reasons: [String: String] = [
       "self": "is not in the file, or depends on itself", "env": "is not set",
-      "file": isProgram(source.argument) ? "names a program, which is not run" : "names a file or a key that does not exist",
+      "file": isProgram(source.argument) ? "names a program, which is not run" : absence,
     ]
     return expansion.value(name, at: origin, "${\(Shown.text(name))} \(reasons[source.name] ?? "is not looked up")")
   }

@@ -18,7 +18,7 @@ from settings import SETTINGS, fetch, warn
 os.environ.update(
     GATEWAY_PORT=str(SETTINGS["port"]), MINISTACK_HOST="127.0.0.1", BIND_HOST="127.0.0.1", MINISTACK_REGION=SETTINGS["region"],
     MINISTACK_ACCOUNT_ID=SETTINGS["account"], PERSIST_STATE="1", S3_PERSIST="1", STATE_DIR=SETTINGS["data"] + "/state",
-    S3_DATA_DIR=SETTINGS["data"] + "/s3", LOG_LEVEL="ERROR", SFTP_ENABLED="0", IOT_MTLS_ENABLED="0")
+    S3_DATA_DIR=SETTINGS["data"] + "/s3", LOG_LEVEL="ERROR", SFTP_ENABLED="0", IOT_MTLS_ENABLED="0", SMTP_HOST="")
 # With this package, MiniStack would start and remove containers.
 sys.modules["docker"] = None  # type: ignore[assignment]
 
@@ -26,7 +26,7 @@ import schedules  # noqa: E402
 import tables  # noqa: E402
 from ministack import app  # noqa: E402
 from ministack.core import persistence  # noqa: E402
-from ministack.services import cognito, lambda_svc, s3, sqs  # noqa: E402
+from ministack.services import cognito, lambda_svc, s3, ses, sqs  # noqa: E402
 
 SAVE_SECONDS: int = 5
 # What a response says if a resource does not exist, the resource's kind, and the request's member that names it.
@@ -133,6 +133,28 @@ def find_queues_in_any_account() -> None:
     sqs._queue_ref_from_urlish = locate
 
 
+def accept_any_sender() -> None:
+    """People verify their address by hand, outside the template."""
+    def is_verified(*_: object, **__: object) -> bool:
+        warn("the local AWS server accepts mail from any sender, and delivers none; at AWS, verify the sender in SES")
+        return True
+
+    ses._identity_verified = is_verified
+
+
+def create_buckets_at_first_write() -> None:
+    dispatch = s3._dispatch
+
+    def serve(method: str, bucket: str, key: str, headers: dict[str, str], *others: object) -> Any:
+        # The calls of unknown services arrive here too. Beside declared buckets, an absent one is probably misspelled.
+        is_write = method in ("PUT", "POST") and key and "/s3/" in headers.get("authorization", "/s3/")
+        if is_write and bucket not in s3._buckets and not SETTINGS.get("declares_buckets") and s3._create_bucket(bucket, b"")[0] == 200:
+            warn(f"no template declares the bucket {bucket}, so it is created")
+        return dispatch(method, bucket, key, headers, *others)
+
+    s3._dispatch = serve
+
+
 async def fire_schedules() -> None:
     global is_changed
     while True:
@@ -157,6 +179,8 @@ def start(loop: asyncio.AbstractEventLoop) -> None:
             setattr(cognito, name, with_triggers(getattr(cognito, name), source))
     pass_trace_ids()
     find_queues_in_any_account()
+    accept_any_sender()
+    create_buckets_at_first_write()
     tables.infer_from_code()
     app._load_persisted_state()
     asyncio.run_coroutine_threadsafe(fire_schedules(), loop)

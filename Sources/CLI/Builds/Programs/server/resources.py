@@ -139,6 +139,8 @@ def apply(request: dict[str, Any]) -> dict[str, Any]:
     """A resource whose update fails stays in use. One that was deleted is created again."""
     if request["type"] == "AWS::DynamoDB::Table":
         SETTINGS["declares_tables"] = True
+    if request["type"] == "AWS::S3::Bucket" and not request.get("keep"):
+        SETTINGS["declares_buckets"] = True
     for trigger in ("UserMigration", "CustomEmailSender", "CustomSMSSender"):
         if trigger in (request["properties"].get("LambdaConfig") or {}) and not SETTINGS["upstream"]:
             warn(f"a local user pool does not run its {trigger} trigger; call that function with `tidegate invoke`")

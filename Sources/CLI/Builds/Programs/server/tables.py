@@ -1,30 +1,33 @@
-"""Creates a table at its first write, if the project declares no tables and its Python code shows the key."""
+"""Creates an undeclared table as the project's instructions do, or else at its first write, if the Python code shows the key."""
 import ast
 import contextlib
 import itertools
-import os
-import pathlib
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from typing import Any
 
 from ministack.services import dynamodb
 from settings import SETTINGS, warn
-
-FILES_MAX: int = 1000
-SKIPPED_FOLDERS: set[str] = {"node_modules", "site-packages", "vendor", "boto3", "botocore", "test", "tests"}
-Request = dict[str, Any]
+from table_definitions import FILES_MAX, UNREADABLE, Request, find, sources
 
 
-def sources() -> Iterator[pathlib.Path]:
-    for folder, folders, names in itertools.islice(os.walk(SETTINGS["project"]), FILES_MAX):
-        folders[:] = sorted(name for name in folders if "." not in name and name not in SKIPPED_FOLDERS)
-        yield from (pathlib.Path(folder, name) for name in sorted(names) if name.endswith(".py"))
+def create_as_defined(table: str) -> None:
+    """A definition whose name is a variable counts only if the project has no other table."""
+    definitions = list(find(SETTINGS["project"]))
+    fitting = [each for each in definitions if each[0] == table]
+    if not fitting and not SETTINGS.get("declares_tables") and not len(dynamodb._tables):
+        fitting = [] if any(name for name, _, _ in definitions) else definitions
+    if not fitting or any(shape["KeySchema"] != fitting[0][1]["KeySchema"] for _, shape, _ in fitting):
+        return
+    _, shape, file = max(fitting, key=lambda each: len(each[1]))
+    with contextlib.suppress(LookupError, *UNREADABLE):
+        if dynamodb._create_table({**shape, "TableName": table, "BillingMode": "PAY_PER_REQUEST"})[0] == 200:
+            warn(f"no template declares the table {table}, so it is created as in {file}")
 
 
 def keys_in_code() -> list[list[str]]:
     """The attribute names of each distinct `Key={...}` argument. People write the partition key first."""
     found: dict[frozenset[str], list[str]] = {}
-    for file in filter(pathlib.Path.is_file, itertools.islice(sources(), FILES_MAX)):
+    for file in itertools.islice(sources(SETTINGS["project"], ".py"), FILES_MAX):
         with contextlib.suppress(OSError, SyntaxError, ValueError, RecursionError):
             text = file.read_bytes()
             for node in ast.walk(ast.parse(text if b"_item" in text else "")):
@@ -53,6 +56,9 @@ def with_inferred_table(action: Callable[[Request], Any], empty: Request | None)
     """`empty` is the result of a read before the first write."""
     def serve(request: Request) -> Any:
         table = str(request.get("TableName", ":"))
+        for name in request.get("RequestItems") or [table]:
+            if ":" not in name and name not in dynamodb._tables:
+                create_as_defined(name)
         # Beside declared tables, an absent one is probably misspelled.
         is_undeclared = ":" not in table and table not in dynamodb._tables and not SETTINGS.get("declares_tables")
         if is_undeclared and (keys := keys_in_code()):
@@ -67,5 +73,5 @@ def with_inferred_table(action: Callable[[Request], Any], empty: Request | None)
 def infer_from_code() -> None:
     no_items: Request = {"Items": [], "Count": 0, "ScannedCount": 0}
     results = {"_put_item": None, "_update_item": None, "_delete_item": None, "_get_item": {}, "_scan": no_items, "_query": no_items}
-    for name, empty in results.items():
+    for name, empty in (results | {"_batch_write_item": None, "_batch_get_item": None}).items():
         setattr(dynamodb, name, with_inferred_table(getattr(dynamodb, name), empty))

@@ -1,0 +1,71 @@
+"""Finds the tables that a project creates by hand: in commands of the AWS CLI, their JSON files, and calls of boto3. Nothing is run."""
+import ast
+import contextlib
+import itertools
+import json
+import os
+import pathlib
+import re
+import shlex
+from collections.abc import Iterator
+from typing import Any
+
+FILES_MAX: int = 1000
+FILE_BYTES_MAX: int = 1 << 20
+SKIPPED_FOLDERS: set[str] = {"node_modules", "site-packages", "vendor", "boto3", "botocore", "test", "tests"}
+SHAPE: tuple[str, ...] = ("KeySchema", "AttributeDefinitions", "GlobalSecondaryIndexes", "LocalSecondaryIndexes")
+UNREADABLE: tuple[type[Exception], ...] = (OSError, SyntaxError, ValueError, TypeError, AttributeError, RecursionError)
+Request = dict[str, Any]
+
+
+def sources(project: str, *endings: str) -> Iterator[pathlib.Path]:
+    for folder, folders, names in itertools.islice(os.walk(project), FILES_MAX):
+        folders[:] = sorted(name for name in folders if "." not in name and name not in SKIPPED_FOLDERS)
+        files = (pathlib.Path(folder, name) for name in sorted(names) if name.endswith(endings))
+        yield from (file for file in files if os.path.isfile(file) and file.stat().st_size <= FILE_BYTES_MAX)
+
+
+def list_items(word: str) -> Any:
+    """An argument is a JSON list, or one item in the CLI's shorthand, such as `AttributeName=id,KeyType=HASH`."""
+    if word.lstrip().startswith("["):
+        return json.loads(word)
+    return [json.loads("{" + re.sub(r"""["']?([\w.#-]+)["']?""", r'"\1"', word).replace("=", ":") + "}")]
+
+
+def in_commands(text: str) -> Iterator[Request]:
+    for command in re.findall(r"""\bcreate-table ((?:'[^']*'|"(?:\\.|[^"\\])*"|[^\n'"`;&|>])*)""", text.replace("\\\n", " ")):
+        with contextlib.suppress(*UNREADABLE):
+            request: Request = {}
+            option = ""
+            for word in shlex.split(re.sub(r"(\s--[a-z-]+)=", r"\1 ", " " + command)):
+                if word.startswith("--"):
+                    option = word.title().replace("-", "")
+                elif option == "TableName":
+                    request[option] = word
+                elif option in SHAPE:
+                    request.setdefault(option, []).extend(list_items(word))
+            yield request
+
+
+def in_code(text: str) -> Iterator[Request]:
+    for node in ast.walk(ast.parse(text)):
+        if isinstance(node, ast.Call) and getattr(node.func, "attr", "") == "create_table":
+            with contextlib.suppress(*UNREADABLE):
+                known = [each for each in node.keywords if each.arg in SHAPE or isinstance(each.value, ast.Constant)]
+                yield {str(each.arg): ast.literal_eval(each.value) for each in known}
+
+
+def find(project: str) -> Iterator[tuple[str | None, Request, str]]:
+    """Each table's name unless that is a variable, its keys and indexes, and the file."""
+    for file in itertools.islice(sources(project, ".py", ".json", ".md", ".rst", ".sh", ".yml", ".yaml", "Makefile"), FILES_MAX):
+        with contextlib.suppress(*UNREADABLE):
+            text = file.read_text("utf-8-sig", "replace")
+            if "KeySchema" not in text and "--key-schema" not in text:
+                continue
+            for request in [json.loads(text)] if file.suffix == ".json" else in_code(text) if file.suffix == ".py" else in_commands(text):
+                name = request.get("TableName", "")
+                shape = {key: request[key] for key in SHAPE if request.get(key)}
+                for index in shape.get("GlobalSecondaryIndexes", []):
+                    index.pop("ProvisionedThroughput", None)
+                if "KeySchema" in shape:
+                    yield name if re.fullmatch(r"[\w.-]+", name) else None, shape, os.path.relpath(file, project)
