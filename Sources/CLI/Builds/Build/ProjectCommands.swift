@@ -29,12 +29,11 @@ struct ProjectCommands {
     files = ((try? BuildFiles.list(root, skipping: skipped))?.entries ?? []).map { "\(root)/\($0.path)" }
       .sorted { ($0.utf8.count, $0) < ($1.utf8.count, $1) }
     let hasCDK: Bool = files.contains { $0.hasSuffix("/cdk.json") }
-    for file in files.prefix(ProjectCommands.filesMax) {
-      let isCode: Bool = hasCDK && (file.hasSuffix(".py") || file.hasSuffix(".ts"))
-      guard isCode || file.range(of: ProjectCommands.scriptPath, options: .regularExpression) != nil else { continue }
+    let pattern: String = ProjectCommands.scriptPath + (hasCDK ? #"|\.(py|ts)$"# : "")
+    for file in files.filter({ $0.range(of: pattern, options: .regularExpression) != nil }).prefix(ProjectCommands.filesMax) {
       let text: String = (BuildFiles.text(file) ?? "").replacingOccurrences(of: #"\\\r?\n"#, with: " ", options: .regularExpression)
       var all: [String] = text.components(separatedBy: .newlines).filter { $0.utf8.count < ProjectCommands.lineBytesMax }
-      if isCode { all = all.filter { $0.contains("/asset-output") } }
+      if file.hasSuffix(".py") || file.hasSuffix(".ts") { all = all.filter { $0.contains("/asset-output") } }
       if ProjectCommands.isReadme(file) { all = ProjectCommands.code(in: all) }
       lines += all.map { (file, $0) }
     }

@@ -138,7 +138,8 @@ struct PythonBuilder {
     for (folder, name) in places {
       guard var list = try PythonRequirements(in: folder, fileName: name, builder: self) else { continue }
       if name != fileName { context.note("warning: there is no requirements.txt, so \(BuildFiles.shown(list.file)) is installed") }
-      if folders[0].hasPrefix(folder + "/") || BuildFiles.exists(folder + "/cdk.json") { list.removeDevelopmentTools() }
+      let isBesideCDK: Bool = [folder, BuildFiles.parent(list.file)].contains { BuildFiles.exists($0 + "/cdk.json") }
+      if folders[0].hasPrefix(folder + "/") || isBesideCDK { list.removeDevelopmentTools() }
       list.lines.removeAll { skippedPackages.contains(PythonRequirements.name(in: $0)) }
       let dates: [ManifestDate?] = ManifestDate.candidates(for: list.file, context: context)
       if dates[0] != nil { list.removeTools(besides: skippedPackages.isEmpty ? [] : ["pyyaml", "future"], unusedIn: context.root) }

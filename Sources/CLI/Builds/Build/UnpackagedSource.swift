@@ -25,7 +25,10 @@ struct UnpackagedSource {
     let all: [String] = plain.isEmpty ? folders(with: module + "/__init__.py") : plain
     let named: [String] = all.filter { name(of: $0) == name(of: code.path) }
     let parent: String = BuildFiles.parent(code.path)
-    let nearest: [String] = parent != context.root && all.contains(parent) ? [parent] : all
+    // As in `build/orders/lambda.zip` or `orders/dist` for `orders/src`.
+    let words: Set<String> = names(in: code.path).subtracting(["src", "lambda", "function"])
+    let related: [String] = Array(Set(words.map { word in all.filter { names(in: $0).contains(word) } }.filter { $0.count == 1 }.joined()))
+    let nearest: [String] = parent != context.root && all.contains(parent) ? [parent] : related.isEmpty ? all : related
     // A misspelled folder must not get the code of another function.
     let candidates: [String] = named.isEmpty && UnpackagedSource.isOutput(code.path, in: context.root) ? nearest : named
     guard candidates.count == 1 else { return nil }
@@ -56,11 +59,16 @@ struct UnpackagedSource {
     }
   }
 
+  private func names(in path: String) -> Set<String> {
+    Set(path.trimmingPrefix(context.root).split(separator: "/").map { name(of: String($0)) })
+  }
+
   private func name(of path: String) -> String { BuildFiles.name(path).replacing(".zip", with: "").filter { $0.isLetter || $0.isNumber } }
 
   static func isOutput(_ path: String, in root: String) -> Bool {
     let signs: Set<Substring> = [
-      "zip", "build", "dist", "out", "output", "target", "package", "pkg", "bundle", "artifacts", "deploy", "bin",
+      "zip", "build", "dist", "out", "output", "target", "package", "pkg", "bundle", "artifacts", "deploy", "bin", "builds", "packaged",
+      "deployment", "bundled",
     ]
     return !signs.isDisjoint(with: path.trimmingPrefix(root).lowercased().split { !$0.isLetter })
   }

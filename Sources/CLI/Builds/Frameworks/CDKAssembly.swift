@@ -22,6 +22,7 @@ struct CDKAssembly {
   }
 
   private static let depthMax: Int = 8
+  private static let loadingTypes: [String] = ["Custom::AWS", "Custom::CDKBucketDeployment", "AWS::CloudFormation::CustomResource"]
 
   let folder: String
 
@@ -52,6 +53,9 @@ struct CDKAssembly {
     var result: GeneratedProject = GeneratedProject(templates: served.map(\.file), region: main.region)
     result.notices = all.filter { $0.rank == 0 && !result.templates.contains($0.file) }.map {
       "The stack \(Shown.text($0.name)) is not served; to choose it, pass `--value cdk:stack=\(Shown.text($0.name))`"
+    }
+    for (id, type) in served.flatMap(\.resources).sorted(by: <) where CDKAssembly.loadingTypes.contains(type) {
+      result.notices.append("warning: the custom resource \(Shown.text(id)) does not run; if it loads data, do that with --setup")
     }
     for lookUp in try BuildFiles.document(folder + "/manifest.json")["missing"]?.arrayValue ?? [] {
       let key: String = ExternalCommand([lookUp["key"]?.stringValue ?? ""]).description
@@ -88,10 +92,11 @@ struct CDKAssembly {
       }
       guard let file = properties?["templateFile"]?.stringValue else { return [] }
       let region: String? = artifact.value["environment"]?.stringValue.map(BuildFiles.name)
+      let isReal: Bool = region?.range(of: #"^[a-z]+(-[a-z]+)+-\d+$"#, options: .regularExpression) != nil
       return [
         Stack(
           name: artifact.value["displayName"]?.stringValue ?? artifact.name, stage: stage, file: stage + file,
-          region: region == "unknown-region" ? nil : region, resources: try removeProviders(from: "\(folder)/\(stage)\(file)", depth: 0))
+          region: isReal ? region : nil, resources: try removeProviders(from: "\(folder)/\(stage)\(file)", depth: 0))
       ]
     }
   }

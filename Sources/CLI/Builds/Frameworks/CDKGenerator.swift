@@ -42,12 +42,16 @@ struct CDKGenerator {
     do {
       do { result = try synthesize(app, context: values, &tools) } catch  where tools.lastFailure?.absentModule == nil {
         let added: [JSONMember] = documentedContext(in: tools.context).filter { values[at: $0.name] == .null }
-        if added.isEmpty { throw error }
-        let list: String = added.map { "\($0.name)=\($0.value.stringValue ?? "")" }.joined(separator: " ")
-        tools.context.progress("Trying again with the context \(list)")
+        let variables: [String: String] = targetVariables(among: tools.lastFailure?.variables ?? []).filter {
+          tools.environment[$0.key] == nil
+        }
+        if added.isEmpty, variables.isEmpty { throw error }
+        let assumed: [String] = added.map { "--value context:\($0.name)=\($0.value.stringValue ?? "")" } + variables.map { "\($0)=\($1)" }
+        let list: String = assumed.sorted().joined(separator: ", ")
+        tools.context.progress("Trying again with \(list)")
+        tools.environment.merge(variables) { $1 }
         result = try synthesize(app, context: .object(values.members + added), &tools)
-        result.notices.append(
-          "warning: the context \(list) comes from the project's own commands; change it with --value context:KEY=VALUE")
+        result.notices.append("warning: the application lacks settings, so it gets \(list); pass or export other values to change that")
       }
     } catch {
       tools.context.inputs.insert(project.folder)
@@ -69,6 +73,13 @@ struct CDKGenerator {
     try configure(&tools, context: context)
     try tools.run(["/bin/sh", "-c", app])
     return try CDKAssembly(folder: output).project(choice: project.settings["cdk:stack"])
+  }
+
+  /// Those that name the account or the region to deploy to, with their local values.
+  private func targetVariables(among names: [String]) -> [String: String] {
+    let found: [String] = names.filter { $0.range(of: "(^|_)(ACCOUNT(_ID|_NUMBER)?|REGION(_NAME)?)$", options: .regularExpression) != nil }
+    return Dictionary(
+      uniqueKeysWithValues: found.map { ($0, $0.contains("REGION") ? project.defaultRegion : ExecuteAPISettings().account) })
   }
 
   /// What the project passes to `cdk --context`. Of several values, only one for development is taken.

@@ -36,6 +36,9 @@ struct ToolFailure {
     return isRaisedInProject && exception?.range(of: pattern, options: .regularExpression) != nil
   }
 
+  /// The environment variables that the failing files read without a default.
+  var variables: [String] { names(ToolFailure.variablePattern) }
+
   init(folder: String) { self.folder = folder }
 
   mutating func read(_ line: String) {
@@ -83,17 +86,19 @@ struct ToolFailure {
       steps[0].replace("the function's folder", with: "the project")
       if ["ModuleNotFoundError", "ImportError"].contains(where: { exception?.hasPrefix($0) == true }) { return steps[0] }
     }
-    let variables: [String] = names(ToolFailure.variablePattern).filter { environment[$0] == nil && !settings.contains("\"\($0)\"") }
+    let variables: [String] = self.variables.filter { environment[$0] == nil && !settings.contains("\"\($0)\"") }
     if !variables.isEmpty { steps.append("the code reads \(variables.joined(separator: ", ")), which you may need to export") }
     let keys: [String] = names(ToolFailure.contextPattern).filter { environment["CDK_CONTEXT_JSON"]?.contains("\"\($0)\"") == false }
     if !keys.isEmpty { steps.append("it reads context without a value: pass" + keys.map { " --value context:\($0)=..." }.joined()) }
     return steps.joined(separator: "; ")
   }
 
-  /// The quoted word of the first match in each line of `files`.
+  /// The quoted word of each match in `files`.
   private func names(_ pattern: String) -> [String] {
     let lines: [String] = files.flatMap { (BuildFiles.text($0) ?? "").components(separatedBy: "\n") }
-    let matches: [Substring] = lines.compactMap { line in line.range(of: pattern, options: .regularExpression).map { line[$0] } }
+    let matches: [Substring] = lines.flatMap { $0.components(separatedBy: ",") }.compactMap { part in
+      part.range(of: pattern, options: .regularExpression).map { part[$0] }
+    }
     return Set(matches.map { match in String(match.split { "'\"".contains($0) }[1]) }).sorted()
   }
 

@@ -12,6 +12,8 @@ struct ZappaGenerator {
 
   func run(_ tools: inout FrameworkTools) throws -> GeneratedProject {
     try tools.usePython(with: "zappa", from: "zappa", script: applicationFile)
+    // The function uses these packages too, and would otherwise compile them at every start.
+    if tools.attempts != nil { tools.environment["PYTHONDONTWRITEBYTECODE"] = nil }
     let isAlone: Bool = tools.attempts?.first?.ignoresManifest == true
     let packages: String = tools.hasOnlyTool ? "manifest" : "environment"
     let arguments: [String] = [project.file, project.settings["zappa:stage"] ?? "", output, ExecuteAPISettings().account, packages]

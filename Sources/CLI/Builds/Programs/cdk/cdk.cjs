@@ -29,6 +29,8 @@ function layout(script, folder, handler) {
 
 function describe(resource, { folder, bundling }) {
   const metadata = { 'aws:asset:path': folder }, options = bundling?.props ?? {};
+  // This construct drops its bundling options when bundling is off.
+  const isBundled = bundling || resource.node?.scope?.constructor.name === 'PythonLayerVersion';
   const script = bundling?.command?.join('\n') ?? '';
   if (/\b(pip3?|poetry|uv) /.test(script) || /^python/.test(resource.runtime)) {
     const { code = folder, list, others } = layout(script, folder, resource.handler);
@@ -44,7 +46,7 @@ function describe(resource, { folder, bundling }) {
     };
   } else if (options.entry && options.moduleDir) {
     Object.assign(metadata, { BuildMethod: 'go1.x', 'aws:asset:path': options.entry.replace(/\/[^/]*\.go$/, '') });
-  } else if (bundling && resource.cfnResourceType === 'AWS::Lambda::LayerVersion') {
+  } else if (isBundled && resource.cfnResourceType === 'AWS::Lambda::LayerVersion') {
     metadata.BuildMethod = fs.existsSync(path.join(folder, 'package.json')) ? 'nodejs' : 'python3';
   }
   // jsii unpacks the construct libraries of other languages into a folder that it removes when it exits.
