@@ -18,11 +18,11 @@ public struct MachineCheck: Sendable {
       + " && ln -s \(folder)/bin/python\(version) /usr/local/bin`"
   }
 
-  /// - Parameter used: the runtimes of the deployed functions, which are checked besides the common ones.
-  public func pythonVersionProblem(used: Set<String>) -> String? {
-    let names: Set<String> = used.filter { $0.hasPrefix("python3.") }.union((9...14).map { "python3.\($0)" })
-    let absent: [String] = names.filter { runtimes.find($0, .python) == nil }.sorted { ($0.count, $0) < ($1.count, $1) }
-    guard let example = absent.first(where: { used.contains($0) }) ?? absent.last else { return nil }
+  public func pythonVersionProblem(among names: Set<String>) -> String? {
+    let absent: [String] = names.filter { $0.hasPrefix("python3.") && runtimes.find($0, .python) == nil }.sorted {
+      ($0.count, $0) < ($1.count, $1)
+    }
+    guard let example = absent.last else { return nil }
     return "compiled modules will not load for \(absent.joined(separator: ", ")); install the versions that your functions name, "
       + MachineCheck.installation(ofPython: Runtimes.pythonVersion(of: example))
   }

@@ -137,7 +137,7 @@ class ClusterSetup(unittest.TestCase):
                      "dns .*delegate api.example.com", "sandbox .*install bubblewrap", "aws .*instance profile"):
             self.assertRegex(found, "failed +" + line)
         self.assertRegex(found, "warning +runtimes .*install nodejs")
-        self.assertRegex(found, "warning +runtimes .*compiled modules will not load for python3.*micromamba create")
+        self.assertRegex(found, "ok +runtimes .*compiled modules will not load for python3.*micromamba create")
         self.start(NODES[0], acme=acme)
         expected = "(?s)10.0.0.12:7946 takes TCP, but is no live member.*failed certificates cannot obtain"
         wait_until(lambda: re.search(expected, self.problems()), "the order has failed", 120)

@@ -120,6 +120,10 @@ class GeneratedPolicies(GeneratedCluster):
         client(self.aws, "sqs").send_message(QueueUrl=ids["Jobs"], MessageBody="job")
         tables = client(self.aws, "dynamodb")
         wait_until(lambda: tables.scan(TableName="app-orders")["Count"], "the job has run", 180)
+        queues = client(self.aws, "sqs")
+        counts = {"ApproximateNumberOfMessages": "0", "ApproximateNumberOfMessagesNotVisible": "0"}
+        wait_until(lambda: queues.get_queue_attributes(QueueUrl=ids["Jobs"], AttributeNames=list(counts))["Attributes"] == counts,
+                   "the job is deleted", 180)
         with self.node.wire(timeout=60) as wire:
             response = wire.request("GET", "/hello", [], host=ids["ServerlessHttpApi"] + ".execute-api.localhost")
         self.assertEqual(json.loads(response.body), [True, "AccessDeniedException", False])

@@ -95,7 +95,11 @@ public struct Doctor {
       let note: String = runtime == "python3" ? "; unless it has awslambdaric and boto3, the first function needs pip and PyPI" : ""
       found.append(Diagnosis(.runtimes, status, problem ?? "\(runtime) has an interpreter\(note)"))
     }
-    if takesUploads, let problem = machine.pythonVersionProblem(used: used) { found.append(Diagnosis(.runtimes, .warning, problem)) }
+    if let problem = machine.pythonVersionProblem(among: used) {
+      found.append(Diagnosis(.runtimes, .warning, problem))
+    } else if takesUploads, let advice = machine.pythonVersionProblem(among: Set((9...14).map { "python3.\($0)" })) {
+      found.append(Diagnosis(.runtimes, .ok, "no function needs another Python yet, but " + advice))
+    }
     return found
   }
 }

@@ -3,8 +3,12 @@ import APIModel
 import Runtime
 
 struct SAMRoles {
-  private static let queueActions: [String] = ["ReceiveMessage", "DeleteMessage", "ChangeMessageVisibility", "GetQueueAttributes"]
-    .map { "sqs:" + $0 }
+  /// As in SAM's SQSPollerPolicy. IAM has no separate actions for batches, but MiniStack does.
+  private static let queueActions: [String] = [
+    "ReceiveMessage", "DeleteMessage", "DeleteMessageBatch", "ChangeMessageVisibility", "ChangeMessageVisibilityBatch",
+    "GetQueueAttributes",
+  ]
+  .map { "sqs:" + $0 }
   private static let streamActions: [String] = ["DescribeStream", "GetRecords", "GetShardIterator"]
   /// By an event's type.
   private static let pollingActions: [String: [String]] = [
