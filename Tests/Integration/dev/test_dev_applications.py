@@ -39,6 +39,7 @@ class Routes(Case):
         for path, seen in {"/shop/me": "/shop/me", "/dev/me": "/me"}.items():
             event = json.loads(dev.get(path, identity).body)
             self.assertEqual((event["path"], event["requestContext"]["authorizer"]["claims"]["email"]), (seen, "test-user@example.com"))
+            self.assertRegex(event["_X_AMZN_TRACE_ID"], r"^Root=[\w-]{35};Parent=\w{16};Sampled=0$")
         self.assertEqual([dev.get("/shop/read", fields).status for fields in (access, identity, [])], [200, 401, 401])
         for body, status in {b'{"password": "hunter2", "title": 1}': 400, b"{}": 400, b'{"title": 1}': 404}.items():
             self.assertEqual(dev.get("/dev/add", [("Content-Type", "application/json")], "POST", body).status, status)
@@ -52,8 +53,9 @@ class Routes(Case):
         parameters = {"Parameters": {"Colour": text, "ApiDomain": text}}
         cors = {"AllowOrigins": [sub("https://${Site.DomainName}")]}
         child = template(
-            Api=resource("Serverless::HttpApi", CorsConfiguration=cors, Domain={"DomainName": {"Ref": "ApiDomain"}}),
-            Hello=echo("/hello", "HttpApi", event={"ApiId": {"Ref": "Api"}}, Environment=variables),
+            ServerlessHttpApi=resource("Serverless::HttpApi", StageName="a", CorsConfiguration=cors,
+                                       Domain={"DomainName": {"Ref": "ApiDomain"}}),
+            Hello=echo("/hello", "HttpApi", Environment=variables),
             Site=resource("CloudFront::Distribution"), Jobs=resource("SQS::Queue", QueueName={"Fn::Select": [1, ["a"]]}),
             Worker=function(InlineCode=ECHO, Timeout=901, Events={"T": {"Type": "Schedule", "Properties": {"Schedule": "rate(1 day)"}}}))
         nested = resource("CloudFormation::Stack", TemplateURL="https://b.s3.amazonaws.com/v1/api.yaml", Parameters=variables["Variables"])

@@ -101,7 +101,7 @@ final class DevSession: DevelopmentSession {
       warnings(compiled), project?.notices ?? [], routes(compiled), functions(compiled), schedules(compiled),
       keys.isEmpty ? [] : [""] + keys,
       services.lines(compiled.deployments.apis, local: reader),
-      project?.pools.isEmpty == false ? ["  Token of a pool's user: tidegate token --user ada"] : [],
+      poolUsers,
     ]
     let lines: [String] = sections.flatMap { $0 }
     defer { (summary, lastFaults) = (lines, []) }
@@ -195,6 +195,15 @@ final class DevSession: DevelopmentSession {
         + "--endpoint-url http://127.0.0.1:\(options.adminPort) --function-name \(first.definition.name) out.json",
       "  For a route, give a function an `Api` event in SAM, or an `httpApi` event in serverless.yml.",
     ]
+  }
+
+  private var poolUsers: [String] {
+    let pools: [String] = project?.pools.keys.sorted() ?? []
+    let groups: [String] = reader.outcomes.filter { $0.resource.label == "pool group" }.compactMap { $0.attributes["Ref"] }
+    return pools.map {
+      "  Token of a pool's user: tidegate token --user ada" + (pools.count > 1 ? " --pool \(ExternalCommand.quoted($0))" : "")
+    }
+      + (groups.isEmpty ? [] : ["  Groups for its --group: \(groups.joined(separator: ", "))"])
   }
 
   private func schedules(_ compiled: CompiledConfiguration) -> [String] {

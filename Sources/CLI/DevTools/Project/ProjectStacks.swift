@@ -136,6 +136,8 @@ final class ProjectStacks {
       for (id, folder) in RemoteCodeSearch(stacks[index], origin: origin).sources.sorted(by: <) {
         stacks[index].settings.values[id + ".Source"] = folder
         let shown: String = Shown.text(BuildFiles.shown(folder))
+        // Otherwise the builder reports what takes its place.
+        guard BuildFiles.exists(folder) else { continue }
         warnings.append("the code of \(Shown.text(id)) is in a bucket, so it is taken from \(shown); choose another folder with --code")
       }
       try stacks[index].expand()
@@ -288,6 +290,10 @@ final class ProjectStacks {
       } else if asksServer, let value = resources?.lookUp(source) {
         values.append((name, value))
       }
+    }
+    // An HTTP API's stage is part of the path that the code sees, so the code needs the stage that SAM would deploy.
+    for api in stack.definition.apis where options.isLoopback && api.logicalID.hasSuffix("ServerlessHttpApi") && options.stage == nil {
+      if api.stages.first?.name != "$default" { values.append((api.logicalID + SAMImplicitStage.setting, "true")) }
     }
     if options.isLoopback { values += stack.definition.firewall.waivers.map { ($0, "ignore") } }
     return values + stack.definition.plans.map { ($0.name + ".Key", options.apiKey(named: "\(stack.settings.name) \($0.name)")) }

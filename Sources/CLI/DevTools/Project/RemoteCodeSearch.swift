@@ -51,7 +51,10 @@ struct RemoteCodeSearch {
     // The builder replaces a Python layer that has not been packaged by the project's own modules and requirements.
     if candidates.isEmpty, code.handler == nil, code.runtime.hasPrefix("python") {
       let isNamed: Bool = code.key.hasSuffix(".zip") && !MissingValue.occurs(in: BuildFiles.name(code.key))
-      return BuildFiles.parent(template) + "/" + (isNamed ? BuildFiles.name(code.key) : id + ".zip")
+      let own: [String] = folders.filter {
+        BuildFiles.name($0).lowercased().contains("layer") && BuildFiles.exists($0 + "/requirements.txt")
+      }
+      return (own.count == 1 ? own[0] : BuildFiles.parent(template)) + "/" + (isNamed ? BuildFiles.name(code.key) : id + ".zip")
     }
     // A function whose source is elsewhere must not get the code of another one.
     let hasRival: Bool = remoteCode.values.contains { $0.handler == code.handler && $0.key != code.key }

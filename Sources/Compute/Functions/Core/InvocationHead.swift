@@ -12,6 +12,7 @@ final class InvocationHead {
 
   /// Longer trace ids and client contexts are left out. Lambda accepts 3,583 bytes of client context.
   static let fieldBytesMax: Int = 4096
+  private static let rootBytes: Int = 40
 
   private var text: TextBuffer = TextBuffer()
   private var generator: SeededRandom
@@ -30,8 +31,16 @@ final class InvocationHead {
     }
   }
 
-  /// A call without a trace id gets one that is not sampled.
+  /// A call without a trace id gets one that is not sampled. A root alone is completed, since X-Ray's SDKs open no subsegment under it.
   func traceID(given: String?, now: WallTime) -> String {
+    if let given, given.utf8.count == InvocationHead.rootBytes, given.utf8.starts(with: "Root=".utf8) {
+      let parent: UInt64 = generator.next()
+      return text.string { text in
+        text.append(line: given)
+        text.append(";Parent=")
+        text.append(hex: parent, digits: 16, then: ";Sampled=0")
+      }
+    }
     if let given, given.utf8.count <= InvocationHead.fieldBytesMax { return text.string { $0.append(line: given) } }
     let (first, second, parent): (UInt64, UInt64, UInt64) = (generator.next(), generator.next(), generator.next())
     return text.string { text in

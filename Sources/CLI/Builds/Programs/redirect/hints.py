@@ -40,8 +40,8 @@ start_errors: "dict[str, tuple[str, str]]" = {}
 package_errors: "dict[str, str]" = {}
 shown: "dict[str, None]" = {}
 has_logged_traceback: bool = False
-# The fields of the current call's event.
-event_fields: "list[str]" = []
+# A copy of the current call's event, if that is a map.
+event_fields: "dict[str, Any]" = {}
 
 
 def store(table: "dict[str, Any]", key: str, value: object) -> None:
@@ -132,7 +132,7 @@ def advice(text: str, code: str = "") -> str:
     field = re.fullmatch(r"KeyError: '(\w+)'", text)
     is_absent = field and field[1] not in event_fields and re.search(rf"\bevent\[.{field[1]}.\]", code)
     if is_absent and event_fields and "requestContext" not in event_fields:
-        step = f"this call's event has only {', '.join(event_fields[:12])}; read one of those, or change what its caller sends"
+        step = f"this call's event has only {', '.join(list(event_fields)[:12])}; read one of those, or change what its caller sends"
     subject = f"{text} | {code}" + ("" if "TIDEGATE_AWS_REDIRECT" in os.environ else " | at AWS")
     for pattern, template in [] if step else rules():
         match = re.search(pattern, subject)
@@ -191,12 +191,17 @@ def explain_status(status: str, body: str) -> None:
     for sign in [*map(re.escape, re.findall(r'[^"{}<>:]{12,}', body)[:3]), rf"(?<!\d){status}(?!\d)"]:
         places = places or [f"{own_code.shown(file)}:{number}" for file, number, line in lines if re.search(sign, line)]
     step = f"meet the condition that it checks at {' or '.join(places[:3])}" if places else advice(body)
+    context = event_fields.get("requestContext") or {}
     if status in ("404", "405") and re.search(r'requested URL|"detail": ?"(Not Found|Method Not)', body):
         objects = [value for each in own_modules() for value in each.values() if type(value).__name__ in ("Flask", "FastAPI")]
         routes = [route for each in objects for route in getattr(each, "routes", None) or each.url_map.iter_rules()]
         paths = ", ".join(list(dict.fromkeys(str(getattr(route, "path", route)) for route in routes))[:12])
         step = "the application has no route for this method and path; call one of its own" + (paths and ": " + paths)
+        if str(event_fields.get("rawPath")).startswith(f"/{context.get('stage')}/"):
+            step += f"; its path begins with the stage /{context['stage']}, so use the stage $default, or give the adapter that base path"
         body = ""
+    elif status in ("401", "403") and {"claims", "jwt"} & set(context.get("authorizer") or ()):
+        step = (step and step + "; ") + "for a role, add --claim NAME=VALUE or --user NAME --group GROUP to `tidegate token`"
     elif status in ("401", "403") and not places:
         step = "send the credentials that the application itself issues or expects"
     if step or status.startswith("5"):
@@ -355,7 +360,8 @@ def load_handler(load: "Callable[..., Any]", *arguments: object) -> "Callable[..
     handler = observe(START_SECONDS, load, *arguments)
 
     def call(event: object, context: "Any") -> object:
-        event_fields[:] = event if isinstance(event, dict) else []
+        event_fields.clear()
+        event_fields.update(event if isinstance(event, dict) else {})
         return observe(min(context.get_remaining_time_in_millis() * 0.0008, CALL_SECONDS), handler, event, context)
 
     return call

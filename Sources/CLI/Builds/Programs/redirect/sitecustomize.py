@@ -69,7 +69,8 @@ def local_url(url: str) -> str:
 
 def reachable_endpoint(url: "str | None") -> "str | None":
     """Code often has the address of its author's DynamoDB Local or LocalStack. If that does not run, the local server takes its place."""
-    parts = re.fullmatch(LOCAL_ENDPOINT, url or "")
+    # The address without a port is the placeholder for a parameter.
+    parts = re.fullmatch(LOCAL_ENDPOINT, "http://localhost:80" if url == "http://localhost" else url or "")
     if not parts or PLAIN in ("0", parts[2]) or url == os.environ.get("TIDEGATE_AWS_ENDPOINT"):
         return url
     with contextlib.suppress(socket.gaierror):

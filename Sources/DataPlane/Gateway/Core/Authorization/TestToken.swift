@@ -23,11 +23,11 @@ public struct TestToken: Sendable {
   /// The authorizers of these stages that test tokens are good for.
   public static func authorizers(in stages: [StagePlan]) -> [String] { Set(plans(in: stages).map(\.name)).sorted() }
 
-  /// The fewest tokens that open these routes. A Cognito authorizer takes a token with scopes only where the route has some.
+  /// The tokens that open these routes, the most used first. A Cognito authorizer takes scopes only where the route has some.
   public static func needed(by operations: [OperationPlan]) -> [TestToken] {
     let plans: [JWTAuthorizerPlan] = operations.flatMap(\.access.authorizers).compactMap { $0 as? JWTAuthorizerPlan }
     let groups: [String: [JWTAuthorizerPlan]] = Dictionary(grouping: plans) { $0.name + ($0.policy.tokenUse == "access" ? " " : "") }
-    return groups.sorted { $0.key < $1.key }.map { _, group in
+    return groups.sorted { ($1.value.count, $0.key) < ($0.value.count, $1.key) }.map { _, group in
       var token: TestToken = TestToken()
       token.authorizer = group[0].name
       token.scopes = Set(group.compactMap(\.route.scopes.first)).sorted()
