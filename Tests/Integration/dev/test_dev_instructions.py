@@ -11,9 +11,11 @@ from test_generated_projects import FLASK
 
 README: str = """Then pip install top and prose.
 ```
-pip install -U virtualenv 'top<2' extra  # comment
+pip install -U virtualenv 'top<2' extra own # comment
 pip install placeholder -t .
-pip install own
+run("pip install top", "prose and")
+pip install top (and prose too)
+pip install top prose @ https://example.invalid/prose.zip
 ```"""
 CDK: str = """
 import os, aws_cdk as cdk

@@ -39,15 +39,15 @@ struct OtherManifests {
   private var installations: [(file: String, packages: [String], isPackaging: Bool)] {
     context.once(["installations"]) {
       let commands: ProjectCommands = ProjectCommands.of(context)
-      let index: String = #"(?i)index.url|find.links|codeartifact|pip\.conf|pip.* -[if] |(?m:^-[if] )|poetry\.source|uv\.index"#
+      let index: String = #"(?i)index.url|find.links|codeartifact|pip\.conf|pip.* -[if] |(?m:^-[if] )|(?m:^url = .http.?://(?!pypi))"#
       let hasIndex: Bool = files.contains { BuildFiles.text($0.path)?.range(of: index, options: .regularExpression) != nil }
       guard !hasIndex, !commands.mentions(index) else { return [] }
       let scripts: [ProjectCommands.Command] = commands.files.filter { $0.hasSuffix("/setup.py") }.prefix(OtherManifests.filesMax).map {
         ProjectCommands.Command(file: $0, arguments: PythonRequirements.literalRequirements(of: $0).map { $0.replacing(" ", with: "") })
       }
-      return (scripts + commands.calls(of: "pip", "install")).map { command in
-        let words: [String] = command.arguments.prefix { word in !["<", ">", "(", "$(", "//"].contains(where: word.hasPrefix) }
-          .filter { $0.range(of: OtherManifests.switches, options: .regularExpression) == nil }
+      // Beside a URL, a name may be that of a private package.
+      return (scripts + commands.calls(of: "pip", "install")).filter { !$0.arguments.joined().contains("://") }.map { command in
+        let words: [String] = command.arguments.filter { $0.range(of: OtherManifests.switches, options: .regularExpression) == nil }
         let packages: [String] = zip([""] + words, words).filter { !$0.0.hasPrefix("-") }.map { $0.1 }
           .filter { $0.range(of: OtherManifests.requirement, options: .regularExpression) != nil }
           .filter { !OtherManifests.deploymentTools.contains(PythonRequirements.name(in: $0)) }
@@ -61,7 +61,8 @@ struct OtherManifests {
   private func commanded(providing stems: Set<String>) -> PythonRequirements? {
     let parts: [Substring] = ProjectCommands.of(context).files.filter { $0.hasSuffix(".py") }
       .flatMap { $0.dropFirst(context.root.count).dropLast(3).split(separator: "/") }
-    let wanted: Set<String> = stems.subtracting(Set(parts).map { OtherManifests.stem(String($0)) })
+    let own: Set<String> = Set(Set(parts).map { OtherManifests.stem(String($0)) })
+    let wanted: Set<String> = stems.subtracting(own)
     let isForCDK: Bool = stems == ["awscdk"]
     func isWanted(_ package: String) -> Bool {
       let stem: String = OtherManifests.stem(PythonRequirements.name(in: package))
@@ -71,6 +72,7 @@ struct OtherManifests {
     let chosen = installations.filter { $0.packages.contains(where: isWanted) || $0.isPackaging && !wanted.isEmpty && !isForCDK }
     var seen: Set<String> = []
     let packages: [String] = chosen.flatMap(\.packages).filter { seen.insert(PythonRequirements.name(in: $0)).inserted }
+      .filter { !own.contains(OtherManifests.stem(PythonRequirements.name(in: $0))) }
     guard let file = chosen.first?.file, var list = try? PythonRequirements(packages, namedIn: file, builder: builder) else { return nil }
     if !isForCDK { list.removeDevelopmentTools() }
     guard !list.lines.isEmpty else { return nil }

@@ -16,6 +16,7 @@ struct ProjectCommands {
 
   private static let filesMax: Int = 300
   private static let lineBytesMax: Int = 2_000
+  private static let plainWords: String = #"^(?:"[^"\s,][^"\s]*"|'[^'\s,][^'\s]*'|\$\(\w+\)|\{\w+\}|\s(?![<>\[]|//)|[^\s"'({])*+"#
   private static let scriptPath: String = #"(?i)/(readme|makefile|dockerfile|buildspec)[^/]*$|\.(sh|bat|ps1)$|/workflows/[^/]+$"#
 
   /// The absolute paths of the project's own files, from the root down.
@@ -63,7 +64,10 @@ struct ProjectCommands {
       text.prefix { $0 != "#" }.split { ";&|`".contains($0) }.compactMap { command in
         guard !command.contains("echo "), let start = command.range(of: "\\b\(program)[\\d.]* +\(verb) ", options: .regularExpression)
         else { return nil }
-        let words: [Substring] = command[start.upperBound...].split(whereSeparator: \.isWhitespace)
+        // A lone quote ends the string that holds the command. Other brackets start a remark or a placeholder.
+        let rest: Substring = command[start.upperBound...]
+        let words: [Substring] = (rest.range(of: ProjectCommands.plainWords, options: .regularExpression).map { rest[$0] } ?? "")
+          .split(whereSeparator: \.isWhitespace)
         return Command(file: file, arguments: words.map { $0.trimmingCharacters(in: ["\"", "'", ","]) })
       }
     }

@@ -92,11 +92,10 @@ struct CDKAssembly {
       }
       guard let file = properties?["templateFile"]?.stringValue else { return [] }
       let region: String? = artifact.value["environment"]?.stringValue.map(BuildFiles.name)
-      let isReal: Bool = region?.range(of: #"^[a-z]+(-[a-z]+)+-\d+$"#, options: .regularExpression) != nil
       return [
         Stack(
           name: artifact.value["displayName"]?.stringValue ?? artifact.name, stage: stage, file: stage + file,
-          region: isReal ? region : nil, resources: try removeProviders(from: "\(folder)/\(stage)\(file)", depth: 0))
+          region: region == "unknown-region" ? nil : region, resources: try removeProviders(from: "\(folder)/\(stage)\(file)", depth: 0))
       ]
     }
   }

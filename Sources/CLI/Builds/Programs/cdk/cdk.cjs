@@ -65,6 +65,19 @@ function spelledAsOnDisk(file) {
   return path.join(parent, names.find((each) => each.toLowerCase() === name.toLowerCase()) ?? name);
 }
 
+// A published project often has a placeholder for its author's account or region.
+function wrapStack({ Stack: { prototype } }) {
+  const { parseEnvironment } = prototype, usable = (value, pattern, variable) => {
+    if (typeof value !== 'string' || pattern.test(value) || value.includes('{Token[')) return value;
+    console.error(`warning: a stack's env has ${JSON.stringify(value)}, so ${variable} is used; correct it before you deploy`);
+    return process.env[variable];
+  };
+  prototype.parseEnvironment = function (env) {
+    const region = usable(env?.region, /^[a-z-]+-\d+$/, 'CDK_DEFAULT_REGION');
+    return parseEnvironment.call(this, { account: usable(env?.account, /^\d+$/, 'CDK_DEFAULT_ACCOUNT'), region });
+  };
+}
+
 function wrapCode({ Code }) {
   Code.fromDockerBuild = (folder, options) => {
     const command = [fs.readFileSync(path.resolve(folder, options?.file ?? 'Dockerfile'), 'utf8')];
@@ -97,6 +110,7 @@ Module.prototype.load = function (file, ...rest) {
   load.call(this, file, ...rest);
   if (file.endsWith('/aws-s3-assets/lib/asset.js')) wrapAssets(this.exports);
   if (file.endsWith('/aws-lambda/lib/code.js')) wrapCode(this.exports);
+  if (file.endsWith('/core/lib/stack.js') && this.exports.Stack) wrapStack(this.exports);
 };
 fs.readFileSync = function (file, ...rest) {
   if (typeof file === 'string') read.add(path.resolve(file));
