@@ -11,7 +11,9 @@ enum BuildFileProperties {
     let kind: String = String(decoding: input[..<end], as: UTF8.self)
     let body: [UInt8] = Array(input[(end + 1)...])
     switch kind {
-    case "Makefile", "build.sh": withFile(named: kind, holding: body, checkScript)
+    case "Makefile", "build.sh":
+      withFile(named: kind, holding: body, checkScript)
+      withFile(named: "README.md", holding: body + Array("\n\n$ pip install top\n".utf8), checkCommands)
     case "samconfig.toml": withFile(named: kind, holding: body, checkTOML)
     case "layer.tar": withFile(named: kind, holding: body, ImageProperties.checkLayer)
     case "image.json": withFile(named: kind, holding: body, ImageProperties.checkDocument)
@@ -44,6 +46,14 @@ enum BuildFileProperties {
       let second: [ProgramSource] = twice.programs(making: artifact, among: [program])
       require(first.count == second.count && first.allSatisfy { second.contains($0) }, "a second reading changes \(artifact)")
     }
+  }
+
+  private static func checkCommands(_ path: String) {
+    let context: BuildContext = BuildContext(root: BuildFiles.parent(path), sessionFolder: nil, progress: { _ in })
+    let calls: [ProjectCommands.Command] = ProjectCommands.of(context).calls(of: "pip", "install")
+    // A byte order mark changes what the added bytes mean.
+    guard BuildFiles.text(path)?.hasSuffix("top\n") == true else { return }
+    require(calls.last?.arguments == ["top"], "earlier text hides a command")
   }
 
   private static func checkModules(_ pom: String) {

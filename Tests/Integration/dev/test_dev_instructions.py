@@ -116,6 +116,13 @@ class Frameworks(BuildCase):
         settings = {"version": "2.0", "app_name": "shop", "environment_variables": {"TABLE": table_name}}
         return {".chalice/config.json": settings, "app.py": code}
 
+    def test_the_cors_max_age_of_the_cdk_example_is_accepted(self) -> None:
+        cors = {"AllowOrigins": ["*"], "AllowMethods": ["GET"], "MaxAge": 864_000}
+        properties = {"ProtocolType": "HTTP", "Target": {"Fn::GetAtt": ["Hello", "Arn"]}, "CorsConfiguration": cors}
+        api = {"Type": "AWS::ApiGatewayV2::Api", "Properties": properties}
+        files = {"template.yaml": template(Api=api, Hello=python(Timeout=60, Events={})), "src/index.py": versions("own")}
+        self.assert_body(self.serve(files | {"src/own.py": "VERSION = 'served'"}), "served")
+
     def test_a_sample_of_the_settings_is_named(self) -> None:
         self.assertIn("cp ./zappa_settings_example.yml ./zappa_settings.yml", self.failure({"zappa_settings_example.yml": ""}))
         self.assertIn(" ./api/.chalice/config.json`", self.failure({"api/.chalice/config.json.template": ""}))

@@ -39,7 +39,8 @@ struct OtherManifests {
   private var installations: [(file: String, packages: [String], isPackaging: Bool)] {
     context.once(["installations"]) {
       let commands: ProjectCommands = ProjectCommands.of(context)
-      let index: String = #"(?i)index.url|find.links|codeartifact|pip\.conf|pip.* -[if] |(?m:^-[if] )|(?m:^url = .http.?://(?!pypi))"#
+      let index: String =
+        #"(?i)index.url|find.links|codeartifact|pip\.conf|pip[^;&|\n]{0,500} -[if] |(?m:^-[if] )|(?m:^url = .http.?://(?!pypi))"#
       let hasIndex: Bool = files.contains { BuildFiles.text($0.path)?.range(of: index, options: .regularExpression) != nil }
       guard !hasIndex, !commands.mentions(index) else { return [] }
       let scripts: [ProjectCommands.Command] = commands.files.filter { $0.hasSuffix("/setup.py") }.prefix(OtherManifests.filesMax).map {

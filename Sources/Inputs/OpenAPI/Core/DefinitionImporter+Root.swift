@@ -176,7 +176,8 @@ extension DefinitionImporter {
     cors.exposeHeaders = strings(fields["exposeHeaders"], "exposeHeaders")
     cors.allowCredentials = flag(fields["allowCredentials"], "allowCredentials")
     // Browsers cap it far lower; -1 turns caching off (Fetch standard, "Access-Control-Max-Age").
-    cors.maxAgeSeconds = integer(fields["maxAge"], "maxAge", -1...86_400)
+    // AWS's API model ends at one day, but the CDK's own example sets ten.
+    cors.maxAgeSeconds = integer(fields["maxAge"], "maxAge", -1...2_147_483_647)
     // Fetch standard, "CORS check": a wildcard does not hold for requests with credentials.
     if cors.allowCredentials == true, cors.allowOrigins.contains("*"), let origins = fields["allowOrigins"] {
       fail(origins, "\"*\" cannot be used with allowCredentials; list the origins")
