@@ -87,7 +87,12 @@ class Data(Case):
     def test_pools_triggers_and_hand_made_resources(self) -> None:
         triggers = {"UserPool": {"Ref": "Pool"}, "Trigger": ["PreAuthentication", "PostConfirmation"]}
         events = {"In": {"Type": "Cognito", "Properties": triggers}}
-        files = project({"AWS_ENDPOINT_URL": "http://127.0.0.1:4566"}, Table=TABLE, Pool=resource("Cognito::UserPool"),
+        files = project({"AWS_ENDPOINT_URL": "http://127.0.0.1:4566"}, Table=TABLE,
+                        Limit=resource("SSM::Parameter", Type="String", Value=5),
+                        Pool=resource("Cognito::UserPool", Schema=[{"Name": "role", "AttributeDataType": "String", "Required": "false"}],
+                                      Policies={"PasswordPolicy": {"MinimumLength": "6"}}),
+                        Short=resource("SecretsManager::Secret", GenerateSecretString={"PasswordLength": "8"}),
+                        Usual=resource("SecretsManager::Secret", GenerateSecretString={}),
                         Trigger=python("trigger", Events=events, Environment={"Variables": {"Table": {"Ref": "Table"}}}))
         sources = [{"cognitoUserPool": {"pool": "staff", "existing": True, "trigger": "PostAuthentication"}},
                    {"s3": {"bucket": "photos", "existing": True}}]
@@ -99,15 +104,21 @@ class Data(Case):
                   "db/make.py": "db.create_table(TableName='coded', KeySchema={KeySchema}, AttributeDefinitions={AttributeDefinitions})"
                   .format(**KEY), "db/b.json": '["KeySchema"]'}
         dev = self.serve(files, "template.yaml", "--resources", "serverless.yml", "--value", "Table=calls")
-        for pool in ("Pool", "Staff"):
-            self.assertEqual(command("token", "--user", "ada", "--pool", pool, folder=self.folder).stderr, "")
+        for pool in (["Pool", "--password", "simple"], ["Staff"]):
+            self.assertEqual(command("token", "--user", "ada", "--pool", *pool, folder=self.folder).stderr, "")
         self.assertEqual([each.split("_")[0] for each in self.probe(IDS)], ["PostAuthentication", "PostConfirmation", "PreAuthentication"])
         self.assertNotIn("no such trigger", dev.process.output)
+        secrets = self.probe("[aws('secretsmanager').get_secret_value(SecretId=env[name])['SecretString'] for name in ('Short', 'Usual')]")
+        self.assertEqual([len(each) for each in secrets], [8, 32])
 
         self.probe("[table(name).put_item(Item={'k': 1, 'room': 'a'}) for name in ('chat', 'filed', 'coded')]")
         self.assertEqual(self.probe("table('chat').scan(IndexName='rooms')['Count']"), 1)
         self.assertIn("ResourceNotFound", self.probe("table('vague').scan()", 500))
-        self.probe("aws('s3').put_object(Bucket='fixed', Key='k'), aws('s3').head_object(Bucket='fixed', Key='k')")
+        self.probe("aws('s3').put_object(Bucket='fixed', Key='k', ACL='public-read'), aws('s3').head_object(Bucket='fixed', Key='k')")
+        self.assertIn("StateMachineDoesNotExist", self.probe(
+            "aws('stepfunctions').start_sync_execution(stateMachineArn='arn:aws:states:us-east-1:000000000000:stateMachine:a')", 500))
+        self.probe("aws('sns').create_topic(Name='t'), aws('sns').publish(TopicArn='arn:aws:sns:eu-west-1:123456789012:t', Message='a')")
+        self.assertEqual(self.probe("aws('ssm').get_parameter(Name=env['Limit'])['Parameter']['Value']"), "5")
         self.probe("aws('ses').send_email(Source='a@example.com', Destination={'ToAddresses': ['b@example.com']}, "
                    "Message={'Subject': {'Data': 's'}, 'Body': {'Text': {'Data': 't'}}})")
 

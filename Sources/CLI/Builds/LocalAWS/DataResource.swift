@@ -8,7 +8,7 @@ public struct DataResource: Equatable {
   /// Properties for operating a resource at AWS. They often refer to resources that do not exist here.
   private static let operational: Set<String> = [
     "Tags", "UserPoolTags", "Replicas", "ReplicaRegions", "ReplicationConfiguration", "LoggingConfiguration", "Logging", "Tracing",
-    "Policies", "Events", "Role", "DefinitionUri", "WriteProvisionedThroughputSettings", "EmailConfiguration", "CustomDomainConfig",
+    "Events", "Role", "DefinitionUri", "WriteProvisionedThroughputSettings", "EmailConfiguration", "CustomDomainConfig",
   ]
 
   public let logicalID: String
@@ -75,7 +75,8 @@ public struct DataResource: Equatable {
     case "DynamoDB::GlobalTable": properties = properties.setting("BillingMode", "PAY_PER_REQUEST")
     case "Serverless::StateMachine":
       properties = properties.setting("StateMachineName", properties["Name"]).setting("StateMachineType", properties["Type"])
-        .setting("Name", .none).setting("Type", .none).setting("RoleArn", "arn:aws:iam::000000000000:role/states")
+        .setting("Policies", .none).setting("Name", .none).setting("Type", .none).setting(
+          "RoleArn", "arn:aws:iam::000000000000:role/states")
     case "S3::Bucket":
       let notifications: JSONValue? = properties["NotificationConfiguration"]
       dropsTargets = notifications?["LambdaConfigurations"] != .none

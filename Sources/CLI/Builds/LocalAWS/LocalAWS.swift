@@ -87,6 +87,8 @@ public final class LocalAWS: Sendable {
     variables["AWS_ENDPOINT_URL"] = url
     // The hooks replace a template's own endpoint if nothing listens there, but never this one.
     variables["TIDEGATE_AWS_ENDPOINT"] = url
+    // Otherwise boto3 sends StartSyncExecution to `sync-127.0.0.1`.
+    if target == .local { variables["AWS_DISABLE_HOST_PREFIX_INJECTION"] = "true" }
     variables["AWS_ENDPOINT_URL_LAMBDA"] = lambdaURL
     variables["TIDEGATE_AWS_REDIRECT"] = "\(server.plain.port) \(server.secure.port) \(AWSTarget.hostPattern)"
     // Some HTTP libraries of Node.js misuse a proxy, so only the functions without a hook get one.

@@ -285,8 +285,10 @@ final class ProjectStacks {
       } else if aws?.assumesAnyRole == true, let value = stack.inventory.derivedValues[name] {
         values.append((name, value))
       } else if fillsParameters, let value = local.value(ofParameter: name, address: placeholder(for: name, allowsName: false)) {
-        warnings.append("the parameter \(Shown.text(name)) has no value, so it is \"\(Shown.text(value))\"; set it with --parameter")
         values.append((name, value))
+        // The CDK 1 names the upload of an asset so, and the asset is read from its folder.
+        guard !name.hasPrefix("AssetParameters") else { continue }
+        warnings.append("the parameter \(Shown.text(name)) has no value, so it is \"\(Shown.text(value))\"; set it with --parameter")
       } else if asksServer, let value = resources?.lookUp(source) {
         values.append((name, value))
       }

@@ -174,6 +174,8 @@ def start(loop: asyncio.AbstractEventLoop) -> None:
     # Functions presign URLs with their roles' keys, which MiniStack does not know.
     s3.resolve_credential = lambda *_: types.SimpleNamespace(secret_access_key="", account_id=SETTINGS["account"])
     s3.signatures_match = lambda *_: True
+    # MiniStack ignores a template's OwnershipControls, and would refuse every ACL.
+    s3._bucket_owner_enforced = lambda bucket: "BucketOwnerEnforced" in (bucket.get("_ownership_controls") or "")
     for source, names in POOL_TRIGGERS.items():
         for name in names:
             setattr(cognito, name, with_triggers(getattr(cognito, name), source))
@@ -238,6 +240,10 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
     async def receiving() -> dict[str, Any]:
         nonlocal request
         message: dict[str, Any] = await receive()
+        if not request and b"/sns/aws4_request" in fields.get(b"authorization", b""):
+            # Code often names a topic with its author's region and account number.
+            own = rf"\1%3A{SETTINGS['region']}%3A{SETTINGS['account']}".encode()
+            message["body"] = re.sub(rb"(\b(?:Topic|Target)Arn=arn%3Aaws%3Asns)%3A[\w-]+%3A\d+", own, message.get("body", b""))
         request = request or message.get("body", b"")
         return message
 

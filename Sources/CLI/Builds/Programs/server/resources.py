@@ -54,6 +54,36 @@ def deploy(stack: str, resource: dict[str, Any], is_lost: bool) -> None:
         raise RuntimeError(next(reasons, status))
 
 
+def typed(value: Any, shape: Any) -> Any:
+    """CloudFormation accepts text for a number or a flag, and every parameter is text. MiniStack needs the types of the service's API."""
+    if shape.type_name == "structure" and isinstance(value, dict):
+        return {name: typed(each, shape.members[name]) if name in shape.members else each for name, each in value.items()}
+    if shape.type_name == "list" and isinstance(value, list):
+        return [typed(each, shape.member) for each in value]
+    if shape.type_name == "boolean" and isinstance(value, str):
+        return value.lower() == "true"
+    return int(value) if shape.type_name in ("integer", "long") and isinstance(value, str) and value.isdecimal() else value
+
+
+def typed_properties(kind: str, properties: dict[str, Any]) -> Any:
+    def shape(service: str, operation: str) -> Any:
+        return client(service).meta.service_model.operation_model(operation).input_shape
+
+    if kind == "AWS::Cognito::UserPool" and (policy := (properties.get("Policies") or {}).get("PasswordPolicy")):
+        # A rule that the policy leaves out is off at AWS, and on in MiniStack.
+        policy = {"Require" + each: False for each in ("Uppercase", "Lowercase", "Numbers", "Symbols")} | policy
+        properties = properties | {"Policies": properties["Policies"] | {"PasswordPolicy": policy}}
+    if kind in ("AWS::Cognito::UserPool", "AWS::Cognito::UserPoolClient"):
+        return typed(properties, shape("cognito-idp", "Create" + kind.split("::")[2]))
+    if kind == "AWS::SSM::Parameter" and isinstance(properties.get("Value"), int | float):
+        return properties | {"Value": json.dumps(properties["Value"])}
+    if (generator := properties.get("GenerateSecretString")) is not None:
+        # MiniStack generates nothing for an empty map.
+        generator = typed(generator or {"PasswordLength": 32}, shape("secretsmanager", "GetRandomPassword"))
+        return properties | {"GenerateSecretString": generator}
+    return properties
+
+
 def attributes(request: dict[str, Any]) -> dict[str, str | None]:
     """`Ref` and the attributes. They come from each service, because the servers' own Fn::GetAtt is incomplete."""
     def arn(service: str, resource: str) -> str:
@@ -148,9 +178,10 @@ def apply(request: dict[str, Any]) -> dict[str, Any]:
         with contextlib.suppress(ClientError, LookupError, ValueError):
             return {"values": attributes(request), "message": connect_bucket(request) if request["type"] == "AWS::S3::Bucket" else None}
     problem = None
+    properties = typed_properties(request["type"], request["properties"])
     for is_lost in (False, True):
         try:
-            deploy(request["stack"], {"Type": request["type"], "Properties": request["properties"]}, is_lost)
+            deploy(request["stack"], {"Type": request["type"], "Properties": properties}, is_lost)
         except (ClientError, RuntimeError) as error:
             problem = str(error)[:400]
         with contextlib.suppress(ClientError, LookupError, ValueError):

@@ -12,6 +12,7 @@ from typing import Any
 
 FILES_MAX: int = 1000
 FILE_BYTES_MAX: int = 1 << 20
+COMMAND_BYTES_MAX: int = 16_000
 SKIPPED_FOLDERS: set[str] = {"node_modules", "site-packages", "vendor", "boto3", "botocore", "test", "tests"}
 SHAPE: tuple[str, ...] = ("KeySchema", "AttributeDefinitions", "GlobalSecondaryIndexes", "LocalSecondaryIndexes")
 UNREADABLE: tuple[type[Exception], ...] = (OSError, SyntaxError, ValueError, TypeError, AttributeError, RecursionError)
@@ -33,7 +34,8 @@ def list_items(word: str) -> Any:
 
 
 def in_commands(text: str) -> Iterator[Request]:
-    for command in re.findall(r"""\bcreate-table ((?:'[^']*'|"(?:\\.|[^"\\])*"|[^\n'"`;&|>])*)""", text.replace("\\\n", " ")):
+    for rest in text.replace("\\\n", " ").split("create-table ")[1:]:
+        command = re.findall(r"""^(?:'[^']*'|"(?:\\.|[^"\\])*"|[^\n'"`;&|>])*""", rest[:COMMAND_BYTES_MAX])[0]
         with contextlib.suppress(*UNREADABLE):
             request: Request = {}
             option = ""
