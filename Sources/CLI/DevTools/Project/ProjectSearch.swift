@@ -196,7 +196,8 @@ struct ProjectSearch {
     guard let stack = try? ProjectStack(file, options: lenient) else { return nil }
     return Candidate(
       file: file, rank: stack.definition.apis.isEmpty ? (stack.isServed ? 1 : 0) : 2,
-      hasErrors: stack.definition.findings.contains { $0.kind == .error }, needs: Set(stack.needs.values.filter { !stack.declares($0) }),
+      hasErrors: stack.definition.findings.contains(where: \.stopsDevelopment),
+      needs: Set(stack.needs.values.filter { !stack.declares($0) }),
       offers: stack.offers,
       included: stack.definition.files.map { BuildFiles.absolute($0) }.filter { $0 != BuildFiles.absolute(file) },
       functionNames: stack.definition.functions.map(\.definition.name))

@@ -15,7 +15,7 @@ FILE_BYTES_MAX: int = 1 << 20
 COMMAND_BYTES_MAX: int = 16_000
 SKIPPED_FOLDERS: set[str] = {"node_modules", "site-packages", "vendor", "boto3", "botocore", "test", "tests"}
 SHAPE: tuple[str, ...] = ("KeySchema", "AttributeDefinitions", "GlobalSecondaryIndexes", "LocalSecondaryIndexes")
-UNREADABLE: tuple[type[Exception], ...] = (OSError, SyntaxError, ValueError, TypeError, AttributeError, RecursionError)
+UNREADABLE: tuple[type[Exception], ...] = (OSError, SyntaxError, ValueError, TypeError, AttributeError, RecursionError, MemoryError)
 Request = dict[str, Any]
 
 

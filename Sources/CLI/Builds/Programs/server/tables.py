@@ -28,7 +28,7 @@ def keys_in_code() -> list[list[str]]:
     """The attribute names of each distinct `Key={...}` argument. People write the partition key first."""
     found: dict[frozenset[str], list[str]] = {}
     for file in itertools.islice(sources(SETTINGS["project"], ".py"), FILES_MAX):
-        with contextlib.suppress(OSError, SyntaxError, ValueError, RecursionError):
+        with contextlib.suppress(*UNREADABLE):
             text = file.read_bytes()
             for node in ast.walk(ast.parse(text if b"_item" in text else "")):
                 if isinstance(node, ast.keyword) and node.arg == "Key" and isinstance(node.value, ast.Dict):

@@ -1,0 +1,72 @@
+"""The readers of hand-made tables and of error messages under `tidegate dev`, without a gateway."""
+import json
+import pathlib
+import random
+import re
+import runpy
+import tempfile
+import unittest
+
+from support.harness import FULL, ROOT
+
+PROGRAMS = ROOT / "Sources/CLI/Builds/Programs"
+KEYS = [{"AttributeName": "id", "KeyType": "HASH"}]
+DEFINITIONS = {
+    "README.md": "aws dynamodb create-table --table-name notes \\\n  --key-schema AttributeName=id,KeyType=HASH\n",
+    "setup.sh": f"aws dynamodb create-table --table-name=notes --key-schema '{json.dumps(KEYS)}'\n",
+    "table.json": json.dumps({"TableName": "notes", "KeySchema": KEYS}),
+    "setup.py": f"client.create_table(TableName='notes',\n    KeySchema={KEYS})\n",
+}
+
+
+class TableDefinitions(unittest.TestCase):
+    def setUp(self) -> None:
+        self.find = runpy.run_path(str(PROGRAMS / "server/table_definitions.py"))["find"]
+        self.folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def test_each_form_is_read_also_from_a_windows_file(self) -> None:
+        for encoding, newline in (("utf-8", "\n"), ("utf-8-sig", "\r\n")):
+            for name, text in DEFINITIONS.items():
+                (self.folder / name).write_text(text, encoding, newline=newline)
+            self.assertEqual(list(self.find(self.folder)), [("notes", {"KeySchema": KEYS}, name) for name in sorted(DEFINITIONS)])
+
+    def test_fuzzed_files_do_not_hide_a_valid_one(self) -> None:
+        generator = random.Random(1)
+        pieces = [*"\"'{}[](),=\n\0é", "\\\n", "[" * 2000, "-" * 8000, " create-table ", " --global-secondary-indexes [1] ", ""]
+        (self.folder / "valid.json").write_text(DEFINITIONS["table.json"])
+        for _ in range(10_000 if FULL else 200):
+            for name, text in DEFINITIONS.items():
+                offset = generator.randrange(len(text))
+                (self.folder / name).write_text(text[:offset] + generator.choice(pieces) + text[offset + generator.randrange(3):], "utf-8")
+            self.assertIn(("notes", {"KeySchema": KEYS}, "valid.json"), list(self.find(self.folder)))
+
+
+class AdviceRules(unittest.TestCase):
+    def test_general_rules_do_not_hide_specific_ones(self) -> None:
+        rules = re.findall(r"(?m)^(.+)\n  (.+)$", (PROGRAMS / "redirect/advice.txt").read_text())
+        self.assertEqual([pattern for pattern, step in rules if re.compile(pattern).groups == 0 and "$1" in step], [])
+        call = "ClientError: An error occurred ({}) when calling the Example operation: {} | "
+        expected = {
+            "KeyError: 'us-east-1' | names[region]": "--region",
+            "KeyError: 'claims' | context['authorizer']['claims']": "authorizer.jwt.claims",
+            "KeyError: 'name' | claims['name']": "--claim",
+            "KeyError: 'custom:team' | user['custom:team']": "--claim",
+            "KeyError: 'Records' | message['Records']": "test event",
+            "IndexError: list index out of range | found['Items'][0]": "write one first",
+            "ParamValidationError: Parameter validation failed: Invalid type for parameter Bucket, value: None | ": "is None",
+            call.format("ValidationException", "Attribute name is a reserved keyword; reserved keyword: name"): "DynamoDB reserves",
+            call.format("ValidationException", "Type mismatch for key id expected: S actual: N"): "N is a number",
+            call.format("ValidationException", "It refers to an attribute that does not exist in the item"): "if_not_exists",
+            call.format("InvalidPasswordException", "Password not long enough"): "pool's policy",
+            call.format("UsernameExistsException", "User already exists"): "another name",
+            call.format("UserNotConfirmedException", "User is not confirmed."): "confirm the user",
+            call.format("NotAuthorizedException", "Invalid Access Token"): "--access-token",
+            call.format("ResourceNotFoundException", "User pool us-east-1_a does not exist."): "id of a pool",
+        }
+        for message, part in expected.items():
+            with self.subTest(message):
+                self.assertIn(part, next(step for pattern, step in rules if re.search(pattern, message)))
+
+
+if __name__ == "__main__":
+    unittest.main()
