@@ -10,7 +10,7 @@ from support.generated_cluster import GeneratedCluster, allowing, idle
 from support.harness import wait_until
 from support.isolated_cluster import zipped
 from support.moto_server import ACCOUNT, REGION
-from support.serverless import function, reload, template
+from support.serverless import command, function, reload, template, write
 from support.stack_case import FAILING
 
 STEP = "import os, shared\ndef handler(event, context):\n    return ['%s', shared.WORD, os.environ['JOBS']]"
@@ -157,6 +157,42 @@ class CompanionServices(GeneratedCluster):
         self.assertEqual(re.findall(r"(\w+) \S+ is not provided", reason), ["Trail", "Catalog", "Builder"])
         self.assertIn("does not know the type AWS::CloudTrail::Trail", reason)
 
+    def test_a_deployed_resource_is_not_dropped_when_its_type_is_no_longer_listed(self) -> None:
+        self.addCleanup(self.configure)
+        self.configure(types=["AWS::Backup::*"])
+        vault = resource("Backup::BackupVault", "Delete", BackupVaultName="app-vault")
+        self.deploy("app-vault", {"Vault": vault})
+        self.configure()
+        change = self.change_set("app-vault", template(Vault=vault, Jobs=resource("SQS::Queue")), "UPDATE")
+        self.assertRegex(change.get("StatusReason", ""), "^Vault .* is not provided here.*`companion.types`")
+
+    def test_a_managed_policy_that_the_server_lacks_is_named(self) -> None:
+        self.deploy("app-managed", {"Reader": idle(Policies=["AmazonSQSFullAccess", "AmazonSQSReadAccess", "AWSLambdaExecute"])})
+        events = str(self.stacks.describe_stack_events(StackName="app-managed"))
+        self.assertEqual(set(re.findall(r"ReaderRole: IAM has no policy \S+/(\w+)", events)), {"AmazonSQSReadAccess"})
+
+    def test_the_tags_that_a_refusal_names_are_enough(self) -> None:
+        source = template(Admin=resource("IAM::User"), Key=resource("KMS::Key", Description=attribute("Admin.Arn")),
+                          Jobs=resource("SQS::Queue", KmsMasterKeyId=attribute("Key.KeyId")), Base=resource("RDS::DBInstance"),
+                          Work=idle(Environment={"Variables": {"HOST": {"Fn::GetAtt": ["Base", "Endpoint.Address"]}}}))
+        names = set(re.findall(r"(existing:[\w.]+)=", self.change_set("app-unbound", source)["StatusReason"]))
+        self.stacks.create_stack(StackName="app-bound", TemplateBody=json.dumps(source),
+                                 Tags=[{"Key": name, "Value": "given"} for name in names])
+        stack = settled(self.stacks, "app-bound")
+        self.assertEqual(stack["StackStatus"], "CREATE_COMPLETE", stack.get("StackStatusReason"))
+
+    def test_a_change_set_names_mistakes_in_events_and_runtimes(self) -> None:
+        events = {"Off": {"Type": "Schedule", "Properties": {"Schedule": "rate(1 day)", "Enabled": "flase"}},
+                  "Order": {"Type": "EventBridgeRule", "Properties": {"EventPattern": {"source": ["shop"]}}}}
+        source = template(
+            Flow=resource("Serverless::StateMachine", Definition={"StartAt": "A", "States": {"A": {"Type": "Succeed"}}}, Events=events),
+            Old=resource("Serverless::Function", Runtime="go1.x", Handler="main", InlineCode="//"))
+        reason = self.change_set("app-slips", source)["StatusReason"]
+        for words in ("Enabled must be true or false", "Order has no Pattern", "use provided.al2023"):
+            self.assertIn(words, reason)
+        write(self.folder, {"slips.json": source})
+        self.assertRegex(command("import", "slips.json", folder=self.folder).stdout, "Order .*only a deployer with `companion.roles`")
+
     def test_a_change_set_names_compiled_code_that_cannot_load(self) -> None:
         other, machine = ("arm64", 183) if platform.machine() == "x86_64" else ("x86_64", 62)
         library = b"\x7fELF".ljust(18) + bytes([machine, 0])
@@ -167,7 +203,7 @@ class CompanionServices(GeneratedCluster):
         source = template(**{name: resource("Serverless::Function", Runtime="python3.99", Handler="a.b", Architectures=[other],
                                             CodeUri=self.upload(name, files | {"a.py": ""})) for name, files in contents.items()})
         self.assertRegex(self.change_set("app-native", source)["StatusReason"],
-                         "^2 obstacles.*Bound: .*set Architectures.*python=3.99.*Stable: core.abi3.so is compiled for another")
+                         "^2 obstacles.*Bound: .*set Architectures.*python=3.99.*Stable: core.abi3.so is compiled for another.*unused")
 
     def test_a_change_set_names_the_sdk_packages_that_only_lambda_provides(self) -> None:
         files = {"src/a.js": "const db = require('../db');\n// const s3 = require('@aws-sdk/client-s3');",

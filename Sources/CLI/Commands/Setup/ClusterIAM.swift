@@ -109,6 +109,7 @@ public struct ClusterIAM {
       allow(["lambda": "GetLayerVersion"], on: ClusterLayout.publicLayers.map { arn("lambda", "layer:\($0)*:*", account: "*") }),
       allow(["ssm": "GetParameter"], on: ClusterLayout.layerParameters.map { arn("ssm", "parameter\($0)*", account: "") }),
       allow(["iam": "GetPolicy GetPolicyVersion"], on: [layout.boundary]),
+      allow(["iam": "GetPolicy"], on: ["arn:\(layout.partition):iam::aws:policy/*"]),
       allow(["iam": "SimulatePrincipalPolicy"], on: [layout.principal, layout.companionRole]),
     ]
     return policy(

@@ -39,7 +39,7 @@ public struct NativeModules {
         "this node runs it on Python \(substitute), which cannot load \(Shown.text(file)); install Python \(wanted) on every node, "
           + MachineCheck.installation(ofPython: wanted))
     }
-    return problems.isEmpty ? nil : problems.joined(separator: "; also, ")
+    return problems.isEmpty ? nil : problems.joined(separator: "; also, ") + ", or remove the package if it is unused"
   }
 
   private init(in folders: [String?]) {

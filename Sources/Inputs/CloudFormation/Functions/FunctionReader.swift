@@ -132,8 +132,10 @@ struct FunctionReader {
       if !runtime.unresolved.isEmpty {
         unresolved += runtime.unresolved
       } else if family == nil || family == .go && built == nil {
+        // A deployed stack has no `command`.
+        let fix: String = family == .go ? "provided.al2023 with a program named bootstrap" : "one of \(LambdaRuntime.patterns)"
         let reason: String =
-          "the runtime \(Shown.text(runtime.text ?? "(none)")) is not built in"
+          "the runtime \(Shown.text(runtime.text ?? "(none)")) is not built in" + (expansion.inputs.isUploaded ? "; use \(fix)" : "")
         missing("command", of: resource, example: "[PROGRAM, ARGUMENT]", at: runtime, reason)
       } else if definition.handler == nil, family != .custom {
         unresolved.append(resource.mistake("Handler is missing; add it as FILE.FUNCTION"))

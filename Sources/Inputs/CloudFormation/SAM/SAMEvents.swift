@@ -99,9 +99,12 @@ enum SAMEvents {
           if resource.isFunction, TriggerTargets.eventTypes.contains(type) { continue }
           if resource.isFunction, stack.expansion.inputs.copiesFunctions, SAMServiceEvents.types.contains(type) { continue }
           if SAMStateMachineEvents.expands(type, of: resource) { continue }
+          let advice: String =
+            SAMStateMachineEvents.canExpand(type, of: resource)
+            ? "only a deployer with `companion.roles` creates it" : "Tidegate has no such trigger; use `tidegate invoke`"
           resource.warn(
             at: entry,
-            "the event \(Shown.text(name)) of type \(Shown.text(type)) is skipped; Tidegate has no such trigger; use `tidegate invoke`",
+            "the event \(Shown.text(name)) of type \(Shown.text(type)) is skipped; \(advice)",
             topic: SAMServiceEvents.topic(ofEvent: name, of: resource))
           continue
         }

@@ -2,7 +2,10 @@
 import Runtime
 
 struct SAMStateMachineEvents {
-  private static let types: Set<String> = ["Schedule", "ScheduleV2", "EventBridgeRule", "CloudWatchEvent"]
+  /// By an event's type.
+  private static let requiredProperties: [String: String] = [
+    "Schedule": "Schedule", "ScheduleV2": "ScheduleExpression", "EventBridgeRule": "Pattern", "CloudWatchEvent": "Pattern",
+  ]
   private static let targetProperties: Set<String> = ["Input", "InputPath", "InputTransformer", "RetryPolicy"]
   private static let scheduleProperties: Set<String> = [
     "Name", "GroupName", "Description", "State", "ScheduleExpression", "ScheduleExpressionTimezone", "StartDate", "EndDate", "KmsKeyArn",
@@ -10,8 +13,12 @@ struct SAMStateMachineEvents {
 
   let machine: Resource
 
+  static func canExpand(_ type: String, of resource: Resource) -> Bool {
+    requiredProperties[type] != nil && !resource.isFunction && !resource.isBound
+  }
+
   static func expands(_ type: String, of resource: Resource) -> Bool {
-    types.contains(type) && !resource.isFunction && !resource.isBound && resource.expansion.inputs.companionRoles != nil
+    canExpand(type, of: resource) && resource.expansion.inputs.companionRoles != nil
   }
 
   func add() {
@@ -19,9 +26,18 @@ struct SAMStateMachineEvents {
       guard let type = event["Type"].text, SAMStateMachineEvents.expands(type, of: machine) else { continue }
       let given: Node = event["Properties"]
       machine.expansion.demand(event.allDoubts)
+      check(name, event, type: type)
       let target: Node = target(of: name, given, service: type == "ScheduleV2" ? "scheduler" : "events")
       if type == "ScheduleV2" { addSchedule(name, given, target: target) } else { addRule(name, given, target: target) }
     }
+  }
+
+  private func check(_ name: String, _ event: Node, type: String) {
+    let given: Node = event["Properties"]
+    if let required = SAMStateMachineEvents.requiredProperties[type], given[required].isNull {
+      machine.fail(at: event, "the event \(Shown.text(name)) has no \(required); add it")
+    }
+    if given["Enabled"].or("true").flag == nil { machine.fail(at: given["Enabled"], "Enabled must be true or false") }
   }
 
   /// Adds a role for the event, unless it names one.

@@ -12,6 +12,8 @@ struct BoundedRole {
   }
 
   let logicalID: String
+  /// The ARNs of AWS's managed policies that give it access to something at AWS.
+  let managedPolicies: [String]
   private let access: DeclaredAccess
   /// The logical ids of the functions that run as it.
   private let functions: [String]
@@ -42,7 +44,10 @@ struct BoundedRole {
       let keys: [String] = [role.reference, own] + IAMProperties(json: role.properties).managedPolicies
       let access: DeclaredAccess = DeclaredAccess([role.properties] + keys.flatMap { policies[$0] ?? [] })
       guard access.example != nil else { return nil }
-      return BoundedRole(logicalID: role.logicalID, access: access, functions: functions[own] ?? [], servesRoute: routeRoles.contains(own))
+      let managed: [String] = keys.filter { key in key.contains(":aws:policy/") && access.grants.joined().contains { key.hasSuffix($0) } }
+      return BoundedRole(
+        logicalID: role.logicalID, managedPolicies: managed, access: access, functions: functions[own] ?? [],
+        servesRoute: routeRoles.contains(own))
     }
   }
 

@@ -25,7 +25,7 @@ struct CompanionPlan {
   /// The attributes that the template asks for, by logical id.
   private var attributes: [String: [String]] = [:]
 
-  init(selectingFrom definition: StackDefinition, bindings: [String: String], _ context: StackContext) {
+  init(selectingFrom definition: StackDefinition, bindings: [String: String], _ context: StackContext) throws {
     self.bindings = bindings
     outline = definition.outline
     for name in definition.missingNames {
@@ -34,6 +34,7 @@ struct CompanionPlan {
     let hasCompanion: Bool = context.call.deployer.companion != nil && !context.isArtifactStack
     let operational: OperationalServices = OperationalServices(outline)
     let remoteGroups: Set<String> = hasCompanion ? scheduleGroups(context) : []
+    let deployed: Set<String> = try CompanionState(of: context.stack).wanted
     for entry in definition.outline.resources where !isBound(entry.logicalID) {
       // The node itself runs the rules that are schedules, and the alarms of rollouts.
       let isLocal: Bool =
@@ -45,6 +46,8 @@ struct CompanionPlan {
         entry.type == "AWS::Serverless::StateMachine" && context.roles == nil && !FunctionProperties(json: entry.properties).hasRole
       let isTaken: Bool = CompanionPlan.takes(entry.type) || AuxiliaryResources.monitoringTypes.contains(entry.type)
       let isListed: Bool = context.call.deployer.companion?.lists(entry.type) == true
+      // Recording a deployed resource whose type is no longer listed would remove it from AWS.
+      let mustExist: Bool = entry.isConnected || !isTaken && deployed.contains(entry.logicalID)
       if hasCompanion, isTaken || isListed, !lacksData, !lacksRole {
         ids.insert(entry.logicalID)
       } else if context.roles != nil, entry.type.hasPrefix("AWS::IAM::"), StackPlan.providedTypes.contains(entry.type) {
@@ -53,12 +56,13 @@ struct CompanionPlan {
         let output: String = "\(entry.logicalID).\(RepositoryLayer.attribute)"
         omit(entry.logicalID, entry.type, bindings[output] == nil ? layer.warning : "a tag names its layer", context)
         omittedValues[output] = bindings[output] ?? layer.reference
-      } else if let advice = AuxiliaryResources.advice(for: entry.type) ?? operational.warnings[entry.logicalID], !entry.isConnected {
+      } else if let advice = AuxiliaryResources.advice(for: entry.type) ?? operational.warnings[entry.logicalID], !mustExist {
         omit(entry.logicalID, entry.type, advice, context)
       } else if hasCompanion, Deployer.Companion.canTake(entry.type) {
         // It refuses the stack. Planning it anyway finds the obstacles that would remain once its type is listed.
         ids.insert(entry.logicalID)
-        problems.append(CompanionPlan.refusal(of: entry.logicalID, entry.type, context.call.deployer))
+        problems.append(
+          CompanionPlan.refusal(of: entry.logicalID, entry.type, context.call.deployer, tags: attributeTags(of: entry.logicalID)))
       }
     }
   }
@@ -91,9 +95,16 @@ struct CompanionPlan {
     }
   }
 
+  /// Continues the advice to bind a resource, because each attribute that the template reads needs a tag of its own.
+  func attributeTags(of id: String) -> String {
+    let names: [String] = attributes.filter { $0.key == id || $0.key.hasPrefix(id + ".") }.flatMap { key, all in all.map { "\(key).\($0)" }
+    }
+    return Set(names).sorted().map { " and \(StackPlan.bindingPrefix)\(Shown.text($0))=VALUE" }.joined()
+  }
+
   /// For a resource that nothing creates.
-  static func refusal(of id: String, _ type: String, _ deployer: Deployer) -> String {
-    "\(id) (\(type)) is not provided here; " + StackPlan.bindingAdvice(id) + advice(for: type, deployer)
+  static func refusal(of id: String, _ type: String, _ deployer: Deployer, tags: String = "") -> String {
+    "\(id) (\(type)) is not provided here; " + StackPlan.bindingAdvice(id) + tags + advice(for: type, deployer)
   }
 
   private static func advice(for type: String, _ deployer: Deployer) -> String {
@@ -167,7 +178,10 @@ struct CompanionPlan {
   private mutating func add(_ resource: CompanionResource, _ state: CompanionState, _ context: StackContext) {
     let (id, deployer): (String, Deployer) = (resource.logicalID, context.call.deployer)
     let tag: String = "the stack tag \(StackPlan.bindingPrefix)\(id)"
-    problems += resource.problems.map { "\(id) cannot be created in the companion stack: \($0); change it, or bind it with \(tag)=NAME" }
+    let refusals: [String] = resource.problems.map {
+      "\(id) cannot be created in the companion stack: \($0); change it, or bind it with \(tag)=NAME" + attributeTags(of: id)
+    }
+    problems += refusals
     if resource.isIdentity { return }
     if state.replaced[id] == resource.propertiesDigest, let old = context.stack.values[id] {
       problems.append("a failed update has replaced \(id), so this template would make an empty one; keep the data with \(tag)=\(old)")

@@ -127,7 +127,7 @@ struct CompanionPreflight {
     return document.allows(action, on: arn) ? nil : "its boundary does not allow \(action) on \(arn); extend \(boundary)"
   }
 
-  /// Compares the policies of the template's roles with their permissions boundary.
+  /// Compares the policies of the template's roles with their permissions boundary, and with the policies that IAM has.
   func boundaryGaps() -> (obstacles: [(logicalID: String, text: String)], warnings: [String]) {
     guard deployer.isStrict, let arn = deployer.companion?.roles?.boundary else { return ([], []) }
     let roles: [BoundedRole] = BoundedRole.all(in: plan.definition, values: plan.values).filter {
@@ -140,15 +140,39 @@ struct CompanionPreflight {
       let obstacles: [(logicalID: String, text: String)] = gaps.filter(\.isObstacle).map {
         ($0.logicalID, "its boundary does not allow \($0.actions); extend \(arn)")
       }
-      return (obstacles, BoundedRole.warnings(gaps, boundary: arn))
+      let warnings: [String] = BoundedRole.warnings(gaps, boundary: arn)
+      let missing: [(logicalID: String, text: String)] = missingPolicies(of: roles)
+      // AWS refuses such a role. A compatible server has fewer policies, and creates the role without them.
+      if try iamCaller()?.isAWS == true { return (obstacles + missing, warnings) }
+      return (obstacles, warnings + missing.map { "\($0.logicalID): \($0.text)" })
     } catch {
       if (error as? ServiceCaller.Failure)?.isTransient != false { return ([], []) }
       return ([(first, "cannot read its boundary \(arn): \(error); the node needs iam:GetPolicy and iam:GetPolicyVersion")], [])
     }
   }
 
+  /// The managed policies that IAM does not have. It stops at any other error, such as a denial.
+  private func missingPolicies(of roles: [BoundedRole]) -> [(logicalID: String, text: String)] {
+    var found: [(logicalID: String, text: String)] = []
+    let end: MonotonicTime = SystemTime().monotonic() + CompanionPreflight.timeout + CompanionPreflight.timeout
+    for arn in Set(roles.flatMap(\.managedPolicies)).sorted() where SystemTime().monotonic() < end {
+      do {
+        _ = try iam("GetPolicy", [("PolicyArn", arn)])
+      } catch {
+        guard let failure = error as? ServiceCaller.Failure, ResourceClient.isAbsence(failure) else { break }
+        let text: String = "IAM has no policy \(Shown.text(arn)); correct its name, or list the actions in the template"
+        found += roles.filter { $0.managedPolicies.contains(arn) }.map { ($0.logicalID, text) }
+      }
+    }
+    return found
+  }
+
+  private func iamCaller() throws -> ServiceCaller? {
+    try client.environment.services()?.caller(of: "iam", region: client.call.scope.region, role: nil)
+  }
+
   private func iam(_ action: String, _ parameters: [(String, String)]) throws -> ResponseElement? {
-    guard let caller = try client.environment.services()?.caller(of: "iam", region: client.call.scope.region, role: nil) else { return nil }
+    guard let caller = try iamCaller() else { return nil }
     var request: ServiceCaller.Request = .query(action: action, version: "2010-05-08", parameters)
     request.timeout = CompanionPreflight.timeout
     return ResponseElement.parse(try caller.sendAndWait(request).body)?[action + "Result"]

@@ -92,7 +92,7 @@ struct StackPlan {
     inputs.copiesFunctions = context.copiesFunctions
     // The first expansion shows which names have to be generated. On most updates, the stack has them all.
     let first: StackDefinition = StackDefinition(template: template, inputs: inputs)
-    var companion: CompanionPlan = CompanionPlan(selectingFrom: first, bindings: bindings, context)
+    var companion: CompanionPlan = try CompanionPlan(selectingFrom: first, bindings: bindings, context)
     values = stack.values.merging(StackPlan.generatedValues(first, companion, context).filter { !companion.supplies($0.key) }) { $1 }
     inputs.values = values.merging(given) { $1 }
     try companion.expand(template, inputs, request, context)
@@ -217,7 +217,7 @@ struct StackPlan {
   private mutating func add(_ entry: StackOutline.Entry, bindings: [String: String], _ context: StackContext) {
     func bind(_ id: String, _ type: String, _ properties: JSONValue) {
       guard let existing = bindings[id] ?? bindings[id + ".Arn"] else {
-        return problems.append(CompanionPlan.refusal(of: id, type, context.call.deployer))
+        return problems.append(CompanionPlan.refusal(of: id, type, context.call.deployer, tags: companion.attributeTags(of: id)))
       }
       resources.append(Resource(logicalID: id, type: type, properties: properties, physicalID: existing, isBound: true))
     }
