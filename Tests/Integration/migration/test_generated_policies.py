@@ -73,7 +73,8 @@ class GeneratedPolicies(GeneratedCluster):
     def test_the_companion_may_do_what_cloudformation_does_for_its_resources(self) -> None:
         stack = f"arn:aws:cloudformation:{HOME}:stack/app/1"
         context = {"aws:ResourceTag/tidegate:stack": stack, "aws:RequestTag/tidegate:stack": stack,
-                   "iam:PermissionsBoundary": self.terms["boundary"], "lambda:Principal": "iot.amazonaws.com"}
+                   "iam:PermissionsBoundary": self.terms["boundary"], "lambda:Principal": "iot.amazonaws.com",
+                   "aws:CalledVia": "cloudformation.amazonaws.com"}
         role = f"iam::{ACCOUNT}:role/{self.terms['prefix']}1"
         for arn, types in (TYPES | {role: "IAM::Role"}).items():
             handlers = [PROVIDER_SCHEMA_MANAGER.get_resource_schema(REGION, "AWS::" + each).schema["handlers"] for each in types.split()]
@@ -91,6 +92,22 @@ class GeneratedPolicies(GeneratedCluster):
             self.assertFalse(self.companion_may(arn.split(":")[0] + ":TagResource", arn, context), arn)
         created = client(self.aws, "cloudformation").list_stack_resources(StackName="iam")["StackResourceSummaries"]
         self.assertEqual(self.policies.keys() - {each["LogicalResourceId"] for each in created}, {"CloudFrontPolicy"})
+
+    def test_the_companion_cannot_change_or_import_another_distribution(self) -> None:
+        distribution = f"cloudfront::{ACCOUNT}:distribution/1"
+        self.assertTrue(self.companion_may("cloudfront:CreateDistribution", distribution, {}, "CloudFront"))
+        for action in ("UpdateDistribution", "DeleteDistribution", "CopyDistribution", "GetDistributionConfig", "TagResource"):
+            self.assertFalse(self.companion_may("cloudfront:" + action, distribution, {}, "CloudFront"), action)
+        for action in ("CreateChangeSet", "CreateStackRefactor", "UpdateResource"):
+            self.assertFalse(self.companion_may("cloudformation:" + action, f"cloudformation:{HOME}:stack/app-data-1", {}), action)
+
+    def test_cloudfront_is_on_only_without_a_prefix(self) -> None:
+        command("init", "--cluster", "--node", "10.0.0.1", "--name", "a.test", "--account", ACCOUNT, "--prefix", "", "whole",
+                folder=self.folder)
+        for name, is_on in (("cluster", False), ("whole", True)):
+            parameters = yaml.safe_load((self.folder / name / "iam.yaml").read_text())["Parameters"]
+            self.assertEqual(parameters["AllowCloudFront"]["Default"], json.dumps(is_on))
+            self.assertEqual("- AWS::CloudFront::Distribution" in (self.folder / name / "nodes/10.0.0.1/tidegate.yaml").read_text(), is_on)
 
     def test_the_policies_fit_into_iam_with_the_longest_names(self) -> None:
         command("init", "--cluster", "--node", "10.0.0.1", "--name", "a" * 20 + ".test", "--account", ACCOUNT, "--prefix", "p" * 20,

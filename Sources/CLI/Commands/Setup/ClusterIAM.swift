@@ -22,10 +22,10 @@ public struct ClusterIAM {
     Description: Permissions of the Tidegate cluster \(layout.name)
     Parameters:
       AllowCloudFront:
-        Description: Lets the nodes change EVERY distribution of the account, for AWS::CloudFront::* in companion.types.
+        Description: For CloudFront in companion.types. A new distribution can use ANY certificate or origin identity of the account.
         Type: String
         AllowedValues: ["true", "false"]
-        Default: "false"
+        Default: "\(layout.opensAccount)"
     Conditions:
       HasCloudFront: { "Fn::Equals": [{ Ref: AllowCloudFront }, "true"] }
     Resources:\(layout.nodeRole == nil ? "\n" + nodeRole : "")
@@ -146,7 +146,7 @@ public struct ClusterIAM {
       allow(data, on: dataResources + [arn("events", "event-bus/default")]), allow(unnamed, on: ["*"], if: tagged("Resource")),
     ]
     // No prefix limits senders, so mail is allowed only where the operator has opened the whole account's data to the cluster.
-    return statements + (layout.prefix.isEmpty ? [allow(["ses": "SendEmail SendRawEmail SendTemplatedEmail"], on: [arn("ses", "*")])] : [])
+    return statements + (layout.opensAccount ? [allow(["ses": "SendEmail SendRawEmail SendTemplatedEmail"], on: [arn("ses", "*")])] : [])
   }
 
   private var services: String {
@@ -180,11 +180,14 @@ public struct ClusterIAM {
 
   private var cloudFront: String {
     let actions: String =
-      "*Distribution CreateDistribution* GetDistributionConfig *Resource *OriginAccessControl *OriginAccessIdentity "
+      "*Distribution CreateDistributionWithTags GetDistributionConfig *Resource *OriginAccessControl *OriginAccessIdentity "
       + "*CachePolicy *OriginRequestPolicy *ResponseHeadersPolicy *Function"
-    let comment: String = "Off by default. Distributions have no names, and a role that can tag a new one can tag any other."
-    return policy("CloudFrontPolicy", comment, "Roles: [{ Ref: CompanionRole }]", [allow(["cloudfront": actions], on: ["*"])])
-      + "\n    Condition: HasCloudFront"
+    // Creating changes nothing that exists. It has no condition, so that a change set can simulate it.
+    let creations: String = ClusterLayout.cloudFrontTypes.map { "Create" + $0 }.joined(separator: " ")
+    let byStack: String = "\"ForAnyValue:StringEquals\": { \"aws:CalledVia\": cloudformation.amazonaws.com }"
+    let statements: [String] = [allow(["cloudfront": creations], on: ["*"]), allow(["cloudfront": actions], on: ["*"], if: byStack)]
+    let comment: String = "Only the role's stacks can change a distribution. Do not allow it change sets, which can import other ones."
+    return policy("CloudFrontPolicy", comment, "Roles: [{ Ref: CompanionRole }]", statements) + "\n    Condition: HasCloudFront"
   }
 
   private var copies: String {

@@ -19,11 +19,15 @@ public struct ClusterLayout {
   static let publicLayers: [String] = ["AWSLambdaPowertools", "AWSSDKPandas-", "AWSDataWrangler-"]
   static let layerParameters: [String] = ["/aws/service/powertools/", "/aws/service/aws-sdk-pandas/"]
   /// Common types that need no network, for which `ClusterIAM` has the permissions.
-  static let companionTypes: [String] = [
+  private static let commonTypes: [String] = [
     "Pipes::Pipe", "KinesisFirehose::DeliveryStream", "IoT::TopicRule", "Events::Connection", "Events::ApiDestination",
     "Cognito::UserPoolIdentityProvider", "Cognito::UserPoolUser", "Cognito::UserPoolUserToGroupAttachment", "Cognito::ManagedLoginBranding",
     "Cognito::UserPoolUICustomizationAttachment", "Scheduler::Schedule", "Scheduler::ScheduleGroup", "Events::EventBusPolicy",
     "SQS::QueueInlinePolicy", "SNS::TopicInlinePolicy",
+  ]
+  static let cloudFrontTypes: [String] = [
+    "Distribution", "OriginAccessControl", "CloudFrontOriginAccessIdentity", "CachePolicy", "OriginRequestPolicy", "ResponseHeadersPolicy",
+    "Function",
   ]
   private static let machinesMax: Int = 64
 
@@ -33,6 +37,13 @@ public struct ClusterLayout {
   let region: String
   let prefix: String
   let nodeRole: String?
+
+  /// Without a prefix, stacks reach all of the account's data.
+  var opensAccount: Bool { prefix.isEmpty }
+  /// A distribution could read a bucket outside the prefix through that bucket's origin access identity.
+  var companionTypes: [String] {
+    ClusterLayout.commonTypes + (opensAccount ? ClusterLayout.cloudFrontTypes.map { "CloudFront::" + $0 } : [])
+  }
 
   public init(nodes: [String], name: String, account: String?, region: String, prefix: String, nodeRole: String?) {
     machines = nodes.map { text in

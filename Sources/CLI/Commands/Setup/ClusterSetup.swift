@@ -97,8 +97,8 @@ public struct ClusterSetup {
             companion:
               role: \(layout.companionRole)
               code_bucket: \(layout.codeBucket)
-              # Before you add AWS::CloudFront::*, see AllowCloudFront in iam.yaml.
-              types:\(ClusterLayout.companionTypes.map { "\n          - AWS::" + $0 }.joined())
+              # The types AWS::CloudFront::* need AllowCloudFront in iam.yaml.
+              types:\(layout.companionTypes.map { "\n          - AWS::" + $0 }.joined())
               roles:
                 prefix: \(layout.rolePrefix)
                 boundary: \(layout.boundary)
