@@ -59,7 +59,7 @@ public struct ProjectOptions: Codable, Equatable, Sendable {
       let assets: [String] = resources.compactMap { $0.value[at: "Metadata"][at: "aws:asset:path"].stringValue }
       let folder: String = BuildFiles.parent(BuildFiles.absolute(file))
       if !assets.isEmpty, !assets.contains(where: { BuildFiles.exists(BuildFiles.absolute($0, in: folder)) }) { return true }
-      if BuildFiles.text(file)?.range(of: "::(Function|Api|HttpApi|Application|Stack)", options: .regularExpression) != nil {
+      if JSONValue.object(resources).text().range(of: "::(Function|Api|HttpApi|Application|Stack)", options: .regularExpression) != nil {
         isServable = true
       }
     }

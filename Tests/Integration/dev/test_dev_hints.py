@@ -34,6 +34,7 @@ def framework(event, context):
 def undefined(): return os.environ["API_SECRET"] + absent
 def layered(event, context): return __import__("shared").handler()
 def nested(event, context): import helper
+def reported(event, context, keys_url=None): raise OSError(keys_url or event["headers"]["error"])
 def routed(event, context): return globals()[event["headers"]["case"]](event, context)
 """
 NODE = """const cases = {
@@ -78,6 +79,10 @@ class Hints(BuildCase):
             dev.get("/hello", fields=[("case", case)])
             dev.wait_for(text)
         dev.wait_for("real values, pass --env API_SECRET=...")
+        for error, text in {"HTTP Error 400": "no keys are at that address", "try 'pip install extra'": "add extra to the requirements",
+                            "Unknown Athena action": "lacks this operation", "sqlalchemy.dialects:http": "start a database"}.items():
+            dev.get("/hello", fields=[("case", "reported"), ("error", error)])
+            dev.wait_for(text)
 
     def test_node_functions_get_hints(self) -> None:
         closed = self.enterContext(socket.socket())

@@ -15,6 +15,9 @@ pip install -U virtualenv 'top<2' extra own # comment
 pip install placeholder -t .
 run("pip install top", "prose and")
 pip install top (and prose too)
+1. pip install top and prose
+pip install top sibling cloned
+pip install git+https://example.invalid/cloned.git
 pip install top prose @ https://example.invalid/prose.zip
 ```"""
 CDK: str = """
@@ -74,11 +77,12 @@ def table(name: str) -> dict[str, object]:
 
 class Packages(BuildCase):
     def test_an_import_is_installed_as_the_readme_says(self) -> None:
-        for name in ("top", "and", "prose", "virtualenv", "comment", "placeholder", "own"):
+        for name in ("top", "and", "prose", "virtualenv", "comment", "placeholder", "own", "sibling", "cloned"):
             wheel(self.wheels, name, "6.6")
         for name in ("top", "extra", "packed", "declared"):
             wheel(self.wheels, name, "1.0")
         dev = self.serve({"template.yaml": template(Hello=python(Timeout=60)), "README.md": README, "lib/own.py": "",
+                          "lib/setup.cfg": "[metadata]\nname = sibling",
                           "src/index.py": versions("top", "extra", "packed", "declared"), "src/script.py": "import top, own, declared",
                           "build.sh": "pip3 install --target own \\\n packed", "setup.py": "setup(install_requires=['declared >= 1'])"})
         self.assert_body(dev, "1.0 1.0 1.0 1.0")
@@ -86,9 +90,22 @@ class Packages(BuildCase):
 
     def test_commands_are_not_followed_if_the_project_has_another_index(self) -> None:
         wheel(self.wheels, "top", "1.0")
-        folder = self.project({"template.yaml": template(Hello=python(Timeout=60)), "src/index.py": "import top",
-                               "README.md": "`pip install top`", "login.sh": "aws codeartifact login --tool pip"})
-        self.assertIn("No module named 'top'", command("invoke", "Hello", folder=folder, environment=self.environment).stdout)
+        layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer"}}
+        files = {"template.yaml": template(Hello=python(Timeout=60, Layers=[{"Ref": "Shared"}]), Shared=layer),
+                 "src/index.py": "import top", "README.md": "`pip install top`",
+                 "layer/python/top-1.0.dist-info/WHEEL": "Tag: cp37-abi3-win_amd64"}
+        signs = {"login.sh": "aws codeartifact login --tool pip", "docs/setup.md": "Set PIP_INDEX_URL first.",
+                 "tools/uv.toml": '[[index]]\nurl = "https://pypi.example.invalid"'}
+        for name, text in signs.items():
+            done = command("invoke", "Hello", folder=self.project(files | {name: text}), environment=self.environment)
+            self.assertIn("No module named 'top'", done.stdout)
+            self.assertIn(f"{name} names another package index", done.stderr)
+
+    def test_a_project_in_its_own_environment_gets_its_uncompiled_requirements(self) -> None:
+        wheel(self.wheels, "top", "1.0")
+        files = {"app/template.yaml": template(Hello=python(Timeout=60)), "app/pyvenv.cfg": "", "requirements.in": "top",
+                 "app/src/index.py": "import top\n" + versions("top")}
+        self.assert_body(self.serve(files), "1.0")
 
     def test_the_libraries_of_a_layer_are_replaced_if_they_cannot_load(self) -> None:
         layer = {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": "layer"}}
@@ -131,6 +148,18 @@ class Frameworks(BuildCase):
         saved = template(Hello={"Type": "AWS::Lambda::Function", "Metadata": {"aws:asset:path": "asset.1"}})
         for name in ("template.yaml", "cdk.out/Api.template.json", "cdk.out/tree.json"):
             self.assertIn("cdk.json has no `app` command", self.failure({"cdk.json": {}, name: saved}))
+
+    def test_a_template_with_only_data_does_not_hide_the_framework(self) -> None:
+        data = "Resources: {Files: {Type: 'AWS::S3::Bucket'}}\n# Add an AWS::Serverless::Function here."
+        self.assertIn("cdk.json has no `app` command", self.failure({"cdk.json": {}, "template.yaml": data}))
+
+    def test_the_cdk_around_chalice_gets_the_list_that_has_both(self) -> None:
+        for name in ("aws_cdk_lib", "chalice", "boto3", "top"):
+            wheel(self.wheels, name, "2.0")
+        error = self.failure({
+            "requirements.txt": "-r infra/requirements.txt\nchalice\ntop", "infra/requirements.txt": "aws-cdk-lib",
+            "infra/cdk.json": {"app": "python3 app.py"}, "infra/app.py": "raise SystemExit(1)\nfrom chalice.cdk import Chalice"})
+        self.assertIn("Installing requirements.txt and boto3", error)
 
     def test_the_modules_of_a_python_layer_version_can_be_imported(self) -> None:
         folder = self.project({"cdk.json": {"app": "node app.js"}, "app.js": LAYER, "aws-s3-assets/lib/asset.js": ASSET,

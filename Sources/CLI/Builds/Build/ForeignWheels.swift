@@ -14,12 +14,18 @@ struct ForeignWheels {
       BuildFiles.names(in: folder).filter { $0.hasSuffix(".dist-info") && isForeign($0, in: folder) }
     }.map { $0.dropLast(".dist-info".count).replacingOccurrences(of: "-", with: "==") }.filter(PythonRequirements.isPinned)
     guard !pins.isEmpty else { return [] }
+    let place: String = Shown.text(BuildFiles.shown(layer))
+    if let file = ProjectCommands.fileNamingIndex(in: builder.context) {
+      builder.context.note(
+        "warning: the libraries in \(place) cannot load here; install them again yourself, "
+          + "because \(Shown.text(BuildFiles.shown(file))) names another package index")
+      return []
+    }
     let installer: PythonInstaller = try builder.installer()
     let title: String = pins.joined(separator: " ")
     let folder: String = try builder.context.install(title, kind: "python", key: [installer.python.abi, "alone"] + pins) {
       try installer.install(["--no-deps", "--only-binary=:all:"] + pins, into: $0, from: "/")
     }
-    let place: String = Shown.text(BuildFiles.shown(layer))
     builder.context.note("warning: the libraries in \(place) cannot load here, so they are replaced; check that they fit Lambda: \(title)")
     return [folder]
   }

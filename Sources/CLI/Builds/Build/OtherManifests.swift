@@ -8,7 +8,7 @@ import Runtime
 struct OtherManifests {
   private static let filesMax: Int = 50
   private static let manifestPath: String =
-    #"(^|/)(([\w.-]*[Rr]equirement[\w.-]*|requirements/[\w.-]+)\.txt|pyproject\.toml|Pipfile)$"#
+    #"(^|/)(([\w.-]*[Rr]equirement[\w.-]*|requirements/[\w.-]+)\.(txt|in)|pyproject\.toml|Pipfile)$"#
   private static let runtimeModules: Set<String> = [
     "boto3", "botocore", "s3transfer", "jmespath", "dateutil", "urllib3", "six", "simplejson", "setuptools",
   ]
@@ -39,10 +39,7 @@ struct OtherManifests {
   private var installations: [(file: String, packages: [String], isPackaging: Bool)] {
     context.once(["installations"]) {
       let commands: ProjectCommands = ProjectCommands.of(context)
-      let index: String =
-        #"(?i)index.url|find.links|codeartifact|pip\.conf|pip[^;&|\n]{0,500} -[if] |(?m:^-[if] )|(?m:^url = .http.?://(?!pypi))"#
-      let hasIndex: Bool = files.contains { BuildFiles.text($0.path)?.range(of: index, options: .regularExpression) != nil }
-      guard !hasIndex, !commands.mentions(index) else { return [] }
+      guard ProjectCommands.fileNamingIndex(in: context) == nil else { return [] }
       let scripts: [ProjectCommands.Command] = commands.files.filter { $0.hasSuffix("/setup.py") }.prefix(OtherManifests.filesMax).map {
         ProjectCommands.Command(file: $0, arguments: PythonRequirements.literalRequirements(of: $0).map { $0.replacing(" ", with: "") })
       }
@@ -58,11 +55,27 @@ struct OtherManifests {
     }
   }
 
+  /// The stems of the packages that the project defines itself, or installs from a path or URL.
+  private var unpublished: Set<String> {
+    let commands: ProjectCommands = ProjectCommands.of(context)
+    let definitions: [String] = commands.files.filter { ["setup.py", "setup.cfg", "pyproject.toml"].contains(BuildFiles.name($0)) }
+    let defined: [Substring] = definitions.compactMap { file in
+      let text: String = BuildFiles.text(file) ?? ""
+      guard let match = text.range(of: #"\bname *= *["']?[\w.-]+"#, options: .regularExpression) else { return nil }
+      return text[match].split { "= \"'".contains($0) }.last
+    }
+    let sources: [String] = commands.calls(of: "pip", "install").flatMap(\.arguments).filter { $0.contains("://") || $0.hasSuffix(".whl") }
+    let fetched: [Substring] = sources.flatMap { source in
+      source.replacingOccurrences(of: #"-\d"#, with: "/", options: .regularExpression).split { "/.@".contains($0) }
+    }
+    return Set((defined + fetched).map { OtherManifests.stem(String($0)) })
+  }
+
   /// All packages of the commands that name one of these stems or fill a function's folder. They are resolved together.
   private func commanded(providing stems: Set<String>) -> PythonRequirements? {
     let parts: [Substring] = ProjectCommands.of(context).files.filter { $0.hasSuffix(".py") }
       .flatMap { $0.dropFirst(context.root.count).dropLast(3).split(separator: "/") }
-    let own: Set<String> = Set(Set(parts).map { OtherManifests.stem(String($0)) })
+    let own: Set<String> = unpublished.union(Set(parts).map { OtherManifests.stem(String($0)) })
     let wanted: Set<String> = stems.subtracting(own)
     let isForCDK: Bool = stems == ["awscdk"]
     func isWanted(_ package: String) -> Bool {

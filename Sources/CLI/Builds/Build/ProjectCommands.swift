@@ -18,6 +18,15 @@ struct ProjectCommands {
   private static let lineBytesMax: Int = 2_000
   private static let plainWords: String = #"^(?:"[^"\s,][^"\s]*"|'[^'\s,][^'\s]*'|\$\(\w+\)|\{\w+\}|\s(?![<>\[]|//)|[^\s"'({])*+"#
   private static let scriptPath: String = #"(?i)/(readme|makefile|dockerfile|buildspec)[^/]*$|\.(sh|bat|ps1)$|/workflows/[^/]+$"#
+  private static let settingsPath: String =
+    #"\.(md|rst|toml|conf|cfg|ini|ya?ml|tf)$|/(setup\.py|pipfile|jenkinsfile|\.env[^/]*)$|requirement.*\.(txt|in)$"#
+  private static let otherIndex: String =
+    #"(?im)index[-_]url|(find|dependency)[-_]links|--no-index|uv_(default_)?index|codeartifact|pip\.conf|"#
+    + #"\bpip[^;&|\n]{0,500} -[if] |^-[if] |^url *= *["']http.?://(?!pypi\.(python\.)?org)"#
+  /// These continue a sentence that a README has put into a block of code.
+  private static let conjunctions: Set<Substring> = [
+    "and", "or", "then", "to", "in", "into", "on", "for", "from", "if", "with", "before", "after", "the", "is", "will", "-",
+  ]
 
   /// The absolute paths of the project's own files, from the root down.
   let files: [String]
@@ -54,8 +63,21 @@ struct ProjectCommands {
     }
   }
 
-  func mentions(_ pattern: String) -> Bool {
-    lines.map(\.text).joined(separator: "\n").range(of: pattern, options: .regularExpression) != nil
+  /// A file that points to a package index other than PyPI. With one, a name outside a manifest may be private.
+  static func fileNamingIndex(in context: BuildContext) -> String? {
+    let found: [String] = context.once(["index"]) {
+      let files: [String] = of(context).files
+      let targets: Set<String> = Set(files.filter { $0.hasSuffix(".dist-info") }.map(BuildFiles.parent))
+      // The documents of installed packages are not about this project.
+      let installed: [String] = targets.filter { $0.hasSuffix("/python") }.map { $0 + "/" }
+      return files.filter { file in
+        guard !installed.contains(where: BuildFiles.parent(file).hasPrefix) else { return false }
+        guard file.range(of: scriptPath + "|" + settingsPath, options: .regularExpression) != nil else { return false }
+        let text: String = (BuildFiles.text(file) ?? "").replacingOccurrences(of: #"\\\r?\n"#, with: " ", options: .regularExpression)
+        return text.range(of: otherIndex, options: .regularExpression) != nil
+      } + of(context).lines.filter { $0.text.range(of: otherIndex, options: .regularExpression) != nil }.map(\.file)
+    }
+    return found.first
   }
 
   /// - Parameter verb: a regular expression for what follows the program's name.
@@ -66,8 +88,8 @@ struct ProjectCommands {
         else { return nil }
         // A lone quote ends the string that holds the command. Other brackets start a remark or a placeholder.
         let rest: Substring = command[start.upperBound...]
-        let words: [Substring] = (rest.range(of: ProjectCommands.plainWords, options: .regularExpression).map { rest[$0] } ?? "")
-          .split(whereSeparator: \.isWhitespace)
+        let words: ArraySlice<Substring> = (rest.range(of: ProjectCommands.plainWords, options: .regularExpression).map { rest[$0] } ?? "")
+          .split(whereSeparator: \.isWhitespace).prefix { !ProjectCommands.conjunctions.contains($0) }
         return Command(file: file, arguments: words.map { $0.trimmingCharacters(in: ["\"", "'", ","]) })
       }
     }

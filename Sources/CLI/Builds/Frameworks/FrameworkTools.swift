@@ -106,7 +106,10 @@ struct FrameworkTools {
         if let list = try? PythonRequirements(in: folder, fileName: name, builder: builder), provides(list, package) { lists.append(list) }
       }
     }
-    return lists
+    guard project.wrapsChalice, !lists.contains(where: { $0.names.contains("chalice") }) else { return lists }
+    // The CDK imports the Chalice application, so a list further up that has both is the one that its author installs.
+    let above: [PythonRequirements] = folders.compactMap { try? PythonRequirements(in: $0, builder: builder) }
+    return above.first { provides($0, package) && $0.names.contains("chalice") }.map { [$0] } ?? lists
   }
 
   private func plan(for lists: [PythonRequirements]) throws -> [Attempt] {

@@ -265,7 +265,11 @@ struct ProjectSearch {
     var paths: [String] = []
     while paths.count < foldersMax, let folder = pending.popFirst() {
       let names: [String] = BuildFiles.names(in: folder + ".")
-      if !paths.isEmpty, names.contains(where: { $0 == "pyvenv.cfg" || $0 == "conda-meta" || $0.hasSuffix(".dist-info") }) { continue }
+      if !paths.isEmpty, names.contains(where: { $0 == "pyvenv.cfg" || $0 == "conda-meta" || $0.hasSuffix(".dist-info") }) {
+        // `python -m venv .` makes an environment of the project's own folder.
+        if names.contains("pyvenv.cfg"), names.contains(where: ProjectOptions.conventionalFiles.contains) { paths.append(folder) }
+        continue
+      }
       paths.append(folder)
       for name in names where !name.hasPrefix(".") && !skippedFolders.contains(name) {
         var status: stat = stat()
