@@ -115,8 +115,13 @@ class Packages(BuildCase):
         for name, tag in {"foreign": "cp37-abi3-win_amd64", "partial": linux, "whole": linux}.items():
             wheel(self.wheels, name, "1.0", requires="absent")
             files |= {f"layer/python/{name}/__init__.py": "VERSION = 'own'", f"layer/python/{name}-1.0.dist-info/WHEEL": "Tag: " + tag,
-                      f"layer/python/{name}-1.0.dist-info/RECORD": f"{name}/fast.so,,\r\n"}
+                      f"layer/python/{name}-1.0.dist-info/RECORD": f"{name}/fast.so,,\r\n",
+                      f"layer/python/{name}-1.0.dist-info/METADATA": f"Name: {name}\r\nVersion: 1.0\r\n"}
         self.assert_body(self.serve(files), "1.0 1.0 own")
+        files["layer/python/foreign-1.0.dist-info/METADATA"] += "Summary: A private package"
+        done = command("invoke", "Hello", folder=self.project(files), environment=self.environment)
+        self.assertIn("own own own", done.stdout)
+        self.assertIn("another author or summary", done.stderr)
 
     def test_absent_code_is_found_by_a_folder_in_its_path(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=python(CodeUri="build/b/lambda.zip", Timeout=60)), "a/src/index.py": "",

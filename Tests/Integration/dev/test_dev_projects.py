@@ -83,7 +83,7 @@ class Search(unittest.TestCase):
     def test_all_refuses_a_file_and_variants_of_one_application(self) -> None:
         with Project({"template.yaml": application(), "b/api.yaml": application()}) as folder:
             self.assertIn("--all searches a folder", command("dev", "--all", "b/api.yaml", folder=folder).stderr)
-            self.assertRegex(command("dev", "--all", folder=folder).stderr, "names differ.*name one")
+            self.assertRegex(command("dev", "--all", folder=folder).stderr, "two functions are named .*Hello.*name one")
 
     def test_the_output_of_cdk_synth_is_no_second_application(self) -> None:
         saved = {**application(), "Metadata": {"aws:cdk:path": "Shop"}}

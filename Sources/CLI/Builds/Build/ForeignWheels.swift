@@ -11,7 +11,7 @@ struct ForeignWheels {
   func replacements(in layer: String) throws -> [String] {
     let folders: [String] = [layer + "/python", "\(layer)/python/lib/\(builder.runtime)/site-packages"]
     let pins: [String] = folders.flatMap { folder in
-      BuildFiles.names(in: folder).filter { $0.hasSuffix(".dist-info") && isForeign($0, in: folder) }
+      ForeignWheels.releases(in: folder).filter { isForeign($0, in: folder) }
     }.map { $0.dropLast(".dist-info".count).replacingOccurrences(of: "-", with: "==") }.filter(PythonRequirements.isPinned)
     guard !pins.isEmpty else { return [] }
     let place: String = Shown.text(BuildFiles.shown(layer))
@@ -26,8 +26,25 @@ struct ForeignWheels {
     let folder: String = try builder.context.install(title, kind: "python", key: [installer.python.abi, "alone"] + pins) {
       try installer.install(["--no-deps", "--only-binary=:all:"] + pins, into: $0, from: "/")
     }
+    // A private package may share its name and version with a stranger's. Unpacking a wheel has run none of its code.
+    guard Set(ForeignWheels.identities(in: folder)).isSubset(of: folders.flatMap(ForeignWheels.identities)) else {
+      builder.context.note(
+        "warning: the libraries in \(place) cannot load here; install them again yourself, "
+          + "because the index has another author or summary for one of these: \(title)")
+      return []
+    }
     builder.context.note("warning: the libraries in \(place) cannot load here, so they are replaced; check that they fit Lambda: \(title)")
     return [folder]
+  }
+
+  private static func releases(in folder: String) -> [String] { BuildFiles.names(in: folder).filter { $0.hasSuffix(".dist-info") } }
+
+  /// For each package, the lines of its metadata that are the same on every platform.
+  private static func identities(in folder: String) -> [Set<Substring>] {
+    releases(in: folder).map { name in
+      let lines: [Substring] = (BuildFiles.text("\(folder)/\(name)/METADATA") ?? "").lowercased().split(whereSeparator: \.isNewline)
+      return Set(lines.filter { line in ["name:", "version:", "summary:", "author:", "author-email:"].contains { line.hasPrefix($0) } })
+    }
   }
 
   private func isForeign(_ name: String, in folder: String) -> Bool {

@@ -122,13 +122,12 @@ struct ProjectSearch {
       throw FunctionError("found no template or OpenAPI document in \(place)\(limit); \(advice)")
     }
     let names: [String] = groups.map { ExternalCommand([$0[0]]).description }
-    let together: [String]? = isComplete && servesSeveral ? combined(groups, among: all) : nil
+    let obstacle: String? = isComplete ? obstacle(toServing: groups, among: all) : "the search is incomplete"
+    let together: [String]? = obstacle == nil && servesSeveral ? groups.flatMap { $0 } : nil
     let listing: String = "found these applications\(limit); name one:" + names.map { "\n  \(command) \($0)" }.joined()
     if choosesAll {
       if let together { return together }
-      throw FunctionError(
-        "--all serves up to \(ProjectSearch.applicationsMax) templates without errors whose functions' names differ, "
-          + "or as many Chalice or Zappa projects with different names; \(listing)")
+      throw FunctionError("--all: \(obstacle ?? "only `dev` takes it"); \(listing)")
     }
     guard isatty(STDIN_FILENO) == 1, isatty(STDERR_FILENO) == 1 else {
       throw FunctionError(listing + (together == nil ? "" : "\nTo serve them together, add --all."))
@@ -143,15 +142,21 @@ struct ProjectSearch {
     return groups[number - 1]
   }
 
-  /// The files of all applications. Nil if one has errors, or if two share a function's name, as variants of one application do.
-  private func combined(_ groups: [[String]], among all: [Candidate]) -> [String]? {
+  /// Why the applications cannot be served together. Two that share a function's name are probably variants of one.
+  private func obstacle(toServing groups: [[String]], among all: [Candidate]) -> String? {
     let files: [String] = groups.flatMap { $0 }
-    guard groups.count <= ProjectSearch.applicationsMax else { return nil }
+    guard groups.count <= ProjectSearch.applicationsMax else { return "the limit is \(ProjectSearch.applicationsMax) applications" }
     let names: [String] = files.compactMap { FrameworkProject(marker: $0, options: options)?.siblingName }
-    if Set(names).count == files.count { return files }
-    let functions: [[String]] = all.filter { files.contains($0.file) && !$0.hasErrors }.compactMap(\.functionNames)
-    let areDistinct: Bool = Set(functions.joined()).count == functions.joined().count
-    return functions.count == files.count && areDistinct ? files : nil
+    if Set(names).count == files.count { return nil }
+    if names.count == files.count { return "two projects have the same name" }
+    var seen: Set<String> = []
+    for file in files {
+      let found: Candidate? = all.first { $0.file == file }
+      if found?.hasErrors == true { return "\(Shown.text(file)) has errors" }
+      guard let functions = found?.functionNames else { return "\(Shown.text(file)) cannot be served with the others" }
+      if let name = functions.first(where: { !seen.insert($0).inserted }) { return "two functions are named \(Shown.text(name))" }
+    }
+    return nil
   }
 
   /// `main` and what it imports from, directly or not. A name that several templates offer joins none of them.

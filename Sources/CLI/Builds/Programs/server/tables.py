@@ -22,6 +22,8 @@ def create_as_defined(table: str) -> None:
     with contextlib.suppress(LookupError, *UNREADABLE):
         if dynamodb._create_table({**shape, "TableName": table, "BillingMode": "PAY_PER_REQUEST"})[0] == 200:
             warn(f"no template declares the table {table}, so it is created as in {file}")
+            return
+    warn(f"the definition of the table {table} in {file} is invalid; correct it, or declare the table in a template for --resources")
 
 
 def keys_in_code() -> list[list[str]]:
