@@ -9,7 +9,8 @@ struct ClusterOptions: ParsableArguments {
   @Option(help: "The cluster's public DNS name. APIs are served at ID.NAME.") var name: String?
   @Option(help: "The AWS account for the stacks' tables, queues and roles.") var account: String?
   @Option(help: "The AWS region; us-east-1 by default.") var region: String?
-  @Option(help: "How the names of your stacks and their data resources begin; `app` by default.") var prefix: String?
+  @Option(help: "How names of stacks and their data begin; `app` by default. If empty, all data, SES and CloudFront are open.")
+  var prefix: String?
   @Option(help: ArgumentHelp("The ARN of the IAM role that the machines have. By default, a new one.", valueName: "arn"))
   var nodeRole: String?
   @Argument(help: "With --cluster, a new or empty folder; `cluster` by default.") var folder: String?

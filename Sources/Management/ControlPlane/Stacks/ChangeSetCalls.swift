@@ -27,6 +27,8 @@ private struct ChangeSet: JSONRecord {
   var request: StackRequest?
   /// The stack's `lastEventMilliseconds` when the changes were worked out.
   var base: Int64?
+  /// The same in every attempt of the call that created it.
+  var token: String?
   var source: JSONSource = JSONSource()
 
   mutating func members(_ map: inout MemberMap) {
@@ -42,6 +44,7 @@ private struct ChangeSet: JSONRecord {
     map("Changes", &changes)
     map("request", &request)
     map("base", &base)
+    map("token", &token)
   }
 }
 
@@ -58,10 +61,10 @@ struct ChangeSetCalls {
   func result() throws -> JSONValue {
     switch query.action {
     case "CreateChangeSet": return try create()
-    case "DescribeChangeSet": return try find().changeSet.json.omitting(["request", "base"])
+    case "DescribeChangeSet": return try find().changeSet.json.omitting(["request", "base", "token"])
     case "ListChangeSets":
       let all: [JSONValue] = try call.store.readAll(prefix: ChangeSetCalls.prefix + stacks.stack().name + "/")
-      return ["Summaries": .array(all.map { $0.omitting(["request", "base", "Changes", "Parameters", "Tags"]) })]
+      return ["Summaries": .array(all.map { $0.omitting(["request", "base", "token", "Changes", "Parameters", "Tags"]) })]
     case "DeleteChangeSet":
       do {
         let (key, changeSet): (String, ChangeSet) = try find()
@@ -100,6 +103,15 @@ struct ChangeSetCalls {
       throw ControlError.validation("A change set has a name of letters, digits and hyphens, and the type CREATE or UPDATE.")
     }
     var stack: StackRecord = query["ChangeSetType"] == "CREATE" ? try stacks.newStack() : try stacks.stack()
+    let prefix: String = ChangeSetCalls.prefix + stack.name + "/"
+    // Checking much code can outlast a client's timeout. The SAM CLI sends no token, but its SDK marks the retry.
+    let token: String? = query["ClientToken"] ?? call.header("amz-sdk-invocation-id")
+    guard (token?.count ?? 0) <= 128 else { throw ControlError.validation("ClientToken has at most 128 characters.") }
+    func repeated(_ stored: ChangeSet?) -> JSONValue? {
+      guard let stored, token != nil, stored.token == token else { return nil }
+      return ["Id": .string(stored.id), "StackId": .string(stored.stackID)]
+    }
+    if let result = repeated(try call.store.read(prefix + name, as: ChangeSet.self)) { return result }
     let request = try StackRequest(query, previous: stacks.applied(to: stack), store: call.store)
     let id: String = "arn:aws:cloudformation:\(call.scope.region):\(call.scope.account):changeSet/\(name)/\(stack.name)"
     var changeSet: ChangeSet = ChangeSet(json: try request.view(stacks.environment).merging(stack.identity))
@@ -107,6 +119,7 @@ struct ChangeSetCalls {
     changeSet.id = id
     changeSet.creationTime = call.time.rfc3339
     changeSet.request = request
+    changeSet.token = token
     changeSet.description = query["Description"]
     do {
       guard let changes = try stacks.changes(request, to: stack) else { throw ControlError.validation(StackCalls.noUpdates) }
@@ -125,8 +138,8 @@ struct ChangeSetCalls {
       stack.report(stack.reason)
     }
     changeSet.base = stack.lastEventMilliseconds
-    let prefix: String = ChangeSetCalls.prefix + stack.name + "/"
-    try call.change(stack.key) { transaction in
+    return try call.change(stack.key) { transaction -> JSONValue in
+      if let result = repeated(try transaction.read(prefix + name).map(ChangeSet.init(json:))) { return result }
       guard try transaction.read(prefix + name) == nil, try !isNew || transaction.read(stack.key) == nil else {
         throw ControlError(400, "AlreadyExistsException", "ChangeSet [\(name)] or its stack already exists")
       }
@@ -134,8 +147,8 @@ struct ChangeSetCalls {
       for old in others.dropLast(ChangeSetCalls.countMax - 1) { transaction.delete(prefix + old.name) }
       if isNew { transaction.write(stack.key, stack.json) }
       transaction.write(prefix + name, changeSet.json)
+      return ["Id": .string(id), "StackId": .string(stack.id)]
     }
-    return ["Id": .string(id), "StackId": .string(stack.id)]
   }
 
   private func execute() throws -> JSONValue {

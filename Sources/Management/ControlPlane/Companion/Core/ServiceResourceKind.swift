@@ -15,6 +15,7 @@ enum ServiceResourceKind {
   ]
   private static let stateless: [String] = [
     "Lambda::", "Pipes::", "KinesisFirehose::", "IoT::TopicRule", "Events::Connection", "Events::ApiDestination", "CloudWatch::",
+    "CloudFront::CachePolicy", "CloudFront::OriginRequestPolicy", "CloudFront::ResponseHeadersPolicy", "CloudFront::Function",
     "CloudFront::Distribution", "CloudFront::OriginAccessControl", "CloudFront::CloudFrontOriginAccessIdentity", "ApplicationAutoScaling::",
     "Scheduler::", "Events::EventBusPolicy", "SQS::QueueInlinePolicy", "SNS::TopicInlinePolicy", "Cognito::IdentityPoolRoleAttachment",
     "Cognito::UserPoolUserToGroupAttachment",
