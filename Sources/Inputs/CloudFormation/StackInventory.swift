@@ -16,12 +16,14 @@ public struct StackInventory: Sendable {
     public let runtime: String?
   }
 
-  /// Code that the template expects in a bucket. The value `ID.Source` replaces it with a folder.
+  /// Code that the template expects in a bucket. The value `ID.Source` replaces it with a folder, a zip file or a Python module.
   public struct RemoteCode: Sendable {
     public let key: String
     public let runtime: String
     /// Nil for a layer.
     public let handler: String?
+    /// Whether the template has inline code that a script replaces after the deployment. The key is then the function's name.
+    public var isStub: Bool = false
   }
 
   /// Events that a function needs from a bucket which its template does not declare.
@@ -41,6 +43,10 @@ public struct StackInventory: Sendable {
   public private(set) var withholdsTriggers: Bool = false
   /// By logical id.
   public private(set) var remoteCode: [String: RemoteCode] = [:]
+  /// The addresses of included files, definitions and nested templates in a bucket.
+  public private(set) var remoteDocuments: Set<String> = []
+  /// The variables of the form `file(settings.js):key` that have no value.
+  public private(set) var programVariables: Set<String> = []
   /// The layers whose content is on this machine, by ARN.
   public private(set) var layers: [String: BuildRecipe.Source] = [:]
   /// Without those whose condition is false.
@@ -60,7 +66,12 @@ public struct StackInventory: Sendable {
 
   public init() {}
 
+  /// The name of the value that replaces a remote document, whatever its bucket and folder are.
+  public static func anyAddress(like address: String) -> String { "s3://*/" + (address.parts(separatedBy: "/").last ?? "") }
+
   init(_ stack: Stack) {
+    remoteDocuments = stack.expansion.remoteDocuments
+    programVariables = stack.expansion.programVariables
     remoteCode = stack.expansion.remoteCode
     withholdsTriggers = stack.expansion.withholdsTriggers
     for resource in stack.allResources where !resource.existence.isFalse {

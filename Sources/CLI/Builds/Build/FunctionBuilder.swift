@@ -102,7 +102,7 @@ struct FunctionBuilder {
     else { return [] }
     let folders: [String] = layers.flatMap { ["\($0)/python", "\($0)/python/lib/\(recipe.runtime)/site-packages"] }
     return try libraries(replacing: code, isCode: true)
-      + OtherManifests(builder: python).packages(for: code, besides: built.packages + folders)
+      + SharedModules(builder: python).packages(for: code, besides: built.packages + folders)
   }
 
   private func libraries(replacing folder: String, isCode: Bool) throws -> [String] {

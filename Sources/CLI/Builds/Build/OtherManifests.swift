@@ -142,6 +142,16 @@ struct OtherManifests {
     return wanted.isEmpty ? found : found + [commanded(providing: wanted)].compactMap { $0 }
   }
 
+  /// The modules that the code imports and that neither Python nor these folders have.
+  func absentImports(of code: String, besides folders: [String], where isWanted: (String) -> Bool) -> [String] {
+    let present: Set<String> = OtherManifests.runtimeModules.union(([code] + folders).flatMap { BuildFiles.names(in: $0) })
+    let modules: [String] = SourceText(below: code).imports.subtracting(present.union(["aws_cdk", "constructs"]))
+      .filter { !present.contains($0 + ".py") && isWanted($0) }
+    guard !modules.isEmpty, let python = builder.interpreter else { return [] }
+    let arguments: [String] = [python.executable, "-I", "-S", "-c", OtherManifests.probe, modules.joined(separator: " "), code] + folders
+    return ((try? ExternalCommand(arguments).run()) ?? "").split(whereSeparator: \.isWhitespace).map(String.init)
+  }
+
   /// The folders with the packages that a function imports and does not have.
   /// - Parameter folders: those of its packages and layers.
   func packages(for code: String, besides folders: [String]) throws -> [String] {
@@ -149,12 +159,9 @@ struct OtherManifests {
       // The code's own list has been tried.
       let listed: Set<String> = Set(files.filter { $0.path != code + "/requirements.txt" }.flatMap(\.stems))
       guard !listed.isEmpty || !installations.isEmpty else { return [] }
-      let present: Set<String> = OtherManifests.runtimeModules.union(([code] + folders).flatMap { BuildFiles.names(in: $0) })
-      let modules: [String] = SourceText(below: code).imports.subtracting(present.union(["aws_cdk", "constructs"]))
-        .filter { !installations.isEmpty || listed.contains(OtherManifests.stem($0)) }
-      guard !modules.isEmpty, let python = builder.interpreter else { return [] }
-      let arguments: [String] = [python.executable, "-I", "-S", "-c", OtherManifests.probe, modules.joined(separator: " "), code] + folders
-      let absent: [String] = ((try? ExternalCommand(arguments).run()) ?? "").split(whereSeparator: \.isWhitespace).map(String.init)
+      let absent: [String] = absentImports(of: code, besides: folders) {
+        !installations.isEmpty || listed.contains(OtherManifests.stem($0))
+      }
       return try lists(providing: Set(absent)).compactMap { list in
         let dates: [ManifestDate?] = ManifestDate.candidates(for: list.file, context: context)
         return try context.tolerating { try builder.install(list, from: BuildFiles.parent(list.file), for: code, dates: dates) }

@@ -2,7 +2,7 @@
 import Foundation
 import Functions
 
-struct SourceText {
+public struct SourceText {
   private static let filesMax: Int = 200
   /// Statements that only Python 2 accepts. An indented import may be one of two alternatives.
   private static let python2: String =
@@ -10,7 +10,7 @@ struct SourceText {
 
   private let files: [String]
 
-  init(below folder: String) {
+  public init(below folder: String) {
     let skipped: Set<String> = BuildContext.generatedNames.union(["site-packages", "vendor", "tests", "test"])
     let paths: [String] = ((try? BuildFiles.list(folder, skipping: skipped))?.entries ?? []).map(\.path)
     files = paths.filter { $0.hasSuffix(".py") }.prefix(SourceText.filesMax).map { "\(folder)/\($0)" }
@@ -29,7 +29,7 @@ struct SourceText {
     return Set(names.map { name in String(name.drop { $0 == " " }.prefix { $0.isLetter || $0.isNumber || $0 == "_" }) }).subtracting([""])
   }
 
-  func contains(_ pattern: String) -> Bool {
+  public func contains(_ pattern: String) -> Bool {
     let expression: NSRegularExpression? = try? NSRegularExpression(pattern: pattern, options: .anchorsMatchLines)
     return files.contains { file in
       let text: String = BuildFiles.text(file) ?? ""

@@ -137,7 +137,12 @@ extension ProjectOptions {
     context.inputs.insert(file)
     guard BuildFiles.exists(file) else { return nil }
     var options: ProjectOptions = self
-    options.environment["TIDEGATE_VARIABLE"] = JSONValue.array([.string(folder), .string(parts[2]), JSONValue(texts: parameters)]).text()
+    let summary: ServerlessSummary? = self.service(in: service)
+    options.environment.merge(summary?.dotEnv ?? [:]) { given, _ in given }
+    // The other sections can exceed the size limit of a variable.
+    let settings: [JSONMember] = (summary?.resolved.members ?? []).filter { ["service", "provider", "custom"].contains($0.name) }
+    let request: JSONValue = [.string(folder), .string(parts[2]), JSONValue(texts: parameters), .object(settings)]
+    options.environment["TIDEGATE_VARIABLE"] = request.text()
     return BuildFiles.text(
       try ServerlessProgram(file: file, options: options, context: context).evaluate() + "/" + TemplateFile.evaluatedName)
   }

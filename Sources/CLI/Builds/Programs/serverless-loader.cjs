@@ -179,9 +179,22 @@ for (const suffix of ['.js', ...TYPESCRIPT, '.mjs', '.cjs']) {
 // ---- The result.
 
 // For a `file` variable of a serverless.yml. Each function on the way to the key is called.
-async function evaluateVariable(folder, address, options) {
+async function evaluateVariable(folder, address, options, service) {
   process.chdir(folder);
-  const call = (value) => (typeof value === 'function' ? value({ options }) : value);
+  const { stage, region } = service.provider ?? {};
+  const roots = { self: service, opt: options, param: options, env: process.env, sls: { stage }, aws: { region } };
+  const at = (root, keys) => keys.reduce((value, key) => value?.[key], root);
+  const resolveConfigurationProperty = async (keys) => at(service, keys);
+  async function resolveVariable(text) {
+    const choices = text.match(/'[^']*'|"[^"]*"|[^\s,]+/g);
+    const values = choices.map((each) => (/^['"]/.test(each) ? each.slice(1, -1) : at(roots, each.split(/[:.]/))));
+    const found = values.find((each) => each !== undefined);
+    if (found === undefined) throw new Error(`resolveVariable has no value for ${text}`);
+    return found;
+  }
+  // Before version 3, the argument was the framework itself, with `service`.
+  const argument = { options, service, resolveVariable, resolveConfigurationProperty };
+  const call = (value) => (typeof value === 'function' ? value(argument) : value);
   let value = await call(require(entry));
   for (const key of address.split(/[:.]/).filter(Boolean)) value = await call(value?.[key]);
   if (value === undefined) throw new Error(`it does not export ${address.slice(1)}`);

@@ -2,6 +2,7 @@
 import APIModel
 import Builds
 import CloudFormation
+import Commands
 import Config
 import Foundation
 import Functions
@@ -64,7 +65,13 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
     }
     let search: ProjectSearch = ProjectSearch(
       options: project, command: command, servesSeveral: command == "tidegate dev", choosesAll: servesAll)
-    let found: [String] = try search.files(named: file)
+    var found: [String] = try search.files(named: file)
+    if project.resourceFiles.isEmpty, setupCommands.isEmpty, AWSTarget(project) == .local {
+      for file in search.tableTemplates(for: found) {
+        NodeCommands.complain("Creating the resources of \(ExternalCommand([file]))")
+        found.append(file)
+      }
+    }
     var seen: Set<String> = [BuildFiles.absolute(found[0])]
     (file, siblings) = (found[0], (found + project.resourceFiles).filter { seen.insert(BuildFiles.absolute($0)).inserted })
     let main: String = (try? TemplateFile.locate(found[0])) ?? found[0]

@@ -62,6 +62,14 @@ struct LocalValues {
     return isHost ? name.lowercased() + ".invalid" : nil
   }
 
+  /// ARNs or versions for the layers that only a deployed stack could name. The builder looks for their modules in the project.
+  static func absentLayers(of stack: ProjectStack) -> [(name: String, value: String)] {
+    stack.definition.recipes.flatMap(\.remoteLayers).compactMap { arn in
+      guard let name = stack.missingNames.first(where: { arn.hasSuffix(MissingValue.marker($0)) }) else { return nil }
+      return (name, arn == MissingValue.marker(name) ? "arn:aws:lambda:us-east-1:000000000000:layer:\(text(for: name)):1" : "1")
+    }
+  }
+
   /// Whether a `serverless.yml` expects the value from the shell or the command line.
   static func isSetting(_ name: String) -> Bool { ["env:", "opt:", "param:"].contains(where: name.hasPrefix) }
 

@@ -9,17 +9,7 @@ import Node
 import Runtime
 
 struct ProjectSearch {
-  private struct Candidate {
-    let file: String
-    /// 2 with an API, 1 with functions only, otherwise 0.
-    let rank: Int
-    let hasErrors: Bool
-    let needs: Set<String>
-    let offers: StackOffers
-    let included: [String]
-    /// Nil if only running the project's code would tell.
-    var functionNames: [String]?
-  }
+  private typealias Candidate = ProjectCandidate
 
   private static let foldersMax: Int = 2_000
   private static let templatesMax: Int = 100
@@ -78,13 +68,24 @@ struct ProjectSearch {
     return !text.contains("paths") && candidate(file).map { $0.rank == 0 && !$0.hasErrors } == true
   }
 
-  /// The templates without functions that declare a table, bucket or queue which these projects name. Of variants, none is chosen.
-  func dataTemplates(for projects: [FrameworkProject]) -> [String] {
+  /// The templates with the tables that these ones use by name, if they declare none themselves.
+  func tableTemplates(for files: [String]) -> [String] {
+    guard !files.contains(where: { BuildFiles.text($0)?.contains("::DynamoDB::") != false }) else { return [] }
+    let stacks: [ProjectStack] = files.compactMap { candidate($0)?.stack }
+    guard !stacks.isEmpty, !stacks.flatMap(\.inventory.resources).contains(where: { $0.type.hasSuffix("Table") }) else { return [] }
+    return dataTemplates { name, type in type.hasSuffix("Table") && stacks.contains { $0.mentions(name) } }
+  }
+
+  /// The templates without functions that declare a table, bucket or queue which these projects name.
+  func dataTemplates(for projects: [FrameworkProject]) -> [String] { dataTemplates { name, _ in projects.contains { $0.needs(name) } } }
+
+  /// Of variants, none is chosen.
+  private func dataTemplates(where isNeeded: (_ name: String, _ type: String) -> Bool) -> [String] {
     var declaring: [String: Set<String>] = [:]
     let files: [String] = ProjectSearch.templates(below: ".").files
     for each in candidates(files) where each.rank == 0 && !each.hasErrors {
-      for resource in (try? ProjectStack(each.file, options: options))?.inventory.resources ?? [] {
-        guard let name = DataResource(resource, stack: "")?.name, projects.contains(where: { $0.needs(name) }) else { continue }
+      for resource in each.stack?.inventory.resources ?? [] {
+        guard let name = DataResource(resource, stack: "")?.name, isNeeded(name, resource.type) else { continue }
         declaring[name, default: []].insert(each.file)
       }
     }
@@ -114,13 +115,17 @@ struct ProjectSearch {
     let all: [Candidate] = candidates(own.filter { !ProjectSearch.isSynthesized($0) })
     let rank: Int = max(all.map(\.rank).max() ?? 0, 1)
     var groups: [[String]] = []
-    for var group in all.filter({ $0.rank == rank }).map({ providers(of: $0, among: all) }) {
+    let applications: [Candidate] = all.filter { $0.rank == rank }
+    for var group in (choosesAll ? applications : Candidate.distinct(applications)).map({ providers(of: $0, among: all) }) {
       for other in groups where other.contains(where: group.contains) {
         let (first, second): ([String], [String]) = group.count > other.count ? (group, other) : (other, group)
         group = first + second.filter { !first.contains($0) }
         groups.removeAll { $0 == other }
       }
       groups.append(group)
+    }
+    for file in applications.map(\.file) where !groups.joined().contains(file) {
+      NodeCommands.complain("warning: \(Shown.text(file)) looks like a variant, backup or test, so it is skipped; name it to serve it")
     }
     if groups.isEmpty { groups = TerraformModule.roots(among: folders).map { [$0] } }
     // A template that cannot be read is chosen too, so that its error is shown.
@@ -182,11 +187,14 @@ struct ProjectSearch {
   /// `main` and what it imports from, directly or not. A name that several templates offer joins none of them.
   private func providers(of main: Candidate, among all: [Candidate]) -> [String] {
     var (files, needs): ([String], [String]) = ([main.file], main.needs.sorted())
+    let functions: Set<String> = Set(main.functionNames ?? [])
     let valid: [Candidate] = all.filter { !$0.hasErrors }
     let (offers, own): ([StackOffers], Int?) = (valid.map(\.offers), valid.firstIndex { $0.file == main.file })
     while let name = needs.popLast() {
       let offering: [Candidate] = StackOffers.find(name, among: offers, for: own).map { valid[$0.index] }
       guard offering.count == 1, !files.contains(offering[0].file) else { continue }
+      // A variant of `main` may create what `main` takes as a parameter.
+      if name.hasPrefix("output:"), !functions.isDisjoint(with: offering[0].functionNames ?? []) { continue }
       files.append(offering[0].file)
       needs += offering[0].needs.sorted()
     }
@@ -206,27 +214,7 @@ struct ProjectSearch {
     }
   }
 
-  private func candidate(_ file: String) -> Candidate? {
-    // Its code runs only once it is chosen, so nothing is known about it.
-    let isCompose: Bool = ProjectOptions.composeFiles.contains(BuildFiles.name(file))
-    let framework: FrameworkProject? = FrameworkProject(marker: file, options: options)
-    if isCompose || TemplateFile.isProgram(file) || framework != nil {
-      return Candidate(
-        file: file, rank: framework?.lacksAPI == true ? 1 : 2, hasErrors: false, needs: [],
-        offers: StackOffers(StackInventory(), stack: ""), included: [])
-    }
-    var lenient: ProjectOptions = options
-    lenient.values.merge(options.parameters) { $1 }
-    (lenient.parameters, lenient.code, lenient.commands) = ([:], [:], [:])
-    guard let stack = try? ProjectStack(file, options: lenient) else { return nil }
-    return Candidate(
-      file: file, rank: stack.definition.apis.isEmpty ? (stack.isServed ? 1 : 0) : 2,
-      hasErrors: stack.definition.findings.contains(where: \.stopsDevelopment),
-      needs: Set(stack.needs.values.filter { !stack.declares($0) }),
-      offers: stack.offers,
-      included: stack.definition.files.map { BuildFiles.absolute($0) }.filter { $0 != BuildFiles.absolute(file) },
-      functionNames: stack.definition.functions.map(\.definition.name))
-  }
+  private func candidate(_ file: String) -> Candidate? { Candidate(file, options: options) }
 
   /// Names the tool of a project that `dev` cannot read, from the files in the folder and directly below it.
   private func otherTool(in folder: String) -> String? {

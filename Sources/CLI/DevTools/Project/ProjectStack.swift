@@ -47,6 +47,34 @@ struct ProjectStack {
     inventory.parameters.contains { $0.name == name } || inventory.resources.contains { $0.logicalID == name.prefix { $0 != "." } }
   }
 
+  /// What `StackOffers` calls a value of `needs`. Nil for a resource of this stack.
+  func offerName(of source: String) -> String? {
+    inventory.parameters.contains { $0.name == source } ? "output:" + source : declares(source) ? nil : source
+  }
+
+  /// Whether a function's variables or its Python code have this string.
+  func mentions(_ name: String) -> Bool {
+    let pattern: String = "[\"']\(NSRegularExpression.escapedPattern(for: name))[\"']"
+    let texts: [String] = inventory.resources.map { $0.properties.text() } + definition.recipes.compactMap(\.inlineCode)
+    let folders: Set<String> = Set(definition.recipes.map { $0.code?.path ?? "." })
+    return texts.contains { $0.range(of: pattern, options: .regularExpression) != nil }
+      || folders.contains { Builds.SourceText(below: $0).contains(pattern) }
+  }
+
+  /// Takes the definitions and nested templates that the template expects in a bucket from the project.
+  /// - Returns: a warning for each.
+  mutating func findRemoteDocuments() throws(DefinitionFileFault) -> [String] {
+    guard !inventory.remoteDocuments.isEmpty else { return [] }
+    let found: [String: String] = RemoteCodeSearch(self, origin: nil).documents.filter { settings.values[$0.key] == nil }
+    guard !found.isEmpty else { return [] }
+    settings.values.merge(found) { $1 }
+    try expand()
+    let warnings: [String] = found.sorted(by: <).map {
+      "\(Shown.text($0.key)) is taken from \(Shown.text(BuildFiles.shown($0.value))); choose another file with --value"
+    }
+    return try warnings + findRemoteDocuments()
+  }
+
   /// The names without a value that an API or a needed function lacks.
   var missingNames: [String] {
     definition.findings.compactMap { finding in

@@ -103,7 +103,7 @@ final class ProjectStacks {
   private func evaluateReferences() throws(DefinitionFileFault) {
     let context: BuildContext = BuildContext(root: BuildFiles.absolute("."), sessionFolder: options.dataFolder, progress: report)
     for (index, stack) in stacks.enumerated() {
-      for name in stack.needs.keys.sorted() {
+      for name in stack.inventory.programVariables.sorted() {
         do {
           guard let value = try options.project.evaluate(variable: name, of: stack.settings.template, in: context) else { continue }
           stacks[index].settings.values[name] = value
@@ -137,13 +137,9 @@ final class ProjectStacks {
 
   private func findRemoteDocuments() throws(DefinitionFileFault) {
     for index in stacks.indices {
-      let documents: [String: String] = RemoteCodeSearch(stacks[index], origin: nil).documents
-      for (address, file) in documents.sorted(by: <) where stacks[index].settings.values[address] == nil {
-        stacks[index].settings.values[address] = file
-        try stacks[index].expand()
-        warnings.append("\(Shown.text(address)) is taken from \(Shown.text(BuildFiles.shown(file))); choose another file with --value")
-      }
-      if !documents.isEmpty, !hasErrors { try resolve() }
+      let found: [String] = try stacks[index].findRemoteDocuments()
+      warnings += found
+      if !found.isEmpty, !hasErrors { try resolve() }
     }
   }
 
@@ -151,11 +147,12 @@ final class ProjectStacks {
     let origin: String? = options.frameworks.first { $0.kind == .cdk }?.file
     for index in stacks.indices where !stacks[index].inventory.remoteCode.isEmpty {
       for (id, folder) in RemoteCodeSearch(stacks[index], origin: origin).sources.sorted(by: <) {
+        let state: String = stacks[index].inventory.remoteCode[id]?.isStub == true ? "a placeholder" : "in a bucket"
         stacks[index].settings.values[id + ".Source"] = folder
         let shown: String = Shown.text(BuildFiles.shown(folder))
         // Otherwise the builder reports what takes its place.
         guard BuildFiles.exists(folder) else { continue }
-        warnings.append("the code of \(Shown.text(id)) is in a bucket, so it is taken from \(shown); choose another folder with --code")
+        warnings.append("the code of \(Shown.text(id)) is \(state), so it is taken from \(shown); choose another folder with --code")
       }
       try stacks[index].expand()
     }
@@ -175,6 +172,10 @@ final class ProjectStacks {
           let value = placeholder(for: name, allowsName: !isStored)
         else { continue }
         warnings.append("\(Shown.text(name)) has no value, so it is \"\(value)\"; set it with --value")
+        stacks[index].settings.values[name] = value
+      }
+      for (name, value) in LocalValues.absentLayers(of: stack) where fillsParameters {
+        warnings.append("\(Shown.text(name)) has no value, so functions run without that layer; give its folder with --value")
         stacks[index].settings.values[name] = value
       }
       guard stacks[index].settings != stack.settings else { continue }
@@ -289,7 +290,9 @@ final class ProjectStacks {
     for (name, source) in stack.needs.sorted(by: <) where stack.settings.values[name] == nil {
       let setting: String = stack.inventory.unsetOptions[name] ?? name
       let own: Int? = stacks.firstIndex { $0.settings.name == stack.settings.name }
-      if !stack.declares(source), let offer = StackOffers.find(source, among: offers, for: own).first {
+      if let wanted = stack.offerName(of: source), let offer = StackOffers.find(wanted, among: offers, for: own).first {
+        let file: String = Shown.text(stacks[offer.index].settings.template)
+        if wanted != source { warnings.append("the parameter \(Shown.text(name)) gets the output of \(file); set it with --parameter") }
         var provider: LocalValues = LocalValues(stacks[offer.index])
         if let value = provider.filling(.string(offer.value)).stringValue, !MissingValue.occurs(in: value) { values.append((name, value)) }
       } else if fillsParameters, let value = LocalValues.deploymentSetting(setting, region: options.project.region) {

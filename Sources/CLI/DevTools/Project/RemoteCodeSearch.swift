@@ -8,7 +8,7 @@ import Runtime
 struct RemoteCodeSearch {
   private let remoteCode: [String: StackInventory.RemoteCode]
   /// Of included files, definitions and nested templates.
-  private let addresses: [String]
+  private let addresses: Set<String>
   private let template: String
   /// Absolute.
   private let folders: [String]
@@ -16,7 +16,7 @@ struct RemoteCodeSearch {
   /// - Parameter origin: the project's file that the template was generated from.
   init(_ stack: ProjectStack, origin: String?) {
     remoteCode = stack.inventory.remoteCode
-    addresses = stack.missingNames.filter { $0.hasPrefix("s3://") || $0.hasPrefix("https://") && $0.contains(".amazonaws.com/") }
+    addresses = stack.inventory.remoteDocuments
     template = BuildFiles.absolute(origin ?? stack.settings.template)
     let root: String = BuildFiles.shown(template) == template ? BuildFiles.parent(template) : BuildFiles.absolute(".")
     folders = max(remoteCode.count, addresses.count) == 0 ? [] : ProjectSearch.folders(below: root).paths.map { String($0.dropLast()) }
@@ -30,11 +30,11 @@ struct RemoteCodeSearch {
   /// By address: the only file of the project that has its name.
   var documents: [String: String] {
     var found: [String: String] = [:]
-    for address in Set(addresses) {
+    for address in addresses {
       let name: String = BuildFiles.name(address)
       let files: [String] = folders.map { "\($0)/\(name)" }.filter { $0 != template && BuildFiles.exists($0) && !BuildFiles.isFolder($0) }
       let hasRival: Bool = addresses.contains { $0 != address && BuildFiles.name($0) == name }
-      if files.count == 1, !hasRival { found[address] = files[0] }
+      if files.count == 1, !hasRival { found[StackInventory.anyAddress(like: address)] = files[0] }
     }
     return found
   }
@@ -42,12 +42,14 @@ struct RemoteCodeSearch {
   private func source(of code: StackInventory.RemoteCode, id: String) -> String? {
     let signs: [String] = RemoteCodeSearch.signs(of: code)
     let candidates: [String] = folders.filter { folder in signs.contains { BuildFiles.exists("\(folder)/\($0)") } }
-    let names: [String] = (code.key.components(separatedBy: "/") + [id]).map(RemoteCodeSearch.stem)
-    let named: [String] = candidates.filter { folder in
-      let name: String = BuildFiles.name(folder)
-      return names.contains(RemoteCodeSearch.stem(name == "src" ? BuildFiles.name(BuildFiles.parent(folder)) : name))
+    let names: [[String]] = (code.key.components(separatedBy: "/") + [id]).map(RemoteCodeSearch.words)
+    if let folder = RemoteCodeSearch.best(of: candidates, for: names) { return folder }
+    let files: [String] = folders.flatMap { folder in BuildFiles.names(in: folder).map { "\(folder)/\($0)" } }
+    // A packaging script often renames each module to the one of the handler.
+    if candidates.isEmpty, code.runtime.hasPrefix("python"), let function = code.handler?.split(separator: ".").last {
+      let modules: [String] = files.filter { $0.hasSuffix(".py") && BuildFiles.text($0)?.contains("def \(function)(") == true }
+      if let module = RemoteCodeSearch.best(of: modules, for: names) { return module }
     }
-    if named.count == 1 { return named[0] }
     // The builder replaces a Python layer that has not been packaged by the project's own modules and requirements.
     if candidates.isEmpty, code.handler == nil, code.runtime.hasPrefix("python") {
       let isNamed: Bool = code.key.hasSuffix(".zip") && !MissingValue.occurs(in: BuildFiles.name(code.key))
@@ -58,7 +60,21 @@ struct RemoteCodeSearch {
     }
     // A function whose source is elsewhere must not get the code of another one.
     let hasRival: Bool = remoteCode.values.contains { $0.handler == code.handler && $0.key != code.key }
-    return candidates.count == 1 && !hasRival ? candidates[0] : nil
+    if candidates.count == 1, !hasRival { return candidates[0] }
+    let archives: [String] = files.filter { $0.hasSuffix(".zip") && BuildFiles.name($0) == BuildFiles.name(code.key) }
+    return archives.count == 1 ? archives[0] : nil
+  }
+
+  /// The only path whose own name is one of `names`, or else whose words make up the longest part of one.
+  private static func best(of paths: [String], for names: [[String]]) -> String? {
+    let scores: [Int] = paths.map { path in
+      let parts: [[String]] = BuildFiles.shown(path).components(separatedBy: "/").map(words).filter { !$0.isEmpty }
+      guard let own = parts.last else { return 0 }
+      if names.contains(where: { $0.joined() == own.joined() }) { return .max }
+      return names.filter { Set(own).isSubset(of: $0) }.map { Set($0).intersection(parts.joined()).count }.max() ?? 0
+    }
+    guard let top = scores.max(), top > 0, scores.count(where: { $0 == top }) == 1 else { return nil }
+    return scores.firstIndex(of: top).map { paths[$0] }
   }
 
   /// The files of which the source folder has one.
@@ -70,8 +86,11 @@ struct RemoteCodeSearch {
     return (isPython ? [".py", "/__init__.py"] : [".js", ".mjs", ".cjs", ".ts"]).map { module + $0 }
   }
 
-  /// `GetOrderFunction`, `get-order-1.2.zip` and `get_order` have the same stem.
-  private static func stem(_ name: String) -> String {
-    name.lowercased().replacingOccurrences(of: #"[-_]v?\d+\.\d.*|\.zip$|function|lambda|[^a-z0-9]"#, with: "", options: .regularExpression)
+  /// `GetOrderFunction`, `get-order-1.2.zip` and `get_order` have the same words.
+  private static func words(_ name: String) -> [String] {
+    let gaps: String = #"(?<=[a-z])(?=[A-Z])|(?i:[-_]v?\d+\.\d.*|\.(zip|py)$)"#
+    let filler: String = "functions?|lambdas?|handlers?|^(src|app|index|main)$|[^a-z0-9]"
+    return name.replacingOccurrences(of: gaps, with: " ", options: .regularExpression).lowercased()
+      .replacingOccurrences(of: filler, with: " ", options: .regularExpression).split(separator: " ").map { String($0) }
   }
 }

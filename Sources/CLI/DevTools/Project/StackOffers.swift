@@ -4,6 +4,7 @@ import Runtime
 
 struct StackOffers {
   /// Exports, parameters in Parameter Store as `ssm:NAME`, and outputs as the Serverless Framework's `cf:STACK.OUTPUT`.
+  /// Also outputs as `output:NAME`, for a parameter of that name, and functions as `function:NAME`.
   private var values: [String: String]
   /// The exports whose names start with the stack's name, by the rest. That name is often chosen only at deployment.
   private var endings: [Substring: String] = [:]
@@ -12,6 +13,10 @@ struct StackOffers {
     values = inventory.exports
     for (name, value) in values where name.hasPrefix(stack) { endings[name.dropFirst(stack.count)] = value }
     for (name, value) in inventory.outputs { values["cf:\(stack).\(name)"] = value }
+    for (name, value) in inventory.outputs where !inventory.parameters.contains(where: { $0.name == name }) {
+      values["output:" + name] = value
+    }
+    for name in inventory.resources.compactMap(\.functionName) { values["function:" + name] = name }
     for entry in inventory.resources where entry.type == "AWS::SSM::Parameter" {
       guard let name = entry.properties["Name"]?.stringValue, let value = entry.properties["Value"] else { continue }
       values["ssm:" + name] = value.stringValue ?? value.text()
@@ -25,7 +30,8 @@ struct StackOffers {
       stacks.indices.compactMap { index in value(stacks[index]).map { (index, $0) } }
     }
     let exact: [(index: Int, value: String)] = matches { $0.values[name] }
-    guard exact.isEmpty, !["ssm:", "env:", "secretsmanager:"].contains(where: name.hasPrefix) else { return exact }
+    if name.hasPrefix("output:") { return exact.count == 1 ? exact : [] }
+    guard exact.isEmpty, !["ssm:", "env:", "secretsmanager:", "function:"].contains(where: name.hasPrefix) else { return exact }
     return name.indices.filter { "-:".contains(name[$0]) }.map { start in matches { $0.endings[name[start...]] }.filter { $0.index != own }
     }.first { $0.count == 1 } ?? []
   }

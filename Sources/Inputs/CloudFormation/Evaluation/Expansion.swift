@@ -26,6 +26,8 @@ final class Expansion {
   var secretReaders: [String: String] = [:]
   var recipes: [BuildRecipe] = []
   var remoteCode: [String: StackInventory.RemoteCode] = [:]
+  private(set) var remoteDocuments: Set<String> = []
+  var programVariables: Set<String> = []
   var withholdsTriggers: Bool = false
   private(set) var missingNames: Set<String> = []
   /// By the name of its marker: a call of an intrinsic function that is left to the companion stack.
@@ -295,14 +297,24 @@ final class Expansion {
     return (value.arrayValue ?? value.objectValue?.map(\.value) ?? []).allSatisfy { fits($0, depth: depth + 1) }
   }
 
+  private static func isInBucket(_ address: String) -> Bool {
+    let hasOpenBase: Bool = MissingValue.occurs(in: address.parts(separatedBy: "/")[0])
+    return address.hasPrefix("s3://") || address.hasPrefix("https://") && address.includes(".amazonaws.com/") || hasOpenBase
+  }
+
   /// The document that `location` names: a path beside the template, or an address for which `values` gives a path.
   /// A document that cannot be had is an empty map in doubt.
   func document(at location: Node, besides file: String, what: String) -> Node {
     var absent: Node = Node(.map([]), at: location.origin)
     absent.doubts = location.unresolved
-    guard absent.doubts.isEmpty else { return absent }
     let version: String = inputs.isUploaded ? location["Version"].text.map { "?versionId=" + $0 } ?? "" : ""
     let address: String? = location["Bucket"].text.map { "s3://\($0)/\(location["Key"].text ?? "")\(version)" }
+    if let remote = location.text ?? address, inputs.values[remote] == nil, !inputs.isUploaded, Expansion.isInBucket(remote) {
+      remoteDocuments.insert(remote)
+      let copy: String? = inputs.values[StackInventory.anyAddress(like: remote)]
+      if let copy, let tree = read(Expansion.path(copy, besides: source.file), at: location.origin) { return tree }
+    }
+    guard absent.doubts.isEmpty else { return absent }
     guard let name = location.knownText ?? address else {
       absent.doubts = [mistake(at: location.origin, "the location of \(what) must be a path, or a Bucket and a Key")]
       return absent

@@ -84,10 +84,14 @@ final class Template: Namespace {
     let written: Node = macros.expand(entry)
     guard stack.admitResource(at: entry.origin) else { return nil }
     guard let type = written["Type"].string else {
-      // Anything but an output could be a protection.
       let isOutput: Bool = (id == "Outputs" ? written.members.map(\.value) : [written]).allSatisfy { !$0["Value"].isNull }
       let message: String = "the resource \(Shown.text(id)) has no Type; add one, or correct its indentation"
-      if written.doubts.isEmpty { reject(entry, message, isHarmless: isOutput) } else { doubts += written.doubts }
+      let mayProtect: Bool = ([id] + written.json.text().words()).contains(where: ProtectionSigns.suggestsProtection)
+      if written.doubts.isEmpty {
+        reject(entry, message, isHarmless: isOutput || !mayProtect && !ProtectionSigns.holdsProtection(written))
+      } else {
+        doubts += written.doubts
+      }
       return nil
     }
     var properties: Node = macros.expand(written["Properties"])

@@ -145,7 +145,11 @@ struct FunctionReader {
       definition.runtime = nil
     }
     let inline: Node = resource["InlineCode"].or(resource["Code"]["ZipFile"])
-    if expansion.inputs.code[resource.id] == nil, let source = inline.text {
+    if expansion.inputs.code[resource.id] == nil, foundSource(of: resource) == nil, let source = inline.text {
+      if isStub(source) {
+        expansion.remoteCode[resource.id] = .init(
+          key: definition.name, runtime: runtime.text ?? "", handler: definition.handler, isStub: true)
+      }
       unresolved += inline.unresolved
       definition.code = .inline(source)
     } else if !isImage || expansion.inputs.code[resource.id] != nil {
@@ -156,11 +160,26 @@ struct FunctionReader {
     }
   }
 
+  private func foundSource(of owner: Resource) -> String? {
+    expansion.inputs.isUploaded ? nil : expansion.inputs.values[owner.id + ".Source"]
+  }
+
+  /// CloudFormation stores inline code as the module `index`, so another handler belongs to code that is uploaded later.
+  private func isStub(_ source: String) -> Bool {
+    let signs: Set<String> = ["placeholder", "stub", "dummy", "replaced", "overwritten", "deploy", "deployed", "deployment"]
+    return source.utf8.count < 600
+      && (definition.handler?.hasPrefix("index.") == false || !signs.isDisjoint(with: source.lowercased().words()))
+  }
+
   /// The folder or zip file of a function or a layer.
   private mutating func code(of owner: Resource, at location: Node) -> FunctionDefinition.Code? {
     if expansion.inputs.isUploaded { return uploadedCode(of: owner, at: location) }
     let file: String = owner.template.file
-    let written: String? = location.knownText.flatMap { $0.includes("://") ? nil : $0 } ?? expansion.inputs.values[owner.id + ".Source"]
+    var written: String? = foundSource(of: owner) ?? location.knownText.flatMap { $0.includes("://") ? nil : $0 }
+    if let found = foundSource(of: owner), found.hasSuffix(".py"), let module = found.parts(separatedBy: "/").last {
+      written = String(found.dropLast(module.count))
+      definition.handler = String(module.dropLast("py".count)) + (definition.handler?.parts(separatedBy: ".").last ?? "")
+    }
     var path: String? = expansion.inputs.code[owner.id].map { Expansion.path($0, besides: expansion.source.file) }
     if path == nil, let relative = written ?? owner.metadata("aws:asset:path").knownText ?? CDKAssets.path(for: location, of: owner) {
       path = buildOutput(for: Expansion.path(relative, besides: file), of: owner, at: location)

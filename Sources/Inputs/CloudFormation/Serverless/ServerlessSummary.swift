@@ -7,6 +7,9 @@ public struct ServerlessSummary {
   public let region: String?
   /// The variables of `TemplateInputs.environment` that the file uses, as entries for `values`.
   public private(set) var values: [String: String] = [:]
+  /// The file with its variables resolved, and the variables of its `.env` files.
+  public let resolved: JSONValue
+  public private(set) var dotEnv: [String: String] = [:]
 
   public static func isService(_ root: JSONValue) -> Bool { root["service"] != nil && root["provider"] != nil && root["Resources"] == nil }
 
@@ -18,6 +21,11 @@ public struct ServerlessSummary {
     let variables: ServerlessVariables = ServerlessVariables(Expansion(source: document, inputs: inputs))
     stackName = variables[]["provider"]["stackName"].knownText ?? "\(variables.service)-\(variables.stage)"
     region = variables.declaredRegion
+    var root: Node = variables[]
+    root["provider"]["stage"] = Node(variables.stage)
+    root["provider"]["region"] = Node(inputs.region)
+    resolved = root.json
+    for (name, _) in variables.dotEnv.entries { dotEnv[name] = variables.environment(name) }
     for name in variables.environmentNames.union(variables.dotEnv.entries.map(\.name)) { values["env:" + name] = inputs.environment[name] }
   }
 }

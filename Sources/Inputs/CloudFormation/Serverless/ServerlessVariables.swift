@@ -110,6 +110,7 @@ final class ServerlessVariables {
         let name: String = source.name.hasPrefix("ssm") ? "ssm:" + source.address.parts(separatedBy: "~")[0] : text
         found = expansion.inputs.values[name].map { given($0, for: text) } ?? look(up: source, at: origin)
         if found == nil { absent.append((name, source)) }
+        if found == nil, source.name == "file", isProgram(source.argument) { expansion.programVariables.insert(name) }
       }
       guard let found else { continue }
       for (name, source) in absent where !ServerlessVariables.localSources.contains(source.name) || isProgram(source.argument) {

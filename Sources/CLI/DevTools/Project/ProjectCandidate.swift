@@ -1,0 +1,70 @@
+// A file that the search has found, and how it relates to the project's other templates.
+import Builds
+import CloudFormation
+import Foundation
+import Node
+
+struct ProjectCandidate {
+  private static let strayPath: String =
+    #"(?i)(^|/)_?(tests?|e2e|fixtures|te?mp|old|backups?|archived?|legacy|deprecated|docs?)/|[-_. ](backup|bak|old|copy|orig)\d*\.\w+$"#
+
+  let file: String
+  /// 2 with an API, 1 with functions only, otherwise 0.
+  let rank: Int
+  /// Nil if only running the project's code would tell what it declares.
+  private(set) var stack: ProjectStack?
+  private(set) var needs: Set<String> = []
+  private(set) var offers: StackOffers = StackOffers(StackInventory(), stack: "")
+
+  var hasErrors: Bool { stack?.definition.findings.contains(where: \.stopsDevelopment) == true }
+  var included: [String] { (stack?.definition.files ?? []).map { BuildFiles.absolute($0) }.filter { $0 != BuildFiles.absolute(file) } }
+  var functionNames: [String]? { stack?.definition.functions.map(\.definition.name) }
+  private var recipes: [BuildRecipe] { stack?.definition.recipes ?? [] }
+  private var isStray: Bool { file.range(of: ProjectCandidate.strayPath, options: .regularExpression) != nil }
+  private var isConventional: Bool { ProjectOptions.conventionalFiles.contains(BuildFiles.name(file)) }
+
+  init?(_ file: String, options: ProjectOptions) {
+    self.file = file
+    let framework: FrameworkProject? = FrameworkProject(marker: file, options: options)
+    if ProjectOptions.composeFiles.contains(BuildFiles.name(file)) || TemplateFile.isProgram(file) || framework != nil {
+      rank = framework?.lacksAPI == true ? 1 : 2
+      return
+    }
+    var lenient: ProjectOptions = options
+    lenient.values.merge(options.parameters) { $1 }
+    (lenient.parameters, lenient.code, lenient.commands) = ([:], [:], [:])
+    guard var stack = try? ProjectStack(file, options: lenient) else { return nil }
+    _ = try? stack.findRemoteDocuments()
+    self.stack = stack
+    rank = stack.definition.apis.isEmpty ? (stack.isServed ? 1 : 0) : 2
+    offers = stack.offers
+    let arns: [String] = stack.definition.apis.flatMap { $0.document.root.text().components(separatedBy: ":function:").dropFirst() }
+    let called: Set<String> = Set(arns.map { arn in String(arn.prefix { !":/\"".contains($0) }) }).subtracting(functionNames ?? [])
+    needs = Set(stack.needs.values.compactMap(stack.offerName) + called.map { "function:" + $0 })
+  }
+
+  /// Without backups and tests, and with only one variant of each application.
+  static func distinct(_ all: [ProjectCandidate]) -> [ProjectCandidate] {
+    let hasProper: Bool = all.contains { !$0.isStray && !$0.hasErrors }
+    var chosen: [ProjectCandidate] = []
+    for each in all.sorted(by: { $0.order.lexicographicallyPrecedes($1.order) }) where !hasProper || !each.isStray {
+      if !chosen.contains(where: each.isVariant) { chosen.append(each) }
+    }
+    return all.filter { each in chosen.contains { $0.file == each.file } }
+  }
+
+  /// Of variants, the least is served.
+  private var order: [Int] { [hasErrors ? 1 : 0, isConventional ? 0 : 1, -recipes.count, file.count] }
+
+  /// Whether most functions have the same code, or the same ids in files such as `api.yaml` and `api-simple.yaml`.
+  private func isVariant(of other: ProjectCandidate) -> Bool {
+    func mostlyShares(_ key: (BuildRecipe) -> String?) -> Bool {
+      let own: Set<String> = Set(recipes.compactMap(key))
+      return own.intersection(other.recipes.compactMap(key)).count * 2 > own.count
+    }
+    let paths: [String] = [file, other.file].map { BuildFiles.absolute($0) }
+    let firstWords: Set<Substring> = Set(paths.map { BuildFiles.name($0).prefix(while: \.isLetter) })
+    let isAlike: Bool = Set(paths.map(BuildFiles.parent)).count == 1 && (other.isConventional || firstWords.count == 1)
+    return isAlike && mostlyShares(\.logicalID) || mostlyShares { each in each.code.map { BuildFiles.absolute($0.path) + each.handler } }
+  }
+}

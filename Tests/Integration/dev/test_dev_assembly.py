@@ -1,0 +1,78 @@
+"""`tidegate dev` assembles an application as its deployment script would."""
+from support.registries import PYTHON, BuildCase, wheel
+from support.serverless import template, write
+from test_build import python, versions
+from test_dev_obstacles import HANDLER, service
+
+TEXT: dict[str, str] = {"Type": "String"}
+
+
+def answering(word: str) -> str:
+    return f"def handler(event, context):\n    return {{'statusCode': 200, 'body': '{word}'}}\n"
+
+
+def plain(code: object, **more: object) -> dict[str, object]:
+    properties = {"Runtime": PYTHON, "Handler": "index.handler", "Timeout": 60, "Code": code}
+    return {"Type": "AWS::Lambda::Function", "Properties": properties | more}
+
+
+def api(**targets: object) -> dict[str, object]:
+    integration = {"type": "aws_proxy", "httpMethod": "POST", "payloadFormatVersion": "2.0"}
+    paths = {"/" + path: {"get": {"x-amazon-apigateway-integration": integration | {"uri": uri}}} for path, uri in targets.items()}
+    body = {"openapi": "3.0.1", "info": {"title": "shop", "version": "1"}, "paths": paths}
+    return {"Type": "AWS::ApiGatewayV2::Api", "Properties": {"Body": body}}
+
+
+def arn(name: str) -> object:
+    return {"Fn::GetAtt": [name, "Arn"]}
+
+
+class Templates(BuildCase):
+    def test_variants_backups_and_a_harmless_resource_without_a_type_are_skipped(self) -> None:
+        other = template(Hello=python(CodeUri="other"))
+        dev = self.serve({"api/template.yaml": template(Hello=python(Timeout=60), Note={"Description": "a"}), "api/simple.yaml": other,
+                          "tests/stack.yaml": other, "infra/prod.yaml": template(Copy=python(CodeUri="../api/src")),
+                          "api/src/index.py": answering("main")})
+        self.assert_body(dev, "main")
+        dev.wait_for("api/simple.yaml looks like a variant")
+
+    def test_outputs_and_the_names_of_functions_and_tables_join_templates(self) -> None:
+        named = {"Fn::Sub": "arn:aws:lambda:${AWS::Region}:${AWS::AccountId}:function:named"}
+        dev = self.serve({
+            "api.yaml": template(Api=api(a={"Ref": "Target"}, b=named)) | {"Parameters": {"Target": TEXT}},
+            "a.yaml": template(A=plain({"ZipFile": answering("a")})) | {"Outputs": {"Target": {"Value": arn("A")}}},
+            "b.yaml": template(B=plain({"ZipFile": answering("orders")}, FunctionName="named")),
+            "data.yaml": template(Orders={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "orders"}})})
+        self.assertEqual([dev.get(path).body for path in ("/a", "/b")], [b"a", b"orders"])
+        dev.wait_for("table Orders")
+
+    def test_a_nested_template_its_uploaded_code_and_a_placeholder_come_from_the_project(self) -> None:
+        nested = {"TemplateURL": {"Fn::Sub": "https://${Uploads}.s3.amazonaws.com/child.yaml"},
+                  "Parameters": {"Uploads": {"Ref": "Uploads"}}}
+        child = template(Api=api(a=arn("A"), b=arn("GetOrderFunction"), c=arn("Health")),
+                         A=plain({"S3Bucket": {"Ref": "Uploads"}, "S3Key": "shop-list-orders.zip"}),
+                         GetOrderFunction=plain({"ZipFile": answering("Placeholder")}), Health=plain({"ZipFile": answering("inline")}))
+        parameters = {"Parameters": {"Uploads": TEXT}}
+        dev = self.serve({"main.yaml": template(Child={"Type": "AWS::CloudFormation::Stack", "Properties": nested}) | parameters,
+                          "child.yaml": child | parameters,
+                          **{f"code/{name}.py": answering(name) for name in ("list_orders", "orders", "get-order", "health")}})
+        self.assertEqual([dev.get(path).body for path in ("/a", "/b", "/c")], [b"list_orders", b"get-order", b"inline"])
+        dev.wait_for("child.yaml is taken from")
+
+
+class Code(BuildCase):
+    def test_shared_modules_and_their_packages_replace_the_layer_of_an_absent_stack(self) -> None:
+        wheel(self.wheels, "top", "1.0")
+        dev = self.serve({"template.yaml": template(Hello=python(Timeout=60, Layers=[{"Fn::ImportValue": "common"}])),
+                          "src/index.py": "import shared\n" + versions("shared"), "lib/shared/__init__.py": "from helper import VERSION",
+                          "lib/helper.py": "from top import VERSION", "lib/requirements.txt": "top"})
+        self.assert_body(dev, "1.0")
+        dev.wait_for("code imports lib/shared from outside")
+        write(self.folder, {"lib/helper.py": "VERSION = 'edited'"})
+        self.assert_body(dev, "edited")
+
+    def test_a_script_with_a_fallback_is_run_and_reads_the_service_and_its_variables(self) -> None:
+        script = "exports.a = async ({resolveVariable: get}) => [process.env.WORD, await get('sls:stage'), await get(`opt:x, 'y'`)].join()"
+        dev = self.serve({"serverless.yml": service(A="${file(a.js):a, 'fallback'}"), "a.js": script, ".env": "WORD=ada",
+                          "index.py": HANDLER})
+        self.assert_body(dev, "ada,dev,y")
