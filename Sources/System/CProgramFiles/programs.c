@@ -155,8 +155,16 @@ const unsigned char *const tg_program_aws_contents = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/server/contents.py"
   , 0};
 
+const unsigned char *const tg_program_aws_corrections = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/server/corrections.py"
+  , 0};
+
 const unsigned char *const tg_program_aws_emulator = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/server/emulator.py"
+  , 0};
+
+const unsigned char *const tg_program_aws_extensions = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/server/extensions.py"
   , 0};
 
 const unsigned char *const tg_program_aws_resources = (const unsigned char[]){
@@ -185,6 +193,10 @@ const unsigned char *const tg_program_aws_tables = (const unsigned char[]){
 
 const unsigned char *const tg_program_aws_users = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/server/users.py"
+  , 0};
+
+const unsigned char *const tg_program_aws_workflows = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/server/workflows.py"
   , 0};
 
 const unsigned char *const tg_program_terraform_hcl = (const unsigned char[]){

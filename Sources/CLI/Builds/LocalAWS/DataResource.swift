@@ -11,6 +11,12 @@ public struct DataResource: Equatable {
     "Events", "Role", "DefinitionUri", "WriteProvisionedThroughputSettings", "EmailConfiguration", "CustomDomainConfig",
   ]
 
+  /// The kinds that only `dev` creates. A cluster keeps schedule groups itself.
+  private static let localKinds: [String: (label: String, nameProperty: String?)] = [
+    "Scheduler::ScheduleGroup": ("schedule group", "Name"), "KinesisFirehose::DeliveryStream": ("delivery stream", "DeliveryStreamName"),
+    "SES::Template": ("mail template", nil), "SES::ConfigurationSet": ("configuration set", nil),
+  ]
+
   public let logicalID: String
   /// Without `AWS::`.
   let type: String
@@ -32,14 +38,14 @@ public struct DataResource: Equatable {
   public init?(_ entry: StackInventory.Entry, stack: String, givenName: String? = nil) {
     let written: String = String(entry.type.trimmingPrefix("AWS::"))
     let kind: DataResourceKind? = DataResourceKind(entry.type)
-    // A cluster keeps schedule groups itself. Under `dev`, functions create their schedules in the local server.
-    let isScheduleGroup: Bool = entry.type == "AWS::Scheduler::ScheduleGroup"
-    guard kind != nil || isScheduleGroup else { return nil }
+    guard let naming = DataResource.localKinds[written] ?? kind.map({ (label: $0.label, nameProperty: $0.nameProperty) }) else {
+      return nil
+    }
     (type, isAttachment) = (kind?.type ?? written, kind?.isAttachment ?? false)
-    (logicalID, label, self.stack, doubts) = (entry.logicalID, kind?.label ?? "schedule group", stack, entry.doubts)
+    (logicalID, label, self.stack, doubts) = (entry.logicalID, naming.label, stack, entry.doubts)
     properties = .object((entry.properties.objectValue ?? []).filter { !DataResource.operational.contains($0.name) && $0.value != "" })
     guard adapt(written) else { return nil }
-    guard let property = isScheduleGroup ? "Name" : kind?.nameProperty else { return }
+    guard let property = naming.nameProperty else { return }
     let given: String? = givenName.map { $0.contains(":") ? String($0.split { "/:".contains($0) }.last ?? "") : $0 }
     name = given ?? properties[property]?.stringValue ?? generatedName
     properties = properties.setting(property, name.map(JSONValue.string))
@@ -81,6 +87,8 @@ public struct DataResource: Equatable {
       let notifications: JSONValue? = properties["NotificationConfiguration"]
       dropsTargets = notifications?["LambdaConfigurations"] != .none
       properties = properties.setting("NotificationConfiguration", notifications?.setting("LambdaConfigurations", .none))
+    case "KinesisFirehose::DeliveryStream":
+      return ["S3DestinationConfiguration", "ExtendedS3DestinationConfiguration"].contains { properties[$0] != .none }
     case "SNS::Topic": keep("Subscription") { $0["Protocol"] == "sqs" }
     case "SNS::Subscription": return properties["Protocol"] == "sqs"
     case "Events::Rule":

@@ -8,11 +8,14 @@ enum ServerProgram {
     "settings.py": String(cString: tg_program_aws_settings),
     "certificates.py": String(cString: tg_program_aws_certificates),
     "contents.py": String(cString: tg_program_aws_contents),
+    "corrections.py": String(cString: tg_program_aws_corrections),
     "emulator.py": String(cString: tg_program_aws_emulator),
+    "extensions.py": String(cString: tg_program_aws_extensions),
     "resources.py": String(cString: tg_program_aws_resources),
     "schedules.py": String(cString: tg_program_aws_schedules),
     "table_definitions.py": String(cString: tg_program_aws_table_definitions),
     "tables.py": String(cString: tg_program_aws_tables),
     "users.py": String(cString: tg_program_aws_users),
+    "workflows.py": String(cString: tg_program_aws_workflows),
   ]
 }

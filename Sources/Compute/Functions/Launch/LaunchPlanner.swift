@@ -70,7 +70,14 @@ struct LaunchPlanner: Sendable {
       if let wrapper = variables["AWS_LAMBDA_EXEC_WRAPPER"], !wrapper.isEmpty, definition.runtime?.hasPrefix("provided") == false,
         web == nil || wrapper != WebSettings.adapterWrapper
       {
-        command.insert(layout.locate(wrapper)?.function ?? wrapper, at: 0)
+        let path: String? = layout.locate(wrapper)?.function
+        // Monitoring agents come in layers that are stored at AWS.
+        let isInAbsentLayer: Bool = path == nil && wrapper.hasPrefix("/opt/") && Files.mode(wrapper) == nil
+        if options.showsLambdaPaths, isInAbsentLayer {
+          warn(definition, "no local layer has its wrapper \(wrapper.debugDescription), so it starts without that")
+        } else {
+          command.insert(path ?? wrapper, at: 0)
+        }
       }
       if draft.debugger != nil && draft.environment.reserved["_TIDEGATE_DEBUG_PORT"] == nil {
         warn(definition, "its timeout is suspended, but it gets no debugger port; attach to its process")

@@ -22,8 +22,10 @@ os.environ.update(
 # With this package, MiniStack would start and remove containers.
 sys.modules["docker"] = None  # type: ignore[assignment]
 
+import corrections  # noqa: E402, F401
 import schedules  # noqa: E402
 import tables  # noqa: E402
+import workflows  # noqa: E402, F401
 from ministack import app  # noqa: E402
 from ministack.core import persistence  # noqa: E402
 from ministack.services import cognito, lambda_svc, s3, ses, sqs  # noqa: E402
@@ -41,6 +43,8 @@ CREATIONS: dict[str, str] = {
     "table": "dynamodb create-table --table-name {} --billing-mode PAY_PER_REQUEST --key-schema AttributeName=KEY,KeyType=HASH "
              "--attribute-definitions AttributeName=KEY,AttributeType=S"}
 UNKNOWN_OPERATION: bytes = rb"InvalidAction|UnknownOperation|Unsupported service|not implemented"
+# MiniStack accepts calls of these services, but has no models, machines or databases behind them here.
+IMITATED: bytes = rb"/(bedrock[\w-]*|translate|transcribe|athena|glue|batch|codebuild|ec2|ecs|rds|rds-data|elasticmapreduce)/aws4_request"
 POLLS: tuple[bytes, ...] = (
     b".ReceiveMessage", b".GetQueueAttributes", b".GetRecords", b".ListShards", b".DescribeStream",
     b".ListTables", b".DescribeTable", b".Scan", b".ListQueues", b".GetQueueUrl")
@@ -234,16 +238,19 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
     TRACE.set(fields.get(b"x-amzn-trace-id", b"").decode("latin-1"))
     is_own = any(name == b"user-agent" and value.startswith(b"tidegate-dev") for name, value in scope["headers"])
     is_poll = fields.get(b"x-amz-target", b"").endswith(POLLS) or (is_own and scope["method"] in ("GET", "HEAD"))
-    if imitated := re.search(rb"/(bedrock|translate|transcribe)/aws4_request", fields.get(b"authorization", b"")):
-        warn(f"the local AWS server has no models, so it makes up the results of {imitated[1].decode()}; pass --aws to call AWS")
+    if imitated := re.search(IMITATED, fields.get(b"authorization", b"")):
+        warn(f"the local AWS server only imitates {imitated[1].decode()}, so results are empty or made up; pass --aws to call AWS")
 
     async def receiving() -> dict[str, Any]:
         nonlocal request
         message: dict[str, Any] = await receive()
         if not request and b"/sns/aws4_request" in fields.get(b"authorization", b""):
-            # Code often names a topic with its author's region and account number.
+            # Code often names a topic or a state machine with its author's region and account number.
             own = rf"\1%3A{SETTINGS['region']}%3A{SETTINGS['account']}".encode()
             message["body"] = re.sub(rb"(\b(?:Topic|Target)Arn=arn%3Aaws%3Asns)%3A[\w-]+%3A\d+", own, message.get("body", b""))
+        if not request and fields.get(b"x-amz-target", b"").startswith(b"AWSStepFunctions."):
+            own = rf"\1:{SETTINGS['region']}:{SETTINGS['account']}".encode()
+            message["body"] = re.sub(rb'("stateMachineArn": ?"arn:aws:states):[\w-]+:\d+', own, message.get("body", b""))
         request = request or message.get("body", b"")
         return message
 
@@ -253,7 +260,9 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
         status, is_changed = message.get("status", status), is_changed or not is_poll
         signed = re.search(r"/([\w-]+)/aws4_request", fields.get(b"authorization", b"").decode("latin-1")) if status >= 400 else None
         if signed and not is_own and (lacks_service(scope, signed[1]) or re.search(UNKNOWN_OPERATION, message.get("body", b""))):
-            operation = fields.get(b"x-amz-target", b"").decode("latin-1").split(".")[-1] or f"{scope['method']} {scope['path']}"
+            action = re.match(rb"Action=(\w+)", request)
+            target = action[1] if action else fields.get(b"x-amz-target", b"")
+            operation = target.decode("latin-1").split(".")[-1] or f"{scope['method']} {scope['path']}"
             warn(f"the local AWS server lacks {operation} of {signed[1]}; pass --aws to call AWS, or --aws-endpoint for another server")
         elif (status in (400, 404) or fields.get(b"x-amz-target") == b"AmazonSSM.GetParameters") and not is_own:
             name_absent_resource(host, scope["path"], request, message.get("body", b""))

@@ -78,9 +78,9 @@ def typed_properties(kind: str, properties: dict[str, Any]) -> Any:
     if kind == "AWS::SSM::Parameter" and isinstance(properties.get("Value"), int | float):
         return properties | {"Value": json.dumps(properties["Value"])}
     if (generator := properties.get("GenerateSecretString")) is not None:
-        # MiniStack generates nothing for an empty map.
-        generator = typed(generator or {"PasswordLength": 32}, shape("secretsmanager", "GetRandomPassword"))
-        return properties | {"GenerateSecretString": generator}
+        return properties | {"GenerateSecretString": typed(generator, shape("secretsmanager", "GetRandomPassword"))}
+    if kind == "AWS::KinesisFirehose::DeliveryStream":
+        return typed(properties, shape("firehose", "CreateDeliveryStream"))
     return properties
 
 
@@ -117,6 +117,9 @@ def attributes(request: dict[str, Any]) -> dict[str, str | None]:
             return {"Ref": topic, "TopicArn": topic, "TopicName": name}
         case "Kinesis::Stream":
             return {"Ref": name, "Arn": client("kinesis").describe_stream(StreamName=name)["StreamDescription"]["StreamARN"]}
+        case "KinesisFirehose::DeliveryStream":
+            stream = client("firehose").describe_delivery_stream(DeliveryStreamName=name)["DeliveryStreamDescription"]
+            return {"Ref": name, "Arn": stream["DeliveryStreamARN"]}
         case "Events::EventBus":
             return {"Ref": name, "Name": name, "Arn": client("events").describe_event_bus(Name=name)["Arn"]}
         case "Events::Rule":

@@ -1,0 +1,130 @@
+"""Makes MiniStack follow AWS where correct applications would notice the difference. Importing this module applies the changes."""
+import functools
+import json
+import re
+from collections.abc import Callable
+from typing import Any
+
+from ministack.services import cloudwatch_logs, cognito, dynamodb, s3, secretsmanager, ses, sns
+from ministack.services.cloudformation import provisioners
+from settings import SETTINGS, warn
+
+Document = dict[str, Any]
+Function = Callable[..., Any]
+
+
+def replaces(module: object, *names: str) -> Callable[[Function], None]:
+    """The decorated function gets the one that it replaces as its first argument."""
+    def install(replacement: Function) -> None:
+        for name in names:
+            setattr(module, name, functools.partial(replacement, getattr(module, name)))
+    return install
+
+
+@replaces(s3, "_reject_response_overrides_if_unsigned")
+def accept_signature_version_2(original: Function, headers: Document, query: Document, *others: str) -> Any:
+    """boto3 presigns URLs with it by default."""
+    return None if "Signature" in query else original(headers, query, *others)
+
+
+@replaces(s3, "_resolve_sse_write_headers")
+def encrypt_with_default_key(original: Function, headers: Document, bucket: str) -> Any:
+    key = f"arn:aws:kms:{SETTINGS['region']}:{SETTINGS['account']}:alias/aws/s3"
+    return original({"x-amz-server-side-encryption-aws-kms-key-id": key, **headers}, bucket)
+
+
+@replaces(dynamodb, "_apply_remove")
+def remove_last_element_first(original: Function, item: Document, tokens: list[Any], names: Document, updated: object) -> None:
+    """The indexes in `REMOVE a[0], a[1]` refer to the list before the update."""
+    def indexes(path: list[Any]) -> list[int]:
+        return [step for step in dynamodb._parse_path_from_tokens(path, names) if isinstance(step, int)]
+
+    for path in sorted(dynamodb._split_by_comma(tokens), key=indexes, reverse=True):
+        original(item, path, names, updated)
+
+
+@replaces(cognito, "_resolve_user")
+def find_user_in_any_case(original: Function, pool: Document, name: str | None) -> Any:
+    found = original(pool, name)
+    if found[0] or not name or (pool.get("UsernameConfiguration") or {}).get("CaseSensitive", True):
+        return found
+    addresses = [cognito._attr_list_to_dict(user["Attributes"]).get("email", "") for user in pool["_users"].values()]
+    return original(pool, next((known for known in [*pool["_users"], *addresses] if known.lower() == name.lower()), name))
+
+
+@replaces(cognito, "_confirm_sign_up")
+def verify_confirmed_address(original: Function, request: Document) -> Any:
+    """The code verifies the address that it was sent to, which then works as an alias. Cognito prefers the phone."""
+    response = original(request)
+    if response[0] == 200:
+        pool = next(each for each in cognito._user_pools.values() if request["ClientId"] in each["_clients"])
+        user = cognito._resolve_user(pool, request["Username"])[0]
+        known = cognito._attr_list_to_dict(user["Attributes"]).keys() & (pool.get("AutoVerifiedAttributes") or [])
+        flags = [{"Name": name + "_verified", "Value": "true"} for name in ("phone_number", "email") if name in known]
+        user["Attributes"] = cognito._merge_attributes(user["Attributes"], flags[:1])
+    return response
+
+
+@replaces(cognito, "_apply_user_filter")
+def filter_users(original: Function, users: list[Document], text: str) -> Any:
+    """MiniStack returns all users for a filter that it cannot read."""
+    text = re.sub(r"=\s*'(.*)'\s*$", r'= "\1"', text)
+    if status := re.match(r'\s*"?cognito:user_status"?\s*\^?=\s*"(.*)"', text):
+        return [user for user in users if user["UserStatus"].startswith(status[1].upper())]
+    return original(users, text)
+
+
+@replaces(cognito, "_generate_temp_password")
+def meet_any_minimum_length(original: Function) -> str:
+    return "".join(original() for _ in range(9))[:99]
+
+
+@replaces(cloudwatch_logs, "_create_log_stream", "_put_log_events")
+def create_log_at_first_write(original: Function, request: Document) -> Any:
+    """Most templates declare log groups that no code calls, so creating them earlier would start this server in vain."""
+    if cloudwatch_logs._create_log_group(request)[0] == 200:
+        warn(f"the log group {request['logGroupName']} and its streams are created at their first use; at AWS, they must exist")
+    if "logEvents" in request:
+        cloudwatch_logs._create_log_stream({name: request.get(name) for name in ("logGroupName", "logStreamName")})
+    return original(request)
+
+
+@replaces(provisioners, "_sm_secret_string")
+def generate_secret(original: Function, properties: Document) -> Any:
+    """MiniStack ignores rules such as ExcludePunctuation."""
+    if (rules := properties.get("GenerateSecretString")) is None:
+        return original(properties)
+    password = json.loads(checked(secretsmanager._get_random_password(rules)))["RandomPassword"]
+    template = rules.get("SecretStringTemplate")
+    return json.dumps(json.loads(template) | {rules["GenerateStringKey"]: password}) if template else password
+
+
+def checked(response: tuple[int, object, bytes]) -> bytes:
+    if response[0] != 200:
+        raise ValueError(response[2].decode())
+    return response[2]
+
+
+def create_topic(logical_id: str, properties: Document, stack: str) -> Any:
+    arn, attributes = provisioners._sns_create(logical_id, properties, stack)
+    for name in properties.keys() & {"FifoTopic", "ContentBasedDeduplication"}:
+        sns._topics[arn]["attributes"][name] = str(properties[name]).lower()
+    return arn, attributes
+
+
+def create_table(logical_id: str, properties: Document, stack: str) -> Any:
+    name, attributes = provisioners._ddb_create(logical_id, properties, stack)
+    if stream := properties.get("KinesisStreamSpecification"):
+        dynamodb._enable_kinesis_streaming_destination({"TableName": name, **stream})
+    return name, attributes
+
+
+def create_mail_template(_: str, properties: Document, stack: str) -> Any:
+    template = {"TemplateName": stack, **properties["Template"]}
+    ses._templates.pop(template["TemplateName"], None)
+    checked(ses._create_template({"Template." + name: [value] for name, value in template.items()}))
+    return template["TemplateName"], {}
+
+
+for kind, create in (("SNS::Topic", create_topic), ("DynamoDB::Table", create_table), ("SES::Template", create_mail_template)):
+    provisioners._RESOURCE_HANDLERS.setdefault("AWS::" + kind, {})["create"] = create

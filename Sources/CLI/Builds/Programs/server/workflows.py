@@ -1,0 +1,102 @@
+"""Runs the tasks of state machines that MiniStack lacks, and reports failed executions. Importing this module applies the changes."""
+import json
+import urllib.parse
+from typing import Any
+
+from corrections import Document, Function, replaces
+from ministack.services import stepfunctions
+from settings import SETTINGS, fetch, warn
+
+
+def text(value: object) -> str:
+    return value if isinstance(value, str) else json.dumps(value, separators=(",", ":"))
+
+
+def call_service(resource: str, arguments: Document) -> Any:
+    import botocore
+    import resources
+    service, action = resource.split(":")[-2:]
+    if service in ("s3", "sns"):
+        arguments = {name: text(value) if name in ("Body", "Message") else value for name, value in arguments.items()}
+    try:
+        result = getattr(resources.client(service), botocore.xform_name(action))(**arguments)
+    except botocore.exceptions.ClientError as error:
+        code = error.response["Error"]["Code"].removesuffix("Exception") + "Exception"
+        name = stepfunctions._prefix_sdk_error(service, code) if ":aws-sdk:" in resource else f"{service.upper()}.{code}"
+        raise stepfunctions._ExecutionError(name, str(error)) from error
+    del result["ResponseMetadata"]
+    if "Body" in result:
+        result["Body"] = result["Body"].read().decode(errors="replace")
+    return json.loads(json.dumps(result, default=lambda time: time.isoformat()))
+
+
+def call_api(_: str, arguments: Document) -> Document:
+    """The call goes through this server, which refuses an API that is not served here."""
+    from botocore import auth, awsrequest, credentials
+    parts = [arguments.get("Stage", "").removeprefix("$default"), arguments.get("Path", "").lstrip("/")]
+    query = urllib.parse.urlencode(arguments.get("QueryParameters", {}), doseq=True, quote_via=urllib.parse.quote)
+    target = "/" + urllib.parse.quote("/".join(filter(None, parts))) + (query and "?" + query)
+    headers = {name.lower(): value if isinstance(value, str) else ",".join(value) for name, value in arguments.get("Headers", {}).items()}
+    headers = {"content-type": "application/json", **headers, "host": arguments["ApiEndpoint"]}
+    sent = text(arguments.get("RequestBody", "")).encode()
+    request = awsrequest.AWSRequest(arguments["Method"], f"https://{headers['host']}{target}", headers, sent)
+    if arguments.get("AuthType", "NO_AUTH") != "NO_AUTH":
+        auth.SigV4Auth(credentials.Credentials("test", "test"), "execute-api", SETTINGS["region"]).add_auth(request)
+    status, body, fields = fetch(request.method, f"http://127.0.0.1:{SETTINGS['port']}", target, sent, dict(request.headers))
+    if status >= 300:
+        raise stepfunctions._ExecutionError(f"ApiGateway.{status}", body.decode(errors="replace"))
+    try:
+        content = json.loads(body)
+    except ValueError:
+        content = body.decode(errors="replace")
+    return {"StatusCode": status, "Headers": {name: [value] for name, value in fields}, "ResponseBody": content}
+
+
+def attribute_value(value: Any) -> Any:
+    """Step Functions accepts a plain string for DynamoDB's `{"S": ...}`, and type names such as `Bool`."""
+    if not isinstance(value, dict) or len(value) != 1:
+        return {"S": value} if isinstance(value, str) else value
+    [(kind, content)] = value.items()
+    if kind == "M" and isinstance(content, dict):
+        content = {name: attribute_value(each) for name, each in content.items()}
+    if kind == "L" and isinstance(content, list):
+        content = [attribute_value(each) for each in content]
+    return {kind.upper(): content}
+
+
+@replaces(stepfunctions, "_invoke_resource")
+def run_task(original: Function, resource: str, arguments: Any) -> Any:
+    if ":dynamodb:" in resource:
+        maps = arguments.keys() & {"Item", "Key", "ExpressionAttributeValues"}
+        arguments = arguments | {name: attribute_value({"M": arguments[name]})["M"] for name in maps}
+    return original(resource, arguments)
+
+
+@replaces(stepfunctions, "_call_lambda")
+def call_function(_: Function, reference: str, event: object) -> Any:
+    """MiniStack decodes a result twice, which turns a string into an object or a number."""
+    import emulator
+    result = emulator.invoke(emulator.find_function(reference)[0], event)
+    if result["error"]:
+        kind = result["body"].get("errorType") if isinstance(result["body"], dict) else None
+        raise stepfunctions._ExecutionError(kind or "Lambda.Unknown", text(result["body"]))
+    return result["body"]
+
+
+@replaces(stepfunctions, "_parse_jsonpath_tokens")
+def report_unknown_path(original: Function, path: str) -> Any:
+    if (tokens := original(path)) is None:
+        warn(f"local state machines read {path} as null; for variables, filters and slices, use JSONata")
+    return tokens
+
+
+@replaces(stepfunctions, "_fail_execution")
+def report_failure(original: Function, execution: Document, error: str, cause: object) -> None:
+    step = "the local AWS server lacks this task, so deploy it and pass --aws" if "MiniStack" in text(cause) else "check its input and states"
+    warn(f"the state machine {execution['stateMachineArn'].split(':')[6]} failed with {error}: {text(cause)[:300]}; {step}")
+    original(execution, error, cause)
+
+
+stepfunctions._SERVICE_DISPATCH["arn:aws:states:::apigateway:invoke"] = call_api
+for task in ("sns:publish", "aws-sdk:s3:getObject", "aws-sdk:s3:putObject", "aws-sdk:ses:", "aws-sdk:sesv2:"):
+    stepfunctions._SERVICE_DISPATCH["arn:aws:states:::" + task] = call_service

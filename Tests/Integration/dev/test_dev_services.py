@@ -1,0 +1,96 @@
+"""Under `tidegate dev`, services behave as at AWS where MiniStack alone would not."""
+import json
+
+from support.harness import wait_until
+from test_dev_resources import TABLE, Case, project, python, resource, sub
+
+
+def machine(*tasks):
+    """Runs the tasks side by side, so its output is the list of their results."""
+    branches = [{"StartAt": str(index), "States": {str(index): {
+        "Type": "Task", "Resource": "arn:aws:states:::" + name, "Parameters": parameters, "End": True}}}
+        for index, (name, parameters) in enumerate(tasks)]
+    states = {"all": {"Type": "Parallel", "Branches": branches, "End": True}}
+    return resource("Serverless::StateMachine", Type="EXPRESS", Definition={"StartAt": "all", "States": states})
+
+
+MAIL = {"Source": "a@example.com", "Destination": {"ToAddresses": ["b@example.com"]}, "Template": "welcome", "TemplateData": "{}",
+        "ConfigurationSetName": "tracked"}
+RESOURCES = {
+    "Table": TABLE, "Bucket": resource("S3::Bucket", BucketName="files"), "Log": resource("Logs::LogGroup"),
+    "Stream": resource("Kinesis::Stream", ShardCount=1),
+    "Streamed": resource("DynamoDB::Table", KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}], BillingMode="PAY_PER_REQUEST",
+                         AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}],
+                         KinesisStreamSpecification={"StreamArn": sub("${Stream.Arn}")}),
+    "Delivery": resource("KinesisFirehose::DeliveryStream", S3DestinationConfiguration={"BucketARN": sub("${Bucket.Arn}"), "Prefix": "in"}),
+    "Mail": resource("SES::Template", Template={"TemplateName": "welcome", "SubjectPart": "Hello"}),
+    "Tracked": resource("SES::ConfigurationSet", Name="tracked"),
+    "Topic": resource("SNS::Topic", FifoTopic=True, ContentBasedDeduplication=True),
+    "Secret": resource("SecretsManager::Secret", GenerateSecretString={"ExcludePunctuation": "true", "PasswordLength": 90}),
+    "Setting": resource("SSM::Parameter", Name="/shop/colour", Type="String", Value="red"),
+    "Pool": resource("Cognito::UserPool", AliasAttributes=["email"], AutoVerifiedAttributes=["email"],
+                     UsernameConfiguration={"CaseSensitive": False}, Policies={"PasswordPolicy": {"MinimumLength": 14}}),
+    "Client": resource("Cognito::UserPoolClient", UserPoolId={"Ref": "Pool"}),
+    "Echo": python("echo", path="/echo", Environment={"Variables": {"AWS_LAMBDA_EXEC_WRAPPER": "/opt/absent-agent"}}),
+    "Text": resource("Serverless::Function", Runtime="python3.11", Handler="index.run", Timeout=60, InlineCode="run = lambda *_: '12'"),
+    "Machine": machine(
+        ("lambda:invoke", {"FunctionName": {"Ref": "Text"}}),
+        ("apigateway:invoke", {"ApiEndpoint": sub("${ServerlessHttpApi}.execute-api.us-east-1.amazonaws.com"), "Method": "GET",
+                               "Path": "/echo", "QueryParameters": {"name": ["a b"]}}),
+        ("dynamodb:putItem", {"TableName": {"Ref": "Table"}, "Item": {"id": "short", "map": {"M": {"a": "b", "c": {"Bool": True}}}}}),
+        ("aws-sdk:s3:putObject", {"Bucket": "files", "Key": "order", "Body": {"a": 1}}), ("aws-sdk:ses:sendTemplatedEmail", MAIL),
+        ("sns:publish", {"TopicArn": {"Ref": "Topic"}, "Message": {"a": 1}, "MessageGroupId": "g"})),
+    "Lacking": machine(("aws-sdk:comprehend:detectSentiment", {"Text.$": "$.words[1:]"})),
+}
+
+
+class LocalServices(Case):
+    def test_services_follow_aws(self):
+        self.serve(project(**RESOURCES))
+        for check in (self.check_storage, self.check_resources, self.check_users, self.check_state_machines):
+            with self.subTest(check.__name__):
+                check()
+
+    def expect_warning(self, text):
+        wait_until(lambda: text in self.dev.process.output, text)
+
+    def check_storage(self):
+        self.probe("aws('s3').put_object(Bucket='files', Key='a', Body=b'text', ServerSideEncryption='aws:kms')")
+        download = {"Bucket": "files", "Key": "a", "ResponseContentDisposition": "attachment"}
+        self.assertEqual(self.probe(f"fetch(aws('s3').generate_presigned_url('get_object', {download}))"), "text")
+        self.probe("table().put_item(Item={'id': 'a', 'tags': list('abcd')})")
+        updated = self.probe("table().update_item(Key={'id': 'a'}, UpdateExpression='REMOVE tags[0], tags[1]', ReturnValues='ALL_NEW')")
+        self.assertEqual(updated["Attributes"]["tags"], ["c", "d"])
+
+    def check_resources(self):
+        self.probe("aws('firehose').put_record(DeliveryStreamName=env['Delivery'], Record={'Data': b'a'})")
+        wait_until(lambda: self.probe("aws('s3').list_objects_v2(Bucket='files', Prefix='in')['KeyCount']"), "the record's delivery")
+        self.probe("aws('logs').put_log_events(logGroupName=env['Log'], logStreamName='a', logEvents=[{'timestamp': 1, 'message': 'a'}])")
+        self.assertRegex(self.probe("aws('secretsmanager').get_secret_value(SecretId=env['Secret'])['SecretString']"), r"^\w{90}$")
+        self.assertIn("SequenceNumber", self.probe("aws('sns').publish(TopicArn=env['Topic'], Message='a', MessageGroupId='g')"))
+        self.assertIn("ACTIVE", str(self.probe("aws('dynamodb').describe_kinesis_streaming_destination(TableName=env['Streamed'])")))
+        self.probe("aws('ecs').list_clusters()")
+        self.expect_warning("only imitates ecs")
+
+    def check_users(self):
+        users, address = "aws('cognito-idp')", [{"Name": "email", "Value": "ada@example.com"}]
+        self.probe(f"{users}.sign_up(ClientId=env['Client'], Username='ada', Password='a' * 14, UserAttributes={address})")
+        self.probe(f"{users}.confirm_sign_up(ClientId=env['Client'], Username='Ada', ConfirmationCode='1')")
+        login = {"USERNAME": "Ada@example.com", "PASSWORD": "a" * 14}
+        self.probe(f"{users}.initiate_auth(ClientId=env['Client'], AuthFlow='USER_PASSWORD_AUTH', AuthParameters={login})")
+        self.probe(f"{users}.admin_create_user(UserPoolId=env['Pool'], Username='bob')")
+        for text in ("email = 'ada@example.com'", 'cognito:user_status = "confirmed"'):
+            found = self.probe(f"{users}.list_users(UserPoolId=env['Pool'], Filter={text!r})['Users']")
+            self.assertEqual([user["Username"] for user in found], ["ada"])
+
+    def check_state_machines(self):
+        run = self.probe("aws('stepfunctions').start_sync_execution(stateMachineArn=env['Machine'].replace('us-east-1', 'eu-west-1'))")
+        self.assertEqual(run["status"], "SUCCEEDED", run)
+        called, fetched, *_ = json.loads(run["output"])
+        self.assertEqual(called["Payload"], "12")
+        self.assertEqual(fetched["ResponseBody"]["got"]["queryStringParameters"], {"name": "a b"})
+        self.assertEqual(self.probe("table().get_item(Key={'id': 'short'})['Item']['map']"), {"a": "b", "c": True})
+        self.assertEqual(self.probe("json.load(aws('s3').get_object(Bucket='files', Key='order')['Body'])"), {"a": 1})
+        self.probe("aws('stepfunctions').start_execution(stateMachineArn=env['Lacking'])")
+        for text in ("no local layer has its wrapper", "read $.words[1:] as null", "lacks this task"):
+            self.expect_warning(text)
