@@ -4,7 +4,7 @@ import unittest
 
 from support.harness import full_only
 from support.registries import PYTHON, BuildCase, wheel
-from support.serverless import command, returning
+from support.serverless import command, returning, write
 from test_dev_projects import application
 
 # Has the parts of the CDK's class that Tidegate wraps.
@@ -23,6 +23,22 @@ const Resources = {Viewer: declare('view.handler', resource.cfnOptions.metadata)
 fs.writeFileSync(output + '/A.template.json', JSON.stringify({Resources}));
 fs.writeFileSync(output + '/manifest.json', JSON.stringify({artifacts: {A: {properties: {templateFile: 'A.template.json'}}}}));
 """
+BUNDLES: str = """
+const fs = require('fs'), { Asset } = require('./aws-s3-assets/lib/asset.js'), output = process.env.CDK_OUTDIR;
+function bundled(Type, path, script, Properties) {
+  const resource = {cfnResourceType: Type, cfnOptions: {}, runtime: Properties.Runtime, handler: Properties.Handler};
+  const volumes = [{hostPath: __dirname + '/far', containerPath: '/mounted'}];
+  new Asset(null, 'Code', {path, bundling: {command: ['sh', '-c', script], volumes}}).addResourceMetadata(resource, 'Code');
+  return {Type, Properties, Metadata: resource.cfnOptions.metadata};
+}
+const install = `pip install ${['"top<2"']} --progress-bar off -t /asset-output/python`;
+fs.writeFileSync(output + '/A.template.json', JSON.stringify({Resources: {
+  Api: {Type: 'AWS::ApiGatewayV2::Api', Properties: {ProtocolType: 'HTTP', Target: {'Fn::GetAtt': ['Hello', 'Arn']}}},
+  Shared: bundled('AWS::Lambda::LayerVersion', 'shared', install + ' && cp -r . /asset-output/python/shared', {Content: {S3Key: 'a'}}),
+  Hello: bundled('AWS::Lambda::Function', 'src', 'cp -r . /asset-output/shop; cp /mounted/one.py /asset-output/two.py', {
+    Code: {S3Key: 'b'}, Runtime: 'RUNTIME', Handler: 'shop.main.handler', Timeout: 60, Layers: [{Ref: 'Shared'}]})}}));
+fs.writeFileSync(output + '/manifest.json', JSON.stringify({artifacts: {A: {properties: {templateFile: 'A.template.json'}}}}));
+""".replace("RUNTIME", PYTHON)
 
 
 class Clones(BuildCase):
@@ -35,6 +51,15 @@ class Clones(BuildCase):
         for name, text in {"Viewer": "library", "Uploaded": "source"}.items():
             done = command("invoke", name, folder=folder, environment=self.environment)
             self.assertIn(text, done.stdout, done.stderr)
+
+    def test_bundling_gives_modules_their_names_and_packages(self) -> None:
+        wheel(self.wheels, "top", "1.0")
+        code = "import shared.own, top, two\ndef handler(*_): return {'statusCode': 200, 'body': shared.own.WORD + two.WORD + top.VERSION}"
+        dev = self.serve({"cdk.json": {"app": "node app.js"}, "app.js": BUNDLES, "aws-s3-assets/lib/asset.js": ASSET,
+                          "src/main.py": code, "shared/own.py": "WORD = 'a'", "far/one.py": "WORD = 'b'"})
+        self.assert_body(dev, "ab1.0")
+        write(self.folder, {"far/one.py": "WORD = 'edited'"})
+        self.assert_body(dev, "aedited1.0")
 
     def test_the_saved_template_of_chalice_is_not_a_second_application(self) -> None:
         # The error in its configuration shows that Chalice was chosen.

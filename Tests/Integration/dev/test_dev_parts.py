@@ -8,8 +8,12 @@ from support.serverless import command, function, returning, template, write
 from test_build import python, versions
 
 # Writes what `chalice package` would.
-CHALICE: str = """#!/bin/sh
-python app.py && mkdir .packaged && cp saved.data .packaged/sam.json && python -m zipfile -c .packaged/deployment.zip app.py
+CHALICE: str = """
+import subprocess
+class CLIFactory: load_chalice_app = None
+def main(): return subprocess.call(
+    "python app.py && mkdir .packaged && cp saved.data .packaged/sam.json && python -m zipfile -c .packaged/deployment.zip app.py",
+    shell=True)
 """
 
 
@@ -36,8 +40,7 @@ class Parts(BuildCase):
     def test_an_application_that_cannot_load_does_not_stop_its_sibling(self) -> None:
         tools = self.cache / "tools"
         subprocess.run([PYTHON, "-m", "venv", "--without-pip", tools], check=True)
-        write(tools, {f"lib/{PYTHON}/site-packages/chalice/__init__.py": "", "bin/chalice": CHALICE})
-        (tools / "bin/chalice").chmod(0o755)
+        write(tools / f"lib/{PYTHON}/site-packages", {"chalice/package.py": "class SAMTemplateGenerator: pass", "chalice/cli.py": CHALICE})
         self.environment["VIRTUAL_ENV"] = str(tools)
         dev = self.serve({"a/.chalice/config.json": {"app_name": "a"}, "a/app.py": "1 / 0", "b/app.py": "",
                           "b/.chalice/config.json": {"app_name": "b"}, "b/saved.data": application("b")}, "--all")

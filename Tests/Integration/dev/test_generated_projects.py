@@ -47,9 +47,20 @@ CHALICE = """
 import os, chalice, bundled
 app = chalice.Chalice("shop")
 app.route("/hello")(lambda: os.environ["WORD"] + bundled.WORD)
+@app.lambda_function()
+def work(event, context): return context.function_name
 """
 FLASK = "import flask, os\napp = flask.Flask('shop')\napp.get('/hello')(lambda: os.environ['WORD'] + '1')"
 FLASK += "\napp.get('/old', endpoint='old')(lambda: flask.redirect(flask.request.url_root + 'hello'))"
+WORKER = """
+import boto3
+def show(event, context): print("got", event["Records"][0].get("eventSource") or event["Records"][0]["EventSource"])
+def send():
+    boto3.client("dynamodb").describe_table(TableName="results")
+    boto3.resource("sqs").get_queue_by_name(QueueName="jobs").send_message(MessageBody="a")
+    boto3.client("sns").publish(TopicArn="arn:aws:sns:us-east-1:123456789012:news", Message="a")
+    boto3.client("s3").put_object(Bucket="files", Key="a")
+"""
 
 
 class Protocol(BuildCase):
@@ -123,6 +134,7 @@ class Tools(BuildCase):
         self.assert_body(dev, "ab", "/api/hello")
         write(self.folder, {"app.py": CHALICE.replace("/hello", "/moved")})
         self.assert_body(dev, "ab", "/api/moved")
+        self.assertIn("shop-beta-work", command("invoke", "Work", folder=self.folder, environment=self.environment).stdout)
         self.assert_only_files(files)
 
     @full_only
@@ -144,7 +156,7 @@ class Tools(BuildCase):
         self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
         wrapped = "try: raise OSError(111, os.strerror(111))\nexcept OSError as error: raise RuntimeError() from error"
         absent = "import boto3\nboto3.client('ssm').get_parameters(Names=['word'])['Parameters'][0]"
-        for code, advice in {wrapped: "start it, and put its address into the project's settings", "1 / 0": "check app.py:2,",
+        for code, advice in {wrapped: "start it, and put its address into the project's settings", "1 / 0": "app.py:2: correct `1 / 0`",
                              absent: "put-parameter --name word"}.items():
             folder = self.project({".chalice/config.json": {"version": "2.0", "app_name": "shop"}, "app.py": "import os\n" + code})
             self.assertIn(advice, command("dev", folder=folder, environment=self.environment).stderr)
@@ -167,6 +179,20 @@ class Tools(BuildCase):
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
         dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "shop.app", "project_name": "shop"}}, "shop.py": FLASK})
         self.assertRegex(dev.get("/dev/old").get("location"), "^http://[^/]+/dev/hello$")
+
+    @full_only
+    def test_the_events_of_zappa_reach_their_functions(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
+        sources = [{"arn": "arn:aws:sqs:us-east-1:123456789012:jobs"}, {"arn": "arn:aws:sns:us-east-1:123456789012:news"},
+                   {"arn": "arn:aws:s3:::files", "events": ["s3:ObjectCreated:*"]}]
+        events: list[object] = [{"function": "work.show", "event_source": source} for source in sources]
+        events.append({"function": "work.send", "expression": "rate(1 day)"})
+        stage = {"app_function": "shop.app", "project_name": "shop", "events": events, "async_response_table": "results"}
+        dev = self.serve({"zappa_settings.json": {"dev": stage}, "shop.py": FLASK, "work.py": WORKER})
+        done = command("schedules", "run", "3-0-work.send", folder=self.folder, environment=self.environment)
+        self.assertEqual(done.returncode, 0, done.stderr + dev.process.output)
+        for service in ("sqs", "sns", "s3"):
+            dev.wait_for("got aws:" + service)
 
     def test_zappa(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)

@@ -70,7 +70,10 @@ struct FunctionBuilder {
       code.path = source ?? code.path
       let hasPackages: Bool = built.packages.contains { $0.hasPrefix(context.cache.folder + "/") }
       let product: BuildProduct = try product(of: code, runsUnbuilt: hasHandler(in: code.path)) {
-        if isPython { return try python.function(code, handler: recipe.handler, searchesParents: !hasPackages) }
+        if isPython {
+          let plain: BuildProduct = try python.function(code, handler: recipe.handler, searchesParents: !hasPackages)
+          return try BundledSource(source: code, builder: python).adding(to: plain, handler: recipe.handler)
+        }
         if let toolchain { return try toolchain.function(code) }
         return isNode ? try node.function(code) : try ProgramBuilder(source: code, recipe: recipe, context: context).build()
       }
@@ -194,6 +197,7 @@ struct FunctionBuilder {
     if isPython, !context.isProduction {
       product.packages += (layer.property("PackageFolders")?.arrayValue ?? []).compactMap(\.stringValue)
       product.packages += try libraries(replacing: layer.path, isCode: false)
+      product = try BundledSource(source: layer, builder: python).adding(to: product, handler: nil)
     }
     if layer.method != nil, !BuildFiles.isFolder(folders[1]) {
       product.folder = try context.result(of: ["layer", layer.path, home], inputs: [layer.path]) {

@@ -11,18 +11,22 @@ struct CDKAssembly {
     let stage: String
     let file: String
     let region: String?
-    /// Types by logical id, with those of nested stacks.
-    let resources: [String: String]
+    /// By logical id, with those of nested stacks.
+    let resources: [String: JSONValue]
 
-    func has(_ prefix: String) -> Bool { resources.values.contains { $0.hasPrefix(prefix) } }
+    func has(_ prefix: String) -> Bool { resources.values.contains { $0[at: "Type"].stringValue?.hasPrefix(prefix) == true } }
     var rank: Int {
       ["AWS::ApiGateway", "AWS::Serverless::Api", "AWS::Serverless::HttpApi"].contains(where: has) ? 0 : functions.isEmpty ? 2 : 1
     }
-    var functions: Set<String> { Set(resources.filter { ["AWS::Lambda::Function", "AWS::Serverless::Function"].contains($0.value) }.keys) }
+    var functions: Set<String> { Set(code.keys) }
+    /// The folder and the handler of each function.
+    var code: [String: [JSONValue]] {
+      resources.filter { ["AWS::Lambda::Function", "AWS::Serverless::Function"].contains($0.value[at: "Type"].stringValue ?? "") }
+        .mapValues { [$0[at: "Metadata"][at: "aws:asset:path"], $0[at: "Properties"][at: "Handler"]] }
+    }
   }
 
   private static let depthMax: Int = 8
-  private static let loadingTypes: [String] = ["Custom::AWS", "Custom::CDKBucketDeployment", "AWS::CloudFormation::CustomResource"]
 
   let folder: String
 
@@ -44,20 +48,18 @@ struct CDKAssembly {
     var served: [Stack] = [main]
     for stack in all where stack.stage == main.stage && stack.file != main.file && (stack.rank == 0 || !stack.has("AWS::CodePipeline")) {
       // An application often has the same stack once for each environment.
-      let isCopy: Bool = !stack.functions.isEmpty && served.contains { $0.functions == stack.functions }
+      let isCopy: Bool = !stack.functions.isEmpty && served.contains { $0.code == stack.code }
       let isImported: Bool = try exports(stack, to: served)
       guard !stack.resources.isEmpty, !isCopy || isImported else { continue }
-      if isImported { try nameFunctions(stack.functions.intersection(served.flatMap(\.functions)), of: stack) }
+      try nameFunctions(stack.functions.intersection(served.flatMap(\.functions)), of: stack)
       served.append(stack)
     }
     var result: GeneratedProject = GeneratedProject(templates: served.map(\.file), region: main.region)
     result.notices = all.filter { $0.rank == 0 && !result.templates.contains($0.file) }.map {
       "The stack \(Shown.text($0.name)) is not served; to choose it, pass `--value cdk:stack=\(Shown.text($0.name))`"
     }
-    for (id, type) in served.flatMap(\.resources).sorted(by: <) where CDKAssembly.loadingTypes.contains(type) {
-      result.notices.append("warning: the custom resource \(Shown.text(id)) does not run; if it loads data, do that with --setup")
-    }
     for lookUp in try BuildFiles.document(folder + "/manifest.json")["missing"]?.arrayValue ?? [] {
+      if let name = lookUp["props"]?["parameterName"]?.stringValue, try resolveParameter(name, in: served) { continue }
       let key: String = ExternalCommand([lookUp["key"]?.stringValue ?? ""]).description
       result.notices.append("warning: the context \(key) is not looked up at AWS, so the CDK uses a dummy; set it in cdk.context.json")
     }
@@ -66,6 +68,17 @@ struct CDKAssembly {
         "warning: the asset \(Shown.text(BuildFiles.shown(String(path)))) was absent at synthesis; build it if a function needs it")
     }
     return result
+  }
+
+  /// - Returns: false unless one of the stacks creates the SSM parameter, whose value then replaces the look-up's dummy.
+  private func resolveParameter(_ name: String, in stacks: [Stack]) throws -> Bool {
+    let parameters: [JSONValue] = stacks.flatMap(\.resources.values).filter { $0[at: "Type"] == "AWS::SSM::Parameter" }
+    guard parameters.contains(where: { $0[at: "Properties"][at: "Name"].stringValue == name }) else { return false }
+    for file in stacks.map({ "\(folder)/\($0.file)" }) {
+      let text: String = BuildFiles.text(file) ?? ""
+      try BuildFiles.write(text.replacing("dummy-value-for-\(name)\"", with: "{{resolve:ssm:\(name)}}\""), to: file)
+    }
+    return true
   }
 
   private func exports(_ stack: Stack, to others: [Stack]) throws -> Bool {
@@ -100,24 +113,46 @@ struct CDKAssembly {
     }
   }
 
-  /// Removes the functions that only CloudFormation would call, so that nothing is installed for them.
-  /// - Returns: the types of the other resources.
-  private func removeProviders(from file: String, depth: Int) throws -> [String: String] {
+  /// Removes the CDK's own functions that only CloudFormation would call, so that nothing is installed for them.
+  /// - Returns: the other resources.
+  private func removeProviders(from file: String, depth: Int) throws -> [String: JSONValue] {
     let resources: [JSONMember] = try BuildFiles.document(file)["Resources"]?.objectValue ?? []
     let providers: Set<String> = Set(resources.compactMap { $0.value["Properties"]?["ServiceToken"]?["Fn::GetAtt"]?[0]?.stringValue })
-    var (types, nested): ([String: String], [String]) = ([:], [])
+    var kept: [String: JSONValue] = [:]
+    var nested: [String] = []
     try FrameworkProject.editResources(of: file) { id, resource in
       let asset: String = resource["Metadata"]?["aws:asset:path"]?.stringValue ?? ""
-      if resource["Type"] == "AWS::Lambda::Function", providers.contains(id) || asset.contains("/aws-cdk-lib/") { return .none }
+      let isUnused: Bool = providers.contains(id) && !isProjectCode(id, resource, asset: asset) || asset.contains("/aws-cdk-lib/")
+      if resource["Type"] == "AWS::Lambda::Function", isUnused { return .none }
       if resource["Type"] == "AWS::CloudFormation::Stack", !asset.isEmpty {
         nested.append(BuildFiles.absolute(asset, in: BuildFiles.parent(file)))
       }
-      types[id] = resource["Type"]?.stringValue
-      return resource
+      kept[id] = resource
+      return runnable(resource, among: .object(resources))
     }
     for child in nested where depth < CDKAssembly.depthMax && child.hasPrefix(folder + "/") {
-      types.merge(try removeProviders(from: child, depth: depth + 1)) { $1 }
+      kept.merge(try removeProviders(from: child, depth: depth + 1)) { $1 }
     }
-    return types
+    return kept
+  }
+
+  private func isProjectCode(_ id: String, _ function: JSONValue, asset: String) -> Bool {
+    let signs: [String] = ["CustomResourceProviderHandler", "BucketNotificationsHandler", "/node_modules/", folder + "/libraries/"]
+    let hasSource: Bool = !asset.isEmpty || function[at: "Properties"][at: "Code"][at: "ZipFile"] != .null
+    return hasSource && function[at: "Properties"][at: "Runtime"] != .null && !signs.contains { (id + asset).contains($0) }
+  }
+
+  /// Points a custom resource at the project's handler behind a `Provider`, and at the files that it uploads.
+  private func runnable(_ resource: JSONValue, among all: JSONValue) -> JSONValue {
+    var properties: JSONValue = resource[at: "Properties"]
+    guard let provider = properties["ServiceToken"]?["Fn::GetAtt"]?[0]?.stringValue else { return resource }
+    let handler: JSONValue = all[at: provider][at: "Properties"][at: "Environment"][at: "Variables"][at: "USER_ON_EVENT_FUNCTION_ARN"]
+    if handler != .null { properties[at: "ServiceToken"] = handler }
+    if let keys = properties["SourceObjectKeys"]?.arrayValue {
+      let hashes: [String] = BuildFiles.names(in: folder + "/uploads")
+      properties[at: "SourceObjectKeys"] = .array(
+        keys.map { key in hashes.first { key.text().contains($0) }.map { JSONValue.string("\(folder)/uploads/\($0)") } ?? key })
+    }
+    return resource.setting("Properties", properties)
   }
 }

@@ -7,6 +7,8 @@ import Functions
 import Runtime
 
 struct ChaliceGenerator {
+  static let script: String = String(cString: tg_program_chalice_events)
+
   let project: FrameworkProject
   let output: String
 
@@ -30,15 +32,13 @@ struct ChaliceGenerator {
     let isPython2: Bool = tools.isPython2
     if isPython2 { _ = try? ExternalCommand(["python", "-m", "lib2to3", "-wn", "."], in: copy, adding: tools.environment).run() }
     let stage: String = project.settings["chalice:stage"] ?? "dev"
-    if SourceText(below: copy).contains("on_s3_event"), let code = BuildFiles.text(copy + "/app.py") {
-      try BuildFiles.write(String(cString: tg_program_chalice_events), to: copy + "/tidegate_events.py")
-      BuildFiles.remove(copy + "/app.py")
-      try BuildFiles.write(code + "\nimport tidegate_events\n", to: copy + "/app.py")
-    }
     let stageProblem: String? = try problem(withStage: stage)
     if let stageProblem { tools.context.note("warning: " + stageProblem) }
     let merging: [String] = mergedTemplate(in: tools.context).map { ["--merge-template", $0] } ?? []
-    do { try tools.run(["chalice", "package", "--stage=" + stage] + merging + [".packaged"], in: copy) } catch {
+    let arguments: [String] = ["package", "--stage=" + stage] + merging + [".packaged"]
+    do {
+      try tools.run(["python", "-c", ChaliceGenerator.script] + arguments, in: copy, title: "$ chalice \(ExternalCommand(arguments))")
+    } catch {
       throw FunctionError("\(error)" + (stageProblem.map { "; " + $0 } ?? ""))
     }
     let packaged: String = copy + "/.packaged/sam." + (BuildFiles.exists(copy + "/.packaged/sam.yaml") ? "yaml" : "json")
@@ -53,7 +53,9 @@ struct ChaliceGenerator {
       guard resource["Type"] == "AWS::Serverless::Function" else { return resource }
       var properties: JSONValue = resource[at: "Properties"].setting("CodeUri", .string(project.folder))
       if isPython2 { properties = properties.setting("Runtime", "python2.7") }
-      if project.hasSiblings { properties = properties.setting("FunctionName", .string(String("\(name)-\(id)".suffix(64)))) }
+      if project.hasSiblings, properties[at: "FunctionName"] == .null {
+        properties = properties.setting("FunctionName", .string(String("\(name)-\(id)".suffix(64))))
+      }
       return resource.setting("Properties", properties)
         .setting("Metadata", ["BuildProperties": ["PackageFolders": [.string(output + "/runtime"), "vendor"]]])
     }

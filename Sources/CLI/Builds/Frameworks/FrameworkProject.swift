@@ -35,6 +35,8 @@ public struct FrameworkProject: Codable, Sendable {
   let defaultRegion: String
   /// The user's values whose names start with `cdk:`, `context:`, `chalice:`, `zappa:` or `terraform:`.
   let settings: [String: String]
+  /// Those of `--env`. The tool loads code that reads them.
+  let variables: [String: String]
   /// Whether other projects are served with it, so that its functions need names that theirs do not have.
   public var hasSiblings: Bool = false
 
@@ -44,6 +46,7 @@ public struct FrameworkProject: Codable, Sendable {
     let terraform: [(name: String, kind: Kind)] = TerraformModule.isSource(file) ? [(BuildFiles.name(file), .terraform)] : []
     guard let marker = (FrameworkProject.markers + terraform).first(where: { file.hasSuffix("/" + $0.name) }) else { return nil }
     (kind, self.file, folder, defaultRegion) = (marker.kind, file, String(file.dropLast(marker.name.count + 1)), options.region)
+    variables = marker.kind == .terraform ? [:] : options.environment.filter { !["PATH", "HOME"].contains($0.key) }
     var values: [String: String] = options.values
     if marker.kind == .terraform { values["terraform:region"] = options.givenRegion }
     for (name, value) in options.parameters where marker.kind == .terraform { values["terraform:var." + name] = value }
@@ -85,8 +88,12 @@ public struct FrameworkProject: Codable, Sendable {
   public var wrapsChalice: Bool { kind == .cdk && SourceText(below: folder).contains(#"^(from|import) (chalice\.cdk|cdk_chalice)\b"#) }
 
   private var identity: [String] {
-    [file, defaultRegion, JSONValue(texts: settings).text(), CDKHooks.node, CDKHooks.python, ZappaGenerator.script]
+    [
+      file, defaultRegion, JSONValue(texts: settings).text(), CDKHooks.node, CDKHooks.python, ZappaGenerator.script,
+      ChaliceGenerator.script,
+    ]
       + (kind == .cdk ? [] : TerraformGenerator.files.values.sorted()) + (hasSiblings ? ["siblings"] : [])
+      + variables.map { "\($0)=\($1)" }.sorted()
   }
 
   private var knownInputs: [String] { kind == .terraform ? TerraformModule(folder: folder).inputs : [file] }

@@ -36,6 +36,7 @@ struct FrameworkTools {
 
   init(project: FrameworkProject, context: BuildContext, aws: [String: String]) {
     (self.project, self.context) = (project, context)
+    environment.merge(project.variables) { $1 }
     environment.merge(aws) { $1 }
     for name in ["AWS_REGION", "AWS_DEFAULT_REGION"] { environment[name] = project.defaultRegion }
     environment["PYTHONDONTWRITEBYTECODE"] = "1"

@@ -12,6 +12,9 @@ struct ToolFailure {
   /// Starts the line in which `tidegate_own_code.py` explains an uncaught exception.
   static let stepLabel: String = "next step: "
 
+  /// Starts a step for which it has traced the exception to its origin.
+  private static let tracedStep: String = "because "
+
   private let folder: String
   /// The last exception, with its type.
   private(set) var exception: String?
@@ -58,7 +61,9 @@ struct ToolFailure {
     } else if let match = line.range(of: #"[\w.-]+(?=: (command )?not found$)"#, options: .regularExpression) {
       advice = "install \(line[match]), and put it on PATH"
     } else if line.hasPrefix(ToolFailure.stepLabel) {
-      advice = advice ?? TerminalText.singleLine(String(line.trimmingPrefix(ToolFailure.stepLabel)))
+      let step: String = TerminalText.singleLine(String(line.trimmingPrefix(ToolFailure.stepLabel)))
+      let isBetter: Bool = step.hasPrefix(ToolFailure.tracedStep) && advice?.hasPrefix(ToolFailure.siblingStep) != true
+      if advice == nil || isBetter { advice = step }
     } else if line.contains("; correct "), exception == nil {
       // The program that runs Zappa ends with its own step.
       let parts: [String] = TerminalText.singleLine(line).components(separatedBy: "; ")
@@ -86,14 +91,14 @@ struct ToolFailure {
     }
     var steps: [String] = ["check \(place), which runs when the tool loads the project"]
     if let advice {
-      // `--env` reaches only functions.
-      steps = ["\(place): " + advice.replacing("pass --env", with: "export").replacing("the request, ", with: "")]
+      steps = ["\(place): " + advice.replacing("the request, ", with: "")]
       steps[0].replace("the request or the data", with: "the settings")
       steps[0].replace("the function's folder", with: "the project")
+      if advice.hasPrefix(ToolFailure.tracedStep) { return steps[0] }
       if ["ModuleNotFoundError", "ImportError"].contains(where: { exception?.hasPrefix($0) == true }) { return steps[0] }
     }
     let variables: [String] = self.variables.filter { environment[$0] == nil && !settings.contains("\"\($0)\"") }
-    if !variables.isEmpty { steps.append("the code reads \(variables.joined(separator: ", ")), which you may need to export") }
+    if !variables.isEmpty { steps.append("the code reads \(variables.joined(separator: ", ")), which you may need to pass with --env") }
     let keys: [String] = names(ToolFailure.contextPattern).filter { environment["CDK_CONTEXT_JSON"]?.contains("\"\($0)\"") == false }
     if !keys.isEmpty { steps.append("it reads context without a value: pass" + keys.map { " --value context:\($0)=..." }.joined()) }
     return steps.joined(separator: "; ")

@@ -1,11 +1,17 @@
-"""Lets `chalice package` describe `@app.on_s3_event`, which only `chalice deploy` supports. ChaliceGenerator.swift loads it."""
+"""Runs `chalice package` with the bucket events and function names that only `chalice deploy` has. ChaliceGenerator.swift starts it."""
 import importlib
+import sys
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
+# The project's modules must not hide those that Chalice imports.
+sys.path[:] = filter(None, sys.path)
 package: "Any" = importlib.import_module("chalice.package")
+cli: "Any" = importlib.import_module("chalice.cli")
+generate_function: "Any" = getattr(package.SAMTemplateGenerator, "_generate_lambdafunction", None)
+load_application: "Any" = cli.CLIFactory.load_chalice_app
 
 
 def add_notification(_: object, event: "Any", template: "Any") -> None:
@@ -16,4 +22,23 @@ def add_notification(_: object, event: "Any", template: "Any") -> None:
     template["Resources"][function + "Notification"] = {"Type": "Custom::S3BucketNotifications", "Properties": properties}
 
 
+def add_function(generator: object, function: "Any", template: "Any") -> None:
+    """Code invokes a function by its deployed name."""
+    generate_function(generator, function, template)
+    if function.resource_name != "api_handler" and len(function.function_name) <= 64:
+        template["Resources"][package.to_cfn_resource_name(function.resource_name)]["Properties"]["FunctionName"] = function.function_name
+
+
+def load_explaining(*arguments: object, **named: object) -> object:
+    """Chalice would catch the error, and so keep it from the hook that adds a next step."""
+    try:
+        return load_application(*arguments, **named)
+    except Exception as error:
+        sys.excepthook(type(error), error, error.__traceback__)
+        sys.exit(2)
+
+
 package.SAMTemplateGenerator._generate_s3bucketnotification = add_notification
+package.SAMTemplateGenerator._generate_lambdafunction = add_function
+cli.CLIFactory.load_chalice_app = load_explaining
+sys.exit(cli.main())

@@ -1,5 +1,6 @@
 """Writes the template and the settings of a Zappa application. ZappaGenerator.swift runs it."""
 import contextlib
+import functools
 import io
 import json
 import os
@@ -7,14 +8,34 @@ import shutil
 import sys
 import sysconfig
 import zipfile
+from typing import Any
 
 import boto3
 from zappa.cli import ZappaCLI
 
 # Zappa tells every application that it is served with HTTPS, and tells it the stage only at amazonaws.com.
-# Its links and redirects would lead nowhere.
+# Its links and redirects would lead nowhere, and Django would refuse the local address, which `dev` has already checked.
 LOCAL_REDIRECTS: str = """
+import sys as _sys
 from zappa.middleware import ZappaWSGIMiddleware as _Middleware
+
+def _admit(environ):
+    from django.conf import settings
+    from django.http.request import split_domain_port, validate_host
+    host = environ.get("HTTP_HOST", "")
+    name = split_domain_port(host)[0]
+    if name not in ("127.0.0.1", "localhost", "[::1]") or not settings.configured:
+        return
+    if (settings.ALLOWED_HOSTS or not settings.DEBUG) and not validate_host(name, settings.ALLOWED_HOSTS):
+        print("warning: Django's ALLOWED_HOSTS lacks %s, so `dev` adds it" % name)
+        settings.ALLOWED_HOSTS = [*settings.ALLOWED_HOSTS, name]
+    if settings.SECURE_SSL_REDIRECT:
+        environ["HTTP_X_FORWARDED_PROTO"] = "https"
+    # The check for forged requests compares these with the scheme that Django sees.
+    if not settings.SECURE_PROXY_SSL_HEADER or settings.SECURE_SSL_REDIRECT:
+        for field in ("HTTP_ORIGIN", "HTTP_REFERER"):
+            if (environ.get(field, "") + "/").startswith("http://%s/" % host):
+                environ[field] = "https" + environ[field][4:]
 
 def _call(self, environ, start_response, call=_Middleware.__call__):
     own = "https://%s/" % environ.get("HTTP_HOST")
@@ -24,6 +45,8 @@ def _call(self, environ, start_response, call=_Middleware.__call__):
     stage = "/" + API_STAGE
     if not environ.get("SCRIPT_NAME") and path != event.get("path") and (path + "/").startswith(stage + "/"):
         environ["SCRIPT_NAME"] = stage
+    if is_plain and "django.conf" in _sys.modules:
+        _admit(environ)
 
     def local(name, value):
         return "http" + value[5:] if is_plain and name.lower() == "location" and value.startswith(own) else value
@@ -67,6 +90,46 @@ def settings_module() -> str:
         return package.read("zappa_settings.py").decode()
 
 
+def triggers(event: Any, number: int) -> "list[tuple[str, object]]":
+    """The types and properties of the resources for an entry of `events`. Its ARN becomes the local one, which the handler looks up."""
+    target = {"Fn::GetAtt": ["Function", "Arn"]}
+    source = event.get("event_source", {})
+    parts = source.get("arn", "").split(":", 5)
+    service = parts[2] if len(parts) == 6 else ""
+    if service == "s3":
+        rules = [{"Name": each["type"], "Value": each["value"]} for each in source.get("key_filters", [])]
+        entry = {"Events": source.get("events", []), "Filter": {"Key": {"FilterRules": rules}}, "LambdaFunctionArn": target}
+        notifications = {"LambdaFunctionConfigurations": [entry]}
+        return [("Custom::S3BucketNotifications", {"BucketName": parts[5], "NotificationConfiguration": notifications})]
+    if service in ("sns", "sqs", "kinesis"):
+        source["arn"] = ":".join([*parts[:3], region, account, parts[5]])
+        if service == "sns":
+            topic = {"TopicArn": source["arn"], "FilterPolicy": source.get("filters")}
+            return [("AWS::SNS::Subscription", {**topic, "Protocol": "lambda", "Endpoint": target})]
+        position = {"StartingPosition": source.get("starting_position", "LATEST")} if service == "kinesis" else {}
+        mapping = {"EventSourceArn": source["arn"], "BatchSize": source.get("batch_size", 10), "Enabled": source.get("enabled", True)}
+        return [("AWS::Lambda::EventSourceMapping", {**mapping, **position, "FunctionName": target})]
+    # The handler takes the function from the end of the rule's name.
+    names = {"%d-%d-%s" % (number, index, event.get("function")): expression
+             for index, expression in enumerate(event.get("expressions") or [event.get("expression")])}
+    return [("AWS::Events::Rule", {"Name": name, "ScheduleExpression": expression, "Targets": [{"Id": "zappa", "Arn": target}]})
+            for name, expression in names.items() if expression and len(name) <= 64 and "kwargs" not in event]
+
+
+# `zappa deploy` creates these outside its template.
+added = {}
+notices = []
+for number, event in enumerate(cli.stage_config.get("events") or []):
+    found = triggers(event, number)
+    added.update({"Event%dPart%d" % (number, index): each for index, each in enumerate(found)})
+    if not found:
+        notices.append("warning: the event of %r is not connected; send it with `tidegate invoke Function`" % event.get("function"))
+if cli.stage_config.get("async_response_table"):
+    added["Responses"] = ("AWS::DynamoDB::Table", {
+        "TableName": cli.stage_config["async_response_table"], "BillingMode": "PAY_PER_REQUEST",
+        "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}], "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]})
+if getattr(cli, "use_websocket", False):
+    cli.zappa.create_stack_template = functools.partial(cli.zappa.create_stack_template, websocket=True)
 module = settings_module()
 os.makedirs(output + "/settings", exist_ok=True)
 with open(output + "/settings/zappa_settings.py", "w") as stream:
@@ -113,7 +176,7 @@ resources["Function"] = {
         "Handler": ("zappa." if cli.lambda_handler == "handler.lambda_handler" else "") + cli.lambda_handler,
         "Timeout": cli.timeout_seconds, "MemorySize": cli.memory_size, "Layers": cli.stage_config.get("layers", []),
         "Environment": {"Variables": cli.aws_environment_variables}}}
-notices = ["warning: Zappa's `events` are skipped; only APIs invoke functions here"] if cli.stage_config.get("events") else []
+resources.update({key: {"Type": kind, "Properties": properties} for key, (kind, properties) in added.items()})
 inputs = [os.path.abspath(path) for path in [cli.stage_config.get("apigateway_policy")] if path]
 project = {"templates": [name], "region": region, "notices": notices, "inputs": inputs}
 for path, content in [(name, {"Resources": resources}), ("project.json", project)]:

@@ -27,11 +27,11 @@ final class DevData: DevelopmentData {
   var isBrowsable: Bool { server != nil }
   var identifiers: Set<String> { created.withLock { $0.identifiers } }
 
-  func use(_ outcomes: [LocalResources.Outcome]) {
+  func use(_ outcomes: [LocalResources.Outcome], custom: CustomResources) {
     let names: [String] = outcomes.flatMap { outcome -> [String] in
       outcome.attributes.compactMap { DevData.secretAttributes.contains($0.key) ? nil : $0.value }
     }
-    let current: Created = Created(logicalIDs: Set(outcomes.map(\.resource.logicalID)), identifiers: Set(names))
+    let current: Created = Created(logicalIDs: custom.logicalIDs.union(outcomes.map(\.resource.logicalID)), identifiers: Set(names))
     created.withLock { $0 = current }
   }
 

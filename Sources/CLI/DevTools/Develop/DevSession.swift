@@ -30,6 +30,9 @@ final class DevSession: DevelopmentSession {
   /// What was printed last, so that an edit to code does not print all routes again.
   private var summary: [String] = []
   private var lastFaults: [String] = []
+  private let loading: DispatchQueue = DispatchQueue(label: "custom resources")
+  /// The custom resources that were started last, so that an edit to code does not repeat one that has failed.
+  private var loaded: [JSONValue] = []
 
   init(
     _ options: DevOptions, aws: LocalAWS?, debugger: FunctionDebugger, output: FunctionLog, authorizers: AuthorizerService,
@@ -92,13 +95,16 @@ final class DevSession: DevelopmentSession {
   }
 
   func reportServing(_ compiled: CompiledConfiguration) {
-    resources.use(reader.outcomes)
+    let custom: CustomResources = CustomResources(reader, values: options.project.values)
+    resources.use(reader.outcomes, custom: custom)
+    let isStart: Bool = summary.isEmpty
+    defer { load(custom, isStart: isStart) }
     let services = ServiceListing(
       declared: project?.serviceResources ?? [], directory: compiled.deployments.services, region: options.project.region)
     var keys: [String] = reader.keys.map { "Usage plan \($0.plan): x-api-key: \($0.value)" }
     if project?.apisWithoutPlan.isEmpty == false { keys.append("Usage plan dev: x-api-key: \(options.apiKey(named: "dev"))") }
     let sections: [[String]] = [
-      warnings(compiled), project?.notices ?? [], routes(compiled), functions(compiled), schedules(compiled),
+      warnings(compiled), custom.warnings, project?.notices ?? [], routes(compiled), functions(compiled), schedules(compiled),
       keys.isEmpty ? [] : [""] + keys,
       services.lines(compiled.deployments.apis, local: reader),
       poolUsers,
@@ -110,13 +116,21 @@ final class DevSession: DevelopmentSession {
       return
     }
     for line in lines + [""] { output.write(line) }
-    guard summary.isEmpty else { return }
+    guard isStart else { return }
     RunningDev(options).publish()
     output.write("Web page: http://127.0.0.1:\(options.adminPort)/ui?view=requests#token=\(adminToken)")
     for (index, api) in apis.enumerated() where compiled.listedAPIs.contains(api) {
       output.write("Portal: http://\(options.localAddress(ofAPI: index))\(DevelopmentMode.portalPath)")
     }
-    output.write("Ready. Edits apply to the next request. Press Ctrl-C to stop.")
+  }
+
+  private func load(_ custom: CustomResources, isStart: Bool) {
+    guard isStart || custom.requests != loaded else { return }
+    loaded = custom.requests
+    loading.async { [output] in
+      custom.run { output.write($0) }
+      if isStart { output.write("Ready. Edits apply to the next request. Press Ctrl-C to stop.") }
+    }
   }
 
   func reportRefused(_ faults: [String]) {
@@ -151,7 +165,7 @@ final class DevSession: DevelopmentSession {
     if isAny("::DBInstance", "::DBCluster", "::CacheCluster", "::ReplicationGroup", "OpenSearchService::Domain", "Elasticsearch::Domain") {
       return "; run that server yourself, and pass its address with --env"
     }
-    if isAny("::CustomResource") || finding.message.hasPrefix("skipped Custom::") { return "; if it loads data, do that with --setup" }
+    if finding.message.hasPrefix("skipped Custom::") { return "; if it loads data, do that with --setup" }
     if isAny("::UserPoolUser") { return "; create a user with `tidegate token --user NAME`" }
     if isAny("::GraphQLApi", "::LoadBalancer") { return "; call the functions behind it with `tidegate invoke`" }
     return isAny("ECS::Service", "EC2::Instance", "AppRunner::Service") ? "; start its program yourself" : ""

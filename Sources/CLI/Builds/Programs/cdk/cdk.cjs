@@ -4,38 +4,77 @@ const fs = require('fs'), path = require('path'), Module = require('module');
 const { CDK_OUTDIR: output, TIDEGATE_PROJECT: project } = process.env;
 const read = new Set(), sources = new WeakMap();
 
-// Reads which requirements and sources the bundling command or Dockerfile of Python code puts together.
-function layout(script, folder, handler) {
-  const locate = (word) => path.resolve(folder, word.replace(/["']|^.?\/asset-input\/?|\*[^/]*$/g, ''));
-  const isOwn = (file) => (file + '/').startsWith(project + '/') && fs.existsSync(file);
-  const folders = new Set();
-  let list;
-  for (const command of script.split(/[;&|\n]/)) {
-    const [program, ...words] = command.trim().split(/\s+/), operands = words.filter((word) => !word.startsWith('-'));
-    const required = command.match(/pip.* (?:-r|--requirement) +(\S+)/);
-    if (required && isOwn(locate(required[1]))) list ??= locate(required[1]);
+const isOwn = (file) => (file + '/').startsWith(project + '/') && fs.existsSync(file);
+const isFolder = (file) => fs.existsSync(file + '/.');
+// The folders of a bundle that Python searches.
+const searched = /^\/(asset-output|asset|var\/task|opt)(\/python(\/lib\/[^/]+\/site-packages)?)?(\/|$)/;
+const valued = /^(-t|--(target|platform|implementation|python(-version|-platform)?|abi|only-binary|cache-dir|exclude|include))$/;
+const takesNoValue = /^([^-]|-[qU]$|--(upgrade$|quiet|no-[cd]|.*=))/;
+const requirement = /^[A-Za-z][\w-]*(\[[\w,-]+\])?([=<>~!]=?[\w.*]+,?)*$/;
+
+// Reads what a bundling command or Dockerfile installs and copies. A copy's target is relative to a folder that Python searches.
+function readScript(script, input, { volumes = [], workingDirectory = '.', environment = {} }) {
+  const mounts = [...volumes, { containerPath: '/asset-input', hostPath: input }], found = { copies: [], packages: [] };
+  let folder = input;
+  const locate = (word) => {
+    const mount = mounts.find((each) => (word + '/').startsWith(path.join(each.containerPath, '/')));
+    return mount ? path.resolve(mount.hostPath, './' + word.slice(mount.containerPath.length)) : path.resolve(folder, word);
+  };
+  const hasOtherIndex = /index|links|codeartifact|pip.conf|:\/\/| -[if] /i.test(script + Object.keys(environment));
+  for (const command of [`cd ${workingDirectory}`, ...script.replace(/\\\r?\n/g, ' ').split(/[;&|\n]/)]) {
+    const [program, ...words] = command.replace(/["'()]|^\s*(then|else) |(^|\s)(#|\d?>).*/g, '').trim().split(/\s+/);
+    const operands = words.filter((word, index) => !word.startsWith('-') && !valued.test(words[index - 1]));
     if (program === 'cd' && operands[0] && isOwn(locate(operands[0]))) folder = locate(operands[0]);
+    if (program !== 'echo' && /pip[\d.]* /.test(command) && words.includes('install')) {
+      const list = words.find((_, index) => ['-r', '--requirement'].includes(words[index - 1]));
+      const names = operands.slice(operands.indexOf('install') + 1).filter((word) => word !== list);
+      const locals = names.filter((word) => /^[./]/.test(word)).map(locate).filter(isOwn);
+      if (list && isOwn(locate(list))) found.list ??= locate(list);
+      for (const each of locals.filter(isFolder)) found.copies.push({ source: isOwn(each + '/src') ? each + '/src' : each, target: '' });
+      // The word after an unknown option may be its value, and a stranger may own that name at the index.
+      const isPackage = (word) => requirement.test(word) && takesNoValue.test(words[words.indexOf(word) - 1]);
+      if (!hasOtherIndex && command.includes('/asset-output')) found.packages.push(...names.filter(isPackage));
+    }
     if (!['cp', 'rsync', 'COPY', 'ADD'].includes(program)) continue;
-    for (const word of operands.slice(0, -1).filter((each) => isOwn(locate(each)))) {
-      const source = locate(word), keepsName = path.basename(operands.at(-1)) === path.basename(source);
-      const isUnpacked = /\*|\.$/.test(word) || program !== 'cp' && fs.statSync(source).isDirectory();
-      folders.add(isUnpacked && !keepsName ? source : path.dirname(source));
+    const last = operands.pop();
+    for (const word of operands) {
+      const source = locate(word.replace(/\*[^/]*$/, '')), name = path.basename(source);
+      const place = searched.test(last) ? last.replace(searched, '') : path.basename(last) === name ? name : '';
+      const isUnpacked = /\*|\.\/?$/.test(word) || isFolder(source) && (program === 'rsync' ? word.endsWith('/') : program !== 'cp');
+      const isMade = script.split(/[;&\n]/).some((each) => /^\s*mkdir /.test(each) && each.includes(last));
+      const isInside = !isUnpacked && path.basename(place) !== name && (/(^|[/.])$/.test(place) || operands.length > 1 || isMade);
+      const target = path.resolve('/', place, isInside ? name : '').slice(1);
+      if (isOwn(source)) found.copies.push({ source, target });
     }
   }
+  return found;
+}
+
+// Python code runs from its source folders, unless bundling gives it other names.
+function pythonMetadata(folder, bundling, script, handler) {
+  const { list, packages, copies } = readScript(script, folder, bundling);
+  const roots = copies.map(({ source, target }) => {
+    const root = path.resolve(source.slice(0, source.length - target.length));
+    return path.join(root, target) === source && isOwn(root) ? root : undefined;
+  });
+  // A local bundler is a program, which cannot be read. It usually adds folders from beside the code.
+  if (bundling.local && !copies.length) roots.push(...[folder, folder + '/src', path.dirname(folder)].filter(isOwn));
   const module = String(handler).split('.').slice(0, -1).join('/') + '.py';
-  const code = [...folders].find((each) => fs.existsSync(path.join(each, module)));
-  return { code, list, others: [...folders].filter((each) => each !== code && isOwn(each)) };
+  const code = roots.find((each) => each && fs.existsSync(path.join(each, module))) ?? folder;
+  const BuildProperties = {
+    RequirementsFile: list, Packages: packages, Copies: roots.includes(undefined) ? copies : undefined,
+    PackageFolders: [...new Set(roots)].filter((each) => each && each !== code),
+  };
+  return { 'aws:asset:path': code, BuildProperties };
 }
 
 function describe(resource, { folder, bundling }) {
   const metadata = { 'aws:asset:path': folder }, options = bundling?.props ?? {};
   // This construct drops its bundling options when bundling is off.
   const isBundled = bundling || resource.node?.scope?.constructor.name === 'PythonLayerVersion';
-  const script = bundling?.command?.join('\n') ?? '';
-  if (/\b(pip3?|poetry|uv) /.test(script) || /^python/.test(resource.runtime)) {
-    const { code = folder, list, others } = layout(script, folder, resource.handler);
-    metadata['aws:asset:path'] = code;
-    metadata.BuildProperties = { RequirementsFile: list, PackageFolders: others.filter((each) => each !== code) };
+  const script = bundling?.command?.join(/^(pip3?|python3?|cp)$/.test(bundling.command[0]) ? ' ' : '\n') ?? '';
+  if (/\b(pip3?|poetry|uv) |\/python\b/.test(script) || /^python/.test(resource.runtime ?? resource.compatibleRuntimes)) {
+    Object.assign(metadata, pythonMetadata(folder, bundling ?? {}, script, resource.handler));
   }
   if (/\.[cm]?[jt]sx?$/.test(options.entry ?? '')) {
     metadata.BuildMethod = 'esbuild';
@@ -85,6 +124,22 @@ function wrapCode({ Code }) {
   };
 }
 
+// The CDK reads the secret with a custom resource, but it is also an attribute of the client.
+function wrapPoolClient({ UserPoolClient: { prototype } }, core) {
+  Object.defineProperty(prototype, 'userPoolClientSecret', {
+    get() { return core.SecretValue.resourceAttribute(this.node.defaultChild.getAtt('ClientSecret').toString()); },
+  });
+}
+
+// For the sources of a `BucketDeployment`. The CDK deletes the folders that it makes for literal data.
+function keepUpload(source, hash) {
+  const kept = path.join(output, 'uploads', hash);
+  if (fs.existsSync(kept)) return;
+  fs.mkdirSync(path.dirname(kept), { recursive: true });
+  if (path.basename(source).startsWith('s3-deployment')) fs.cpSync(source, kept, { recursive: true });
+  else fs.symlinkSync(source, kept);
+}
+
 function wrapAssets(exports) {
   const { Asset } = exports, addMetadata = Asset.prototype.addResourceMetadata;
   Asset.prototype.addResourceMetadata = function (resource, property) {
@@ -99,6 +154,7 @@ function wrapAssets(exports) {
       if (!exists) fs.appendFileSync(path.join(output, 'absent-assets'), folder + '\n');
       const asset = Reflect.construct(target, [scope, id, { ...props, ...changes }], subclass);
       sources.set(asset, { folder, bundling: props.bundling });
+      if (exists && !props.bundling && scope?.constructor.name.includes('Deployment')) keepUpload(folder, asset.assetHash);
       return asset;
     },
   });
@@ -110,6 +166,7 @@ Module.prototype.load = function (file, ...rest) {
   load.call(this, file, ...rest);
   if (file.endsWith('/aws-s3-assets/lib/asset.js')) wrapAssets(this.exports);
   if (file.endsWith('/aws-lambda/lib/code.js')) wrapCode(this.exports);
+  if (file.endsWith('/aws-cdk-lib/aws-cognito/lib/user-pool-client.js')) wrapPoolClient(this.exports, this.require('../../core'));
   if (file.endsWith('/core/lib/stack.js') && this.exports.Stack) wrapStack(this.exports);
 };
 fs.readFileSync = function (file, ...rest) {
@@ -121,9 +178,9 @@ process.on('exit', () => {
   // A compiler that runs before the application reads the handlers too.
   if (!fs.existsSync(path.join(output, 'manifest.json'))) return;
   const main = path.resolve(process.argv[1] ?? '/');
-  const isOwn = (file) => file.startsWith(project + '/') && !/\/(node_modules|site-packages)\//.test(file);
+  const isSource = (file) => file.startsWith(project + '/') && !/\/(node_modules|site-packages)\//.test(file);
   // ES modules are loaded unseen, so the usual folders of an application stand for them.
-  const unseen = isOwn(main) && !read.has(main) && !require.main ? [main, path.resolve('bin'), path.resolve('lib')] : [];
-  const files = [...read, ...unseen].filter(isOwn).flatMap((file) => [file, file.replace(/\.js$/, '.ts')]);
+  const unseen = isSource(main) && !read.has(main) && !require.main ? [main, path.resolve('bin'), path.resolve('lib')] : [];
+  const files = [...read, ...unseen].filter(isSource).flatMap((file) => [file, file.replace(/\.js$/, '.ts')]);
   fs.appendFileSync(path.join(output, 'files-read'), files.join('\n') + '\n');
 });

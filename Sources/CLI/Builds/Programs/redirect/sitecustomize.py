@@ -130,6 +130,19 @@ class SignerLoader(importlib.machinery.SourceFileLoader):
         module.S3PostPresigner.generate_presigned_post = local_post
 
 
+def send_response(event: "Any", context: object, responseStatus: str, responseData: object, physicalResourceId: object = None,
+                  noEcho: bool = False, reason: object = None) -> None:
+    import json
+    import urllib.request
+    body = json.dumps({"RequestId": event["RequestId"], "Status": responseStatus, "Reason": reason})
+    urllib.request.urlopen(urllib.request.Request(event["ResponseURL"], body.encode(), method="PUT")).close()
+
+
+may_be_inline = PLAIN != "0" and os.environ.get("_HANDLER", "").startswith("index.")
+if may_be_inline and not importlib.machinery.PathFinder.find_spec("cfnresponse", [".", *sys.path]):
+    # CloudFormation adds this module to inline code.
+    sys.modules["cfnresponse"] = type(sys)("cfnresponse")
+    vars(sys.modules["cfnresponse"]).update(SUCCESS="SUCCESS", FAILED="FAILED", send=send_response)
 if os.environ.get("TIDEGATE_AWS_PROXY"):
     # Native libraries and child processes see this, but Python's own clients do not.
     if os.environ.get("HTTPS_PROXY") == os.environ["TIDEGATE_AWS_PROXY"]:

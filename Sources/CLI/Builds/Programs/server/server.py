@@ -82,6 +82,7 @@ def control(name: str, request: Message) -> tuple[int, object]:
         import users
         operations: dict[str, Callable[[Message], object]] = {
             "apply": resources.apply, "lookup": resources.lookup, "token": users.token,
+            "load": contents.load, "respond": contents.respond,
             "read": contents.read, "send": contents.send, "purge": contents.purge}
         return 200, operations[name](request)
     except Exception as error:

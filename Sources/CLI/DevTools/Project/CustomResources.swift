@@ -1,0 +1,109 @@
+// Chooses the custom resources that load data into the local server, and runs them.
+import APIModel
+import Builds
+import CloudFormation
+import Foundation
+import Functions
+import Runtime
+
+/// Others could act outside this machine, so a function runs only if it is given a local table, bucket or user pool.
+struct CustomResources: Sendable {
+  private struct Loader: Sendable {
+    /// In the order in which they run.
+    enum Kind: Comparable { case upload, call, function }
+
+    let id: String
+    let kind: Kind
+    /// The argument of `load` in Programs/server/contents.py.
+    let request: JSONValue
+  }
+
+  private static let storeTypes: String = "::(Table|SimpleTable|GlobalTable|Bucket|UserPool)$"
+  private static let writingActions: String =
+    #"(?i)^((put|update|batchWrite|transactWrite)Items?|put(Object|Parameter|SecretValue)|admin\w+|createGroup)(Command)?$"#
+
+  /// Those that run or have one of the `warnings`.
+  private(set) var logicalIDs: Set<String> = []
+  private(set) var warnings: [String] = []
+  private var loaders: [Loader] = []
+  private let server: LocalServer?
+
+  var requests: [JSONValue] { loaders.map(\.request) }
+
+  /// - Parameter values: the user's. A resource that has one does not run.
+  init(_ reader: ProjectStacks, values: [String: String]) {
+    server = reader.aws?.target == .local ? reader.aws?.server : nil
+    for stack in reader.stacks {
+      for entry in stack.inventory.resources where entry.properties[at: "ServiceToken"] != .null {
+        if server != nil, values[entry.logicalID] == nil, let loader = loader(for: entry, of: stack, among: reader.stacks) {
+          loaders.append(loader)
+        } else if ["Custom::AWS", "Custom::CDKBucketDeployment", "AWS::CloudFormation::CustomResource"].contains(entry.type) {
+          warnings.append(
+            "warning: the custom resource \(Shown.text(entry.logicalID)) does not run; if it loads data, do that with --setup")
+        } else {
+          continue
+        }
+        logicalIDs.insert(entry.logicalID)
+      }
+    }
+  }
+
+  /// It calls functions and waits for them, so it must not run on the main thread.
+  func run(report: (String) -> Void) {
+    func failure(of loader: Loader) -> String? {
+      let subject: String = "the custom resource \(Shown.text(loader.id))"
+      do throws(FunctionError) {
+        if try server?.call("load", loader.request)[at: "ran"] == true { report("Ran \(subject)") }
+        return nil
+      } catch { return "warning: \(subject) failed: \(TerminalText.singleLine("\(error)")); correct that, or load its data with --setup" }
+    }
+    var postponed: [Loader] = []
+    for loader in loaders.sorted(by: { $0.kind < $1.kind }) {
+      guard let warning = failure(of: loader) else { continue }
+      // A call may depend on a later one, as a password does on its user.
+      if loader.kind == .call { postponed.append(loader) } else { report(warning) }
+    }
+    postponed.compactMap(failure).forEach(report)
+  }
+
+  private func loader(for entry: StackInventory.Entry, of stack: ProjectStack, among stacks: [ProjectStack]) -> Loader? {
+    var local: LocalValues = LocalValues(stack)
+    let given: JSONValue = entry.properties
+    let properties: JSONValue = local.filling(given.setting("ServiceToken", .none).setting("SourceBucketNames", .none))
+    guard entry.doubts.isEmpty, !MissingValue.occurs(in: properties.text()) else { return nil }
+    let call: JSONValue = (try? JSONValue.parse(properties[at: "Create"].stringValue ?? "")) ?? properties[at: "Create"]
+    let action: String = call["action"]?.stringValue ?? ""
+    let invoked: JSONValue = action.lowercased().hasPrefix("invoke") ? call[at: "parameters"][at: "FunctionName"] : .null
+    let target: String = invoked.stringValue ?? given[at: entry.type == "Custom::Trigger" ? "HandlerArn" : "ServiceToken"].stringValue ?? ""
+    let name: String = String(target.components(separatedBy: ":function:").last?.prefix { $0 != ":" } ?? "")
+    let sources: [String] = properties[at: "SourceObjectKeys"].arrayValue?.compactMap(\.stringValue) ?? []
+    var request: JSONValue = [
+      "id": .string(entry.logicalID), "type": .string(entry.type), "stack": .string(stack.settings.name), "properties": properties,
+      "call": action.isEmpty ? .null : call,
+    ]
+    let kind: Loader.Kind
+    if let function = stacks.flatMap(\.inventory.resources).first(where: { $0.functionName == name }) {
+      guard namesStore(properties.text() + function.properties.text(), of: stacks) else { return nil }
+      request[at: "function"] = .string(name)
+      kind = .function
+    } else if action.range(of: CustomResources.writingActions, options: .regularExpression) != nil {
+      kind = .call
+    } else if !sources.isEmpty, sources.allSatisfy(BuildFiles.exists) {
+      kind = .upload
+    } else {
+      return nil
+    }
+    // The paths of the sources change with each synthesis.
+    let identity: String = request.setting("properties", properties.setting("SourceObjectKeys", .none)).text()
+    request[at: "record"] = .string("tidegate-" + String(StableHash.hash(identity), radix: 36))
+    return Loader(id: entry.logicalID, kind: kind, request: request)
+  }
+
+  private func namesStore(_ text: String, of stacks: [ProjectStack]) -> Bool {
+    let words: Set<String> = Set(text.split { "\"\\/:".contains($0) }.map(String.init))
+    return stacks.contains { stack in
+      stack.inventory.resources.filter { $0.type.range(of: CustomResources.storeTypes, options: .regularExpression) != nil }
+        .compactMap { stack.settings.values[$0.logicalID] }.contains(where: words.contains)
+    }
+  }
+}

@@ -1,0 +1,46 @@
+"""`tidegate dev` runs the custom resources that load data."""
+import json
+import unittest
+
+from support.serverless import Project, function
+from test_dev_resources import IDS, TABLE, Case, project, resource, sub
+
+LOADER: str = """
+import boto3, cfnresponse
+def handler(event, context):
+    given = event["ResourceProperties"]
+    if given["Id"] == "bad": return cfnresponse.send(event, context, cfnresponse.FAILED, {}, reason="a bad id")
+    boto3.resource("dynamodb").Table(given["Table"]).put_item(Item={"id": event["RequestType"] + given["Id"]})
+    cfnresponse.send(event, context, cfnresponse.SUCCESS, {})
+"""
+
+
+def provided(**properties: object) -> object:
+    return resource("CloudFormation::CustomResource", ServiceToken=sub("${Loader.Arn}"), **properties)
+
+
+class CustomResources(Case):
+    def test_those_that_name_local_data_run_once(self) -> None:
+        call = {"service": "DynamoDB", "action": "putItem", "parameters": {"TableName": "${Table}", "Item": {"id": {"S": "call"}}}}
+        upload = {"SourceObjectKeys": [str(self.enterContext(Project({"a/b.txt": "text"})))], "DestinationBucketName": {"Ref": "Bucket"}}
+        files = project(Table=TABLE, Bucket=resource("S3::Bucket"))
+        table = {"Ref": "Table"}
+        files["template.yaml"]["Resources"] |= {
+            "Loader": function(Runtime="python3.11", InlineCode=LOADER, Events={}, Timeout=60, MemorySize=1024),
+            "Good": provided(Table=table, Id=1), "Bad": provided(Table=table, Id="bad"), "Outside": provided(Id="hook"),
+            "Waived": provided(Table=table, Id=2),
+            "Call": {"Type": "Custom::AWS", "Properties": {"ServiceToken": "absent", "Create": sub(json.dumps(call))}},
+            "Upload": {"Type": "Custom::CDKBucketDeployment", "Properties": {"ServiceToken": "absent", **upload}}}
+        self.folder = self.enterContext(Project(files))
+        with self.start("--value", "Waived=ignore") as dev:
+            self.assertEqual(self.probe(IDS), ["Create1", "call"], dev.process.output)
+            self.assertEqual(self.probe("aws('s3').head_object(Bucket=env['Bucket'], Key='a/b.txt')['ContentType']"), "text/plain")
+            self.assertIn("Bad failed: a bad id;", dev.process.output)
+            self.assertIn("Outside does not run;", dev.process.output)
+            self.probe("table().delete_item(Key={'id': 'Create1'})")
+        with self.start():
+            self.assertEqual(self.probe(IDS), ["Create2", "call"])
+
+
+if __name__ == "__main__":
+    unittest.main()
