@@ -51,6 +51,8 @@ public struct TemplateInputs {
   public var copiesFunctions: Bool = false
   /// The resources that the result lists for a companion stack. References to them stay unresolved, so the rest cannot be served.
   public var companionIDs: Set<String> = []
+  /// The alarms that the companion stack creates with all their properties.
+  public var companionAlarmIDs: Set<String> = []
   /// The values that must not appear in a companion's template.
   public var secrets: [String] = []
   /// Reads and parses a YAML or JSON file.

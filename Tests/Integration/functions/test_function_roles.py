@@ -24,7 +24,7 @@ def act(action, name=None, url=None):
         return {**os.environ, 'key': session.get_credentials().get_frozen_credentials().access_key, 'process': id(session)}
     if action == 'post':
         return session.client('apigatewaymanagementapi', endpoint_url=url).post_to_connection(ConnectionId=name, Data=b'pushed') and 'sent'
-    return json.load(session.client('lambda').invoke(FunctionName=name, Payload='{"n": 1}')['Payload'])
+    return json.load(session.client('lambda').invoke(FunctionName=name, LogType='Tail', Payload='{"n": 1}')['Payload'])
 def handler(event, context):
     try:
         return {'statusCode': 200, 'body': json.dumps(act(**event['queryStringParameters']))}
@@ -92,6 +92,7 @@ class Roles(unittest.TestCase):
         node = self.start()
         for name in "Worker", "arn:aws:lambda:us-east-1:000000000000:function:Worker:live":
             self.assertEqual(self.call(node, action="invoke", name=name), {"statusCode": 200, "body": "2"})
+        wait_until(lambda: "Hello invokes Worker with LogType Tail" in node.process.output, "the log tail is warned of")
         for name in "identify", "arn:aws:lambda:us-east-1:111122223333:function:Worker":
             self.assertEqual(self.call(node, action="invoke", name=name), {"from": "AWS"})
         key, _, service, _ = signed_by([call for call in self.aws.calls if "invocations" in call.target][-1], "secret")

@@ -62,7 +62,7 @@ def machine(state, **properties):
 
 def alarm(namespace):
     return resource("CloudWatch::Alarm", Namespace=namespace, MetricName="Count", Statistic="Sum", Period=60, EvaluationPeriods=1,
-                    Threshold=1, ComparisonOperator="GreaterThanThreshold")
+                    Threshold=1, ComparisonOperator="GreaterThanThreshold", TreatMissingData="ignore")
 
 
 class UnchangedStacks(unittest.TestCase):
@@ -180,6 +180,8 @@ class UnchangedStacks(unittest.TestCase):
         events = self.deploy()
         for warning in ("Errors .* only recorded.*`metrics.cloudwatch`", "LogPolicy .* only recorded", "Nightly .* refers to Hello"):
             self.assertRegex(events, warning)
+        self.assertIn("Errors.Properties.TreatMissingData is only recorded", events)
+        self.assertNotIn("Backlog.Properties.TreatMissingData", events)
         remote = client(self.server, "cloudformation").list_stack_resources(StackName=self.front.forms("CreateStack")[0]["StackName"])
         created = {each["LogicalResourceId"] for each in remote["StackResourceSummaries"] if each["ResourceType"] != "AWS::IAM::Role"}
         self.assertEqual(created, {"Backlog", "Board", "Flow", "Orders"})

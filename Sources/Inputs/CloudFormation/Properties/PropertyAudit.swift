@@ -39,7 +39,8 @@ final class PropertyAudit {
       template.distrust(doubts)
     }
     for resource in stack.allResources where !resource.existence.isFalse {
-      reportsRecorded = expansion.inputs.isUploaded && !resource.isBound
+      let existsElsewhere: Bool = resource.isBound || expansion.inputs.companionAlarmIDs.contains(resource.id)
+      reportsRecorded = expansion.inputs.isUploaded && !existsElsewhere
       defer { reportsRecorded = expansion.inputs.isUploaded }
       resource.flaws = check(resource.written, at: "Resource")
       if let path = resource.type.after("AWS::"), table.sections[path]?.isConditional == false {

@@ -99,7 +99,10 @@ struct StackPlan {
     (self.companion, problems) = (companion, companion.problems)
     let standIns: [String: String] = companion.standIns.filter { inputs.values[$0.key] == nil }.merging(companion.omittedValues) { $1 }
     inputs.values.merge(standIns) { $1 }
-    definition = values == stack.values && standIns.isEmpty ? first : StackDefinition(template: template, inputs: inputs)
+    let alarms: [String] = first.outline.resources.filter { $0.type == DeploymentPreference.alarmType }.map(\.logicalID)
+    inputs.companionAlarmIDs = companion.ids.intersection(alarms)
+    let hasSameInputs: Bool = values == stack.values && standIns.isEmpty && inputs.companionAlarmIDs.isEmpty
+    definition = hasSameInputs ? first : StackDefinition(template: template, inputs: inputs)
     physicalIDs = stack.physicalIDs
     imports = Dictionary(definition.outline.imports.map { ($0, exports[$0] ?? "") }) { $1 }
     if let error = interruption.withLock({ $0 }) { throw error }

@@ -13,9 +13,11 @@ final class FunctionAWS: Sendable {
     let configuration: Configuration
     let directory: ServiceDirectory
     let registry: FunctionRegistry?
+    let warn: @Sendable (String) -> Void
   }
 
   let sessions: RoleSessions
+  let hasWarnedOfLogTail: Locked<Bool> = Locked(false)
   private let catalog: SharedCatalog
   private let identities: IdentityService
   private let settings: Locked<Settings?> = Locked(nil)

@@ -35,6 +35,9 @@ struct InvokeRelay {
       guard function.version(qualifier ?? CatalogFunction.latest) != nil else {
         throw ControlError(404, "ResourceNotFoundException", "Function not found: \(target)")
       }
+      if request.field("x-amz-log-type") == "Tail", !aws.hasWarnedOfLogTail.withLock({ exchange(&$0, with: true) }) {
+        served.warn("\(subject.function) invokes \(target.name) with LogType Tail, which has no effect; responses have no LogResult")
+      }
       try invoke(registry.handle(FunctionID(target.name, from: subject.id.origin), qualifier: qualifier), qualifier: qualifier)
     } catch { reply.send((error as? ControlError ?? ControlError(403, "AccessDeniedException", "\(error)")).lambdaResponse) }
   }

@@ -247,7 +247,7 @@ public final class FunctionService {
   }
 
   private func awsSettings(_ configuration: Configuration) -> FunctionAWS.Settings {
-    FunctionAWS.Settings(configuration: configuration, directory: services(for: configuration.executeAPI), registry: registry)
+    FunctionAWS.Settings(configuration: configuration, directory: services(for: configuration.executeAPI), registry: registry, warn: warn)
   }
 
   // MARK: Serving
