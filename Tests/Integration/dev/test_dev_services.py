@@ -47,7 +47,7 @@ RESOURCES = {
 class LocalServices(Case):
     def test_services_follow_aws(self):
         self.serve(project(**RESOURCES))
-        for check in (self.check_storage, self.check_resources, self.check_users, self.check_state_machines):
+        for check in (self.check_storage, self.check_resources, self.check_users, self.check_state_machines, self.check_extensions):
             with self.subTest(check.__name__):
                 check()
 
@@ -94,3 +94,9 @@ class LocalServices(Case):
         self.probe("aws('stepfunctions').start_execution(stateMachineArn=env['Lacking'])")
         for text in ("no local layer has its wrapper", "read $.words[1:] as null", "lacks this task"):
             self.expect_warning(text)
+
+    def check_extensions(self):
+        parameter = "http://localhost:2773/systemsmanager/parameters/get?name=%2Fshop%2F"
+        self.assertEqual(self.probe(f"json.loads(fetch('{parameter}colour'))['Parameter']['Value']"), "red")
+        self.assertIn("400", self.probe(f"fetch('{parameter}absent')", 500))
+        self.assertIn("SecretString", self.probe("fetch('http://localhost:2773/secretsmanager/get?secretId=' + env['Secret'])"))

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
 
 PLAIN, SECURE, HOSTS = os.environ.get("TIDEGATE_AWS_REDIRECT", "0 0 (?!)").split(" ")
 PORTS = {"80": int(PLAIN), "http": int(PLAIN), "443": int(SECURE), "https": int(SECURE)}
+EXTENSION_PORTS = (os.getenv("PARAMETERS_SECRETS_EXTENSION_HTTP_PORT", "2773"), os.getenv("AWS_APPCONFIG_EXTENSION_HTTP_PORT", "2772"))
 resolve, wrap_socket, wrap_bio = socket.getaddrinfo, ssl.SSLContext.wrap_socket, ssl.SSLContext.wrap_bio
 redirected: "set[str]" = set()
 # This machine, or a container by its name.
@@ -26,10 +27,24 @@ def text(host: object) -> str:
     return (host.decode("latin-1") if isinstance(host, bytes) else str(host)).lower().rstrip(".")
 
 
+def is_listening(host: str, port: str) -> bool:
+    with contextlib.suppress(socket.gaierror):
+        for family, kind, _, _, address in resolve(host, port, type=socket.SOCK_STREAM):
+            with contextlib.suppress(OSError), socket.socket(family, kind) as probe:
+                probe.settimeout(1)
+                # The second is a timeout, which the client reports.
+                if probe.connect_ex(address) in (0, errno.EAGAIN):
+                    return True
+    return False
+
+
 def getaddrinfo(host: "Any", port: "Any", *arguments: int, **named: int) -> "Any":
     if text(port) in PORTS and re.search(HOSTS, text(host)):
         redirected.add(text(host))
         host, port = "127.0.0.1", PORTS[text(port)]
+    is_extension = text(port) in EXTENSION_PORTS and text(host) in ("localhost", "127.0.0.1")
+    if is_extension and PLAIN != "0" and not is_listening(host, port):
+        host, port = "127.0.0.1", int(PLAIN)
     return resolve(host, port, *arguments, **named)
 
 
@@ -71,15 +86,8 @@ def reachable_endpoint(url: "str | None") -> "str | None":
     """Code often has the address of its author's DynamoDB Local or LocalStack. If that does not run, the local server takes its place."""
     # The address without a port is the placeholder for a parameter.
     parts = re.fullmatch(LOCAL_ENDPOINT, "http://localhost:80" if url == "http://localhost" else url or "")
-    if not parts or PLAIN in ("0", parts[2]) or url == os.environ.get("TIDEGATE_AWS_ENDPOINT"):
+    if not parts or PLAIN in ("0", parts[2]) or url == os.environ.get("TIDEGATE_AWS_ENDPOINT") or is_listening(parts[1], parts[2]):
         return url
-    with contextlib.suppress(socket.gaierror):
-        for family, kind, _, _, address in resolve(parts[1], parts[2], type=socket.SOCK_STREAM):
-            with contextlib.suppress(OSError), socket.socket(family, kind) as probe:
-                probe.settimeout(1)
-                # The second is a timeout, which the client reports.
-                if probe.connect_ex(address) in (0, errno.EAGAIN):
-                    return url
     print(f"warning: nothing listens at {url}, so this client calls the AWS server of `tidegate dev`", file=sys.stderr)
     return "http://127.0.0.1:" + PLAIN
 

@@ -13,6 +13,7 @@ from collections.abc import Awaitable, Callable
 from typing import Any
 
 import certificates
+import extensions
 from settings import SETTINGS, current, fetch, warn
 
 Message = dict[str, Any]
@@ -107,6 +108,8 @@ async def application(scope: Message, receive: Receive, send: Send) -> None:
     if scope["path"].startswith("/_tidegate/"):
         request = json.loads(await read_body(receive))
         return await respond_json(send, *await asyncio.to_thread(control, scope["path"].split("/")[2], request))
+    if "authorization" not in headers and (path := extensions.PATHS.fullmatch(scope["path"])):
+        return await respond(send, *await asyncio.to_thread(extensions.serve, path, scope["query_string"].decode("latin-1")))
     target = (scope["raw_path"] + b"?" + scope["query_string"]).decode("latin-1").removesuffix("?")
     if ".execute-api." in host:
         base = current()["apis"].get(host.split(".")[0])

@@ -92,7 +92,7 @@ def report_unknown_path(original: Function, path: str) -> Any:
 
 @replaces(stepfunctions, "_fail_execution")
 def report_failure(original: Function, execution: Document, error: str, cause: object) -> None:
-    step = "the local AWS server lacks this task, so deploy it and pass --aws" if "MiniStack" in text(cause) else "check its input and states"
+    step = "the local AWS server lacks this task, so deploy it and pass --aws" if "MiniStack" in text(cause) else "check its input"
     warn(f"the state machine {execution['stateMachineArn'].split(':')[6]} failed with {error}: {text(cause)[:300]}; {step}")
     original(execution, error, cause)
 
