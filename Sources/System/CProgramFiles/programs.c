@@ -127,6 +127,10 @@ const unsigned char *const tg_program_python_evidence = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/redirect/tidegate_evidence.py"
   , 0};
 
+const unsigned char *const tg_program_python_inputs = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/redirect/tidegate_inputs.py"
+  , 0};
+
 const unsigned char *const tg_program_python_own_code = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/redirect/tidegate_own_code.py"
   , 0};

@@ -59,7 +59,7 @@ class Hints(BuildCase):
         for path, texts in {
                 "/hello?database": [f"hint: cannot reach 127.0.0.1:{port} (Connection refused)", "--env DB_HOST=..."],
                 "/hello?native": ["index.py:3: OSError: connection to server at postgres://***@localhost failed; `dev` does not provide"],
-                "/hello?variable": ["not set: API_TOKEN (index.py:4); if it needs one, pass --env"],
+                "/hello?variable": ["because nothing sets API_TOKEN, pass --env API_TOKEN=..."],
                 "/logged": ["] hint: index.py:5: FileNotFoundError"]}.items():
             dev.get(path)
             for text in texts:

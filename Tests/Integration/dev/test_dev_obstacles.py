@@ -60,7 +60,7 @@ class Obstacles(BuildCase):
                            "none": 'a value for `user = {}.get("ada")` (index.py:12)', "attribute": "`text` is a str; write upper",
                            "variable": "it uses: --env PORT=...", "body": "index.py:18 returns a body that is not a string",
                            "outside": "lib/ has that name but is outside", "denies": "index.py:22 denied the request; change",
-                           "required": "pass --env NAME=... so that", "dashed": "Lambda allows no variable named api-key",
+                           "required": "pass --env URL=...; the code checks", "dashed": "Lambda allows no variable named api-key",
                            "other": "has no main.run; define it, or set the handler to index.handler"}.items():
             dev.get("/Prod/" + case)
             dev.wait_for(text)

@@ -94,7 +94,9 @@ struct PythonBuilder {
     try context.once(["python", runtime, fileName ?? ""] + folders + skippedPackages) {
       try context.tolerating {
         do { return try find(in: folders, fileName) } catch  where "\(error)".contains(RequirementsRepair.causeLabel) {
-          throw FunctionError("\(error); list another version of that package, or remove it")
+          let compiles: Bool = "\(error)".range(of: #"pkg-config|_config|\.h: No such|gcc|compiler"#, options: .regularExpression) != nil
+          let tools: String = compiles ? "install a compiler and the development files of the system library that it needs, " : ""
+          throw FunctionError("\(error); \(tools)list another version of that package, or remove it")
         } catch  where "\(error)".hasPrefix("cannot install") {
           throw FunctionError("\(error); correct that list, or check that its index can be reached")
         }

@@ -10,6 +10,7 @@ public enum RedirectHooks {
     "tidegate_hints/bootstrap.py": String(cString: tg_program_python_hints),
     "tidegate_own_code.py": String(cString: tg_program_python_own_code),
     "tidegate_evidence.py": String(cString: tg_program_python_evidence),
+    "tidegate_inputs.py": String(cString: tg_program_python_inputs),
     "hints.cjs": String(cString: tg_program_node_hints), "advice.txt": FailureAdvice.source,
   ]
 

@@ -82,13 +82,15 @@ struct RefusalAdvice: Sendable {
       let step: String =
         FailureAdvice.text(for: cause) ?? RefusalAdvice.step(after: exchange.gatewayError?.error.type ?? .integrationFailure)
       // A hint about the same error knows its line of code, and so has the better step.
-      let isExplained: Bool = hints.contains(step) || hints.contains((cause.components(separatedBy: ": ").last ?? "") + "; ")
+      let message: String = cause.components(separatedBy: ": ").last ?? ""
+      let isExplained: Bool = [step, message + "; ", "hint: cannot reach ", "; because "].contains { hints.contains($0) }
       return TerminalText.singleLine(cause) + "; "
         + (isExplained || !hints.isEmpty && FailureAdvice.text(for: cause) == nil ? "see the hint above" : step)
     }
     guard exchange.pointee.status >= 400 else { return nil }
     guard let (error, reason) = exchange.gatewayError else {
       if exchange.pointee.status >= 500 { return "the route's integration returned this status; see its log and any hint above" }
+      if operations.isEmpty, exchange.pointee.route < 0 { return "no HTTP route is declared; call a function with `tidegate invoke`" }
       let isUnrouted: Bool =
         exchange.pointee.route < 0 && !stages.isEmpty && !(stages + [".tidegate"] + Array(basePaths.values)).contains(first)
       return isUnrouted ? "a path of a REST API begins with its stage, such as /\(stages[0])/, unless you pass --stage" : nil

@@ -12,24 +12,18 @@ import socket
 import sys
 import traceback
 
+import tidegate_inputs as inputs
 import tidegate_own_code as own_code
+from tidegate_inputs import store, unset, variables
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any, Callable, Iterator
 
-ENTRIES_MAX: int = 200
 # Shortly before the gateway and the start of a function time out.
 CALL_SECONDS: int = 25
 START_SECONDS: int = 9
-# The number of rules in the last section of advice.txt.
-GENERAL_RULES: int = 2
-# What authors write in place of a value that they keep out of their repository.
-PLACEHOLDER: str = r"(?i)<[\w -]+>|\byour[-_ ]|xxxx|change_?me|replace[-_ ]?(me|with)|\$\{\w+[.:]"
 
-# The variables that the project's code has read, and where it read those without a value.
-variables: "dict[str, str]" = {}
-unset: "dict[str, str]" = {}
 # By port, because a client tries each address of a host: the host, and what went wrong.
 unreachable: "dict[str, tuple[str, str]]" = {}
 hosts: "dict[str, str]" = {}
@@ -41,16 +35,12 @@ start_errors: "dict[str, tuple[str, str]]" = {}
 exceptions: "dict[str, BaseException]" = {}
 # Those that passed through no line of the project's code, each with its package.
 package_errors: "dict[str, str]" = {}
+# Those that the code caught without asking for their type. It then often responds as if all were well.
+swallowed: "dict[str, None]" = {}
 shown: "dict[str, None]" = {}
 has_logged_traceback: bool = False
 # A copy of the current call's event, if that is a map.
 event_fields: "dict[str, Any]" = {}
-
-
-def store(table: "dict[str, Any]", key: str, value: object) -> None:
-    if len(table) >= ENTRIES_MAX:
-        table.clear()
-    table[key] = value
 
 
 def hint(text: str) -> None:
@@ -64,12 +54,13 @@ def hint(text: str) -> None:
 
 def origin(text: str) -> str:
     """Names the variables from which an address in the text may come."""
-    values = {name: re.split("[:/]", re.split("@|://", value)[-1])[0] for name, value in variables.copy().items()}
-    names = [name for name, host in values.items() if host and host in re.findall(r"[\w.-]+", text)]
-    return ", which you can change with " + " ".join(f"--env {name}=..." for name in names) if names else ""
+    settings = {name: value for name, value in os.environ.items() if not re.match("(?i)_|AWS_|TIDEGATE_|.*_PROXY|.*ORIGIN", name)}
+    values = {name: re.split("[:/]", re.split("@|://", value)[-1])[0] for name, value in {**settings, **variables}.items()}
+    names = [name for name, host in values.items() if host in re.findall(r"[\w.-]+", text) and (name in variables or "." in host)]
+    return ", which you can change with " + inputs.options(names) if names else ""
 
 
-def record_error() -> None:
+def record_error(is_swallowed: bool = False) -> None:
     """Call it while an exception is being handled."""
     error = sys.exc_info()[1]
     with contextlib.suppress(Exception):
@@ -90,6 +81,8 @@ def record_error() -> None:
             if where:
                 store(errors, text, (where, code))
                 store(exceptions, text, each)
+                if is_swallowed:
+                    store(swallowed, text, None)
             else:
                 store(package_errors, text, package(each))
 
@@ -111,9 +104,11 @@ def package(error: BaseException) -> str:
     return module
 
 
-@functools.lru_cache(1)
-def rules() -> "list[tuple[str, str]]":
-    return re.findall(r"(?m)^(.+)\n  (.+)$", "".join(linecache.getlines(os.path.dirname(own_code.__file__) + "/advice.txt")))
+@functools.lru_cache(3)
+def rules(before: str = "\0") -> "list[tuple[str, str]]":
+    """Those before the section with this heading, or all."""
+    text = "".join(linecache.getlines(os.path.dirname(own_code.__file__) + "/advice.txt"))
+    return re.findall(r"(?m)^(.+)\n  (.+)$", text.split("\n# " + before)[0])
 
 
 def evidence() -> "Any":
@@ -122,21 +117,27 @@ def evidence() -> "Any":
 
 
 def next_step(text: str, code: str) -> str:
-    """A rule comes first, unless it only describes the kind of error."""
-    step = assignment = ""
+    """In this order: what is seen to be absent, a sure rule, the input at fault, a guess, the code's state, and the kind of error."""
+    step = assignment = cause = ""
     with contextlib.suppress(Exception):
-        step, assignment = evidence().explain(exceptions[text], variables.copy())
-    rule = advice(text, code + " " + assignment if "None" in text else code, rules()[:-GENERAL_RULES])
+        step = evidence().absence(exceptions[text])
+        if step:
+            return str(step)
+    with contextlib.suppress(Exception):
+        step, assignment, cause = evidence().explain(exceptions[text])
+    subject = code + " " + assignment if "None" in text else code
+    rule = advice(text, subject, rules("Guesses")) or cause or advice(text, subject, rules("Kinds"))
     return rule or (step if assignment or step.startswith("`") else advice(text, code)) or step or f"correct `{code}`"
 
 
 def advice(text: str, code: str = "", among: "list[tuple[str, str]] | None" = None) -> str:
-    module = re.search(r"No module named '(\w+)'", text)
+    module = re.search(r"No module named '([\w.]+)'", text)
     step = evidence().module_advice(module[1]) if module else ""
     field = re.fullmatch(r"KeyError: '(\w+)'", text)
-    is_absent = field and field[1] not in event_fields and re.search(rf"\bevent\[.{field[1]}.\]", code)
-    if is_absent and event_fields and "requestContext" not in event_fields:
-        step = f"this call's event has only {', '.join(list(event_fields)[:12])}; read one of those, or change what its caller sends"
+    is_absent = field and field[1] not in event_fields and re.search(rf"\bevent(\[.{field[1]}.\]|, context)", code)
+    if is_absent and "requestContext" not in event_fields:
+        step = f"this call's event has only {', '.join(list(event_fields)[:12])}" if event_fields else "this call's event is empty"
+        step += "; change what its caller sends, or give its route a proxy integration"
     subject = f"{text} | {code}" + ("" if "TIDEGATE_AWS_REDIRECT" in os.environ else " | at AWS")
     for pattern, template in [] if step else among or rules():
         match = re.search(pattern, subject)
@@ -146,32 +147,39 @@ def advice(text: str, code: str = "", among: "list[tuple[str, str]] | None" = No
 
 
 def report_variables() -> None:
-    if unset:
-        names = ", ".join(f"{name} ({where})" for name, where in list(unset.items())[-12:])
-        hint(f"the code read variables that are not set: {names}; if it needs one, pass --env NAME=...")
+    """Those that no step has named."""
+    named = re.findall(r"--env (\S+)=", " ".join(shown.copy()))
+    absent = [name for name in unset.copy() if name not in named][-12:]
+    if absent:
+        names = ", ".join(f"{name} ({unset.get(name)})" for name in absent)
+        hint(f"the code read variables that are not set: {names}; if it needs them, pass {inputs.options(absent)}")
     for name in [each for each in unset.copy() if not each.isidentifier()][:12]:
         hint(f"Lambda allows no variable named {name}; rename it in the code, with only letters, digits and underscores")
-    invented = os.environ.get("TIDEGATE_PLACEHOLDERS", "").split()
-    options = [f"--env {name}=..." for name, value in variables.copy().items() if name in invented or re.search(PLACEHOLDER, value)]
-    if options:
-        hint(f"the code read variables that hold placeholders; if it needs real values, pass {' '.join(options[:12])}")
+    invented = [name for name in inputs.placeholders() if name not in named]
+    if invented:
+        hint(f"the code read variables that hold placeholders; if it needs real values, pass {inputs.options(invented)}")
 
 
 def report(has_failed: bool, is_refused: bool = False) -> None:
     """An absent server is always named. Other errors and unset variables are normal in a call that succeeds."""
     found = list(errors.copy().items())
     for port, (host, reason) in unreachable.copy().items():
-        hint(f"cannot reach {host[:200]}:{port} {reason}: {rules()[0][1]}{origin(host)}")
+        is_service = port in ("80", "443", "465", "587") and re.search(r"\.(?!invalid$)[a-z]+$", host)
+        step = "the code needs that outside service; give this machine access to it, or correct its address"
+        hint(f"cannot reach {host[:200]}:{port} {reason}: {step if is_service else rules()[0][1]}{origin(host)}")
     # Clients in C, such as psycopg2, do not use Python's sockets.
     connections = [each for each in found if re.search(rules()[0][0], each[0])]
-    causes = connections[:1] or (list(start_errors.items())[-1:] + found[-3:] if has_failed else [])
+    # An optional import matters only if a failed line uses its name.
+    used = re.findall(r"\w+", " ".join(code for text, (_, code) in found if re.search("NoneType' object has|^NameError", text)))
+    earlier = [each for each in start_errors.items() if "import " not in each[1][1] or each[1][1].split()[-1] in used]
+    hidden = [each for each in found if each[0] in swallowed and advice(each[0], "", rules("Kinds"))]
+    causes = connections[:1] or (earlier[-1:] + found[-3:] if has_failed else hidden[-1:])
     if causes and causes[-1][0].startswith(("ImportError", "ModuleNotFoundError")):
         causes = causes[-1:]
     # An error that the code raises in place of another one adds nothing.
     causes = [each for each in causes if not each[1][1].startswith("raise ") or found == [each]] or causes
     for text, (where, code) in [] if unreachable else causes:
-        if text not in [f"KeyError: '{name}'" for name in unset.copy()]:
-            hint(f"{where}: {text}; {next_step(text, code)}{origin(text) if connections else ''}")
+        hint(f"{where}: {text}; {next_step(text, code)}{origin(text) if connections else ''}")
     if has_failed and not found and not unreachable:
         for text, name in [each for each in package_errors.copy().items() if each[1]][-2:]:
             where = evidence().exit_taken(["^return"])[0]
@@ -182,18 +190,13 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
         report_variables()
     if has_failed:
         shown.clear()
-    for table in (exceptions, own_code.exits, errors, package_errors, unreachable):
+    for table in (exceptions, own_code.exits, errors, swallowed, package_errors, unreachable):
         table.clear()
-
-
-def own_modules() -> "list[dict[str, Any]]":
-    modules = [vars(each) for each in list(sys.modules.values()) if type(each) is type(sys)]
-    return [each for each in modules if own_code.contains(str(each.get("__file__")))][:ENTRIES_MAX]
 
 
 def explain_status(status: str, body: str) -> None:
     """For an error response without an exception: finds the line that has its message or its status."""
-    files = [each["__file__"] for each in own_modules()]
+    files = [each["__file__"] for each in own_code.modules()]
     lines = [(file, number, line) for file in files for number, line in enumerate(linecache.getlines(file), 1)]
     signs = [*map(re.escape, re.findall(r'[^"{}<>:]{9,}', body)[:3]), rf"(?<!\d){status}(?!\d)"]
     where, condition = evidence().exit_taken([*signs, "^raise"])
@@ -202,8 +205,8 @@ def explain_status(status: str, body: str) -> None:
         places = places or [f"{own_code.shown(file)}:{number}" for file, number, line in lines if re.search(sign, line)]
     step = condition or (f"meet the condition that it checks at {' or '.join(places[:3])}" if places else advice(body))
     context = event_fields.get("requestContext") or {}
-    if status in ("404", "405") and re.search(r'requested URL|"detail": ?"(Not Found|Method Not)', body):
-        objects = [value for each in own_modules() for value in each.values() if type(value).__name__ in ("Flask", "FastAPI")]
+    if status in ("404", "405") and re.search(r'requested (URL|resource)|Page not found at|"detail": ?"(Not Found|Method Not)', body):
+        objects = [value for each in own_code.modules() for value in each.values() if type(value).__name__ in ("Flask", "FastAPI")]
         routes = [route for each in objects for route in getattr(each, "routes", None) or each.url_map.iter_rules()]
         paths = ", ".join(list(dict.fromkeys(str(getattr(route, "path", route)) for route in routes))[:12])
         step = "the application has no route for this method and path; call one of its own" + (paths and ": " + paths)
@@ -236,7 +239,7 @@ def report_result(result: object) -> None:
     is_refused = is_denied or status in ("401", "403") or "unauthori" in body[:60].lower()
     is_error = status.startswith(("4", "5")) or status == "200" and (is_refused or bool(re.match(r'(?i){ ?"error": ?"\w', body)))
     # The code may have recovered from its errors, and refused the request for another reason.
-    is_unexplained = not has_errors or status.startswith("4") and not quotes_error
+    is_unexplained = not has_errors or status.startswith("4") and not quotes_error and not evidence().returned_from_except()
     if is_error and is_unexplained and not unreachable:
         explain_status(status, body)
     is_proxied = "multiValueHeaders" in event_fields and "methodArn" not in event_fields
@@ -252,21 +255,13 @@ def watch_variables() -> None:
     read = type(os.environ).__getitem__
 
     def get(environment: "Any", name: str) -> str:
-        frame = sys._getframe(1)
-        is_optional = False
-        while frame.f_back and frame.f_globals.get("__name__") in ("os", "collections.abc"):
-            is_optional |= frame.f_code.co_name not in ("get", "getenv") or frame.f_locals.get("default") not in (None, "")
-            frame = frame.f_back
         value = ""
         try:
             value = read(environment, name)
             return value
         finally:
-            if isinstance(name, str) and own_code.contains(frame.f_code.co_filename):
-                store(variables, name, value)
-                unset.pop(name, None)
-                if not value and not is_optional:
-                    store(unset, name, own_code.locate([(frame, frame.f_lineno)])[0])
+            if isinstance(name, str):
+                inputs.record_variable(name, value, sys._getframe(1))
 
     type(os.environ).__getitem__ = get  # type: ignore[method-assign]
 
@@ -294,6 +289,7 @@ def watch_connections() -> None:
     def connect(self: socket.socket, address: "Any") -> None:
         if not isinstance(address, tuple) or self.type != socket.SOCK_STREAM or self.gettimeout() == 0:
             return open_connection(self, address)
+        inputs.watch_responses()
         host = hosts.get(str(address[:2]), str(address[0]))
         note(host, address[1], "no response")
         try:
@@ -308,8 +304,9 @@ def watch_connections() -> None:
 
 
 def watch_logs() -> None:
-    """Web frameworks log the exception of a view before they respond with 500."""
+    """Web frameworks log or format the exception of a view before they respond with 500."""
     create = logging.getLogRecordFactory()
+    format_usually = traceback.format_exc
 
     def create_record(*arguments: object, **named: object) -> logging.LogRecord:
         global has_logged_traceback
@@ -318,6 +315,11 @@ def watch_logs() -> None:
         has_logged_traceback = bool(record.exc_info)
         return record
 
+    def format_exc(*arguments: "Any", **named: "Any") -> str:
+        record_error()
+        return format_usually(*arguments, **named)
+
+    traceback.format_exc = format_exc
     logging.setLogRecordFactory(create_record)
 
 
@@ -333,9 +335,11 @@ def deadline(seconds: float) -> "Iterator[None]":
             where, code = own_code.locate(frames)
             calls_aws = any(frame.f_code.co_name == "_make_api_call" for frame, _ in frames)
             step = f"check what `{code}` waits for"
-            if calls_aws and not unreachable and "TIDEGATE_AWS_REDIRECT" in os.environ:
+            if any(frame.f_code.co_name in ("serve_forever", "run_forever") for frame, _ in frames) and not event_fields:
+                step = f"move `{code}` under `if __name__ == '__main__':`"
+            elif calls_aws and "TIDEGATE_AWS_REDIRECT" in os.environ:
                 step = "call again, because the local AWS server starts at its first use"
-            if where:
+            if where and not unreachable:
                 hint(f"{where}: still running after {seconds:.0f} s; if it times out, {step}, or raise Timeout")
             report(has_failed=False)
 
@@ -354,12 +358,15 @@ def observe(seconds: float, action: "Callable[..., Any]", *arguments: object) ->
             with contextlib.suppress(Exception):
                 package(error)
                 is_import = any(name.startswith(("Import", "Module")) for name in errors) or any(package_errors.values())
+                # An adapter fails for the application that it loads.
+                is_import |= os.environ["_HANDLER"].startswith("tidegate_")
                 if re.search("Handler|ImportModule", str(getattr(error, "exception_type", ""))) and not is_import:
                     hint(evidence().absent_handler(os.environ["_HANDLER"]))
                 report(has_failed=True)
             raise
     if callable(result):
-        start_errors.update(each for each in errors.copy().items() if not each[0].startswith(("ImportError", "ModuleNotFoundError")))
+        start_errors.update(errors)
+        swallowed.clear()
     # A hint must never change the call's result.
     with contextlib.suppress(Exception):
         report_result(result)

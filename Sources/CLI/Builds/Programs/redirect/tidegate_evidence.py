@@ -6,12 +6,18 @@ import inspect
 import linecache
 import os
 import re
+import sys
 import traceback
 from typing import Any
 
+import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 
 UNKNOWN: object = object()
+# How many assignments a value is followed through, and how many statements are examined for each.
+TRACE_DEPTH: int = 4
+TRACE_WIDTH: int = 20
+PROJECT: str = os.environ.get("TIDEGATE_PROJECT", own_code.ROOT)
 
 
 @functools.lru_cache(50)
@@ -37,14 +43,69 @@ def quoted(file: str, node: "Any") -> str:
     return f"`{source(file, node)[:120]}` ({own_code.shown(file)}:{node.lineno})"
 
 
+@functools.lru_cache(50)
+def bindings(file: str) -> "list[tuple[str, Any, Any]]":
+    """Each name with a statement that gives it a value, and with the function to which it is local. A function has what it returns."""
+    functions = [each for each in statements(file) if isinstance(each, (ast.FunctionDef, ast.AsyncFunctionDef))]
+    owners = {node: function for function in functions for node in ast.walk(function)}
+    shared = [name for each in statements(file) if isinstance(each, ast.Global) for name in each.names]
+    found: list[tuple[str, Any, Any]] = []
+    for node in statements(file):
+        target = re.match(r"([\w.]+)(?:(?:: [^=]+|\[[^=]+\])? ?=[^=]|\.read\()|with .* as (\w+):", source(file, node))
+        if isinstance(node, ast.Return) and node in owners:
+            found.append((owners[node].name, node, None))
+        elif target:
+            name = target[1] or target[2]
+            found.append((name.split(".")[-1], node, None if "." in name or name in shared else owners.get(node)))
+    return found
+
+
+def suppliers(file: str, node: "Any", code: str) -> "list[tuple[str, Any]]":
+    """The statements that give a value to the names in this part of a statement. Names are compared by their spelling."""
+    names = set(re.findall(r"""(?<!["'])\b\w+\b(?!["']|=[^=])""", re.sub(r"\.(get|items|keys|values)\(", "(", code)))
+    found = []
+    for name, each, function in reversed(bindings(file)):
+        if name in names and function and each.lineno < node.lineno and node in ast.walk(function):
+            found.append((file, each))
+            names.remove(name)
+    for other in dict.fromkeys([file] + [place[0] for place in [*inputs.reads.copy(), *inputs.responses.copy()]]):
+        visible = [(name, each) for name, each, function in bindings(other) if name in names and not function and each is not node]
+        found += [(other, each) for _, each in visible]
+        names -= {name for name, _ in visible}
+    return found
+
+
+def trace(file: str, node: "Any", operand: str = "") -> str:
+    """Follows the values of a statement, or of one operand, back to the nearest input that is at fault, and returns its step."""
+    level = suppliers(file, node, operand) if operand else [(file, node)]
+    for _ in range(TRACE_DEPTH):
+        without_default = [each for each in level if not re.search(r"""\) or (["']\w|\d)""", source(*each))]
+        read = [name for path, line, name in inputs.reads.copy() if (path, statement(path, line)) in without_default]
+        received = {(path, statement(path, line)): step for (path, line), step in inputs.responses.copy().items()}
+        literals = [text for each in level for text in re.findall(r"""["']([\w./-]*\.\w+)["']""", source(*each))]
+        steps = [*(received.get(each, "") for each in level), inputs.variable_step(list(dict.fromkeys(read))), *map(unusable, literals)]
+        if any(steps):
+            return next(filter(None, steps))
+        # What went into a successful call does not explain its result.
+        level = [found for each in level if each not in received for found in suppliers(*each, source(*each))][:TRACE_WIDTH]
+    return ""
+
+
 def guard(file: str, node: "Any") -> str:
     """The step that avoids this statement, if it is directly under a condition."""
     for each in statements(file):
         if isinstance(each, ast.If) and node in each.body + each.orelse:
+            cause = trace(file, each)
+            if cause:
+                has_alternative = isinstance(each.test, ast.BoolOp) and isinstance(each.test.op, ast.And)
+                return f"{cause}; {'or else change what is checked' if has_alternative else 'the code checks that'} in {quoted(file, each)}"
             reads_variable = re.search(r"\b(os\.environ|getenv)\b", source(file, each))
             step = "pass --env NAME=..." if reads_variable else "change the request or the data"
             return f"{step} so that {quoted(file, each)} is {str(node in each.orelse).lower()}"
-    return ""
+    # The statement may instead follow a condition under which the function returns.
+    blocks = [getattr(each, "body", []) for each in statements(file) if node in getattr(each, "body", [])[1:]]
+    before = blocks[0][blocks[0].index(node) - 1] if blocks else None
+    return trace(file, before) if isinstance(before, ast.If) and isinstance(before.body[-1], ast.Return) else ""
 
 
 def exit_taken(signs: "list[str]") -> "tuple[str, str]":
@@ -60,6 +121,14 @@ def exit_taken(signs: "list[str]") -> "tuple[str, str]":
             break
         file, node = caller
     return f"{own_code.shown(file)}:{node.lineno}", guard(file, node)
+
+
+def returned_from_except() -> bool:
+    """Whether the call ended in an `except` block. A helper may have built the response."""
+    for file, number in list(own_code.exits)[-2:]:
+        if any(block.body[-1].lineno == number for each in statements(file) for block in getattr(each, "handlers", [])):
+            return True
+    return False
 
 
 def operands(code: str, scope: "dict[str, Any]") -> "dict[str, Any]":
@@ -79,13 +148,15 @@ def operands(code: str, scope: "dict[str, Any]") -> "dict[str, Any]":
     return {name: value for name, value in found.items() if value is not UNKNOWN and not inspect.isdatadescriptor(value)}
 
 
-def explain(error: BaseException, variables: "dict[str, str]") -> "tuple[str, str]":
-    """The step, and the statement that assigned the value at fault."""
+def explain(error: BaseException) -> "tuple[str, str, str]":
+    """The step, the statement that assigned the value at fault, and the step for the input that it comes from."""
     frame, number = [each for each in traceback.walk_tb(error.__traceback__) if own_code.contains(each[0].f_code.co_filename)][-1]
     file = frame.f_code.co_filename
     node = statement(file, number)
     if isinstance(node, (ast.Raise, ast.Assert)) or source(file, node).startswith("abort("):
-        return guard(file, node) or "the code raises this itself; meet the condition that it checks before that line", ""
+        step = trace(file, node) if isinstance(node, ast.Assert) else guard(file, node)
+        cause = step if step.startswith("because ") else ""
+        return step or "the code raises this itself; meet the condition that it checks before that line", "", cause
     values = operands(source(file, node), {**frame.f_globals, **frame.f_locals})
     words = re.findall(r"""['"]([^'"]+)['"]""", str(error))
     for name, value in values.items():
@@ -104,23 +175,96 @@ def explain(error: BaseException, variables: "dict[str, str]") -> "tuple[str, st
             step = f"`{name}` has that {'type' if kind in words else 'value'}; convert it, or supply another"
         else:
             continue
+        cause = trace(file, node, name)
         first = frame.f_code.co_firstlineno if name.split("[")[0].split(".")[0] in frame.f_locals else 0
         pattern = re.split(r"\W", name)[0] + r"(: [^=]+)? ?=[^=]"
         for each in reversed(statements(file)):
             if first <= each.lineno < node.lineno and re.match(pattern, source(file, each)):
-                return f"{step} for {quoted(file, each)}", source(file, each)
-        return step, ""
+                return f"{step} for {quoted(file, each)}", source(file, each), cause
+        return step, "", cause
+    values.pop("os.environ", None)
     texts = words + [value for value in values.values() if type(value) is str]
-    options = [f"--env {name}=..." for name, value in variables.items() if len(value) > 2 and value in texts]
-    inputs = [f"`{name}` ({type(value).__name__})" for name, value in values.items() if not callable(value) and type(value) is not type(os)]
+    options = [f"--env {name}=..." for name, value in inputs.variables.copy().items() if len(value) > 2 and value in texts]
+    used = [f"`{name}` ({type(value).__name__})" for name, value in values.items() if not callable(value) and type(value) is not type(os)]
     step = "correct the variable that it uses: " + " ".join(options) if options else f"correct `{source(file, node)[:160]}`"
-    return step + (f", or change its input {' or '.join(inputs[-3:])}" if inputs and not options else ""), ""
+    cause = trace(file, node)
+    # The statement may use an optional variable, and fail for another reason.
+    is_about_absence = re.search(r"""(?i)none|''|""|not set|empty|must be (?!one)|expected a|credential|token|api.key""", str(error))
+    if cause.startswith("because nothing sets") and not is_about_absence:
+        cause = ""
+    return step + (f", or change its input {' or '.join(used[-3:])}" if used and not options else ""), "", cause
+
+
+def tool_step(error: BaseException) -> str:
+    """For an error while a framework's tool loads the project."""
+    step, _, cause = explain(error)
+    is_about_value = type(error) in (Exception, RuntimeError, AssertionError, KeyError, ValueError) or "None" in str(error)
+    module = (error.name or "") if isinstance(error, ModuleNotFoundError) else ""
+    return absence(error) or (module and uncommitted(module.replace(".", "/") + ".py")) or (is_about_value and cause) or step
+
+
+def absence(error: BaseException) -> str:
+    """For an error that shows which variable, program or file is absent."""
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    if isinstance(error, KeyError) and frames[-1].f_globals.get("__name__") == "os":
+        # The file's other variables would each fail at a further start.
+        files = [each.f_code.co_filename for each in frames if own_code.contains(each.f_code.co_filename)]
+        names = re.findall(r"""(?m)^[\w:]+ ?=.*environ\[["'](\w+)""", "".join(linecache.getlines(files[-1])))
+        names = [name for name in dict.fromkeys([error.args[0], *names]) if name not in os.environ][:12]
+        return f"because nothing sets {', '.join(names)}, pass {inputs.options(names)}"
+    fields = re.findall(r"(?mi)^(\w+)\n +field required", str(error))
+    for model in [getattr(error, "model", None), *(type(value) for value in frames[-1].f_locals.values())] if fields else []:
+        prefix = getattr(model, "model_config", {}).get("env_prefix", getattr(getattr(model, "__config__", None), "env_prefix", None))
+        if prefix is not None:
+            return "because these settings come from variables, pass " + inputs.options([(prefix + name).upper() for name in fields])
+    if type(error) is ImportError and os.path.dirname(error.path or "") == os.path.dirname(os.__file__):
+        return uncommitted(f"{error.name}.py")
+    if not isinstance(error, FileNotFoundError) or not error.filename:
+        return ""
+    if frames[-1].f_code.co_name == "_execute_child" and "/" not in str(error.filename):
+        return f"because the code runs the program {error.filename}, install that program in /usr/bin or /usr/local/bin"
+    path = os.path.abspath(error.filename)
+    return absent_file(own_code.shown(path)) if own_code.contains(path) else ""
+
+
+def unusable(path: str) -> str:
+    """For a file that the code names. Readers of settings ignore an absent one."""
+    if not os.path.isfile(path):
+        name = os.path.basename(path)
+        is_absent = name.endswith((".env", ".ini", ".cfg", ".conf")) and not any(name in names for _, names in own_code.walk(own_code.ROOT))
+        return absent_file(path) or f"because the code's folder has no {path}, create it with these settings" if is_absent else ""
+    is_pointer = os.path.getsize(path) < 1024 and linecache.getline(path, 1).startswith("version https://git-lfs")
+    return f"because {path} is only a pointer to Git LFS, run `git lfs pull`" if is_pointer else ""
+
+
+def absent_file(path: str) -> str:
+    name = os.path.basename(path)
+    found = [os.path.relpath(os.path.join(folder, name), PROJECT) for folder, names in own_code.walk(PROJECT) if name in names]
+    return f"because the project has it elsewhere, copy {found[0]} to {path} in the function's folder" if found else uncommitted(path)
+
+
+def uncommitted(path: str) -> str:
+    """For a file that its author keeps out of the repository."""
+    wanted = os.path.basename(path)
+    step = ""
+    for folder, names in own_code.walk(PROJECT):
+        for name in set(names) - {wanted}:
+            if re.sub(r"(?i)[._-](example|sample|template|dist|default)|^(example|sample|template)[._-]", "", name) == wanted:
+                sample = os.path.relpath(os.path.join(folder, name), PROJECT)
+                return f"because the project has only a sample, copy {sample} to {path} in the code's folder, and fill it in"
+        if any(line.strip().split("/")[-1] == wanted for line in linecache.getlines(os.path.join(folder, ".gitignore"))):
+            step = f"because .gitignore keeps {wanted} out of the repository, create {path} in the code's folder with your own values"
+    return step
 
 
 def module_advice(name: str) -> str:
     """For a module that the project has or lists, but that Python does not find."""
+    step = uncommitted(name.replace(".", "/") + ".py")
+    if step or "." in name:
+        return step
     root = own_code.ROOT
-    if any(re.match(rf"{name}\s*($|[=<>~\[])", line.replace("-", "_"), re.I) for line in linecache.getlines(root + "requirements.txt")):
+    listed = re.findall(r"(?m)^(\w[\w-]*) *(?:[=<>~\[][^;\n]*)?$", "".join(linecache.getlines(root + "requirements.txt")).lower())
+    if name.lower() in [each.replace("-", "_") for each in listed]:
         return "requirements.txt lists it, but it was not installed; resolve the warning about that file above"
     for folder, names in own_code.walk(root):
         if folder != root and {name, name + ".py"} & set(names):
@@ -128,11 +272,12 @@ def module_advice(name: str) -> str:
             return f"{inner}/ has that name but is not searched; import {inner.replace('/', '.')}.{name}, or add a package's requirement"
     if name == os.path.basename(root[:-1]):
         return f"{name} is the function's folder itself; import without that prefix"
-    project = os.environ.get("TIDEGATE_PROJECT", root)
-    for folder, names in own_code.walk(project):
+    for folder, names in own_code.walk(PROJECT):
         if {name, name + ".py"} & set(names):
-            return f"{os.path.relpath(folder, project)}/ has that name but is outside the function's code; copy it in, or list a package"
-    return ""
+            return f"{os.path.relpath(folder, PROJECT)}/ has that name but is outside the function's code; copy it in, or list a package"
+    installed = {each for folder in sys.path for each in own_code.installed_names(folder)}
+    failed = ", ".join([each for each in listed if each.replace("-", "_") not in installed][:5])
+    return failed and f"requirements.txt lists {failed}, which was not installed; resolve the warning above, or list the package of {name}"
 
 
 def absent_handler(wanted: str) -> str:

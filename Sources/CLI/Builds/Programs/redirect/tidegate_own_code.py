@@ -21,6 +21,7 @@ CALLBACK: str = "__tidegate_caught__"
 EXIT_CALLBACK: str = "__tidegate_exits__"
 TOOL_SECONDS: int = 45
 FOLDERS_MAX: int = 500
+MODULES_MAX: int = 200
 # The folders of the function and of its layers.
 roots: "list[str]" = [ROOT]
 # The file and line of the latest `return` and `raise` statements that the current call has reached.
@@ -57,6 +58,11 @@ def walk(root: str) -> "Iterator[tuple[str, list[str]]]":
         yield folder, folders + files
 
 
+def modules() -> "list[dict[str, Any]]":
+    loaded = [vars(each) for each in list(sys.modules.values()) if type(each) is type(sys)]
+    return [each for each in loaded if contains(str(each.get("__file__")))][:MODULES_MAX]
+
+
 def shown(file: str) -> str:
     root = next((each for each in roots if file.startswith(each)), ROOT)
     return ("" if root == ROOT else "/opt/python/") + os.path.relpath(file, root)
@@ -77,16 +83,19 @@ def watch_tool() -> None:
     def wait(thread: int) -> None:
         time.sleep(TOOL_SECONDS)
         import traceback
-        where, code = locate(traceback.walk_stack(sys._current_frames().get(thread)))
-        if where and "import " not in code:
+        frames = list(traceback.walk_stack(sys._current_frames().get(thread)))
+        where, code = locate(frames)
+        is_synthesizing = any("/jsii/" in frame.f_code.co_filename for frame, _ in frames)
+        if where and not is_synthesizing and "import " not in code:
             step = "if it waits for a server, start that; if it serves or loops, move it under `if __name__ == '__main__':`"
             print(f"hint: {where} is still running after {TOOL_SECONDS} s; {step}", file=sys.stderr, flush=True)
 
     def report(*arguments: "Any") -> None:
         sys.__excepthook__(*arguments)
         with contextlib.suppress(Exception):
-            print("next step:", importlib.import_module("tidegate_evidence").explain(arguments[1], {})[0], file=sys.stderr)
+            print("next step:", importlib.import_module("tidegate_evidence").tool_step(arguments[1]), file=sys.stderr)
 
+    importlib.import_module("tidegate_hints.bootstrap").watch_variables()
     sys.excepthook = report
     _thread.start_new_thread(wait, (_thread.get_ident(),))
 
@@ -114,20 +123,16 @@ def compile_module(source: str, file: str) -> "Any":
             if block and isinstance(block, list) and isinstance(block[-1], (ast.Return, ast.Raise)) and contains(file):
                 insert(block, len(block) - 1, EXIT_CALLBACK, (file, block[-1].lineno))
         if isinstance(node, ast.ExceptHandler):
-            index = 0
+            insert(node.body, 0, CALLBACK, node.type is None or getattr(node.type, "id", "") == "Exception")
         elif isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
             # A web framework calls such a function from its own `except` block.
             names = node.name + "".join(str(getattr(getattr(each, "func", each), "attr", "")) for each in node.decorator_list)
-            if "error" not in names and "exception" not in names:
-                continue
-            index = int(ast.get_docstring(node) is not None)
-        else:
-            continue
-        insert(node.body, index, CALLBACK)
+            if "error" in names or "exception" in names:
+                insert(node.body, int(ast.get_docstring(node) is not None), CALLBACK)
     return compile(tree, file, "exec", dont_inherit=True)
 
 
-def install(on_caught: "Callable[[], None]") -> None:
+def install(on_caught: "Callable[..., None]") -> None:
     """The changed code is never stored as bytecode."""
     setattr(builtins, CALLBACK, on_caught)
     setattr(builtins, EXIT_CALLBACK, exits.append)

@@ -1,0 +1,140 @@
+"""Records where the project's code got nothing useful from a variable or a service. tidegate_evidence.py traces errors back to there."""
+import _thread
+import contextlib
+import functools
+import os
+import re
+import sys
+import traceback
+
+import tidegate_own_code as own_code
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from types import FrameType
+    from typing import Any, Callable
+
+ENTRIES_MAX: int = 200
+MAIN_THREAD: int = _thread.get_ident()
+# What authors write in place of a value that they keep out of their repository.
+PLACEHOLDER: str = r"(?i)<[\w -]+>|\byour[-_ ]|xxxx|change_?me|replace[-_ ]?(me|with)|\$\{\w+[.:]"
+
+# The variables that the project's code has read, each with its value or the code's default.
+variables: "dict[str, str]" = {}
+# Where it read those without either.
+unset: "dict[str, str]" = {}
+# The file, the line and the name of each read.
+reads: "dict[tuple[str, int, str], None]" = {}
+# By file and line: the next step for the last response that was received there. It is empty if that response was in order.
+responses: "dict[tuple[str, int], str]" = {}
+
+
+def store(table: "dict[Any, Any]", key: object, value: object) -> None:
+    if len(table) >= ENTRIES_MAX and key not in table:
+        table.clear()
+    table[key] = value
+
+
+def own_frames() -> "list[FrameType]":
+    """A package's thread, such as that of a download, works for the main thread."""
+    for start in (sys._getframe(), sys._current_frames().get(MAIN_THREAD)):
+        frames = [frame for frame, _ in traceback.walk_stack(start) if own_code.contains(frame.f_code.co_filename)]
+        if frames:
+            break
+    return frames
+
+
+def options(names: "list[str]") -> str:
+    return " ".join(f"--env {name}=..." for name in names[-12:])
+
+
+def placeholders() -> "list[str]":
+    invented = os.environ.get("TIDEGATE_PLACEHOLDERS", "").split()
+    return [name for name, value in variables.copy().items() if name in invented or re.search(PLACEHOLDER, value)]
+
+
+def record_variable(name: str, value: str, frame: "FrameType") -> None:
+    is_optional = False
+    while frame.f_back and frame.f_globals.get("__name__") in ("os", "collections.abc"):
+        if frame.f_code.co_name not in ("get", "getenv", "__contains__"):
+            return
+        is_optional |= frame.f_code.co_name == "__contains__"
+        default = frame.f_locals.get("default")
+        if not value and default is not None:
+            value = default if type(default) is str else "?"
+        frame = frame.f_back
+    if own_code.contains(frame.f_code.co_filename):
+        # A helper that reads any variable stands for its caller.
+        frame = next((each for each in own_frames()[:3] if name in each.f_code.co_consts), frame)
+        store(variables, name, value)
+        store(reads, (frame.f_code.co_filename, frame.f_lineno, name), None)
+        unset.pop(name, None)
+        if not value and not is_optional:
+            store(unset, name, own_code.locate([(frame, frame.f_lineno)])[0])
+
+
+def variable_step(names: "list[str]") -> str:
+    """Empty if all these variables have real values."""
+    absent = [name for name in names if variables.get(name) == ""]
+    invented = [name for name in placeholders() if name in names]
+    if any(".invalid" in variables[name] for name in invented):
+        step = f"start your own, such as a database, and pass {options(absent + invented)}"
+        return f"because the resource in {', '.join(invented)} exists only at AWS, {step}"
+    facts = [f"{fact} {', '.join(found)}" for fact, found in (("nothing sets", absent), ("only a placeholder is in", invented)) if found]
+    return f"because {' and '.join(facts)}, pass {options(absent + invented)}" if facts else ""
+
+
+def aws_step(operation: str, request: "dict[str, Any]", result: "dict[str, Any]") -> str:
+    """For a call of the local server."""
+    import shlex
+    if result.get("Error", {}).get("Code") in ("404", "NoSuchKey") and "Key" in request:
+        bucket = "s3://" + request["Bucket"]
+        command = f"aws s3 mb {bucket}; aws s3 cp FILE {shlex.quote(bucket + '/' + request['Key'])}"
+        return f"because the local server has no such object, upload it with --setup {shlex.quote(command)}"
+    if "Error" in result:
+        return variable_step([name for name, value in variables.copy().items() if value and value in request.values()])
+    if result.get("Items") == [] or operation == "GetItem" and "Item" not in result:
+        return f"because the table {request['TableName']} has no matching item, write one first, or load data with --setup"
+    if result.get("Parameters") == [] or result.get("InvalidParameters"):
+        name = (result.get("InvalidParameters") or [request["Path"].rstrip("/") + "/NAME"])[0]
+        command = f"aws ssm put-parameter --name {shlex.quote(name)} --type String --value VALUE"
+        return f"because the local server has no such parameter, create it with --setup {shlex.quote(command)}"
+    if operation == "GetSecretValue":
+        command = f"aws secretsmanager put-secret-value --secret-id {shlex.quote(result['Name'])} --secret-string VALUE"
+        return f"because the value comes from a local secret, store the real one with --setup {shlex.quote(command)}"
+    return "because the local server makes up a model's results, pass --aws" if "modelId" in request else ""
+
+
+def record_response(receiver: "Any", result: "Any") -> None:
+    """`receiver` is an HTTP connection or botocore's parser."""
+    calls = [frame.f_locals for frame, _ in traceback.walk_stack(sys._getframe()) if frame.f_code.co_name == "_make_api_call"]
+    redirect = os.environ.get("TIDEGATE_AWS_REDIRECT")
+    step = ""
+    if calls and redirect and isinstance(result, dict):
+        step = aws_step(calls[0]["operation_name"], calls[0]["api_params"], result)
+    elif not calls and result.status >= 400:
+        step = f"because {receiver.host} responded with {result.status}, check the credentials and the request that the code sends there"
+        if redirect and re.search(redirect.split(" ")[2], receiver.host):
+            step = f"because {receiver.host} exists only at AWS, pass --aws, or give the code the address of your own server"
+    frame = own_frames()[0]
+    store(responses, (frame.f_code.co_filename, frame.f_lineno), step)
+
+
+@functools.lru_cache(None)
+def watch_method(owner: type, name: str) -> None:
+    usual: Callable[..., object] = getattr(owner, name)
+
+    def receive(self: object, *arguments: object, **named: object) -> object:
+        result = usual(self, *arguments, **named)
+        with contextlib.suppress(Exception):
+            record_response(self, result)
+        return result
+
+    setattr(owner, name, receive)
+
+
+def watch_responses() -> None:
+    """Call it before each connection. Its client is loaded by then, so a cold start need not import any."""
+    for module, owner, name in [("http.client", "HTTPConnection", "getresponse"), ("botocore.parsers", "ResponseParser", "parse")]:
+        with contextlib.suppress(KeyError, AttributeError):
+            watch_method(getattr(sys.modules[module], owner), name)
