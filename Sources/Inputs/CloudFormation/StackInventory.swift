@@ -47,6 +47,7 @@ public struct StackInventory: Sendable {
   public private(set) var remoteDocuments: Set<String> = []
   /// The variables of the form `file(settings.js):key` that have no value.
   public private(set) var programVariables: Set<String> = []
+  public private(set) var importNames: Set<String> = []
   /// The layers whose content is on this machine, by ARN.
   public private(set) var layers: [String: BuildRecipe.Source] = [:]
   /// Without those whose condition is false.
@@ -71,6 +72,7 @@ public struct StackInventory: Sendable {
 
   init(_ stack: Stack) {
     remoteDocuments = stack.expansion.remoteDocuments
+    importNames = stack.expansion.importNames
     programVariables = stack.expansion.programVariables
     remoteCode = stack.expansion.remoteCode
     withholdsTriggers = stack.expansion.withholdsTriggers

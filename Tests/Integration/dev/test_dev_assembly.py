@@ -32,7 +32,8 @@ class Templates(BuildCase):
         other = template(Hello=python(CodeUri="other"))
         dev = self.serve({"api/template.yaml": template(Hello=python(Timeout=60), Note={"Description": "a"}), "api/simple.yaml": other,
                           "tests/stack.yaml": other, "infra/prod.yaml": template(Copy=python(CodeUri="../api/src")),
-                          "api/src/index.py": answering("main")})
+                          "api/src/index.py": answering("main"),
+                          "openapi.json": {"x-amazon-apigateway-integration": {"uri": {"Fn::Sub": "${Hello.Arn}"}}}})
         self.assert_body(dev, "main")
         dev.wait_for("api/simple.yaml looks like a variant")
 
@@ -76,3 +77,30 @@ class Code(BuildCase):
         dev = self.serve({"serverless.yml": service(A="${file(a.js):a, 'fallback'}"), "a.js": script, ".env": "WORD=ada",
                           "index.py": HANDLER})
         self.assert_body(dev, "ada,dev,y")
+
+    def test_a_urllib3_that_is_too_old_for_boto3_is_replaced(self) -> None:
+        for version in ("1.22", "1.26"):
+            wheel(self.wheels, "urllib3", version)
+        dev = self.serve({"infra/api.yaml": template(Hello=python(Timeout=60, CodeUri="s3://uploads/api.zip")),
+                          "src/index.py": versions("urllib3"), "src/requirements.txt": "urllib3==1.22"})
+        self.assert_body(dev, "1.26")
+
+
+class Settings(BuildCase):
+    def test_samples_and_placeholders_fill_the_variables_of_a_service_that_follows_one_without_functions(self) -> None:
+        text = "${file(config.yml):a} ${file(stages/dev.yml):b} ${env:LIMIT} ${env:WORD} ${file(secrets.json):KEY} ${cf:other.Name}"
+        layers = {"service": "layers", "provider": {"name": "aws"}, "layers": {"common": {"path": "."}}}
+        dev = self.serve({"serverless-compose.yml": {"services": {"a": {"path": "a"}, "b": {"path": "b"}}}, "a/serverless.yml": layers,
+                          "b/serverless.yml": service(A=text), "b/index.py": HANDLER, "b/config.example.yml": "a: one",
+                          "b/stages-sample/dev.yml": "b: two", "b/.env.example": "LIMIT=5\nWORD=<your word>"})
+        self.assert_body(dev, "one two 5 word key other-name")
+        write(self.folder, {"b/config.yml": "a: own"})
+        self.assert_body(dev, "own two 5 word key other-name")
+
+    def test_a_development_stage_is_chosen_and_an_import_gets_a_placeholder(self) -> None:
+        text = {"Fn::Join": [" ", [{"Ref": "EnvType"}, {"Ref": "Colour"}, {"Fn::ImportValue": "Site"}]]}
+        stack = template(Hello=python(Timeout=60, Environment={"Variables": {"A": text}}))
+        stack["Parameters"] = {"EnvType": TEXT | {"AllowedValues": ["prod", "Test"]}, "Colour": TEXT}
+        dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER,
+                          "samconfig.toml": "[dev.deploy.parameters]\nparameter_overrides = 'Colour=red'"})
+        self.assert_body(dev, "Test red site")

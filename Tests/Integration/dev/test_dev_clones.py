@@ -294,7 +294,7 @@ class Values(BuildCase):
             self.assertEqual(seen(dev, "A"), ["admins"])
         write(self.folder, {"shared/other.yaml": shared})
         with Dev(self.folder / "api") as dev:
-            self.assertEqual(dev.get("/hello").status, 501)
+            self.assertEqual(seen(dev, "A"), ["shop-login-group"])
 
     def test_unset_variables_get_placeholders_but_never_decide_a_protection(self):
         variables = {"A": "${env:JWT_SECRET}", "B": "${ssm:/shop/api-token}", "C": "${sls:stage}", "D": "${cf:data-dev.Name}"}

@@ -115,7 +115,11 @@ struct RequirementsRepair {
     func version(_ package: String) -> [Int]? {
       installed.first { $0.hasPrefix(package + "-") }?.dropFirst(package.count + 1).split(separator: ".").compactMap { Int($0) }
     }
-    guard let botocore = version("botocore") else { return folders }
+    guard let botocore = version("botocore") else {
+      guard version("urllib3")?.lexicographicallyPrecedes([1, 25, 4]) == true else { return folders }
+      context.note("warning: the runtime's boto3 cannot load with so old a urllib3, so 1.26 is used; require that before you deploy")
+      return (try context.tolerating { [try install(["urllib3<2"])] } ?? []) + folders
+    }
     if version("boto3") == nil, let boto3 = PythonRequirements.boto3(forBotocore: botocore) {
       let pin: String = "botocore==" + botocore.map { String($0) }.joined(separator: ".")
       folders += try context.tolerating { [try install([boto3, pin])] } ?? []

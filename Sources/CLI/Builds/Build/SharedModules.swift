@@ -21,7 +21,9 @@ struct SharedModules {
       while added.count < SharedModules.countMax, let importer = pending.popLast() {
         added += try manifests.packages(for: importer, besides: [code] + folders + added)
         let absent: [String] = manifests.absentImports(of: importer, besides: [code] + folders + added) { path(of: $0, for: code) != nil }
-        let copies: [String] = try absent.sorted().compactMap { path(of: $0, for: code) }.map(copy)
+        let copies: [String] = try absent.sorted().compactMap { path(of: $0, for: code) }.compactMap { path in
+          try context.tolerating { try copy(path) }
+        }
         added += copies
         pending += copies
       }
@@ -29,13 +31,14 @@ struct SharedModules {
     }
   }
 
-  /// The module or package of this name that is nearest to the code. Nil if two are equally near, or if the code has one.
+  /// The module or package of this name that is nearest to the code. Nil if two are equally near, or if the code may reach its own.
   private func path(of module: String, for code: String) -> String? {
-    let paths: Set<String> = modules[module] ?? []
+    guard let all = modules[module] else { return nil }
+    let paths: Set<String> = all.filter { !$0.hasPrefix(code + "/") }
+    if paths.isEmpty || paths != all && SourceText(below: code).contains("sys[.]path") { return nil }
     let nearest: Set<String>? = BuildFiles.ancestors(of: code).lazy.map { folder in paths.filter { $0.hasPrefix(folder + "/") } }
       .first { !$0.isEmpty }
-    guard nearest?.count == 1, let path = nearest?.first, !path.hasPrefix(code + "/") else { return nil }
-    return path
+    return nearest?.count == 1 ? nearest?.first : nil
   }
 
   /// By name, without what is deep inside a package.

@@ -64,7 +64,8 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
       }
     }
     let search: ProjectSearch = ProjectSearch(
-      options: project, command: command, servesSeveral: command == "tidegate dev", choosesAll: servesAll)
+      options: project, command: command, servesSeveral: command == "tidegate dev", choosesAll: servesAll,
+      completesDocument: !functions.isEmpty || !project.values.isEmpty)
     var found: [String] = try search.files(named: file)
     if project.resourceFiles.isEmpty, setupCommands.isEmpty, AWSTarget(project) == .local {
       for file in search.tableTemplates(for: found) {

@@ -57,7 +57,9 @@ struct DevProject {
       try reader.read((isTemplate ? [file] : []) + options.siblings, evaluations: options.project.evaluations)
       let documents: [Served] = isTemplate ? [] : [try document(file, options)]
       notices += reader.warnings.map { "warning: \($0)" } + reader.builds.flatMap(\.notices)
-      let stacks: [Served] = reader.stacks.compactMap { stack($0, isMain: $0.settings.template == file) }
+      let stacks: [Served] = reader.stacks.compactMap {
+        stack($0, isMain: $0.settings.template == file && !reader.stacks.contains(where: \.isServed))
+      }
       let stages: [String] = reader.stacks.flatMap(\.definition.apis).flatMap { $0.stages.map(\.name) }
       if isTemplate, let stage = options.stage, !stages.contains(stage), !stages.isEmpty {
         faults.append("--stage \(Shown.text(stage)): no API of \(file) has this stage; the stages are \(stages.joined(separator: ", "))")

@@ -9,6 +9,7 @@ import Runtime
 /// They are for functions' variables and for data resources, not for an API's access rules.
 struct LocalValues {
   private let inventory: StackInventory
+  private let template: String
   /// The logical ids of resources that exist neither in the gateway nor in the local server.
   private let foreign: Set<String>
   /// The shell variables, parameters and secrets that get a placeholder, as in `ProjectStack.needs`.
@@ -20,6 +21,7 @@ struct LocalValues {
   /// - Parameter fillsOptions: false while a Compose file may still supply them.
   init(_ stack: ProjectStack, replacing sources: [String] = [], fillsOptions: Bool = true) {
     inventory = stack.inventory
+    template = stack.settings.template
     unset = (sources.isEmpty ? [:] : stack.needs).filter {
       let option: String? = fillsOptions ? stack.inventory.unsetOptions[$0.key] : nil
       return (option != nil || sources.contains(where: $0.value.hasPrefix))
@@ -30,7 +32,7 @@ struct LocalValues {
 
   func warnings(for subject: String, where isShown: (String) -> Bool = { _ in true }) -> [String] {
     replaced.map { inventory.unsetOptions[$0] ?? $0 }.filter(isShown).sorted().map {
-      let reason: String = LocalValues.isSetting($0) ? "is not set" : "exists only at AWS"
+      let reason: String = LocalValues.isSetting($0) || $0.hasPrefix("file(") ? "is not set" : "exists only at AWS"
       return "\(Shown.text($0)) \(reason), so \(subject) get a placeholder; set it with --value"
     }
   }
@@ -41,10 +43,10 @@ struct LocalValues {
     guard let declaration = inventory.parameters.first(where: { $0.name == name })?.value,
       declaration["Type"]?.stringValue?.hasPrefix("AWS::SSM") != true
     else { return nil }
-    if ["stage", "stagename", "env", "environment", "environmentname"].contains(name.lowercased()),
-      declaration["AllowedValues"]?.arrayValue?.contains("dev") != false, declaration["MinLength"] == .none
-    {
-      return "dev"
+    let stage: String = "(?i)^(p|app|api|deploy|deployment|target|stack)?(stage|env|environment)(name|type|param|parameter)?$"
+    if name.range(of: stage, options: .regularExpression) != nil, declaration["MinLength"] == .none {
+      let allowed: [String] = declaration["AllowedValues"]?.arrayValue?.compactMap(\.stringValue) ?? ["dev"]
+      if let value = LocalValues.developmentStage(among: allowed) { return value }
     }
     if let address, declaration["AllowedValues"] == .none { return address }
     guard inventory.plainParameters.contains(name) else { return nil }
@@ -53,6 +55,14 @@ struct LocalValues {
     let text: String = LocalValues.text(for: name)
     let length: Int = declaration["MinLength"].flatMap { Int($0.stringValue ?? $0.text()) } ?? 0
     return text + String(repeating: "0", count: min(max(length, text.count), text.count + 4_096) - text.count)
+  }
+
+  func inventedParameters(among values: [String: String]) -> Set<String> {
+    Set(inventory.plainParameters.filter { values[$0] == LocalValues.text(for: $0) }.map(LocalValues.text)).subtracting(["dev", "INFO"])
+  }
+
+  static func developmentStage(among names: [String]) -> String? {
+    ["dev", "develop", "development", "test", "staging"].lazy.compactMap { stage in names.first { $0.lowercased() == stage } }.first
   }
 
   /// For the host name of the project's own web site, which an API's CORS settings often name.
@@ -111,6 +121,7 @@ struct LocalValues {
   private mutating func placeholder(_ name: String) -> String? {
     if let source = unset[name] {
       replaced.insert(name)
+      if source.hasPrefix("env:"), let value = SampleFiles.value(ofVariable: source.dropFirst(4), besides: template) { return value }
       return LocalValues.text(for: String(source.split { ":/".contains($0) }.last ?? ""))
     }
     // The custom domain itself stays unresolved, since `dev` does not serve it.

@@ -26,6 +26,8 @@ struct ProjectSearch {
   var servesSeveral: Bool = false
   /// Whether the user has chosen all applications with `--all`.
   var choosesAll: Bool = false
+  /// Whether options supply what an OpenAPI document refers to.
+  var completesDocument: Bool = false
 
   /// The template or document to serve, followed by the templates that exports or SSM parameters join to it.
   /// - Parameter named: the user's choice.
@@ -41,6 +43,10 @@ struct ProjectSearch {
     }
     if named == nil, let file = chosen, servesNothing(file), !alternatives(to: [file]).isEmpty {
       NodeCommands.complain("warning: \(file) has no function and no integration, so it is skipped")
+      chosen = nil
+    }
+    if named == nil, let file = chosen, isPartOfTemplate(file), !alternatives(to: [file]).isEmpty {
+      NodeCommands.complain("warning: \(file) refers to a template's resources, so it is not served alone")
       chosen = nil
     }
     guard let chosen, !BuildFiles.isFolder(chosen) || named == nil || (try? TemplateFile.all(at: chosen)) != nil else {
@@ -59,6 +65,10 @@ struct ProjectSearch {
       .map(\.file)
   }
 
+  private func isPartOfTemplate(_ file: String) -> Bool {
+    !completesDocument && ProjectOptions.documentFiles.contains(file) && BuildFiles.text(file)?.contains("Arn}") == true
+  }
+
   private func servesNothing(_ file: String) -> Bool {
     guard let text = BuildFiles.text(file), !["::Function", "functions", "Handler"].contains(where: { text.contains($0) }) else {
       return false
@@ -73,17 +83,19 @@ struct ProjectSearch {
     guard !files.contains(where: { BuildFiles.text($0)?.contains("::DynamoDB::") != false }) else { return [] }
     let stacks: [ProjectStack] = files.compactMap { candidate($0)?.stack }
     guard !stacks.isEmpty, !stacks.flatMap(\.inventory.resources).contains(where: { $0.type.hasSuffix("Table") }) else { return [] }
-    return dataTemplates { name, type in type.hasSuffix("Table") && stacks.contains { $0.mentions(name) } }
+    let functions: Set<String> = Set(stacks.flatMap(\.definition.functions).map(\.definition.name))
+    return dataTemplates(rankMax: 1) { name, type in type.hasSuffix("Table") && stacks.contains { $0.mentions(name) } }
+      .filter { functions.isDisjoint(with: candidate($0)?.functionNames ?? []) }
   }
 
   /// The templates without functions that declare a table, bucket or queue which these projects name.
   func dataTemplates(for projects: [FrameworkProject]) -> [String] { dataTemplates { name, _ in projects.contains { $0.needs(name) } } }
 
   /// Of variants, none is chosen.
-  private func dataTemplates(where isNeeded: (_ name: String, _ type: String) -> Bool) -> [String] {
+  private func dataTemplates(rankMax: Int = 0, where isNeeded: (_ name: String, _ type: String) -> Bool) -> [String] {
     var declaring: [String: Set<String>] = [:]
     let files: [String] = ProjectSearch.templates(below: ".").files
-    for each in candidates(files) where each.rank == 0 && !each.hasErrors {
+    for each in candidates(files) where each.rank <= rankMax && !each.hasErrors {
       for resource in each.stack?.inventory.resources ?? [] {
         guard let name = DataResource(resource, stack: "")?.name, isNeeded(name, resource.type) else { continue }
         declaring[name, default: []].insert(each.file)
@@ -243,8 +255,7 @@ struct ProjectSearch {
     let all: [String] =
       files + files.filter { $0.hasSuffix("/.chalice") }.flatMap { path in BuildFiles.names(in: path).map { "\(path)/\($0)" } }
     for file in all {
-      let sample: String = #"(?i)[._-](example|sample|template|dist|tpl)(?=(\.\w+)?$)"#
-      let target: String = file.replacingOccurrences(of: sample, with: "", options: .regularExpression)
+      let target: String = file.dropLast(BuildFiles.name(file).count + 1) + SampleFiles.target(of: "/" + BuildFiles.name(file))
       guard target != file, ProjectOptions.conventionalFiles.contains(where: { target.hasSuffix("/" + $0) }) else { continue }
       return "the project has only a sample of its settings; run `\(ExternalCommand(["cp", file, target]))`, and fill in its values"
     }
@@ -319,7 +330,8 @@ struct ProjectSearch {
     else { return false }
     let data: Data = Data(bytes)
     func has(_ text: String) -> Bool { data.range(of: Data(text.utf8)) != nil }
-    // The last is the output of `sam package`.
-    return has("AWS::") && has("Resources") && !has("\0") && !has("CodeUri: s3://")
+    guard has("AWS::"), has("Resources"), !has("\0") else { return false }
+    // The output of `sam package` names its code by a hash.
+    return String(decoding: bytes, as: UTF8.self).range(of: #"CodeUri: s3://\S*[0-9a-f]{32}"#, options: .regularExpression) == nil
   }
 }

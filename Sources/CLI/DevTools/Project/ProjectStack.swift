@@ -61,11 +61,14 @@ struct ProjectStack {
       || folders.contains { Builds.SourceText(below: $0).contains(pattern) }
   }
 
-  /// Takes the definitions and nested templates that the template expects in a bucket from the project.
+  /// Finds the documents that the template expects in a bucket, and the samples of absent files that its variables need.
   /// - Returns: a warning for each.
   mutating func findRemoteDocuments() throws(DefinitionFileFault) -> [String] {
-    guard !inventory.remoteDocuments.isEmpty else { return [] }
-    let found: [String: String] = RemoteCodeSearch(self, origin: nil).documents.filter { settings.values[$0.key] == nil }
+    var found: [String: String] = inventory.remoteDocuments.isEmpty ? [:] : RemoteCodeSearch(self, origin: nil).documents
+    for file in definition.files where missingNames.contains(where: { $0.contains(BuildFiles.name(file) + ")") }) {
+      found["sample:" + file] = SampleFiles.sample(of: file)
+    }
+    found = found.filter { settings.values[$0.key] == nil }
     guard !found.isEmpty else { return [] }
     settings.values.merge(found) { $1 }
     try expand()
@@ -81,6 +84,12 @@ struct ProjectStack {
       guard case .missing(let name, _) = finding.kind else { return nil }
       return name
     }
+  }
+
+  /// The missing values that an uncommitted file or another stack would have.
+  var outsideNames: [String] {
+    missingNames.filter { inventory.importNames.contains($0) || ["file(", "cf:", "cf.", "cf("].contains(where: $0.hasPrefix) }
+      .filter { !inventory.programVariables.contains($0) }
   }
 
   /// The names without a value, each with the name under which another stack would offer it.

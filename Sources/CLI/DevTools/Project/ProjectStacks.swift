@@ -88,7 +88,8 @@ final class ProjectStacks {
     try findRemoteCode()
     if options.isLoopback { try serveSharedAPIs() }
     if stacks.flatMap(\.definition.recipes) != builtRecipes { try build() }
-    for index in stacks.indices { try setEnvironments(of: &stacks[index], overrides: &overrides) }
+    let offers: [StackOffers] = stacks.map(\.offers)
+    for index in stacks.indices { try setEnvironments(of: &stacks[index], offers: offers, overrides: &overrides) }
     undeclared?.createThoseInVariables(of: stacks)
     outcomes += undeclared?.outcomes ?? []
     warnings += (undeclared?.warnings ?? []) + unresolvedComposeParameters
@@ -341,10 +342,12 @@ final class ProjectStacks {
     return entry.type == "AWS::ApiGateway::ApiKey"
   }
 
-  private func setEnvironments(of stack: inout ProjectStack, overrides: inout VariableOverrides) throws(DefinitionFileFault) {
+  private func setEnvironments(of stack: inout ProjectStack, offers: [StackOffers], overrides: inout VariableOverrides) throws {
     // By now, neither a template nor the server has these.
     let stored: [String] = aws?.server.hasFailed == false ? ["ssm:", "ssm-secure:", "secretsmanager:"] : []
-    var local: LocalValues = LocalValues(stack, replacing: ["env:"] + stored)
+    let invented: Set<String> = LocalValues(stack).inventedParameters(among: stack.settings.values)
+    let outside: [String] = stack.outsideNames.filter { StackOffers.find($0, among: offers).isEmpty }
+    var local: LocalValues = LocalValues(stack, replacing: ["env:"] + stored + outside)
     for entry in stack.inventory.resources where entry.functionName != nil {
       let key: String = entry.logicalID + ".Environment"
       var changes: [String: String] = overrides.variables(of: entry).merging(options.project.environment) { $1 }
@@ -357,7 +360,10 @@ final class ProjectStacks {
       for variable in entry.properties.objectValue ?? [] where changes[variable.name] == nil {
         let value: JSONValue = localized(resources != nil && options.isLoopback ? local.filling(variable.value) : variable.value)
         function.environment[variable.name] = value.stringValue
-        if MissingValue.names(in: variable.value.stringValue ?? "").contains(where: { stack.inventory.derivedValues[$0] == nil }) {
+        let isInvented: Bool = NamedResource(variable: variable.name, value: "name") == nil && invented.contains(value.stringValue ?? "")
+        if isInvented
+          || MissingValue.names(in: variable.value.stringValue ?? "").contains(where: { stack.inventory.derivedValues[$0] == nil })
+        {
           changes["TIDEGATE_PLACEHOLDERS", default: ""] += variable.name + " "
         }
         // `DevProject` replaces the URL, because it assigns the ports.

@@ -9,6 +9,8 @@ struct RemoteCodeSearch {
   private let remoteCode: [String: StackInventory.RemoteCode]
   /// Of included files, definitions and nested templates.
   private let addresses: Set<String>
+  /// The folder and the handler of each function whose code is known.
+  private let taken: Set<String>
   private let template: String
   /// Absolute.
   private let folders: [String]
@@ -17,6 +19,7 @@ struct RemoteCodeSearch {
   init(_ stack: ProjectStack, origin: String?) {
     remoteCode = stack.inventory.remoteCode
     addresses = stack.inventory.remoteDocuments
+    taken = Set(stack.definition.recipes.compactMap { each in each.code.map { BuildFiles.absolute($0.path) + each.handler } })
     template = BuildFiles.absolute(origin ?? stack.settings.template)
     let root: String = BuildFiles.shown(template) == template ? BuildFiles.parent(template) : BuildFiles.absolute(".")
     folders = max(remoteCode.count, addresses.count) == 0 ? [] : ProjectSearch.folders(below: root).paths.map { String($0.dropLast()) }
@@ -60,7 +63,7 @@ struct RemoteCodeSearch {
     }
     // A function whose source is elsewhere must not get the code of another one.
     let hasRival: Bool = remoteCode.values.contains { $0.handler == code.handler && $0.key != code.key }
-    if candidates.count == 1, !hasRival { return candidates[0] }
+    if candidates.count == 1, !hasRival, !taken.contains(candidates[0] + (code.handler ?? "")) { return candidates[0] }
     let archives: [String] = files.filter { $0.hasSuffix(".zip") && BuildFiles.name($0) == BuildFiles.name(code.key) }
     return archives.count == 1 ? archives[0] : nil
   }

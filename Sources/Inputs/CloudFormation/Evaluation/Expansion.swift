@@ -27,6 +27,7 @@ final class Expansion {
   var recipes: [BuildRecipe] = []
   var remoteCode: [String: StackInventory.RemoteCode] = [:]
   private(set) var remoteDocuments: Set<String> = []
+  var importNames: Set<String> = []
   var programVariables: Set<String> = []
   var withholdsTriggers: Bool = false
   private(set) var missingNames: Set<String> = []
@@ -262,7 +263,7 @@ final class Expansion {
       return nil
     }
     files.append(path)
-    switch inputs.read(path) {
+    switch inputs.read(inputs.isUploaded ? path : inputs.values["sample:" + path] ?? path) {
     case .absent: return nil
     case .document(let document): trees[path] = tree(of: document)
     case .invalid(let reason):

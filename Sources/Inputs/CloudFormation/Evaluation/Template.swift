@@ -149,6 +149,7 @@ final class Template: Namespace {
     if expansion.inputs.isUploaded, stack.isLoaded, expansion.inputs.values[name] == nil, absentImports.insert(name).inserted {
       expansion.warn(at: origin, "\(Shown.text(name)) is imported, but no stack exports it")
     }
+    expansion.importNames.insert(name)
     return expansion.value(name, at: origin, "\(Shown.text(name)) is imported from another stack")
   }
 

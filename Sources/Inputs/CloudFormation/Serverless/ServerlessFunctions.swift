@@ -105,7 +105,7 @@ struct ServerlessFunctions {
       let properties: Node = [
         "WSGIApplication": isWSGI ? inModule : .null, "TextMimeTypes": custom["wsgi"]["textMimeTypes"],
         "RequirementsFile": custom["pythonRequirements"]["fileName"], "PackageFolders": Node(custom["pythonRequirements"]["vendor"].items),
-        "PreferredManifest": preferred,
+        "PreferredManifest": preferred, "ZipsPackages": custom["pythonRequirements"]["zip"],
       ]
       return ["BuildMethod": isWSGI || service.plugins.has("python-requirements") ? Node(runtime) : .null, "BuildProperties": properties]
     }
