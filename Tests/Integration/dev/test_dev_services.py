@@ -2,6 +2,7 @@
 import json
 
 from support.harness import wait_until
+from support.serverless import template
 from test_dev_resources import TABLE, Case, project, python, resource, sub
 
 
@@ -16,6 +17,11 @@ def machine(*tasks):
 
 MAIL = {"Source": "a@example.com", "Destination": {"ToAddresses": ["b@example.com"]}, "Template": "welcome", "TemplateData": "{}",
         "ConfigurationSetName": "tracked"}
+WRITE_WITHOUT_KEY = {"responses": {"200": {"description": "done"}}, "x-amazon-apigateway-integration": {
+    "type": "aws", "httpMethod": "POST", "uri": "arn:aws:apigateway:us-east-1:dynamodb:action/PutItem",
+    "credentials": "arn:aws:iam::000000000000:role/writer",
+    "requestTemplates": {"application/json": sub('{"TableName": "${Table}", "Item": {}}')},
+    "responses": {"default": {"statusCode": "200", "responseTemplates": {"application/json": "done"}}}}}
 RESOURCES = {
     "Table": TABLE, "Bucket": resource("S3::Bucket", BucketName="files"), "Log": resource("Logs::LogGroup"),
     "Stream": resource("Kinesis::Stream", ShardCount=1),
@@ -51,8 +57,11 @@ class LocalServices(Case):
             with self.subTest(check.__name__):
                 check()
 
-    def expect_warning(self, text):
-        wait_until(lambda: text in self.dev.process.output, text)
+    def test_a_refusal_is_logged_although_the_route_hides_it(self):
+        document = {"openapi": "3.0.1", "info": {"title": "writer", "version": "1"}, "paths": {"/item": {"get": WRITE_WITHOUT_KEY}}}
+        dev = self.serve({"template.yaml": template(Table=TABLE, Api=resource("Serverless::Api", StageName="v1", DefinitionBody=document))})
+        self.assertEqual(dev.get("/v1/item").body, b"done")
+        dev.wait_for("dynamodb refused a route's call: ")
 
     def check_storage(self):
         self.probe("aws('s3').put_object(Bucket='files', Key='a', Body=b'text', ServerSideEncryption='aws:kms')")
@@ -70,7 +79,7 @@ class LocalServices(Case):
         self.assertIn("SequenceNumber", self.probe("aws('sns').publish(TopicArn=env['Topic'], Message='a', MessageGroupId='g')"))
         self.assertIn("ACTIVE", str(self.probe("aws('dynamodb').describe_kinesis_streaming_destination(TableName=env['Streamed'])")))
         self.probe("aws('ecs').list_clusters()")
-        self.expect_warning("only imitates ecs")
+        self.dev.wait_for("only imitates ecs")
 
     def check_users(self):
         users, address = "aws('cognito-idp')", [{"Name": "email", "Value": "ada@example.com"}]
@@ -93,7 +102,7 @@ class LocalServices(Case):
         self.assertEqual(self.probe("json.load(aws('s3').get_object(Bucket='files', Key='order')['Body'])"), {"a": 1})
         self.probe("aws('stepfunctions').start_execution(stateMachineArn=env['Lacking'])")
         for text in ("no local layer has its wrapper", "read $.words[1:] as null", "lacks this task"):
-            self.expect_warning(text)
+            self.dev.wait_for(text)
 
     def check_extensions(self):
         parameter = "http://localhost:2773/systemsmanager/parameters/get?name=%2Fshop%2F"

@@ -266,6 +266,10 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
             warn(f"the local AWS server lacks {operation} of {signed[1]}; pass --aws to call AWS, or --aws-endpoint for another server")
         elif (status in (400, 404) or fields.get(b"x-amz-target") == b"AmazonSSM.GetParameters") and not is_own:
             name_absent_resource(host, scope["path"], request, message.get("body", b""))
+            # A REST API often maps every response of a service to 200.
+            reason = re.search(rb'(?i)(?:"message": ?"|<Message>)([^"<]+)', message.get("body", b""))
+            if signed and reason and fields.get(b"user-agent", b"").startswith(b"AmazonAPIGateway_"):
+                warn(f"{signed[1]} refused a route's call: {reason[1][:300].decode(errors='replace')}; check the request and its mapping")
         await send(message)
 
     await app.app(scope, receiving, sending)
