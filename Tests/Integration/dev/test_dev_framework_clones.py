@@ -2,9 +2,9 @@
 import json
 import unittest
 
-from support.harness import full_only
+from support.harness import free_port, full_only
 from support.registries import PYTHON, BuildCase, wheel
-from support.serverless import command, returning, write
+from support.serverless import FRAMEWORKS, Dev, command, get, returning, write
 from test_dev_projects import application
 
 # Has the parts of the CDK's class that Tidegate wraps.
@@ -39,6 +39,37 @@ fs.writeFileSync(output + '/A.template.json', JSON.stringify({Resources: {
     Code: {S3Key: 'b'}, Runtime: 'RUNTIME', Handler: 'shop.main.handler', Timeout: 60, Layers: [{Ref: 'Shared'}]})}}));
 fs.writeFileSync(output + '/manifest.json', JSON.stringify({artifacts: {A: {properties: {templateFile: 'A.template.json'}}}}));
 """.replace("RUNTIME", PYTHON)
+STACKS: str = """
+const fs = require('fs'), { env } = process, artifacts = {}, Target = {'Fn::GetAtt': ['Hello', 'Arn']};
+const WORD = `${env.GIVEN} ${JSON.parse(env.CDK_CONTEXT_JSON)['@aws-cdk/core:defaultCrossStackReferences']} dummy-value-for-/word`;
+const part = (type, Properties) => ({Type: 'AWS::ApiGatewayV2::' + type, Properties}), ApiId = {'Fn::ImportValue': 'api'};
+const code = (folder) => ({Type: 'AWS::Lambda::Function', Metadata: {'aws:asset:path': `${__dirname}/${folder}`}, Properties: {
+  Code: {S3Key: 'a'}, Runtime: 'nodejs20.x', Handler: 'index.handler', Timeout: 60, Environment: {Variables: {WORD}}}});
+const stacks = {
+  Main: {Outputs: {Id: {Value: {Ref: 'Api'}, Export: {Name: 'api'}}}, Resources: {
+    Api: part('Api', {ProtocolType: 'HTTP'}), Stage: part('Stage', {ApiId: {Ref: 'Api'}, StageName: 'live', AutoDeploy: true}),
+    Word: {Type: 'AWS::SSM::Parameter', Properties: {Name: '/word', Type: 'String', Value: 'stored'}}}},
+  Users: {Resources: {
+    Hello: code('users'), Route: part('Route', {ApiId, RouteKey: 'GET /users', Target: {'Fn::Sub': 'integrations/${Call}'}}),
+    Call: part('Integration', {ApiId, IntegrationType: 'AWS_PROXY', IntegrationUri: Target, PayloadFormatVersion: '2.0'})}},
+  Orders: {Resources: {Hello: code('orders'), Api: part('Api', {ProtocolType: 'HTTP', Target})}}};
+for (const [name, template] of Object.entries(stacks)) {
+  artifacts[name] = {properties: {templateFile: name + '.template.json'}};
+  fs.writeFileSync(`${env.CDK_OUTDIR}/${name}.template.json`, JSON.stringify(template));
+}
+fs.writeFileSync(env.CDK_OUTDIR + '/manifest.json', JSON.stringify({artifacts, missing: [{props: {parameterName: '/word'}}]}));
+"""
+# The parts of Django that Tidegate uses.
+DJANGO: dict[str, object] = {
+    "django/conf.py": "class settings: configured = True; ALLOWED_HOSTS = ['shop.test']; SECURE_SSL_REDIRECT = True",
+    "django/http/request.py": "def split_domain_port(host): return host.split(':')\ndef validate_host(name, all): return name in all",
+    "shop.py": """
+from django.conf import settings
+settings.SECURE_PROXY_SSL_HEADER = None
+def app(environ, start):
+    start("200 OK", [("content-type", "text/plain")])
+    return [" ".join([*settings.ALLOWED_HOSTS, environ["HTTP_X_FORWARDED_PROTO"]]).encode()]
+"""}
 
 
 class Clones(BuildCase):
@@ -60,6 +91,18 @@ class Clones(BuildCase):
         self.assert_body(dev, "ab1.0")
         write(self.folder, {"far/one.py": "WORD = 'edited'"})
         self.assert_body(dev, "aedited1.0")
+
+    def test_stacks_share_an_api_and_parameters_and_may_name_their_functions_alike(self) -> None:
+        folder = self.project({"cdk.json": {"app": "node app.js"}, "app.js": STACKS, "orders/index.js": returning("orders"),
+                               "users/index.js": "exports.handler = async () => ({statusCode: 200, body: process.env.WORD});"})
+        with Dev(folder, "--env", "GIVEN=given", environment=self.environment, port=free_port(2)) as dev:
+            self.assert_body(dev, "given strong stored", "/live/users")
+            self.assertEqual(get(dev.port + 1, "/", host="localhost").body, b"orders")
+
+    def test_django_accepts_the_local_address(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
+        dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "shop.app", "project_name": "shop"}}, **DJANGO})
+        self.assertEqual(dev.get("/dev/", host="localhost").body, b"shop.test localhost https")
 
     def test_the_saved_template_of_chalice_is_not_a_second_application(self) -> None:
         # The error in its configuration shows that Chalice was chosen.

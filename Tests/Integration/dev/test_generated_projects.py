@@ -189,7 +189,7 @@ class Tools(BuildCase):
         events.append({"function": "work.send", "expression": "rate(1 day)"})
         stage = {"app_function": "shop.app", "project_name": "shop", "events": events, "async_response_table": "results"}
         dev = self.serve({"zappa_settings.json": {"dev": stage}, "shop.py": FLASK, "work.py": WORKER})
-        done = command("schedules", "run", "3-0-work.send", folder=self.folder, environment=self.environment)
+        done = command("schedules", "run", "Event3Part0", folder=self.folder, environment=self.environment)
         self.assertEqual(done.returncode, 0, done.stderr + dev.process.output)
         for service in ("sqs", "sns", "s3"):
             dev.wait_for("got aws:" + service)

@@ -67,6 +67,7 @@ struct CDKAssembly {
       result.notices.append(
         "warning: the asset \(Shown.text(BuildFiles.shown(String(path)))) was absent at synthesis; build it if a function needs it")
     }
+    result.templates = try StackMerger.merge(result.templates, in: folder)
     return result
   }
 

@@ -10,6 +10,8 @@ struct CDKGenerator {
   private static let fixedContext: JSONValue = [
     "aws:cdk:bundling-stacks": [], "aws:cdk:disable-asset-staging": true, "aws:cdk:enable-asset-metadata": true,
     "aws:cdk:disable-stack-trace": true,
+    // Weak references use Fn::GetStackOutput, and stacks are joined by their exports.
+    "@aws-cdk/core:defaultCrossStackReferences": "strong",
   ]
 
   /// A command that precedes a Python application, as in `make layer && python3 app.py`.

@@ -57,8 +57,8 @@ function pythonMetadata(folder, bundling, script, handler) {
     const root = path.resolve(source.slice(0, source.length - target.length));
     return path.join(root, target) === source && isOwn(root) ? root : undefined;
   });
-  // A local bundler is a program, which cannot be read. It usually adds folders from beside the code.
-  if (bundling.local && !copies.length) roots.push(...[folder, folder + '/src', path.dirname(folder)].filter(isOwn));
+  // A local bundler is a program, which cannot be read. It usually copies one of these.
+  if (bundling.local && !copies.length) roots.push(...[folder, folder + '/src'].filter(isOwn));
   const module = String(handler).split('.').slice(0, -1).join('/') + '.py';
   const code = roots.find((each) => each && fs.existsSync(path.join(each, module))) ?? folder;
   const BuildProperties = {
@@ -155,6 +155,9 @@ function wrapAssets(exports) {
       const asset = Reflect.construct(target, [scope, id, { ...props, ...changes }], subclass);
       sources.set(asset, { folder, bundling: props.bundling });
       if (exists && !props.bundling && scope?.constructor.name.includes('Deployment')) keepUpload(folder, asset.assetHash);
+      // `AWS::Include` reads an API's definition from this address.
+      const isDocument = exists && /\.(ya?ml|json)$/.test(folder) && !isFolder(folder);
+      if (isDocument && /\b(openapi|swagger)"? *:/.test(readFileSync(folder, 'utf8'))) asset.s3ObjectUrl = folder;
       return asset;
     },
   });
