@@ -14,9 +14,13 @@ class Settings:
 """
 CODE: str = """import configparser, http.client, http.server, json, os, pickle, subprocess, threading, traceback
 from settings import Settings
-def guarded():
+def is_ready():
     key = Settings.KEY
     if not key:
+        return False
+    return Settings.DEBUG or True
+def guarded():
+    if not is_ready():
         return {"statusCode": 400}
 def parsed():
     body = json.loads(os.getenv("ACCOUNT"))
@@ -60,6 +64,10 @@ def item():
 def download():
     import boto3, io
     boto3.client("s3").download_fileobj("models", "a.bin", io.BytesIO())
+def wrapped():
+    raise RuntimeError("words " * 100 + "Not enough segments")
+def adapter(event={"wsgi.input": None}):
+    event["headers"]
 def handler(event, context):
     return globals()[event["rawQueryString"]]() or "works"
 """
@@ -78,6 +86,7 @@ class Causes(BuildCase):
                     "ignored": ".gitignore keeps secrets.py out", "silent": "has no app.ini", "swallowed": "copy data/words.txt to"}
         others = {"unrelated": "division by zero; correct", "model": "git lfs pull", "formatted": "runs the program absent-converter",
                   "service": "127.0.0.1 responded with 501", "item": "the table counts has no matching item",
+                  "wrapped": "the code checks the token itself", "adapter": "called as a WSGI application",
                   "download": "aws s3 mb s3://models; aws s3 cp FILE s3://models/a.bin"}
         with Dev(folder, environment=self.environment) as dev:
             for case, text in (followed | others).items():

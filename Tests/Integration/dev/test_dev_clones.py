@@ -206,7 +206,7 @@ class Packaging(BuildCase):
         (folder / ".venv/lib" / PYTHON / "site-packages/aws_cdk").mkdir()
         for code, advice in {"from aws_cdk import aws_sqs": "add aws-cdk.aws-sqs to", "import aws_cdk.core": "written for CDK 1",
                              "from aws_cdk import Stack": "has no Stack: pin", "import dotenv": "if dotenv comes from a package",
-                             "import os; int(os.getenv('SHARDS'))": "the code reads SHARDS, which you may need to pass with --env",
+                             "import os; int(os.getenv('SHARDS'))": "because nothing sets SHARDS, pass --env SHARDS=...",
                              "node.try_get_context('stage')": "pass --value context:stage=...",
                              "1 / 0": "failed: ZeroDivisionError: division by zero; app.py:1: correct `1 / 0`",
                              "import stacks.api": "import it by its full name, stacks.table",

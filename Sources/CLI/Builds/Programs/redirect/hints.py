@@ -72,7 +72,9 @@ def record_error(is_swallowed: bool = False) -> None:
             chain.insert(0, error)
             error = error.__cause__ if error.__suppress_context__ else error.__context__
         for each in chain:
-            text = f"{type(each).__name__}: {' '.join(str(each)[:300].split())}"
+            # A long message often ends with its cause.
+            message = str(each) if len(str(each)) <= 400 else str(each)[:300] + " ... " + str(each)[-100:]
+            text = f"{type(each).__name__}: {' '.join(message.split())}"
             if type(each).__name__ == "HTTPError" and "://" in str(getattr(each, "filename", "")):
                 text += " from " + str(getattr(each, "filename", "")).split("/")[2]
             where, code = errors.get(text) or own_code.locate(reversed(list(traceback.walk_tb(each.__traceback__))))

@@ -15,7 +15,7 @@ import tidegate_own_code as own_code
 
 UNKNOWN: object = object()
 # How many assignments a value is followed through, and how many statements are examined for each.
-TRACE_DEPTH: int = 4
+TRACE_DEPTH: int = 7
 TRACE_WIDTH: int = 20
 PROJECT: str = os.environ.get("TIDEGATE_PROJECT", own_code.ROOT)
 
@@ -62,15 +62,19 @@ def bindings(file: str) -> "list[tuple[str, Any, Any]]":
 
 def suppliers(file: str, node: "Any", code: str) -> "list[tuple[str, Any]]":
     """The statements that give a value to the names in this part of a statement. Names are compared by their spelling."""
+    if re.fullmatch(r"return( None| False| \[\]| {})?", code):
+        return [(file, each) for each in statements(file) if isinstance(each, ast.If) and node in each.body + each.orelse]
+    exits = own_code.exits.copy()
     names = set(re.findall(r"""(?<!["'])\b\w+\b(?!["']|=[^=])""", re.sub(r"\.(get|items|keys|values)\(", "(", code)))
     found = []
     for name, each, function in reversed(bindings(file)):
         if name in names and function and each.lineno < node.lineno and node in ast.walk(function):
             found.append((file, each))
             names.remove(name)
-    for other in dict.fromkeys([file] + [place[0] for place in [*inputs.reads.copy(), *inputs.responses.copy()]]):
+    for other in dict.fromkeys([file, *(each[0] for each in inputs.reads.copy()), *(each[0] for each in inputs.responses.copy())]):
         visible = [(name, each) for name, each, function in bindings(other) if name in names and not function and each is not node]
-        found += [(other, each) for _, each in visible]
+        returned = {name for name, each in visible if (other, each.lineno) in exits}
+        found += [(other, each) for name, each in visible if name not in returned or (other, each.lineno) in exits]
         names -= {name for name, _ in visible}
     return found
 
@@ -217,8 +221,15 @@ def absence(error: BaseException) -> str:
         prefix = getattr(model, "model_config", {}).get("env_prefix", getattr(getattr(model, "__config__", None), "env_prefix", None))
         if prefix is not None:
             return "because these settings come from variables, pass " + inputs.options([(prefix + name).upper() for name in fields])
-    if type(error) is ImportError and os.path.dirname(error.path or "") == os.path.dirname(os.__file__):
-        return uncommitted(f"{error.name}.py")
+    name = re.match(r"(?:cannot import name '(\w+)' from|module) '([\w.]+)", str(error))
+    if name:
+        # Either the name is an absent file, or another module has taken the place of one.
+        module = name[2].replace(".", "/")
+        folders = [each for each in (own_code.ROOT + module, os.path.join(PROJECT, module)) if os.path.isdir(each)]
+        paths = [own_code.shown(f"{each}/{name[1]}.py") for each in folders] + [module + ".py"]
+        return next(filter(None, map(uncommitted, paths)), "")
+    if isinstance(error, KeyError) and type(frames[-1].f_locals.get("event")) is dict and "wsgi.input" in frames[-1].f_locals["event"]:
+        return "because a Lambda handler was called as a WSGI application, name the application itself in custom.wsgi.app or app_function"
     if not isinstance(error, FileNotFoundError) or not error.filename:
         return ""
     if frames[-1].f_code.co_name == "_execute_child" and "/" not in str(error.filename):
@@ -247,7 +258,7 @@ def uncommitted(path: str) -> str:
     """For a file that its author keeps out of the repository."""
     wanted = os.path.basename(path)
     step = ""
-    for folder, names in own_code.walk(PROJECT):
+    for folder, names in [] if os.path.exists(own_code.ROOT + path) else own_code.walk(PROJECT):
         for name in set(names) - {wanted}:
             if re.sub(r"(?i)[._-](example|sample|template|dist|default)|^(example|sample|template)[._-]", "", name) == wanted:
                 sample = os.path.relpath(os.path.join(folder, name), PROJECT)

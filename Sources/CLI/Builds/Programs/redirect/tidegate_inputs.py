@@ -81,7 +81,9 @@ def variable_step(names: "list[str]") -> str:
         step = f"start your own, such as a database, and pass {options(absent + invented)}"
         return f"because the resource in {', '.join(invented)} exists only at AWS, {step}"
     facts = [f"{fact} {', '.join(found)}" for fact, found in (("nothing sets", absent), ("only a placeholder is in", invented)) if found]
-    return f"because {' and '.join(facts)}, pass {options(absent + invented)}" if facts else ""
+    is_database = any(re.search(r"(DATABASE|\bDB|SQL|POSTGRES|MONGO)\w*(UR[IL]|HOST)", name) for name in absent + invented)
+    action = "start a database, and pass" if is_database else "pass"
+    return f"because {' and '.join(facts)}, {action} {options(absent + invented)}" if facts else ""
 
 
 def aws_step(operation: str, request: "dict[str, Any]", result: "dict[str, Any]") -> str:
