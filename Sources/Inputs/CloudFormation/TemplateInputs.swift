@@ -21,6 +21,8 @@ public struct TemplateInputs {
   public var values: [String: String] = [:]
   /// What other stacks export, for `Fn::ImportValue`. `values` takes precedence.
   public var exports: [String: String] = [:]
+  /// Other stacks' outputs by `STACK.OUTPUT`, for `Fn::GetStackOutput`. `values` takes precedence.
+  public var stackOutputs: [String: String] = [:]
   /// By a function's logical id: the folder or zip file that replaces the code location in the template.
   public var code: [String: String] = [:]
   /// By a function's logical id.

@@ -296,6 +296,8 @@ class Scopes(Case):
         self.assertIn("limited to names", bad["StackStatusReason"])
         with self.assertRaisesRegex(ClientError, "export name"):
             self.red.stack("red-export", resources(), Outputs={"A": {"Value": "b", "Export": {"Name": "blue-a"}}})
+        reader = resources(Environment={"Variables": {"API": {"Fn::GetStackOutput": {"StackName": "red-good", "OutputName": "Api"}}}})
+        self.assertRaisesRegex(ClientError, "red-good was not found", self.blue.stack, "blue-reader", reader)
         self.red.stacks.delete_stack(StackName="red-good")
         wait_until(lambda: "red-good" not in str(self.red.stacks.list_stacks()), "the stack is deleted")
 

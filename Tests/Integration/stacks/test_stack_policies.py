@@ -81,6 +81,22 @@ class Policies(StackCase):
         self.assertEqual(set(self.groups()), {"own"})
         self.delete()
 
+    def test_an_output_is_read_at_each_deployment_and_may_change(self):
+        def reading(**changes):
+            return {"Fn::GetStackOutput": {"StackName": "s", "OutputName": "Name", "Region": ref("AWS::Region")} | changes}
+
+        for value in "one", "two":
+            self.deploy(PLAN, outputs={"Name": {"Value": value}})
+            self.deploy({"A": group(reading())}, "user")
+            self.assertEqual(set(self.groups()), {value})
+        for reason, changes in {"was not found.*cf:s.Nam=": {"OutputName": "Nam"}, "takes StackName": {"Regoin": "eu-west-3"},
+                                "cf.eu-west-3:s.Name=": {"Region": "eu-west-3"}, "through a role": {"RoleArn": "arn"}}.items():
+            needy = {"F": function(Environment={"Variables": {"NAME": reading(**changes)}})}
+            self.assertRaisesRegex(ClientError, reason, self.deploy, needy, "user")
+        self.delete()
+        self.assertEqual(set(self.groups()), {"two"})
+        self.assertIn("Name of the stack s was not found", self.deploy({"F": function(VpcConfig={"SubnetIds": [reading()]})}, "user"))
+
 
 class NoSilentSuccess(StackCase):
     def test_warnings(self):

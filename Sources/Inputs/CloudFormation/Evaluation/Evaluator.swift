@@ -121,6 +121,7 @@ struct Evaluator {
   /// The functions that look a name up. Nil for any other.
   private func lookUp(_ function: String, _ argument: Node, at origin: Origin?) -> Node? {
     if function == "Fn::FindInMap" { return findInMap(argument.items, at: origin) }
+    if function == "Fn::GetStackOutput" { return stackOutput(argument, at: origin) }
     guard ["Ref", "Fn::GetAtt", "Fn::ImportValue"].contains(function) else { return nil }
     guard argument.unresolved.isEmpty else { return .markers(argument.unresolved, at: origin) }
     let parts: [String] = argument.items.compactMap(\.text)
@@ -133,6 +134,26 @@ struct Evaluator {
       return expansion.invalid(at: origin, "Fn::GetAtt takes a resource and an attribute")
     }
     return variable(name, at: origin)
+  }
+
+  /// Unlike an import, this reference does not keep the other stack from changing.
+  private func stackOutput(_ argument: Node, at origin: Origin?) -> Node {
+    guard argument.unresolved.isEmpty else { return .markers(argument.unresolved, at: origin) }
+    let keys: Set<String> = ["StackName", "OutputName", "Region", "RoleArn"]
+    let isWellFormed: Bool = argument.members.allSatisfy { keys.contains($0.name) && $0.value.text != nil }
+    guard isWellFormed, let stack = argument["StackName"].text, let output = argument["OutputName"].text else {
+      return expansion.invalid(at: origin, "Fn::GetStackOutput takes StackName and OutputName, and optionally Region and RoleArn")
+    }
+    let region: String? = argument["Region"].text.flatMap { $0 == expansion.region ? nil : $0 }
+    let location: [String] = [region, argument["RoleArn"].text].compactMap(\.self)
+    let name: String = (["cf"] + location).joined(separator: ".") + ":\(stack).\(output)"
+    let known: String? = location.isEmpty ? expansion.inputs.stackOutputs["\(stack).\(output)"] : nil
+    if let value = expansion.inputs.values[name] ?? known { return Node(value) }
+    let reason: String = location.isEmpty ? "was not found" : "is not looked up in another region or through a role"
+    let message: String = "the output \(Shown.text(output)) of the stack \(Shown.text(stack)) \(reason)"
+    // As with an import, the stack is refused only if it needs the value.
+    if expansion.inputs.isUploaded, !expansion.missingNames.contains(name) { expansion.warn(at: origin, message) }
+    return expansion.value(name, at: origin, message)
   }
 
   /// `NAME` or `NAME.ATTRIBUTE`.

@@ -53,7 +53,7 @@ struct StackExports {
   /// Their stack may have changed between the expansion and the moment when the imports were stored.
   func requireUnchanged(importsOf plan: StackPlan, by stack: StackRecord) throws {
     guard !plan.imports.isEmpty else { return }
-    let current: [String: String] = try StackRecord.exports(in: client.call.store, besides: stack.name)
+    let current: [String: String] = try StackRecord.sharedValues(in: client.call.store, besides: stack.name).exports
     if let name = plan.imports.filter({ current[$0.key] != $0.value }).keys.min() {
       throw ControlError.validation("Export \(name) was changed or deleted during this operation. Deploy the stack again.")
     }

@@ -83,8 +83,9 @@ struct StackPlan {
     let bindings: [String: String] = StackPlan.bindings(of: request)
     inputs.boundIDs = Set(bindings.keys)
     let given: [String: String] = bindings.merging(["AWS::StackId": stack.id]) { $1 }
-    let exports: [String: String] = try StackRecord.exports(in: call.store, besides: stack.name)
-    inputs.exports = exports
+    let shared = try StackRecord.sharedValues(in: call.store, besides: stack.name)
+    inputs.exports = shared.exports
+    inputs.stackOutputs = shared.outputs
     inputs.values = stack.values.merging(given) { $1 }
     let context: StackContext = StackContext(
       stack: stack, environment: environment, call: call, isArtifactStack: ArtifactProvisioner.isArtifactStack(stack.name, template.root))
@@ -104,7 +105,7 @@ struct StackPlan {
     let hasSameInputs: Bool = values == stack.values && standIns.isEmpty && inputs.companionAlarmIDs.isEmpty
     definition = hasSameInputs ? first : StackDefinition(template: template, inputs: inputs)
     physicalIDs = stack.physicalIDs
-    imports = Dictionary(definition.outline.imports.map { ($0, exports[$0] ?? "") }) { $1 }
+    imports = Dictionary(definition.outline.imports.map { ($0, shared.exports[$0] ?? "") }) { $1 }
     if let error = interruption.withLock({ $0 }) { throw error }
     for entry in definition.outline.resources where !LogRetentionProvisioner.replaces(entry) { add(entry, bindings: bindings, context) }
     indices = Dictionary(resources.enumerated().map { ($1.logicalID, $0) }) { first, _ in first }
@@ -156,7 +157,7 @@ struct StackPlan {
     let interruption: Locked<ControlError?> = Locked(nil)
     var inputs: TemplateInputs = inputs(stack, client.environment, client.call) { error in interruption.withLock { $0 = error } }
     (inputs.parameters, inputs.values) = (request.parameters, stack.values.merging(bindings(of: request)) { $1 })
-    inputs.exports = try StackRecord.exports(in: store, besides: stack.name)
+    inputs.exports = try StackRecord.sharedValues(in: store, besides: stack.name).exports
     let outline: StackOutline = StackDefinition(template: try request.document(client.environment), inputs: inputs).outline
     if let error = interruption.withLock({ $0 }) { throw error }
     return outline

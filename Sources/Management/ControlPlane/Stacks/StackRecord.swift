@@ -109,10 +109,16 @@ extension StackRecord {
     reference.hasPrefix("arn:") ? String(reference.split(separator: "/").dropFirst().first ?? "") : reference
   }
 
-  /// What a stack can import.
-  static func exports(in store: RecordStore, besides name: String) throws -> [String: String] {
+  /// What a stack can read from the others: their exports, and their outputs by `STACK.OUTPUT`.
+  static func sharedValues(in store: RecordStore, besides name: String) throws -> (exports: [String: String], outputs: [String: String]) {
     let stacks: [StackRecord] = try store.readAll(prefix: prefix).map(StackRecord.init(json:))
-    return stacks.filter { $0.name != name && $0.status != .deleteInProgress }.reduce(into: [:]) { $0.merge($1.exports) { $1 } }
+    var exports: [String: String] = [:]
+    var outputs: [String: String] = [:]
+    for stack in stacks where stack.name != name && stack.status != .deleteInProgress {
+      exports.merge(stack.exports) { $1 }
+      for output in stack.outputs ?? [] { outputs["\(stack.name).\(output.name)"] = output.value }
+    }
+    return (exports, outputs)
   }
 
   /// Release 0.2.0 stored them only in the outputs.
