@@ -210,8 +210,10 @@ class Packaging(BuildCase):
                              "node.try_get_context('stage')": "pass --value context:stage=...",
                              "1 / 0": "failed: ZeroDivisionError: division by zero; app.py:1: correct `1 / 0`",
                              "import stacks.api": "import it by its full name, stacks.table",
+                             "exit('SHOP_NAME must be set')": "failed: SHOP_NAME must be set; pass each with --env",
+                             "import os; raise ValueError(os.environ['KIND'])": "failed: ValueError: sample;",
                              "exit(3)": "correct what the tool reports above"}.items():
-            write(folder, {"app.py": code})
+            write(folder, {"app.py": code, ".env.example": "KIND='sample'"})
             self.assertIn(advice, command("dev", folder=folder, environment=self.environment).stderr)
 
     def test_the_cdk_is_installed_from_any_list_of_requirements(self) -> None:

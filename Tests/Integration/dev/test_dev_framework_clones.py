@@ -9,6 +9,9 @@ from test_dev_projects import application
 
 # Has the parts of the CDK's class that Tidegate wraps.
 ASSET: str = "exports.Asset = class { addResourceMetadata() {} };"
+NESTED: str = """exports.NestedStack = class {
+  templateFile = 'inner.json'; nestedStackResource = {cfnOptions: {}};
+  _prepareTemplateAsset() { return this.nestedStackResource.cfnOptions.metadata; } };"""
 SYNTHESIZER: str = """
 const fs = require('fs'), { Asset } = require('./aws-s3-assets/lib/asset.js'), output = process.env.CDK_OUTDIR;
 const kernel = output + '/jsii-kernel-a1', path = kernel + '/node_modules/viewer/lambda';
@@ -19,7 +22,10 @@ new Asset(null, 'Code', {path}).addResourceMetadata(resource, 'Code');
 fs.rmSync(kernel, {recursive: true});
 const declare = (Handler, Metadata) => ({Type: 'AWS::Lambda::Function', Metadata, Properties: {
   Code: {S3Bucket: 'code', S3Key: 'a.zip'}, Runtime: 'nodejs20.x', Handler, Timeout: 60}});
-const Resources = {Viewer: declare('view.handler', resource.cfnOptions.metadata), Uploaded: declare('main.handler')};
+const nested = new (require('./@aws-cdk/core/lib/nested-stack.js').NestedStack)(), Metadata = nested._prepareTemplateAsset();
+fs.writeFileSync(output + '/inner.json', JSON.stringify({Resources: {Viewer: declare('view.handler', resource.cfnOptions.metadata)}}));
+const Inner = {Type: 'AWS::CloudFormation::Stack', Metadata, Properties: {TemplateURL: 's3://code/hash'}};
+const Resources = {Inner, Uploaded: declare('main.handler')};
 fs.writeFileSync(output + '/A.template.json', JSON.stringify({Resources}));
 fs.writeFileSync(output + '/manifest.json', JSON.stringify({artifacts: {A: {properties: {templateFile: 'A.template.json'}}}}));
 """
@@ -78,8 +84,9 @@ class Clones(BuildCase):
 
     def test_the_code_of_a_cdk_function_may_be_in_a_library_or_a_bucket(self) -> None:
         folder = self.project({"infra/cdk.json": {"app": "node app.js"}, "infra/app.js": SYNTHESIZER,
+                               "infra/@aws-cdk/core/lib/nested-stack.js": NESTED,
                                "infra/aws-s3-assets/lib/asset.js": ASSET, "main.js": returning("source")})
-        for name, text in {"Viewer": "library", "Uploaded": "source"}.items():
+        for name, text in {"Inner.Viewer": "library", "Uploaded": "source"}.items():
             done = command("invoke", name, folder=folder, environment=self.environment)
             self.assertIn(text, done.stdout, done.stderr)
 

@@ -16,6 +16,7 @@ struct CDKGenerator {
 
   /// A command that precedes a Python application, as in `make layer && python3 app.py`.
   private static let packagingStep: String = #"^(make|pip3?|poetry|pipenv|uv|docker|(ba)?sh|\S+\.sh)( [^"';|(]*)?$"#
+  private static let variablesFile: String = #"^(?!.*(prod|stag))(\w*\.)?env([._-](dev|example|sample|template))?$"#
 
   let project: FrameworkProject
   let output: String
@@ -45,13 +46,15 @@ struct CDKGenerator {
       do { result = try synthesize(app, context: values, &tools) } catch  where tools.lastFailure?.absentModule == nil {
         let added: [JSONMember] = documentedContext(in: tools.context).filter { values[at: $0.name] == .null }
         let variables: [String: String] = targetVariables(among: tools.lastFailure?.variables ?? []).filter {
-          tools.environment[$0.key] == nil
+          tools.environment[$0.key] == nil && !$0.key.hasPrefix("CDK_DEFAULT_")
         }
-        if added.isEmpty, variables.isEmpty { throw error }
+        let stored: [String: String] = storedVariables(readBy: read, tools)
+        if added.isEmpty, variables.isEmpty, stored.isEmpty { throw error }
         let assumed: [String] = added.map { "--value context:\($0.name)=\($0.value.stringValue ?? "")" } + variables.map { "\($0)=\($1)" }
-        let list: String = assumed.sorted().joined(separator: ", ")
+        let names: [String] = stored.keys.filter { variables[$0] == nil }.map { $0 + " from its env file" }
+        let list: String = (assumed + names).sorted().joined(separator: ", ")
         tools.context.progress("Trying again with \(list)")
-        tools.environment.merge(variables) { $1 }
+        tools.environment.merge(stored.merging(variables) { $1 }) { $1 }
         result = try synthesize(app, context: .object(values.members + added), &tools)
         result.notices.append("warning: the application lacks settings, so it gets \(list); pass or export other values to change that")
       }
@@ -84,6 +87,24 @@ struct CDKGenerator {
       uniqueKeysWithValues: found.map { ($0, $0.contains("REGION") ? project.defaultRegion : ExecuteAPISettings().account) })
   }
 
+  /// The plain values of unset variables in the files that a deployment script would export, or in their samples.
+  private func storedVariables(readBy sources: [String], _ tools: FrameworkTools) -> [String: String] {
+    let code: String = sources.filter { $0.hasSuffix(".py") }.compactMap(BuildFiles.text).joined().replacing("'", with: "\"")
+    let files: [String] = BuildFiles.folders(from: project.folder, upTo: tools.context.root).flatMap { folder in
+      BuildFiles.names(in: folder).filter { $0.range(of: CDKGenerator.variablesFile, options: .regularExpression) != nil }.sorted()
+        .map { "\(folder)/\($0)" }.filter(BuildFiles.isFile)
+    }
+    tools.context.inputs.formUnion(files)
+    var values: [String: String] = [:]
+    for line in files.compactMap(BuildFiles.text).flatMap({ $0.components(separatedBy: .newlines) }) {
+      let plain: String = String(line.components(separatedBy: " #")[0].trimmingPrefix("export ").filter { !"\"'".contains($0) })
+      guard plain.range(of: #"^(?!AWS_|CDK_DEFAULT_)\w+=[^\s$=]+\s*$"#, options: .regularExpression) != nil else { continue }
+      let pair: [String] = plain.trimmingCharacters(in: .whitespaces).components(separatedBy: "=")
+      if code.contains("\"\(pair[0])\""), tools.environment[pair[0]] == nil, values[pair[0]] == nil { values[pair[0]] = pair[1] }
+    }
+    return values
+  }
+
   /// What the project passes to `cdk --context`. Of several values, only one for development is taken.
   private func documentedContext(in context: BuildContext) -> [JSONMember] {
     let pairs: [String] = ProjectCommands.of(context).calls(of: "cdk", "(deploy|synth)").flatMap { $0.values(of: "-c", "--context") }
@@ -98,7 +119,11 @@ struct CDKGenerator {
   private func prepare(_ app: String, _ tools: inout FrameworkTools) throws -> String {
     guard app.contains("python") || app.contains(".py") else {
       let folders: [String] = BuildFiles.folders(from: project.folder, upTo: tools.context.root)
-      let modules: [String] = try NodePackage(firstOf: folders, context: tools.context)?.modules(withDevelopment: true) ?? []
+      let package: NodePackage? = try NodePackage(firstOf: folders, context: tools.context)
+      let modules: [String]
+      do { modules = try package?.modules(withDevelopment: true) ?? [] } catch {
+        throw FunctionError("\(error); check that the registry can be reached, or install the packages into node_modules yourself")
+      }
       tools.prepend(modules, to: "NODE_PATH")
       tools.prepend(modules.map { $0 + "/.bin" }, to: "PATH")
       // TypeScript's checker does not look in NODE_PATH.

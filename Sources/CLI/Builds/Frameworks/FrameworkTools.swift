@@ -60,7 +60,7 @@ struct FrameworkTools {
     } catch {
       lastFailure = failure
       let subject: String = title == nil ? "`\(command)`" : "its tool"
-      let cause: String = failure.exception ?? "\(error)"
+      let cause: String = failure.exception ?? failure.demand ?? "\(error)"
       let steps: String = failure.nextSteps(environment: environment, settings: BuildFiles.text(project.file) ?? "")
       throw FunctionError("\(BuildFiles.shown(project.file)): \(subject) failed: \(cause); \(steps)")
     }

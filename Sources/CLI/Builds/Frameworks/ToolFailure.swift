@@ -4,6 +4,7 @@ import Runtime
 
 struct ToolFailure {
   private static let variablePattern: String = #"(environ\[|environ\.get\(|getenv\()\s*['"]\w+['"]\s*[\])]"#
+  private static let demandPattern: String = #"^(?=.*(?i:environment variable|env var|be set|not set)).*\b[A-Z]+_[A-Z_]+\b"#
   private static let contextPattern: String = #"get_context\(\s*['"][\w:.-]+['"]"#
 
   /// Starts the advice for a mistake that no other releases would correct.
@@ -19,6 +20,8 @@ struct ToolFailure {
   /// The last exception, with its type.
   private(set) var exception: String?
   private var advice: String?
+  /// The last line, if it asks for variables. Code that checks them often exits without a traceback.
+  private(set) var demand: String?
   /// The last line of the project's code in a traceback, and all its files there.
   private var place: String?
   private var files: Set<String> = []
@@ -50,6 +53,10 @@ struct ToolFailure {
   mutating func read(_ line: String) {
     if line.hasPrefix("Traceback "), !isCause { advice = nil }
     if !line.isEmpty { isCause = line.hasPrefix("The above exception was the direct cause") }
+    if !line.isEmpty {
+      let namesVariable: Bool = line.range(of: ToolFailure.demandPattern, options: .regularExpression) != nil
+      demand = namesVariable ? TerminalText.singleLine(String(line.prefix(400))) : nil
+    }
     // An exception can have any name, but it always follows its frames.
     let pattern: String = isInTraceback ? #"^[\w.]+(: |$)"# : #"^[\w.]*(Error|Exception|NotFound): "#
     if line.range(of: pattern, options: .regularExpression) != nil {
@@ -87,6 +94,7 @@ struct ToolFailure {
   /// - Parameter settings: the text of the tool's configuration, which can set further variables.
   func nextSteps(environment: [String: String], settings: String) -> String {
     guard let place else {
+      if advice == nil, demand != nil { return "pass each with --env NAME=VALUE" }
       return advice ?? "correct what the tool reports above, or pin the version of it that the project was written for"
     }
     var steps: [String] = ["check \(place), which runs when the tool loads the project"]

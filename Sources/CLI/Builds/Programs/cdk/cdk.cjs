@@ -117,6 +117,16 @@ function wrapStack({ Stack: { prototype } }) {
   };
 }
 
+// Most releases of the CDK 1 do not say which file has a nested stack's template.
+function wrapNestedStack({ NestedStack: { prototype } }) {
+  const prepare = prototype._prepareTemplateAsset;
+  prototype._prepareTemplateAsset = function () {
+    const { cfnOptions } = this.nestedStackResource;
+    cfnOptions.metadata = { ...cfnOptions.metadata, 'aws:asset:path': this.templateFile };
+    return prepare.call(this);
+  };
+}
+
 function wrapCode({ Code }) {
   Code.fromDockerBuild = (folder, options) => {
     const command = [fs.readFileSync(path.resolve(folder, options?.file ?? 'Dockerfile'), 'utf8')];
@@ -170,6 +180,7 @@ Module.prototype.load = function (file, ...rest) {
   if (file.endsWith('/aws-s3-assets/lib/asset.js')) wrapAssets(this.exports);
   if (file.endsWith('/aws-lambda/lib/code.js')) wrapCode(this.exports);
   if (file.endsWith('/aws-cdk-lib/aws-cognito/lib/user-pool-client.js')) wrapPoolClient(this.exports, this.require('../../core'));
+  if (file.endsWith('/@aws-cdk/core/lib/nested-stack.js')) wrapNestedStack(this.exports);
   if (file.endsWith('/core/lib/stack.js') && this.exports.Stack) wrapStack(this.exports);
 };
 fs.readFileSync = function (file, ...rest) {
