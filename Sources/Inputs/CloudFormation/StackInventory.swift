@@ -48,7 +48,7 @@ public struct StackInventory: Sendable {
   /// The variables of the form `file(settings.js):key` that have no value.
   public private(set) var programVariables: Set<String> = []
   public private(set) var importNames: Set<String> = []
-  /// The layers whose content is on this machine, by ARN.
+  /// The layers whose content is on this machine, by ARN and by `layerKey`.
   public private(set) var layers: [String: BuildRecipe.Source] = [:]
   /// Without those whose condition is false.
   public private(set) var resources: [Entry] = []
@@ -69,6 +69,11 @@ public struct StackInventory: Sendable {
 
   /// The name of the value that replaces a remote document, whatever its bucket and folder are.
   public static func anyAddress(like address: String) -> String { "s3://*/" + (address.parts(separatedBy: "/").last ?? "") }
+
+  /// `layer:NAME`, whatever account and version the ARN has.
+  public static func layerKey(_ arn: String) -> String {
+    "layer:" + (arn.parts(separatedBy: ":layer:").last ?? "").parts(separatedBy: ":")[0]
+  }
 
   init(_ stack: Stack) {
     remoteDocuments = stack.expansion.remoteDocuments
@@ -171,6 +176,9 @@ public struct StackInventory: Sendable {
       let written: String? = location.knownText ?? resource.metadata("aws:asset:path").knownText
       guard let path = written ?? CDKAssets.path(for: location, of: resource), !path.includes("://") else { break }
       layers[resource.layerARN] = BuildRecipe.Source(resource, path: Expansion.path(path, besides: resource.template.file))
+      if let name = resource["LayerName"].knownText { layers["layer:" + name] = layers[resource.layerARN] }
+      // The Serverless Framework adds this output.
+      if id.hasSuffix("LambdaLayer") { outputs[id + "QualifiedArn"] = resource.layerARN }
     case "AWS::Logs::LogGroup":
       let name: String = resource["LogGroupName"].knownText ?? generated
       derivedValues[id] = name

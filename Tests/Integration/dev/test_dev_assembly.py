@@ -1,4 +1,6 @@
 """`tidegate dev` assembles an application as its deployment script would."""
+import urllib.request
+
 from support.registries import PYTHON, BuildCase, wheel
 from support.serverless import template, write
 from test_build import python, versions
@@ -46,6 +48,11 @@ class Templates(BuildCase):
             "data.yaml": template(Orders={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "orders"}})})
         self.assertEqual([dev.get(path).body for path in ("/a", "/b")], [b"a", b"orders"])
         dev.wait_for("table Orders")
+        whole = "arn%3Aaws%3Alambda%3Aus-east-1%3A000000000000%3Afunction%3Anamed"
+        for name in ("named", "named%3Alive", whole, whole + "%3Alive"):
+            url = f"http://127.0.0.1:{dev.port}/.tidegate/lambda/2015-03-31/functions/{name}/invocations?Qualifier=live"
+            with urllib.request.urlopen(url, b"{}", timeout=60) as response:
+                self.assertIn(b"orders", response.read())
 
     def test_a_nested_template_its_uploaded_code_and_a_placeholder_come_from_the_project(self) -> None:
         nested = {"TemplateURL": {"Fn::Sub": "https://${Uploads}.s3.amazonaws.com/child.yaml"},
@@ -71,6 +78,17 @@ class Code(BuildCase):
         dev.wait_for("code imports lib/shared from outside")
         write(self.folder, {"lib/helper.py": "VERSION = 'edited'"})
         self.assert_body(dev, "edited")
+
+    def test_the_layers_of_another_service_are_found_by_name_and_by_their_implicit_output(self) -> None:
+        stack = service() | {"custom": {"pythonRequirements": {"zip": True, "fileName": "build/requirements.txt"}}}
+        stack["provider"]["layers"] = ["arn:aws:lambda:eu-west-1:123456789012:layer:a:7", "${cf:base-dev.BLambdaLayerQualifiedArn}"]
+        layers = {"service": "base", "provider": {"name": "aws"}, "layers": {"a": {"path": "a"}, "b": {"path": "b"}}}
+        wheel(self.wheels, "top", "1.0")
+        dev = self.serve({"api/serverless.yml": stack, "api/index.py": "import unzip_requirements\n" + versions("one", "two", "top"),
+                          "api/requirements.txt": "top", "base/serverless.yml": layers,
+                          "base/a/python/one.py": "VERSION = 'a'", "base/b/python/two.py": "VERSION = 'b'"})
+        self.assert_body(dev, "a b 1.0")
+        self.assertNotIn("from outside its folder", dev.process.output)
 
     def test_a_script_with_a_fallback_is_run_and_reads_the_service_and_its_variables(self) -> None:
         script = "exports.a = async ({resolveVariable: get}) => [process.env.WORD, await get('sls:stage'), await get(`opt:x, 'y'`)].join()"

@@ -60,6 +60,11 @@ struct PythonBuilder {
       product.packages += try PythonBuilder(runtime: runtime, context: context, skippedPackages: skipped).packages(in: folders)
       return product
     }
+    if source.property("ZipsPackages") == true {
+      // serverless-python-requirements adds this module to unpack the packages, which are not packed here.
+      product.packages.append(
+        try context.cache.entry("python", key: ["unzip"]) { try BuildFiles.write("", to: $0 + "/unzip_requirements.py") })
+    }
     var preferred: [String] = []
     if let name = source.property("PreferredManifest")?.stringValue, BuildFiles.exists("\(source.path)/\(name)") {
       preferred = try packages(in: [source.path], fileName: name)
@@ -133,6 +138,11 @@ struct PythonBuilder {
   }
 
   private func find(in folders: [String], _ fileName: String?) throws -> [String] {
+    if let fileName, !context.isProduction, !folders.contains(where: { BuildFiles.exists(BuildFiles.absolute(fileName, in: $0)) }) {
+      context.inputs.insert(BuildFiles.absolute(fileName, in: folders[0]))
+      context.note("warning: \(Shown.text(fileName)) does not exist, so the nearest manifest is installed; create it before you deploy")
+      return try find(in: folders, nil)
+    }
     var places: [(folder: String, name: String?)] = folders.map { ($0, fileName) }
     for folder in folders where !context.isProduction {
       if let name = PythonRequirements.deployedList(in: folder) { places.append((folder, name)) }

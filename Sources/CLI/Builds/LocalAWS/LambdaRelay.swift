@@ -1,6 +1,7 @@
 // Takes Lambda calls and reads of APIs from the user's own processes, and passes them to the node with a deployer's key.
 import AWSWire
 import Admin
+import Foundation
 import Proxy
 import Runtime
 
@@ -22,18 +23,23 @@ public final class LambdaRelay: Sendable {
     guard request.field("origin") == nil, request.field("x-forwarded-for") == nil else {
       return reply.send(.message(403, "Only programs on this machine can call functions directly."))
     }
-    let path: String = String(request.path.dropFirst(LambdaRelay.path.count))
+    // The functions of files have no versions, so every qualifier means the current code.
+    let qualified: String = #"^(.*/functions/(?:arn.*(?::|%3A)function(?::|%3A))?+[\w-]+)(?::|%3A)(?:%24)?[\w$-]+(?=/invocations$)"#
+    let path: String = request.path.dropFirst(LambdaRelay.path.count).replacingOccurrences(
+      of: qualified, with: "$1", options: .regularExpression)
+    let isInvocation: Bool = path.hasSuffix("/invocations")
     let service: String = ["/restapis/", "/v2/apis/"].contains(where: path.hasPrefix) ? "apigateway" : "lambda"
-    guard request.method == "GET" || service == "lambda" && path.hasSuffix("/invocations") else {
+    guard request.method == "GET" || service == "lambda" && isInvocation else {
       return reply.send(.message(403, "Under `tidegate dev`, functions and APIs can be called and read, but not changed."))
     }
     var fields: [(name: String, value: String)] = request.fields.filter {
       ["accept", "x-amz-invocation-type", "x-amz-client-context", "x-amz-log-type", "x-amzn-trace-id"].contains($0.name.lowercased())
     }
     let signed = SignedRequest(
-      method: request.method, path: path, query: request.query, fields: fields + [("Host", authority)], body: request.body)
+      method: request.method, path: path, query: isInvocation ? "" : request.query, fields: fields + [("Host", authority)],
+      body: request.body)
     fields += SignatureV4().sign(signed, keyID: "dev", secret: secret, region: region, service: service, at: SystemTime().wall())
-    let url: String = "http://" + authority + request.target.dropFirst(LambdaRelay.path.count)
+    let url: String = "http://" + authority + (isInvocation ? path[...] : request.target.dropFirst(LambdaRelay.path.count))
     let call = HTTPClient.Request(
       method: request.method, url: url, fields: fields, body: request.body, timeout: .seconds(910), bodyBytesMax: 8 << 20)
     // SAFETY: the reply is used only on its worker's thread.

@@ -41,6 +41,7 @@ struct ProjectCandidate {
     let arns: [String] = stack.definition.apis.flatMap { $0.document.root.text().components(separatedBy: ":function:").dropFirst() }
     let called: Set<String> = Set(arns.map { arn in String(arn.prefix { !":/\"".contains($0) }) }).subtracting(functionNames ?? [])
     needs = Set(stack.needs.values.compactMap(stack.offerName) + called.map { "function:" + $0 })
+    needs.formUnion(recipes.flatMap(\.remoteLayers).map(StackInventory.layerKey))
   }
 
   /// Without backups and tests, and with only one variant of each application.
@@ -65,6 +66,8 @@ struct ProjectCandidate {
     let paths: [String] = [file, other.file].map { BuildFiles.absolute($0) }
     let firstWords: Set<Substring> = Set(paths.map { BuildFiles.name($0).prefix(while: \.isLetter) })
     let isAlike: Bool = Set(paths.map(BuildFiles.parent)).count == 1 && (other.isConventional || firstWords.count == 1)
+    let sharesID: Bool = !Set(recipes.map(\.logicalID)).isDisjoint(with: other.recipes.map(\.logicalID))
+    if isAlike, sharesID, isConventional || other.isConventional, firstWords.count == 1 { return true }
     return isAlike && mostlyShares(\.logicalID) || mostlyShares { each in each.code.map { BuildFiles.absolute($0.path) + each.handler } }
   }
 }

@@ -205,8 +205,10 @@ struct ProjectSearch {
     while let name = needs.popLast() {
       let offering: [Candidate] = StackOffers.find(name, among: offers, for: own).map { valid[$0.index] }
       guard offering.count == 1, !files.contains(offering[0].file) else { continue }
-      // A variant of `main` may create what `main` takes as a parameter.
-      if name.hasPrefix("output:"), !functions.isDisjoint(with: offering[0].functionNames ?? []) { continue }
+      // A variant of `main` may create what `main` takes from outside.
+      if ["output:", "layer:", "function:"].contains(where: name.hasPrefix), !functions.isDisjoint(with: offering[0].functionNames ?? []) {
+        continue
+      }
       files.append(offering[0].file)
       needs += offering[0].needs.sorted()
     }

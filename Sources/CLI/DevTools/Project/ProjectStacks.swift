@@ -198,7 +198,7 @@ final class ProjectStacks {
   /// The layers of other templates that the stack uses.
   private func sharedLayers(of stack: ProjectStack) -> [(String, String)] {
     stack.definition.recipes.flatMap(\.remoteLayers).flatMap { arn -> [(String, String)] in
-      guard let layer = stacks.compactMap({ $0.inventory.layers[arn] }).first else { return [] }
+      guard let layer = stacks.map(\.inventory.layers).compactMap({ $0[arn] ?? $0[StackInventory.layerKey(arn)] }).first else { return [] }
       return [(arn, BuildFiles.absolute(layer.path)), (arn + ".LogicalId", layer.id), (arn + ".Metadata", layer.metadata.text())]
     }
   }

@@ -17,6 +17,7 @@ struct StackOffers {
       values["output:" + name] = value
     }
     for name in inventory.resources.compactMap(\.functionName) { values["function:" + name] = name }
+    for key in inventory.layers.keys { values[key] = key }
     for entry in inventory.resources where entry.type == "AWS::SSM::Parameter" {
       guard let name = entry.properties["Name"]?.stringValue, let value = entry.properties["Value"] else { continue }
       values["ssm:" + name] = value.stringValue ?? value.text()
@@ -31,7 +32,7 @@ struct StackOffers {
     }
     let exact: [(index: Int, value: String)] = matches { $0.values[name] }
     if name.hasPrefix("output:") { return exact.count == 1 ? exact : [] }
-    guard exact.isEmpty, !["ssm:", "env:", "secretsmanager:", "function:"].contains(where: name.hasPrefix) else { return exact }
+    guard exact.isEmpty, !["ssm:", "env:", "secretsmanager:", "function:", "layer:"].contains(where: name.hasPrefix) else { return exact }
     return name.indices.filter { "-:".contains(name[$0]) }.map { start in matches { $0.endings[name[start...]] }.filter { $0.index != own }
     }.first { $0.count == 1 } ?? []
   }

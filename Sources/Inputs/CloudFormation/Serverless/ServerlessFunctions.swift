@@ -18,7 +18,8 @@ struct ServerlessFunctions {
   func add(events: [ServerlessService.Event]) {
     for (name, layer) in service.root["layers"].members {
       let content: Node = layer["package"]["artifact"].or(layer["path"])
-      service.add(ServerlessNames.normalized(name) + "LambdaLayer", "Lambda::LayerVersion", at: layer, ["Content": content])
+      let properties: Node = ["Content": content, "LayerName": layer["name"].or(Node(name))]
+      service.add(ServerlessNames.normalized(name) + "LambdaLayer", "Lambda::LayerVersion", at: layer, properties)
     }
     var statements: [Node] = provider["iam"]["role"]["statements"].or(provider["iamRoleStatements"]).items
     if events.contains(where: { $0.type == "websocket" }) {
