@@ -74,6 +74,7 @@ struct ServiceDirectoryTests {
       ),
       ("<R><ReceiveMessageResult/></R>", #"{"R":{"ReceiveMessageResult":{"messages":null}}}"#),
       ("<?xml version=\"1.0\"?><ErrorResponse><Error><Code>C</Code></Error></ErrorResponse>", #"{"Error":{"Code":"C"}}"#),
+      ("<ErrorResponse><Error><Message>No topic</Message></Error></ErrorResponse>", #"{"Error":{"Message":"No topic"}}"#),
       ("<a><b></a>", nil), ("{}", nil),
     ] as [(String, String?)])
   func xmlBecomesTheJSONThatAWSSends(_ xml: String, _ json: String?) throws {

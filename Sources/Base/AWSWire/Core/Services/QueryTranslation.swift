@@ -45,7 +45,9 @@ public enum QueryTranslation: Sendable, Equatable {
 
   private static func value(of element: ResponseElement) -> JSONValue {
     let lists: [String: String] = flattenedLists[element.name] ?? [:]
-    if element.children.isEmpty && lists.isEmpty { return element.text.isEmpty ? .null : .string(element.text) }
+    // An error's text is in an element called Message too.
+    let isScalar: Bool = element.children.isEmpty && (lists.isEmpty || element.name == "Message")
+    if isScalar { return element.text.isEmpty ? .null : .string(element.text) }
     if !element.children.isEmpty, element.children.allSatisfy({ $0.name == "member" }) { return .array(element.children.map(value(of:))) }
     if !element.children.isEmpty, element.children.allSatisfy({ $0.name == "entry" }) {
       return .object(element.children.map { JSONMember($0["key"]?.text ?? "", $0["value"].map(value(of:)) ?? .null) })
