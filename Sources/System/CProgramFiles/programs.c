@@ -163,6 +163,10 @@ const unsigned char *const tg_program_aws_corrections = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/server/corrections.py"
   , 0};
 
+const unsigned char *const tg_program_aws_custom_resources = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/server/custom_resources.py"
+  , 0};
+
 const unsigned char *const tg_program_aws_emulator = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/server/emulator.py"
   , 0};

@@ -44,6 +44,7 @@ extern const unsigned char *_Nonnull const tg_program_aws_settings;
 extern const unsigned char *_Nonnull const tg_program_aws_certificates;
 extern const unsigned char *_Nonnull const tg_program_aws_contents;
 extern const unsigned char *_Nonnull const tg_program_aws_corrections;
+extern const unsigned char *_Nonnull const tg_program_aws_custom_resources;
 extern const unsigned char *_Nonnull const tg_program_aws_emulator;
 extern const unsigned char *_Nonnull const tg_program_aws_extensions;
 extern const unsigned char *_Nonnull const tg_program_aws_resources;

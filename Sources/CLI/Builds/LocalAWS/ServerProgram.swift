@@ -9,6 +9,7 @@ enum ServerProgram {
     "certificates.py": String(cString: tg_program_aws_certificates),
     "contents.py": String(cString: tg_program_aws_contents),
     "corrections.py": String(cString: tg_program_aws_corrections),
+    "custom_resources.py": String(cString: tg_program_aws_custom_resources),
     "emulator.py": String(cString: tg_program_aws_emulator),
     "extensions.py": String(cString: tg_program_aws_extensions),
     "resources.py": String(cString: tg_program_aws_resources),

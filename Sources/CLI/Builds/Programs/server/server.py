@@ -79,11 +79,12 @@ def control(name: str, request: Message) -> tuple[int, object]:
         if name == "certificate":
             return 200, {"pem": certificates.issue(request["host"])[0]}
         import contents
+        import custom_resources
         import resources
         import users
         operations: dict[str, Callable[[Message], object]] = {
             "apply": resources.apply, "lookup": resources.lookup, "token": users.token,
-            "load": contents.load, "respond": contents.respond,
+            "load": custom_resources.load, "respond": custom_resources.respond,
             "read": contents.read, "send": contents.send, "purge": contents.purge}
         return 200, operations[name](request)
     except Exception as error:

@@ -1,0 +1,104 @@
+"""Runs the custom resources that load data into the local server."""
+import json
+import mimetypes
+import pathlib
+import re
+import uuid
+import zipfile
+from typing import Any
+
+from resources import REGION, client, deploy, settled_status, typed
+from settings import SETTINGS
+
+Message = dict[str, Any]
+FILES_MAX: int = 300
+# The usual libraries insist on HTTPS at port 443. The hooks lead this host to `respond`.
+RESPONSE_URL: str = "https://cloudformation.us-east-1.amazonaws.com/_tidegate/respond"
+responses: dict[str, Message] = {}
+
+
+def respond(response: Message) -> Message:
+    responses[response["RequestId"]] = response
+    return {}
+
+
+def as_text(value: Any) -> Any:
+    """CloudFormation passes numbers and flags as text."""
+    if isinstance(value, dict):
+        return {name: as_text(each) for name, each in value.items()}
+    if isinstance(value, list):
+        return [as_text(each) for each in value]
+    return value if isinstance(value, str) else json.dumps(value)
+
+
+def invoke(function: str, payload: str) -> None:
+    result = client("lambda").invoke(FunctionName=function, Payload=payload)
+    if "FunctionError" in result:
+        raise RuntimeError(json.load(result["Payload"]).get("errorMessage"))
+
+
+def call_provider(request: Message) -> None:
+    identifier = str(uuid.uuid4())
+    event = {
+        "RequestType": "Create", "RequestId": identifier, "ResponseURL": RESPONSE_URL, "ResourceType": request["type"],
+        "StackId": f"arn:aws:cloudformation:{REGION}:{SETTINGS['account']}:stack/{request['stack']}/{identifier}",
+        "LogicalResourceId": request["id"], "ResourceProperties": as_text(request["properties"])}
+    invoke(request["function"], json.dumps(event))
+    # The handler of a CDK `Provider` returns its result instead.
+    response = responses.pop(identifier, {})
+    if response.get("Status") == "FAILED":
+        raise RuntimeError(response.get("Reason") or "its function reported FAILED")
+
+
+def call_service(call: Message) -> None:
+    """The CDK accepts the names of both versions of the JavaScript SDK."""
+    name = re.sub(r"@aws-sdk/client-|-", "", call["service"].lower())
+    service = client("cognito-idp" if name.startswith("cognito") else name)
+    methods = {operation.lower(): (method, operation) for method, operation in service.meta.method_to_api_mapping.items()}
+    method, operation = methods[call["action"].lower().removesuffix("command")]
+    try:
+        getattr(service, method)(**typed(call.get("parameters", {}), service.meta.service_model.operation_model(operation).input_shape))
+    except service.exceptions.ClientError as error:
+        if not re.search(call.get("ignoreErrorCodesMatching", "(?!)"), error.response["Error"]["Code"]):
+            raise
+
+
+def upload(properties: Message) -> None:
+    """CDKAssembly.swift has replaced the keys of the sources with their paths."""
+    prefix = properties.get("DestinationBucketKeyPrefix", "").strip("/")
+    markers = dict(enumerate(properties.get("SourceMarkers", [])))
+    for index, source in enumerate(map(pathlib.Path, properties["SourceObjectKeys"])):
+        files: dict[str, pathlib.Path | zipfile.Path]
+        if source.is_dir():
+            files = {str(file.relative_to(source)): file for file in source.rglob("*") if file.is_file()}
+        else:
+            archive = zipfile.ZipFile(source)
+            files = {name: zipfile.Path(archive, name) for name in archive.namelist() if not name.endswith("/")}
+        if len(files) > FILES_MAX:
+            raise RuntimeError(f"{source.resolve()} has more than {FILES_MAX} files")
+        for name, file in files.items():
+            body = file.read_bytes()
+            for marker, value in markers.get(index, {}).items():
+                body = body.replace(marker.encode(), value.encode())
+            client("s3").put_object(
+                Bucket=properties["DestinationBucketName"], Key=f"{prefix}/{name}".lstrip("/"), Body=body,
+                ContentType=mimetypes.guess_type(name)[0] or "binary/octet-stream")
+
+
+def load(request: Message) -> dict[str, bool]:
+    """Runs a custom resource. A stack records the success, because it is saved and reset together with the data."""
+    if settled_status(request["record"]):
+        return {"ran": False}
+    if call := request.get("call"):
+        if request.get("function"):
+            invoke(request["function"], call["parameters"].get("Payload", "{}"))
+        else:
+            call_service(call)
+    elif request["type"] == "Custom::Trigger":
+        invoke(request["function"], "{}")
+    elif request.get("function"):
+        call_provider(request)
+    else:
+        upload(request["properties"])
+    deploy(request["record"], {"Type": "AWS::CloudFormation::WaitConditionHandle"}, False)
+    return {"ran": True}
