@@ -116,9 +116,8 @@ class Settings(BuildCase):
         self.assert_body(dev, "own two 5 word key other-name")
 
     def test_a_development_stage_is_chosen_and_an_import_gets_a_placeholder(self) -> None:
-        text = {"Fn::Join": [" ", [{"Ref": "EnvType"}, {"Ref": "Colour"}, {"Fn::ImportValue": "Site"}]]}
+        text = {"Fn::Join": [" ", [{"Ref": "EnvType"}, {"Fn::ImportValue": "Site"}]]}
         stack = template(Hello=python(Timeout=60, Environment={"Variables": {"A": text}}))
-        stack["Parameters"] = {"EnvType": TEXT | {"AllowedValues": ["prod", "Test"]}, "Colour": TEXT}
-        dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER,
-                          "samconfig.toml": "[dev.deploy.parameters]\nparameter_overrides = 'Colour=red'"})
-        self.assert_body(dev, "Test red site")
+        stack["Parameters"] = {"EnvType": TEXT | {"AllowedValues": ["prod", "Test"]}}
+        dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER})
+        self.assert_body(dev, "Test site")

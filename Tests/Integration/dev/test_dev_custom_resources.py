@@ -28,7 +28,7 @@ class CustomResources(Case):
         files["template.yaml"]["Resources"] |= {
             "Loader": function(Runtime="python3.11", InlineCode=LOADER, Events={}, Timeout=60, MemorySize=1024),
             "Good": provided(Table=table, Id=1), "Bad": provided(Table=table, Id="bad"), "Outside": provided(Id="hook"),
-            "Waived": provided(Table=table, Id=2),
+            "Waived": provided(Table=table, Id=2), "Hook": provided(Table=table, Id=3, Url="https://hooks.invalid/a"),
             "Call": {"Type": "Custom::AWS", "Properties": {"ServiceToken": "absent", "Create": sub(json.dumps(call))}},
             "Upload": {"Type": "Custom::CDKBucketDeployment", "Properties": {"ServiceToken": "absent", **upload}}}
         self.folder = self.enterContext(Project(files))
@@ -38,6 +38,8 @@ class CustomResources(Case):
             self.assertIn("Bad failed: a bad id;", dev.process.output)
             self.assertIn("Outside does not run;", dev.process.output)
             self.probe("table().delete_item(Key={'id': 'Create1'})")
+        with self.start("--env", "AWS_ENDPOINT_URL_SQS=http://127.0.0.1:1") as dev:
+            self.assertIn("Waived does not run;", dev.process.output)
         with self.start():
             self.assertEqual(self.probe(IDS), ["Create2", "call"])
 

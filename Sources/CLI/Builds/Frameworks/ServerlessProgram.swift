@@ -35,6 +35,8 @@ public struct ServerlessProgram {
   let file: String
   let options: ProjectOptions
   let context: BuildContext
+  /// The arguments of the loader's `evaluateVariable`, as JSON. Nil for a whole configuration.
+  var request: String?
 
   private var folder: String { BuildFiles.parent(file) }
 
@@ -48,7 +50,7 @@ public struct ServerlessProgram {
 
   /// Runs the program, unless no file or variable that it read the last time has changed.
   func evaluate() throws(FunctionError) -> String {
-    let identity: [String] = [file, ServerlessProgram.loader, JSONValue(texts: variables).text()] + arguments
+    let identity: [String] = [file, ServerlessProgram.loader, JSONValue(texts: variables).text(), request ?? ""] + arguments
     do {
       return try context.result(of: identity, inputs: [file, folder + "/tsconfig.json", folder + "/package.json"], build: fill)
     } catch { throw FunctionError("cannot evaluate \(BuildFiles.shown(file)): \(error)") }
@@ -59,6 +61,7 @@ public struct ServerlessProgram {
     guard !ExternalCommand.locate("node").isEmpty else { throw FunctionError("`node` is not on PATH; install Node.js") }
     // The result may have secrets from the environment.
     chmod(output, 0o700)
+    if let request { try BuildFiles.write(request, to: output + "/variable.json") }
     context.progress("Evaluating \(BuildFiles.shown(file)) with Node.js")
     var report: Report = try run(into: output, modules: [])
     if report.needsPackages {
@@ -138,13 +141,13 @@ extension ProjectOptions {
     guard BuildFiles.exists(file) else { return nil }
     var options: ProjectOptions = self
     let summary: ServerlessSummary? = self.service(in: service)
-    options.environment.merge(summary?.dotEnv ?? [:]) { given, _ in given }
-    // The other sections can exceed the size limit of a variable.
+    // Credentials in `environment` would count as the user's choice to call AWS.
+    let dotEnv: [String: String] = (summary?.dotEnv ?? [:]).filter { !$0.key.hasPrefix("AWS_") || $0.key.hasSuffix("REGION") }
+    options.environment.merge(dotEnv) { given, _ in given }
     let settings: [JSONMember] = (summary?.resolved.members ?? []).filter { ["service", "provider", "custom"].contains($0.name) }
     let request: JSONValue = [.string(folder), .string(parts[2]), JSONValue(texts: parameters), .object(settings)]
-    options.environment["TIDEGATE_VARIABLE"] = request.text()
-    return BuildFiles.text(
-      try ServerlessProgram(file: file, options: options, context: context).evaluate() + "/" + TemplateFile.evaluatedName)
+    let program: ServerlessProgram = ServerlessProgram(file: file, options: options, context: context, request: request.text())
+    return BuildFiles.text(try program.evaluate() + "/" + TemplateFile.evaluatedName)
   }
 
   /// Copies the result of a program into the build folder of its stack. Does nothing for another template.

@@ -203,7 +203,8 @@ async function evaluateVariable(folder, address, options, service) {
 
 async function evaluate() {
   resolveWith(nearestAliases(path.dirname(entry)));
-  if (environment.TIDEGATE_VARIABLE) return evaluateVariable(...JSON.parse(environment.TIDEGATE_VARIABLE));
+  const request = path.join(output, 'variable.json');
+  if (existsSync(request)) return evaluateVariable(...JSON.parse(readFileSync(request, 'utf8')));
   const exported = await require(entry);
   const value = await (exported?.default ?? exported);
   const result = typeof value === 'function' ? await value() : value;

@@ -6,7 +6,7 @@ import Foundation
 import Functions
 import Runtime
 
-/// Others could act outside this machine, so a function runs only if it is given a local table, bucket or user pool.
+/// Others could act outside this machine, so a function runs only if it is given a local table, bucket or user pool, and no other server.
 struct CustomResources: Sendable {
   private struct Loader: Sendable {
     /// In the order in which they run.
@@ -27,12 +27,15 @@ struct CustomResources: Sendable {
   private(set) var warnings: [String] = []
   private var loaders: [Loader] = []
   private let server: LocalServer?
+  /// Whether the user's shell or AWS config file leads a service to another server.
+  private let hasOwnEndpoints: Bool
 
   var requests: [JSONValue] { loaders.map(\.request) }
 
   /// - Parameter values: the user's. A resource that has one does not run.
   init(_ reader: ProjectStacks, values: [String: String]) {
     server = reader.aws?.target == .local ? reader.aws?.server : nil
+    hasOwnEndpoints = reader.aws?.assumesAnyRole != true
     for stack in reader.stacks {
       for entry in stack.inventory.resources where entry.properties[at: "ServiceToken"] != .null {
         if server != nil, values[entry.logicalID] == nil, let loader = loader(for: entry, of: stack, among: reader.stacks) {
@@ -49,9 +52,14 @@ struct CustomResources: Sendable {
   }
 
   /// It calls functions and waits for them, so it must not run on the main thread.
-  func run(report: (String) -> Void) {
+  func run(report: @escaping @Sendable (String) -> Void) {
     func failure(of loader: Loader) -> String? {
       let subject: String = "the custom resource \(Shown.text(loader.id))"
+      let notice: DispatchWorkItem = DispatchWorkItem {
+        report("Waiting up to a minute for \(subject); to skip it, pass --value \(Shown.text(loader.id))=ignore")
+      }
+      DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(5), execute: notice)
+      defer { notice.cancel() }
       do throws(FunctionError) {
         if try server?.call("load", loader.request)[at: "ran"] == true { report("Ran \(subject)") }
         return nil
@@ -84,6 +92,8 @@ struct CustomResources: Sendable {
     let kind: Loader.Kind
     if let function = stacks.flatMap(\.inventory.resources).first(where: { $0.functionName == name }) {
       guard namesStore(properties.text() + function.properties.text(), of: stacks) else { return nil }
+      let overrides: [JSONValue] = stacks.compactMap { try? JSONValue.parse($0.settings.values[function.logicalID + ".Environment"] ?? "") }
+      guard !hasOwnEndpoints, !([properties, function.properties] + overrides).contains(where: namesOtherServer) else { return nil }
       request[at: "function"] = .string(name)
       kind = .function
     } else if action.range(of: CustomResources.writingActions, options: .regularExpression) != nil {
@@ -97,6 +107,16 @@ struct CustomResources: Sendable {
     let identity: String = request.setting("properties", properties.setting("SourceObjectKeys", .none)).text()
     request[at: "record"] = .string("tidegate-" + String(StableHash.hash(identity), radix: 36))
     return Loader(id: entry.logicalID, kind: kind, request: request)
+  }
+
+  /// SAM's `Globals` give a table's name to every function, also to one that registers a webhook or migrates a database.
+  private func namesOtherServer(_ settings: JSONValue) -> Bool {
+    settings.members.contains { member in
+      guard let text = member.value.stringValue, !text.hasPrefix("s3://"), let host = URL(string: text)?.host else { return false }
+      if member.name.hasPrefix("AWS_ENDPOINT_URL"), member.name != "AWS_ENDPOINT_URL_LAMBDA" { return text != server?.plain.url }
+      let isLocal: Bool = ["127.0.0.1", "localhost"].contains(host) || AWSTarget.isAtAWS(host)
+      return !(isLocal && text.hasPrefix("http")) && !member.name.uppercased().contains("ORIGIN")
+    }
   }
 
   private func namesStore(_ text: String, of stacks: [ProjectStack]) -> Bool {

@@ -43,10 +43,11 @@ struct LocalValues {
     guard let declaration = inventory.parameters.first(where: { $0.name == name })?.value,
       declaration["Type"]?.stringValue?.hasPrefix("AWS::SSM") != true
     else { return nil }
-    let stage: String = "(?i)^(p|app|api|deploy|deployment|target|stack)?(stage|env|environment)(name|type|param|parameter)?$"
-    if name.range(of: stage, options: .regularExpression) != nil, declaration["MinLength"] == .none {
+    if LocalValues.isStage(name), declaration["MinLength"] == .none {
       let allowed: [String] = declaration["AllowedValues"]?.arrayValue?.compactMap(\.stringValue) ?? ["dev"]
-      if let value = LocalValues.developmentStage(among: allowed) { return value }
+      for stage in ["dev", "develop", "development", "test", "staging"] {
+        if let value = allowed.first(where: { $0.lowercased() == stage }) { return value }
+      }
     }
     if let address, declaration["AllowedValues"] == .none { return address }
     guard inventory.plainParameters.contains(name) else { return nil }
@@ -61,8 +62,9 @@ struct LocalValues {
     Set(inventory.plainParameters.filter { values[$0] == LocalValues.text(for: $0) }.map(LocalValues.text)).subtracting(["dev", "INFO"])
   }
 
-  static func developmentStage(among names: [String]) -> String? {
-    ["dev", "develop", "development", "test", "staging"].lazy.compactMap { stage in names.first { $0.lowercased() == stage } }.first
+  static func isStage(_ parameter: String) -> Bool {
+    let pattern: String = "(?i)^(p|app|api|deploy|deployment|target|stack)?(stage|env|environment)(name|type|param|parameter)?$"
+    return parameter.range(of: pattern, options: .regularExpression) != nil
   }
 
   /// For the host name of the project's own web site, which an API's CORS settings often name.

@@ -6,7 +6,7 @@ import Node
 
 struct ProjectCandidate {
   private static let strayPath: String =
-    #"(?i)(^|/)_?(tests?|e2e|fixtures|te?mp|old|backups?|archived?|legacy|deprecated|docs?)/|[-_. ](backup|bak|old|copy|orig)\d*\.\w+$"#
+    #"(?i)(^|/)_?(tests?|e2e|fixtures|te?mp|old|archived|deprecated)/|[-_. ](backup|bak|old|copy|orig)\d*\.\w+$"#
 
   let file: String
   /// 2 with an API, 1 with functions only, otherwise 0.
@@ -46,7 +46,7 @@ struct ProjectCandidate {
 
   /// Without backups and tests, and with only one variant of each application.
   static func distinct(_ all: [ProjectCandidate]) -> [ProjectCandidate] {
-    let hasProper: Bool = all.contains { !$0.isStray && !$0.hasErrors }
+    let hasProper: Bool = all.contains { !$0.isStray }
     var chosen: [ProjectCandidate] = []
     for each in all.sorted(by: { $0.order.lexicographicallyPrecedes($1.order) }) where !hasProper || !each.isStray {
       if !chosen.contains(where: each.isVariant) { chosen.append(each) }
@@ -55,7 +55,7 @@ struct ProjectCandidate {
   }
 
   /// Of variants, the least is served.
-  private var order: [Int] { [hasErrors ? 1 : 0, isConventional ? 0 : 1, -recipes.count, file.count] }
+  private var order: [Int] { [isConventional ? 0 : 1, hasErrors ? 1 : 0, -recipes.count, file.count] }
 
   /// Whether most functions have the same code, or the same ids in files such as `api.yaml` and `api-simple.yaml`.
   private func isVariant(of other: ProjectCandidate) -> Bool {

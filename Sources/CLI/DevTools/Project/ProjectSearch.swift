@@ -66,7 +66,8 @@ struct ProjectSearch {
   }
 
   private func isPartOfTemplate(_ file: String) -> Bool {
-    !completesDocument && ProjectOptions.documentFiles.contains(file) && BuildFiles.text(file)?.contains("Arn}") == true
+    guard !completesDocument, ProjectOptions.documentFiles.contains(file) else { return false }
+    return BuildFiles.text(file)?.range(of: #"\$\{\w+\.?Arn\}"#, options: .regularExpression) != nil
   }
 
   private func servesNothing(_ file: String) -> Bool {

@@ -12,7 +12,7 @@ struct ProjectStack {
   var settings: Configuration.Stack
   private(set) var expanded: ExpandedStack
   let sam: SAMConfiguration
-  private let region: String
+  private let options: ProjectOptions
 
   var definition: StackDefinition { expanded.definition }
   var inventory: StackInventory { definition.inventory }
@@ -22,14 +22,15 @@ struct ProjectStack {
   /// Applies the options that concern this template, and below them its samconfig.toml.
   /// - Parameter takenNames: those of the project's other stacks.
   init(_ file: String, options: ProjectOptions, takenNames: [String] = []) throws(DefinitionFileFault) {
-    (sam, region) = (SAMConfiguration(for: file, options: options), options.region)
+    self.options = options
+    sam = SAMConfiguration(for: file, options: options)
     let given: Configuration.Stack = options.stack(template: file)
     let names: [String] = [sam.stackName.map(Configuration.Stack.plainName) ?? given.name, given.name]
     settings = given
     // At AWS, a poller would take the messages of the deployed application.
     settings.startsTriggers = AWSTarget(options) != .aws
     settings.name = names.first { !takenNames.contains($0) } ?? "\(given.name.prefix(60))-\(takenNames.count + 1)"
-    expanded = try ExpandedStack(settings, region: region, account: ExecuteAPISettings().account, takesInventory: true)
+    expanded = try ExpandedStack(settings, region: options.region, account: ExecuteAPISettings().account, takesInventory: true)
     let before: Configuration.Stack = settings
     // They are `values`, so that one which the template does not allow cannot prevent the start.
     for parameter in inventory.parameters where !ProjectStack.isStored(parameter) && settings.values[parameter.name] == nil {
@@ -39,7 +40,7 @@ struct ProjectStack {
   }
 
   mutating func expand() throws(DefinitionFileFault) {
-    expanded = try ExpandedStack(settings, region: region, account: ExecuteAPISettings().account, takesInventory: true)
+    expanded = try ExpandedStack(settings, region: options.region, account: ExecuteAPISettings().account, takesInventory: true)
   }
 
   /// Whether a parameter or a resource has this name, or a nested stack may have it.
@@ -47,9 +48,10 @@ struct ProjectStack {
     inventory.parameters.contains { $0.name == name } || inventory.resources.contains { $0.logicalID == name.prefix { $0 != "." } }
   }
 
-  /// What `StackOffers` calls a value of `needs`. Nil for a resource of this stack.
+  /// What `StackOffers` calls a value of `needs`. Nil for a resource of this stack, and for its stage.
   func offerName(of source: String) -> String? {
-    inventory.parameters.contains { $0.name == source } ? "output:" + source : declares(source) ? nil : source
+    if inventory.parameters.contains(where: { $0.name == source }) { return LocalValues.isStage(source) ? nil : "output:" + source }
+    return declares(source) ? nil : source
   }
 
   /// Whether a function's variables or its Python code have this string.
@@ -66,7 +68,7 @@ struct ProjectStack {
   mutating func findRemoteDocuments() throws(DefinitionFileFault) -> [String] {
     var found: [String: String] = inventory.remoteDocuments.isEmpty ? [:] : RemoteCodeSearch(self, origin: nil).documents
     for file in definition.files where missingNames.contains(where: { $0.contains(BuildFiles.name(file) + ")") }) {
-      found["sample:" + file] = SampleFiles.sample(of: file)
+      found["sample:" + file] = usableSample(of: file)
     }
     found = found.filter { settings.values[$0.key] == nil }
     guard !found.isEmpty else { return [] }
@@ -76,6 +78,16 @@ struct ProjectStack {
       "\(Shown.text($0.key)) is taken from \(Shown.text(BuildFiles.shown($0.value))); choose another file with --value"
     }
     return try warnings + findRemoteDocuments()
+  }
+
+  /// A sample must not decide an access rule, or name resources in the user's account.
+  private func usableSample(of file: String) -> String? {
+    guard AWSTarget(options).createsResources, let sample = SampleFiles.sample(of: file) else { return nil }
+    var trial: ProjectOptions = options
+    trial.values.merge(settings.values) { $1 }
+    let rules: [JSONValue]? = trial.service(in: settings.template)?.accessRules
+    trial.values["sample:" + file] = sample
+    return trial.service(in: settings.template)?.accessRules == rules ? sample : nil
   }
 
   /// The names without a value that an API or a needed function lacks.

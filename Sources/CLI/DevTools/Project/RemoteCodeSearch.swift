@@ -46,7 +46,9 @@ struct RemoteCodeSearch {
     let signs: [String] = RemoteCodeSearch.signs(of: code)
     let candidates: [String] = folders.filter { folder in signs.contains { BuildFiles.exists("\(folder)/\($0)") } }
     let names: [[String]] = (code.key.components(separatedBy: "/") + [id]).map(RemoteCodeSearch.words)
-    if let folder = RemoteCodeSearch.best(of: candidates, for: names) { return folder }
+    if let folder = RemoteCodeSearch.best(of: candidates, for: names) {
+      return code.isStub && taken.contains(folder + (code.handler ?? "")) ? nil : folder
+    }
     let files: [String] = folders.flatMap { folder in BuildFiles.names(in: folder).map { "\(folder)/\($0)" } }
     // A packaging script often renames each module to the one of the handler.
     if candidates.isEmpty, code.runtime.hasPrefix("python"), let function = code.handler?.split(separator: ".").last {

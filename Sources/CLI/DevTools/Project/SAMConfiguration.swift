@@ -38,10 +38,6 @@ struct SAMConfiguration {
     guard let chosen = root[environment ?? "default"] else {
       let names: [String] = (root.objectValue ?? []).filter { $0.value.objectValue != nil }.map { Shown.text($0.name) }
       guard environment != nil || !names.isEmpty else { return }
-      if environment == nil, let stage = LocalValues.developmentStage(among: names) {
-        warnings.append("it has no environment default, so \(stage) is used; choose another with --config-env")
-        return read(root, environment: stage)
-      }
       let list: String = names.joined(separator: ", ")
       return warnings.append("it has no environment \(Shown.text(environment ?? "default")); choose one with --config-env: \(list)")
     }

@@ -166,9 +166,10 @@ struct FunctionReader {
 
   /// CloudFormation stores inline code as the module `index`, so another handler belongs to code that is uploaded later.
   private func isStub(_ source: String) -> Bool {
-    let signs: Set<String> = ["placeholder", "stub", "dummy", "replaced", "overwritten", "deploy", "deployed", "deployment"]
-    return source.utf8.count < 600
-      && (definition.handler?.hasPrefix("index.") == false || !signs.isDisjoint(with: source.lowercased().words()))
+    guard source.utf8.count < 600 else { return false }
+    let words: Set<String> = Set(source.lowercased().words())
+    let awaitsCode: Bool = words.contains("code") && !words.isDisjoint(with: ["dummy", "replaced", "overwritten", "deploy", "deployed"])
+    return definition.handler?.hasPrefix("index.") == false || words.contains("placeholder") || awaitsCode
   }
 
   /// The folder or zip file of a function or a layer.

@@ -11,6 +11,19 @@ public struct ServerlessSummary {
   public let resolved: JSONValue
   public private(set) var dotEnv: [String: String] = [:]
 
+  /// The settings that decide who may call a route.
+  public var accessRules: [JSONValue] {
+    ["provider", "functions", "resources"].flatMap { ServerlessSummary.accessRules(in: resolved[at: $0]) }
+  }
+
+  private static func accessRules(in value: JSONValue) -> [JSONValue] {
+    if let items = value.arrayValue { return items.flatMap(accessRules) }
+    return value.members.flatMap { member -> [JSONValue] in
+      let isRule: Bool = ["authorizer", "authorizers", "private", "resourcePolicy", "apiKeys", "endpointType"].contains(member.name)
+      return isRule || ProtectionSigns.names.contains(member.name) ? [member.value] : accessRules(in: member.value)
+    }
+  }
+
   public static func isService(_ root: JSONValue) -> Bool { root["service"] != nil && root["provider"] != nil && root["Resources"] == nil }
 
   public static func logicalID(ofFunction key: String) -> String { ServerlessNames.normalized(key) + "LambdaFunction" }

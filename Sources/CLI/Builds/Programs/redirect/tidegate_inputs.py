@@ -35,13 +35,11 @@ def store(table: "dict[Any, Any]", key: object, value: object) -> None:
     table[key] = value
 
 
-def own_frames() -> "list[FrameType]":
-    """A package's thread, such as that of a download, works for the main thread."""
-    for start in (sys._getframe(), sys._current_frames().get(MAIN_THREAD)):
-        frames = [frame for frame, _ in traceback.walk_stack(start) if own_code.contains(frame.f_code.co_filename)]
-        if frames:
-            break
-    return frames
+def own_frame(frame: "FrameType | None") -> "FrameType | None":
+    """The innermost one. No function may store its own frame: that cycle would keep its callers' files open and unflushed."""
+    while frame and not own_code.contains(frame.f_code.co_filename):
+        frame = frame.f_back
+    return frame
 
 
 def options(names: "list[str]") -> str:
@@ -65,7 +63,11 @@ def record_variable(name: str, value: str, frame: "FrameType") -> None:
         frame = frame.f_back
     if own_code.contains(frame.f_code.co_filename):
         # A helper that reads any variable stands for its caller.
-        frame = next((each for each in own_frames()[:3] if name in each.f_code.co_consts), frame)
+        caller = None if name in frame.f_code.co_consts else own_frame(frame.f_back)
+        if caller and name not in caller.f_code.co_consts:
+            caller = own_frame(caller.f_back)
+        if caller and name in caller.f_code.co_consts:
+            frame = caller
         store(variables, name, value)
         store(reads, (frame.f_code.co_filename, frame.f_lineno, name), None)
         unset.pop(name, None)
@@ -118,8 +120,10 @@ def record_response(receiver: "Any", result: "Any") -> None:
         step = f"because {receiver.host} responded with {result.status}, check the credentials and the request that the code sends there"
         if redirect and re.search(redirect.split(" ")[2], receiver.host):
             step = f"because {receiver.host} exists only at AWS, pass --aws, or give the code the address of your own server"
-    frame = own_frames()[0]
-    store(responses, (frame.f_code.co_filename, frame.f_lineno), step)
+    # A package's thread, such as that of a download, works for the main thread.
+    frame = own_frame(sys._getframe()) or own_frame(sys._current_frames().get(MAIN_THREAD))
+    if frame:
+        store(responses, (frame.f_code.co_filename, frame.f_lineno), step)
 
 
 @functools.lru_cache(None)
