@@ -212,9 +212,12 @@ class Packaging(BuildCase):
                              "import stacks.api": "import it by its full name, stacks.table",
                              "exit('SHOP_NAME must be set')": "failed: SHOP_NAME must be set; pass each with --env",
                              "import os; raise ValueError(os.environ['KIND'])": "failed: ValueError: sample;",
+                             "import os; raise ValueError(os.getenv('KIND', 'own'))": "failed: ValueError: own;",
                              "exit(3)": "correct what the tool reports above"}.items():
             write(folder, {"app.py": code, ".env.example": "KIND='sample'"})
             self.assertIn(advice, command("dev", folder=folder, environment=self.environment).stderr)
+        write(folder, {"app.py": "import os; raise ValueError(os.environ['KIND'])"})
+        self.assertIn("failed: KeyError", command("dev", "--listen", "0.0.0.0:3000", folder=folder, environment=self.environment).stderr)
 
     def test_the_cdk_is_installed_from_any_list_of_requirements(self) -> None:
         wheel(self.wheels, "aws_cdk_core", "1.0", code="raise ValueError('it was imported')")

@@ -16,7 +16,7 @@ def handler(event, context):
 
 
 def provided(**properties: object) -> object:
-    return resource("CloudFormation::CustomResource", ServiceToken=sub("${Loader.Arn}"), **properties)
+    return {"Type": "Custom::Seed", "Properties": {"ServiceToken": sub("${Loader.Arn}"), **properties}}
 
 
 class CustomResources(Case):
@@ -39,7 +39,7 @@ class CustomResources(Case):
             self.assertIn("Outside does not run;", dev.process.output)
             self.probe("table().delete_item(Key={'id': 'Create1'})")
         with self.start("--env", "AWS_ENDPOINT_URL_SQS=http://127.0.0.1:1") as dev:
-            self.assertIn("Waived does not run;", dev.process.output)
+            self.assertRegex(dev.process.output, "skipped Custom::Seed.*Waived")
         with self.start():
             self.assertEqual(self.probe(IDS), ["Create2", "call"])
 

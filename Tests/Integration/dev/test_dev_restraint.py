@@ -42,9 +42,10 @@ class Restraint(BuildCase):
                           "config.example.yml": "closed: false", "index.py": HANDLER})
         self.assertEqual(dev.get("/dev/hello").status, 501, dev.process.output)
 
-    def test_a_script_of_a_large_service_runs_without_the_credentials_in_its_env_file(self) -> None:
+    def test_a_script_of_a_large_service_runs_without_the_credentials_of_the_shell(self) -> None:
+        self.environment |= {"AWS_ACCESS_KEY_ID": "own", "AWS_SECRET_ACCESS_KEY": "own"}
         dev = self.serve({"serverless.yml": service(A="${file(a.js):a}") | {"custom": {"models": ["x" * 1000] * 140}}, "index.py": HANDLER,
-                          "a.js": "exports.a = process.env.AWS_ACCESS_KEY_ID", ".env": "AWS_ACCESS_KEY_ID=own"})
+                          "a.js": "exports.a = process.env.AWS_ACCESS_KEY_ID", ".env": "AWS_PROFILE=shop"})
         self.assert_body(dev, "test")
 
     def test_a_document_whose_path_parameter_is_an_arn_is_served(self) -> None:

@@ -48,7 +48,7 @@ struct CDKGenerator {
         let variables: [String: String] = targetVariables(among: tools.lastFailure?.variables ?? []).filter {
           tools.environment[$0.key] == nil && !$0.key.hasPrefix("CDK_DEFAULT_")
         }
-        let stored: [String: String] = storedVariables(readBy: read, tools)
+        let stored: [String: String] = project.takesSamples ? storedVariables(readBy: read, tools) : [:]
         if added.isEmpty, variables.isEmpty, stored.isEmpty { throw error }
         let assumed: [String] = added.map { "--value context:\($0.name)=\($0.value.stringValue ?? "")" } + variables.map { "\($0)=\($1)" }
         let names: [String] = stored.keys.filter { variables[$0] == nil }.map { $0 + " from its env file" }
@@ -100,6 +100,8 @@ struct CDKGenerator {
       let plain: String = String(line.components(separatedBy: " #")[0].trimmingPrefix("export ").filter { !"\"'".contains($0) })
       guard plain.range(of: #"^(?!AWS_|CDK_DEFAULT_)\w+=[^\s$=]+\s*$"#, options: .regularExpression) != nil else { continue }
       let pair: [String] = plain.trimmingCharacters(in: .whitespaces).components(separatedBy: "=")
+      // The code's own default may be what turns a protection on.
+      guard code.range(of: #"(getenv|environ\.get)\(\s*"\#(pair[0])",\s*"[^"]"#, options: .regularExpression) == nil else { continue }
       if code.contains("\"\(pair[0])\""), tools.environment[pair[0]] == nil, values[pair[0]] == nil { values[pair[0]] = pair[1] }
     }
     return values

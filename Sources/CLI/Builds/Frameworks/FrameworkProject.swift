@@ -39,6 +39,8 @@ public struct FrameworkProject: Codable, Sendable {
   let variables: [String: String]
   /// Whether other projects are served with it, so that its functions need names that theirs do not have.
   public var hasSiblings: Bool = false
+  /// Whether files such as `.env.example` may supply variables. Their secrets are public.
+  public var takesSamples: Bool = false
 
   /// Nil unless `path` is a marker or a file of a Terraform module.
   public init?(marker path: String, options: ProjectOptions) {
@@ -93,7 +95,7 @@ public struct FrameworkProject: Codable, Sendable {
       ChaliceGenerator.script,
     ]
       + (kind == .cdk ? [] : TerraformGenerator.files.values.sorted()) + (hasSiblings ? ["siblings"] : [])
-      + variables.map { "\($0)=\($1)" }.sorted()
+      + variables.map { "\($0)=\($1)" }.sorted() + (takesSamples ? ["samples"] : [])
   }
 
   private var knownInputs: [String] { kind == .terraform ? TerraformModule(folder: folder).inputs : [file] }

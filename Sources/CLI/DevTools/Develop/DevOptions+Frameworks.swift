@@ -15,6 +15,7 @@ extension DevOptions {
     guard let found = FrameworkProject(marker: file ?? "", options: project) else { return }
     frameworks = [found] + siblings.compactMap { FrameworkProject(marker: $0, options: project) }.filter { $0.siblingName != nil }
     for index in frameworks.indices where frameworks.count > 1 { frameworks[index].hasSiblings = true }
+    frameworks[0].takesSamples = found.kind == .cdk && isLoopback && AWSTarget(project).createsResources
     projectFolder = found.folder
     // They are the module's variables, and the template has none.
     if found.kind == .terraform { project.parameters = [:] }

@@ -37,16 +37,17 @@ struct CustomResources: Sendable {
     server = reader.aws?.target == .local ? reader.aws?.server : nil
     hasOwnEndpoints = reader.aws?.assumesAnyRole != true
     for stack in reader.stacks {
-      for entry in stack.inventory.resources where entry.properties[at: "ServiceToken"] != .null {
-        if server != nil, values[entry.logicalID] == nil, let loader = loader(for: entry, of: stack, among: reader.stacks) {
-          loaders.append(loader)
-        } else if ["Custom::AWS", "Custom::CDKBucketDeployment", "AWS::CloudFormation::CustomResource"].contains(entry.type) {
-          warnings.append(
-            "warning: the custom resource \(Shown.text(entry.logicalID)) does not run; if it loads data, do that with --setup")
-        } else {
-          continue
-        }
+      let entries: [StackInventory.Entry] = stack.inventory.resources.filter { $0.properties[at: "ServiceToken"] != .null }
+      // The template's own warning covers all resources of a type, also those that run.
+      var types: Set<String> = ["Custom::AWS", "Custom::CDKBucketDeployment", "AWS::CloudFormation::CustomResource"]
+      for entry in entries where server != nil && values[entry.logicalID] == nil {
+        guard let loader = loader(for: entry, of: stack, among: reader.stacks) else { continue }
+        loaders.append(loader)
         logicalIDs.insert(entry.logicalID)
+        types.insert(entry.type)
+      }
+      for entry in entries where types.contains(entry.type) && logicalIDs.insert(entry.logicalID).inserted {
+        warnings.append("warning: the custom resource \(Shown.text(entry.logicalID)) does not run; if it loads data, do that with --setup")
       }
     }
   }
