@@ -64,6 +64,10 @@ def item():
 def download():
     import boto3, io
     boto3.client("s3").download_fileobj("models", "a.bin", io.BytesIO())
+def outdated():
+    compile("asyncio.async", os.path.dirname(os.__file__) + "/elder/compat.py", "exec")
+def vendored():
+    raise AttributeError("module 'botocore.vendored.requests' has no attribute 'get'")
 def wrapped():
     raise RuntimeError("words " * 100 + "Not enough segments")
 def adapter(event={"wsgi.input": None}):
@@ -87,6 +91,7 @@ class Causes(BuildCase):
         others = {"unrelated": "division by zero; correct", "model": "git lfs pull", "formatted": "runs the program absent-converter",
                   "service": "127.0.0.1 responded with 501", "item": "the table counts has no matching item",
                   "wrapped": "the code checks the token itself", "adapter": "called as a WSGI application",
+                  "outdated": "the package elder was written for another Python", "vendored": "write `import requests`",
                   "download": "aws s3 mb s3://models; aws s3 cp FILE s3://models/a.bin"}
         with Dev(folder, environment=self.environment) as dev:
             for case, text in (followed | others).items():

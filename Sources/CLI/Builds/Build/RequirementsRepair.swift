@@ -88,10 +88,12 @@ struct RequirementsRepair {
         firstError = firstError ?? error
         guard let index = RequirementsRepair.culprit(among: list.names, in: "\(error)") else { break }
         let name: String = list.names[index]
-        let relaxed: String? = RequirementsRepair.relaxed(list.lines[index])
+        let hasNoRelease: Bool = "\(error)".contains(" \(name) was not found in the package registry")
+        let relaxed: String? = hasNoRelease ? nil : RequirementsRepair.relaxed(list.lines[index])
         list.lines[index...index] = relaxed.map { [$0] } ?? []
         changes[name] = (relaxed == nil ? "without " : "with another version of ") + Shown.text(name)
         if list.names.allSatisfy(\.isEmpty) { break }
+        context.progress("  that failed; trying again \(changes[name] ?? "")")
       }
     }
     throw firstError ?? FunctionError("cannot install \(BuildFiles.shown(list.file))")

@@ -63,8 +63,12 @@ extension DevOptions {
           try runTool(framework)
         }
       } catch {
-        failures.append("\(error)")
-        try? BuildFiles.write("\(error)", to: "\(failureFile)-\(index)")
+        var failure: String = "\(error)"
+        if failure.hasPrefix("cannot install"), !failure.contains("; check that ") {
+          failure += "; check that the registry can be reached, or correct the entry that the installer names"
+        }
+        failures.append(failure)
+        try? BuildFiles.write(failure, to: "\(failureFile)-\(index)")
       }
     }
     guard failures.count == frameworks.count else { return 0 }

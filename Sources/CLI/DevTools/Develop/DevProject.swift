@@ -218,7 +218,7 @@ struct DevProject {
 
   /// A finding that does not stop `tidegate dev`, with the option that resolves it.
   static func notice(_ finding: TemplateFinding) -> String? {
-    let shown: String = finding.commandLineDescription
+    let shown: String = RefusalAdvice.usingOptions(finding.commandLineDescription)
     switch finding.kind {
     case .warning: return nil
     case .error: return finding.sparesRoutes ? "warning: \(shown); the routes run without that part, but correct it before you deploy" : nil

@@ -141,7 +141,7 @@ final class DevSession: DevelopmentSession {
   }
 
   func addingSteps(to faults: String) -> String {
-    faults.replacingOccurrences(
+    RefusalAdvice.usingOptions(faults).replacingOccurrences(
       of: #"(?m)^[^;\n]+?:\d+:\d+: (?!skipped )[^;\n]*[^;\n?.]$"#, with: "$0; correct or remove that entry", options: .regularExpression)
   }
 
@@ -149,10 +149,7 @@ final class DevSession: DevelopmentSession {
   private func warnings(_ compiled: CompiledConfiguration) -> [String] {
     compiled.deployments.typedWarnings.compactMap { warning -> String? in
       guard case .finding(let finding) = warning else { return "warning: \(warning)" }
-      let text: String = finding.commandLineDescription.replacingOccurrences(
-        of: #"add `values: \{ "([\w:.-]+)": PATH \}`"#, with: "pass `--value $1=FOLDER`", options: .regularExpression
-      )
-      .replacingOccurrences(of: #"add `parameters: \{ (\w+): VALUE \}`"#, with: "pass `--parameter $1=...`", options: .regularExpression)
+      let text: String = RefusalAdvice.usingOptions(finding.commandLineDescription)
       return resources.resolves(finding) ? nil : "warning: \(text)" + DevSession.step(after: finding)
     }
   }
@@ -160,6 +157,8 @@ final class DevSession: DevelopmentSession {
   /// What to do about a skipped resource, if a request may need it.
   private static func step(after finding: TemplateFinding) -> String {
     if case .disabledResources = finding.topic { return "; to serve it, change the condition's input with --parameter" }
+    if finding.message.hasPrefix("the service is served in ") { return "; change that with --region" }
+    if finding.message.hasPrefix("`stepFunctions` ") { return "; to get its state machines and routes, declare them under `resources`" }
     guard case .unusedResources = finding.topic else { return "" }
     func isAny(_ types: String...) -> Bool { types.contains { finding.commandLineDescription.contains($0 + ",") } }
     if isAny("::DBInstance", "::DBCluster", "::CacheCluster", "::ReplicationGroup", "OpenSearchService::Domain", "Elasticsearch::Domain") {
@@ -180,14 +179,14 @@ final class DevSession: DevelopmentSession {
         if stage.plan.webSocket != nil {
           let heading: String = "\(api.name) (WebSocket API, stage \(name)) at ws\(base.dropFirst("http".count))"
           return ["", heading]
-            + stage.plan.operations.map { "  \($0.name)  \(DevSession.target(of: $0))" }
+            + stage.plan.operations.map { "  \($0.name)  \(target(of: $0))" }
         }
         let heading: String = "\(api.name) (\(stage.plan.kind == .rest ? "REST" : "HTTP") API, stage \(name))"
         let tools: [String] = stage.plan.tools.map { ["  MCP tools (\($0.routeKeys.count)): \(base)\($0.path)"] } ?? []
         let mapped: String? = compiled.deployments.basePaths(of: api, rootStage: options.stage)[name].map {
           "http://\(listener.address)/\($0)"
         }
-        var table: [String] = DevSession.table(stage.plan.operations, base: mapped ?? base) + tools
+        var table: [String] = self.table(stage.plan.operations, base: mapped ?? base) + tools
         if mapped != nil { table.append("  Without the custom domain's base path: \(base)/") }
         return ["", heading] + table
           + RefusalAdvice.tokenArguments(for: stage.plan.operations).map {
@@ -205,7 +204,8 @@ final class DevSession: DevelopmentSession {
       "  \($0.definition.name)" + ($0.blockers.isEmpty ? "" : "  cannot run: \($0.blockers.joined(separator: "; "))")
     }
     return ["", "Functions (the template has no API)"] + rows + [
-      "  Call one: AWS_ACCESS_KEY_ID=dev AWS_SECRET_ACCESS_KEY=\(adminToken) aws lambda invoke --region \(options.project.region) "
+      "  Call one: tidegate invoke \(first.definition.name)",
+      "  With the AWS CLI: AWS_ACCESS_KEY_ID=dev AWS_SECRET_ACCESS_KEY=\(adminToken) aws lambda invoke --region \(options.project.region) "
         + "--endpoint-url http://127.0.0.1:\(options.adminPort) --function-name \(first.definition.name) out.json",
       "  For a route, give a function an `Api` event in SAM, or an `httpApi` event in serverless.yml.",
     ]
@@ -228,13 +228,15 @@ final class DevSession: DevelopmentSession {
     return rows.isEmpty ? [] : ["", "Schedules" + advice] + rows
   }
 
-  private static func target(of operation: OperationPlan) -> String {
-    if let reason = operation.summary.unavailableReason { return "501: \(reason)" }
+  private func target(of operation: OperationPlan) -> String {
+    if let reason = operation.summary.unavailableReason {
+      return "501: " + RefusalAdvice.usingOptions(reason, notices: project?.notices ?? [])
+    }
     let checks: [String] = RefusalAdvice.protections(of: operation)
     return "\(operation.summary.integration)  [\(checks.isEmpty ? "open" : checks.joined(separator: ", "))]"
   }
 
-  private static func table(_ routes: [OperationPlan], base: String) -> [String] {
+  private func table(_ routes: [OperationPlan], base: String) -> [String] {
     let rows: [(method: String, url: String, target: String)] = routes.map { operation in
       let route: RouteSummary = operation.summary
       let path: String = route.path == "$default" ? "/*" : route.path

@@ -58,11 +58,19 @@ struct RefusalAdvice: Sendable {
     }
   }
 
-  /// The gateway knows only the name of a missing value. Its notice has the place, the cause and the option.
-  private func unavailable(_ reason: String) -> String {
-    guard reason.hasSuffix("under `values`"), let name = reason.split(separator: "\"").dropFirst().first else { return reason }
-    return notices.first { $0.contains(" \(name)=") || $0.contains("'\(name)'=") }
-      ?? reason.replacing("supply it under `values`", with: "pass `--value \(name)=...`")
+  /// Rewrites the steps that name a node's configuration file, which `dev` does not have.
+  /// - Parameter notices: the gateway knows only the name of a missing value. Its notice has the place, the cause and the option.
+  static func usingOptions(_ message: String, notices: [String] = []) -> String {
+    let names: [Substring] = message.components(separatedBy: "the value \"").dropFirst().map { $0.prefix { $0 != "\"" } }
+    let known: [String] = names.compactMap { name in notices.first { $0.contains(" \(name)=") || $0.contains("'\(name)'=") } }
+    if !known.isEmpty, known.count == names.count { return known.joined(separator: "; ") }
+    let rules: [(pattern: String, step: String)] = [
+      (#"(the value "([^"]+)" is missing for [^;]+); supply it under `values`"#, "$1; pass `--value '$2'=...`"),
+      (#"`(value|parameter)s: \{ "?([^"`]+?)"?: (VALUE|PATH|ignore) \}`"#, "`--$1 '$2'=$3`"),
+      (#"(`--\w+) '([\w:./-]+)'="#, "$1 $2="), ("add `--", "pass `--"), ("=VALUE`", "=...`"), ("=PATH`", "=FOLDER`"),
+      ("set the parameter `stage` to", "pass `--parameter stage=...` with"),
+    ]
+    return rules.reduce(message) { $0.replacingOccurrences(of: $1.pattern, with: $1.step, options: .regularExpression) }
   }
 
   /// Nil for a success, and for an integration's own 4xx.
@@ -95,7 +103,7 @@ struct RefusalAdvice: Sendable {
         exchange.pointee.route < 0 && !stages.isEmpty && !(stages + [".tidegate"] + Array(basePaths.values)).contains(first)
       return isUnrouted ? "a path of a REST API begins with its stage, such as /\(stages[0])/, unless you pass --stage" : nil
     }
-    if exchange.pointee.status == 501 { return unavailable(reason) }
+    if exchange.pointee.status == 501 { return RefusalAdvice.usingOptions(reason, notices: notices) }
     let general: String =
       "\(TerminalText.singleLine(reason + RefusalAdvice.violations(of: error))); \(RefusalAdvice.step(after: error.type))"
     guard [401, 403].contains(exchange.pointee.status) else { return general }

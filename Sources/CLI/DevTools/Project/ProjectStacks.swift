@@ -392,7 +392,9 @@ final class ProjectStacks {
     for text in options.setupCommands {
       let command: ExternalCommand = ExternalCommand(["/bin/sh", "-c", text], adding: variables)
       report("$ \(command)")
-      do throws(FunctionError) { try command.run { report("  " + $0) } } catch { report("warning: the set-up command failed: \(error)") }
+      do throws(FunctionError) { try command.run { report("  " + $0) } } catch {
+        report("warning: the set-up command failed: \(error)" + (FailureAdvice.text(for: "\(error)").map { "; " + $0 } ?? ""))
+      }
     }
   }
 }

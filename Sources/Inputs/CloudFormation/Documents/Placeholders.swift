@@ -138,7 +138,9 @@ struct Placeholders {
           name != word && word != "$LATEST" && word != "$default" || word.uppercased().hasPrefix("YOUR_")
           || word.uppercased().hasPrefix("YOUR-")
         guard isStandIn || isRegion || isAccount && word != "aws" && !word.allSatisfy(\.isNumber) else { return word }
-        return given(name, at: origin) ?? missing(name, at: origin)
+        // A template's own function has such a name if its service is called `your-project`.
+        let mayBeDeclared: Bool = !replacesInText && word.hasPrefix("your") && fields[..<index].last == "function"
+        return given(name, at: origin) ?? (mayBeDeclared ? word : missing(name, at: origin))
       }.joined(separator: "/")
     }
     return fields.joined(separator: ":")

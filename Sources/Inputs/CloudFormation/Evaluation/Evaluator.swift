@@ -208,8 +208,12 @@ struct Evaluator {
     guard doubts.isEmpty else { return .markers(doubts, at: origin) }
     if items.count == 4 { return items[3]["DefaultValue"] }
     // The keys usually come from a parameter, the region or the account, so the file itself need not be wrong.
-    return expansion.value(
-      name, at: origin, "the mapping \(Shown.text(keys[0])) has no entry for \(Shown.text(keys[1] + "." + keys[2])); add it")
+    let present: [String] = names.mapping(keys[0])?.members.map(\.name) ?? []
+    var reason: String = "the mapping \(Shown.text(keys[0])) has no entry for \(Shown.text(keys[1] + "." + keys[2])); add it"
+    if !present.isEmpty, !present.contains(keys[1]) {
+      reason += ", or choose \(Shown.text(present.prefix(6).joined(separator: " or "))) with the parameter or region that selects it"
+    }
+    return expansion.value(name, at: origin, reason)
   }
 
   private func secret(_ reference: String) -> String? {

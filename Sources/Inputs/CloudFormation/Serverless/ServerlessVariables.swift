@@ -143,6 +143,13 @@ final class ServerlessVariables {
     }
     // The other names of this form are variables of IAM policies.
     if source.name == "aws" { return Node("${\(name)}") }
+    if source.name == "self", case let keys = path(source.address), let index = keys.firstIndex(of: stage) {
+      let stages: [String] = keys[..<index].reduce(root) { $0[$1] }.members.map(\.name)
+      if let other = stages.first, !stages.contains(stage) {
+        let step: String = "set the parameter `stage` to one that it has, such as \(Shown.text(other))"
+        return expansion.value(name, at: origin, "${\(Shown.text(name))} is not in the file; \(step), or give the value")
+      }
+    }
     let hasFile: Bool = source.name == "file" && expansion.exists(Expansion.path(source.argument, besides: expansion.source.file))
     let absence: String = hasFile ? "names a key that the file lacks" : "names a file that does not exist; create it, or give the value"
     let reasons: [String: String] = [

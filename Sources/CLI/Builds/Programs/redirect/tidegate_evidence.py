@@ -201,10 +201,13 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
 
 def tool_step(error: BaseException) -> str:
     """For an error while a framework's tool loads the project."""
+    step = absence(error)
+    if step:
+        return step
     step, _, cause = explain(error)
     is_about_value = type(error) in (Exception, RuntimeError, AssertionError, KeyError, ValueError) or "None" in str(error)
     module = (error.name or "") if isinstance(error, ModuleNotFoundError) else ""
-    return absence(error) or (module and uncommitted(module.replace(".", "/") + ".py")) or (is_about_value and cause) or step
+    return (module and uncommitted(module.replace(".", "/") + ".py")) or (is_about_value and cause) or step
 
 
 def absence(error: BaseException) -> str:
@@ -216,6 +219,12 @@ def absence(error: BaseException) -> str:
         names = re.findall(r"""(?m)^[\w:]+ ?=.*environ\[["'](\w+)""", "".join(linecache.getlines(files[-1])))
         names = [name for name in dict.fromkeys([error.args[0], *names]) if name not in os.environ][:12]
         return f"because nothing sets {', '.join(names)}, pass {inputs.options(names)}"
+    for each in (error, error.__context__):
+        file = (each.filename or "") if isinstance(each, SyntaxError) else ""
+        roots = [folder + "/" for folder in sys.path if folder and file.startswith(folder + "/")]
+        if roots and not own_code.contains(file):
+            package = file[max(map(len, roots)):].split("/")[0]
+            return f"because the package {package} was written for another Python, require a version of it that fits this runtime"
     fields = re.findall(r"(?mi)^(\w+)\n +field required", str(error))
     for model in [getattr(error, "model", None), *(type(value) for value in frames[-1].f_locals.values())] if fields else []:
         prefix = getattr(model, "model_config", {}).get("env_prefix", getattr(getattr(model, "__config__", None), "env_prefix", None))
@@ -251,7 +260,10 @@ def unusable(path: str) -> str:
 def absent_file(path: str) -> str:
     name = os.path.basename(path)
     found = [os.path.relpath(os.path.join(folder, name), PROJECT) for folder, names in own_code.walk(PROJECT) if name in names]
-    return f"because the project has it elsewhere, copy {found[0]} to {path} in the function's folder" if found else uncommitted(path)
+    target = os.path.relpath(own_code.ROOT + path, PROJECT)
+    if target.startswith("../"):
+        target = f"{path} in the function's folder"
+    return f"because the project has it elsewhere, copy {found[0]} to {target}" if found else uncommitted(path)
 
 
 def uncommitted(path: str) -> str:
