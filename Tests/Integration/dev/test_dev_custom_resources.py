@@ -32,7 +32,8 @@ class CustomResources(Case):
             "Call": {"Type": "Custom::AWS", "Properties": {"ServiceToken": "absent", "Create": sub(json.dumps(call))}},
             "Upload": {"Type": "Custom::CDKBucketDeployment", "Properties": {"ServiceToken": "absent", **upload}}}
         self.folder = self.enterContext(Project(files))
-        with self.start("--value", "Waived=ignore") as dev:
+        with self.start("--value", "Waived=ignore", "--value", "God=ignore") as dev:
+            self.assertRegex(dev.process.output, "God=ignore names no resource.*Good")
             self.assertEqual(self.probe(IDS), ["Create1", "call"], dev.process.output)
             self.assertEqual(self.probe("aws('s3').head_object(Bucket=env['Bucket'], Key='a/b.txt')['ContentType']"), "text/plain")
             self.assertIn("Bad failed: a bad id;", dev.process.output)
@@ -40,6 +41,8 @@ class CustomResources(Case):
             self.probe("table().delete_item(Key={'id': 'Create1'})")
         with self.start("--env", "AWS_ENDPOINT_URL_SQS=http://127.0.0.1:1") as dev:
             self.assertRegex(dev.process.output, "skipped Custom::Seed.*Waived")
+        with self.start("--setup", "true"):
+            self.assertEqual(self.probe(IDS), ["call"])
         with self.start():
             self.assertEqual(self.probe(IDS), ["Create2", "call"])
 

@@ -95,7 +95,7 @@ final class DevSession: DevelopmentSession {
   }
 
   func reportServing(_ compiled: CompiledConfiguration) {
-    let custom: CustomResources = CustomResources(reader, values: options.project.values)
+    let custom: CustomResources = CustomResources(reader, values: options.project.values, hasSetup: !options.setupCommands.isEmpty)
     resources.use(reader.outcomes, custom: custom)
     let isStart: Bool = summary.isEmpty
     defer { load(custom, isStart: isStart) }

@@ -33,8 +33,9 @@ struct CustomResources: Sendable {
   var requests: [JSONValue] { loaders.map(\.request) }
 
   /// - Parameter values: the user's. A resource that has one does not run.
-  init(_ reader: ProjectStacks, values: [String: String]) {
-    server = reader.aws?.target == .local ? reader.aws?.server : nil
+  /// - Parameter hasSetup: if so, none runs, because `--setup` may load the same data.
+  init(_ reader: ProjectStacks, values: [String: String], hasSetup: Bool) {
+    server = reader.aws?.target == .local && !hasSetup ? reader.aws?.server : nil
     hasOwnEndpoints = reader.aws?.assumesAnyRole != true
     for stack in reader.stacks {
       let entries: [StackInventory.Entry] = stack.inventory.resources.filter { $0.properties[at: "ServiceToken"] != .null }
@@ -49,6 +50,13 @@ struct CustomResources: Sendable {
       for entry in entries where types.contains(entry.type) && logicalIDs.insert(entry.logicalID).inserted {
         warnings.append("warning: the custom resource \(Shown.text(entry.logicalID)) does not run; if it loads data, do that with --setup")
       }
+    }
+    guard !loaders.isEmpty else { return }
+    let declared: Set<String> = Set(reader.stacks.flatMap(\.inventory.resources).map(\.logicalID))
+    let running: String = loaders.map { Shown.text($0.id) }.joined(separator: ", ")
+    let ignored: [String] = values.keys.filter { values[$0] == "ignore" && $0.allSatisfy { $0.isLetter || $0.isNumber } }
+    for name in ignored.sorted() where !declared.contains(name) {
+      warnings.append("warning: --value \(Shown.text(name))=ignore names no resource, so these custom resources still run: \(running)")
     }
   }
 
