@@ -273,7 +273,8 @@ class Users(Case):
                          ("Ada", "[admins]", "access", first["sub"]))
         self.assertEqual(self.probe(IDS), ["PostConfirmation_ConfirmSignUp", "PreSignUp_SignUp"])
         self.assertIn("RS256", self.probe("urllib3.PoolManager().request('GET', env['ISSUER'] + '/.well-known/jwks.json').data"))
-        for arguments, cause in ((["banned"], "not welcome"), (["ada", "--password", "x"], "--password"), (["a", "--pool", "P"], "Pool")):
+        for arguments, cause in ((["banned"], "not welcome"), (["banned"], "tidegate token --claim sub=banned"),
+                                 (["ada", "--password", "x"], "--password"), (["a", "--pool", "P"], "Pool")):
             done = command("token", "--user", *arguments, folder=self.folder)
             self.assertEqual((done.returncode, done.stdout), (1, ""))
             self.assertIn(cause, done.stderr)

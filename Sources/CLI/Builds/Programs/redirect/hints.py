@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 # Shortly before the gateway and the start of a function time out.
 CALL_SECONDS: int = 25
 START_SECONDS: int = 9
+# Errors that an unset variable does not cause.
+MISTAKE: str = r"(?!.*None)((Syntax|Indentation|ModuleNotFound)Error|(Type|Attribute)Error.*(indices|' object |\(\) |serializable))"
 
 # By port, because a client tries each address of a host: the host, and what went wrong.
 unreachable: "dict[str, tuple[str, str]]" = {}
@@ -119,10 +121,10 @@ def evidence() -> "Any":
 
 
 def next_step(text: str, code: str) -> str:
-    """In this order: what is seen to be absent, a sure rule, the input at fault, a guess, the code's state, and the kind of error."""
+    """In this order: what is seen to be absent or wrong, a sure rule, the input at fault, a guess, the code's state, the error's kind."""
     step = assignment = cause = ""
     with contextlib.suppress(Exception):
-        step = evidence().absence(exceptions[text])
+        step = evidence().absence(exceptions[text]) or evidence().mistake(exceptions[text])
         if step:
             return str(step)
     with contextlib.suppress(Exception):
@@ -188,7 +190,8 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
             suspect = f"what {where} returns to it" if where else "its settings"
             step = advice(text) or f"check {suspect}, or pin the version that the code was written for"
             hint(f"{text.replace(':', f' in the package {name}:', 1)}; {step}")
-    if has_failed or is_refused or unreachable or connections:
+    is_mistake = bool(causes) and all(re.match(MISTAKE, text) for text, _ in causes)
+    if has_failed and not is_mistake or is_refused or unreachable or connections:
         report_variables()
     if has_failed:
         shown.clear()
@@ -208,10 +211,7 @@ def explain_status(status: str, body: str) -> None:
     step = condition or (f"meet the condition that it checks at {' or '.join(places[:3])}" if places else advice(body))
     context = event_fields.get("requestContext") or {}
     if status in ("404", "405") and re.search(r'requested (URL|resource)|Page not found at|"detail": ?"(Not Found|Method Not)', body):
-        objects = [value for each in own_code.modules() for value in each.values() if type(value).__name__ in ("Flask", "FastAPI")]
-        routes = [route for each in objects for route in getattr(each, "routes", None) or each.url_map.iter_rules()]
-        paths = ", ".join(list(dict.fromkeys(str(getattr(route, "path", route)) for route in routes))[:12])
-        step = "the application has no route for this method and path; call one of its own" + (paths and ": " + paths)
+        step = evidence().absent_route(str(event_fields.get("resource") or event_fields.get("routeKey") or "/").split()[-1])
         body = ""
     elif status in ("401", "403") and {"claims", "jwt"} & set(context.get("authorizer") or ()):
         step = (step and step + "; ") + "for a role, add --claim NAME=VALUE or --user NAME --group GROUP to `tidegate token`"

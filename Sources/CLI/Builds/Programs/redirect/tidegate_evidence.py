@@ -152,11 +152,63 @@ def operands(code: str, scope: "dict[str, Any]") -> "dict[str, Any]":
     return {name: value for name, value in found.items() if value is not UNKNOWN and not inspect.isdatadescriptor(value)}
 
 
+def failed_statement(error: BaseException) -> "tuple[Any, str, Any]":
+    """The innermost frame of the project's code, with its file and its statement."""
+    frame, number = [each for each in traceback.walk_tb(error.__traceback__) if own_code.contains(each[0].f_code.co_filename)][-1]
+    return frame, frame.f_code.co_filename, statement(frame.f_code.co_filename, number)
+
+
+def similar(wanted: str, names: "list[str]") -> str:
+    """The name that was misspelled, or else those that have it as a part."""
+    public = [each for each in names if not each.startswith("_") and each != wanted]
+    longer = [each for each in public if f"_{wanted}_".lower() in f"_{each}_".lower()]
+    return " or ".join(difflib.get_close_matches(wanted, public, 1, 0.8) or longer[:3])
+
+
+def mistake(error: BaseException) -> str:
+    """For an undefined name, and for a call that does not fit one of the project's functions."""
+    frame, file, node = failed_statement(error)
+    scope = {**frame.f_globals, **frame.f_locals}
+    if type(error) is NameError:
+        name = str(error).split("'")[1]
+        assignments = [each for bound, each, _ in bindings(file) if bound == name and source(file, each).startswith(name)]
+        if assignments:
+            return f"{quoted(file, assignments[0])} has not run or is local to another function; set {name} before this line"
+        if name in getattr(sys, "stdlib_module_names", ()) or name in sys.modules:
+            return f"add `import {name}`, or define that name" if name + "." in source(file, node) and name != "datetime" else ""
+        near = {"true": "True", "false": "False", "null": "None"}.get(name) or similar(name, list(scope))
+        return near and f"write {near}, or define {name}"
+    called = re.match(r"[\w.]*?(\w+)\(\) (missing|takes|got) ", str(error))
+    for value in operands(source(file, node), scope).values():
+        code = value.__code__ if inspect.isfunction(value) else None
+        if called and code and code.co_name == called[1] and own_code.contains(code.co_filename):
+            return f"make the call's arguments agree with {quoted(code.co_filename, statement(code.co_filename, code.co_firstlineno))}"
+    return ""
+
+
+def access_step(error: BaseException, name: str, value: object, code: str) -> str:
+    """For a value that the code reads as if it had another type."""
+    kind = type(value).__name__
+    absent = re.match(rf"'{kind}' object has no attribute '(\w+)'", str(error))
+    attribute = absent[1] if absent and f"{name}.{absent[1]}" in code else ""
+    is_indexed = name + "[" in code and re.match(rf"{kind}\w* indices must be int(?!.*(float|Decimal))", str(error))
+    if is_indexed or attribute in ("get", "items", "keys") and kind in ("str", "list"):
+        is_json = isinstance(value, str) and value.lstrip().startswith(("{", "["))
+        step = f"parse it with json.loads({name})" if is_json else "index it with a number"
+        return f"`{name}` is a {kind}, but is read by key; {step}, or supply a dict"
+    if name + "(" in code and str(error) == f"'{kind}' object is not callable" and hasattr(type(value), "keys"):
+        return f"`{name}` is a map; write {name}[...], or supply a function"
+    if name + "[" in code and str(error) == f"'{kind}' object is not subscriptable" and hasattr(value, "__dict__"):
+        return f"`{name}` is a {kind}; write {name}{'(...)' if callable(value) else '.NAME'}, or supply a dict"
+    if not attribute:
+        return ""
+    near = f'{name}["{attribute}"]' if type(value) is dict and attribute in value else similar(attribute, list(object.__dir__(value)))
+    return f"`{name}` is a {kind}; " + (near and f"write {near}, or ") + f"supply an object that has {attribute}"
+
+
 def explain(error: BaseException) -> "tuple[str, str, str]":
     """The step, the statement that assigned the value at fault, and the step for the input that it comes from."""
-    frame, number = [each for each in traceback.walk_tb(error.__traceback__) if own_code.contains(each[0].f_code.co_filename)][-1]
-    file = frame.f_code.co_filename
-    node = statement(file, number)
+    frame, file, node = failed_statement(error)
     if isinstance(node, (ast.Raise, ast.Assert)) or source(file, node).startswith("abort("):
         step = trace(file, node) if isinstance(node, ast.Assert) else guard(file, node)
         cause = step if step.startswith("because ") else ""
@@ -172,9 +224,8 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
             step = f"`{name}` has {len(value)} items; check its length, or supply more"
         elif value is None and "None" in str(error):
             step = f"`{name}` is None; handle that case, or supply a value"
-        elif isinstance(error, AttributeError) and words and f"{name}.{words[-1]}" in source(file, node) and kind == words[0]:
-            near = difflib.get_close_matches(words[-1], object.__dir__(value), 1)
-            step = f"`{name}` is a {kind}; " + (f"write {near[0]}, or " if near else "") + f"supply an object that has {words[-1]}"
+        elif access_step(error, name, value, source(file, node)):
+            step = access_step(error, name, value, source(file, node))
         elif isinstance(error, (TypeError, ValueError)) and (kind in words or kind == "str" and value in words):
             step = f"`{name}` has that {'type' if kind in words else 'value'}; convert it, or supply another"
         else:
@@ -185,7 +236,8 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
         for each in reversed(statements(file)):
             if first <= each.lineno < node.lineno and re.match(pattern, source(file, each)):
                 return f"{step} for {quoted(file, each)}", source(file, each), cause
-        return step, "", cause
+        members = [each for _, each, _ in bindings(file) if "." in name and source(file, each).startswith(name + " =")]
+        return step + (f" for {quoted(file, members[0])}" if len(members) == 1 else ""), "", cause
     values.pop("os.environ", None)
     texts = words + [value for value in values.values() if type(value) is str]
     options = [f"--env {name}=..." for name, value in inputs.variables.copy().items() if len(value) > 2 and value in texts]
@@ -201,7 +253,7 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
 
 def tool_step(error: BaseException) -> str:
     """For an error while a framework's tool loads the project."""
-    step = absence(error)
+    step = absence(error) or mistake(error)
     if step:
         return step
     step, _, cause = explain(error)
@@ -301,6 +353,22 @@ def module_advice(name: str) -> str:
     installed = {each for folder in sys.path for each in own_code.installed_names(folder)}
     failed = ", ".join([each for each in listed if each.replace("-", "_") not in installed][:5])
     return failed and f"requirements.txt lists {failed}, which was not installed; resolve the warning above, or list the package of {name}"
+
+
+def absent_route(route: str) -> str:
+    """For a request that the gateway passed on through this route, and for which the web framework has no view."""
+    objects = [value for each in own_code.modules() for value in each.values() if type(value).__name__ in ("Flask", "FastAPI")]
+    rules = [rule for each in objects for rule in getattr(each, "routes", None) or each.url_map.iter_rules()]
+    views = [rule for rule in rules if type(rule).__name__ != "Route" and getattr(rule, "endpoint", "") != "static"]
+    found = [",".join(sorted(set(getattr(each, "methods", None) or ["ANY"]) - {"HEAD", "OPTIONS"})) + f" {getattr(each, 'path', each)}"
+             for each in views]
+    prefix = "/" if "$default" in route else route.split("{")[0]
+    is_greedy = route == "/" or route.endswith(("+}", "$default"))
+    reachable = [each for each in found if is_greedy and " " + prefix in each]
+    can_call = reachable or is_greedy and not found
+    step = "call one of its own" if can_call else f"add it there, or change the gateway's route {route} and the call to one of its own"
+    paths = ", ".join(list(dict.fromkeys(reachable or found))[:12])
+    return f"the application has no route for this method and path; {step}" + (paths and ": " + paths)
 
 
 def absent_handler(wanted: str) -> str:

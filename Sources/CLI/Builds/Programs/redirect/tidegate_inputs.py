@@ -18,6 +18,8 @@ ENTRIES_MAX: int = 200
 MAIN_THREAD: int = _thread.get_ident()
 # What authors write in place of a value that they keep out of their repository.
 PLACEHOLDER: str = r"(?i)<[\w -]+>|\byour[-_ ]|xxxx|change_?me|replace[-_ ]?(me|with)|\$\{\w+[.:]"
+# Variables for tests and logs, which a deployed function does without.
+SWITCH: str = r"PYTEST_\w+|CI|(\w+_)?(TESTING|DEBUG|VERBOSE|LOG_?LEVEL)"
 
 # The variables that the project's code has read, each with its value or the code's default.
 variables: "dict[str, str]" = {}
@@ -72,7 +74,10 @@ def record_variable(name: str, value: str, frame: "FrameType") -> None:
         store(reads, (frame.f_code.co_filename, frame.f_lineno, name), None)
         unset.pop(name, None)
         if not value and not is_optional:
-            store(unset, name, own_code.locate([(frame, frame.f_lineno)])[0])
+            where, code = own_code.locate([(frame, frame.f_lineno)])
+            has_fallback = re.search(r"""["']\) or (?!None|''|"")""", code.partition(name)[2]) and not code.startswith(("if ", "elif "))
+            if not has_fallback and not re.fullmatch(SWITCH, name):
+                store(unset, name, where)
 
 
 def variable_step(names: "list[str]") -> str:

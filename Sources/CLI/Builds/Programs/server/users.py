@@ -2,6 +2,8 @@
 import base64
 import contextlib
 import hmac
+import json
+import shlex
 from typing import Any
 
 from resources import client
@@ -10,6 +12,19 @@ PASSWORD: str = "Tidegate-local-password-1"
 
 
 def token(request: dict[str, Any]) -> dict[str, str]:
+    try:
+        return sign_in(request)
+    except client("cognito-idp").exceptions.UserLambdaValidationException as error:
+        reason = error.response["Error"]["Message"].split(", 'errorType'")[0].replace("{'errorMessage': ", "")
+        claims = {"sub": request["user"], "cognito:username": request["user"], **request["attributes"]}
+        if request["groups"]:
+            claims["cognito:groups"] = json.dumps(request["groups"])
+        options = " ".join("--claim " + shlex.quote(f"{name}={value}") for name, value in claims.items())
+        step = f"see the trigger's log in `tidegate dev`, or get a test token, which runs no trigger: tidegate token {options}"
+        raise RuntimeError(f"{reason}; {step}") from error
+
+
+def sign_in(request: dict[str, Any]) -> dict[str, str]:
     cognito, pool_id, name = client("cognito-idp"), request["pool"], request["user"]
     pool = cognito.describe_user_pool(UserPoolId=pool_id)["UserPool"]
     clients = [item["ClientId"] for item in cognito.list_user_pool_clients(UserPoolId=pool_id, MaxResults=60)["UserPoolClients"]]
