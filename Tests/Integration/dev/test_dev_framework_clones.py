@@ -125,6 +125,13 @@ class Clones(BuildCase):
         self.assertIn("failed: ValueError: it was imported", self.failure(files))
 
     @full_only
+    def test_the_cdk_may_be_a_development_package_beside_the_functions_list(self) -> None:
+        wheel(self.wheels, "aws_cdk_core", "1.0", code="raise ValueError('it was imported')")
+        files = {"cdk.json": {"app": "python app.py"}, "app.py": "import aws_cdk_core", "requirements.txt": "absent",
+                 "Pipfile": '[dev-packages]\naws-cdk-core = "*"'}
+        self.assertIn("failed: ValueError: it was imported", self.failure(files))
+
+    @full_only
     def test_zappa_gets_the_requirements_beside_the_application(self) -> None:
         for name in ("zappa", "setuptools", "boto3"):
             wheel(self.wheels, name, "1.0", code="raise ValueError('it was imported')" if name == "boto3" else "")

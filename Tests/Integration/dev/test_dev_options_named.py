@@ -22,6 +22,14 @@ class OptionsNamed(BuildCase):
             self.assertRegex(dev.process.output, step)
         self.assertNotIn("`values", dev.process.output)
 
+    def test_a_denied_address_is_blamed_on_the_resource_policy(self) -> None:
+        events = {"Get": {"Type": "Api", "Properties": {"Path": "/hello", "Method": "get"}}}
+        stack = template(Hello=python(Events=events))
+        stack["Globals"] = {"Api": {"Auth": {"ResourcePolicy": {"IpRangeWhitelist": ["192.0.2.0/24"]}}}}
+        dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER})
+        self.assertEqual(dev.get("/Prod/hello").status, 403)
+        dev.wait_for("resource policy allows this caller and its address")
+
     def test_a_mapping_without_the_stage_lists_its_keys(self) -> None:
         stack = template(Hello=python(Environment={"Variables": {"A": {"Fn::FindInMap": ["Sizes", {"Ref": "Stage"}, "a"]}}}))
         stack |= {"Parameters": {"Stage": {"Type": "String"}}, "Mappings": {"Sizes": {"qa": {"a": "1"}, "live": {"a": "2"}}}}

@@ -106,6 +106,10 @@ struct FrameworkTools {
       for name in PythonRequirements.otherLists(in: folder) where !lists.contains(where: { provides($0, package) }) {
         if let list = try? PythonRequirements(in: folder, fileName: name, builder: builder), provides(list, package) { lists.append(list) }
       }
+      // requirements.txt may be only for the functions, with the CDK as a development package of the Pipfile or pyproject.toml.
+      guard project.kind == .cdk, !lists.contains(where: { provides($0, package) }) else { continue }
+      let whole: PythonRequirements? = try? PythonRequirements(in: folder, fileName: "Pipfile", withGroups: true, builder: builder)
+      if let whole, provides(whole, package) { lists = [whole] }
     }
     guard project.wrapsChalice, !lists.contains(where: { $0.names.contains("chalice") }) else { return lists }
     // The CDK imports the Chalice application, so a list further up that has both is the one that its author installs.

@@ -109,8 +109,12 @@ struct RefusalAdvice: Sendable {
     guard [401, 403].contains(exchange.pointee.status) else { return general }
     if error.type == .invalidAPIKey { return "the API key is missing or not valid here; " + RefusalAdvice.step(after: error.type) }
     let matched: [OperationPlan] = operations.filter { route.hasSuffix($0.name) }
-    let kinds: [AccessCheckKind] = matched.flatMap { $0.access.policies + $0.access.authorizers }.map(\.checkKind)
-    if kinds.contains(.signature) {
+    let plans: [any AuthorizerPlan] = matched.flatMap { $0.access.policies + $0.access.authorizers }
+    if error.type == .accessDenied, plans.contains(where: { $0.summary.hasSuffix("resource policy") }) {
+      return "\(reason); check that the API's resource policy allows this caller and its address, such as 127.0.0.1, "
+        + "and change the policy or its --parameter" + (exchange.identityFields.isEmpty ? "" : "; its authorizer must allow the call too")
+    }
+    if plans.contains(where: { $0.checkKind == .signature }) {
       // The full message repeats the request's Authorization header.
       let cause: String = error.type == .accessDenied ? reason : "the request has no valid signature"
       return "\(cause); sign it (as cognito:test for a Cognito identity): curl --aws-sigv4 aws:amz:\(region):execute-api --user test:test"
