@@ -33,6 +33,8 @@ STEPS: dict[str, str] = {
     "sys.path": "add `import sys`",
     "json.load(body)": "write json.loads",
     "json.loads(event)": "that dict is parsed already",
+    "'%(a)s' % {ZONE}": "a dict for %(name)s",
+    "__import__('locale').setlocale(0, 'zz_ZZ')": "lacks that locale",
     "datetime.now()": "write datetime.datetime",
     '{"statusCode": 404, "body": json.dumps({"detail": "Not Found"})}': "route /hello and the call to one of its own: GET /hola",
 }
@@ -48,6 +50,12 @@ class Mistakes(BuildCase):
                 dev.wait_for(step)
             self.assertIn("not set: NEEDED_KEY (index.py:4);", dev.process.output)
             self.assertNotIn("NEEDED_KEY", dev.process.output.split(STEPS["double(1, 2)"])[0])
+
+    def test_the_scratch_folder_has_room_for_the_name_of_a_unix_socket(self) -> None:
+        code = "from multiprocessing.connection import Listener\ndef handler(*_): return {'statusCode': 200, 'body': Listener().address}"
+        self.environment["TMPDIR"] = "/tmp"
+        dev = self.serve({"template.yaml": template(Hello=python(Timeout=60)), "src/index.py": code})
+        self.assertIn(b"/pymp-", dev.get("/hello").body)
 
 
 if __name__ == "__main__":

@@ -95,8 +95,10 @@ public final class FunctionService {
     // `tidegate dev` prints warnings through this log, and the first ones precede `activate`.
     if isDevelopment { openLog(configuration.functions.log) }
     let data: String = URL(fileURLWithPath: configuration.node.data).standardizedFileURL.path
+    // A Unix socket's path has at most 107 bytes, and Python's multiprocessing adds 32 to a function's TMPDIR.
+    let stateFolder: String = data + (isDevelopment ? "/host" : "/functions/host")
     var options = FunctionHostOptions(
-      isolation: configuration.functions.isolation == .none ? .none : .bubblewrap, stateFolder: data + "/functions/host")
+      isolation: configuration.functions.isolation == .none ? .none : .bubblewrap, stateFolder: stateFolder)
     (options.region, options.account) = (configuration.executeAPI.region, configuration.executeAPI.account)
     options.hiddenPaths = [data, URL(fileURLWithPath: configuration.file).standardizedFileURL.deletingLastPathComponent().path]
     options.startsExtensions = configuration.functions.startsExtensions

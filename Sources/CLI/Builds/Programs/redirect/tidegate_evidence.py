@@ -239,7 +239,7 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
         members = [each for _, each, _ in bindings(file) if "." in name and source(file, each).startswith(name + " =")]
         return step + (f" for {quoted(file, members[0])}" if len(members) == 1 else ""), "", cause
     values.pop("os.environ", None)
-    texts = words + [value for value in values.values() if type(value) is str]
+    texts = words + [value for value in values.values() if type(value) is str and not isinstance(error, TypeError)]
     options = [f"--env {name}=..." for name, value in inputs.variables.copy().items() if len(value) > 2 and value in texts]
     used = [f"`{name}` ({type(value).__name__})" for name, value in values.items() if not callable(value) and type(value) is not type(os)]
     step = "correct the variable that it uses: " + " ".join(options) if options else f"correct `{source(file, node)[:160]}`"
@@ -248,6 +248,9 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
     is_about_absence = re.search(r"""(?i)none|''|""|not set|empty|must be (?!one)|expected a|credential|token|api.key""", str(error))
     if cause.startswith("because nothing sets") and not is_about_absence:
         cause = ""
+    # The text of a model often passes through too many helpers to be traced.
+    if not cause and isinstance(error, ValueError) and inputs.MODEL_STEP in inputs.responses.copy().values():
+        cause = inputs.MODEL_STEP
     return step + (f", or change its input {' or '.join(used[-3:])}" if used and not options else ""), "", cause
 
 

@@ -20,6 +20,7 @@ MAIN_THREAD: int = _thread.get_ident()
 PLACEHOLDER: str = r"(?i)<[\w -]+>|\byour[-_ ]|xxxx|change_?me|replace[-_ ]?(me|with)|\$\{\w+[.:]"
 # Variables for tests and logs, which a deployed function does without.
 SWITCH: str = r"PYTEST_\w+|CI|(\w+_)?(TESTING|DEBUG|VERBOSE|LOG_?LEVEL)"
+MODEL_STEP: str = "because the local server makes up a model's results, pass --aws"
 
 # The variables that the project's code has read, each with its value or the code's default.
 variables: "dict[str, str]" = {}
@@ -111,7 +112,7 @@ def aws_step(operation: str, request: "dict[str, Any]", result: "dict[str, Any]"
     if operation == "GetSecretValue":
         command = f"aws secretsmanager put-secret-value --secret-id {shlex.quote(result['Name'])} --secret-string VALUE"
         return f"because the value comes from a local secret, store the real one with --setup {shlex.quote(command)}"
-    return "because the local server makes up a model's results, pass --aws" if "modelId" in request else ""
+    return MODEL_STEP if "modelId" in request else ""
 
 
 def record_response(receiver: "Any", result: "Any") -> None:
