@@ -35,6 +35,7 @@ STEPS: dict[str, str] = {
     "json.loads(event)": "that dict is parsed already",
     "'%(a)s' % {ZONE}": "a dict for %(name)s",
     "__import__('locale').setlocale(0, 'zz_ZZ')": "lacks that locale",
+    "json(KEY)": "that name is a module",
     "datetime.now()": "write datetime.datetime",
     '{"statusCode": 404, "body": json.dumps({"detail": "Not Found"})}': "route /hello and the call to one of its own: GET /hola",
 }

@@ -129,6 +129,8 @@ def next_step(text: str, code: str) -> str:
             return str(step)
     with contextlib.suppress(Exception):
         step, assignment, cause = evidence().explain(exceptions[text])
+    if cause.startswith("because nothing sets") and re.match(MISTAKE, text):
+        cause = ""
     subject = code + " " + assignment if "None" in text else code
     rule = advice(text, subject, rules("Guesses")) or cause or advice(text, subject, rules("Kinds"))
     return rule or (step if assignment or step.startswith("`") else advice(text, code)) or step or f"correct `{code}`"

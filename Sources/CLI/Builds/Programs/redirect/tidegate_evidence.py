@@ -347,7 +347,8 @@ def module_advice(name: str) -> str:
     for folder, names in own_code.walk(root):
         if folder != root and {name, name + ".py"} & set(names):
             inner = own_code.shown(folder)
-            return f"{inner}/ has that name but is not searched; import {inner.replace('/', '.')}.{name}, or add a package's requirement"
+            return (f"{inner}/ has that name but is not searched; import {inner.replace('/', '.')}.{name}, "
+                    f"pass --env PYTHONPATH={inner}, or add a package's requirement")
     if name == os.path.basename(root[:-1]):
         return f"{name} is the function's folder itself; import without that prefix"
     for folder, names in own_code.walk(PROJECT):
