@@ -36,6 +36,7 @@ STEPS: dict[str, str] = {
     "'%(a)s' % {ZONE}": "a dict for %(name)s",
     "__import__('locale').setlocale(0, 'zz_ZZ')": "lacks that locale",
     "json(KEY)": "that name is a module",
+    "json.dumps(body, 2)": "pass dumps() fewer positional arguments",
     "datetime.now()": "write datetime.datetime",
     '{"statusCode": 404, "body": json.dumps({"detail": "Not Found"})}': "route /hello and the call to one of its own: GET /hola",
 }

@@ -164,7 +164,8 @@ class Tools(BuildCase):
     @full_only
     def test_setup_provides_what_an_application_reads_when_it_loads(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
-        reader = "import boto3\nWORD = boto3.client('ssm').get_parameter(Name='word')['Parameter']['Value']"
+        reader = "import boto3\nWORD = boto3.client('ssm').get_parameters(Names=['word'])['Parameters']\n"
+        reader += "if not WORD:\n    raise LookupError('no word')\nWORD = WORD[0]['Value']"
         files = {".chalice/config.json": {"version": "2.0", "app_name": "shop", "environment_variables": {"WORD": "a"}},
                  "app.py": CHALICE, "vendor/bundled.py": reader}
         dev = self.serve(files, "--setup", f"{ROOT}/var/test/venv/bin/aws ssm put-parameter --name word --type String --value b")

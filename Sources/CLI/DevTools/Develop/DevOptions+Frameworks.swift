@@ -47,7 +47,7 @@ extension DevOptions {
   /// - Returns: its exit code, which is 0 if any of the projects can be served.
   func generate(aws: LocalAWS?) -> Int32 {
     // GetParameters returns an empty list for an absent parameter.
-    func mayLackData(_ error: any Error) -> Bool { [" when calling the ", "IndexError"].contains { "\(error)".contains($0) } }
+    func mayLackData(_ error: any Error) -> Bool { !"\(error)".hasPrefix("cannot install") }
     func runTool(_ framework: FrameworkProject) throws {
       _ = try framework.generate(in: frameworkContext, aws: aws?.commandEnvironment ?? [:])
     }
@@ -58,7 +58,7 @@ extension DevOptions {
       do {
         do { try runTool(framework) } catch  where canSetUp && mayLackData(error) {
           canSetUp = false
-          DevCommand.report("The project calls AWS when it loads, so --setup runs now, and again when its resources exist")
+          DevCommand.report("The project may need data to load, so --setup runs now, and again when its resources exist")
           ProjectStacks(self, aws: aws, report: DevCommand.report).runSetup()
           try runTool(framework)
         }
