@@ -178,7 +178,7 @@ def mistake(error: BaseException) -> str:
             return f"add `import {name}`, or define that name" if name + "." in source(file, node) and name != "datetime" else ""
         near = {"true": "True", "false": "False", "null": "None"}.get(name) or similar(name, list(scope))
         return near and f"write {near}, or define {name}"
-    called = re.match(r"[\w.]*?(\w+)\(\) (missing|takes|got) ", str(error))
+    called = re.match(r"(?:\w+\.)*(\w+)\(\) (missing|takes|got) ", str(error))
     for value in operands(source(file, node), scope).values():
         code = value.__code__ if inspect.isfunction(value) else None
         if called and code and code.co_name == called[1] and own_code.contains(code.co_filename):
