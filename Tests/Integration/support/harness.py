@@ -277,7 +277,7 @@ class Gateway:
     @property
     def serving_pid(self):
         """The one process that serves; before the first request of a new one there may be none for a moment."""
-        return wait_until(lambda: len(self.serving_pids) == 1 and self.serving_pids[0], "there is one serving process")
+        return wait_until(lambda: len(pids := self.serving_pids) == 1 and pids[0], "there is one serving process")
 
     def memory(self, key):
         """VmRSS or VmHWM of the serving process in bytes."""
