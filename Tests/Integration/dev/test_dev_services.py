@@ -6,15 +6,23 @@ from support.serverless import template
 from test_dev_resources import TABLE, Case, project, python, resource, sub
 
 
-def machine(*tasks):
+def machine(*tasks, kind="EXPRESS", **fields):
     """Runs the tasks side by side, so its output is the list of their results."""
     branches = [{"StartAt": str(index), "States": {str(index): {
         "Type": "Task", "Resource": "arn:aws:states:::" + name, "Parameters": parameters, "End": True}}}
         for index, (name, parameters) in enumerate(tasks)]
-    states = {"all": {"Type": "Parallel", "Branches": branches, "End": True}}
-    return resource("Serverless::StateMachine", Type="EXPRESS", Definition={"StartAt": "all", "States": states})
+    states = {"all": {"Type": "Parallel", "Branches": branches, "End": True, **fields}}
+    return resource("Serverless::StateMachine", Type=kind, Definition={"StartAt": "all", "States": states})
 
 
+def keys(sort):
+    return [{"AttributeName": "id", "KeyType": "HASH"}, {"AttributeName": sort, "KeyType": "RANGE"}]
+
+
+REPLY = """import boto3
+def run(event, _):
+    boto3.client('stepfunctions').send_task_success(taskToken=event['token'], output=event['input']['reply'])
+"""
 MAIL = {"Source": "a@example.com", "Destination": {"ToAddresses": ["b@example.com"]}, "Template": "welcome", "TemplateData": "{}",
         "ConfigurationSetName": "tracked"}
 WRITE_WITHOUT_KEY = {"responses": {"200": {"description": "done"}}, "x-amazon-apigateway-integration": {
@@ -46,6 +54,14 @@ RESOURCES = {
         ("dynamodb:putItem", {"TableName": {"Ref": "Table"}, "Item": {"id": "short", "map": {"M": {"a": "b", "c": {"Bool": True}}}}}),
         ("aws-sdk:s3:putObject", {"Bucket": "files", "Key": "order", "Body": {"a": 1}}), ("aws-sdk:ses:sendTemplatedEmail", MAIL),
         ("sns:publish", {"TopicArn": {"Ref": "Topic"}, "Message": {"a": 1}, "MessageGroupId": "g"})),
+    "Reply": resource("Serverless::Function", Runtime="python3.11", Handler="index.run", Timeout=60, InlineCode=REPLY),
+    "Waiting": machine(
+        ("lambda:invoke.waitForTaskToken", {"FunctionName": {"Ref": "Reply"}, "Payload": {"token.$": "$$.Task.Token", "input.$": "$"}}),
+        kind="STANDARD", ResultSelector={"reply.$": "$[0]", "execution.$": "$$.Execution.Name", "state.$": "$$.State.Name"}),
+    "Indexed": resource(
+        "DynamoDB::Table", KeySchema=keys("sort"), BillingMode="PAY_PER_REQUEST",
+        AttributeDefinitions=[{"AttributeName": name, "AttributeType": "S"} for name in ("id", "sort", "day")],
+        LocalSecondaryIndexes=[{"IndexName": "days", "KeySchema": keys("day"), "Projection": {"ProjectionType": "KEYS_ONLY"}}]),
     "Lacking": machine(("aws-sdk:comprehend:detectSentiment", {"Text.$": "$.words[1:]"})),
 }
 
@@ -53,7 +69,8 @@ RESOURCES = {
 class LocalServices(Case):
     def test_services_follow_aws(self):
         self.serve(project(**RESOURCES))
-        for check in (self.check_storage, self.check_resources, self.check_users, self.check_state_machines, self.check_extensions):
+        for check in (self.check_storage, self.check_resources, self.check_users, self.check_state_machines, self.check_extensions,
+                      self.check_local_index, self.check_callbacks):
             with self.subTest(check.__name__):
                 check()
 
@@ -86,7 +103,11 @@ class LocalServices(Case):
         self.probe(f"{users}.sign_up(ClientId=env['Client'], Username='ada', Password='a' * 14, UserAttributes={address})")
         self.probe(f"{users}.confirm_sign_up(ClientId=env['Client'], Username='Ada', ConfirmationCode='1')")
         login = {"USERNAME": "Ada@example.com", "PASSWORD": "a" * 14}
-        self.probe(f"{users}.initiate_auth(ClientId=env['Client'], AuthFlow='USER_PASSWORD_AUTH', AuthParameters={login})")
+        for _ in range(2):
+            session = self.probe(f"{users}.initiate_auth(ClientId=env['Client'], AuthFlow='USER_PASSWORD_AUTH', AuthParameters={login})")
+            token = session["AuthenticationResult"]["AccessToken"]
+            self.probe(f"{users}.global_sign_out(AccessToken={token!r})")
+            self.assertIn("has been revoked", self.probe(f"{users}.get_user(AccessToken={token!r})", 500))
         self.probe(f"{users}.admin_create_user(UserPoolId=env['Pool'], Username='bob')")
         for text in ("email = 'ada@example.com'", 'cognito:user_status = "confirmed"'):
             found = self.probe(f"{users}.list_users(UserPoolId=env['Pool'], Filter={text!r})['Users']")
@@ -103,6 +124,23 @@ class LocalServices(Case):
         self.probe("aws('stepfunctions').start_execution(stateMachineArn=env['Lacking'])")
         for text in ("no local layer has its wrapper", "read $.words[1:] as null", "lacks this task"):
             self.dev.wait_for(text)
+
+    def check_local_index(self):
+        item = {name: {"S": "a"} for name in ("id", "sort", "day", "note")}
+        self.probe(f"aws('dynamodb').put_item(TableName=env['Indexed'], Item={item})")
+        for option, names in (("Select='ALL_ATTRIBUTES'", item), ("ProjectionExpression='note'", ["note"]), ("", ["id", "sort", "day"])):
+            found = self.probe(f"aws('dynamodb').scan(TableName=env['Indexed'], IndexName='days', {option})")
+            self.assertCountEqual(found["Items"][0], names)
+
+    def check_callbacks(self):
+        def run(name, data):
+            started = self.probe(f"aws('stepfunctions').start_execution(stateMachineArn=env['Waiting'], name={name!r}, input={data!r})")
+            describe = f"aws('stepfunctions').describe_execution(executionArn={started['executionArn']!r})"
+            wait_until(lambda: self.probe(describe).get("stopDate"), "the execution's end", 120)
+            return self.probe(describe)
+
+        self.assertEqual(json.loads(run("good", '{"reply": "7"}')["output"]), {"reply": 7, "execution": "good", "state": "all"})
+        self.assertEqual(run("bad", "{}")["error"], "KeyError")
 
     def check_extensions(self):
         parameter = "http://localhost:2773/systemsmanager/parameters/get?name=%2Fshop%2F"

@@ -3,6 +3,7 @@ import functools
 import json
 import re
 from collections.abc import Callable
+from contextvars import ContextVar
 from typing import Any
 
 from ministack.services import cloudwatch_logs, cognito, dynamodb, s3, secretsmanager, ses, sns
@@ -11,6 +12,8 @@ from settings import SETTINGS, warn
 
 Document = dict[str, Any]
 Function = Callable[..., Any]
+
+current_read: ContextVar[Document | None] = ContextVar("current_read", default=None)
 
 
 def replaces(module: object, *names: str) -> Callable[[Function], None]:
@@ -41,6 +44,32 @@ def remove_last_element_first(original: Function, item: Document, tokens: list[A
 
     for path in sorted(dynamodb._split_by_comma(tokens), key=indexes, reverse=True):
         original(item, path, names, updated)
+
+
+@replaces(dynamodb, "_query", "_scan")
+def remember_read(original: Function, request: Document) -> Any:
+    previous = current_read.set(request)
+    try:
+        return original(request)
+    finally:
+        current_read.reset(previous)
+
+
+@replaces(dynamodb, "_apply_index_projection")
+def fetch_unprojected_attributes(original: Function, item: Document, table: Document, index: str | None) -> Any:
+    """A local index, unlike a global one, fetches the attributes that a read asks for from its table."""
+    request = current_read.get() or {}
+    asks_for_attributes = request.get("Select") == "ALL_ATTRIBUTES" or request.keys() & {"ProjectionExpression", "AttributesToGet"}
+    is_local = any(each["IndexName"] == index for each in table.get("LocalSecondaryIndexes") or [])
+    return item if is_local and asks_for_attributes else original(item, table, index)
+
+
+@replaces(cognito, "_run_idp_handler")
+def refuse_revoked_token(original: Function, handler: Function, action: str, request: Document) -> Any:
+    claims = cognito._token_claims(str(request.get("AccessToken"))) or {}
+    if str(claims.get("origin_jti")) in cognito._revoked_tokens:
+        return cognito.error_response_json("NotAuthorizedException", "Access Token has been revoked", 400)
+    return original(handler, action, request)
 
 
 @replaces(cognito, "_resolve_user")

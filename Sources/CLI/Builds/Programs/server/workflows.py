@@ -1,11 +1,18 @@
 """Runs the tasks of state machines that MiniStack lacks, and reports failed executions. Importing this module applies the changes."""
 import json
 import urllib.parse
+from contextvars import ContextVar
 from typing import Any
 
 from corrections import Document, Function, replaces
 from ministack.services import stepfunctions
 from settings import SETTINGS, fetch, warn
+
+LAMBDA_TASK: str = "arn:aws:states:::lambda:invoke"
+CALLBACK_TASK: str = "arn:aws:states:::tidegate:callback"
+
+# The context object, `$$`, of the current state.
+state_context: ContextVar[Document | None] = ContextVar("state_context", default=None)
 
 
 def text(value: object) -> str:
@@ -83,6 +90,32 @@ def call_function(_: Function, reference: str, event: object) -> Any:
     return result["body"]
 
 
+@replaces(stepfunctions, "_invoke_with_callback")
+def fail_with_callback_function(original: Function, resource: str, arguments: Document, token: str, state: Document) -> Any:
+    """MiniStack waits for the token even after the function has failed. It does fail with a task of `_SERVICE_DISPATCH`."""
+    return original(CALLBACK_TASK if resource.startswith(LAMBDA_TASK) else resource, arguments, token, state)
+
+
+def call_with_token(_: str, arguments: Document) -> Any:
+    return stepfunctions._invoke_resource(LAMBDA_TASK, arguments)
+
+
+@replaces(stepfunctions, "_execute_task", "_execute_parallel", "_execute_map")
+def remember_context(original: Function, state: Document, data: object, execution: Document, context: Document) -> Any:
+    # The states inside a Parallel or Map state change the original.
+    previous = state_context.set(dict(context))
+    try:
+        return original(state, data, execution, context)
+    finally:
+        state_context.reset(previous)
+
+
+@replaces(stepfunctions, "_apply_result_selector")
+def select_result_with_context(_: Function, state: Document, result: object) -> Any:
+    selector = state.get("ResultSelector")
+    return stepfunctions._resolve_params_obj(selector, result, state_context.get()) if selector else result
+
+
 @replaces(stepfunctions, "_parse_jsonpath_tokens")
 def report_unknown_path(original: Function, path: str) -> Any:
     if (tokens := original(path)) is None:
@@ -97,6 +130,7 @@ def report_failure(original: Function, execution: Document, error: str, cause: o
     original(execution, error, cause)
 
 
+stepfunctions._SERVICE_DISPATCH[CALLBACK_TASK] = call_with_token
 stepfunctions._SERVICE_DISPATCH["arn:aws:states:::apigateway:invoke"] = call_api
 for task in ("sns:publish", "aws-sdk:s3:getObject", "aws-sdk:s3:putObject", "aws-sdk:ses:", "aws-sdk:sesv2:"):
     stepfunctions._SERVICE_DISPATCH["arn:aws:states:::" + task] = call_service
