@@ -16,7 +16,7 @@ public final class BuildContext {
   let progress: (String) -> Void
   /// Lets a production build use other versions than a lock file names.
   var allowsUnlocked: Bool = false
-  private(set) var notices: [String] = []
+  public private(set) var notices: [String] = []
   /// The files and folders whose edits call for another pass.
   var inputs: Set<String> = []
   /// Functions often share their code, so each answer is computed once in a pass.

@@ -98,12 +98,8 @@ struct PythonBuilder {
   func packages(in folders: [String], fileName: String? = nil) throws -> [String] {
     try context.once(["python", runtime, fileName ?? ""] + folders + skippedPackages) {
       try context.tolerating {
-        do { return try find(in: folders, fileName) } catch  where "\(error)".contains(RequirementsRepair.causeLabel) {
-          let compiles: Bool = "\(error)".range(of: #"pkg-config|_config|\.h: No such|gcc|compiler"#, options: .regularExpression) != nil
-          let tools: String = compiles ? "install a compiler and the development files of the system library that it needs, " : ""
-          throw FunctionError("\(error); \(tools)list another version of that package, or remove it")
-        } catch  where "\(error)".hasPrefix("cannot install") {
-          throw FunctionError("\(error); correct that list, or check that its index can be reached")
+        do { return try find(in: folders, fileName) } catch  where "\(error)".hasPrefix("cannot install") {
+          throw FunctionError("\(error); \(InstallationFailure(error).step)")
         }
       } ?? []
     }
@@ -155,7 +151,7 @@ struct PythonBuilder {
       list.lines.removeAll { skippedPackages.contains(PythonRequirements.name(in: $0)) }
       let dates: [ManifestDate?] = ManifestDate.candidates(for: list.file, context: context)
       if dates[0] != nil { list.removeTools(besides: skippedPackages.isEmpty ? [] : ["pyyaml", "future"], unusedIn: context.root) }
-      if dates[0] != nil { list.removeBackports() }
+      if !context.isProduction { list.removeBackports() }
       if list.isSatisfied(in: folder) { return [] }
       let installed: String = try install(list, from: folder, for: folders[0], dates: dates)
       // Under `dev`, the project's own packages are imported from their source, so that edits apply.

@@ -77,14 +77,19 @@ struct PythonInstaller {
 
   /// Whether pip is configured with an index. uv does not read that setting, and would look for private packages at PyPI.
   static var hasOwnIndex: Bool {
+    hasIndex(prefix: "PIP_", file: "pip/pip.conf", others: ["/etc/pip.conf", home + "/.pip/pip.conf"])
+  }
+
+  static var hasUVIndex: Bool { hasIndex(prefix: "UV_", file: "uv/uv.toml", others: ["/etc/uv/uv.toml"]) }
+
+  private static var home: String { ProcessInfo.processInfo.environment["HOME"] ?? NSHomeDirectory() }
+
+  /// - Parameter file: the tool's settings below the user's configuration folder.
+  private static func hasIndex(prefix: String, file: String, others: [String]) -> Bool {
     let environment: [String: String] = ProcessInfo.processInfo.environment
-    let home: String = environment["HOME"] ?? NSHomeDirectory()
-    let files: [String] = [
-      environment["PIP_CONFIG_FILE"] ?? "", "/etc/pip.conf", home + "/.pip/pip.conf",
-      (environment["XDG_CONFIG_HOME"] ?? home + "/.config") + "/pip/pip.conf",
-    ]
-    return environment.keys.contains { $0.hasPrefix("PIP_") && $0.contains("INDEX") }
-      || files.contains { BuildFiles.text($0)?.contains("index") == true }
+    let own: [String] = [environment[prefix + "CONFIG_FILE"] ?? "", (environment["XDG_CONFIG_HOME"] ?? home + "/.config") + "/" + file]
+    return environment.keys.contains { $0.hasPrefix(prefix) && $0.contains("INDEX") }
+      || (own + others).contains { BuildFiles.text($0)?.contains("index") == true }
   }
 
   private func pip() throws(FunctionError) -> [String] {
@@ -121,7 +126,7 @@ struct PythonInstaller {
         }
       }
     } catch {
-      throw FunctionError(error.description + (RequirementsRepair.cause(in: output).map { RequirementsRepair.causeLabel + $0 } ?? ""))
+      throw FunctionError(error.description + InstallationFailure.suffix(for: output))
     }
   }
 }

@@ -6,8 +6,8 @@ import Runtime
 struct PythonRequirements {
   private static let filesMax: Int = 64
   private static let mistakesMax: Int = 20
-  /// A name that no version, marker or option follows, or a merge's conflict marker. The installer checks the rest of PEP 508.
-  private static let mistake: String = #"^[\w.-]+(\[[^\]]*\])?( ?=[^=]| \w|[:,])[^/]*$|^[<=>]"#
+  /// A name that no version, marker or option follows, a conflict marker, or a code fence. The installer checks the rest of PEP 508.
+  private static let mistake: String = #"^[\w.-]+(\[[^\]]*\])?( ?=[^=]| \w|[:,])[^/]*$|^[<=>`]"#
   private static let sourceOptions: Set<String> = ["index-url", "extra-index-url", "find-links", "no-index"]
   private static let projectFiles: [String] = ["pyproject.toml", "Pipfile.lock", "Pipfile"]
   /// `pip freeze` lists them on Windows and Ubuntu, and they cannot be installed on Linux.
@@ -38,6 +38,14 @@ struct PythonRequirements {
   var names: [String] { lines.map(PythonRequirements.name) }
   /// Whether it names an index, a folder, a file or a URL to install from.
   var hasOwnSources: Bool { !locals.isEmpty || lines.contains(where: PythonRequirements.namesSource) }
+  /// The entries that are URLs or paths, if all else comes from the public index. They can be left out only together:
+  /// a private package that stayed could require one of them, and get a stranger's package of that name.
+  var omissibleSources: [String] {
+    let sources: [String] = lines.filter(PythonRequirements.namesSource)
+    let hasIndex: Bool = sources.contains { $0.hasPrefix("-") } || manifests.contains { $0.index != nil || !$0.downloads.isEmpty }
+    guard !sources.isEmpty, locals.isEmpty, !hasIndex, !PythonInstaller.hasOwnIndex, !PythonInstaller.hasUVIndex else { return [] }
+    return ProjectCommands.fileNamingIndex(in: builder.context) == nil ? sources : []
+  }
   /// Equal for manifests that install the same.
   var key: [String] { lines + locals.map { $0.folder + $0.suffix } + related + dateKey }
   /// Completes the title of an installation.
@@ -195,7 +203,7 @@ struct PythonRequirements {
   /// These packages served Python 3.6 and older. On a later one, they hide its own modules and break them.
   mutating func removeBackports() {
     guard !lines.contains(where: { $0.contains("--hash") }) else { return }
-    for name in ["typing", "enum34", "dataclasses", "futures"] {
+    for name in ["typing", "enum34", "dataclasses", "futures", "asyncio"] {
       guard let index = lines.firstIndex(where: { PythonRequirements.name(in: $0) == name && !$0.contains(";") }) else { continue }
       lines.remove(at: index)
       builder.context.note("warning: \(name) is part of Python now, so it is not installed; remove it from \(BuildFiles.shown(file))")
@@ -261,7 +269,9 @@ struct PythonRequirements {
     guard included.count <= PythonRequirements.filesMax else {
       throw FunctionError("\(BuildFiles.shown(file)) includes more than \(PythonRequirements.filesMax) files")
     }
-    guard let text = BuildFiles.text(path) else { throw FunctionError("cannot read the requirements file \(BuildFiles.shown(path))") }
+    guard let text = BuildFiles.text(path) else {
+      throw FunctionError("cannot read the requirements file \(BuildFiles.shown(path)); create it, or correct the line that names it")
+    }
     try add(text, of: path, from: folder, context)
   }
 
@@ -322,7 +332,7 @@ struct PythonRequirements {
   private static func distributedPackage(in line: String) -> String? {
     let parts: [String] = line.components(separatedBy: " @ file://")
     guard parts.count == 2, !BuildFiles.exists(parts[1]) else { return nil }
-    let isFromConda: Bool = parts[1].range(of: "_[0-9]{10,13}/work", options: .regularExpression) != nil
+    let isFromConda: Bool = parts[1].range(of: "(_[0-9]{10,13}|/(croot|conda-bld)/[^/]+)/work", options: .regularExpression) != nil
     return isFromConda || parts[1].contains("/com.apple.xbs/") ? parts[0] : nil
   }
 

@@ -5,14 +5,13 @@ import Runtime
 
 /// Each change is a warning. A production build makes none.
 struct RequirementsRepair {
-  private static let attemptsMax: Int = 12
+  /// `pip freeze` outside a virtual environment lists dozens of the system's packages, which no index has.
+  private static let attemptsMax: Int = 40
   /// Releases below a version that set no upper bound on a dependency whose later releases break them.
   private static let missingBounds: [(package: String, below: [Int], bounds: [String])] = [
     ("flask", [2], ["jinja2<3.1", "itsdangerous<2.1", "markupsafe<2.1", "werkzeug<2.1"]), ("flask", [2, 2, 4], ["werkzeug<3"]),
     ("pandas", [2, 1, 2], ["numpy<2"]), ("pynamodb", [5, 2, 2], ["boto3<1.25"]),
   ]
-  /// What pip and uv print if an index is unreachable or refuses the user. No other list would do better.
-  private static let networkErrors: [String] = ["Retrying (", "Could not fetch", "Failed to fetch", "error sending request", "HTTP error"]
 
   let context: BuildContext
   /// Where the packages are below the folder of an installation.
@@ -78,22 +77,39 @@ struct RequirementsRepair {
   private func relaxing(_ given: PythonRequirements, attempt: (PythonRequirements) throws -> String) throws -> String {
     var list: PythonRequirements = given
     var firstError: (any Error)?
-    var changes: [String: String] = [:]
+    var failures: [String: InstallationFailure] = [:]
+    var warnings: [String: String] = [:]
     for _ in 0..<RequirementsRepair.attemptsMax {
       do {
         let folder: String = try attempt(list)
-        if let firstError { context.note("warning: \(firstError); it is installed \(changes.values.sorted().joined(separator: ", "))") }
+        for text in warnings.values.sorted() { context.note("warning: \(BuildFiles.shown(list.file)) is installed \(text)") }
         return folder
       } catch {
         firstError = firstError ?? error
-        guard let index = RequirementsRepair.culprit(among: list.names, in: "\(error)") else { break }
-        let name: String = list.names[index]
-        let hasNoRelease: Bool = "\(error)".contains(" \(name) was not found in the package registry")
-        let relaxed: String? = hasNoRelease ? nil : RequirementsRepair.relaxed(list.lines[index])
-        list.lines[index...index] = relaxed.map { [$0] } ?? []
-        changes[name] = (relaxed == nil ? "without " : "with another version of ") + Shown.text(name)
+        let failure: InstallationFailure = InstallationFailure(error)
+        let change: String
+        if let source = list.omissibleSources.first(where: failure.concerns) {
+          let sources: [String] = list.omissibleSources
+          let name: String = Shown.text(InstallationFailure.sourceName(source))
+          list.lines.removeAll(where: sources.contains)
+          change = "without its entries from URLs and paths"
+          warnings[""] = "\(change): \(name) cannot be fetched or built; if the code needs them, make it reachable or correct its entry"
+        } else if let index = failure.culprit(among: list.names) {
+          let name: String = list.names[index]
+          let hasNoRelease: Bool = failure.isUnpublished && failure.cause?.hasPrefix(name + " ") == true
+          let relaxed: String? = hasNoRelease ? nil : RequirementsRepair.relaxed(list.lines[index])
+          list.lines[index...index] = relaxed.map { [$0] } ?? []
+          change = (relaxed == nil ? "without " : "with another version of ") + Shown.text(name)
+          let first: InstallationFailure = failures[name] ?? failure
+          failures[name] = first
+          let step: String = relaxed == nil ? "if the code needs it, " + first.step : "update that entry before you deploy"
+          warnings[name] = "\(change): \(TerminalText.singleLine(first.cause ?? "")); \(step)"
+        } else {
+          // The earlier errors have been worked around, so this one is the obstacle.
+          throw error
+        }
         if list.names.allSatisfy(\.isEmpty) { break }
-        context.progress("  that failed; trying again \(changes[name] ?? "")")
+        context.progress("  that failed; trying again \(change)")
       }
     }
     throw firstError ?? FunctionError("cannot install \(BuildFiles.shown(list.file))")
@@ -129,31 +145,6 @@ struct RequirementsRepair {
     guard botocore.lexicographicallyPrecedes([1, 29]), version("urllib3")?.first == 2 else { return folders }
     context.note("warning: a layer's old botocore needs urllib3<2; add that to the requirements of its functions before you deploy")
     return (try context.tolerating { [try install(["urllib3<2"])] } ?? []) + folders
-  }
-
-  /// The line of pip's or uv's output that names the package at fault. Nil if the network is at fault, or nothing is named.
-  static func cause(in output: [String]) -> String? {
-    guard !output.contains(where: { line in networkErrors.contains { line.contains($0) } }) else { return nil }
-    let signs: [String] = [
-      "No matching distribution found for ", "Failed to build ", "Cannot install ", "And because you require ", "Because ",
-    ]
-    let stated: String? = signs.lazy.compactMap { sign in output.first { $0.contains(sign) } }.first
-    // If the list does not have that package, the entry that requires it is relaxed.
-    let chain: String? = output.lazy.compactMap { $0.components(separatedBy: " was included because `").dropFirst().first }.first
-    let origin: String = chain.map { text in " for " + String(text.prefix { $0 != "`" }) } ?? ""
-    return (stated ?? output.last { $0.hasPrefix("Collecting ") }).map {
-      String($0.drop { !$0.isLetter }.trimmingPrefix("cause: ").prefix(200)) + origin
-    }
-  }
-
-  /// Precedes `cause` in the installer's error, which is stored as text for the rest of the session.
-  static let causeLabel: String = "; the cause: "
-
-  private static func culprit(among names: [String], in error: String) -> Int? {
-    guard let label = error.range(of: causeLabel, options: .backwards) else { return nil }
-    let cause: String = error[label.upperBound...].replacingOccurrences(of: "to build ", with: "")
-    return cause.split { " `(>".contains($0) }.map { PythonRequirements.name(in: String($0)) }.filter { !$0.isEmpty }
-      .compactMap(names.firstIndex).first
   }
 
   /// None for a list with a lock file or hashes, which has all versions.

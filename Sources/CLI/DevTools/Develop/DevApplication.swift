@@ -4,6 +4,7 @@ import Logs
 import Node
 import Proxy
 import Runtime
+import Synchronization
 
 /// SAFETY: (@unchecked Sendable) all properties are constant, and each is safe to use from any thread.
 final class DevApplication: Application, ApplicationWrapper, @unchecked Sendable {
@@ -14,6 +15,8 @@ final class DevApplication: Application, ApplicationWrapper, @unchecked Sendable
   private let gate: DevGate
   private let lambda: LambdaRelay
   private let advice: RefusalAdvice
+  /// The latest hints. A function that has just failed to start fails again without running, and so without a hint.
+  private let recentHints: Mutex<[String]> = Mutex([])
 
   init(
     _ gateway: Application, gate: DevGate, watcher: ProjectWatcher, log: FunctionLog, tokens: TestTokenIssuer, lambda: LambdaRelay,
@@ -61,7 +64,12 @@ final class DevApplication: Application, ApplicationWrapper, @unchecked Sendable
     let status: String = exchange.pointee.status == 0 ? "aborted" : String(exchange.pointee.status)
     let target: String = exchange.path.text + DevApplication.masked(exchange.query.text)
     let route: String = gateway.routeName(exchange.pointee.route)
-    let reason: String = advice.text(for: exchange, route: route, hints: log.takeHints()).map { ": \($0)" } ?? ""
+    let hints: String = log.takeHints()
+    let recent: [String] = recentHints.withLock { known in
+      if !hints.isEmpty { known = known.suffix(15) + [hints] }
+      return known
+    }
+    let reason: String = advice.text(for: exchange, route: route, hints: hints, recentHints: recent).map { ": \($0)" } ?? ""
     log.write("\(exchange.methodName.text) \(target) \(status) \(exchange.elapsed / 1_000_000) ms\(reason)")
     gateway.finished(exchange, worker)
   }

@@ -49,7 +49,14 @@ extension DevOptions {
     // GetParameters returns an empty list for an absent parameter.
     func mayLackData(_ error: any Error) -> Bool { !"\(error)".hasPrefix("cannot install") }
     func runTool(_ framework: FrameworkProject) throws {
-      _ = try framework.generate(in: frameworkContext, aws: aws?.commandEnvironment ?? [:])
+      let context: BuildContext = frameworkContext
+      do { _ = try framework.generate(in: context, aws: aws?.commandEnvironment ?? [:]) } catch
+        where "\(error)".contains("No module named")
+      {
+        let omissions: [String] = context.notices.filter { $0.contains(" is installed without ") }
+        omissions.forEach(DevCommand.report)
+        throw omissions.isEmpty ? error : FunctionError("\(error); if its package is listed already, follow the warning above")
+      }
     }
     // Code that the tool loads may read a secret or a table. Only the built-in server's data is safe to set up twice.
     var canSetUp: Bool = !setupCommands.isEmpty && aws?.target == .local

@@ -76,7 +76,10 @@ struct RefusalAdvice: Sendable {
   /// Nil for a success, and for an integration's own 4xx.
   /// - Parameter route: the name of the matched route.
   /// - Parameter hints: those that were just printed. Their steps are not repeated.
-  func text(for exchange: ExchangeRef, route: String, hints: String) -> String? {
+  /// - Parameter recentHints: they count if they are about the same error.
+  func text(for exchange: ExchangeRef, route: String, hints given: String, recentHints: [String]) -> String? {
+    let message: String = exchange.failureSummary.components(separatedBy: ": ").last ?? ""
+    let hints: String = given.isEmpty && !message.isEmpty ? recentHints.last { $0.contains(message + "; ") } ?? "" : given
     let first: String = String(exchange.path.text.dropFirst().prefix { $0 != "/" })
     let usual: String? = cause(of: exchange, firstSegment: first, route: route, hints: hints)
     guard let base = basePaths[first], exchange.pointee.route >= 0, [400, 404, 500, 502].contains(exchange.pointee.status) else {

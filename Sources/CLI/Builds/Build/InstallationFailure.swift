@@ -1,0 +1,80 @@
+// Finds the entry of a requirements file that pip or uv failed on, and the step that corrects it.
+import Foundation
+import Runtime
+
+/// An installer's error is stored as text for the rest of the session, so the cause is part of that text.
+struct InstallationFailure {
+  private static let causeLabel: String = "; the cause: "
+  private static let invalidLabel: String = "Invalid requirement: "
+  /// What pip and uv print if an index is unreachable or refuses the user. No other list would do better.
+  private static let networkErrors: [String] = ["Retrying (", "Could not fetch", "Failed to fetch", "error sending request", "HTTP error"]
+  /// What a package's build prints if the machine lacks a compiler or a library's development files.
+  private static let absentTool: String =
+    #"\b\w{1,40}_config( executable|:)? not found|\b[\w/]{1,60}\.h: No such file|\b(gcc|cc|g\+\+)' failed: No such file"#
+    + #"|find (valid pkg-config name|Rust compiler)|pkg-config(: not found| search path)"#
+
+  private let text: String
+
+  init(_ error: any Error) { text = "\(error)" }
+
+  /// Nil if the network is at fault, or no package is named.
+  var cause: String? { text.range(of: InstallationFailure.causeLabel, options: .backwards).map { String(text[$0.upperBound...]) } }
+
+  var step: String {
+    guard let cause else { return "correct that list, or check that its index can be reached" }
+    if cause.range(of: InstallationFailure.absentTool, options: .regularExpression) != nil {
+      return "install a compiler, pkg-config and the development files of the system library that it wraps, and start again"
+    }
+    if cause.hasPrefix(InstallationFailure.invalidLabel) { return "write it as NAME or NAME==VERSION" }
+    if isUnpublished { return "correct its name, or add the index that has it" }
+    return "list a version or a replacement of that package that supports this Python"
+  }
+
+  var isUnpublished: Bool { cause?.contains(" was not found in the package registry") == true }
+
+  /// What to append to the installer's error: the line of its output that names the package at fault.
+  static func suffix(for output: [String]) -> String {
+    guard !output.contains(where: { line in networkErrors.contains { line.contains($0) } }) else { return "" }
+    // uv underlines what it cannot parse.
+    if output.contains(where: { $0.contains("Couldn't parse requirement") }), let marks = output.lastIndex(where: { $0.hasSuffix("^") }) {
+      return causeLabel + invalidLabel + output[max(marks - 1, 0)].trimmingCharacters(in: .whitespaces).prefix(200)
+    }
+    let signs: [String] = [
+      invalidLabel, "No matching distribution found for ", "Failed to build ", "Cannot install ", "And because you require ", "Because ",
+    ]
+    let stated: Substring? = signs.lazy.compactMap { sign in
+      output.lazy.compactMap { line in line.range(of: sign).map { line[$0.lowerBound...] } }.first
+    }.first
+    guard let line = stated ?? output.last(where: { $0.hasPrefix("Collecting ") })?[...] else { return "" }
+    // If the list does not have that package, the entry that requires it is relaxed.
+    let chain: String? = output.lazy.compactMap { $0.components(separatedBy: " was included because `").dropFirst().first }.first
+    let origin: String = chain.map { text in " for " + String(text.prefix { $0 != "`" }) } ?? ""
+    let premise: String? =
+      line.hasPrefix("And ") ? output.lazy.compactMap { $0.components(separatedBy: "Because ").dropFirst().first }.first : nil
+    let detail: String? = output.first { $0.range(of: absentTool, options: .regularExpression) != nil } ?? premise
+    return causeLabel + shortened(line) + origin + (detail.map { " (\(shortened($0[...])))" } ?? "")
+  }
+
+  private static func shortened(_ line: Substring) -> String {
+    let statement: String = line.components(separatedBy: ", we can conclude")[0].trimmingCharacters(in: .whitespaces)
+    return String(statement.trimmingPrefix("And because ").trimmingPrefix("Because ").prefix(200))
+  }
+
+  func culprit(among names: [String]) -> Int? {
+    let words: [Substring] = (cause ?? "").replacing("to build ", with: "").split { " `'(>".contains($0) }
+    return words.map { PythonRequirements.name(in: String($0)) }.filter { !$0.isEmpty }.compactMap(names.firstIndex).first
+  }
+
+  /// Whether it is about this entry's URL or path.
+  func concerns(source line: String) -> Bool {
+    let name: String = InstallationFailure.sourceName(line)
+    return !name.isEmpty && text.contains("/" + name)
+  }
+
+  /// The last part of an entry's URL or path. The other parts can hold credentials.
+  static func sourceName(_ line: String) -> String {
+    let location: Substring = line.split { " ;#?[".contains($0) }.first { $0.contains("/") } ?? ""
+    let path: String = location.split(separator: "/").dropFirst(location.contains("://") ? 2 : 0).joined(separator: "/")
+    return String(path.prefix { $0 != "@" }.split(separator: "/").last ?? "")
+  }
+}

@@ -1,0 +1,56 @@
+"""Under `tidegate dev`, an entry that cannot be installed is named with its cause, and the rest of the list is installed."""
+import unittest
+import zipfile
+
+from support.harness import ROOT
+from support.registries import BuildCase, wheel
+from support.serverless import Dev, command, template, write
+from test_build import python, versions
+
+UV = ROOT / "var/installers/venv/bin/uv"
+BACKEND: str = '[build-system]\nrequires = []\nbuild-backend = "backend"\nbackend-path = ["."]'
+
+
+@unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
+class BrokenEntries(BuildCase):
+    def setUp(self) -> None:
+        super().setUp()
+        write(self.cache, {"bin/uv": f'#!/bin/sh\n[ "$1" = pip ] && set -- "$@" --no-index -f {self.wheels}\nexec {UV} "$@"'})
+        (self.cache / "bin/uv").chmod(0o755)
+        del self.environment["PIP_NO_INDEX"]
+        self.environment["PATH"] = f"{self.cache}/bin:{self.environment['PATH']}"
+        wheel(self.wheels, "top", "1.0")
+        with zipfile.ZipFile(self.wheels / "native-1.0.zip", "w") as archive:
+            archive.writestr("native-1.0/pyproject.toml", BACKEND)
+            archive.writestr("native-1.0/backend.py", "raise SystemExit('fatal error: shop' + '.h: No such file or directory')")
+
+    def serve_list(self, *lines: str) -> Dev:
+        files = {"template.yaml": template(Hello=python()), "src/index.py": versions("top"), "src/requirements.txt": "\n".join(lines)}
+        return self.serve(files)
+
+    def test_each_entry_gets_its_own_cause_and_step(self) -> None:
+        dev = self.serve_list("```", "top>=1.*", "native", "asyncio", f"-e git+file://{self.cache}/gone.git@main#egg=gone", "../absent")
+        self.assert_body(dev, "1.0")
+        for warning in (r"another version of top: Invalid requirement: top>=1\.\*", r"without native: .*shop\.h.*development files",
+                        "without its entries from URLs and paths: (gone.git|absent) cannot", "asyncio is part of Python"):
+            self.assertRegex(dev.process.output, warning)
+        self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
+
+    def test_a_path_stays_if_a_package_from_another_source_could_require_its_name(self) -> None:
+        dev = self.serve_list(f"-f {self.wheels}", "top", "../absent")
+        self.assertRegex(dev.process.output, "cannot install src/requirements.txt.*absent")
+        # Later requests can fail without starting the function.
+        for number in range(5):
+            self.assertEqual(dev.get(f"/hello?n={number}").status, 500)
+        dev.wait_for("n=4 500")
+        self.assertRegex(dev.process.output, "n=4 500.*see the hint above")
+
+    def test_a_tool_that_lacks_a_module_names_what_was_left_out(self) -> None:
+        wheel(self.wheels, "aws_cdk_lib", "1.0")
+        folder = self.project({"cdk.json": {"app": "python app.py"}, "app.py": "import wrapped", "requirements.txt": "aws-cdk-lib\nnative"})
+        done = command("dev", folder=folder, environment=self.environment)
+        self.assertRegex(done.stdout + done.stderr, "(?s)is installed without native.*follow the warning above")
+
+
+if __name__ == "__main__":
+    unittest.main()
