@@ -67,15 +67,22 @@ fs.writeFileSync(env.CDK_OUTDIR + '/manifest.json', JSON.stringify({artifacts, m
 """
 # The parts of Django that Tidegate uses.
 DJANGO: dict[str, object] = {
-    "django/conf.py": "class settings: configured = True; ALLOWED_HOSTS = ['shop.test']; SECURE_SSL_REDIRECT = True",
-    "django/http/request.py": "def split_domain_port(host): return host.split(':')\ndef validate_host(name, all): return name in all",
+    "django/conf.py": "class settings: configured = True; SECURE_PROXY_SSL_HEADER = None",
+    "django/http/request.py": "def validate_host(name, all): return name in all",
+    "django/middleware/security.py": "class SecurityMiddleware:\n def __init__(self): self.redirect = True",
     "shop.py": """
-from django.conf import settings
-settings.SECURE_PROXY_SSL_HEADER = None
+import django.conf
+from django.http.request import validate_host
+from django.middleware.security import SecurityMiddleware
 def app(environ, start):
     start("200 OK", [("content-type", "text/plain")])
-    return [" ".join([*settings.ALLOWED_HOSTS, environ["HTTP_X_FORWARDED_PROTO"]]).encode()]
+    hosts = [host for host in ("shop.test", "localhost", "other.test") if validate_host(host, ["shop.test"])]
+    return [" ".join([*hosts, str(SecurityMiddleware().redirect), environ["SCRIPT_NAME"]]).encode()]
 """}
+ADAPTER: str = """
+TEXT_MIME_TYPES = []
+def handle_request(app, event, context): return {"statusCode": 200, "body": app({"SCRIPT_NAME": ""}, print)[0].decode()}
+"""
 
 
 class Clones(BuildCase):
@@ -109,7 +116,17 @@ class Clones(BuildCase):
     def test_django_accepts_the_local_address(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
         dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "shop.app", "project_name": "shop"}}, **DJANGO})
-        self.assertEqual(dev.get("/dev/", host="localhost").body, b"shop.test localhost https")
+        self.assertEqual(dev.get("/dev/", host="localhost").body, b"shop.test localhost False /dev")
+
+    def test_an_application_behind_serverless_wsgi_gets_the_stage_that_its_address_has(self) -> None:
+        wheel(self.wheels, "serverless_wsgi", "3.0", code=ADAPTER)
+        service = {"service": "shop", "provider": {"name": "aws", "runtime": PYTHON, "timeout": 29}, "plugins": ["serverless-wsgi"],
+                   "custom": {"wsgi": {"app": "shop.app"}},
+                   "functions": {"api": {"handler": "wsgi_handler.handler", "events": [{"http": "ANY /{proxy+}"}]}}}
+        folder = self.project({"serverless.yml": json.dumps(service), **DJANGO})
+        for arguments, stage in (((), "/dev"), (("--stage", "dev"), "")):
+            with Dev(folder, *arguments, environment=self.environment) as dev:
+                self.assert_body(dev, "shop.test localhost False " + stage, stage + "/cart")
 
     def test_the_saved_template_of_chalice_is_not_a_second_application(self) -> None:
         # The error in its configuration shows that Chalice was chosen.

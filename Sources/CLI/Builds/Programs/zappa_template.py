@@ -13,26 +13,16 @@ from typing import Any
 import boto3
 from zappa.cli import ZappaCLI
 
-# Zappa tells every application that it is served with HTTPS, and tells it the stage only at amazonaws.com.
-# Its links and redirects would lead nowhere, and Django would refuse the local address, which `dev` has already checked.
+# Zappa tells every application that it is served with HTTPS, so its redirects would lead nowhere and Django would refuse its forms.
 LOCAL_REDIRECTS: str = """
 import sys as _sys
 from zappa.middleware import ZappaWSGIMiddleware as _Middleware
 
 def _admit(environ):
     from django.conf import settings
-    from django.http.request import split_domain_port, validate_host
     host = environ.get("HTTP_HOST", "")
-    name = split_domain_port(host)[0]
-    if name not in ("127.0.0.1", "localhost", "[::1]") or not settings.configured:
-        return
-    if (settings.ALLOWED_HOSTS or not settings.DEBUG) and not validate_host(name, settings.ALLOWED_HOSTS):
-        print("warning: Django's ALLOWED_HOSTS lacks %s, so `dev` adds it" % name)
-        settings.ALLOWED_HOSTS = [*settings.ALLOWED_HOSTS, name]
-    if settings.SECURE_SSL_REDIRECT:
-        environ["HTTP_X_FORWARDED_PROTO"] = "https"
     # The check for forged requests compares these with the scheme that Django sees.
-    if not settings.SECURE_PROXY_SSL_HEADER or settings.SECURE_SSL_REDIRECT:
+    if settings.configured and not settings.SECURE_PROXY_SSL_HEADER:
         for field in ("HTTP_ORIGIN", "HTTP_REFERER"):
             if (environ.get(field, "") + "/").startswith("http://%s/" % host):
                 environ[field] = "https" + environ[field][4:]
@@ -40,11 +30,8 @@ def _admit(environ):
 def _call(self, environ, start_response, call=_Middleware.__call__):
     own = "https://%s/" % environ.get("HTTP_HOST")
     is_plain = environ.get("HTTP_X_FORWARDED_PROTO") == "http"
-    event = environ.get("lambda.event", {})
-    path = event.get("requestContext", {}).get("path", "")
-    stage = "/" + API_STAGE
-    if not environ.get("SCRIPT_NAME") and path != event.get("path") and (path + "/").startswith(stage + "/"):
-        environ["SCRIPT_NAME"] = stage
+    if hasattr(_sys.modules.get("sitecustomize"), "add_stage"):
+        _sys.modules["sitecustomize"].add_stage(environ, environ.get("lambda.event", {}))
     if is_plain and "django.conf" in _sys.modules:
         _admit(environ)
 

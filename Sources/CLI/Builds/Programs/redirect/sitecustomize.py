@@ -1,4 +1,4 @@
-"""Leads connections to AWS's host names to the local server of `tidegate dev`."""
+"""Puts the addresses of `tidegate dev` in the place of AWS's: in connections, and in libraries that expect AWS's host names."""
 import contextlib
 import errno
 import functools
@@ -92,50 +92,105 @@ def reachable_endpoint(url: "str | None") -> "str | None":
     return "http://127.0.0.1:" + PLAIN
 
 
-class SessionLoader(importlib.machinery.SourceFileLoader):
+def patch_session(module: "Any") -> None:
+    create = module.Session.create_client
+    if "AWS_ENDPOINT_URL" in os.environ:
+        os.environ["AWS_ENDPOINT_URL"] = reachable_endpoint(os.environ["AWS_ENDPOINT_URL"]) or ""
+
+    def create_client(session: object, service_name: str, *arguments: object, **named: "Any") -> object:
+        if "endpoint_url" in named and service_name != "apigatewaymanagementapi":
+            named["endpoint_url"] = reachable_endpoint(named["endpoint_url"])
+        return create(session, service_name, *arguments, **named)
+
+    module.Session.create_client = create_client
+
+
+def patch_runtime(module: "Any") -> None:
+    if hasattr(module, "_get_handler"):
+        module._get_handler = functools.partial(importlib.import_module("tidegate_hints.bootstrap").load_handler, module._get_handler)
+
+
+def patch_signers(module: "Any") -> None:
+    url, post = module.RequestSigner.generate_presigned_url, module.S3PostPresigner.generate_presigned_post
+
+    def local_post(*arguments: object, **named: object) -> "dict[str, Any]":
+        form = post(*arguments, **named)
+        return dict(form, url=local_url(form["url"]))
+
+    module.RequestSigner.generate_presigned_url = lambda *arguments, **named: local_url(url(*arguments, **named))
+    module.S3PostPresigner.generate_presigned_post = local_post
+
+
+def add_stage(environ: "dict[str, Any]", event: "dict[str, Any]") -> None:
+    """Adapters tell an application its stage only at amazonaws.com. Without it, links and redirects lead nowhere."""
+    context = event.get("requestContext") or {}
+    stage = "/%s" % context.get("stage")
+    path = context.get("path") or ""
+    if not environ.get("SCRIPT_NAME") and path != event.get("path") and (path + "/").startswith(stage + "/"):
+        environ["SCRIPT_NAME"] = stage
+
+
+def patch_wsgi_adapter(module: "Any") -> None:
+    handle = getattr(module, "handle_request", None)
+    if not handle or os.environ.get("STRIP_STAGE_PATH", "").lower().startswith(("y", "t", "1")):
+        return
+
+    def handle_request(app: "Any", event: "Any", context: object) -> object:
+        def staged(environ: "dict[str, Any]", start_response: object) -> object:
+            add_stage(environ, event)
+            return app(environ, start_response)
+
+        return handle(staged, event, context)
+
+    module.handle_request = handle_request
+
+
+@functools.lru_cache(maxsize=None)
+def warn_once(message: str) -> None:
+    print("warning: " + message, file=sys.stderr)
+
+
+def patch_allowed_hosts(module: "Any") -> None:
+    validate = module.validate_host
+
+    def validate_host(host: str, allowed_hosts: "Sequence[str]") -> bool:
+        if validate(host, allowed_hosts):
+            return True
+        is_local = host in ("127.0.0.1", "localhost", "[::1]")
+        if is_local:
+            warn_once(f"Django's ALLOWED_HOSTS lacks {host}, so `dev` adds it")
+        return is_local
+
+    module.validate_host = validate_host
+
+
+def patch_https_redirect(module: "Any") -> None:
+    def ignore(_: object, redirects: bool) -> None:
+        if redirects:
+            warn_once("`dev` serves no HTTPS, so Django's SECURE_SSL_REDIRECT is ignored")
+
+    module.SecurityMiddleware.redirect = property(lambda _: False, ignore)
+
+
+PATCHES = {
+    "botocore.session": patch_session, "botocore.signers": patch_signers, "awslambdaric.bootstrap": patch_runtime,
+    "serverless_wsgi": patch_wsgi_adapter, "django.http.request": patch_allowed_hosts, "django.middleware.security": patch_https_redirect}
+
+
+class PatchingLoader(importlib.machinery.SourceFileLoader):
     def exec_module(self, module: "Any") -> None:
         super().exec_module(module)
-        create = module.Session.create_client
-        if "AWS_ENDPOINT_URL" in os.environ:
-            os.environ["AWS_ENDPOINT_URL"] = reachable_endpoint(os.environ["AWS_ENDPOINT_URL"]) or ""
-
-        def create_client(session: object, service_name: str, *arguments: object, **named: "Any") -> object:
-            if "endpoint_url" in named and service_name != "apigatewaymanagementapi":
-                named["endpoint_url"] = reachable_endpoint(named["endpoint_url"])
-            return create(session, service_name, *arguments, **named)
-
-        module.Session.create_client = create_client
-
-
-class RuntimeLoader(importlib.machinery.SourceFileLoader):
-    def exec_module(self, module: "Any") -> None:
-        super().exec_module(module)
-        if hasattr(module, "_get_handler"):
-            module._get_handler = functools.partial(importlib.import_module("tidegate_hints.bootstrap").load_handler, module._get_handler)
+        PATCHES[self.name](module)
 
 
 class PatchingFinder:
-    """Changes botocore and Lambda's runtime client when they are imported."""
+    """Changes the modules of PATCHES when they are imported."""
 
     def find_spec(self, name: str, path: "Sequence[str] | None" = None, target: object = None) -> "Any":
-        loaders = {"botocore.session": SessionLoader, "botocore.signers": SignerLoader, "awslambdaric.bootstrap": RuntimeLoader}
-        spec = importlib.machinery.PathFinder.find_spec(name, path) if name in loaders else None
+        spec = importlib.machinery.PathFinder.find_spec(name, path) if name in PATCHES else None
         if spec and spec.origin and isinstance(spec.loader, importlib.machinery.SourceFileLoader):
-            spec.loader = loaders[name](name, spec.origin)
+            spec.loader = PatchingLoader(name, spec.origin)
         return spec
-
-
-class SignerLoader(importlib.machinery.SourceFileLoader):
-    def exec_module(self, module: "Any") -> None:
-        super().exec_module(module)
-        url, post = module.RequestSigner.generate_presigned_url, module.S3PostPresigner.generate_presigned_post
-
-        def local_post(*arguments: object, **named: object) -> "dict[str, Any]":
-            form = post(*arguments, **named)
-            return dict(form, url=local_url(form["url"]))
-
-        module.RequestSigner.generate_presigned_url = lambda *arguments, **named: local_url(url(*arguments, **named))
-        module.S3PostPresigner.generate_presigned_post = local_post
 
 
 def send_response(event: "Any", context: object, responseStatus: str, responseData: object, physicalResourceId: object = None,
