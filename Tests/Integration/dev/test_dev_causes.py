@@ -27,7 +27,7 @@ def parsed():
 def unrelated():
     return Settings.DEBUG, 1 / 0
 def database():
-    int(os.environ["DB_PORT"])
+    int(os.environ["DB_HOST"])
 def sample():
     import local
 def ignored():
@@ -79,14 +79,14 @@ def handler(event, context):
 
 class Causes(BuildCase):
     def test_steps_name_the_input_at_fault_and_remove_the_failure(self) -> None:
-        variables = {"DB_PORT": {"Fn::GetAtt": ["Database", "Endpoint.Port"]}}
+        variables = {"DB_HOST": {"Fn::GetAtt": ["Database", "Endpoint.Address"]}}
         stack = template(Hello=python(Timeout=60, MemorySize=512, Environment={"Variables": variables}),
                          Database={"Type": "AWS::RDS::DBInstance"},
                          Counts={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "counts"}})
         folder = self.project({"template.yaml": stack, "src/index.py": CODE, "src/settings.py": SETTINGS, "src/local.example.py": "",
                                ".gitignore": "secrets.py", "data/words.txt": "", "src/model.pkl": "version https://git-lfs.invalid"})
         followed = {"guarded": "because nothing sets SIGNING_KEY, pass --env SIGNING_KEY=...", "parsed": "because nothing sets ACCOUNT,",
-                    "database": "DB_PORT exists only at AWS", "sample": "copy src/local.example.py to local.py",
+                    "database": "DB_HOST exists only at AWS", "sample": "copy src/local.example.py to local.py",
                     "ignored": ".gitignore keeps secrets.py out", "silent": "has no app.ini", "swallowed": "copy data/words.txt to"}
         others = {"unrelated": "division by zero; correct", "model": "git lfs pull", "formatted": "runs the program absent-converter",
                   "service": "127.0.0.1 responded with 501", "item": "the table counts has no matching item",
@@ -98,7 +98,7 @@ class Causes(BuildCase):
                 dev.get("/hello?" + case)
                 dev.wait_for(text)
         write(folder, {"src/local.py": "", "src/secrets.py": "TOKEN = 1", "src/app.ini": "[MAIN]", "src/words.txt": ""})
-        with Dev(folder, "--env", "SIGNING_KEY=a", "--env", "ACCOUNT={}", "--env", "DB_PORT=1", environment=self.environment) as dev:
+        with Dev(folder, "--env", "SIGNING_KEY=a", "--env", "ACCOUNT={}", "--env", "DB_HOST=1", environment=self.environment) as dev:
             for case in followed:
                 self.assertIn(b"works", dev.get("/hello?" + case).body, dev.process.output)
 

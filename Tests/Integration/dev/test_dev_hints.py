@@ -22,7 +22,7 @@ def logged(event, context):
     return {"statusCode": 500}
 def slow(event, context): threading.Event().wait()
 def uncaught(event, context): return event["absent"]
-def silent(event, context): return {"statusCode": 503}
+def silent(event, context): return {"statusCode": 503, "body": os.getenv("API_SECRET", "none")}
 def refuses(event, context): return {"statusCode": 200, "body": "Unauthorized"}
 def printed(event, context):
     try: return event["queryStringParameters"]["id"]
@@ -78,6 +78,7 @@ class Hints(BuildCase):
                            "layered": "/opt/python/shared.py:2: ZeroDivisionError", "nested": "import lib.helper"}.items():
             dev.get("/hello", fields=[("case", case)])
             dev.wait_for(text)
+        dev.get("/hello", fields=[("case", "silent")])
         dev.wait_for("real values, pass --env API_SECRET=...")
         for error, text in {"HTTP Error 400": "no keys are at that address", "try 'pip install extra'": "add extra to the requirements",
                             "Unknown Athena action": "lacks this operation", "sqlalchemy.dialects:http": "start a database"}.items():

@@ -36,7 +36,8 @@ STEPS: dict[str, str] = {
     "'%(a)s' % {ZONE}": "a dict for %(name)s",
     "__import__('locale').setlocale(0, 'zz_ZZ')": "lacks that locale",
     "json(KEY)": "that name is a module",
-    "json.dumps(body, 2)": "pass dumps() fewer positional arguments",
+    "json.dumps(body, 2)": "agree with dumps(obj, *, skipkeys=...,",
+    '{"statusCode": 500}': "not set: NEEDED_KEY (index.py:4);",
     "datetime.now()": "write datetime.datetime",
     '{"statusCode": 404, "body": json.dumps({"detail": "Not Found"})}': "route /hello and the call to one of its own: GET /hola",
 }
@@ -50,7 +51,6 @@ class Mistakes(BuildCase):
             for index, step in enumerate(STEPS.values()):
                 dev.get(f"/hello?{index}")
                 dev.wait_for(step)
-            self.assertIn("not set: NEEDED_KEY (index.py:4);", dev.process.output)
             self.assertNotIn("NEEDED_KEY", dev.process.output.split(STEPS["double(1, 2)"])[0])
 
     def test_the_scratch_folder_has_room_for_the_name_of_a_unix_socket(self) -> None:

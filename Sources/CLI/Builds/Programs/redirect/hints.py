@@ -14,7 +14,7 @@ import traceback
 
 import tidegate_inputs as inputs
 import tidegate_own_code as own_code
-from tidegate_inputs import store, unset, variables
+from tidegate_inputs import event_fields, store, unset
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -23,8 +23,8 @@ if TYPE_CHECKING:
 # Shortly before the gateway and the start of a function time out.
 CALL_SECONDS: int = 25
 START_SECONDS: int = 9
-# Errors that an unset variable does not cause.
-MISTAKE: str = r"(?!.*None)((Syntax|Indentation|ModuleNotFound)Error|(Type|Attribute)Error.*(indices|' object |\(\) |serializable))"
+# Errors that can follow from an earlier one which the code caught.
+CONSEQUENCE: str = r"(?i)none|NameError|Unbound|no attribute|not ?found|no such|n.t exist|\braise "
 
 # By port, because a client tries each address of a host: the host, and what went wrong.
 unreachable: "dict[str, tuple[str, str]]" = {}
@@ -41,8 +41,6 @@ package_errors: "dict[str, str]" = {}
 swallowed: "dict[str, None]" = {}
 shown: "dict[str, None]" = {}
 has_logged_traceback: bool = False
-# A copy of the current call's event, if that is a map.
-event_fields: "dict[str, Any]" = {}
 
 
 def hint(text: str) -> None:
@@ -54,17 +52,9 @@ def hint(text: str) -> None:
         has_logged_traceback = False
 
 
-def origin(text: str) -> str:
-    """Names the variables from which an address in the text may come."""
-    settings = {name: value for name, value in os.environ.items() if not re.match("(?i)_|AWS_|TIDEGATE_|.*_PROXY|.*ORIGIN", name)}
-    values = {name: re.split("[:/]", re.split("@|://", value)[-1])[0] for name, value in {**settings, **variables}.items()}
-    names = [name for name, host in values.items() if host in re.findall(r"[\w.-]+", text) and (name in variables or "." in host)]
-    return ", which you can change with " + inputs.options(names) if names else ""
-
-
-def record_error(is_swallowed: bool = False) -> None:
-    """Call it while an exception is being handled."""
-    error = sys.exc_info()[1]
+def record_error(is_swallowed: bool = False, error: "BaseException | None" = None) -> None:
+    """By default, it records the exception that is being handled."""
+    error = error or sys.exc_info()[1]
     with contextlib.suppress(Exception):
         # The runtime client wraps the errors of an import.
         if error is not None and type(error).__name__ == "FaultException":
@@ -129,16 +119,20 @@ def next_step(text: str, code: str) -> str:
             return str(step)
     with contextlib.suppress(Exception):
         step, assignment, cause = evidence().explain(exceptions[text])
-    if cause.startswith("because nothing sets") and re.match(MISTAKE, text):
-        cause = ""
-    subject = code + " " + assignment if "None" in text else code
-    rule = advice(text, subject, rules("Guesses")) or cause or advice(text, subject, rules("Kinds"))
-    return rule or (step if assignment or step.startswith("`") else advice(text, code)) or step or f"correct `{code}`"
+    subject = code + " " + assignment if "None" in text or "parse_qs" in assignment else code
+    # A package may wrap the error that says what is wrong.
+    inner = getattr(exceptions.get(text), "__cause__", None)
+    rule = advice(text, subject, rules("Guesses")) or cause or advice(f"{type(inner).__name__}: {inner}"[:400], "", rules("Guesses"))
+    guess = advice(text, subject, rules("Kinds"))
+    is_refuted = guess.startswith("send a JSON") and inputs.has_json_body() or "--env" in guess and "` has " in step
+    rule = rule or ("" if is_refuted else guess)
+    is_seen = is_refuted or step and not step.startswith(("correct", "the code"))
+    return rule or ("" if is_seen else advice(text, code)) or step or f"correct `{code}`"
 
 
 def advice(text: str, code: str = "", among: "list[tuple[str, str]] | None" = None) -> str:
     module = re.search(r"No module named '([\w.]+)'", text)
-    step = evidence().module_advice(module[1]) if module else ""
+    step = own_code.module_advice(module[1]) if module else ""
     field = re.fullmatch(r"KeyError: '(\w+)'", text)
     is_absent = field and field[1] not in event_fields and re.search(rf"\bevent(\[.{field[1]}.\]|, context)", code)
     if is_absent and "requestContext" not in event_fields:
@@ -172,52 +166,58 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
     for port, (host, reason) in unreachable.copy().items():
         is_service = port in ("80", "443", "465", "587") and re.search(r"\.(?!invalid$)[a-z]+$", host)
         step = "the code needs that outside service; give this machine access to it, or correct its address"
-        hint(f"cannot reach {host[:200]}:{port} {reason}: {step if is_service else rules()[0][1]}{origin(host)}")
+        hint(f"cannot reach {host[:200]}:{port} {reason}: {step if is_service else rules()[0][1]}{inputs.origin(host)}")
     # Clients in C, such as psycopg2, do not use Python's sockets.
     connections = [each for each in found if re.search(rules()[0][0], each[0])]
     # An optional import matters only if a failed line uses its name.
     used = re.findall(r"\w+", " ".join(code for text, (_, code) in found if re.search("NoneType' object has|^NameError", text)))
     earlier = [each for each in start_errors.items() if "import " not in each[1][1] or each[1][1].split()[-1] in used]
+    earlier = earlier if not found or re.search(CONSEQUENCE, str(found)) else []
     hidden = [each for each in found if each[0] in swallowed and advice(each[0], "", rules("Kinds"))]
     causes = connections[:1] or (earlier[-1:] + found[-3:] if has_failed else hidden[-1:])
     if causes and causes[-1][0].startswith(("ImportError", "ModuleNotFoundError")):
         causes = causes[-1:]
     # An error that the code raises in place of another one adds nothing.
-    causes = [each for each in causes if not each[1][1].startswith("raise ") or found == [each]] or causes
+    causes = [each for each in causes if not re.match(r"raise |(return )?(\w+\.)?abort\(", each[1][1]) or found == [each]] or causes
+    suspects_variables = has_failed and not causes
     for text, (where, code) in [] if unreachable else causes:
-        hint(f"{where}: {text}; {next_step(text, code)}{origin(text) if connections else ''}")
+        step = next_step(text, code)
+        hint(f"{where}: {text}; {step}{inputs.origin(text) if connections else ''}")
+        is_open = re.search(inputs.ABSENCE, text) and not re.match("Import|Module", text) and not re.match("because|send|create|`", step)
+        suspects_variables |= bool(is_open or re.search(r"--env \S+=|credentials|database, |password of|setting that", step))
     if has_failed and not found and not unreachable:
         for text, name in [each for each in package_errors.copy().items() if each[1]][-2:]:
             where = evidence().exit_taken(["^return"])[0]
             suspect = f"what {where} returns to it" if where else "its settings"
             step = advice(text) or f"check {suspect}, or pin the version that the code was written for"
             hint(f"{text.replace(':', f' in the package {name}:', 1)}; {step}")
-    is_mistake = bool(causes) and all(re.match(MISTAKE, text) for text, _ in causes)
-    if has_failed and not is_mistake or is_refused or unreachable or connections:
+    if suspects_variables or is_refused or unreachable or connections:
         report_variables()
     if has_failed:
         shown.clear()
-    for table in (exceptions, own_code.exits, errors, swallowed, package_errors, unreachable):
+    for table in (exceptions, own_code.exits, own_code.escaped, errors, swallowed, package_errors, unreachable):
         table.clear()
 
 
 def explain_status(status: str, body: str) -> None:
-    """For an error response without an exception: finds the line that has its message or its status."""
-    files = [each["__file__"] for each in own_code.modules()]
-    lines = [(file, number, line) for file in files for number, line in enumerate(linecache.getlines(file), 1)]
+    """For an error response without an exception: finds the line that ran and has its message or its status."""
     signs = [*map(re.escape, re.findall(r'[^"{}<>:]{9,}', body)[:3]), rf"(?<!\d){status}(?!\d)"]
     where, condition = evidence().exit_taken([*signs, "^raise"])
-    places = [where] if where else []
-    for sign in signs:
-        places = places or [f"{own_code.shown(file)}:{number}" for file, number, line in lines if re.search(sign, line)]
-    step = condition or (f"meet the condition that it checks at {' or '.join(places[:3])}" if places else advice(body))
+    if own_code.escaped and not condition:
+        record_error(error=own_code.escaped[0])
+        if errors:
+            return
+    if not where and own_code.exits and status != "422":
+        where, condition = evidence().exit_taken([r"(?i)error|fail|not_?found|bad_?request|unauth|forbid|status\."])
+    step = condition or (f"meet the condition that it checks at {where}" if where else advice(body))
     context = event_fields.get("requestContext") or {}
-    if status in ("404", "405") and re.search(r'requested (URL|resource)|Page not found at|"detail": ?"(Not Found|Method Not)', body):
-        step = evidence().absent_route(str(event_fields.get("resource") or event_fields.get("routeKey") or "/").split()[-1])
+    no_route = r'requested (URL|resource)|Page not found at|"detail": ?"(Not Found|Method Not)'
+    if status in ("404", "405") and re.search(no_route, body + " ".join(package_errors.copy())):
+        step = own_code.absent_route(str(event_fields.get("resource") or event_fields.get("routeKey") or "/").split()[-1])
         body = ""
     elif status in ("401", "403") and {"claims", "jwt"} & set(context.get("authorizer") or ()):
         step = (step and step + "; ") + "for a role, add --claim NAME=VALUE or --user NAME --group GROUP to `tidegate token`"
-    elif status in ("401", "403") and not places:
+    elif status in ("401", "403") and not where:
         step = "send the credentials that the application itself issues or expects"
     if status == "404" and str(event_fields.get("rawPath")).startswith(f"/{context.get('stage')}/") and step:
         step += f"; its path begins with the stage /{context['stage']}, so code that routes by path needs that prefix or the stage $default"
@@ -252,22 +252,7 @@ def report_result(result: object) -> None:
     elif is_denied and not errors:
         where, condition = evidence().exit_taken(["(?i)deny|false", ""])
         hint(f"{where or 'the authorizer'} denied the request; {condition or 'send the credentials that it checks before that'}")
-    report(status.startswith("5") or (is_doubtful or is_denied) and has_errors, is_refused)
-
-
-def watch_variables() -> None:
-    read = type(os.environ).__getitem__
-
-    def get(environment: "Any", name: str) -> str:
-        value = ""
-        try:
-            value = read(environment, name)
-            return value
-        finally:
-            if isinstance(name, str):
-                inputs.record_variable(name, value, sys._getframe(1))
-
-    type(os.environ).__getitem__ = get  # type: ignore[method-assign]
+    report(status.startswith("5") or (is_doubtful or is_denied) and (has_errors or bool(errors)), is_refused)
 
 
 def watch_connections() -> None:
@@ -365,7 +350,7 @@ def observe(seconds: float, action: "Callable[..., Any]", *arguments: object) ->
                 # An adapter fails for the application that it loads.
                 is_import |= os.environ["_HANDLER"].startswith("tidegate_")
                 if re.search("Handler|ImportModule", str(getattr(error, "exception_type", ""))) and not is_import:
-                    hint(evidence().absent_handler(os.environ["_HANDLER"]))
+                    hint(own_code.absent_handler(os.environ["_HANDLER"]))
                 report(has_failed=True)
             raise
     if callable(result):
@@ -384,13 +369,14 @@ def load_handler(load: "Callable[..., Any]", *arguments: object) -> "Callable[..
         context.serverless_sdk = importlib.import_module("serverless_sdk")
     if "debugpy" in sys.modules:
         return load(*arguments)  # type: ignore[no-any-return]
-    watch_variables()
+    inputs.watch_variables()
     watch_connections()
     watch_logs()
     handler = observe(START_SECONDS, load, *arguments)
 
     def call(event: object, context: "Any") -> object:
         event_fields.clear()
+        inputs.responses.update({place: "" for place, step in inputs.responses.copy().items() if "no matching item" in step})
         event_fields.update(event if isinstance(event, dict) else {})
         return observe(min(context.get_remaining_time_in_millis() * 0.0008, CALL_SECONDS), handler, event, context)
 

@@ -8,6 +8,7 @@ import os
 import re
 import sys
 import traceback
+from importlib.machinery import PathFinder
 from typing import Any
 
 import tidegate_inputs as inputs
@@ -17,7 +18,6 @@ UNKNOWN: object = object()
 # How many assignments a value is followed through, and how many statements are examined for each.
 TRACE_DEPTH: int = 7
 TRACE_WIDTH: int = 20
-PROJECT: str = os.environ.get("TIDEGATE_PROJECT", own_code.ROOT)
 
 
 @functools.lru_cache(50)
@@ -40,7 +40,8 @@ def source(file: str, node: "Any") -> str:
 
 
 def quoted(file: str, node: "Any") -> str:
-    return f"`{source(file, node)[:120]}` ({own_code.shown(file)}:{node.lineno})"
+    code = re.sub(r"""(?i)((?:secret|password|token|key)["'\])]{0,2} ?[!=]?= ?)("[^"]+"|'[^']+')""", r"\1...", source(file, node))
+    return f"`{code[:120]}` ({own_code.shown(file)}:{node.lineno})"
 
 
 @functools.lru_cache(50)
@@ -79,15 +80,17 @@ def suppliers(file: str, node: "Any", code: str) -> "list[tuple[str, Any]]":
     return found
 
 
-def trace(file: str, node: "Any", operand: str = "") -> str:
-    """Follows the values of a statement, or of one operand, back to the nearest input that is at fault, and returns its step."""
+def trace(file: str, node: "Any", operand: str = "", suspects: "list[str] | None" = None) -> str:
+    """The step for the nearest input at fault behind a statement or its operand. `suspects` limits the variables that it may blame."""
     level = suppliers(file, node, operand) if operand else [(file, node)]
     for _ in range(TRACE_DEPTH):
         without_default = [each for each in level if not re.search(r"""\) or (["']\w|\d)""", source(*each))]
         read = [name for path, line, name in inputs.reads.copy() if (path, statement(path, line)) in without_default]
+        read = [name for name in read if (suspects is None or name in suspects) and not re.fullmatch(inputs.SWITCH, name)]
         received = {(path, statement(path, line)): step for (path, line), step in inputs.responses.copy().items()}
         literals = [text for each in level for text in re.findall(r"""["']([\w./-]*\.\w+)["']""", source(*each))]
-        steps = [*(received.get(each, "") for each in level), inputs.variable_step(list(dict.fromkeys(read))), *map(unusable, literals)]
+        steps = [*(received.get(each, "") for each in level), inputs.variable_step(list(dict.fromkeys(read)))]
+        steps += map(own_code.unusable, literals)
         if any(steps):
             return next(filter(None, steps))
         # What went into a successful call does not explain its result.
@@ -109,7 +112,12 @@ def guard(file: str, node: "Any") -> str:
     # The statement may instead follow a condition under which the function returns.
     blocks = [getattr(each, "body", []) for each in statements(file) if node in getattr(each, "body", [])[1:]]
     before = blocks[0][blocks[0].index(node) - 1] if blocks else None
-    return trace(file, before) if isinstance(before, ast.If) and isinstance(before.body[-1], ast.Return) else ""
+    branches = [each for each in ast.walk(before or ast.Pass()) if isinstance(each, ast.If)]
+    returning = [each for each in branches if any(isinstance(inner, ast.Return) for inner in ast.walk(each))][:3]
+    if not returning:
+        return ""
+    conditions = ", ".join(quoted(file, each) for each in returning)
+    return trace(file, returning[0]) or f"no earlier branch returned; change the request or the data to take one, such as {conditions}"
 
 
 def exit_taken(signs: "list[str]") -> "tuple[str, str]":
@@ -138,13 +146,17 @@ def returned_from_except() -> bool:
 def operands(code: str, scope: "dict[str, Any]") -> "dict[str, Any]":
     """The values of the statement's names, and of chains such as `self.row["id"]`."""
     found = {}
-    link = r"""(?:\[|\.get\()["']([^"']+)["'][\])]|\.(\w+)"""
-    for name, chain, _, _ in re.findall(rf"""(?<![\w."'])(\w+)\b(?! ?=[^=])((?:{link})*)""", code):
+    link = r"""(?:\[|\.get\()["']([^"']+)["'][\])]|\.(\w+)|\[(\w+)\]"""
+    for name, chain, *_ in re.findall(rf"""(?<![\w."'])(\w+)\b(?! ?=[^=])((?:{link})*)""", code):
         value = found[name] = scope.get(name, UNKNOWN)
         for part in re.finditer(link, chain):
             name += part[0]
             if part[2]:
                 value = inspect.getattr_static(value, part[2], UNKNOWN)
+            elif part[3]:
+                key = int(part[3]) if part[3].isdigit() else scope.get(part[3])
+                items = dict(enumerate(value)) if type(value) in (list, tuple) else value
+                value = items.get(key, UNKNOWN) if type(items) is dict and type(key) in (str, int) else UNKNOWN
             else:
                 value = dict.get(value, part[1], UNKNOWN if part[0][0] == "[" else None) if type(value) is dict else UNKNOWN
             found[name] = value
@@ -158,6 +170,10 @@ def failed_statement(error: BaseException) -> "tuple[Any, str, Any]":
     return frame, frame.f_code.co_filename, statement(frame.f_code.co_filename, number)
 
 
+def innermost(error: BaseException) -> "Any":
+    return [frame for frame, _ in traceback.walk_tb(error.__traceback__) if "<frozen importlib" not in frame.f_code.co_filename][-1]
+
+
 def similar(wanted: str, names: "list[str]") -> str:
     """The name that was misspelled, or else those that have it as a part."""
     public = [each for each in names if not each.startswith("_") and each != wanted]
@@ -165,25 +181,74 @@ def similar(wanted: str, names: "list[str]") -> str:
     return " or ".join(difflib.get_close_matches(wanted, public, 1, 0.8) or longer[:3])
 
 
+def import_step(name: str, file: str) -> str:
+    """For a name that the project defines elsewhere, or that is in a module which this file imports from."""
+    homes = [each["__name__"] for each in own_code.modules() if name in each and getattr(each[name], "__module__", "") == each["__name__"]]
+    imported = [each.module or "" for each in statements(file) if isinstance(each, ast.ImportFrom) and not each.level]
+    homes += [each for each in [*imported, name.lower()] if name in getattr(sys.modules.get(each), "__dict__", ())]
+    return f"write `from {homes[0]} import {name}`" if homes else ""
+
+
+def release_step(error: BaseException) -> str:
+    """For a module that lacks a name, and for a package that does not fit Python or another package."""
+    _, file, node = failed_statement(error)
+    user, version = own_code.release(innermost(error).f_code.co_filename)
+    words = re.match(r"(?:cannot import name|module) '([\w.]+)' (?:from|has no attribute) '([\w.]+)'", str(error))
+    if words:
+        name, module = words.groups() if isinstance(error, ImportError) else words.groups()[::-1]
+        members = getattr(sys.modules.get(module), "__dict__", {})
+        path = members.get("__file__") or getattr(error, "path", "") or ""
+        if isinstance(error, AttributeError) and PathFinder.find_spec(name, list(members.get("__path__", []))):
+            return f"add `import {module}.{name}`"
+        owner, installed = own_code.release(path)
+        near = similar(name, list(members))
+        edit = f"require {user}>{version}" if user else import_step(name, file) or near and "write " + near
+        if owner and owner != user and ".vendored" not in module:
+            return f"{owner} {installed} has no {name} there; {edit and edit + ', or '}{own_code.other_release(owner, installed)}"
+        # In a circular import, the file has the name.
+        if own_code.contains(path) and not re.search(rf"\b{name}\b", "".join(linecache.getlines(path))):
+            step = f"rename that file, which hides a module from {user}" if user else f"{edit and edit + ', or '}define it there"
+            return f"{own_code.shown(path)} has no {name}; {step}"
+    fails_to_load = isinstance(node, (ast.Import, ast.ImportFrom)) and type(error) in (TypeError, AttributeError)
+    if user and "None" not in str(error) and (words or fails_to_load):
+        return f"{user} {version} does not fit this Python or another package; require {user}>{version}, or change the runtime"
+    return ""
+
+
+def signature_step(function: "Any", error: BaseException) -> str:
+    code = function.__code__
+    if own_code.contains(code.co_filename):
+        start = next(each for each in statements(code.co_filename) if each.lineno >= code.co_firstlineno)
+        return f"make the call's arguments agree with {quoted(code.co_filename, start)}"
+    parameters = [each.replace(annotation=each.empty, default=each.empty if each.default is each.empty else ...)
+                  for each in inspect.signature(function).parameters.values() if each.name not in ("self", "cls")]
+    step = f"make the call's arguments agree with {function.__qualname__}{inspect.Signature(parameters)}".replace("Ellipsis", "...")[:300]
+    owner, version = own_code.release(code.co_filename)
+    return step + (", or " + own_code.other_release(owner, version) if owner and "unexpected keyword" in str(error) else "")
+
+
 def mistake(error: BaseException) -> str:
-    """For an undefined name, and for a call that does not fit one of the project's functions."""
+    """For an undefined name, and for a call that does not fit its function."""
     frame, file, node = failed_statement(error)
     scope = {**frame.f_globals, **frame.f_locals}
-    if type(error) is NameError:
+    if type(error) is NameError and innermost(error) is frame:
         name = str(error).split("'")[1]
         assignments = [each for bound, each, _ in bindings(file) if bound == name and source(file, each).startswith(name)]
         if assignments:
             return f"{quoted(file, assignments[0])} has not run or is local to another function; set {name} before this line"
+        if import_step(name, file) and name not in sys.modules:
+            return f"{import_step(name, file)}, or define {name}"
         if name in getattr(sys, "stdlib_module_names", ()) or name in sys.modules:
             return f"add `import {name}`, or define that name" if name + "." in source(file, node) and name != "datetime" else ""
         near = {"true": "True", "false": "False", "null": "None"}.get(name) or similar(name, list(scope))
         return near and f"write {near}, or define {name}"
     called = re.match(r"(?:\w+\.)*(\w+)\(\) (missing|takes|got) ", str(error))
-    for value in operands(source(file, node), scope).values():
-        code = value.__code__ if inspect.isfunction(value) else None
-        if called and code and code.co_name == called[1] and own_code.contains(code.co_filename):
-            return f"make the call's arguments agree with {quoted(code.co_filename, statement(code.co_filename, code.co_firstlineno))}"
-    return ""
+    for value in operands(source(file, node), scope).values() if innermost(error) is frame else []:
+        function = inspect.getattr_static(value, "__init__") if issubclass(type(value), type) else value
+        function = function.__func__ if type(function) in (classmethod, staticmethod) else function
+        if called and type(function) is type(mistake) and function.__name__ == called[1] and "'fp'" not in str(error):
+            return signature_step(function, error)
+    return release_step(error)
 
 
 def access_step(error: BaseException, name: str, value: object, code: str) -> str:
@@ -194,7 +259,7 @@ def access_step(error: BaseException, name: str, value: object, code: str) -> st
     is_indexed = name + "[" in code and re.match(rf"{kind}\w* indices must be int(?!.*(float|Decimal))", str(error))
     if is_indexed or attribute in ("get", "items", "keys") and kind in ("str", "list"):
         is_json = isinstance(value, str) and value.lstrip().startswith(("{", "["))
-        step = f"parse it with json.loads({name})" if is_json else "index it with a number"
+        step = f"parse it with json.loads({name})" if is_json else "take one of its items" if kind == "list" else "use it as it is"
         return f"`{name}` is a {kind}, but is read by key; {step}, or supply a dict"
     if name + "(" in code and str(error) == f"'{kind}' object is not callable" and hasattr(type(value), "keys"):
         return f"`{name}` is a map; write {name}[...], or supply a function"
@@ -206,52 +271,83 @@ def access_step(error: BaseException, name: str, value: object, code: str) -> st
     return f"`{name}` is a {kind}; " + (near and f"write {near}, or ") + f"supply an object that has {attribute}"
 
 
+def value_step(error: BaseException, name: str, values: "dict[str, Any]", code: str) -> str:
+    """Empty unless the statement fails on this operand."""
+    value = values[name]
+    indexes = re.findall(rf"(?<![\w.]){re.escape(name)}\[([^\]]+)\]", code)
+    if type(error) is KeyError and type(value) is dict and error.args[0] not in value:
+        keys = str([key for key in value if type(key) is str][:12])[1:-1][:200]
+        step = f"`{name}` {'has only ' + keys if keys else 'has no such key'}; read another key, or supply {error}"
+        return step if error.args[0] in [values.get(each, each.strip("\"'")) for each in indexes] else ""
+    if type(error) is IndexError and type(value) in (list, tuple) and any(f"{name}[{each}]" not in values for each in indexes):
+        return f"`{name}` has {len(value)} items; check its length, or supply more"
+    if value is None:
+        use = re.match(r"'NoneType' object (?:has no attribute '(\w+)|is not subscriptable)", str(error))
+        is_direct = own_code.contains(innermost(error).f_code.co_filename)
+        is_used = name + ("." + use[1] if use[1] else "[") in code if use and is_direct else "None" in str(error)
+        return f"`{name}` is None; handle that case, or supply a value" if is_used else ""
+    return access_step(error, name, value, code)
+
+
+def rejected_input(error: BaseException, values: "dict[str, Any]", file: str, node: "Any") -> str:
+    """For a variable or a part of the request whose value the error quotes, or that a parser was reading."""
+    code = source(file, node)
+    words = [each for each in re.findall(r"""(?<!\w)['"]([^'"]+)['"]""", str(error)) if each not in code]
+    words = [] if isinstance(error, (TypeError, AttributeError, NameError, ImportError)) else words
+    texts = [value for value in values.values() if type(value) in (str, bytes)]
+    parsed = [error.doc] if hasattr(error, "doc") else texts if isinstance(error, ValueError) and len(texts) == 1 else []
+    sent = [value for _, _, value in inputs.request_parts()]
+    names = [name for name, value in inputs.variables.copy().items() if len(value) > 2 and value in words + parsed and value not in sent]
+    if names:
+        return inputs.variable_step(names) or f"because that value is a variable's, correct the one that it uses: {inputs.options(names)}"
+    lines = [(frame.f_code.co_filename, number) for frame, number in traceback.walk_tb(error.__traceback__)]
+    calls = [(path, statement(path, number)) for path, number in lines if own_code.contains(path)][-3:]
+    context = " ".join(source(*each) for call in calls for each in [call, *suppliers(*call, source(*call))])
+    parts = [inputs.request_part(each, context) for each in [word for word in words if word in texts] + parsed]
+    if re.search("(?i)pars|decod", innermost(error).f_code.co_filename) and not isinstance(error, (TypeError, AttributeError)):
+        parts += [part for part in (inputs.request_part(each, context) for each in texts) if part.endswith(" body")]
+    part = next(filter(None, parts), "")
+    if hasattr(error, "doc") and inputs.event_fields.get("isBase64Encoded") and error.doc == inputs.event_fields.get("body"):
+        return "because the body arrives in Base64, decode it, or send a Content-Type that the API does not treat as binary"
+    return part and f"because the value is {part}, send one that {quoted(file, node)} accepts"
+
+
 def explain(error: BaseException) -> "tuple[str, str, str]":
     """The step, the statement that assigned the value at fault, and the step for the input that it comes from."""
     frame, file, node = failed_statement(error)
-    if isinstance(node, (ast.Raise, ast.Assert)) or source(file, node).startswith("abort("):
+    code = source(file, node)
+    if isinstance(node, (ast.Raise, ast.Assert)) or re.match(r"(return )?(\w+\.)?abort\(", code):
         step = trace(file, node) if isinstance(node, ast.Assert) else guard(file, node)
         cause = step if step.startswith("because ") else ""
         return step or "the code raises this itself; meet the condition that it checks before that line", "", cause
-    values = operands(source(file, node), {**frame.f_globals, **frame.f_locals})
-    words = re.findall(r"""['"]([^'"]+)['"]""", str(error))
+    values = operands(code, {**frame.f_globals, **frame.f_locals})
+    empty = [name for name, value in inputs.variables.copy().items() if not value]
     for name, value in values.items():
-        kind = type(value).__name__
-        if isinstance(error, KeyError) and kind == "dict" and f"{name}[{error}]".replace('"', "'") in source(file, node).replace('"', "'"):
-            keys = str([key for key in value if type(key) is str][:12])[1:-1][:200]
-            step = f"`{name}` {'has only ' + keys if keys else 'has no such key'}; read another key, or supply {error}"
-        elif isinstance(error, IndexError) and kind in ("list", "tuple"):
-            step = f"`{name}` has {len(value)} items; check its length, or supply more"
-        elif value is None and "None" in str(error):
-            step = f"`{name}` is None; handle that case, or supply a value"
-        elif access_step(error, name, value, source(file, node)):
-            step = access_step(error, name, value, source(file, node))
-        elif isinstance(error, (TypeError, ValueError)) and (kind in words or kind == "str" and value in words):
-            step = f"`{name}` has that {'type' if kind in words else 'value'}; convert it, or supply another"
-        else:
+        step = value_step(error, name, values, code)
+        if not step:
             continue
-        cause = trace(file, node, name)
-        first = frame.f_code.co_firstlineno if name.split("[")[0].split(".")[0] in frame.f_locals else 0
-        pattern = re.split(r"\W", name)[0] + r"(: [^=]+)? ?=[^=]"
-        for each in reversed(statements(file)):
-            if first <= each.lineno < node.lineno and re.match(pattern, source(file, each)):
-                return f"{step} for {quoted(file, each)}", source(file, each), cause
-        members = [each for _, each, _ in bindings(file) if "." in name and source(file, each).startswith(name + " =")]
-        return step + (f" for {quoted(file, members[0])}" if len(members) == 1 else ""), "", cause
-    values.pop("os.environ", None)
-    texts = words + [value for value in values.values() if type(value) is str and not isinstance(error, TypeError)]
-    options = [f"--env {name}=..." for name, value in inputs.variables.copy().items() if len(value) > 2 and value in texts]
-    used = [f"`{name}` ({type(value).__name__})" for name, value in values.items() if not callable(value) and type(value) is not type(os)]
-    step = "correct the variable that it uses: " + " ".join(options) if options else f"correct `{source(file, node)[:160]}`"
-    cause = trace(file, node)
-    # The statement may use an optional variable, and fail for another reason.
-    is_about_absence = re.search(r"""(?i)none|''|""|not set|empty|must be (?!one)|expected a|credential|token|api.key""", str(error))
-    if cause.startswith("because nothing sets") and not is_about_absence:
-        cause = ""
+        made = suppliers(file, node, name.split("[")[0].replace("self.", ""))
+        assignment = source(*made[0]) if len(made) == 1 else ""
+        is_lacking = value is None or isinstance(error, LookupError)
+        cause = trace(file, node, name, [] if value else empty) if is_lacking else ""
+        part = inputs.request_part(value, assignment + " " + name.split("[")[-1])
+        if part and isinstance(error, KeyError) and not cause:
+            keys = dict.fromkeys(re.findall(rf"""\b{re.escape(name)}\[["']([\w-]+)["']\](?! ?=[^=])""", inspect.getsource(frame)))
+            others = ", ".join([key for key in keys if key not in value and key != error.args[0]][:12])
+            cause = f"because {part} has no {error}, send that field" + (others and "; the code also reads " + others)
+        place = f" in {part}" if part else assignment and f" for {quoted(*made[0])}"
+        return step + place, assignment, rejected_input(error, values, file, node) or cause
+    cause = rejected_input(error, values, file, node)
+    is_about_absence = re.search(inputs.ABSENCE, str(error))
+    if not cause and (is_about_absence or not isinstance(error, (TypeError, AttributeError, NameError))):
+        held = [each for each in innermost(error).f_locals.values() if type(each) is str and innermost(error) is not frame]
+        invented = [name for name in inputs.placeholders() if inputs.variables[name] in held + re.split(r"""[\s'"]""", str(error))]
+        cause = trace(file, node, "", invented + (empty if is_about_absence or "" in held and isinstance(error, ValueError) else []))
     # The text of a model often passes through too many helpers to be traced.
-    if not cause and isinstance(error, ValueError) and inputs.MODEL_STEP in inputs.responses.copy().values():
+    if not cause and hasattr(error, "doc") and inputs.MODEL_STEP in inputs.responses.copy().values():
         cause = inputs.MODEL_STEP
-    return step + (f", or change its input {' or '.join(used[-3:])}" if used and not options else ""), "", cause
+    used = [f"`{name}` ({type(value).__name__})" for name, value in values.items() if not callable(value) and type(value) is not type(os)]
+    return f"correct `{code[:160]}`" + (", which got " + ", ".join(used[-3:]) if used else ""), "", cause
 
 
 def tool_step(error: BaseException) -> str:
@@ -260,9 +356,8 @@ def tool_step(error: BaseException) -> str:
     if step:
         return step
     step, _, cause = explain(error)
-    is_about_value = type(error) in (Exception, RuntimeError, AssertionError, KeyError, ValueError) or "None" in str(error)
     module = (error.name or "") if isinstance(error, ModuleNotFoundError) else ""
-    return (module and uncommitted(module.replace(".", "/") + ".py")) or (is_about_value and cause) or step
+    return (module and own_code.uncommitted(module.replace(".", "/") + ".py")) or cause or step
 
 
 def absence(error: BaseException) -> str:
@@ -289,9 +384,9 @@ def absence(error: BaseException) -> str:
     if name:
         # Either the name is an absent file, or another module has taken the place of one.
         module = name[2].replace(".", "/")
-        folders = [each for each in (own_code.ROOT + module, os.path.join(PROJECT, module)) if os.path.isdir(each)]
+        folders = [each for each in (own_code.ROOT + module, os.path.join(own_code.PROJECT, module)) if os.path.isdir(each)]
         paths = [own_code.shown(f"{each}/{name[1]}.py") for each in folders] + [module + ".py"]
-        return next(filter(None, map(uncommitted, paths)), "")
+        return next(filter(None, map(own_code.uncommitted, paths)), "")
     if isinstance(error, KeyError) and type(frames[-1].f_locals.get("event")) is dict and "wsgi.input" in frames[-1].f_locals["event"]:
         return "because a Lambda handler was called as a WSGI application, name the application itself in custom.wsgi.app or app_function"
     if not isinstance(error, FileNotFoundError) or not error.filename:
@@ -299,88 +394,4 @@ def absence(error: BaseException) -> str:
     if frames[-1].f_code.co_name == "_execute_child" and "/" not in str(error.filename):
         return f"because the code runs the program {error.filename}, install that program in /usr/bin or /usr/local/bin"
     path = os.path.abspath(error.filename)
-    return absent_file(own_code.shown(path)) if own_code.contains(path) else ""
-
-
-def unusable(path: str) -> str:
-    """For a file that the code names. Readers of settings ignore an absent one."""
-    if not os.path.isfile(path):
-        name = os.path.basename(path)
-        is_absent = name.endswith((".env", ".ini", ".cfg", ".conf")) and not any(name in names for _, names in own_code.walk(own_code.ROOT))
-        return absent_file(path) or f"because the code's folder has no {path}, create it with these settings" if is_absent else ""
-    is_pointer = os.path.getsize(path) < 1024 and linecache.getline(path, 1).startswith("version https://git-lfs")
-    return f"because {path} is only a pointer to Git LFS, run `git lfs pull`" if is_pointer else ""
-
-
-def absent_file(path: str) -> str:
-    name = os.path.basename(path)
-    found = [os.path.relpath(os.path.join(folder, name), PROJECT) for folder, names in own_code.walk(PROJECT) if name in names]
-    target = os.path.relpath(own_code.ROOT + path, PROJECT)
-    if target.startswith("../"):
-        target = f"{path} in the function's folder"
-    return f"because the project has it elsewhere, copy {found[0]} to {target}" if found else uncommitted(path)
-
-
-def uncommitted(path: str) -> str:
-    """For a file that its author keeps out of the repository."""
-    wanted = os.path.basename(path)
-    step = ""
-    for folder, names in [] if os.path.exists(own_code.ROOT + path) else own_code.walk(PROJECT):
-        for name in set(names) - {wanted}:
-            if re.sub(r"(?i)[._-](example|sample|template|dist|default)|^(example|sample|template)[._-]", "", name) == wanted:
-                sample = os.path.relpath(os.path.join(folder, name), PROJECT)
-                return f"because the project has only a sample, copy {sample} to {path} in the code's folder, and fill it in"
-        if any(line.strip().split("/")[-1] == wanted for line in linecache.getlines(os.path.join(folder, ".gitignore"))):
-            step = f"because .gitignore keeps {wanted} out of the repository, create {path} in the code's folder with your own values"
-    return step
-
-
-def module_advice(name: str) -> str:
-    """For a module that the project has or lists, but that Python does not find."""
-    step = uncommitted(name.replace(".", "/") + ".py")
-    if step or "." in name:
-        return step
-    root = own_code.ROOT
-    listed = re.findall(r"(?m)^(\w[\w-]*) *(?:[=<>~\[][^;\n]*)?$", "".join(linecache.getlines(root + "requirements.txt")).lower())
-    if name.lower() in [each.replace("-", "_") for each in listed]:
-        return "requirements.txt lists it, but it was not installed; resolve the warning about that file above"
-    for folder, names in own_code.walk(root):
-        if folder != root and {name, name + ".py"} & set(names):
-            inner = own_code.shown(folder)
-            return (f"{inner}/ has that name but is not searched; import {inner.replace('/', '.')}.{name}, "
-                    f"pass --env PYTHONPATH={inner}, or add a package's requirement")
-    if name == os.path.basename(root[:-1]):
-        return f"{name} is the function's folder itself; import without that prefix"
-    for folder, names in own_code.walk(PROJECT):
-        if {name, name + ".py"} & set(names):
-            return f"{os.path.relpath(folder, PROJECT)}/ has that name but is outside the function's code; copy it in, or list a package"
-    installed = {each for folder in sys.path for each in own_code.installed_names(folder)}
-    failed = ", ".join([each for each in listed if each.replace("-", "_") not in installed][:5])
-    return failed and f"requirements.txt lists {failed}, which was not installed; resolve the warning above, or list the package of {name}"
-
-
-def absent_route(route: str) -> str:
-    """For a request that the gateway passed on through this route, and for which the web framework has no view."""
-    objects = [value for each in own_code.modules() for value in each.values() if type(value).__name__ in ("Flask", "FastAPI")]
-    rules = [rule for each in objects for rule in getattr(each, "routes", None) or each.url_map.iter_rules()]
-    views = [rule for rule in rules if type(rule).__name__ != "Route" and getattr(rule, "endpoint", "") != "static"]
-    found = [",".join(sorted(set(getattr(each, "methods", None) or ["ANY"]) - {"HEAD", "OPTIONS"})) + f" {getattr(each, 'path', each)}"
-             for each in views]
-    prefix = "/" if "$default" in route else route.split("{")[0]
-    is_greedy = route == "/" or route.endswith(("+}", "$default"))
-    reachable = [each for each in found if is_greedy and " " + prefix in each]
-    can_call = reachable or is_greedy and not found
-    step = "call one of its own" if can_call else f"add it there, or change the gateway's route {route} and the call to one of its own"
-    paths = ", ".join(list(dict.fromkeys(reachable or found))[:12])
-    return f"the application has no route for this method and path; {step}" + (paths and ": " + paths)
-
-
-def absent_handler(wanted: str) -> str:
-    """Offers the handlers that the function's folder has."""
-    files = [os.path.join(folder, name) for folder, names in own_code.walk(own_code.ROOT) for name in names if name.endswith(".py")]
-    pattern = r"(?m)^(?:def (?=\w*handler\(|\w+\(_?event\b)|(?=\w*handler *=))(\w+)"
-    found = [own_code.shown(file)[:-3].replace("/", ".") + "." + name for file in files[:own_code.FOLDERS_MAX]
-             for name in re.findall(pattern, "".join(linecache.getlines(file)))]
-    near = " or ".join(difflib.get_close_matches(wanted, found, 3, 0))
-    step = f"define it, or set the handler to {near}" if near else "add it, or name its folder with --code"
-    return f"the function's code has no {wanted}; {step}"
+    return own_code.absent_file(own_code.shown(path)) if own_code.contains(path) else ""

@@ -1,5 +1,6 @@
-"""Records where the project's code got nothing useful from a variable or a service. tidegate_evidence.py traces errors back to there."""
+"""Records what the project's code got from the request, variables and services. tidegate_evidence.py traces errors back to them."""
 import _thread
+import binascii
 import contextlib
 import functools
 import os
@@ -20,8 +21,12 @@ MAIN_THREAD: int = _thread.get_ident()
 PLACEHOLDER: str = r"(?i)<[\w -]+>|\byour[-_ ]|xxxx|change_?me|replace[-_ ]?(me|with)|\$\{\w+[.:]"
 # Variables for tests and logs, which a deployed function does without.
 SWITCH: str = r"PYTEST_\w+|CI|(\w+_)?(TESTING|DEBUG|VERBOSE|LOG_?LEVEL)"
+# Errors that an unset variable can cause.
+ABSENCE: str = r"""(?i)none|''|""|not set|empty|must (be )?set|expected a|credential|api.key|secret|configur|value: 0|invalid endpoint"""
 MODEL_STEP: str = "because the local server makes up a model's results, pass --aws"
 
+# A copy of the current call's event, if that is a map.
+event_fields: "dict[str, Any]" = {}
 # The variables that the project's code has read, each with its value or the code's default.
 variables: "dict[str, str]" = {}
 # Where it read those without either.
@@ -81,11 +86,76 @@ def record_variable(name: str, value: str, frame: "FrameType") -> None:
                 store(unset, name, where)
 
 
+def watch_variables() -> None:
+    read = type(os.environ).__getitem__
+
+    def get(environment: "Any", name: str) -> str:
+        value = ""
+        try:
+            value = read(environment, name)
+            return value
+        finally:
+            if isinstance(name, str):
+                record_variable(name, value, sys._getframe(1))
+
+    type(os.environ).__getitem__ = get  # type: ignore[method-assign]
+
+
+def settings() -> "dict[str, str]":
+    """Also the variables that a package may have read for the code."""
+    given = {name: value for name, value in os.environ.items() if not re.match("(?i)_|AWS_|TIDEGATE_|.*_PROXY|.*ORIGIN", name)}
+    return {**given, **variables}
+
+
+def origin(text: str) -> str:
+    """Names the variables that hold an address in the text."""
+    hosts = {name: re.split("[:/]", re.split("@|://", value.lower())[-1])[0] for name, value in settings().items()}
+    addresses = [text.lower(), *re.findall(r"""(?<=["'@/])[\w.-]+|(?<![\w.-])[\w.-]+(?=:\d)""", text.lower())]
+    names = [name for name, host in hosts.items() if host in addresses and (name in variables or host != "localhost")]
+    return ", which you can change with " + options(names) if names else ""
+
+
+def request_parts() -> "list[tuple[str, str, object]]":
+    """The kind, the name and the value of each part of the request."""
+    import json
+    body = event_fields.get("body")
+    parts: list[tuple[str, str, object]] = [("", "body", body)] if body else []
+    with contextlib.suppress(ValueError, RecursionError):
+        if isinstance(body, str):
+            data = binascii.a2b_base64(body) if event_fields.get("isBase64Encoded") else body.encode()
+            parts.append(("", "body", data))
+            parts.append(("JSON ", "body", json.loads(data)))
+    # The loop also visits what it appends.
+    for _, _, value in parts:
+        if isinstance(value, dict) and len(parts) < ENTRIES_MAX:
+            parts.extend(("JSON field ", name, each) for name, each in value.items())
+    for field, kind in {"headers": "header ", "pathParameters": "path parameter ", "queryStringParameters": "query parameter "}.items():
+        if isinstance(event_fields.get(field), dict):
+            parts += [(kind, name, re.sub("^Bearer ", "", str(each))) for name, each in event_fields[field].items()]
+    return parts
+
+
+def request_part(value: object, code: str) -> str:
+    """The part of the request that has this value. A short value can be equal by chance, so the code must then name the part."""
+    equal = [(kind, name) for kind, name, each in request_parts() if type(each) is type(value) and each == value]
+    named = [(kind, name) for kind, name in equal if re.search(rf"(?i)\b{re.escape(name)}\b", code)]
+    found = named or (equal if equal and len(str(value)) > 4 else [])
+    return "the request's " + " or ".join("".join(each)[:80] for each in found) if 0 < len(found) < 3 else ""
+
+
+def has_json_body() -> bool:
+    parts = {(kind + name).lower(): value for kind, name, value in request_parts()}
+    return "json body" in parts and "json" in str(parts.get("header content-type"))
+
+
 def variable_step(names: "list[str]") -> str:
     """Empty if all these variables have real values."""
     absent = [name for name in names if variables.get(name) == ""]
     invented = [name for name in placeholders() if name in names]
     if any(".invalid" in variables[name] for name in invented):
+        # The other attributes of that resource would fail next.
+        resources = tuple(variables[name].split(".")[0] + "." for name in invented)
+        invented = [name for name in placeholders() if name in names or variables[name].startswith(resources)]
         step = f"start your own, such as a database, and pass {options(absent + invented)}"
         return f"because the resource in {', '.join(invented)} exists only at AWS, {step}"
     facts = [f"{fact} {', '.join(found)}" for fact, found in (("nothing sets", absent), ("only a placeholder is in", invented)) if found]
@@ -94,15 +164,28 @@ def variable_step(names: "list[str]") -> str:
     return f"because {' and '.join(facts)}, {action} {options(absent + invented)}" if facts else ""
 
 
-def aws_step(operation: str, request: "dict[str, Any]", result: "dict[str, Any]") -> str:
+def key_step(table: "dict[str, Any]") -> str:
+    types = {each["AttributeName"]: {"S": "string", "N": "number"}.get(each["AttributeType"]) for each in table["AttributeDefinitions"]}
+
+    def key(index: "dict[str, Any]") -> str:
+        return " + ".join(f"{each['AttributeName']} ({types.get(each['AttributeName']) or 'binary'})" for each in index["KeySchema"])
+
+    indexes = table.get("GlobalSecondaryIndexes", []) + table.get("LocalSecondaryIndexes", [])
+    others = " and ".join(f"the index {each['IndexName']} on {key(each)}" for each in indexes) or "no index"
+    return f"because the table {table['TableName']} has the key {key(table)} and {others}, use exactly that, or change its definition"
+
+
+def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "dict[str, Any]") -> str:
     """For a call of the local server."""
     import shlex
     if result.get("Error", {}).get("Code") in ("404", "NoSuchKey") and "Key" in request:
         bucket = "s3://" + request["Bucket"]
         command = f"aws s3 mb {bucket}; aws s3 cp FILE {shlex.quote(bucket + '/' + request['Key'])}"
         return f"because the local server has no such object, upload it with --setup {shlex.quote(command)}"
+    if "TableName" in request and re.search("schema|the key|for (Index )?[Kk]ey|specified index", str(result.get("Error"))):
+        return key_step(client.describe_table(TableName=request["TableName"])["Table"]) if operation != "DescribeTable" else ""
     if "Error" in result:
-        return variable_step([name for name, value in variables.copy().items() if value and value in request.values()])
+        return variable_step([name for name, value in variables.copy().items() if value and value in str(result["Error"])])
     if result.get("Items") == [] or operation == "GetItem" and "Item" not in result:
         return f"because the table {request['TableName']} has no matching item, write one first, or load data with --setup"
     if result.get("Parameters") == [] or result.get("InvalidParameters"):
@@ -121,7 +204,7 @@ def record_response(receiver: "Any", result: "Any") -> None:
     redirect = os.environ.get("TIDEGATE_AWS_REDIRECT")
     step = ""
     if calls and redirect and isinstance(result, dict):
-        step = aws_step(calls[0]["operation_name"], calls[0]["api_params"], result)
+        step = aws_step(calls[0]["self"], calls[0]["operation_name"], calls[0]["api_params"], result)
     elif not calls and result.status >= 400:
         step = f"because {receiver.host} responded with {result.status}, check the credentials and the request that the code sends there"
         if redirect and re.search(redirect.split(" ")[2], receiver.host):

@@ -1,4 +1,4 @@
-"""Compiles a function's own modules under `tidegate dev`, so that they record errors and exits, and Python 2 runs on Python 3."""
+"""Finds a function's own files, and compiles them so that they record errors and exits, and Python 2 runs on Python 3."""
 import _thread
 import builtins
 import collections
@@ -6,7 +6,9 @@ import contextlib
 import functools
 import importlib.machinery
 import importlib.util
+import linecache
 import os
+import re
 import sys
 import time
 
@@ -16,9 +18,11 @@ if TYPE_CHECKING:
     from typing import Any, Callable, Iterable, Iterator
 
 ROOT: str = os.environ.get("LAMBDA_TASK_ROOT", os.getcwd()).rstrip("/") + "/"
+PROJECT: str = os.environ.get("TIDEGATE_PROJECT", ROOT)
 IS_PYTHON_2: bool = os.environ.get("TIDEGATE_DECLARED_RUNTIME") == "python2.7"
 CALLBACK: str = "__tidegate_caught__"
 EXIT_CALLBACK: str = "__tidegate_exits__"
+ESCAPE_CALLBACK: str = "__tidegate_escapes__"
 TOOL_SECONDS: int = 45
 FOLDERS_MAX: int = 500
 MODULES_MAX: int = 200
@@ -26,6 +30,8 @@ MODULES_MAX: int = 200
 roots: "list[str]" = [ROOT]
 # The file and line of the latest `return` and `raise` statements that the current call has reached.
 exits: "collections.deque[tuple[str, int]]" = collections.deque(maxlen=30)
+# The last exception that left a view in the current call. A web framework turns some into responses, and does not log them.
+escaped: "collections.deque[BaseException | None]" = collections.deque(maxlen=1)
 
 
 @functools.lru_cache(1000)
@@ -70,12 +76,115 @@ def shown(file: str) -> str:
 
 def locate(frames: "Iterable[tuple[FrameType, int]]") -> "tuple[str, str]":
     """The place and the text of the first line of the project's code among these frames."""
-    import linecache
     for frame, number in frames:
         file = frame.f_code.co_filename
         if contains(file):
             return f"{shown(file)}:{number}", linecache.getline(file, number or 0).strip()[:160]
     return "", ""
+
+
+def unusable(path: str) -> str:
+    """For a file that the code names. Readers of settings ignore an absent one."""
+    if not os.path.isfile(path):
+        name = os.path.basename(path)
+        is_absent = name.endswith((".env", ".ini", ".cfg", ".conf")) and not any(name in names for _, names in walk(ROOT))
+        return absent_file(path) or f"because the code's folder has no {path}, create it with these settings" if is_absent else ""
+    is_pointer = os.path.getsize(path) < 1024 and linecache.getline(path, 1).startswith("version https://git-lfs")
+    return f"because {path} is only a pointer to Git LFS, run `git lfs pull`" if is_pointer else ""
+
+
+def absent_file(path: str) -> str:
+    name = os.path.basename(path)
+    found = [os.path.relpath(os.path.join(folder, name), PROJECT) for folder, names in walk(PROJECT) if name in names]
+    target = os.path.relpath(ROOT + path, PROJECT)
+    if target.startswith("../"):
+        target = f"{path} in the function's folder"
+    return f"because the project has it elsewhere, copy {found[0]} to {target}" if found else uncommitted(path)
+
+
+def uncommitted(path: str) -> str:
+    """For a file that its author keeps out of the repository."""
+    wanted = os.path.basename(path)
+    step = ""
+    for folder, names in [] if os.path.exists(ROOT + path) else walk(PROJECT):
+        for name in set(names) - {wanted}:
+            if re.sub(r"(?i)[._-](example|sample|template|dist|default)|^(example|sample|template)[._-]", "", name) == wanted:
+                sample = os.path.relpath(os.path.join(folder, name), PROJECT)
+                return f"because the project has only a sample, copy {sample} to {path} in the code's folder, and fill it in"
+        if any(line.strip().split("/")[-1] == wanted for line in linecache.getlines(os.path.join(folder, ".gitignore"))):
+            step = f"because .gitignore keeps {wanted} out of the repository, create {path} in the code's folder with your own values"
+    return step
+
+
+def module_advice(name: str) -> str:
+    """For a module that the project has or lists, but that Python does not find."""
+    step = uncommitted(name.replace(".", "/") + ".py")
+    if step or "." in name:
+        return step
+    lines = linecache.getlines(ROOT + "requirements.txt") or linecache.getlines(PROJECT + "/requirements.txt")
+    listed = re.findall(r"(?m)^(\w[\w-]*) *(?:[=<>~\[][^;\n]*)?$", "".join(lines).lower())
+    if name.lower() in [each.replace("-", "_") for each in listed] and os.path.exists(ROOT + "requirements.txt"):
+        return "requirements.txt lists it, but it was not installed; resolve the warning about that file above"
+    for folder, names in walk(ROOT):
+        if folder != ROOT and {name, name + ".py"} & set(names):
+            inner = shown(folder)
+            return (f"{inner}/ has that name but is not searched; import {inner.replace('/', '.')}.{name}, "
+                    f"pass --env PYTHONPATH={inner}, or add a package's requirement")
+    if name == os.path.basename(ROOT[:-1]):
+        return f"{name} is the function's folder itself; import without that prefix"
+    for folder, names in walk(PROJECT):
+        if {name, name + ".py"} & set(names):
+            return f"{os.path.relpath(folder, PROJECT)}/ has that name but is outside the function's code; copy it in, or list a package"
+    if not any(re.search("requirements|Pipfile|pyproject", each) for _, names in walk(PROJECT) for each in names):
+        return f"if {name} comes from a package, create requirements.txt in the function's folder, and list that package"
+    installed = {each for folder in sys.path for each in installed_names(folder)}
+    failed = ", ".join([each for each in listed if each.replace("-", "_") not in installed][:5])
+    return failed and f"add the package of {name} to the requirements; if it is {failed}, resolve any warning about that above"
+
+
+def absent_handler(wanted: str) -> str:
+    """Offers the handlers that the function's folder has."""
+    import difflib
+    files = [os.path.join(folder, name) for folder, names in walk(ROOT) for name in names if name.endswith(".py")]
+    pattern = r"(?m)^(?:def (?=\w*handler\(|\w+\(_?event\b)|(?=\w*handler *=))(\w+)"
+    found = [shown(file)[:-3].replace("/", ".") + "." + name for file in files[:FOLDERS_MAX]
+             for name in re.findall(pattern, "".join(linecache.getlines(file)))]
+    near = " or ".join([each for each in found if each.endswith("." + wanted)][:3] or difflib.get_close_matches(wanted, found, 3, 0))
+    step = f"define it, or set the handler to {near}" if near else "add it, or name its folder with --code"
+    return f"the function's code has no {wanted}; {step}"
+
+
+def absent_route(route: str) -> str:
+    """For a request that the gateway passed on through this route, and for which the web framework has no view."""
+    objects = [value for each in modules() for value in each.values() if type(value).__name__ in ("Flask", "FastAPI")]
+    rules = [rule for each in objects for rule in getattr(each, "routes", None) or each.url_map.iter_rules()]
+    views = [rule for rule in rules if type(rule).__name__ != "Route" and getattr(rule, "endpoint", "") != "static"]
+    found = [",".join(sorted(set(getattr(each, "methods", None) or ["ANY"]) - {"HEAD", "OPTIONS"})) + f" {getattr(each, 'path', each)}"
+             for each in views]
+    if not found and "django.urls" in sys.modules:
+        found = ["ANY /" + str(getattr(each, "pattern", "")).strip("^$") for each in sys.modules["django.urls"].get_resolver().url_patterns]
+    prefix = "/" if "$default" in route else route.split("{")[0]
+    is_greedy = route == "/" or route.endswith(("+}", "$default"))
+    reachable = [each for each in found if is_greedy and " " + prefix in each]
+    can_call = reachable or is_greedy and not found
+    step = "call one of its own" if can_call else f"add it there, or change the gateway's route {route} and the call to one of its own"
+    paths = ", ".join(list(dict.fromkeys(reachable or found))[:12])
+    return f"the application has no route for this method and path; {step}" + (paths and ": " + paths)
+
+
+def release(file: str) -> "tuple[str, str]":
+    """The name and the version of the installed package that has this file. Both are empty if there is none."""
+    for folder in [each for each in sys.path if os.path.isdir(each) and file.startswith(each + "/")]:
+        for name in [each for each in os.listdir(folder) if each.endswith(".dist-info")]:
+            if any(line.startswith(file[len(folder) + 1:] + ",") for line in linecache.getlines(f"{folder}/{name}/RECORD")):
+                return name.split("-")[0], name[:-len(".dist-info")].split("-")[-1]
+    return "", ""
+
+
+def other_release(name: str, version: str) -> str:
+    """A package usually removes names in a new major version, or in a minor one before 2.0."""
+    bound = ".".join(version.split(".")[:2 if version.startswith(("0.", "1.")) else 1])
+    return f"require {name}<{bound} if an older release had it, or else {name}>{version}"
 
 
 def watch_tool() -> None:
@@ -95,7 +204,7 @@ def watch_tool() -> None:
         with contextlib.suppress(Exception):
             print("next step:", importlib.import_module("tidegate_evidence").tool_step(arguments[1]), file=sys.stderr)
 
-    importlib.import_module("tidegate_hints.bootstrap").watch_variables()
+    importlib.import_module("tidegate_inputs").watch_variables()
     sys.excepthook = report
     _thread.start_new_thread(wait, (_thread.get_ident(),))
 
@@ -129,6 +238,12 @@ def compile_module(source: str, file: str) -> "Any":
             names = node.name + "".join(str(getattr(getattr(each, "func", each), "attr", "")) for each in node.decorator_list)
             if "error" in names or "exception" in names:
                 insert(node.body, int(ast.get_docstring(node) is not None), CALLBACK)
+    for view in [each for each in ast.walk(tree) if isinstance(each, (ast.FunctionDef, ast.AsyncFunctionDef))]:
+        start = int(ast.get_docstring(view) is not None)
+        if any(getattr(each, "id", "") in ("request", "abort") for part in view.body for each in ast.walk(part)):
+            clause = ast.ExceptHandler(None, None, [ast.copy_location(ast.Raise(None, None), view)])
+            insert(clause.body, 0, ESCAPE_CALLBACK)
+            view.body[start:] = [ast.fix_missing_locations(ast.copy_location(ast.Try(view.body[start:], [clause], [], []), view))]
     return compile(tree, file, "exec", dont_inherit=True)
 
 
@@ -136,6 +251,7 @@ def install(on_caught: "Callable[..., None]") -> None:
     """The changed code is never stored as bytecode."""
     setattr(builtins, CALLBACK, on_caught)
     setattr(builtins, EXIT_CALLBACK, exits.append)
+    setattr(builtins, ESCAPE_CALLBACK, lambda: escaped.append(sys.exc_info()[1]))
     roots.extend(folder + "/" for folder in sys.path if folder.endswith("/python"))
     if IS_PYTHON_2 or os.environ.get("AWS_EXECUTION_ENV", "").endswith("python3.6"):
         # These run on a newer Python, whose own modules must not be hidden by backports such as `futures` and `dataclasses`.

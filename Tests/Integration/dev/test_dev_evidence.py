@@ -1,0 +1,91 @@
+"""A hint of `tidegate dev` blames only what the failed code shows to be at fault."""
+import json
+import unittest
+
+from support.registries import BuildCase, wheel
+from support.serverless import template
+from test_build import python
+
+CODE: str = """import json, os, uuid
+import helpers, shelf
+KEY = os.getenv("UNUSED_KEY")
+SECRET = os.environ["SECRET"]
+def field(body):
+    return body["title"], body["price"]
+def nested(body):
+    label = "unrelated"
+    return label, body["user"]["name"]
+def parsed(body):
+    return uuid.UUID(body["user"])
+def innocent(body):
+    return KEY, SECRET, len(body) / 0
+def second(body):
+    row = {}.get("a")
+    return KEY, body, row.name
+def signature(body):
+    shelf.Shelf(colour=1)
+def removed(body):
+    from shelf import drawer
+def outdated(body):
+    import elder
+def renamed(body):
+    helpers.load_user()
+def unimported(body):
+    return load_users()
+def submodule(body):
+    json.tool
+def falls(body):
+    password = body["user"]
+    if password == "hunter2":
+        return {"statusCode": 200}
+    return {"statusCode": 409}
+def view(request):
+    return request["page"]
+def framework(body):
+    return shelf.serve(view, body)
+def key(body):
+    import boto3
+    boto3.resource("dynamodb").Table("counts").get_item(Key={"name": "a"})
+def handler(event, context):
+    return globals()[event["rawQueryString"]](json.loads(event["body"]))
+"""
+SHELF: str = """class Shelf:
+    def __init__(self, width, token="hunter2"): pass
+def serve(view, request):
+    try: view(request)
+    except KeyError: return {"statusCode": 400}
+"""
+STEPS: dict[str, str] = {
+    "field": "the request's JSON body has no 'title', send that field; the code also reads price",
+    "nested": "supply a dict in the request's JSON field user",
+    "parsed": "the value is the request's JSON field user",
+    "innocent": "division by zero; correct",
+    "second": "`row` is None",
+    "signature": "Shelf.__init__(width, token=...), or require shelf<3 if",
+    "removed": "shelf 3.1 has no drawer there; require shelf<3 if",
+    "outdated": "require elder>1.0",
+    "renamed": "helpers.py has no load_user; write load_users",
+    "unimported": "write `from helpers import load_users`",
+    "submodule": "add `import json.tool`",
+    "falls": "such as `if password == ...:`",
+    "framework": "JSON body has no 'page'",
+    "key": "the table counts has the key id (string) and no index",
+}
+
+
+class Evidence(BuildCase):
+    def test_steps_name_what_is_at_fault_and_no_variable_that_is_not(self) -> None:
+        wheel(self.wheels, "shelf", "3.1", code=SHELF)
+        wheel(self.wheels, "elder", "1.0", code="hash([])")
+        hello = python(Timeout=60, MemorySize=512, Environment={"Variables": {"SECRET": "<your secret>"}})
+        stack = template(Hello=hello, Counts={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "counts"}})
+        dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/helpers.py": "def load_users(): pass",
+                          "src/requirements.txt": "shelf\nelder"})
+        for case, step in STEPS.items():
+            dev.get("/hello?" + case, fields=[("content-type", "application/json")], body=json.dumps({"user": "ada"}).encode())
+            dev.wait_for(step)
+        self.assertNotRegex(dev.process.output, "hint: .*(--env|hunter2)")
+
+
+if __name__ == "__main__":
+    unittest.main()
