@@ -91,6 +91,18 @@ class Packaging(BuildCase):
             self.assertEqual(list(self.cache.rglob("enum34-*.dist-info")), [])
 
     @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
+    def test_a_withdrawn_package_is_not_replaced_by_a_later_one_of_its_name(self) -> None:
+        self.use_uv()
+        self.publish("top", ("1.1", 2020, ""))
+        self.publish("taken", ("0.1", 2023, ""))
+        folder = self.project({"template.yaml": template(Hello=python()), "src/index.py": versions("top"),
+                               "src/requirements.txt": "top==1.0\ntaken==0.26"})
+        self.commit(GIT_COMMITTER_DATE="2021-01-01T12:00:00Z")
+        with Dev(folder, environment=self.environment) as dev:
+            self.assert_body(dev, "1.1")
+            self.assertIn("is installed without taken", dev.process.output)
+
+    @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
     def test_an_old_project_gets_the_releases_of_its_date_first(self) -> None:
         self.use_uv()
         self.publish("top", ("1.0", 2020, "removed = 1"), ("2.0", 2022, ""))

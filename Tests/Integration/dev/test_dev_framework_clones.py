@@ -122,11 +122,14 @@ class Clones(BuildCase):
         wheel(self.wheels, "serverless_wsgi", "3.0", code=ADAPTER)
         service = {"service": "shop", "provider": {"name": "aws", "runtime": PYTHON, "timeout": 29}, "plugins": ["serverless-wsgi"],
                    "custom": {"wsgi": {"app": "shop.app"}},
-                   "functions": {"api": {"handler": "wsgi_handler.handler", "events": [{"http": "ANY /{proxy+}"}]}}}
-        folder = self.project({"serverless.yml": json.dumps(service), **DJANGO})
+                   "functions": {"api": {"handler": "wsgi_handler.handler", "events": [{"http": "ANY /{proxy+}"}]},
+                                 "own": {"handler": "own.handler", "events": [{"http": "GET /own"}]}}}
+        own = "import shop\nfrom serverless_wsgi import handle_request\ndef handler(*call): return handle_request(shop.app, *call)"
+        folder = self.project({"serverless.yml": json.dumps(service), "own.py": own, **DJANGO})
         for arguments, stage in (((), "/dev"), (("--stage", "dev"), "")):
             with Dev(folder, *arguments, environment=self.environment) as dev:
-                self.assert_body(dev, "shop.test localhost False " + stage, stage + "/cart")
+                for path in ("/cart", "/own"):
+                    self.assert_body(dev, "shop.test localhost False " + stage, stage + path)
 
     def test_the_saved_template_of_chalice_is_not_a_second_application(self) -> None:
         # The error in its configuration shows that Chalice was chosen.

@@ -170,8 +170,11 @@ class Resources(Case):
         self.assertEqual(self.probe("table('people').item_count"), 0)
 
     def test_code_for_dynamodb_local_gets_its_table_if_the_key_is_unambiguous(self) -> None:
-        model = "table.get_item(Key={'owner': a, 'number': b})\nother.get_item(Key={'id': a})"
-        self.serve({**project(), "src/model.py": model})
+        model = "table.get_item(Key={'owner': a, 'number': b})\nkey = {'id': a}\nother.get_item(Key=key)"
+        mapped = "class Sale(Model):\n day = Text(range_key=True)\n shop = Text(hash_key=True, attr_name='PK')"
+        self.serve({**project(), "src/model.py": model, "src/mapped.py": mapped})
+        self.probe("table('sales').put_item(Item={'day': 'a', 'PK': 'b', 'sum': 1})")
+        self.assertEqual(self.probe("[key['AttributeName'] for key in table('sales').key_schema]"), ["PK", "day"])
         notes = "table('notes', endpoint_url='http://localhost:8000')"
         self.assertEqual(self.probe(notes + ".scan()['Items']"), [])
         self.assertIn("ResourceNotFound", self.probe(notes + ".put_item(Item={'id': 'a', 'owner': 'ada', 'number': 1})", 500))

@@ -6,6 +6,7 @@ import Runtime
 struct InstallationFailure {
   private static let causeLabel: String = "; the cause: "
   private static let invalidLabel: String = "Invalid requirement: "
+  private static let unpublishedSign: String = " was not found in the package registry"
   /// What pip and uv print if an index is unreachable or refuses the user. No other list would do better.
   private static let networkErrors: [String] = ["Retrying (", "Could not fetch", "Failed to fetch", "error sending request", "HTTP error"]
   /// What a package's build prints if the machine lacks a compiler or a library's development files.
@@ -26,11 +27,17 @@ struct InstallationFailure {
       return "install a compiler, pkg-config and the development files of the system library that it wraps, and start again"
     }
     if cause.hasPrefix(InstallationFailure.invalidLabel) { return "write it as NAME or NAME==VERSION" }
-    if isUnpublished { return "correct its name, or add the index that has it" }
+    if cause.contains(InstallationFailure.unpublishedSign) { return "correct its name, or add the index that has it" }
     return "list a version or a replacement of that package that supports this Python"
   }
 
-  var isUnpublished: Bool { cause?.contains(" was not found in the package registry") == true }
+  func lacksPackage(_ name: String) -> Bool { text.contains(" " + name + InstallationFailure.unpublishedSign) }
+
+  /// Whether the index has no release for this entry at any date.
+  func lacksRelease(of line: String) -> Bool {
+    let lacksVersion: Bool = PythonRequirements.isPinned(line) && text.contains("no version of \(line.lowercased()) ")
+    return lacksVersion && !text.contains("exclude-newer") || lacksPackage(PythonRequirements.name(in: line))
+  }
 
   /// What to append to the installer's error: the line of its output that names the package at fault.
   static func suffix(for output: [String]) -> String {

@@ -78,8 +78,15 @@ struct PythonBuilder {
         try BuildFiles.write(adapter, to: folder + "/tidegate_wsgi.py")
         try BuildFiles.write(settings, to: folder + "/tidegate_wsgi.json")
       }
-      product.packages += [module] + (try context.tolerating { [try install(["serverless-wsgi>=3,<4"])] } ?? [])
+      product.packages += [module]
       product.handler = "tidegate_wsgi.handler"
+    }
+    // The plug-in packs its module for every function, so a project's own handler can import it.
+    let importsAdapter: Bool =
+      source.property("HasWSGIAdapter") == "true"
+      && !OtherManifests(builder: self).absentImports(of: source.path, besides: product.packages) { $0 == "serverless_wsgi" }.isEmpty
+    if application != nil || importsAdapter {
+      product.packages += try context.tolerating { [try install(["serverless-wsgi>=3,<4"])] } ?? []
     }
     return product
   }

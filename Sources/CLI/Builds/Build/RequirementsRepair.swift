@@ -38,8 +38,9 @@ struct RequirementsRepair {
       if list.lines != written.lines { context.note("warning: \(file) is older than Python 3.7, so its packages get later patch releases") }
     }
     list.lines += bounds
+    var withdrawn: Set<String> = []
     return try relaxing(list) { list in
-      let (folder, date) = try choose(among: dates, for: list, attempt: attempt)
+      let (folder, date) = try choose(among: dates, for: list, withdrawn: &withdrawn, attempt: attempt)
       if let date, reportsOpenVersions, written.leavesDependenciesOpen(in: folder + packagesPath) {
         context.note("warning: \(file) leaves versions open, so it gets the releases of \(date.day); pin them before you deploy")
       }
@@ -47,8 +48,10 @@ struct RequirementsRepair {
     }
   }
 
+  /// - Parameter withdrawn: the packages whose listed release the index no longer has. A later date is no remedy for them, because a
+  ///   stranger may have taken the name since.
   private func choose(
-    among dates: [ManifestDate?], for list: PythonRequirements, attempt: (PythonRequirements) throws -> String
+    among dates: [ManifestDate?], for list: PythonRequirements, withdrawn: inout Set<String>, attempt: (PythonRequirements) throws -> String
   ) throws
     -> (folder: String, date: ManifestDate?)
   {
@@ -64,10 +67,10 @@ struct RequirementsRepair {
       } catch {
         // An entry that is only too new for a date must not be relaxed.
         if failure == nil || date == nil { failure = error }
-        let isAbsent: Bool = list.lines.contains {
-          PythonRequirements.isPinned($0) && "\(error)".contains("no version of \($0.lowercased()) ")
-        }
-        if isAbsent, !"\(error)".contains("exclude-newer") { break }
+        let found: InstallationFailure = InstallationFailure(error)
+        guard let index = found.culprit(among: list.names) else { continue }
+        if found.lacksRelease(of: list.lines[index]) { withdrawn.insert(list.names[index]) }
+        if installed == nil, withdrawn.contains(list.names[index]) { throw error }
       }
     }
     guard let installed else { throw failure ?? FunctionError("cannot install \(BuildFiles.shown(list.file))") }
@@ -96,8 +99,7 @@ struct RequirementsRepair {
           warnings[""] = "\(change): \(name) cannot be fetched or built; if the code needs them, make it reachable or correct its entry"
         } else if let index = failure.culprit(among: list.names) {
           let name: String = list.names[index]
-          let hasNoRelease: Bool = failure.isUnpublished && failure.cause?.hasPrefix(name + " ") == true
-          let relaxed: String? = hasNoRelease ? nil : RequirementsRepair.relaxed(list.lines[index])
+          let relaxed: String? = failure.lacksPackage(name) ? nil : RequirementsRepair.relaxed(list.lines[index])
           list.lines[index...index] = relaxed.map { [$0] } ?? []
           change = (relaxed == nil ? "without " : "with another version of ") + Shown.text(name)
           let first: InstallationFailure = failures[name] ?? failure

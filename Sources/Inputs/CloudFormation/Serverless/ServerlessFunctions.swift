@@ -107,6 +107,7 @@ struct ServerlessFunctions {
         "WSGIApplication": isWSGI ? inModule : .null, "TextMimeTypes": custom["wsgi"]["textMimeTypes"],
         "RequirementsFile": custom["pythonRequirements"]["fileName"], "PackageFolders": Node(custom["pythonRequirements"]["vendor"].items),
         "PreferredManifest": preferred, "ZipsPackages": custom["pythonRequirements"]["zip"],
+        "HasWSGIAdapter": service.plugins.has("wsgi") && !isWSGI ? "true" : .null,
       ]
       return ["BuildMethod": isWSGI || service.plugins.has("python-requirements") ? Node(runtime) : .null, "BuildProperties": properties]
     }

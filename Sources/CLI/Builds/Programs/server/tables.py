@@ -1,5 +1,6 @@
 """Creates an undeclared table as the project's instructions do, or else at its first write, if the Python code shows the key."""
 import ast
+import collections
 import contextlib
 import itertools
 import os
@@ -32,17 +33,38 @@ def create_as_defined(table: str) -> None:
     warn(f"the definition of the table {table} in {file} is invalid; correct it, or declare the table in a template for --resources")
 
 
+def key_names(node: ast.AST, variables: dict[str, ast.expr]) -> list[str]:
+    """Those of a `Key={...}` argument, where people write the partition key first, or of a model class that marks its key."""
+    if isinstance(node, ast.keyword) and node.arg == "Key":
+        value = variables.get(node.value.id) if isinstance(node.value, ast.Name) else node.value
+        keys = value.keys if isinstance(value, ast.Dict) else []
+        names = [str(key.value) for key in keys if isinstance(key, ast.Constant)]
+        return names if len(names) == len(keys) else []
+    if not isinstance(node, ast.ClassDef) or any("Index" in ast.unparse(base) for base in node.bases):
+        return []
+    roles = {}
+    for field in node.body:
+        if isinstance(field, (ast.Assign, ast.AnnAssign)) and isinstance(field.value, ast.Call):
+            options = {each.arg: getattr(each.value, "value", None) for each in field.value.keywords}
+            name = options.get("attr_name", ast.unparse(field.targets[0] if isinstance(field, ast.Assign) else field.target))
+            roles.update({role: str(name) for role in ("hash_key", "range_key") if options.get(role)})
+    return [roles[role] for role in sorted(roles)] if "hash_key" in roles else []
+
+
 def keys_in_code() -> list[list[str]]:
-    """The attribute names of each distinct `Key={...}` argument. People write the partition key first."""
+    """The attribute names of each distinct key."""
     found: dict[frozenset[str], list[str]] = {}
     for file in itertools.islice(sources(SETTINGS["project"], ".py"), FILES_MAX):
         with contextlib.suppress(*UNREADABLE):
             text = file.read_bytes()
-            for node in ast.walk(ast.parse(text if b"_item" in text else "")):
-                if isinstance(node, ast.keyword) and node.arg == "Key" and isinstance(node.value, ast.Dict):
-                    names = [str(key.value) for key in node.value.keys if isinstance(key, ast.Constant)]
-                    if 0 < len(names) == len(node.value.keys) <= 2:
-                        found.setdefault(frozenset(names), names)
+            nodes = list(ast.walk(ast.parse(text if b"_item" in text or b"hash_key" in text else "")))
+            # A variable counts only if it gets one value, and no further item.
+            targets = [(ast.unparse(node.targets[0]), node.value) for node in nodes if isinstance(node, ast.Assign)]
+            counts = collections.Counter(target.partition("[")[0] for target, _ in targets)
+            variables = {target: value for target, value in targets if counts[target] == 1}
+            for node in nodes:
+                if 0 < len(names := key_names(node, variables)) <= 2:
+                    found.setdefault(frozenset(names), names)
     return list(found.values())
 
 
