@@ -97,6 +97,8 @@ class LocalServices(Case):
         self.assertIn("ACTIVE", str(self.probe("aws('dynamodb').describe_kinesis_streaming_destination(TableName=env['Streamed'])")))
         self.probe("aws('ecs').list_clusters()")
         self.dev.wait_for("only imitates ecs")
+        self.probe("aws('iot').list_security_profiles()", 500)
+        self.dev.wait_for("lacks GET /security-profiles of ")
 
     def check_users(self):
         users, address = "aws('cognito-idp')", [{"Name": "email", "Value": "ada@example.com"}]

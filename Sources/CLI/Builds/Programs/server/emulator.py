@@ -42,7 +42,8 @@ CREATIONS: dict[str, str] = {
     "secret": "secretsmanager create-secret --name {} --secret-string VALUE",
     "table": "dynamodb create-table --table-name {} --billing-mode PAY_PER_REQUEST --key-schema AttributeName=KEY,KeyType=HASH "
              "--attribute-definitions AttributeName=KEY,AttributeType=S"}
-UNKNOWN_OPERATION: bytes = rb"InvalidAction|UnknownOperation|Unsupported service|not implemented"
+UNKNOWN_OPERATION: bytes = (
+    rb"InvalidAction|UnknownOperation|Unsupported service|not implemented|No route for |Un(known|supported) [\w -]{0,20}(path|route): ")
 # MiniStack accepts calls of these services, but has no models, machines or databases behind them here.
 IMITATED: bytes = rb"/(bedrock[\w-]*|translate|transcribe|athena|glue|batch|codebuild|ec2|ecs|rds|rds-data|elasticmapreduce)/aws4_request"
 POLLS: tuple[bytes, ...] = (
