@@ -23,13 +23,16 @@ class BrokenEntries(BuildCase):
         with zipfile.ZipFile(self.wheels / "native-1.0.zip", "w") as archive:
             archive.writestr("native-1.0/pyproject.toml", BACKEND)
             archive.writestr("native-1.0/backend.py", "raise SystemExit('fatal error: shop' + '.h: No such file or directory')")
+        with zipfile.ZipFile(self.wheels / "needy-1.0.zip", "w") as archive:
+            archive.writestr("needy-1.0/pyproject.toml", BACKEND.replace("[]", '["top>5"]'))
 
     def serve_list(self, *lines: str) -> Dev:
         files = {"template.yaml": template(Hello=python()), "src/index.py": versions("top"), "src/requirements.txt": "\n".join(lines)}
         return self.serve(files)
 
     def test_each_entry_gets_its_own_cause_and_step(self) -> None:
-        dev = self.serve_list("```", "top>=1.*", "native", "asyncio", f"-e git+file://{self.cache}/gone.git@main#egg=gone", "../absent")
+        clone = f"-e git+file://{self.cache}/gone.git@main#egg=gone"
+        dev = self.serve_list("```", "top>=1.*", "native", "needy", "asyncio", clone, "../absent")
         self.assert_body(dev, "1.0")
         for warning in (r"another version of top: Invalid requirement: top>=1\.\*", r"without native: .*shop\.h.*development files",
                         "without its entries from URLs and paths: (gone.git|absent) cannot", "asyncio is part of Python"):
@@ -44,6 +47,17 @@ class BrokenEntries(BuildCase):
             self.assertEqual(dev.get(f"/hello?n={number}").status, 500)
         dev.wait_for("n=4 500")
         self.assertRegex(dev.process.output, "n=4 500.*see the hint above")
+
+    def test_an_installed_package_replaces_a_copy_without_libraries_but_not_a_namesake(self) -> None:
+        for name in ("top", "own"):
+            wheel(self.wheels, name, "1.0")
+            with zipfile.ZipFile(self.wheels / f"{name}-1.0-py3-none-any.whl", "a") as archive:
+                for file in ("fast.so", "slow.py"):
+                    archive.writestr(f"{name}/{file}", "")
+        dev = self.serve({"template.yaml": template(Hello=python()), "src/index.py": versions("top", "own"),
+                          "src/requirements.txt": "top\nown", "src/own/__init__.py": "VERSION = 'mine'",
+                          "src/top/__init__.py": "from . import fast", "src/top/slow.py": ""})
+        self.assert_body(dev, "1.0 mine")
 
     def test_a_tool_that_lacks_a_module_names_what_was_left_out(self) -> None:
         wheel(self.wheels, "aws_cdk_lib", "1.0")

@@ -40,6 +40,20 @@ struct ForeignWheels {
     return [folder]
   }
 
+  /// A folder for each installed package that a copy in the code would hide, if that copy has its modules but not its libraries.
+  func installedCopies(hiddenBy code: String, in folder: String) throws -> [String] {
+    try BuildFiles.names(in: folder).filter { BuildFiles.exists("\(code)/\($0)/__init__.py") }.compactMap { name in
+      let files: [String] = (try? BuildFiles.list("\(folder)/\(name)"))?.entries.map(\.path) ?? []
+      let absent: [String] = files.filter { !BuildFiles.exists("\(code)/\(name)/\($0)") }
+      guard absent.contains(where: { $0.hasSuffix(".so") }), absent.count * 2 < files.count else { return nil }
+      builder.context.note("warning: the code's copy of \(Shown.text(name)) lacks libraries for this Python, so the installed one is used")
+      return try builder.context.cache.entry("python", key: ["first", folder, name]) {
+        try BuildFiles.link("\($0)/\(name)", to: "\(folder)/\(name)")
+        try BuildFiles.write("", to: $0 + "/.precedes-code")
+      }
+    }
+  }
+
   private static func releases(in folder: String) -> [String] { BuildFiles.names(in: folder).filter { $0.hasSuffix(".dist-info") } }
 
   /// For each package, the lines of its metadata that are the same on every platform.

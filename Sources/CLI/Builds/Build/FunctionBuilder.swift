@@ -105,6 +105,7 @@ struct FunctionBuilder {
     else { return [] }
     let folders: [String] = layers.flatMap { ["\($0)/python", "\($0)/python/lib/\(recipe.runtime)/site-packages"] }
     return try libraries(replacing: code, isCode: true)
+      + built.packages.flatMap { try ForeignWheels(builder: python).installedCopies(hiddenBy: code, in: $0) }
       + SharedModules(builder: python).packages(for: code, besides: built.packages + folders)
   }
 

@@ -47,7 +47,8 @@ struct InstallationFailure {
       return causeLabel + invalidLabel + output[max(marks - 1, 0)].trimmingCharacters(in: .whitespaces).prefix(200)
     }
     let signs: [String] = [
-      invalidLabel, "No matching distribution found for ", "Failed to build ", "Cannot install ", "And because you require ", "Because ",
+      invalidLabel, "No matching distribution found for ", "Failed to build ", "Failed to download and build ", "Cannot install ",
+      "And because you require ", "Because ",
     ]
     let stated: Substring? = signs.lazy.compactMap { sign in
       output.lazy.compactMap { line in line.range(of: sign).map { line[$0.lowerBound...] } }.first
@@ -68,7 +69,9 @@ struct InstallationFailure {
   }
 
   func culprit(among names: [String]) -> Int? {
-    let words: [Substring] = (cause ?? "").replacing("to build ", with: "").split { " `'(>".contains($0) }
+    let words: [Substring] = (cause ?? "").replacing("download and ", with: "").replacing("to build ", with: "").split {
+      " `'(>".contains($0)
+    }
     return words.map { PythonRequirements.name(in: String($0)) }.filter { !$0.isEmpty }.compactMap(names.firstIndex).first
   }
 

@@ -203,7 +203,7 @@ struct PythonRequirements {
   /// These packages served Python 3.6 and older. On a later one, they hide its own modules and break them.
   mutating func removeBackports() {
     guard !lines.contains(where: { $0.contains("--hash") }) else { return }
-    for name in ["typing", "enum34", "dataclasses", "futures", "asyncio"] {
+    for name in ["typing", "enum34", "dataclasses", "futures", "asyncio", "uuid", "pathlib"] {
       guard let index = lines.firstIndex(where: { PythonRequirements.name(in: $0) == name && !$0.contains(";") }) else { continue }
       lines.remove(at: index)
       builder.context.note("warning: \(name) is part of Python now, so it is not installed; remove it from \(BuildFiles.shown(file))")

@@ -97,7 +97,7 @@ struct RequirementsRepair {
           list.lines.removeAll(where: sources.contains)
           change = "without its entries from URLs and paths"
           warnings[""] = "\(change): \(name) cannot be fetched or built; if the code needs them, make it reachable or correct its entry"
-        } else if let index = failure.culprit(among: list.names) {
+        } else if let index = failure.culprit(among: list.names), !PythonRequirements.namesSource(list.lines[index]) {
           let name: String = list.names[index]
           let relaxed: String? = failure.lacksPackage(name) ? nil : RequirementsRepair.relaxed(list.lines[index])
           list.lines[index...index] = relaxed.map { [$0] } ?? []
@@ -119,8 +119,7 @@ struct RequirementsRepair {
 
   /// `a==1.2` becomes `a==1.*`, which its dependents are most likely to accept, then `a`, and then nothing.
   private static func relaxed(_ line: String) -> String? {
-    // A package from a URL must not become a stranger's package of the same name.
-    guard line.prefix(while: { $0 != ";" }).contains(where: { "=<>".contains($0) }), !line.contains("://") else { return nil }
+    guard line.prefix(while: { $0 != ";" }).contains(where: { "=<>".contains($0) }) else { return nil }
     let name: String = String(line.prefix { !"=<>~!(".contains($0) })
     let major: Substring = line.dropFirst(name.count).trimmingPrefix("==").prefix(while: \.isNumber)
     return major.isEmpty || line.hasSuffix("==\(major).*") ? name : "\(name)==\(major).*"

@@ -136,9 +136,9 @@ def patch_wsgi_adapter(module: "Any") -> None:
         return
 
     def handle_request(app: "Any", event: "Any", context: object) -> object:
-        def staged(environ: "dict[str, Any]", start_response: object) -> object:
+        def staged(environ: "dict[str, Any]", *rest: object) -> object:
             add_stage(environ, event)
-            return app(environ, start_response)
+            return app(environ, *rest)
 
         return handle(staged, event, context)
 
