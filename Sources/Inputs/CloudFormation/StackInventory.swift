@@ -58,6 +58,8 @@ public struct StackInventory: Sendable {
   public private(set) var plainParameters: Set<String> = []
   public private(set) var exports: [String: String] = [:]
   public private(set) var outputs: [String: String] = [:]
+  /// The security schemes of the authorizers that lack no value, by physical id.
+  public private(set) var authorizers: [String: JSONValue] = [:]
   /// The ARNs of roles and log groups and the addresses of APIs, by the name under which they would be missing.
   public private(set) var derivedValues: [String: String] = [:]
   /// What is wrong in the resources' properties, by the names of the markers.
@@ -179,6 +181,9 @@ public struct StackInventory: Sendable {
       if let name = resource["LayerName"].knownText { layers["layer:" + name] = layers[resource.layerARN] }
       // The Serverless Framework adds this output.
       if id.hasSuffix("LambdaLayer") { outputs[id + "QualifiedArn"] = resource.layerARN }
+    case "AWS::ApiGateway::Authorizer", "AWS::ApiGatewayV2::Authorizer":
+      let scheme: Node = RouteAuthorization.scheme(of: resource)
+      if (scheme.unresolved + resource.doubts).isEmpty { authorizers[resource.physicalID] = scheme.json }
     case "AWS::Logs::LogGroup":
       let name: String = resource["LogGroupName"].knownText ?? generated
       derivedValues[id] = name

@@ -219,7 +219,7 @@ class Packaging(BuildCase):
         for code, advice in {"from aws_cdk import aws_sqs": "add aws-cdk.aws-sqs to", "import aws_cdk.core": "written for CDK 1",
                              "from aws_cdk import Stack": "has no Stack: pin", "import dotenv": "if dotenv comes from a package",
                              "import os; int(os.getenv('SHARDS'))": "because nothing sets SHARDS, pass --env SHARDS=...",
-                             "node.try_get_context('stage')": "pass --value context:stage=...",
+                             "node.try_get_context('size')": "pass --value context:size=...",
                              "1 / 0": "failed: ZeroDivisionError: division by zero; app.py:1: correct `1 / 0`",
                              "import stacks.api": "import it by its full name, stacks.table",
                              "exit('SHOP_NAME must be set')": "failed: SHOP_NAME must be set; pass each with --env",
@@ -230,6 +230,17 @@ class Packaging(BuildCase):
             self.assertIn(advice, command("dev", folder=folder, environment=self.environment).stderr)
         write(folder, {"app.py": "import os; raise ValueError(os.environ['KIND'])"})
         self.assertIn("failed: KeyError", command("dev", "--listen", "0.0.0.0:3000", folder=folder, environment=self.environment).stderr)
+
+    @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
+    def test_other_releases_are_not_tried_if_a_pinned_cdk_refuses_the_application(self) -> None:
+        self.use_uv()
+        self.publish("aws_cdk_lib", ("2.0", 2020, ""))
+        self.npm.documents["/aws-cdk-lib/"] = self.npm.documents["/aws_cdk_lib/"]
+        for entry, retries in {"aws-cdk-lib==2.0": False, "aws-cdk-lib": True}.items():
+            folder = self.project({"cdk.json": {"app": "python app.py"}, "app.py": "raise RuntimeError('no')", "requirements.txt": entry})
+            self.commit(GIT_COMMITTER_DATE="2024-01-01T12:00:00Z")
+            error = command("dev", folder=folder, environment=self.environment).stderr
+            self.assertEqual("other releases" in error, retries, error)
 
     def test_the_cdk_is_installed_from_any_list_of_requirements(self) -> None:
         wheel(self.wheels, "aws_cdk_core", "1.0", code="raise ValueError('it was imported')")

@@ -161,8 +161,8 @@ class Settings(unittest.TestCase):
             self.assertEqual(dev.get("/Prod/hello").status, 501)
 
     def test_a_placeholder_that_the_template_refuses_does_not_prevent_the_start(self):
-        body = {**application(), "Parameters": {"Memory": {"Type": "Number"}}}
-        body["Resources"]["Sized"] = function("/sized", InlineCode=CODE, MemorySize={"Ref": "Memory"})
+        body = {**application(), "Parameters": {"Size": {"Type": "Number"}}}
+        body["Resources"]["Sized"] = function("/sized", InlineCode=CODE, MemorySize={"Ref": "Size"})
         with Project({"template.yaml": body}) as folder, Dev(folder) as dev:
             self.assertEqual((dev.get("/hello").status, dev.get("/sized").status), (200, 501))
 

@@ -21,6 +21,9 @@ struct CDKGenerator {
   let project: FrameworkProject
   let output: String
 
+  /// The files that the application has read.
+  private var read: [String] { Set((BuildFiles.text(output + "/files-read") ?? "").split(separator: "\n").map(String.init)).sorted() }
+
   func run(_ tools: inout FrameworkTools) throws -> GeneratedProject {
     let settings: JSONValue = try BuildFiles.document(project.file)
     guard let written = settings["app"]?.stringValue else { throw FunctionError("\(BuildFiles.shown(project.file)) has no `app` command") }
@@ -39,25 +42,9 @@ struct CDKGenerator {
         tools.context.note("warning: \(error); the application is synthesized without that step")
       }
     }
-    let values: JSONValue = try context(settings)
-    var read: [String] { Set((BuildFiles.text(output + "/files-read") ?? "").split(separator: "\n").map(String.init)).sorted() }
     var result: GeneratedProject
     do {
-      do { result = try synthesize(app, context: values, &tools) } catch  where tools.lastFailure?.absentModule == nil {
-        let added: [JSONMember] = documentedContext(in: tools.context).filter { values[at: $0.name] == .null }
-        let variables: [String: String] = targetVariables(among: tools.lastFailure?.variables ?? []).filter {
-          tools.environment[$0.key] == nil && !$0.key.hasPrefix("CDK_DEFAULT_")
-        }
-        let stored: [String: String] = project.takesSamples ? storedVariables(readBy: read, tools) : [:]
-        if added.isEmpty, variables.isEmpty, stored.isEmpty { throw error }
-        let assumed: [String] = added.map { "--value context:\($0.name)=\($0.value.stringValue ?? "")" } + variables.map { "\($0)=\($1)" }
-        let names: [String] = stored.keys.filter { variables[$0] == nil }.map { $0 + " from its env file" }
-        let list: String = (assumed + names).sorted().joined(separator: ", ")
-        tools.context.progress("Trying again with \(list)")
-        tools.environment.merge(stored.merging(variables) { $1 }) { $1 }
-        result = try synthesize(app, context: .object(values.members + added), &tools)
-        result.notices.append("warning: the application lacks settings, so it gets \(list); pass or export other values to change that")
-      }
+      result = try synthesizeAddingSettings(app, context: context(settings), &tools)
     } catch {
       tools.context.inputs.insert(project.folder)
       throw error
@@ -80,11 +67,35 @@ struct CDKGenerator {
     return try CDKAssembly(folder: output).project(choice: project.settings["cdk:stack"])
   }
 
-  /// Those that name the account or the region to deploy to, with their local values.
-  private func targetVariables(among names: [String]) -> [String: String] {
-    let found: [String] = names.filter { $0.range(of: "(^|_)(ACCOUNT(_ID|_NUMBER)?|REGION(_NAME)?)$", options: .regularExpression) != nil }
-    return Dictionary(
-      uniqueKeysWithValues: found.map { ($0, $0.contains("REGION") ? project.defaultRegion : ExecuteAPISettings().account) })
+  /// After each failure, adds the settings that the project documents, and local values for those that the failure names.
+  private func synthesizeAddingSettings(_ app: String, context: JSONValue, _ tools: inout FrameworkTools) throws -> GeneratedProject {
+    let local: DeploymentSettings = DeploymentSettings(project: project)
+    var values: JSONValue = context
+    var assumed: [String] = []
+    var list: String { assumed.sorted().joined(separator: ", ") }
+    while true {
+      do {
+        var result: GeneratedProject = try synthesize(app, context: values, &tools)
+        if assumed.isEmpty { return result }
+        result.notices.append("warning: the application lacks settings, so it gets \(list); pass or export other values to change that")
+        return result
+      } catch  where tools.lastFailure?.absentModule == nil {
+        let documented: [(String, String)] = documentedContext(in: tools.context)
+        let added: [String: String] = local.values(for: tools.lastFailure?.contextKeys ?? []).merging(documented) { $1 }
+          .filter { values[at: $0.key] == .null }
+        let stored: [String: String] = project.takesSamples ? storedVariables(readBy: read, tools) : [:]
+        // A sample's account and region are rarely valid.
+        let variables: [String: String] = local.values(for: tools.lastFailure?.suspectedVariables ?? []).filter { name, _ in
+          tools.environment[name] == nil && (stored[name] == nil || name.contains("ACCOUNT") || name.contains("REGION"))
+        }
+        if added.isEmpty, variables.isEmpty, stored.isEmpty { throw error }
+        assumed += added.map { "--value context:\($0)=\($1)" } + variables.map { "\($0)=\($1)" }
+        assumed += stored.keys.filter { variables[$0] == nil }.map { $0 + " from its env file" }
+        tools.context.progress("Trying again with \(list)")
+        tools.environment.merge(stored.merging(variables) { $1 }) { $1 }
+        values = .object(values.members.filter { added[$0.name] == nil } + JSONValue(texts: added).members)
+      }
+    }
   }
 
   /// The plain values of unset variables in the files that a deployment script would export, or in their samples.
@@ -108,12 +119,12 @@ struct CDKGenerator {
   }
 
   /// What the project passes to `cdk --context`. Of several values, only one for development is taken.
-  private func documentedContext(in context: BuildContext) -> [JSONMember] {
+  private func documentedContext(in context: BuildContext) -> [(String, String)] {
     let pairs: [String] = ProjectCommands.of(context).calls(of: "cdk", "(deploy|synth)").flatMap { $0.values(of: "-c", "--context") }
       .map { $0.filter { !"\"'".contains($0) } }.filter { $0.range(of: #"^[\w:.-]+=[\w@.-]+$"#, options: .regularExpression) != nil }
     let all: [[String]] = Set(pairs).sorted().map { $0.components(separatedBy: "=") }
     return all.filter { pair in ["dev", "development"].contains(pair[1].lowercased()) || all.count(where: { $0[0] == pair[0] }) == 1 }
-      .map { JSONMember($0[0], .string($0[1])) }
+      .map { ($0[0], $0[1]) }
   }
 
   /// Installs what the application imports.

@@ -151,7 +151,8 @@ public struct FrameworkProject: Codable, Sendable {
         }
         let addsPackages: Bool = needsGroups || !found.isEmpty
         // Each further attempt would install the CDK again.
-        if kind == .cdk, isTelling, !addsPackages, tools.lastFailure?.isOwnMistake == true { throw error }
+        let isFinal: Bool = tools.lastFailure.map { isTelling && $0.isOwnMistake || $0.persists(isPinned: tools.pinsCDK) } == true
+        if kind == .cdk, !addsPackages, isFinal { throw error }
         guard let remaining = tools.attempts?.dropFirst(addsPackages ? 0 : 1), !remaining.isEmpty else { throw failure ?? error }
         if addsPackages { failure = nil }
         var next: FrameworkTools = initial

@@ -28,6 +28,8 @@ struct FrameworkTools {
   var borrowed: [PythonRequirements] = []
   /// Whether the environment has none of the project's packages.
   private(set) var hasOnlyTool: Bool = false
+  /// Whether a list or lock file names the exact release of the CDK.
+  private(set) var pinsCDK: Bool = false
   private(set) var lastFailure: ToolFailure?
   /// Chalice and Zappa deploy for the Python that runs them, so only the source shows this.
   var isPython2: Bool {
@@ -152,6 +154,7 @@ struct FrameworkTools {
     if date != nil { list?.removeTools(unusedIn: project.folder) }
     for other in borrowed { list = list?.adding(other) ?? other }
     hasOnlyTool = lists.isEmpty
+    pinsCDK = list?.lines.contains { PythonRequirements.isPinned($0) && PythonRequirements.name(in: $0).hasPrefix("aws-cdk") } == true
     // An application may run pip to fill a layer, and uv's environments have none.
     let runsPrograms: Bool = project.kind == .cdk && SourceText(below: project.folder).contains(#"subprocess|os\.system"#)
     if runsPrograms, list?.lines.contains(where: { $0.contains("--hash") }) != true { extra.append("pip") }

@@ -5,7 +5,7 @@ import Runtime
 struct ToolFailure {
   private static let variablePattern: String = #"(environ\[|environ\.get\(|getenv\()\s*['"]\w+['"]\s*[\])]"#
   private static let demandPattern: String = #"^(?=.*(?i:environment variable|env var|be set|not set)).*\b[A-Z]+_[A-Z_]+\b"#
-  private static let contextPattern: String = #"get_context\(\s*['"][\w:.-]+['"]"#
+  private static let contextPattern: String = #"get_context\(\s*['"][\w:.-]+['"](?!\) or (['"]\w|\d))"#
 
   /// Starts the advice for a mistake that no other releases would correct.
   static let siblingStep: String = "import it by its full name"
@@ -46,7 +46,25 @@ struct ToolFailure {
   }
 
   /// The environment variables that the failing files read without a default.
-  var variables: [String] { names(ToolFailure.variablePattern) }
+  private var variables: [String] { names(ToolFailure.variablePattern) }
+  var contextKeys: [String] { names(ToolFailure.contextPattern) }
+
+  /// With those that the error demands or was traced to, and those with a default such as `YOUR_DOMAIN`.
+  var suspectedVariables: [String] {
+    let traced: [Substring] = (advice ?? "").components(separatedBy: "--env ").dropFirst().map { $0.prefix { $0 != "=" } }
+    let demanded: [Substring] = (demand ?? "").split { !$0.isUppercase && !$0.isNumber && $0 != "_" }
+    let blank: [String] = names(#"(environ\.get|getenv)\(\s*['"]\w+['"],\s*['"](<|(?i:your[-_ ]|change.?me|replace))"#, separator: "\n")
+    return variables + blank + (traced + demanded).map(String.init)
+  }
+
+  /// Whether a CDK application would fail alike with the releases of another date.
+  /// - Parameter isPinned: whether all dates have the same CDK.
+  func persists(isPinned: Bool) -> Bool {
+    func matches(_ pattern: String) -> Bool { exception?.range(of: pattern, options: .regularExpression) != nil }
+    let lacksInput: Bool = matches(#"got NoneType|'NoneType' object|not "?NoneType|Cannot find (index|entry|asset|image|file)"#)
+    let isRefused: Bool = matches(#"^RuntimeError|__init__\(\) "#) || isRaisedInProject && matches("aws_cdk|argument")
+    return lacksInput || isPinned && (isRefused || isOwnMistake)
+  }
 
   init(folder: String) { self.folder = folder }
 
@@ -71,7 +89,7 @@ struct ToolFailure {
       let step: String = TerminalText.singleLine(String(line.trimmingPrefix(ToolFailure.stepLabel)))
       let isBetter: Bool = step.hasPrefix(ToolFailure.tracedStep) && advice?.hasPrefix(ToolFailure.siblingStep) != true
       if advice == nil || isBetter { advice = step }
-    } else if line.contains("; correct "), exception == nil {
+    } else if line.contains("; correct "), !line.hasPrefix("warning: "), exception == nil {
       // The program that runs Zappa ends with its own step.
       let parts: [String] = TerminalText.singleLine(line).components(separatedBy: "; ")
       exception = parts.dropLast().joined(separator: "; ")
@@ -107,15 +125,15 @@ struct ToolFailure {
     }
     let variables: [String] = self.variables.filter { environment[$0] == nil && !settings.contains("\"\($0)\"") }
     if !variables.isEmpty { steps.append("the code reads \(variables.joined(separator: ", ")), which you may need to pass with --env") }
-    let keys: [String] = names(ToolFailure.contextPattern).filter { environment["CDK_CONTEXT_JSON"]?.contains("\"\($0)\"") == false }
+    let keys: [String] = contextKeys.filter { environment["CDK_CONTEXT_JSON"]?.contains("\"\($0)\"") == false }
     if !keys.isEmpty { steps.append("it reads context without a value: pass" + keys.map { " --value context:\($0)=..." }.joined()) }
     return steps.joined(separator: "; ")
   }
 
   /// The quoted word of each match in `files`.
-  private func names(_ pattern: String) -> [String] {
+  private func names(_ pattern: String, separator: String = ",") -> [String] {
     let lines: [String] = files.flatMap { (BuildFiles.text($0) ?? "").components(separatedBy: "\n") }
-    let matches: [Substring] = lines.flatMap { $0.components(separatedBy: ",") }.compactMap { part in
+    let matches: [Substring] = lines.flatMap { $0.components(separatedBy: separator) }.compactMap { part in
       part.range(of: pattern, options: .regularExpression).map { part[$0] }
     }
     return Set(matches.map { match in String(match.split { "'\"".contains($0) }[1]) }).sorted()

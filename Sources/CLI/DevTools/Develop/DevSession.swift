@@ -141,8 +141,20 @@ final class DevSession: DevelopmentSession {
   }
 
   func addingSteps(to faults: String) -> String {
-    RefusalAdvice.usingOptions(faults).replacingOccurrences(
-      of: #"(?m)^[^;\n]+?:\d+:\d+: (?!skipped )[^;\n]*[^;\n?.]$"#, with: "$0; correct or remove that entry", options: .regularExpression)
+    RefusalAdvice.usingOptions(faults).components(separatedBy: "\n").map { line in
+      let lacksStep: Bool = line.range(of: #"^[^;]+?:\d+:\d+: (?!skipped )[^;]*[^;?.]$"#, options: .regularExpression) != nil
+      return lacksStep ? "\(line); \(inputStep(for: line) ?? "correct or remove that entry")" : line
+    }.joined(separator: "\n")
+  }
+
+  /// The entry that an error points to may be right, and only have got the wrong input.
+  private func inputStep(for fault: String) -> String? {
+    let parts: [String] = fault.trimmingPrefix("tidegate: ").components(separatedBy: ":")
+    guard let number = Int(parts[1]), number > 0, let text = BuildFiles.text(parts[0]) else { return nil }
+    let entry: String = (text.components(separatedBy: "\n").dropFirst(number - 1).first ?? "").trimmingCharacters(in: .newlines)
+    if entry.contains("AWS::StackName") { return "set stack_name in [default.global.parameters] of samconfig.toml, or correct that entry" }
+    let name: String? = reader.stacks.flatMap(\.inventory.parameters).map(\.name).first { entry.hasSuffix("!Ref " + $0) }
+    return name.map { "pass `--parameter \(Shown.text($0))=...`, or correct that entry" }
   }
 
   /// The node does not know that the local server has the resources which it skips, nor who waived a web ACL.

@@ -62,13 +62,19 @@ struct RefusalAdvice: Sendable {
   /// - Parameter notices: the gateway knows only the name of a missing value. Its notice has the place, the cause and the option.
   static func usingOptions(_ message: String, notices: [String] = []) -> String {
     let names: [Substring] = message.components(separatedBy: "the value \"").dropFirst().map { $0.prefix { $0 != "\"" } }
-    let known: [String] = names.compactMap { name in notices.first { $0.contains(" \(name)=") || $0.contains("'\(name)'=") } }
+    let known: [String] = names.compactMap { name in
+      notices.first { notice in [" \(name)=", "'\(name)'=", "the authorizer \(name) "].contains { notice.contains($0) } }
+    }
     if !known.isEmpty, known.count == names.count { return known.joined(separator: "; ") }
     let rules: [(pattern: String, step: String)] = [
       (#"(the value "([^"]+)" is missing for [^;]+); supply it under `values`"#, "$1; pass `--value '$2'=...`"),
       (#"`(value|parameter)s: \{ "?([^"`]+?)"?: (VALUE|PATH|ignore) \}`"#, "`--$1 '$2'=$3`"),
       (#"(`--\w+) '([\w:./-]+)'="#, "$1 $2="), ("add `--", "pass `--"), ("=VALUE`", "=...`"), ("=PATH`", "=FOLDER`"),
       ("set the parameter `stage` to", "pass `--parameter stage=...` with"),
+      (
+        #"an authorizer from outside this stack, [^;]{1,80}; pass `--value ([^=`]+)=\.\.\.`"#,
+        "the authorizer $1 of another stack; add its template with --resources and give it all its values, or declare an authorizer here"
+      ),
     ]
     return rules.reduce(message) { $0.replacingOccurrences(of: $1.pattern, with: $1.step, options: .regularExpression) }
   }

@@ -33,8 +33,20 @@ struct LocalValues {
   func warnings(for subject: String, where isShown: (String) -> Bool = { _ in true }) -> [String] {
     replaced.map { inventory.unsetOptions[$0] ?? $0 }.filter(isShown).sorted().map {
       let reason: String = LocalValues.isSetting($0) || $0.hasPrefix("file(") ? "is not set" : "exists only at AWS"
-      return "\(Shown.text($0)) \(reason), so \(subject) get a placeholder; set it with --value"
+      return "\(Shown.text($0)) \(reason), so \(subject) get a placeholder; " + (serverStep(for: $0) ?? "set it with --value")
     }
+  }
+
+  /// For the address or the secret of a database.
+  func serverStep(for name: String) -> String? {
+    let type: String = inventory.resources.first { (name + ".").hasPrefix($0.logicalID + ".") && $0.properties != .null }?.type ?? ""
+    let start: String = "`dev` runs no database, so start yours and pass"
+    if type.hasSuffix("::SecretTargetAttachment") || name.hasSuffix(".MasterUserSecret.SecretArn") {
+      let command: String = "aws secretsmanager create-secret --name \(Shown.text(name.lowercased())).invalid"
+      return "\(start) --setup '\(command) --secret-string file://db.json', with its host, port, dbname, username and password in db.json"
+    }
+    let isDatabase: Bool = ["RDS", "DocDB", "ElastiCache", "Neptune", "Redshift"].contains { type.hasPrefix("AWS::\($0)::") }
+    return isDatabase && name.lowercased().contains("endpoint") ? "\(start) --value \(Shown.text(name))=..." : nil
   }
 
   /// For a parameter without a default. Nil if its value could decide who may call an API, unless it only selects the stage.
@@ -52,6 +64,7 @@ struct LocalValues {
     if let address, declaration["AllowedValues"] == .none { return address }
     guard inventory.plainParameters.contains(name) else { return nil }
     if let first = declaration["AllowedValues"]?[0] ?? declaration["MinValue"] { return first.stringValue ?? first.text() }
+    if let limit = ["Timeout": "30", "Memory": "512", "MemorySize": "512"].first(where: { name.hasSuffix($0.key) }) { return limit.value }
     if declaration["Type"] == "Number" { return "1" }
     let text: String = LocalValues.text(for: name)
     let length: Int = declaration["MinLength"].flatMap { Int($0.stringValue ?? $0.text()) } ?? 0
@@ -59,7 +72,8 @@ struct LocalValues {
   }
 
   func inventedParameters(among values: [String: String]) -> Set<String> {
-    Set(inventory.plainParameters.filter { values[$0] == LocalValues.text(for: $0) }.map(LocalValues.text)).subtracting(["dev", "INFO"])
+    Set(inventory.plainParameters.filter { values[$0] == LocalValues.text(for: $0) }.map(LocalValues.text))
+      .subtracting(["dev", "INFO", "1"])
   }
 
   static func isStage(_ parameter: String) -> Bool {
@@ -95,6 +109,8 @@ struct LocalValues {
   }
 
   private static func text(for name: String) -> String {
+    // Code often converts the port before it connects, and that error would hide the absent server.
+    if name.range(of: "(Port|(^|[-_./])(?i:port))$", options: .regularExpression) != nil { return "1" }
     let lower: String = name.lowercased().split { !$0.isASCII || !($0.isLetter || $0.isNumber) }.joined(separator: "-")
     let usual: [(sign: String, text: String)] = [
       ("origin", "http://localhost"), ("url", "http://localhost"), ("email", "dev@example.com"), ("log-level", "INFO"),
@@ -132,6 +148,7 @@ struct LocalValues {
     let owners: [String] = inventory.resources.map(\.logicalID).filter { name == $0 || name.hasPrefix($0 + ".") }
     guard isDomain || foreign.contains(owners.max { $0.count < $1.count } ?? "") else { return nil }
     replaced.insert(name)
+    if name.hasSuffix(".Port") { return LocalValues.text(for: name) }
     // RFC 6761 §6.4: if it is used as a host name, it never resolves.
     return name.lowercased() + ".invalid"
   }

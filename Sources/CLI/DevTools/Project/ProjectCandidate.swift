@@ -6,7 +6,7 @@ import Node
 
 struct ProjectCandidate {
   private static let strayPath: String =
-    #"(?i)(^|/)_?(tests?|e2e|fixtures|te?mp|old|archived|deprecated)/|[-_. ](backup|bak|old|copy|orig)\d*\.\w+$"#
+    #"(?i)(^|/)_?(tests?|e2e|fixtures|te?mp|old|archived|deprecated)/|((^|/)(test|te?mp|old|backup)|[-_. ](backup|bak|old|copy|orig))\d*\.\w+$"#
 
   let file: String
   /// 2 with an API, 1 with functions only, otherwise 0.
@@ -18,7 +18,7 @@ struct ProjectCandidate {
 
   var hasErrors: Bool { stack?.definition.findings.contains(where: \.stopsDevelopment) == true }
   var included: [String] { (stack?.definition.files ?? []).map { BuildFiles.absolute($0) }.filter { $0 != BuildFiles.absolute(file) } }
-  var functionNames: [String]? { stack?.definition.functions.map(\.definition.name) }
+  var functionNames: [String]? { stack?.functionNames }
   private var recipes: [BuildRecipe] { stack?.definition.recipes ?? [] }
   private var isStray: Bool { file.range(of: ProjectCandidate.strayPath, options: .regularExpression) != nil }
   private var isConventional: Bool { ProjectOptions.conventionalFiles.contains(BuildFiles.name(file)) }
@@ -38,9 +38,7 @@ struct ProjectCandidate {
     self.stack = stack
     rank = stack.definition.apis.isEmpty ? (stack.isServed ? 1 : 0) : 2
     offers = stack.offers
-    let arns: [String] = stack.definition.apis.flatMap { $0.document.root.text().components(separatedBy: ":function:").dropFirst() }
-    let called: Set<String> = Set(arns.map { arn in String(arn.prefix { !":/\"".contains($0) }) }).subtracting(functionNames ?? [])
-    needs = Set(stack.needs.values.compactMap(stack.offerName) + called.map { "function:" + $0 })
+    needs = Set((stack.needs.values + stack.blankLinks).compactMap(stack.offerName) + stack.outsideFunctions.map { "function:" + $0 })
     needs.formUnion(recipes.flatMap(\.remoteLayers).map(StackInventory.layerKey))
   }
 

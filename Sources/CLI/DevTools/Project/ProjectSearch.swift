@@ -156,7 +156,8 @@ struct ProjectSearch {
     guard !groups.isEmpty else {
       let place: String = folder == "." ? "this folder" : folder
       let advice: String =
-        otherTool(in: folder) ?? "name one: `\(command) path/to/template.yaml`, or start from `tidegate init --example notes`"
+        otherTool(in: folder) ?? all.first.map { "\(Shown.text($0.file)) has no function and no API; declare them there" }
+        ?? "name one: `\(command) path/to/template.yaml`, or start from `tidegate init --example notes`"
       throw FunctionError("found no template or OpenAPI document in \(place)\(limit); \(advice)")
     }
     let names: [String] = groups.map { ExternalCommand([$0[0]]).description }

@@ -16,6 +16,7 @@ struct ProjectStack {
 
   var definition: StackDefinition { expanded.definition }
   var inventory: StackInventory { definition.inventory }
+  var functionNames: [String] { definition.functions.map(\.definition.name) }
   /// False for a template that has only data resources.
   var isServed: Bool { !definition.apis.isEmpty || !definition.functions.isEmpty || definition.firewall.concernsOtherStack }
 
@@ -50,7 +51,9 @@ struct ProjectStack {
 
   /// What `StackOffers` calls a value of `needs`. Nil for a resource of this stack, and for its stage.
   func offerName(of source: String) -> String? {
-    if inventory.parameters.contains(where: { $0.name == source }) { return LocalValues.isStage(source) ? nil : "output:" + source }
+    if inventory.parameters.contains(where: { $0.name == source }) {
+      return LocalValues.isStage(source) ? nil : "output:" + source.lowercased()
+    }
     return declares(source) ? nil : source
   }
 
@@ -116,6 +119,21 @@ struct ProjectStack {
       result[parameter.name] = "ssm:" + (sam.parameters[parameter.name] ?? parameter.value["Default"]?.stringValue ?? "")
     }
     return result
+  }
+
+  /// The functions that its APIs call by name and that it does not declare.
+  var outsideFunctions: Set<String> {
+    let arns: [String] = definition.apis.flatMap { $0.document.root.text().components(separatedBy: ":function:").dropFirst() }
+    return Set(arns.map { arn in String(arn.prefix { !":/\"".contains($0) }) }).subtracting(functionNames)
+  }
+
+  /// The parameters for a function or table whose default only stands for another template's output.
+  var blankLinks: [String] {
+    inventory.parameters.filter { parameter in
+      let isLink: Bool = parameter.name.range(of: "(Function|Lambda|Table)(Arn|ARN|Name)$", options: .regularExpression) != nil
+      guard isLink, inventory.outputs[parameter.name] == nil, let text = parameter.value["Default"]?.stringValue else { return false }
+      return settings.parameters[parameter.name] == nil && (text.isEmpty || text.lowercased().contains("placeholder"))
+    }.map(\.name)
   }
 
   var offers: StackOffers { StackOffers(inventory, stack: settings.name) }

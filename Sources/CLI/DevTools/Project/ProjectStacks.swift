@@ -63,6 +63,8 @@ final class ProjectStacks {
     let before: [String] = current
     var overrides: VariableOverrides = try variableOverrides()
     try distributeOptions()
+    var links: StackLinks = StackLinks(stacks)
+    if stacks.count > 1 { stacks = try links.renamed() }
     // The node refuses such an edit, so it must not change any resource.
     guard !hasErrors else { return }
     try build()
@@ -92,7 +94,7 @@ final class ProjectStacks {
     for index in stacks.indices { try setEnvironments(of: &stacks[index], offers: offers, overrides: &overrides) }
     undeclared?.createThoseInVariables(of: stacks)
     outcomes += undeclared?.outcomes ?? []
-    warnings += (undeclared?.warnings ?? []) + unresolvedComposeParameters
+    warnings += links.warnings + (undeclared?.warnings ?? []) + unresolvedComposeParameters
     var seen: Set<String> = []
     warnings = (stacks.flatMap(\.sam.warnings) + warnings + outcomes.compactMap(\.warning) + overrides.warnings).filter {
       seen.insert($0).inserted
@@ -285,18 +287,14 @@ final class ProjectStacks {
   }
 
   private func supply(_ stack: ProjectStack, asksServer: Bool) -> [(String, String)] {
-    let offers: [StackOffers] = stacks.map(\.offers)
+    var links: StackLinks = StackLinks(stacks)
+    let linked: [String: String?] = links.values(for: stack)
+    warnings += links.warnings
     let local: LocalValues = LocalValues(stack)
-    var values: [(String, String)] = sharedLayers(of: stack) + composeValues(of: stack)
-    for (name, source) in stack.needs.sorted(by: <) where stack.settings.values[name] == nil {
+    var values: [(String, String)] = sharedLayers(of: stack) + composeValues(of: stack) + linked.compactMapValues { $0 }.map { ($0, $1) }
+    for (name, source) in stack.needs.sorted(by: <) where stack.settings.values[name] == nil && !linked.keys.contains(name) {
       let setting: String = stack.inventory.unsetOptions[name] ?? name
-      let own: Int? = stacks.firstIndex { $0.settings.name == stack.settings.name }
-      if let wanted = stack.offerName(of: source), let offer = StackOffers.find(wanted, among: offers, for: own).first {
-        let file: String = Shown.text(stacks[offer.index].settings.template)
-        if wanted != source { warnings.append("the parameter \(Shown.text(name)) gets the output of \(file); set it with --parameter") }
-        var provider: LocalValues = LocalValues(stacks[offer.index])
-        if let value = provider.filling(.string(offer.value)).stringValue, !MissingValue.occurs(in: value) { values.append((name, value)) }
-      } else if fillsParameters, let value = LocalValues.deploymentSetting(setting, region: options.project.region) {
+      if fillsParameters, let value = LocalValues.deploymentSetting(setting, region: options.project.region) {
         warnings.append("\(Shown.text(setting)) has no value, so it is \"\(value)\"; set it with --value")
         values.append((setting, value))
       } else if fillsParameters, let host = local.siteHost(name), stack.missingNames.contains(name) {

@@ -30,12 +30,13 @@ struct RemoteCodeSearch {
     Dictionary(uniqueKeysWithValues: remoteCode.compactMap { id, code in source(of: code, id: id).map { (id, $0) } })
   }
 
-  /// By address: the only file of the project that has its name.
+  /// By address: the only file that has its name, in the project or else below the template's folder.
   var documents: [String: String] {
     var found: [String: String] = [:]
     for address in addresses {
       let name: String = BuildFiles.name(address)
-      let files: [String] = folders.map { "\($0)/\(name)" }.filter { $0 != template && BuildFiles.exists($0) && !BuildFiles.isFolder($0) }
+      var files: [String] = folders.map { "\($0)/\(name)" }.filter { $0 != template && BuildFiles.exists($0) && !BuildFiles.isFolder($0) }
+      if files.count > 1 { files.removeAll { !$0.hasPrefix(BuildFiles.parent(template) + "/") } }
       let hasRival: Bool = addresses.contains { $0 != address && BuildFiles.name($0) == name }
       if files.count == 1, !hasRival { found[StackInventory.anyAddress(like: address)] = files[0] }
     }
@@ -46,7 +47,8 @@ struct RemoteCodeSearch {
     let signs: [String] = RemoteCodeSearch.signs(of: code)
     let candidates: [String] = folders.filter { folder in signs.contains { BuildFiles.exists("\(folder)/\($0)") } }
     let names: [[String]] = (code.key.components(separatedBy: "/") + [id]).map(RemoteCodeSearch.words)
-    if let folder = RemoteCodeSearch.best(of: candidates, for: names) {
+    let named: [String] = candidates.filter { BuildFiles.name($0) + ".zip" == BuildFiles.name(code.key) }
+    if let folder = RemoteCodeSearch.best(of: candidates, for: names) ?? (named.count == 1 ? named[0] : nil) {
       return code.isStub && taken.contains(folder + (code.handler ?? "")) ? nil : folder
     }
     let files: [String] = folders.flatMap { folder in BuildFiles.names(in: folder).map { "\(folder)/\($0)" } }

@@ -47,10 +47,15 @@ struct RouteAuthorization {
     let id: Node = route["AuthorizerId"]
     guard let authorizer = stack.resource(id, ofType: isREST ? "AWS::ApiGateway::Authorizer" : "AWS::ApiGatewayV2::Authorizer") else {
       guard !id.isNull else { return operation.doubts.append(route.mistake("its AuthorizationType needs an AuthorizerId")) }
-      return requireConfiguredAuthorizer(id, in: &operation)
+      // `dev` supplies the authorizers of the project's other stacks, from `StackInventory.authorizers`.
+      let given: String? = stack.expansion.inputs.isUploaded ? nil : id.knownText.flatMap { stack.expansion.inputs.values[$0 + ".Scheme"] }
+      guard let given, let shared = try? JSONValue.parse(given) else { return requireConfiguredAuthorizer(id, in: &operation) }
+      let name: String = draft.document.addScheme(Node(shared, at: id.origin), preferring: id.text ?? route.id)
+      return APIDocument.require(name, scopes: route["AuthorizationScopes"], in: &operation)
     }
     operation.doubts += authorizer.doubts
-    let name: String = draft.document.addScheme(scheme(of: authorizer), preferring: authorizer["Name"].knownText ?? authorizer.id)
+    let scheme: Node = RouteAuthorization.scheme(of: authorizer)
+    let name: String = draft.document.addScheme(scheme, preferring: authorizer["Name"].knownText ?? authorizer.id)
     APIDocument.require(name, scopes: route["AuthorizationScopes"], in: &operation)
   }
 
@@ -68,7 +73,8 @@ struct RouteAuthorization {
     APIDocument.require(route.id, scopes: route["AuthorizationScopes"], in: &operation)
   }
 
-  private func scheme(of authorizer: Resource) -> Node {
+  static func scheme(of authorizer: Resource) -> Node {
+    let isREST: Bool = authorizer.type == "AWS::ApiGateway::Authorizer"
     let type: String = authorizer[isREST ? "Type" : "AuthorizerType"].text?.lowercased() ?? ""
     let sources: String = authorizer["IdentitySource"].items.compactMap(\.text).joined(separator: ", ")
     let isToken: Bool = type == "token" || type == "cognito_user_pools"

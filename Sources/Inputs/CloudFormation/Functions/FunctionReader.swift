@@ -277,6 +277,8 @@ struct FunctionReader {
       let members: [JSONMember]? = (try? JSONValue.parse(given))?.objectValue
       if members == nil { unresolved.append(resource.mistake("the value that is given for its Environment must be a JSON object")) }
       unresolved += environment.ownDoubts + environment["Variables"].ownDoubts
+      // The template may have a name twice.
+      for member in members ?? [] { environment["Variables"][member.name] = .null }
       for member in members ?? [] { environment["Variables"][member.name] = Node(member.value, at: resource.origin) }
     }
     unresolved += environment.unresolved

@@ -135,6 +135,11 @@ final class PropertyAudit {
     let hint: String =
       home.map { "; move it under \($0)" } ?? near.map { "; did you mean \($0)?" }
       ?? (path == "Resource" || path == "Event" ? "; properties belong under Properties" : isError ? "; correct or remove it" : "")
+    // SAM ignores a misspelled cache time too, and the authorizer still runs.
+    if isError, path.includes("Auth.Authorizers"), value.integer != nil, name.includes("Ttl") || name.hasPrefix("Reauthorize") {
+      expansion.besideRoutes(if: true) { _ = reject(name, value, "is not a known property; write Identity.ReauthorizeEvery") }
+      return []
+    }
     let effect: String = isError ? "ignoring it could leave routes open" : "it is ignored"
     return report(name, value, isError: isError, "is not a known property, and \(effect)\(hint)")
   }

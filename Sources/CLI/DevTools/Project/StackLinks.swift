@@ -1,0 +1,52 @@
+// Connects the templates of a project as its deployment script would.
+import APIModel
+import CloudFormation
+import Config
+import Node
+import Runtime
+
+struct StackLinks {
+  let stacks: [ProjectStack]
+  private let offers: [StackOffers]
+  private(set) var warnings: [String] = []
+
+  init(_ stacks: [ProjectStack]) {
+    self.stacks = stacks
+    offers = stacks.map(\.offers)
+  }
+
+  /// The stacks, each under the name that another one expects in the names of its functions.
+  mutating func renamed() throws(DefinitionFileFault) -> [ProjectStack] {
+    var result: [ProjectStack] = stacks
+    let absent: Set<String> = Set(stacks.flatMap(\.outsideFunctions)).subtracting(stacks.flatMap(\.functionNames))
+    for index in stacks.indices {
+      let names: Set<String> = Set(absent.subtracting(stacks[index].outsideFunctions).compactMap { offers[index].stackName(declaring: $0) })
+      guard names.count == 1, let name = names.first, !result.contains(where: { $0.settings.name == name }) else { continue }
+      var trial: ProjectStack = stacks[index]
+      trial.settings.name = Configuration.Stack.plainName(name)
+      try trial.expand()
+      guard !absent.isDisjoint(with: trial.functionNames) else { continue }
+      warnings.append("\(Shown.text(trial.settings.template)) is served as the stack \(trial.settings.name), as another template expects")
+      result[index] = trial
+    }
+    return result
+  }
+
+  /// What other stacks offer for the values that this one lacks. A value is nil until its resource exists.
+  mutating func values(for stack: ProjectStack) -> [String: String?] {
+    let own: Int? = stacks.firstIndex { $0.settings.name == stack.settings.name }
+    let needs: [String: String] = stack.needs.merging(stack.blankLinks.map { ($0, $0) }) { known, _ in known }
+    var values: [String: String?] = [:]
+    for (name, source) in needs.sorted(by: <) where stack.settings.values[name] == nil {
+      for scheme in stacks.compactMap({ $0.inventory.authorizers[name] }) { values[name + ".Scheme"] = scheme.text() }
+      guard let wanted = stack.offerName(of: source), let offer = StackOffers.find(wanted, among: offers, for: own).first else { continue }
+      let file: String = Shown.text(stacks[offer.index].settings.template)
+      if wanted != source { warnings.append("the parameter \(Shown.text(name)) gets the output of \(file); set it with --parameter") }
+      var provider: LocalValues = LocalValues(stacks[offer.index])
+      let text: String = provider.filling(.string(offer.value)).stringValue ?? ""
+      values.updateValue(MissingValue.occurs(in: text) ? nil : text, forKey: name)
+      warnings += provider.warnings(for: "other stacks") { provider.serverStep(for: $0) != nil }
+    }
+    return values
+  }
+}
