@@ -85,11 +85,12 @@ public struct StackInventory: Sendable {
     withholdsTriggers = stack.expansion.withholdsTriggers
     for resource in stack.allResources where !resource.existence.isFalse {
       let properties: Node = StackInventory.properties(of: resource)
+      let authorizerNeeds: [String] = resource.type.hasSuffix("::Authorizer") ? RouteAuthorization.scheme(of: resource).unresolved : []
       resources.append(
         Entry(
           logicalID: resource.id, type: resource.type, properties: properties.json,
-          doubts: resource.existence.doubts + properties.allDoubts, functionName: resource.isFunction ? resource.functionName : nil,
-          runtime: resource["Runtime"].text))
+          doubts: resource.existence.doubts + properties.allDoubts + authorizerNeeds,
+          functionName: resource.isFunction ? resource.functionName : nil, runtime: resource["Runtime"].text))
       derive(from: resource)
     }
     mistakes = stack.expansion.mistakes

@@ -59,8 +59,10 @@ class Links(BuildCase):
         files = json.loads(json.dumps(services()))
         base = files["base/serverless.yml"]["resources"]
         uri = {"Fn::Sub": "arn:aws:apigateway:us-east-1:lambda:path/2015-03-31/functions/${Check.Arn}/invocations"}
-        base["Resources"]["Check"] = plain({"ZipFile": AUTHORIZER})
-        base["Resources"]["Gate"] = resource("ApiGateway::Authorizer", RestApiId={"Ref": "Api"}, Type="TOKEN", AuthorizerUri=uri)
+        outputs = {"Uri": {"Value": uri, "Export": {"Name": "uri"}}}
+        files["check.yaml"] = template(Check=plain({"ZipFile": AUTHORIZER})) | {"Outputs": outputs}
+        base["Resources"]["Gate"] = resource("ApiGateway::Authorizer", RestApiId={"Ref": "Api"}, Type="TOKEN",
+                                             AuthorizerUri={"Fn::ImportValue": "uri"})
         base["Outputs"]["Gate"] = {"Value": {"Ref": "Gate"}, "Export": {"Name": "gate"}}
         files["shop/serverless.yml"]["functions"]["hello"]["events"] = [
             {"http": {"method": "GET", "path": path, "authorizer": {"type": "CUSTOM", "authorizerId": identity}}}

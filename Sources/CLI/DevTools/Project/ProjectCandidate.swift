@@ -6,7 +6,7 @@ import Node
 
 struct ProjectCandidate {
   private static let strayPath: String =
-    #"(?i)(^|/)_?(tests?|e2e|fixtures|te?mp|old|archived|deprecated)/|((^|/)(test|te?mp|old|backup)|[-_. ](backup|bak|old|copy|orig))\d*\.\w+$"#
+    #"(?i)(^|/)_?(tests?|e2e|fixtures|te?mp|old|archived|deprecated)/|((^|/)(test|te?mp|old)|[-_. ](backup|bak|old|copy|orig))\d*\.\w+$"#
 
   let file: String
   /// 2 with an API, 1 with functions only, otherwise 0.
