@@ -17,7 +17,11 @@ def nested(body):
     return label, body["user"]["name"]
 def parsed(body):
     return uuid.UUID(body["user"])
+def number(body):
+    return int(body.get("user", 1))
 def innocent(body):
+    try: import optional
+    except ImportError: pass
     return KEY, SECRET, len(body) / 0
 def second(body):
     row = {}.get("a")
@@ -59,6 +63,7 @@ STEPS: dict[str, str] = {
     "field": "the request's JSON body has no 'title', send that field; the code also reads price",
     "nested": "supply a dict in the request's JSON field user",
     "parsed": "the value is the request's JSON field user",
+    "number": "JSON field user, send one that `return int(",
     "innocent": "division by zero; correct",
     "second": "`row` is None",
     "signature": "Shelf.__init__(width, token=...), or require shelf<3 if",
@@ -84,7 +89,7 @@ class Evidence(BuildCase):
         for case, step in STEPS.items():
             dev.get("/hello?" + case, fields=[("content-type", "application/json")], body=json.dumps({"user": "ada"}).encode())
             dev.wait_for(step)
-        self.assertNotRegex(dev.process.output, "hint: .*(--env|hunter2)")
+        self.assertNotRegex(dev.process.output, "hint: .*(--env|hunter2|optional)")
 
 
 if __name__ == "__main__":

@@ -125,9 +125,9 @@ def next_step(text: str, code: str) -> str:
     rule = advice(text, subject, rules("Guesses")) or cause or advice(f"{type(inner).__name__}: {inner}"[:400], "", rules("Guesses"))
     guess = advice(text, subject, rules("Kinds"))
     is_refuted = guess.startswith("send a JSON") and inputs.has_json_body() or "--env" in guess and "` has " in step
-    rule = rule or ("" if is_refuted else guess)
-    is_seen = is_refuted or step and not step.startswith(("correct", "the code"))
-    return rule or ("" if is_seen else advice(text, code)) or step or f"correct `{code}`"
+    is_refuted |= guess.startswith("send the fields") and step.startswith("change the request")
+    is_seen = is_refuted or not guess and step and not step.startswith(("correct", "the code"))
+    return rule or ("" if is_seen else guess or advice(text, code)) or step or f"correct `{code}`"
 
 
 def advice(text: str, code: str = "", among: "list[tuple[str, str]] | None" = None) -> str:
@@ -171,15 +171,15 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
     connections = [each for each in found if re.search(rules()[0][0], each[0])]
     # An optional import matters only if a failed line uses its name.
     used = re.findall(r"\w+", " ".join(code for text, (_, code) in found if re.search("NoneType' object has|^NameError", text)))
-    earlier = [each for each in start_errors.items() if "import " not in each[1][1] or each[1][1].split()[-1] in used]
-    earlier = earlier if not found or re.search(CONSEQUENCE, str(found)) else []
+    optional = [text for text, (_, code) in [*start_errors.items(), *found] if "import " in code and code.split()[-1] not in used]
+    earlier = [each for each in start_errors.items() if each[0] not in optional and (not found or re.search(CONSEQUENCE, str(found)))]
     hidden = [each for each in found if each[0] in swallowed and advice(each[0], "", rules("Kinds"))]
     causes = connections[:1] or (earlier[-1:] + found[-3:] if has_failed else hidden[-1:])
-    if causes and causes[-1][0].startswith(("ImportError", "ModuleNotFoundError")):
-        causes = causes[-1:]
     # An error that the code raises in place of another one adds nothing.
     causes = [each for each in causes if not re.match(r"raise |(return )?(\w+\.)?abort\(", each[1][1]) or found == [each]] or causes
-    suspects_variables = has_failed and not causes
+    is_import = bool(causes) and causes[-1][0].startswith(("ImportError", "ModuleNotFoundError"))
+    causes = [each for each in causes[:-1] if not is_import and not (each[0] in optional and "No module" in each[0])] + causes[-1:]
+    suspects_variables = has_failed and not causes and (not package_errors or bool(re.search(inputs.ABSENCE, str([*package_errors]))))
     for text, (where, code) in [] if unreachable else causes:
         step = next_step(text, code)
         hint(f"{where}: {text}; {step}{inputs.origin(text) if connections else ''}")

@@ -106,8 +106,8 @@ def guard(file: str, node: "Any") -> str:
             if cause:
                 has_alternative = isinstance(each.test, ast.BoolOp) and isinstance(each.test.op, ast.And)
                 return f"{cause}; {'or else change what is checked' if has_alternative else 'the code checks that'} in {quoted(file, each)}"
-            reads_variable = re.search(r"\b(os\.environ|getenv)\b", source(file, each))
-            step = "pass --env NAME=..." if reads_variable else "change the request or the data"
+            names = [name for path, line, name in inputs.reads.copy() if path == file and statement(path, line) is each]
+            step = "pass " + inputs.options(names) if names else "change the request or the data"
             return f"{step} so that {quoted(file, each)} is {str(node in each.orelse).lower()}"
     # The statement may instead follow a condition under which the function returns.
     blocks = [getattr(each, "body", []) for each in statements(file) if node in getattr(each, "body", [])[1:]]
@@ -303,7 +303,7 @@ def rejected_input(error: BaseException, values: "dict[str, Any]", file: str, no
     lines = [(frame.f_code.co_filename, number) for frame, number in traceback.walk_tb(error.__traceback__)]
     calls = [(path, statement(path, number)) for path, number in lines if own_code.contains(path)][-3:]
     context = " ".join(source(*each) for call in calls for each in [call, *suppliers(*call, source(*call))])
-    parts = [inputs.request_part(each, context) for each in [word for word in words if word in texts] + parsed]
+    parts = [inputs.request_part(each, context) for each in words + parsed if each in texts or isinstance(error, ValueError)]
     if re.search("(?i)pars|decod", innermost(error).f_code.co_filename) and not isinstance(error, (TypeError, AttributeError)):
         parts += [part for part in (inputs.request_part(each, context) for each in texts) if part.endswith(" body")]
     part = next(filter(None, parts), "")
@@ -352,12 +352,10 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
 
 def tool_step(error: BaseException) -> str:
     """For an error while a framework's tool loads the project."""
-    step = absence(error) or mistake(error)
-    if step:
-        return step
-    step, _, cause = explain(error)
+    seen = absence(error) or mistake(error)
+    step, _, cause = ("", "", "") if seen else explain(error)
     module = (error.name or "") if isinstance(error, ModuleNotFoundError) else ""
-    return (module and own_code.uncommitted(module.replace(".", "/") + ".py")) or cause or step
+    return seen or (module and own_code.uncommitted(module.replace(".", "/") + ".py")) or cause or step
 
 
 def absence(error: BaseException) -> str:

@@ -146,7 +146,7 @@ def absent_handler(wanted: str) -> str:
     """Offers the handlers that the function's folder has."""
     import difflib
     files = [os.path.join(folder, name) for folder, names in walk(ROOT) for name in names if name.endswith(".py")]
-    pattern = r"(?m)^(?:def (?=\w*handler\(|\w+\(_?event\b)|(?=\w*handler *=))(\w+)"
+    pattern = r"(?m)^(?:def (?=\w*handler\((?!\w*\))|\w+\(_?event\b)|(?=\w*handler *=))(\w+)"
     found = [shown(file)[:-3].replace("/", ".") + "." + name for file in files[:FOLDERS_MAX]
              for name in re.findall(pattern, "".join(linecache.getlines(file)))]
     near = " or ".join([each for each in found if each.endswith("." + wanted)][:3] or difflib.get_close_matches(wanted, found, 3, 0))
@@ -250,7 +250,7 @@ def compile_module(source: str, file: str) -> "Any":
 def install(on_caught: "Callable[..., None]") -> None:
     """The changed code is never stored as bytecode."""
     setattr(builtins, CALLBACK, on_caught)
-    setattr(builtins, EXIT_CALLBACK, exits.append)
+    setattr(builtins, EXIT_CALLBACK, functools.partial(exits.append))  # Packages hash builtins; Python 3.7 cannot hash this method.
     setattr(builtins, ESCAPE_CALLBACK, lambda: escaped.append(sys.exc_info()[1]))
     roots.extend(folder + "/" for folder in sys.path if folder.endswith("/python"))
     if IS_PYTHON_2 or os.environ.get("AWS_EXECUTION_ENV", "").endswith("python3.6"):
