@@ -31,8 +31,10 @@ class BrokenEntries(BuildCase):
         return self.serve(files)
 
     def test_each_entry_gets_its_own_cause_and_step(self) -> None:
+        wheel(self.wheels, "outer", "1.0", requires="middle")
+        wheel(self.wheels, "middle", "1.0", requires="unpublished")
         clone = f"-e git+file://{self.cache}/gone.git@main#egg=gone"
-        dev = self.serve_list("```", "top>=1.*", "native", "needy", "asyncio", clone, "../absent")
+        dev = self.serve_list("```", "top>=1.*", "native", "needy", "outer==1.0", "asyncio", clone, "../absent")
         self.assert_body(dev, "1.0")
         for warning in (r"another version of top: Invalid requirement: top>=1\.\*", r"without native: .*shop\.h.*development files",
                         "without its entries from URLs and paths: (gone.git|absent) cannot", "asyncio is part of Python"):

@@ -69,9 +69,10 @@ struct InstallationFailure {
   }
 
   func culprit(among names: [String]) -> Int? {
-    let words: [Substring] = (cause ?? "").replacing("download and ", with: "").replacing("to build ", with: "").split {
-      " `'(>".contains($0)
-    }
+    // uv's reasoning can start at a dependency, and ends at the entry that requires it.
+    let required: Substring = text.components(separatedBy: "you require ").dropFirst().last?.prefix { $0 != " " } ?? ""
+    let stated: String? = cause?.replacing("download and ", with: "").replacing("to build ", with: "")
+    let words: [Substring] = stated.map { text in text.split { " `'(>".contains($0) } + [required] } ?? []
     return words.map { PythonRequirements.name(in: String($0)) }.filter { !$0.isEmpty }.compactMap(names.firstIndex).first
   }
 
