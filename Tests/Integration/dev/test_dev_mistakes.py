@@ -41,17 +41,54 @@ STEPS: dict[str, str] = {
     "datetime.now()": "write datetime.datetime",
     '{"statusCode": 404, "body": json.dumps({"detail": "Not Found"})}': "route /hello and the call to one of its own: GET /hola",
 }
+HELPERS: str = """import os, sqlite3
+def clean(other, text):
+    return text.strip()
+def relay(value):
+    return clean(os.getenv("UNRELATED"), text=value)
+def loop():
+    keys = [os.getenv("LOOPED")]
+    for key in keys:
+        relay(key)
+def user():
+    row = sqlite3.connect(":memory:").execute("select 1 where 0").fetchone()
+    return row[0]
+def backend():
+    raise ValueError("settings.DATABASES is improperly configured")
+def connect():
+    raise OSError(f'could not translate host name "{HOST}"')
+HOST = "db.shop.invalid"
+DATABASES = {"default": {"HOST": os.getenv("DB_HOST")}}
+def handler(event, context):
+"""
+ORIGINS: dict[str, str] = {
+    "relay(os.getenv('PASSED'))": "because nothing sets PASSED, pass",
+    "loop()": "because nothing sets LOOPED, pass",
+    "relay(event['queryStringParameters'].get('city'))": "the request's query has no 'city'",
+    "{}['queryStringParameters']['page']": "send the query parameter page",
+    "user()": "the database has no matching row",
+    "backend()": "nothing sets DB_HOST, start a database",
+    "connect()": "correct its address at index.py:17",
+    "{'policyDocument': {'Statement': [{'Effect': 'Allow', 'Resource': []}]}}": "denied the request",
+    "{'statusCode': 400 + 15}": "send the Content-Type",
+}
 
 
 class Mistakes(BuildCase):
-    def test_each_mistake_gets_its_step_and_optional_variables_are_not_named(self) -> None:
-        cases = "".join(f"    if event['rawQueryString'] == '{index}':\n        return {code}\n" for index, code in enumerate(STEPS))
-        folder = self.project({"template.yaml": template(Hello=python(Timeout=60)), "src/index.py": CODE + cases})
+    def expect_steps(self, start: str, steps: dict[str, str]) -> str:
+        cases = "".join(f"    if event['rawQueryString'] == '{index}':\n        return {code}\n" for index, code in enumerate(steps))
+        folder = self.project({"template.yaml": template(Hello=python(Timeout=60)), "src/index.py": start + cases})
         with Dev(folder, environment=self.environment) as dev:
-            for index, step in enumerate(STEPS.values()):
+            for index, step in enumerate(steps.values()):
                 dev.get(f"/hello?{index}")
                 dev.wait_for(step)
-            self.assertNotIn("NEEDED_KEY", dev.process.output.split(STEPS["double(1, 2)"])[0])
+            return dev.process.output
+
+    def test_each_mistake_gets_its_step_and_optional_variables_are_not_named(self) -> None:
+        self.assertNotIn("NEEDED_KEY", self.expect_steps(CODE, STEPS).split(STEPS["double(1, 2)"])[0])
+
+    def test_a_value_is_followed_to_its_origin(self) -> None:
+        self.expect_steps(HELPERS, ORIGINS)
 
     def test_the_scratch_folder_has_room_for_the_name_of_a_unix_socket(self) -> None:
         code = "from multiprocessing.connection import Listener\ndef handler(*_): return {'statusCode': 200, 'body': Listener().address}"

@@ -95,7 +95,8 @@ def package(error: BaseException) -> str:
         if is_loading and (os.path.exists(standard + ".py") or os.path.isdir(standard)):
             hint(f"a package hides Python's own module {name}; remove that package from the requirements")
         module = name
-    return module
+    is_in_adapter = frames and frames[-1][0].f_globals.get("__name__") == "tidegate_wsgi" and isinstance(error, AttributeError)
+    return "tidegate_wsgi" if is_in_adapter else module
 
 
 @functools.lru_cache(3)
@@ -114,7 +115,7 @@ def next_step(text: str, code: str) -> str:
     """In this order: what is seen to be absent or wrong, a sure rule, the input at fault, a guess, the code's state, the error's kind."""
     step = assignment = cause = ""
     with contextlib.suppress(Exception):
-        step = evidence().absence(exceptions[text]) or evidence().mistake(exceptions[text])
+        step = inputs.absence(exceptions[text]) or evidence().mistake(exceptions[text])
         if step:
             return str(step)
     with contextlib.suppress(Exception):
@@ -189,7 +190,8 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
         for text, name in [each for each in package_errors.copy().items() if each[1]][-2:]:
             where = evidence().exit_taken(["^return"])[0]
             suspect = f"what {where} returns to it" if where else "its settings"
-            step = advice(text) or f"check {suspect}, or pin the version that the code was written for"
+            step = own_code.absent_application(text, name) or advice(text)
+            step = step or f"check {suspect}, or pin the version that the code was written for"
             hint(f"{text.replace(':', f' in the package {name}:', 1)}; {step}")
     if suspects_variables or is_refused or unreachable or connections:
         report_variables()
@@ -215,6 +217,9 @@ def explain_status(status: str, body: str) -> None:
     if status in ("404", "405") and re.search(no_route, body + " ".join(package_errors.copy())):
         step = own_code.absent_route(str(event_fields.get("resource") or event_fields.get("routeKey") or "/").split()[-1])
         body = ""
+    elif status == "415" and not where:
+        types = own_code.content_types(context.get("resourcePath", ""), context.get("httpMethod", ""))
+        step = "send the Content-Type " + (" or ".join(types) or "that the view reads, such as application/json")
     elif status in ("401", "403") and {"claims", "jwt"} & set(context.get("authorizer") or ()):
         step = (step and step + "; ") + "for a role, add --claim NAME=VALUE or --user NAME --group GROUP to `tidegate token`"
     elif status in ("401", "403") and not where:
@@ -238,7 +243,8 @@ def report_result(result: object) -> None:
     is_doubtful = status.startswith("4") or content is None or bool(re.search("(?i)error|fail|wrong", body[:60]))
     quotes_error = any(text.partition(": ")[2][:30] in body for text in errors.copy() if not text.endswith(": "))
     is_doubtful |= quotes_error
-    is_denied = response.get("isAuthorized") is False or "'Deny'" in str(response.get("policyDocument"))
+    allows_nothing = re.search(r"'Deny'|'(Resource|Statement)': \[\]", str(response.get("policyDocument")))
+    is_denied = response.get("isAuthorized") is False or bool(allows_nothing)
     has_errors = bool(errors) or (status == "400" or status.startswith("5")) and any(package_errors.copy().values())
     is_refused = is_denied or status in ("401", "403") or "unauthori" in body[:60].lower()
     is_error = status.startswith(("4", "5")) or status == "200" and (is_refused or bool(re.match(r'(?i){ ?"error": ?"\w', body)))
@@ -250,7 +256,7 @@ def report_result(result: object) -> None:
     if is_proxied and own_code.exits and isinstance(response.get("body"), (dict, list)):
         hint(f"{evidence().exit_taken(['body', ''])[0]} returns a body that is not a string; convert it with json.dumps")
     elif is_denied and not errors:
-        where, condition = evidence().exit_taken(["(?i)deny|false", ""])
+        where, condition = evidence().exit_taken([r"(?i)deny|false|routes=\[\]", ""])
         hint(f"{where or 'the authorizer'} denied the request; {condition or 'send the credentials that it checks before that'}")
     report(status.startswith("5") or (is_doubtful or is_denied) and (has_errors or bool(errors)), is_refused)
 

@@ -53,8 +53,11 @@ def bindings(file: str) -> "list[tuple[str, Any, Any]]":
     found: list[tuple[str, Any, Any]] = []
     for node in statements(file):
         target = re.match(r"([\w.]+)(?:(?:: [^=]+|\[[^=]+\])? ?=[^=]|\.read\()|with .* as (\w+):", source(file, node))
+        several = re.match(r"for ([\w, ]+?) in |(\w+(?:, ?\w+)+) = ", source(file, node))
         if isinstance(node, ast.Return) and node in owners:
             found.append((owners[node].name, node, None))
+        elif several and node in owners:
+            found += [(name, node, owners[node]) for name in re.findall(r"\w+", several[1] or several[2])]
         elif target:
             name = target[1] or target[2]
             found.append((name.split(".")[-1], node, None if "." in name or name in shared else owners.get(node)))
@@ -228,7 +231,7 @@ def signature_step(function: "Any", error: BaseException) -> str:
 
 
 def mistake(error: BaseException) -> str:
-    """For an undefined name, and for a call that does not fit its function."""
+    """For an undefined name, for incomplete settings of a database, and for a call that does not fit its function."""
     frame, file, node = failed_statement(error)
     scope = {**frame.f_globals, **frame.f_locals}
     if type(error) is NameError and innermost(error) is frame:
@@ -242,6 +245,9 @@ def mistake(error: BaseException) -> str:
             return f"add `import {name}`, or define that name" if name + "." in source(file, node) and name != "datetime" else ""
         near = {"true": "True", "false": "False", "null": "None"}.get(name) or similar(name, list(scope))
         return near and f"write {near}, or define {name}"
+    is_in_backend = "NoneType" in str(error) and re.search(r"/db/backends/\w+/base.py", innermost(error).f_code.co_filename)
+    if is_in_backend or re.search(r"settings\.DATABASES|available database backend|attribute 'drivername'", str(error)):
+        return trace(file, node, "DATABASES, SQLALCHEMY_DATABASE_URI")
     called = re.match(r"(?:\w+\.)*(\w+)\(\) (missing|takes|got) ", str(error))
     for value in operands(source(file, node), scope).values() if innermost(error) is frame else []:
         function = inspect.getattr_static(value, "__init__") if issubclass(type(value), type) else value
@@ -312,6 +318,33 @@ def rejected_input(error: BaseException, values: "dict[str, Any]", file: str, no
     return part and f"because the value is {part}, send one that {quoted(file, node)} accepts"
 
 
+def passed_from(error: BaseException, name: str) -> "tuple[Any, str, Any, str]":
+    """The frame, the file, the statement and the code of an operand. A parameter is followed to the argument that it got."""
+    frame, file, node = failed_statement(error)
+    stack = list(traceback.walk_tb(error.__traceback__))
+    for (caller, number), (called, _) in reversed(list(zip(stack, stack[1:]))):
+        code = called.f_code
+        path = caller.f_code.co_filename
+        if called is not frame or not own_code.contains(path) or name not in code.co_varnames[:code.co_argcount]:
+            continue
+        is_assigned = any(bound == name and code.co_firstlineno < each.lineno < node.lineno for bound, each, _ in bindings(file))
+        wanted = type(called.f_locals.get("self")).__name__ if code.co_name == "__init__" else code.co_name
+        calls = [each for each in ast.walk(statement(path, number)) if isinstance(each, ast.Call)]
+        calls = [each for each in calls if getattr(each.func, "id", getattr(each.func, "attr", "")) == wanted]
+        if is_assigned or len(calls) != 1 or any(isinstance(each, ast.Starred) for each in calls[0].args):
+            break
+        given = dict(zip([each for each in code.co_varnames if each not in ("self", "cls")], calls[0].args))
+        argument = next((each.value for each in calls[0].keywords if each.arg == name), given.get(name))
+        # Python 3.7 does not know where an expression ends.
+        text = argument and hasattr(argument, "end_lineno") and ast.get_source_segment("".join(linecache.getlines(path)), argument)
+        if isinstance(text, str):
+            frame = caller
+            file = path
+            node = statement(path, number)
+            name = text
+    return frame, file, node, name
+
+
 def explain(error: BaseException) -> "tuple[str, str, str]":
     """The step, the statement that assigned the value at fault, and the step for the input that it comes from."""
     frame, file, node = failed_statement(error)
@@ -326,10 +359,14 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
         step = value_step(error, name, values, code)
         if not step:
             continue
-        made = suppliers(file, node, name.split("[")[0].replace("self.", ""))
+        caller, path, call, argument = passed_from(error, name)
+        made = suppliers(path, call, argument.split("[")[0].replace("self.", ""))
         assignment = source(*made[0]) if len(made) == 1 else ""
         is_lacking = value is None or isinstance(error, LookupError)
-        cause = trace(file, node, name, [] if value else empty) if is_lacking else ""
+        cause = trace(path, call, argument, [] if value else empty) if is_lacking else ""
+        if value is None:
+            lookup = assignment.partition("=")[2].strip() if argument.isidentifier() else argument
+            cause = inputs.lookup_step(lookup, operands(lookup, caller.f_locals)) or cause
         part = inputs.request_part(value, assignment + " " + name.split("[")[-1])
         if part and isinstance(error, KeyError) and not cause:
             keys = dict.fromkeys(re.findall(rf"""\b{re.escape(name)}\[["']([\w-]+)["']\](?! ?=[^=])""", inspect.getsource(frame)))
@@ -352,44 +389,7 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
 
 def tool_step(error: BaseException) -> str:
     """For an error while a framework's tool loads the project."""
-    seen = absence(error) or mistake(error)
+    seen = inputs.absence(error) or mistake(error)
     step, _, cause = ("", "", "") if seen else explain(error)
     module = (error.name or "") if isinstance(error, ModuleNotFoundError) else ""
     return seen or (module and own_code.uncommitted(module.replace(".", "/") + ".py")) or cause or step
-
-
-def absence(error: BaseException) -> str:
-    """For an error that shows which variable, program or file is absent."""
-    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
-    if isinstance(error, KeyError) and frames[-1].f_globals.get("__name__") == "os":
-        # The file's other variables would each fail at a further start.
-        files = [each.f_code.co_filename for each in frames if own_code.contains(each.f_code.co_filename)]
-        names = re.findall(r"""(?m)^[\w:]+ ?=.*environ\[["'](\w+)""", "".join(linecache.getlines(files[-1])))
-        names = [name for name in dict.fromkeys([error.args[0], *names]) if name not in os.environ][:12]
-        return f"because nothing sets {', '.join(names)}, pass {inputs.options(names)}"
-    for each in (error, error.__context__):
-        file = (each.filename or "") if isinstance(each, SyntaxError) else ""
-        roots = [folder + "/" for folder in sys.path if folder and file.startswith(folder + "/")]
-        if roots and not own_code.contains(file):
-            package = file[max(map(len, roots)):].split("/")[0]
-            return f"because the package {package} was written for another Python, require a version of it that fits this runtime"
-    fields = re.findall(r"(?mi)^(\w+)\n +field required", str(error))
-    for model in [getattr(error, "model", None), *(type(value) for value in frames[-1].f_locals.values())] if fields else []:
-        prefix = getattr(model, "model_config", {}).get("env_prefix", getattr(getattr(model, "__config__", None), "env_prefix", None))
-        if prefix is not None:
-            return "because these settings come from variables, pass " + inputs.options([(prefix + name).upper() for name in fields])
-    name = re.match(r"(?:cannot import name '(\w+)' from|module) '([\w.]+)", str(error))
-    if name:
-        # Either the name is an absent file, or another module has taken the place of one.
-        module = name[2].replace(".", "/")
-        folders = [each for each in (own_code.ROOT + module, os.path.join(own_code.PROJECT, module)) if os.path.isdir(each)]
-        paths = [own_code.shown(f"{each}/{name[1]}.py") for each in folders] + [module + ".py"]
-        return next(filter(None, map(own_code.uncommitted, paths)), "")
-    if isinstance(error, KeyError) and type(frames[-1].f_locals.get("event")) is dict and "wsgi.input" in frames[-1].f_locals["event"]:
-        return "because a Lambda handler was called as a WSGI application, name the application itself in custom.wsgi.app or app_function"
-    if not isinstance(error, FileNotFoundError) or not error.filename:
-        return ""
-    if frames[-1].f_code.co_name == "_execute_child" and "/" not in str(error.filename):
-        return f"because the code runs the program {error.filename}, install that program in /usr/bin or /usr/local/bin"
-    path = os.path.abspath(error.filename)
-    return own_code.absent_file(own_code.shown(path)) if own_code.contains(path) else ""

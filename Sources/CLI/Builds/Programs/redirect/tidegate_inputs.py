@@ -3,6 +3,7 @@ import _thread
 import binascii
 import contextlib
 import functools
+import linecache
 import os
 import re
 import sys
@@ -108,11 +109,15 @@ def settings() -> "dict[str, str]":
 
 
 def origin(text: str) -> str:
-    """Names the variables that hold an address in the text."""
+    """Names the variables that hold an address in the text, or else the lines of code that do."""
     hosts = {name: re.split("[:/]", re.split("@|://", value.lower())[-1])[0] for name, value in settings().items()}
     addresses = [text.lower(), *re.findall(r"""(?<=["'@/])[\w.-]+|(?<![\w.-])[\w.-]+(?=:\d)""", text.lower())]
     names = [name for name, host in hosts.items() if host in addresses and (name in variables or host != "localhost")]
-    return ", which you can change with " + options(names) if names else ""
+    domains = {each for each in addresses if re.fullmatch(r"([\w-]+\.){2,}[a-z]+", each)}
+    files = [each["__file__"] for each in own_code.modules()] if domains else []
+    places = [f"{own_code.shown(file)}:{number}" for file in files for number, line in enumerate(linecache.getlines(file), 1)
+              if any(each in line.split("# ")[0] for each in domains)]
+    return ", which you can change with " + options(names) if names else " at " + ", ".join(places[:3]) if places else ""
 
 
 def request_parts() -> "list[tuple[str, str, object]]":
@@ -143,6 +148,23 @@ def request_part(value: object, code: str) -> str:
     return "the request's " + " or ".join("".join(each)[:80] for each in found) if 0 < len(found) < 3 else ""
 
 
+def lookup_step(code: str, values: "dict[str, Any]") -> str:
+    """For an expression that gave None. `values` has its operands."""
+    if re.search(r"\.(fetchone|first|one_or_none|find_one)\([^()]*\)$", code):
+        return "because the database has no matching row, write one first, or load data with --setup"
+    lookup = re.fullmatch(r"""(.+)\.get(?:env)?\(["']([\w-]+)["'](?:, None)?\)""", code)
+    if not lookup:
+        return ""
+    owner, key = lookup.groups()
+    if owner in ("os", "os.environ", "environ"):
+        return variable_step([key])
+    holder = values.get(owner)
+    is_query = holder is not None and holder is event_fields.get("queryStringParameters")
+    part = "the request's query" if is_query or owner.endswith(("request.args", "request.GET")) else ""
+    part = part or (request_part(holder, owner) if type(holder) is dict else "")
+    return part and f"because {part} has no '{key}', send that field"
+
+
 def has_json_body() -> bool:
     parts = {(kind + name).lower(): value for kind, name, value in request_parts()}
     return "json body" in parts and "json" in str(parts.get("header content-type"))
@@ -162,6 +184,43 @@ def variable_step(names: "list[str]") -> str:
     is_database = any(re.search(r"(DATABASE|\bDB|SQL|POSTGRES|MONGO)\w*(UR[IL]|HOST)", name) for name in absent + invented)
     action = "start a database, and pass" if is_database else "pass"
     return f"because {' and '.join(facts)}, {action} {options(absent + invented)}" if facts else ""
+
+
+def absence(error: BaseException) -> str:
+    """For an error that shows which variable, program or file is absent."""
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    if isinstance(error, KeyError) and frames[-1].f_globals.get("__name__") == "os":
+        # The file's other variables would each fail at a further start.
+        files = [each.f_code.co_filename for each in frames if own_code.contains(each.f_code.co_filename)]
+        names = re.findall(r"""(?m)^[\w:]+ ?=.*environ\[["'](\w+)""", "".join(linecache.getlines(files[-1])))
+        names = [name for name in dict.fromkeys([error.args[0], *names]) if name not in os.environ][:12]
+        return f"because nothing sets {', '.join(names)}, pass {options(names)}"
+    for each in (error, error.__context__):
+        file = (each.filename or "") if isinstance(each, SyntaxError) else ""
+        roots = [folder + "/" for folder in sys.path if folder and file.startswith(folder + "/")]
+        if roots and not own_code.contains(file):
+            package = file[max(map(len, roots)):].split("/")[0]
+            return f"because the package {package} was written for another Python, require a version of it that fits this runtime"
+    fields = re.findall(r"(?mi)^(\w+)\n +field required", str(error))
+    for model in [getattr(error, "model", None), *(type(value) for value in frames[-1].f_locals.values())] if fields else []:
+        prefix = getattr(model, "model_config", {}).get("env_prefix", getattr(getattr(model, "__config__", None), "env_prefix", None))
+        if prefix is not None:
+            return "because these settings come from variables, pass " + options([(prefix + name).upper() for name in fields])
+    name = re.match(r"(?:cannot import name '(\w+)' from|module) '([\w.]+)", str(error))
+    if name:
+        # Either the name is an absent file, or another module has taken the place of one.
+        module = name[2].replace(".", "/")
+        folders = [each for each in (own_code.ROOT + module, os.path.join(own_code.PROJECT, module)) if os.path.isdir(each)]
+        paths = [own_code.shown(f"{each}/{name[1]}.py") for each in folders] + [module + ".py"]
+        return next(filter(None, map(own_code.uncommitted, paths)), "")
+    if isinstance(error, KeyError) and type(frames[-1].f_locals.get("event")) is dict and "wsgi.input" in frames[-1].f_locals["event"]:
+        return "because a Lambda handler was called as a WSGI application, name the application itself in custom.wsgi.app or app_function"
+    if not isinstance(error, FileNotFoundError) or not error.filename:
+        return ""
+    if frames[-1].f_code.co_name == "_execute_child" and "/" not in str(error.filename):
+        return f"because the code runs the program {error.filename}, install that program in /usr/bin or /usr/local/bin"
+    path = os.path.abspath(error.filename)
+    return own_code.absent_file(own_code.shown(path)) if own_code.contains(path) else ""
 
 
 def key_step(table: "dict[str, Any]") -> str:
@@ -188,6 +247,9 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
         return variable_step([name for name, value in variables.copy().items() if value and value in str(result["Error"])])
     if result.get("Items") == [] or operation == "GetItem" and "Item" not in result:
         return f"because the table {request['TableName']} has no matching item, write one first, or load data with --setup"
+    if operation in ("ListObjects", "ListObjectsV2") and not {"Contents", "CommonPrefixes"} & set(result):
+        command = "aws s3 cp FILE " + shlex.quote(f"s3://{request['Bucket']}/{request.get('Prefix', '')}NAME")
+        return f"because the bucket has no matching object, upload one with --setup {shlex.quote(command)}"
     if result.get("Parameters") == [] or result.get("InvalidParameters"):
         name = (result.get("InvalidParameters") or [request["Path"].rstrip("/") + "/NAME"])[0]
         command = f"aws ssm put-parameter --name {shlex.quote(name)} --type String --value VALUE"

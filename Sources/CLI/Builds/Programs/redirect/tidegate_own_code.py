@@ -142,16 +142,42 @@ def module_advice(name: str) -> str:
     return failed and f"add the package of {name} to the requirements; if it is {failed}, resolve any warning about that above"
 
 
+def definitions(pattern: str) -> "list[str]":
+    """The names that the pattern finds in the function's files, each after its module's name."""
+    files = [os.path.join(folder, name) for folder, names in walk(ROOT) for name in names if name.endswith(".py")]
+    return [shown(file)[:-3].replace("/", ".") + "." + name for file in files[:FOLDERS_MAX]
+            for name in re.findall(pattern, "".join(linecache.getlines(file)))]
+
+
+def absent_application(text: str, adapter: str) -> str:
+    """For an adapter whose setting names no web application."""
+    setting = {"zappa": "app_function", "tidegate_wsgi": "custom.wsgi.app"}.get(adapter)
+    if not setting or not re.match(r"AttributeError: module '[\w.]+' has no", text):
+        return ""
+    found = definitions(r"(?m)^(\w+) *= *[\w.]*(?:Flask|Bottle|(?:create|make)_app|wsgi_application)\(")
+    return f"set {setting} to {' or '.join(found[:3])}" if found else f"assign the application to that name, or correct {setting}"
+
+
 def absent_handler(wanted: str) -> str:
     """Offers the handlers that the function's folder has."""
     import difflib
-    files = [os.path.join(folder, name) for folder, names in walk(ROOT) for name in names if name.endswith(".py")]
-    pattern = r"(?m)^(?:def (?=\w*handler\((?!\w*\))|\w+\(_?event\b)|(?=\w*handler *=))(\w+)"
-    found = [shown(file)[:-3].replace("/", ".") + "." + name for file in files[:FOLDERS_MAX]
-             for name in re.findall(pattern, "".join(linecache.getlines(file)))]
+    found = definitions(r"(?m)^(?:def (?=\w*handler\((?!\w*\))|\w+\(_?event\b)|(?=\w*handler *=))(\w+)")
     near = " or ".join([each for each in found if each.endswith("." + wanted)][:3] or difflib.get_close_matches(wanted, found, 3, 0))
     step = f"define it, or set the handler to {near}" if near else "add it, or name its folder with --code"
     return f"the function's code has no {wanted}; {step}"
+
+
+def django_paths(resolver: "Any") -> "list[str]":
+    """It follows each `include`, but leaves out the many pages of the admin site."""
+    if not hasattr(resolver, "url_patterns") or resolver.app_name == "admin":
+        return [""]
+    return [str(getattr(each, "pattern", "")).strip("^$") + rest for each in resolver.url_patterns for rest in django_paths(each)]
+
+
+def content_types(route: str, method: str) -> "list[str]":
+    """Those that a Chalice view accepts."""
+    views = [value.routes.get(route, {}).get(method) for each in modules() for value in each.values() if type(value).__name__ == "Chalice"]
+    return next((each.content_types for each in views if each), [])
 
 
 def absent_route(route: str) -> str:
@@ -162,7 +188,7 @@ def absent_route(route: str) -> str:
     found = [",".join(sorted(set(getattr(each, "methods", None) or ["ANY"]) - {"HEAD", "OPTIONS"})) + f" {getattr(each, 'path', each)}"
              for each in views]
     if not found and "django.urls" in sys.modules:
-        found = ["ANY /" + str(getattr(each, "pattern", "")).strip("^$") for each in sys.modules["django.urls"].get_resolver().url_patterns]
+        found = ["ANY /" + each for each in django_paths(sys.modules["django.urls"].get_resolver())]
     prefix = "/" if "$default" in route else route.split("{")[0]
     is_greedy = route == "/" or route.endswith(("+}", "$default"))
     reachable = [each for each in found if is_greedy and " " + prefix in each]
