@@ -103,6 +103,17 @@ class Packaging(BuildCase):
             self.assertIn("is installed without taken", dev.process.output)
 
     @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
+    def test_later_releases_after_a_failed_download_are_reported(self) -> None:
+        self.use_uv()
+        self.publish("top", ("1.0", 2020, ""), ("2.0", 2026, ""))
+        self.npm.documents["/top/"] = self.npm.documents["/top/"].replace(self.wheels.as_uri().encode(), b"/absent", 1)
+        folder = self.project({"template.yaml": template(Hello=python()), "src/index.py": versions("top"), "src/requirements.txt": "top"})
+        self.commit(GIT_COMMITTER_DATE="2021-01-01T12:00:00Z")
+        with Dev(folder, environment=self.environment) as dev:
+            self.assert_body(dev, "2.0")
+            self.assertIn("a download failed, so src/requirements.txt may have other versions", dev.process.output)
+
+    @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
     def test_an_old_project_gets_the_releases_of_its_date_first(self) -> None:
         self.use_uv()
         self.publish("top", ("1.0", 2020, "removed = 1"), ("2.0", 2022, ""))

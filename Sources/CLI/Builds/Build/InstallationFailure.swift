@@ -21,6 +21,8 @@ struct InstallationFailure {
   /// Nil if the network is at fault, or no package is named.
   var cause: String? { text.range(of: InstallationFailure.causeLabel, options: .backwards).map { String(text[$0.upperBound...]) } }
 
+  var isFromNetwork: Bool { InstallationFailure.networkErrors.contains { text.contains($0) } }
+
   var step: String {
     guard let cause else { return "correct that list, or check that its index can be reached" }
     if cause.range(of: InstallationFailure.absentTool, options: .regularExpression) != nil {

@@ -57,17 +57,23 @@ struct RequirementsRepair {
   {
     var installed: (folder: String, date: ManifestDate?)?
     var failure: (any Error)?
+    var hasMissedDate: Bool = false
     for date in dates {
       var dated: PythonRequirements = list
       dated.date = date
       do {
         let folder: String = try attempt(dated)
+        // A network error does not end the search, because an offline start can use what is cached for another date.
+        if hasMissedDate {
+          context.note("warning: a download failed, so \(BuildFiles.shown(list.file)) may have other versions than usual; restart to retry")
+        }
         guard dates.count > 1, failingImport(folder + packagesPath) != nil else { return (folder, date) }
         installed = installed ?? (folder, date)
       } catch {
         // An entry that is only too new for a date must not be relaxed.
         if failure == nil || date == nil { failure = error }
         let found: InstallationFailure = InstallationFailure(error)
+        if found.isFromNetwork { hasMissedDate = true }
         guard let index = found.culprit(among: list.names) else { continue }
         if found.lacksRelease(of: list.lines[index]) { withdrawn.insert(list.names[index]) }
         if installed == nil, withdrawn.contains(list.names[index]) { throw error }
