@@ -153,9 +153,7 @@ def lookup_step(code: str, values: "dict[str, Any]") -> str:
     if re.search(r"\.(fetchone|first|one_or_none|find_one)\([^()]*\)$", code):
         return "because the database has no matching row, write one first, or load data with --setup"
     lookup = re.fullmatch(r"""(.+)\.get(?:env)?\(["']([\w-]+)["'](?:, None)?\)""", code)
-    if not lookup:
-        return ""
-    owner, key = lookup.groups()
+    owner, key = lookup.groups() if lookup else ("", "")
     if owner in ("os", "os.environ", "environ"):
         return variable_step([key])
     holder = values.get(owner)
