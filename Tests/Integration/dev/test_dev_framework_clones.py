@@ -68,15 +68,15 @@ fs.writeFileSync(env.CDK_OUTDIR + '/manifest.json', JSON.stringify({artifacts, m
 # The parts of Django that Tidegate uses.
 DJANGO: dict[str, object] = {
     "django/conf.py": "class settings: configured = True; SECURE_PROXY_SSL_HEADER = None",
-    "django/http/request.py": "def validate_host(name, all): return name in all",
+    "django/http/request.py": "def validate_host(name, all): return name in all\ndef get_host(*given): return validate_host(*given)",
     "django/middleware/security.py": "class SecurityMiddleware:\n def __init__(self): self.redirect = True",
     "shop.py": """
 import django.conf
-from django.http.request import validate_host
+from django.http.request import get_host, validate_host
 from django.middleware.security import SecurityMiddleware
 def app(environ, start):
     start("200 OK", [("content-type", "text/plain")])
-    hosts = [host for host in ("shop.test", "localhost", "other.test") if validate_host(host, ["shop.test"])]
+    hosts = [host for host in ("shop.test", "localhost", "other.test") if get_host(host, ["shop.test"]) and not validate_host(host, [])]
     return [" ".join([*hosts, str(SecurityMiddleware().redirect), environ["SCRIPT_NAME"]]).encode()]
 """}
 ADAPTER: str = """

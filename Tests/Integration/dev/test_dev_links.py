@@ -18,6 +18,7 @@ def handler(event, context):
 SETTINGS: str = """
 import json, os
 get_context = json.loads(os.environ["CDK_CONTEXT_JSON"]).get
+print("first", os.environ["ACCOUNT_ID"], os.getenv("OLD_TABLE_NAME"))
 print("got", get_context("envName").upper(), os.getenv("DOMAIN_NAME", "YOUR_DOMAIN"))
 os.environ["SHOP_PASSWORD"]
 """
@@ -44,6 +45,17 @@ class Links(BuildCase):
         self.assertEqual([dev.get(path).body for path in ("/a", "/b", "/c")], [b"a", b"b", b"c"])
         dev.wait_for("code.yaml is served as the stack shop-code")
         dev.wait_for("start yours and pass --value Db.Endpoint.Address=")
+
+    def test_a_working_stack_keeps_its_name_and_its_own_table(self) -> None:
+        prefix = "arn:aws:lambda:us-east-1:000000000000:function:"
+        functions = {name: inline(name, FunctionName={"Fn::Sub": "${AWS::StackName}-" + name}) for name in ("orders", "users")}
+        table = resource("Serverless::SimpleTable")
+        dev = self.serve({
+            "api.yaml": template(Api=api(hello=prefix + "code-orders", other=prefix + "billing-users")),
+            "code.yaml": template(Own=table, **functions) | {"Parameters": {"TableName": {"Type": "String", "Default": ""}}},
+            "data.yaml": template(Other=table) | {"Outputs": {"TableName": {"Value": {"Ref": "Other"}}}}})
+        self.assert_body(dev, "orders")
+        self.assertNotIn("gets the output", dev.process.output)
 
     def test_the_nearest_nested_template_is_taken_and_gets_usable_placeholders(self) -> None:
         nested = resource("CloudFormation::Stack", TemplateURL="https://a.s3.amazonaws.com/child.yaml",
@@ -99,9 +111,10 @@ class Links(BuildCase):
         wheel(self.wheels, "aws_cdk_lib", "2.0")
         folder = self.project({"cdk.json": {"app": "python app.py"}, "app.py": SETTINGS, "requirements.txt": "aws-cdk-lib==2.0"})
         error = command("dev", folder=folder, environment=self.environment).stderr
+        self.assertIn("first 000000000000 None", error)
         self.assertIn("got DEV example.invalid", error)
         self.assertIn("--env SHOP_PASSWORD=", error)
-        self.assertNotIn("Trying again", command("dev", "--listen", "0.0.0.0:3000", folder=folder, environment=self.environment).stderr)
+        self.assertNotIn("envName=dev", command("dev", "--listen", "0.0.0.0:3000", folder=folder, environment=self.environment).stderr)
 
 
 if __name__ == "__main__":

@@ -50,16 +50,21 @@ class BrokenEntries(BuildCase):
         dev.wait_for("n=4 500")
         self.assertRegex(dev.process.output, "n=4 500.*see the hint above")
 
-    def test_an_installed_package_replaces_a_copy_without_libraries_but_not_a_namesake(self) -> None:
-        for name in ("top", "own"):
+    def test_a_path_stays_if_another_entry_has_its_name(self) -> None:
+        dev = self.serve_list("./wheels/top-1.0-py3-none-any.whl", "top==1.0")
+        self.assertEqual(dev.get("/hello").status, 500, dev.process.output)
+
+    def test_an_installed_package_replaces_a_copy_without_libraries_but_not_a_namesake_or_a_working_edit(self) -> None:
+        for name in ("top", "own", "edited"):
             wheel(self.wheels, name, "1.0")
             with zipfile.ZipFile(self.wheels / f"{name}-1.0-py3-none-any.whl", "a") as archive:
                 for file in ("fast.so", "slow.py"):
                     archive.writestr(f"{name}/{file}", "")
-        dev = self.serve({"template.yaml": template(Hello=python()), "src/index.py": versions("top", "own"),
-                          "src/requirements.txt": "top\nown", "src/own/__init__.py": "VERSION = 'mine'",
-                          "src/top/__init__.py": "from . import fast", "src/top/slow.py": ""})
-        self.assert_body(dev, "1.0 mine")
+        dev = self.serve({"template.yaml": template(Hello=python()), "src/index.py": versions("top", "own", "edited"),
+                          "src/requirements.txt": "top\nown\nedited", "src/own/__init__.py": "VERSION = 'mine'",
+                          "src/top/__init__.py": "from . import fast", "src/top/slow.py": "",
+                          "src/edited/__init__.py": "VERSION = 'kept'", "src/edited/slow.py": ""})
+        self.assert_body(dev, "1.0 mine kept")
 
     def test_a_tool_that_lacks_a_module_names_what_was_left_out(self) -> None:
         wheel(self.wheels, "aws_cdk_lib", "1.0")

@@ -46,12 +46,26 @@ struct ForeignWheels {
       let files: [String] = (try? BuildFiles.list("\(folder)/\(name)"))?.entries.map(\.path) ?? []
       let absent: [String] = files.filter { !BuildFiles.exists("\(code)/\(name)/\($0)") }
       guard absent.contains(where: { $0.hasSuffix(".so") }), absent.count * 2 < files.count else { return nil }
+      // Libraries can be optional, and the project may rely on its edits or on its release.
+      let isKept: Bool = builder.context.once(["copy", code, folder, name]) {
+        canImport(name, from: [code, folder])
+          && files.contains { $0.hasSuffix(".py") && lines(of: "\(code)/\(name)/\($0)") != lines(of: "\(folder)/\(name)/\($0)") }
+      }
+      if isKept { return nil }
       builder.context.note("warning: the code's copy of \(Shown.text(name)) lacks libraries for this Python, so the installed one is used")
       return try builder.context.cache.entry("python", key: ["first", folder, name]) {
         try BuildFiles.link("\($0)/\(name)", to: "\(folder)/\(name)")
         try BuildFiles.write("", to: $0 + "/.precedes-code")
       }
     }
+  }
+
+  private func lines(of file: String) -> [Substring]? { BuildFiles.text(file)?.split(whereSeparator: \.isNewline) }
+
+  private func canImport(_ name: String, from folders: [String]) -> Bool {
+    guard let python = builder.interpreter else { return true }
+    let probe: String = "import signal, sys; signal.alarm(30); sys.path += sys.argv[2:]; __import__(sys.argv[1])"
+    return (try? ExternalCommand([python.executable, "-I", "-S", "-B", "-c", probe, name] + folders).run()) != nil
   }
 
   private static func releases(in folder: String) -> [String] { BuildFiles.names(in: folder).filter { $0.hasSuffix(".dist-info") } }

@@ -44,6 +44,10 @@ struct PythonRequirements {
     let sources: [String] = lines.filter(PythonRequirements.namesSource)
     let hasIndex: Bool = sources.contains { $0.hasPrefix("-") } || manifests.contains { $0.index != nil || !$0.downloads.isEmpty }
     guard !sources.isEmpty, locals.isEmpty, !hasIndex, !PythonInstaller.hasOwnIndex, !PythonInstaller.hasUVIndex else { return [] }
+    // So could another entry of the same name.
+    let provided: [String] = sources.flatMap { $0.components(separatedBy: "egg=") + [InstallationFailure.sourceName($0)] }
+      .map { PythonRequirements.name(in: $0.replacingOccurrences(of: #"-\d|\.(git|zip|tar)"#, with: " ", options: .regularExpression)) }
+    guard !zip(lines, names).contains(where: { !sources.contains($0) && !$1.isEmpty && provided.contains($1) }) else { return [] }
     return ProjectCommands.fileNamingIndex(in: builder.context) == nil ? sources : []
   }
   /// Equal for manifests that install the same.

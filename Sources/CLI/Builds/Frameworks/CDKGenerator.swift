@@ -69,7 +69,6 @@ struct CDKGenerator {
 
   /// After each failure, adds the settings that the project documents, and local values for those that the failure names.
   private func synthesizeAddingSettings(_ app: String, context: JSONValue, _ tools: inout FrameworkTools) throws -> GeneratedProject {
-    let local: DeploymentSettings = DeploymentSettings(project: project)
     var values: JSONValue = context
     var assumed: [String] = []
     var list: String { assumed.sorted().joined(separator: ", ") }
@@ -81,12 +80,14 @@ struct CDKGenerator {
         return result
       } catch  where tools.lastFailure?.absentModule == nil {
         let documented: [(String, String)] = documentedContext(in: tools.context)
-        let added: [String: String] = local.values(for: tools.lastFailure?.contextKeys ?? []).merging(documented) { $1 }
-          .filter { values[at: $0.key] == .null }
         let stored: [String: String] = project.takesSamples ? storedVariables(readBy: read, tools) : [:]
-        // A sample's account and region are rarely valid.
-        let variables: [String: String] = local.values(for: tools.lastFailure?.suspectedVariables ?? []).filter { name, _ in
-          tools.environment[name] == nil && (stored[name] == nil || name.contains("ACCOUNT") || name.contains("REGION"))
+        var added: [String: String] = [:]
+        var variables: [String: String] = [:]
+        // Placeholders come last, because one for an optional setting changes the application.
+        for hasPlaceholders in [false, project.takesSamples && stored.isEmpty] where added.isEmpty && variables.isEmpty {
+          let local: DeploymentSettings = DeploymentSettings(project: project, hasPlaceholders: hasPlaceholders)
+          added = local.values(for: tools.lastFailure?.contextKeys ?? []).merging(documented) { $1 }.filter { values[at: $0.key] == .null }
+          variables = local.values(for: tools.lastFailure?.suspectedVariables ?? []).filter { tools.environment[$0.key] == nil }
         }
         if added.isEmpty, variables.isEmpty, stored.isEmpty { throw error }
         assumed += added.map { "--value context:\($0)=\($1)" } + variables.map { "\($0)=\($1)" }

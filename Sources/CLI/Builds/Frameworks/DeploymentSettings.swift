@@ -6,6 +6,8 @@ import Foundation
 /// Secrets and the addresses of other services get none, because the application would only fail later.
 struct DeploymentSettings {
   let project: FrameworkProject
+  /// Otherwise only the account and the region get values.
+  let hasPlaceholders: Bool
 
   /// - Parameter names: of variables or context, such as `ZONE_NAME`, `zoneName` or `zone-name`.
   func values(for names: [String]) -> [String: String] {
@@ -20,7 +22,7 @@ struct DeploymentSettings {
   private func rules(for words: String) -> [(ending: String, value: String)] {
     let account: String = ExecuteAPISettings().account
     let target: [(String, String)] = [("account(_id|_number)?", account), ("region(_name)?", project.defaultRegion)]
-    guard project.takesSamples else { return target }
+    guard hasPlaceholders else { return target }
     let label: String = words.replacing("_", with: "-")
     return target + [
       ("^((app|cdk|deploy|deployment|target)_)?(stage|env|environment)(_name)?", "dev"),

@@ -129,8 +129,10 @@ struct ProjectStack {
 
   /// The parameters for a function or table whose default only stands for another template's output.
   var blankLinks: [String] {
-    inventory.parameters.filter { parameter in
-      let isLink: Bool = parameter.name.range(of: "(Function|Lambda|Table)(Arn|ARN|Name)$", options: .regularExpression) != nil
+    // Beside a table, a blank name usually selects that table.
+    let kinds: String = inventory.resources.contains { $0.type.hasSuffix("Table") } ? "Function|Lambda" : "Function|Lambda|Table"
+    return inventory.parameters.filter { parameter in
+      let isLink: Bool = parameter.name.range(of: "(\(kinds))(Arn|ARN|Name)$", options: .regularExpression) != nil
       guard isLink, inventory.outputs[parameter.name] == nil, let text = parameter.value["Default"]?.stringValue else { return false }
       return settings.parameters[parameter.name] == nil && (text.isEmpty || text.lowercased().contains("placeholder"))
     }.map(\.name)

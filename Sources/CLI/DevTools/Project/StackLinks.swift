@@ -18,11 +18,14 @@ struct StackLinks {
   /// The stacks, each under the name that another one expects in the names of its functions.
   mutating func renamed() throws(DefinitionFileFault) -> [ProjectStack] {
     var result: [ProjectStack] = stacks
-    let absent: Set<String> = Set(stacks.flatMap(\.outsideFunctions)).subtracting(stacks.flatMap(\.functionNames))
-    for index in stacks.indices {
-      let names: Set<String> = Set(absent.subtracting(stacks[index].outsideFunctions).compactMap { offers[index].stackName(declaring: $0) })
+    let called: Set<String> = Set(stacks.flatMap(\.outsideFunctions))
+    let absent: Set<String> = called.subtracting(stacks.flatMap(\.functionNames))
+    for (index, stack) in stacks.enumerated() {
+      // A stack that works under its name keeps it, because the names of its tables and buckets depend on it.
+      guard stack.sam.stackName == nil, stack.definition.apis.isEmpty, called.isDisjoint(with: stack.functionNames) else { continue }
+      let names: Set<String> = Set(absent.compactMap { offers[index].stackName(declaring: $0) })
       guard names.count == 1, let name = names.first, !result.contains(where: { $0.settings.name == name }) else { continue }
-      var trial: ProjectStack = stacks[index]
+      var trial: ProjectStack = stack
       trial.settings.name = Configuration.Stack.plainName(name)
       try trial.expand()
       guard !absent.isDisjoint(with: trial.functionNames) else { continue }

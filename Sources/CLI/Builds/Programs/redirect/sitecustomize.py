@@ -156,7 +156,8 @@ def patch_allowed_hosts(module: "Any") -> None:
     def validate_host(host: str, allowed_hosts: "Sequence[str]") -> bool:
         if validate(host, allowed_hosts):
             return True
-        is_local = host in ("127.0.0.1", "localhost", "[::1]")
+        # Applications also call it, with lists of their own.
+        is_local = host in ("127.0.0.1", "localhost", "[::1]") and sys._getframe(1).f_globals is vars(module)
         if is_local:
             warn_once(f"Django's ALLOWED_HOSTS lacks {host}, so `dev` adds it")
         return is_local
