@@ -79,7 +79,7 @@ class Links(BuildCase):
         files["shop/serverless.yml"]["functions"]["hello"]["events"] = [
             {"http": {"method": "GET", "path": path, "authorizer": {"type": "CUSTOM", "authorizerId": identity}}}
             for path, identity in {"hello": {"Fn::ImportValue": "gate"}, "other": "abc123"}.items()]
-        with Project(files) as folder, Dev(folder, port=free_port(2)) as dev:
+        with Project(files) as folder, Dev(folder, "--value", "abc123.Scheme={}", port=free_port(2)) as dev:
             self.assertEqual([dev.get(path).status for path in ("/dev/hello", "/dev/other")], [401, 501], dev.process.output)
             for token, status in {"good": 200, "bad": 403}.items():
                 self.assertEqual(dev.get("/dev/hello", fields=[("Authorization", token)]).status, status, dev.process.output)
