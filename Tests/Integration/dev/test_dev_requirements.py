@@ -66,6 +66,11 @@ class BrokenEntries(BuildCase):
                           "src/edited/__init__.py": "VERSION = 'kept'", "src/edited/slow.py": ""})
         self.assert_body(dev, "1.0 mine kept")
 
+    def test_a_malformed_url_is_shown_without_its_password(self) -> None:
+        output = self.serve_list("top https://ada:hunter2@127.0.0.1/top.whl").process.output
+        self.assertIn("Invalid requirement: top https://***@127.0.0.1/top.whl", output)
+        self.assertNotIn("hunter2", output)
+
     def test_a_tool_that_lacks_a_module_names_what_was_left_out(self) -> None:
         wheel(self.wheels, "aws_cdk_lib", "1.0")
         folder = self.project({"cdk.json": {"app": "python app.py"}, "app.py": "import wrapped", "requirements.txt": "aws-cdk-lib\nnative"})

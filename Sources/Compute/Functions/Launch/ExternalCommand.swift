@@ -46,8 +46,13 @@ public struct ExternalCommand: Sendable, CustomStringConvertible {
     guard let status = result.status else { throw FunctionError("it did not finish within \(timeoutSeconds) seconds") }
     if status == 0 { return result.output }
     let lines: [String] = result.output.split(whereSeparator: \.isNewline).map { $0.trimmingCharacters(in: .whitespaces) }
-    let last: String = lines.filter { !$0.isEmpty }.suffix(6).joined(separator: " ")
+    let last: String = ExternalCommand.hidingCredentials(in: lines.filter { !$0.isEmpty }.suffix(6).joined(separator: " "))
     throw FunctionError("exit code \(status)" + (last.isEmpty ? "" : ": " + TerminalText.singleLine(String(last.suffix(600)))))
+  }
+
+  /// Installers quote a URL that they cannot parse, with its password.
+  private static func hidingCredentials(in text: String) -> String {
+    text.replacingOccurrences(of: #"://[^/\s]*@"#, with: "://***@", options: .regularExpression)
   }
 
   private func execute(_ progress: (String) -> Void) throws(SystemFault) -> (status: Int?, output: String) {
@@ -60,7 +65,7 @@ public struct ExternalCommand: Sendable, CustomStringConvertible {
     let start: MonotonicTime = SystemTime().monotonic()
     var (output, line, buffer): ([UInt8], [UInt8], [UInt8]) = ([], [], [UInt8](repeating: 0, count: 16 << 10))
     func endLine() {
-      if !line.isEmpty { progress(TerminalText.singleLine(String(decoding: line, as: UTF8.self))) }
+      if !line.isEmpty { progress(TerminalText.singleLine(ExternalCommand.hidingCredentials(in: String(decoding: line, as: UTF8.self)))) }
       line = []
     }
     while SystemTime().monotonic() - start < Duration.seconds(timeoutSeconds) {
