@@ -64,7 +64,9 @@ struct LocalValues {
     if let address, declaration["AllowedValues"] == .none { return address }
     guard inventory.plainParameters.contains(name) else { return nil }
     if let first = declaration["AllowedValues"]?[0] ?? declaration["MinValue"] { return first.stringValue ?? first.text() }
-    if let limit = ["Timeout": "30", "Memory": "512", "MemorySize": "512"].first(where: { name.hasSuffix($0.key) }) { return limit.value }
+    if let usual = ["Timeout": 30, "Memory": 512, "MemorySize": 512].first(where: { name.hasSuffix($0.key) })?.value {
+      return String(min(usual, declaration["MaxValue"].flatMap { Int($0.stringValue ?? $0.text()) } ?? usual))
+    }
     if declaration["Type"] == "Number" { return "1" }
     let text: String = LocalValues.text(for: name)
     let length: Int = declaration["MinLength"].flatMap { Int($0.stringValue ?? $0.text()) } ?? 0
