@@ -16,6 +16,7 @@ struct ProjectStack {
 
   var definition: StackDefinition { expanded.definition }
   var inventory: StackInventory { definition.inventory }
+  var knownOutputs: [String: String] { inventory.outputs.filter { !MissingValue.occurs(in: $0.value) } }
   var functionNames: [String] { definition.functions.map(\.definition.name) }
   /// False for a template that has only data resources.
   var isServed: Bool { !definition.apis.isEmpty || !definition.functions.isEmpty || definition.firewall.concernsOtherStack }

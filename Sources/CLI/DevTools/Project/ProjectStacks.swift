@@ -99,6 +99,7 @@ final class ProjectStacks {
     warnings = (stacks.flatMap(\.sam.warnings) + warnings + outcomes.compactMap(\.warning) + overrides.warnings).filter {
       seen.insert($0).inserted
     }
+    publishOutputs()
     fingerprints = before
   }
 
@@ -387,12 +388,12 @@ final class ProjectStacks {
       first
     }
     .merging(aws?.commandEnvironment ?? [:]) { $1 }.merging(options.project.environment) { $1 }
-    for text in options.setupCommands {
-      let command: ExternalCommand = ExternalCommand(["/bin/sh", "-c", text], adding: variables)
-      report("$ \(command)")
-      do throws(FunctionError) { try command.run { report("  " + $0) } } catch {
-        report("warning: the set-up command failed: \(error)" + (FailureAdvice.text(for: "\(error)").map { "; " + $0 } ?? ""))
-      }
-    }
+    let context: BuildContext = BuildContext(root: BuildFiles.absolute("."), sessionFolder: options.dataFolder, progress: report)
+    publishOutputs()
+    for text in options.setupCommands { SetupCommand(text, variables: variables).run(in: context) }
+  }
+
+  private func publishOutputs() {
+    aws?.server.set("outputs", .object(stacks.map { JSONMember($0.settings.name, JSONValue(texts: $0.knownOutputs)) }))
   }
 }

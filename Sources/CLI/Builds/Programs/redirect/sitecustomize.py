@@ -214,6 +214,8 @@ if os.environ.get("TIDEGATE_AWS_PROXY"):
     os.putenv("HTTPS_PROXY", os.environ.get("HTTPS_PROXY") or os.environ["TIDEGATE_AWS_PROXY"])
 if os.environ.pop("TIDEGATE_WATCHES_TOOL", ""):
     importlib.import_module("tidegate_own_code").watch_tool()
+if os.environ.get("TIDEGATE_FALLBACK_PATH"):
+    sys.path.append(os.environ["TIDEGATE_FALLBACK_PATH"])
 sys.meta_path.insert(0, PatchingFinder())
 socket.getaddrinfo = getaddrinfo
 ssl.SSLContext.wrap_socket = trusting_socket  # type: ignore[method-assign]

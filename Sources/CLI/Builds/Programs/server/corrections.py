@@ -1,5 +1,6 @@
 """Makes MiniStack follow AWS where correct applications would notice the difference. Importing this module applies the changes."""
 import functools
+import html
 import json
 import re
 from collections.abc import Callable
@@ -7,8 +8,8 @@ from contextvars import ContextVar
 from typing import Any
 
 from ministack.services import cloudwatch_logs, cognito, dynamodb, s3, secretsmanager, ses, sns
-from ministack.services.cloudformation import provisioners
-from settings import SETTINGS, warn
+from ministack.services.cloudformation import handlers, helpers, provisioners
+from settings import SETTINGS, current, warn
 
 Document = dict[str, Any]
 Function = Callable[..., Any]
@@ -155,5 +156,21 @@ def create_mail_template(_: str, properties: Document, stack: str) -> Any:
     return template["TemplateName"], {}
 
 
+def describe_served_stack(request: Document) -> Any:
+    """Scripts look up their tables in a stack's outputs. MiniStack knows only the stack that `dev` creates for each resource."""
+    response = handlers._describe_stacks(request)
+    name = helpers._p(request, "StackName")
+    if response[0] == 200 or not name or not (stacks := current().get("outputs")):
+        return response
+    if name not in stacks:
+        return helpers._error("ValidationError", f"Stack with id {name} does not exist; `dev` serves {', '.join(stacks)}")
+    outputs = "".join(f"<member><OutputKey>{html.escape(key)}</OutputKey><OutputValue>{html.escape(value)}</OutputValue></member>"
+                      for key, value in stacks[name].items())
+    stack = f"<StackName>{html.escape(name)}</StackName><StackStatus>CREATE_COMPLETE</StackStatus><Outputs>{outputs}</Outputs>"
+    result = f"<DescribeStacksResult><Stacks><member>{stack}</member></Stacks></DescribeStacksResult>"
+    return helpers._xml(200, "DescribeStacksResponse", result)
+
+
+handlers._ACTION_HANDLERS["DescribeStacks"] = describe_served_stack
 for kind, create in (("SNS::Topic", create_topic), ("DynamoDB::Table", create_table), ("SES::Template", create_mail_template)):
     provisioners._RESOURCE_HANDLERS.setdefault("AWS::" + kind, {})["create"] = create

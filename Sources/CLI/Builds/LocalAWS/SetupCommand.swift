@@ -1,0 +1,34 @@
+// Runs a command of `--setup`, which is usually the AWS CLI or a Python script that loads data.
+import Foundation
+import Functions
+import Runtime
+
+public struct SetupCommand {
+  private let text: String
+  private let variables: [String: String]
+
+  public init(_ text: String, variables: [String: String]) {
+    self.text = text
+    self.variables = variables
+  }
+
+  /// A failure is reported as a warning.
+  public func run(in context: BuildContext) {
+    var command: ExternalCommand = ExternalCommand(["/bin/sh", "-c", text], adding: variables)
+    do { command.environment["TIDEGATE_FALLBACK_PATH"] = try absentSDK(context) } catch { context.progress("warning: \(error)") }
+    context.progress("$ \(command)")
+    do throws(FunctionError) { try command.run { context.progress("  " + $0) } } catch {
+      let moduleStep: String = "it does not get the functions' packages, so use a Python that has the module, as in `uv run --with PACKAGE`"
+      let step: String? = "\(error)".contains("No module named") ? moduleStep : FailureAdvice.text(for: "\(error)")
+      context.progress("warning: the set-up command failed: \(error)" + (step.map { "; " + $0 } ?? ""))
+    }
+  }
+
+  /// A folder with boto3, if the command runs Python and `python3` lacks it. The hook searches it after Python's own packages.
+  private func absentSDK(_ context: BuildContext) throws -> String? {
+    let hasHook: Bool = variables["TIDEGATE_AWS_REDIRECT"] != nil
+    guard hasHook, text.range(of: #"(^|[\s;&|])python[\d.]*\s|\.py\b"#, options: .regularExpression) != nil else { return nil }
+    guard (try? ExternalCommand(["python3", "-c", "import boto3"]).run()) == nil else { return nil }
+    return try PythonBuilder(runtime: "python3", context: context).install(["boto3"])
+  }
+}
