@@ -50,16 +50,44 @@ def framework(body):
 def key(body):
     import boto3
     boto3.resource("dynamodb").Table("counts").get_item(Key={"name": "a"})
+def optional_field(body):
+    try: body["optional"]
+    except: pass
+    return {"statusCode": 200, "body": str({"text": "a" * 60, "kind": "optional"})}
+def aws(service):
+    return __import__("boto3").client(service)
+def collected(body):
+    rows = []
+    page = aws("dynamodb").scan(TableName="counts")
+    rows.extend(page["Items"])
+    return rows[0]
+def complains(body):
+    found = aws("dynamodb").get_item(TableName="counts", Key={"id": {"S": "a"}})
+    if "Item" not in found:
+        text = "Invalid id"
+    return {"statusCode": 200, "body": text}
+def bucket(body):
+    aws("s3").list_objects_v2(Bucket="MY_BUCKET")
+def incomplete(body):
+    aws("dynamodb").get_item(TableName="counts")
+def imitated(body):
+    clusters = aws("ecs").list_clusters()["clusterArns"]
+    if not clusters:
+        raise ValueError("no cluster")
+def misplaced(body):
+    return shelf.load(os.path.abspath("views/get.py"))
 def handler(event, context):
     return globals()[event["rawQueryString"]](json.loads(event["body"]))
 """
 SHELF: str = """class Shelf:
     def __init__(self, width, token="hunter2"): pass
+def load(path): return {"statusCode": 404, "body": "No file " + path}
 def serve(view, request):
     try: view(request)
     except KeyError: return {"statusCode": 400}
 """
 STEPS: dict[str, str] = {
+    "optional_field": "optional_field 200",
     "field": "the request's JSON body has no 'title', send that field; the code also reads price",
     "nested": "supply a dict in the request's JSON field user",
     "parsed": "the value is the request's JSON field user",
@@ -75,6 +103,12 @@ STEPS: dict[str, str] = {
     "falls": "such as `if password == ...:`",
     "framework": "JSON body has no 'page'",
     "key": "the table counts has the key id (string) and no index",
+    "collected": "out of range; because the table counts has no matching item",
+    "complains": "200 Invalid id; because the table counts has no matching item",
+    "bucket": "S3 allows no bucket named MY_BUCKET, replace it in the project",
+    "incomplete": "the call lacks Key",
+    "imitated": "no cluster; because the local server only imitates ecs, pass --aws",
+    "misplaced": "copy src/lib/views/get.py to src/views/get.py",
 }
 
 
@@ -85,10 +119,11 @@ class Evidence(BuildCase):
         hello = python(Timeout=60, MemorySize=512, Environment={"Variables": {"SECRET": "<your secret>"}})
         stack = template(Hello=hello, Counts={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "counts"}})
         dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/helpers.py": "def load_users(): pass",
-                          "src/requirements.txt": "shelf\nelder"})
+                          "src/requirements.txt": "shelf\nelder", "src/lib/get.py": "", "src/lib/views/get.py": ""})
         for case, step in STEPS.items():
             dev.get("/hello?" + case, fields=[("content-type", "application/json")], body=json.dumps({"user": "ada"}).encode())
             dev.wait_for(step)
+        dev.wait_for("S3 allows no such name")
         self.assertNotRegex(dev.process.output, "hint: .*(--env|hunter2|optional)")
 
 

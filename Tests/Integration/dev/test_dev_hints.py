@@ -35,6 +35,9 @@ def undefined(): return os.environ["API_SECRET"] + absent
 def layered(event, context): return __import__("shared").handler()
 def nested(event, context): import helper
 def reported(event, context, keys_url=None): raise OSError(keys_url or event["headers"]["error"])
+def authorize(event, context):
+    if event["authorizationToken"] != os.environ["API_SECRET"]:
+        return {"message": "Unauthorized"}
 def routed(event, context): return globals()[event["headers"]["case"]](event, context)
 """
 NODE = """const cases = {
@@ -81,6 +84,7 @@ class Hints(BuildCase):
         dev.get("/hello", fields=[("case", "silent")])
         dev.wait_for("real values, pass --env API_SECRET=...")
         for error, text in {"HTTP Error 400": "no keys are at that address", "try 'pip install extra'": "add extra to the requirements",
+                            "run `pip install 'shelf[oak]'`": "add shelf[oak] to the requirements",
                             "Unknown Athena action": "lacks this operation", "sqlalchemy.dialects:http": "start a database"}.items():
             dev.get("/hello", fields=[("case", "reported"), ("error", error)])
             dev.wait_for(text)
@@ -135,6 +139,23 @@ class Hints(BuildCase):
                            "/absent": "call one of the routes listed at the start"}.items():
             dev.get(path)
             dev.wait_for(text)
+
+    def test_refusals_of_the_gateway_name_their_cause(self) -> None:
+        check = python(Timeout=60, Handler="index.authorize", Events={}, Environment={"Variables": {"API_SECRET": "<your secret>"}})
+        auth = {"DefaultAuthorizer": "Check", "Authorizers": {"Check": {"FunctionArn": {"Fn::GetAtt": ["Check", "Arn"]}}}}
+        stack = template(Hello=python("/{proxy+}", kind="Api"), Check=check) | {"Globals": {"Api": {"Auth": auth}}}
+        dev = self.serve({"src/index.py": CODE, "template.yaml": stack})
+        for path, text in {"/Prod/": "add a route or event for /", "/Prod/a": "because only a placeholder is in API_SECRET"}.items():
+            dev.get(path, fields=[("authorization", "wrong")])
+            dev.wait_for(text)
+
+    def test_a_value_that_is_missing_twice_is_named_once(self) -> None:
+        stack = template(Hello=python(kind="Api")) | {"Parameters": {"Office": {"Type": "String"}}}
+        stack["Globals"] = {"Api": {"Auth": {"ResourcePolicy": {"IpRangeWhitelist": [{"Ref": "Office"}]}}}}
+        dev = self.serve({"src/index.py": CODE, "template.yaml": stack})
+        self.assertEqual(dev.get("/Prod/hello").body.count(b"Office"), 2)
+        dev.wait_for("GET /Prod/hello 501")
+        self.assertNotRegex(dev.process.output, "--parameter Office=.*--parameter Office=")
 
     def test_a_project_that_cannot_start_gets_a_next_step(self) -> None:
         for name, content, text in [("app.py", "import chalice", "Chalice needs .chalice/config.json"),

@@ -176,6 +176,7 @@ class Resources(Case):
         self.probe("table('sales').put_item(Item={'day': 'a', 'PK': 'b', 'sum': 1})")
         self.assertEqual(self.probe("[key['AttributeName'] for key in table('sales').key_schema]"), ["PK", "day"])
         notes = "table('notes', endpoint_url='http://localhost:8000')"
+        self.assertEqual(self.probe(notes.replace("localhost", "docker.for.mac.localhost") + ".scan()['Items']"), [])
         self.assertEqual(self.probe(notes + ".scan()['Items']"), [])
         self.assertIn("ResourceNotFound", self.probe(notes + ".put_item(Item={'id': 'a', 'owner': 'ada', 'number': 1})", 500))
         self.probe(f"[{notes}.put_item(Item=dict(number=number, owner='ada')) for number in (1, 2)]")
@@ -186,14 +187,15 @@ class Resources(Case):
         self.assertIn("ResourceNotFound", self.probe("table('misspelled').put_item(Item={'id': 'a'})", 500))
 
     def test_a_signed_request_of_node_to_an_absent_emulator_reaches_the_local_server(self) -> None:
-        code = """const call = (port, authorization) => new Promise((done) => require('http').request(
-              {host: '127.0.0.1', port, method: 'POST', headers: {authorization, 'x-amz-target': 'DynamoDB_20120810.ListTables'}},
+        code = """const call = (port, authorization, host = '127.0.0.1') => new Promise((done) => require('http').request(
+              {host, port, method: 'POST', headers: {authorization, 'x-amz-target': 'DynamoDB_20120810.ListTables'}},
               (response) => done(response.resume().statusCode)).on('error', (error) => done(error.code)).end('{}'));
             const signed = 'AWS4-HMAC-SHA256 Credential=test/20260101/us-east-1/dynamodb/aws4_request';
             require('http').createServer((_, response) => response.writeHead(418).end()).listen(8001, '127.0.0.1');
-            exports.handler = async () => [await call(8000, signed), await call(8000, 'Bearer a'), await call(8001, signed)];"""
+            exports.handler = async () => [await call(8000, signed), await call(8000, 'Bearer a'), await call(8001, signed),
+              await call(8000, signed, 'docker.for.win.localhost')];"""
         dev = self.serve(project(Table=TABLE, Hello=function(InlineCode=code, MemorySize=512, Timeout=60)))
-        self.assertEqual(json.loads(dev.get("/hello").body), [200, "ECONNREFUSED", 418])
+        self.assertEqual(json.loads(dev.get("/hello").body), [200, "ECONNREFUSED", 418, 200])
 
     def test_code_in_a_bucket_a_layer_of_a_sibling_and_a_function_url_are_local(self) -> None:
         files = project({"URL": {"Fn::GetAtt": ["OrdersUrl", "FunctionUrl"]}})

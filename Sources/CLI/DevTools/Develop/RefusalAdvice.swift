@@ -65,7 +65,7 @@ struct RefusalAdvice: Sendable {
     let known: [String] = names.compactMap { name in
       notices.first { notice in [" \(name)=", "'\(name)'=", "the authorizer \(name) "].contains { notice.contains($0) } }
     }
-    if !known.isEmpty, known.count == names.count { return known.joined(separator: "; ") }
+    if !known.isEmpty, known.count == names.count { return Set(known).sorted().joined(separator: "; ") }
     let rules: [(pattern: String, step: String)] = [
       (#"(the value "([^"]+)" is missing for [^;]+); supply it under `values`"#, "$1; pass `--value '$2'=...`"),
       (#"`(value|parameter)s: \{ "?([^"`]+?)"?: (VALUE|PATH|ignore) \}`"#, "`--$1 '$2'=$3`"),
@@ -94,6 +94,14 @@ struct RefusalAdvice: Sendable {
     return (usual.map { $0 + "; " } ?? "") + "if the code expects its domain's base path, call /\(base)/ in place of /\(first)/"
   }
 
+  /// For a request without a route, if a greedy route begins just below its path.
+  private func greedyRouteStep(path: String, firstSegment first: String) -> String? {
+    let hasPrefix: Bool = stages.contains(first) || basePaths.values.contains(first)
+    let parent: String = path.split(separator: "/").dropFirst(hasPrefix ? 1 : 0).map { "/" + $0 }.joined()
+    let greedy: OperationPlan? = operations.first { $0.name.hasSuffix("+}") && $0.name.contains(" \(parent)/{") }
+    return greedy.map { "\($0.name) matches only longer paths; call one, or add a route or event for \(parent.isEmpty ? "/" : parent)" }
+  }
+
   private func cause(of exchange: ExchangeRef, firstSegment first: String, route: String, hints: String) -> String? {
     if exchange.pointee.status >= 500, exchange.pointee.status != 501, case let cause = exchange.failureSummary, !cause.isEmpty {
       let step: String =
@@ -113,6 +121,8 @@ struct RefusalAdvice: Sendable {
       return isUnrouted ? "a path of a REST API begins with its stage, such as /\(stages[0])/, unless you pass --stage" : nil
     }
     if exchange.pointee.status == 501 { return RefusalAdvice.usingOptions(reason, notices: notices) }
+    let lacksRoute: Bool = exchange.pointee.route < 0 && [.missingAuthenticationToken, .resourceNotFound].contains(error.type)
+    if lacksRoute, let step = greedyRouteStep(path: exchange.path.text, firstSegment: first) { return step }
     let general: String =
       "\(TerminalText.singleLine(reason + RefusalAdvice.violations(of: error))); \(RefusalAdvice.step(after: error.type))"
     guard [401, 403].contains(exchange.pointee.status) else { return general }

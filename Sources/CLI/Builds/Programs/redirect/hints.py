@@ -211,7 +211,7 @@ def explain_status(status: str, body: str) -> None:
             return
     if not where and own_code.exits and status != "422":
         where, condition = evidence().exit_taken([r"(?i)error|fail|not_?found|bad_?request|unauth|forbid|status\."])
-    step = condition or (f"meet the condition that it checks at {where}" if where else advice(body))
+    step = condition or (f"meet the condition that it checks at {where}" if where else own_code.misplaced(body) or advice(body))
     context = event_fields.get("requestContext") or {}
     no_route = r'requested (URL|resource)|Page not found at|"detail": ?"(Not Found|Method Not)'
     if status in ("404", "405") and re.search(no_route, body + " ".join(package_errors.copy())):
@@ -241,10 +241,15 @@ def report_result(result: object) -> None:
     body = " ".join(body.split())
     # Much code reports an error only in the body, or only prints it.
     is_doubtful = status.startswith("4") or content is None or bool(re.search("(?i)error|fail|wrong", body[:60]))
-    quotes_error = any(text.partition(": ")[2][:30] in body for text in errors.copy() if not text.endswith(": "))
+    quoted = [text for text in errors.copy() if not text.endswith(": ") and text.partition(": ")[2][:30] in body]
+    # The message of a KeyError is only a key, which the data of a successful call can contain too.
+    may_be_data = status.startswith("2") and len(body) > 60 and all(text.startswith("KeyError") for text in quoted)
+    quotes_error = bool(quoted) and (not may_be_data or evidence().returned_from_except())
     is_doubtful |= quotes_error
     allows_nothing = re.search(r"'Deny'|'(Resource|Statement)': \[\]", str(response.get("policyDocument")))
     is_denied = response.get("isAuthorized") is False or bool(allows_nothing)
+    lacks_policy = "methodArn" in event_fields and "policyDocument" not in response
+    is_denied |= lacks_policy and bool(re.search("(?i)unauthori|deny|denied|forbid|invalid", str(result)))
     has_errors = bool(errors) or (status == "400" or status.startswith("5")) and any(package_errors.copy().values())
     is_refused = is_denied or status in ("401", "403") or "unauthori" in body[:60].lower()
     is_error = status.startswith(("4", "5")) or status == "200" and (is_refused or bool(re.match(r'(?i){ ?"error": ?"\w', body)))
@@ -252,6 +257,10 @@ def report_result(result: object) -> None:
     is_unexplained = not has_errors or status.startswith("4") and not quotes_error and not evidence().returned_from_except()
     if is_error and is_unexplained and not unreachable:
         explain_status(status, body)
+    complaint = re.search(r"(?i)invalid [\w ]+|[\w ]+ not (found|exist)", body[:60]) if status == "200" and not is_error else None
+    steps = evidence().message_guards(complaint[0]) if complaint else []
+    if len(steps) == 1 and steps[0].startswith("because "):
+        hint(f"the function itself returned 200 {body[:60]}; {steps[0]}")
     is_proxied = "multiValueHeaders" in event_fields and "methodArn" not in event_fields
     if is_proxied and own_code.exits and isinstance(response.get("body"), (dict, list)):
         hint(f"{evidence().exit_taken(['body', ''])[0]} returns a body that is not a string; convert it with json.dumps")

@@ -21,7 +21,8 @@ const agent = require('http').Agent.prototype;
 agent.createConnection = redirect(agent.createConnection, '80', plain);
 
 // Code often has the address of its author's DynamoDB Local or LocalStack. If that does not run, the local server takes its place.
-const localHost = /^([\w-]+|127\.0\.0\.1|0\.0\.0\.0|host\.docker\.internal|[\w.]*localhost\.localstack\.cloud)$/;
+const localHost =
+  /^([\w-]+|127\.0\.0\.1|0\.0\.0\.0|\w+\.docker\.internal|docker\.for\.\w+\.(localhost|host\.internal)|[\w.]*localhost\.localstack\.cloud)$/;
 const absences = new Map();
 
 /** @type {(host: string, port: string) => boolean} */

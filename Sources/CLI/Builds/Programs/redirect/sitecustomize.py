@@ -19,8 +19,9 @@ PORTS = {"80": int(PLAIN), "http": int(PLAIN), "443": int(SECURE), "https": int(
 EXTENSION_PORTS = (os.getenv("PARAMETERS_SECRETS_EXTENSION_HTTP_PORT", "2773"), os.getenv("AWS_APPCONFIG_EXTENSION_HTTP_PORT", "2772"))
 resolve, wrap_socket, wrap_bio = socket.getaddrinfo, ssl.SSLContext.wrap_socket, ssl.SSLContext.wrap_bio
 redirected: "set[str]" = set()
+DOCKER_HOST_NAMES: str = r"\w+\.docker\.internal|docker\.for\.\w+\.(?:localhost|host\.internal)"
 # This machine, or a container by its name.
-LOCAL_ENDPOINT = r"https?://([\w-]+|127\.0\.0\.1|0\.0\.0\.0|host\.docker\.internal|[\w.]*localhost\.localstack\.cloud):(\d+)/?"
+LOCAL_ENDPOINT = rf"https?://([\w-]+|127\.0\.0\.1|0\.0\.0\.0|{DOCKER_HOST_NAMES}|[\w.]*localhost\.localstack\.cloud):(\d+)/?"
 
 
 def text(host: object) -> str:

@@ -53,11 +53,11 @@ def bindings(file: str) -> "list[tuple[str, Any, Any]]":
     found: list[tuple[str, Any, Any]] = []
     for node in statements(file):
         target = re.match(r"([\w.]+)(?:(?:: [^=]+|\[[^=]+\])? ?=[^=]|\.read\()|with .* as (\w+):", source(file, node))
-        several = re.match(r"for ([\w, ]+?) in |(\w+(?:, ?\w+)+) = ", source(file, node))
+        local = re.match(r"for ([\w, ]+?) in |(\w+(?:, ?\w+)+) = |(\w+)\.(?:append|extend)\(", source(file, node))
         if isinstance(node, ast.Return) and node in owners:
             found.append((owners[node].name, node, None))
-        elif several and node in owners:
-            found += [(name, node, owners[node]) for name in re.findall(r"\w+", several[1] or several[2])]
+        elif local and node in owners:
+            found += [(name, node, owners[node]) for name in re.findall(r"\w+", local[1] or local[2] or local[3])]
         elif target:
             name = target[1] or target[2]
             found.append((name.split(".")[-1], node, None if "." in name or name in shared else owners.get(node)))
@@ -136,6 +136,11 @@ def exit_taken(signs: "list[str]") -> "tuple[str, str]":
             break
         file, node = caller
     return f"{own_code.shown(file)}:{node.lineno}", guard(file, node)
+
+
+def message_guards(message: str) -> "list[str]":
+    files = {file for file, _ in own_code.exits.copy()}
+    return [guard(file, node) for file in files for node in statements(file) if message in source(file, node)]
 
 
 def returned_from_except() -> bool:
@@ -236,7 +241,7 @@ def mistake(error: BaseException) -> str:
     scope = {**frame.f_globals, **frame.f_locals}
     if type(error) is NameError and innermost(error) is frame:
         name = str(error).split("'")[1]
-        assignments = [each for bound, each, _ in bindings(file) if bound == name and source(file, each).startswith(name)]
+        assignments = [each for bound, each, _ in bindings(file) if bound == name and re.match(name + "[^.]", source(file, each))]
         if assignments:
             return f"{quoted(file, assignments[0])} has not run or is local to another function; set {name} before this line"
         if import_step(name, file) and name not in sys.modules:

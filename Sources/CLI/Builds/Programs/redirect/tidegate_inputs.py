@@ -24,6 +24,8 @@ PLACEHOLDER: str = r"(?i)<[\w -]+>|\byour[-_ ]|xxxx|change_?me|replace[-_ ]?(me|
 SWITCH: str = r"PYTEST_\w+|CI|(\w+_)?(TESTING|DEBUG|VERBOSE|LOG_?LEVEL)"
 # Errors that an unset variable can cause.
 ABSENCE: str = r"""(?i)none|''|""|not set|empty|must (be )?set|expected a|credential|api.key|secret|configur|value: 0|invalid endpoint"""
+# See `IMITATED` in the server's emulator.py.
+IMITATED: str = r"bedrock[\w-]*|translate|transcribe|athena|glue|batch|codebuild|ec2|ecs|rds|rds-data|elasticmapreduce"
 MODEL_STEP: str = "because the local server makes up a model's results, pass --aws"
 
 # A copy of the current call's event, if that is a map.
@@ -193,6 +195,11 @@ def absence(error: BaseException) -> str:
         names = re.findall(r"""(?m)^[\w:]+ ?=.*environ\[["'](\w+)""", "".join(linecache.getlines(files[-1])))
         names = [name for name in dict.fromkeys([error.args[0], *names]) if name not in os.environ][:12]
         return f"because nothing sets {', '.join(names)}, pass {options(names)}"
+    bucket = frames[-1].f_locals.get("api_params", {}).get("Bucket") if "(NoSuchBucket)" in str(error) else None
+    if bucket and not re.fullmatch(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]", bucket):
+        setting = options([name for name, value in variables.copy().items() if value == bucket])
+        step = f"{'pass ' + setting if setting else 'replace it in the project'} with a name of lower-case letters, digits and hyphens"
+        return f"because S3 allows no bucket named {bucket}, {step}, and create that with --setup 'aws s3 mb s3://NAME'"
     for each in (error, error.__context__):
         file = (each.filename or "") if isinstance(each, SyntaxError) else ""
         roots = [folder + "/" for folder in sys.path if folder and file.startswith(folder + "/")]
@@ -255,7 +262,10 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
     if operation == "GetSecretValue":
         command = f"aws secretsmanager put-secret-value --secret-id {shlex.quote(result['Name'])} --secret-string VALUE"
         return f"because the value comes from a local secret, store the real one with --setup {shlex.quote(command)}"
-    return MODEL_STEP if "modelId" in request else ""
+    if "modelId" in request:
+        return MODEL_STEP
+    service = client.meta.service_model.signing_name
+    return f"because the local server only imitates {service}, pass --aws" if re.fullmatch(IMITATED, service) else ""
 
 
 def record_response(receiver: "Any", result: "Any") -> None:

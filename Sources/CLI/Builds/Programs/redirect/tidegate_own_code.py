@@ -96,10 +96,18 @@ def unusable(path: str) -> str:
 def absent_file(path: str) -> str:
     name = os.path.basename(path)
     found = [os.path.relpath(os.path.join(folder, name), PROJECT) for folder, names in walk(PROJECT) if name in names]
+    found.sort(key=lambda each: not each.endswith("/" + path))
     target = os.path.relpath(ROOT + path, PROJECT)
     if target.startswith("../"):
         target = f"{path} in the function's folder"
     return f"because the project has it elsewhere, copy {found[0]} to {target}" if found else uncommitted(path)
+
+
+def misplaced(message: str) -> str:
+    """For a message about an absent file, if the project has the same path below another folder."""
+    path = re.search(re.escape(ROOT) + r"([\w./-]*\w)", message)
+    is_elsewhere = path and not os.path.exists(path[0]) and any(os.path.isfile(f"{folder}/{path[1]}") for folder, _ in walk(PROJECT))
+    return absent_file(path[1]) if path and is_elsewhere else ""
 
 
 def uncommitted(path: str) -> str:

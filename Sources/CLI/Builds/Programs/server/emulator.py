@@ -44,7 +44,7 @@ CREATIONS: dict[str, str] = {
              "--attribute-definitions AttributeName=KEY,AttributeType=S"}
 UNKNOWN_OPERATION: bytes = (
     rb"InvalidAction|UnknownOperation|Unsupported service|not implemented|No route for |Un(known|supported) [\w -]{0,20}(path|route): ")
-# MiniStack accepts calls of these services, but has no models, machines or databases behind them here.
+# MiniStack accepts calls of these services, but has no models, machines or databases behind them here. tidegate_inputs.py also lists them.
 IMITATED: bytes = rb"/(bedrock[\w-]*|translate|transcribe|athena|glue|batch|codebuild|ec2|ecs|rds|rds-data|elasticmapreduce)/aws4_request"
 POLLS: tuple[bytes, ...] = (
     b".ReceiveMessage", b".GetQueueAttributes", b".GetRecords", b".ListShards", b".DescribeStream",
@@ -224,7 +224,9 @@ def name_absent_resource(host: str, path: str, request: bytes, response: bytes) 
         command = "aws " + CREATIONS[kind].format(shlex.quote(name))
         if kind in ("queue", "topic") and name.endswith(".fifo"):
             command += f" --attributes Fifo{kind.title()}=true"
-        warn(f"the code uses the {kind} {address}, which does not exist; create it with --setup {shlex.quote(command)}")
+        is_invalid = kind == "bucket" and not re.fullmatch(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]", name)
+        step = "S3 allows no such name, so change it" if is_invalid else f"create it with --setup {shlex.quote(command)}"
+        warn(f"the code uses the {kind} {address}, which does not exist; {step}")
 
 
 def lacks_service(scope: dict[str, Any], service: str) -> bool:
