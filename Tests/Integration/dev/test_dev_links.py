@@ -57,6 +57,15 @@ class Links(BuildCase):
         self.assert_body(dev, "orders")
         self.assertNotIn("gets the output", dev.process.output)
 
+    def test_a_stack_with_data_is_renamed_only_by_the_user(self) -> None:
+        function = inline("a", FunctionName={"Fn::Sub": "${AWS::StackName}-orders"})
+        files = {"api.yaml": template(Api=api(hello="arn:aws:lambda:us-east-1:000000000000:function:shop-orders")),
+                 "code/template.yaml": template(A=function, Items=resource("Serverless::SimpleTable"))}
+        output = self.serve(files).process.output
+        self.assertIn("code-Items", output)
+        self.assertIn("to be the stack shop; set stack_name", output)
+        self.assert_body(self.serve(files | {"code/samconfig.toml": '[default.global.parameters]\nstack_name = "shop"'}), "a")
+
     def test_the_nearest_nested_template_is_taken_and_gets_usable_placeholders(self) -> None:
         nested = resource("CloudFormation::Stack", TemplateURL="https://a.s3.amazonaws.com/child.yaml",
                           Parameters={"Memory": {"Ref": "Memory"}})

@@ -1,5 +1,6 @@
 // Connects the templates of a project as its deployment script would.
 import APIModel
+import Builds
 import CloudFormation
 import Config
 import Node
@@ -21,7 +22,7 @@ struct StackLinks {
     let called: Set<String> = Set(stacks.flatMap(\.outsideFunctions))
     let absent: Set<String> = called.subtracting(stacks.flatMap(\.functionNames))
     for (index, stack) in stacks.enumerated() {
-      // A stack that works under its name keeps it, because the names of its tables and buckets depend on it.
+      // A stack that works under its name keeps it.
       guard stack.sam.stackName == nil, stack.definition.apis.isEmpty, called.isDisjoint(with: stack.functionNames) else { continue }
       let names: Set<String> = Set(absent.compactMap { offers[index].stackName(declaring: $0) })
       guard names.count == 1, let name = names.first, !result.contains(where: { $0.settings.name == name }) else { continue }
@@ -29,7 +30,14 @@ struct StackLinks {
       trial.settings.name = Configuration.Stack.plainName(name)
       try trial.expand()
       guard !absent.isDisjoint(with: trial.functionNames) else { continue }
-      warnings.append("\(Shown.text(trial.settings.template)) is served as the stack \(trial.settings.name), as another template expects")
+      let file: String = Shown.text(trial.settings.template)
+      // Stored data is found by the stack's name.
+      if stack.inventory.resources.contains(where: { DataResource($0, stack: "") != nil }) {
+        let step: String = "set stack_name in its samconfig.toml; resources that are named after the stack then start empty"
+        warnings.append("another template expects \(file) to be the stack \(trial.settings.name); \(step)")
+        continue
+      }
+      warnings.append("\(file) is served as the stack \(trial.settings.name), as another template expects")
       result[index] = trial
     }
     return result
