@@ -41,7 +41,7 @@ class Packaging(BuildCase):
         dev = self.serve({"template.yaml": template(Hello=python()), "src/index.py": versions("pandas", "numpy", "top"),
                           "src/requirements.txt": "json\ntop==0.1\npandas==1.5"})
         self.assert_body(dev, "1.5 1.26 2.0")
-        self.assertRegex(dev.process.output, "need numpy<2.*\n.*with another version of top.*\n.*without json")
+        self.assertRegex(dev.process.output, "need numpy<2.*\n.*with another version of top.*is the one you mean.*\n.*without json")
         self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
 
     def test_a_frozen_list_keeps_major_versions_and_loses_the_paths_of_conda(self) -> None:

@@ -33,6 +33,12 @@ struct InstallationFailure {
     return "list a version or a replacement of that package that supports this Python"
   }
 
+  /// The step after another version was installed. If the index lacks the listed release, its package may only share the name.
+  var stepAfterLoosening: String {
+    let isAbsent: Bool = ["no version of ", "No matching distribution"].contains { cause?.contains($0) == true }
+    return (isAbsent ? "check that the index's package of that name is the one you mean, and " : "") + "update that entry before you deploy"
+  }
+
   func lacksPackage(_ name: String) -> Bool { text.contains(" " + name + InstallationFailure.unpublishedSign) }
 
   /// Whether the index has no release for this entry at any date.

@@ -110,7 +110,7 @@ struct RequirementsRepair {
           change = (relaxed == nil ? "without " : "with another version of ") + Shown.text(name)
           let first: InstallationFailure = failures[name] ?? failure
           failures[name] = first
-          let step: String = relaxed == nil ? "if the code needs it, " + first.step : "update that entry before you deploy"
+          let step: String = relaxed == nil ? "if the code needs it, " + first.step : first.stepAfterLoosening
           warnings[name] = "\(change): \(TerminalText.singleLine(first.cause ?? "")); \(step)"
         } else {
           // The earlier errors have been worked around, so this one is the obstacle.
