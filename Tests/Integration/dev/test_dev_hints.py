@@ -153,7 +153,9 @@ class Hints(BuildCase):
         stack = template(Hello=python(kind="Api")) | {"Parameters": {"Office": {"Type": "String"}}}
         stack["Globals"] = {"Api": {"Auth": {"ResourcePolicy": {"IpRangeWhitelist": [{"Ref": "Office"}]}}}}
         dev = self.serve({"src/index.py": CODE, "template.yaml": stack})
-        self.assertEqual(dev.get("/Prod/hello").body.count(b"Office"), 2)
+        body = dev.get("/Prod/hello").body
+        self.assertEqual(body.count(b"Office"), 1)
+        self.assertIn(b"the option that `tidegate dev` prints", body)
         dev.wait_for("GET /Prod/hello 501")
         self.assertNotRegex(dev.process.output, "--parameter Office=.*--parameter Office=")
 

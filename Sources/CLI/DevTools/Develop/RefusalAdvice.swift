@@ -67,7 +67,7 @@ struct RefusalAdvice: Sendable {
     }
     if !known.isEmpty, known.count == names.count { return Set(known).sorted().joined(separator: "; ") }
     let rules: [(pattern: String, step: String)] = [
-      (#"(the value "([^"]+)" is missing for [^;]+); supply it under `values`"#, "$1; pass `--value '$2'=...`"),
+      (#"(the value "([^"]+)" is missing for [^;]+); supply it with the option that `tidegate dev` prints"#, "$1; pass `--value '$2'=...`"),
       (#"`(value|parameter)s: \{ "?([^"`]+?)"?: (VALUE|PATH|ignore) \}`"#, "`--$1 '$2'=$3`"),
       (#"(`--\w+) '([\w:./-]+)'="#, "$1 $2="), ("add `--", "pass `--"), ("=VALUE`", "=...`"), ("=PATH`", "=FOLDER`"),
       ("set the parameter `stage` to", "pass `--parameter stage=...` with"),

@@ -9,7 +9,7 @@ extension StageCompiler {
     let pointer: DocumentPointer = DocumentPointer(["x-amazon-apigateway-policy"])
     let document: JSONValue? = api.access.policy == nil ? definition.policy : .none
     let missing: [String] = MissingValue.names(inAny: [document?.text() ?? ""])
-    for name in missing { fail(pointer, "the value \"\(Shown.text(name))\" is missing for the resource policy; supply it under `values`") }
+    report(missing: missing, in: "the resource policy", at: pointer)
     do {
       restrictions = try StageRestrictions(api.access, document: missing.isEmpty ? document : .none, identity: identity)
     } catch {

@@ -32,7 +32,7 @@ extension StageCompiler {
     let missing = definition.missingValues(of: operation) + MissingValue.names(inAny: [name] + used.map(\.value))
     report(missing: missing, in: "this route", at: pointer)
     // Compiling a marker would only add misleading errors.
-    let plan = faults.count == before ? servedOperation(operation, name, path: path, id: id, at: pointer) : nil
+    let plan = faults.count == before && missing.isEmpty ? servedOperation(operation, name, path: path, id: id, at: pointer) : nil
     guard environment.toleratesErrors else { return plan }
     let reasons = takeReasons(since: before) + sharedReasons
     if reasons.isEmpty { return plan }
@@ -48,8 +48,13 @@ extension StageCompiler {
     }
   }
 
-  private mutating func report(missing names: [String], in user: String, at pointer: DocumentPointer) {
-    for name in names { fail(pointer, "the value \"\(Shown.text(name))\" is missing for \(user); supply it under `values`") }
+  /// Skips a value that the shared settings lack too, because every route already reports it.
+  mutating func report(missing names: [String], in user: String, at pointer: DocumentPointer) {
+    let step: String = environment.isTolerant ? "supply it with the option that `tidegate dev` prints" : "supply it under `values`"
+    for name in names {
+      let problem: String = "the value \"\(Shown.text(name))\" is missing for "
+      if !sharedReasons.contains(where: { $0.hasPrefix(problem) }) { fail(pointer, "\(problem)\(user); \(step)") }
+    }
   }
 
   /// Removes the errors from `faults[start...]` and returns their messages.
