@@ -131,6 +131,14 @@ const unsigned char *const tg_program_python_inputs = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/redirect/tidegate_inputs.py"
   , 0};
 
+const unsigned char *const tg_program_python_project = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/redirect/tidegate_project.py"
+  , 0};
+
+const unsigned char *const tg_program_python_tracing = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/redirect/tidegate_tracing.py"
+  , 0};
+
 const unsigned char *const tg_program_python_own_code = (const unsigned char[]){
 #embed "../../CLI/Builds/Programs/redirect/tidegate_own_code.py"
   , 0};

@@ -36,6 +36,8 @@ extern const unsigned char *_Nonnull const tg_program_node_hints;
 extern const unsigned char *_Nonnull const tg_program_python_hints;
 extern const unsigned char *_Nonnull const tg_program_python_own_code;
 extern const unsigned char *_Nonnull const tg_program_python_inputs;
+extern const unsigned char *_Nonnull const tg_program_python_project;
+extern const unsigned char *_Nonnull const tg_program_python_tracing;
 extern const unsigned char *_Nonnull const tg_program_python_evidence;
 extern const unsigned char *_Nonnull const tg_program_redirect_python_hook;
 extern const unsigned char *_Nonnull const tg_program_redirect_node_hook;

@@ -8,13 +8,13 @@ import linecache
 import logging
 import os
 import re
-import socket
 import sys
 import traceback
 
 import tidegate_inputs as inputs
 import tidegate_own_code as own_code
-from tidegate_inputs import event_fields, store, unset
+import tidegate_project as project
+from tidegate_inputs import event_fields, store, unreachable, unset
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -26,9 +26,6 @@ START_SECONDS: int = 9
 # Errors that can follow from an earlier one which the code caught.
 CONSEQUENCE: str = r"(?i)none|NameError|Unbound|no attribute|not ?found|no such|n.t exist|\braise "
 
-# By port, because a client tries each address of a host: the host, and what went wrong.
-unreachable: "dict[str, tuple[str, str]]" = {}
-hosts: "dict[str, str]" = {}
 # The errors of the current call, each with its place and its line of code.
 errors: "dict[str, tuple[str, str]]" = {}
 # Those that the code caught while it was imported. They often explain a later one.
@@ -106,20 +103,21 @@ def rules(before: str = "\0") -> "list[tuple[str, str]]":
     return re.findall(r"(?m)^(.+)\n  (.+)$", text.split("\n# " + before)[0])
 
 
-def evidence() -> "Any":
+def tracing() -> "Any":
     """It is loaded late, because its imports would slow a cold start."""
-    return importlib.import_module("tidegate_evidence")
+    return importlib.import_module("tidegate_tracing")
 
 
 def next_step(text: str, code: str) -> str:
     """In this order: what is seen to be absent or wrong, a sure rule, the input at fault, a guess, the code's state, the error's kind."""
     step = assignment = cause = ""
     with contextlib.suppress(Exception):
-        step = inputs.absence(exceptions[text]) or evidence().mistake(exceptions[text])
+        import tidegate_evidence as evidence
+        step = inputs.absence(exceptions[text]) or evidence.mistake(exceptions[text])
         if step:
             return str(step)
     with contextlib.suppress(Exception):
-        step, assignment, cause = evidence().explain(exceptions[text])
+        step, assignment, cause = evidence.explain(exceptions[text])
     subject = code + " " + assignment if "None" in text or "parse_qs" in assignment else code
     # A package may wrap the error that says what is wrong.
     inner = getattr(exceptions.get(text), "__cause__", None)
@@ -133,7 +131,7 @@ def next_step(text: str, code: str) -> str:
 
 def advice(text: str, code: str = "", among: "list[tuple[str, str]] | None" = None) -> str:
     module = re.search(r"No module named '([\w.]+)'", text)
-    step = own_code.module_advice(module[1]) if module else ""
+    step = project.module_advice(module[1]) if module else ""
     field = re.fullmatch(r"KeyError: '(\w+)'", text)
     is_absent = field and field[1] not in event_fields and re.search(rf"\bevent(\[.{field[1]}.\]|, context)", code)
     if is_absent and "requestContext" not in event_fields:
@@ -188,9 +186,9 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
         suspects_variables |= bool(is_open or re.search(r"--env \S+=|credentials|database, |password of|setting that", step))
     if has_failed and not found and not unreachable:
         for text, name in [each for each in package_errors.copy().items() if each[1]][-2:]:
-            where = evidence().exit_taken(["^return"])[0]
+            where = tracing().exit_taken(["^return"])[0]
             suspect = f"what {where} returns to it" if where else "its settings"
-            step = own_code.absent_application(text, name) or advice(text)
+            step = project.absent_application(text, name) or advice(text)
             step = step or f"check {suspect}, or pin the version that the code was written for"
             hint(f"{text.replace(':', f' in the package {name}:', 1)}; {step}")
     if suspects_variables or is_refused or unreachable or connections:
@@ -204,21 +202,21 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
 def explain_status(status: str, body: str) -> None:
     """For an error response without an exception: finds the line that ran and has its message or its status."""
     signs = [*map(re.escape, re.findall(r'[^"{}<>:]{9,}', body)[:3]), rf"(?<!\d){status}(?!\d)"]
-    where, condition = evidence().exit_taken([*signs, "^raise"])
+    where, condition = tracing().exit_taken([*signs, "^raise"])
     if own_code.escaped and not condition:
         record_error(error=own_code.escaped[0])
         if errors:
             return
     if not where and own_code.exits and status != "422":
-        where, condition = evidence().exit_taken([r"(?i)error|fail|not_?found|bad_?request|unauth|forbid|status\."])
-    step = condition or (f"meet the condition that it checks at {where}" if where else own_code.misplaced(body) or advice(body))
+        where, condition = tracing().exit_taken([r"(?i)error|fail|not_?found|bad_?request|unauth|forbid|status\."])
+    step = condition or (f"meet the condition that it checks at {where}" if where else project.misplaced(body) or advice(body))
     context = event_fields.get("requestContext") or {}
     no_route = r'requested (URL|resource)|Page not found at|"detail": ?"(Not Found|Method Not)'
     if status in ("404", "405") and re.search(no_route, body + " ".join(package_errors.copy())):
-        step = own_code.absent_route(str(event_fields.get("resource") or event_fields.get("routeKey") or "/").split()[-1])
+        step = project.absent_route(str(event_fields.get("resource") or event_fields.get("routeKey") or "/").split()[-1])
         body = ""
     elif status == "415" and not where:
-        types = own_code.content_types(context.get("resourcePath", ""), context.get("httpMethod", ""))
+        types = project.content_types(context.get("resourcePath", ""), context.get("httpMethod", ""))
         step = "send the Content-Type " + (" or ".join(types) or "that the view reads, such as application/json")
     elif status in ("401", "403") and {"claims", "jwt"} & set(context.get("authorizer") or ()):
         step = (step and step + "; ") + "for a role, add --claim NAME=VALUE or --user NAME --group GROUP to `tidegate token`"
@@ -244,7 +242,7 @@ def report_result(result: object) -> None:
     quoted = [text for text in errors.copy() if not text.endswith(": ") and text.partition(": ")[2][:30] in body]
     # The message of a KeyError is only a key, which the data of a successful call can contain too.
     may_be_data = status.startswith("2") and len(body) > 60 and all(text.startswith("KeyError") for text in quoted)
-    quotes_error = bool(quoted) and (not may_be_data or evidence().returned_from_except())
+    quotes_error = bool(quoted) and (not may_be_data or tracing().returned_from_except())
     is_doubtful |= quotes_error
     allows_nothing = re.search(r"'Deny'|'(Resource|Statement)': \[\]", str(response.get("policyDocument")))
     is_denied = response.get("isAuthorized") is False or bool(allows_nothing)
@@ -254,57 +252,20 @@ def report_result(result: object) -> None:
     is_refused = is_denied or status in ("401", "403") or "unauthori" in body[:60].lower()
     is_error = status.startswith(("4", "5")) or status == "200" and (is_refused or bool(re.match(r'(?i){ ?"error": ?"\w', body)))
     # The code may have recovered from its errors, and refused the request for another reason.
-    is_unexplained = not has_errors or status.startswith("4") and not quotes_error and not evidence().returned_from_except()
+    is_unexplained = not has_errors or status.startswith("4") and not quotes_error and not tracing().returned_from_except()
     if is_error and is_unexplained and not unreachable:
         explain_status(status, body)
     complaint = re.search(r"(?i)invalid [\w ]+|[\w ]+ not (found|exist)", body[:60]) if status == "200" and not is_error else None
-    steps = evidence().message_guards(complaint[0]) if complaint else []
+    steps = tracing().message_guards(complaint[0]) if complaint else []
     if len(steps) == 1 and steps[0].startswith("because "):
         hint(f"the function itself returned 200 {body[:60]}; {steps[0]}")
     is_proxied = "multiValueHeaders" in event_fields and "methodArn" not in event_fields
     if is_proxied and own_code.exits and isinstance(response.get("body"), (dict, list)):
-        hint(f"{evidence().exit_taken(['body', ''])[0]} returns a body that is not a string; convert it with json.dumps")
+        hint(f"{tracing().exit_taken(['body', ''])[0]} returns a body that is not a string; convert it with json.dumps")
     elif is_denied and not errors:
-        where, condition = evidence().exit_taken([r"(?i)deny|false|routes=\[\]", ""])
+        where, condition = tracing().exit_taken([r"(?i)deny|false|routes=\[\]", ""])
         hint(f"{where or 'the authorizer'} denied the request; {condition or 'send the credentials that it checks before that'}")
     report(status.startswith("5") or (is_doubtful or is_denied) and (has_errors or bool(errors)), is_refused)
-
-
-def watch_connections() -> None:
-    resolve = socket.getaddrinfo
-    open_connection = socket.socket.connect
-
-    def note(host: str, port: object, reason: str) -> None:
-        where = own_code.locate(traceback.walk_stack(sys._getframe()))[0]
-        store(unreachable, str(port), (host, f"({reason})" + (where and " from " + where)))
-
-    def getaddrinfo(host: "Any", port: "Any", *arguments: int, **named: int) -> "Any":
-        name = host.decode("latin-1") if isinstance(host, bytes) else str(host)
-        try:
-            found = resolve(host, port, *arguments, **named)
-        except socket.gaierror:
-            if port:
-                note(name, port, "its name does not resolve")
-            raise
-        for entry in found:
-            store(hosts, str(entry[4][:2]), name)
-        return found
-
-    def connect(self: socket.socket, address: "Any") -> None:
-        if not isinstance(address, tuple) or self.type != socket.SOCK_STREAM or self.gettimeout() == 0:
-            return open_connection(self, address)
-        inputs.watch_responses()
-        host = hosts.get(str(address[:2]), str(address[0]))
-        note(host, address[1], "no response")
-        try:
-            open_connection(self, address)
-        except OSError as error:
-            note(host, address[1], error.strerror or "no response")
-            raise
-        unreachable.pop(str(address[1]), None)
-
-    socket.getaddrinfo = getaddrinfo
-    socket.socket.connect = connect  # type: ignore[method-assign, assignment]
 
 
 def watch_logs() -> None:
@@ -365,7 +326,7 @@ def observe(seconds: float, action: "Callable[..., Any]", *arguments: object) ->
                 # An adapter fails for the application that it loads.
                 is_import |= os.environ["_HANDLER"].startswith("tidegate_")
                 if re.search("Handler|ImportModule", str(getattr(error, "exception_type", ""))) and not is_import:
-                    hint(own_code.absent_handler(os.environ["_HANDLER"]))
+                    hint(project.absent_handler(os.environ["_HANDLER"]))
                 report(has_failed=True)
             raise
     if callable(result):
@@ -385,7 +346,7 @@ def load_handler(load: "Callable[..., Any]", *arguments: object) -> "Callable[..
     if "debugpy" in sys.modules:
         return load(*arguments)  # type: ignore[no-any-return]
     inputs.watch_variables()
-    watch_connections()
+    inputs.watch_connections()
     watch_logs()
     handler = observe(START_SECONDS, load, *arguments)
 

@@ -1,7 +1,6 @@
 """Derives a next step from the state of the failed code. It runs none of that code, and shows types and keys, but no values."""
 import ast
 import difflib
-import functools
 import inspect
 import linecache
 import os
@@ -13,142 +12,10 @@ from typing import Any
 
 import tidegate_inputs as inputs
 import tidegate_own_code as own_code
+import tidegate_project as project
+from tidegate_tracing import bindings, guard, quoted, source, statement, statements, suppliers, trace
 
 UNKNOWN: object = object()
-# How many assignments a value is followed through, and how many statements are examined for each.
-TRACE_DEPTH: int = 7
-TRACE_WIDTH: int = 20
-
-
-@functools.lru_cache(50)
-def statements(file: str) -> "list[ast.stmt]":
-    try:
-        nodes = ast.walk(ast.parse("".join(linecache.getlines(file))))
-    except SyntaxError:
-        return []  # It is Python 2.
-    return sorted((node for node in nodes if isinstance(node, ast.stmt)), key=lambda node: node.lineno)
-
-
-def statement(file: str, number: int) -> "Any":
-    return next((node for node in reversed(statements(file)) if node.lineno <= number), ast.Pass(lineno=number))
-
-
-def source(file: str, node: "Any") -> str:
-    head = ast.walk(getattr(node, "test", ast.Pass(lineno=node.lineno)) if hasattr(node, "body") else node)
-    last = max(getattr(each, "end_lineno", 0) or getattr(each, "lineno", 0) for each in head)
-    return " ".join("".join(linecache.getlines(file)[node.lineno - 1:last]).split())
-
-
-def quoted(file: str, node: "Any") -> str:
-    code = re.sub(r"""(?i)((?:secret|password|token|key)["'\])]{0,2} ?[!=]?= ?)("[^"]+"|'[^']+')""", r"\1...", source(file, node))
-    return f"`{code[:120]}` ({own_code.shown(file)}:{node.lineno})"
-
-
-@functools.lru_cache(50)
-def bindings(file: str) -> "list[tuple[str, Any, Any]]":
-    """Each name with a statement that gives it a value, and with the function to which it is local. A function has what it returns."""
-    functions = [each for each in statements(file) if isinstance(each, (ast.FunctionDef, ast.AsyncFunctionDef))]
-    owners = {node: function for function in functions for node in ast.walk(function)}
-    shared = [name for each in statements(file) if isinstance(each, ast.Global) for name in each.names]
-    found: list[tuple[str, Any, Any]] = []
-    for node in statements(file):
-        target = re.match(r"([\w.]+)(?:(?:: [^=]+|\[[^=]+\])? ?=[^=]|\.read\()|with .* as (\w+):", source(file, node))
-        local = re.match(r"for ([\w, ]+?) in |(\w+(?:, ?\w+)+) = |(\w+)\.(?:append|extend)\(", source(file, node))
-        if isinstance(node, ast.Return) and node in owners:
-            found.append((owners[node].name, node, None))
-        elif local and node in owners:
-            found += [(name, node, owners[node]) for name in re.findall(r"\w+", local[1] or local[2] or local[3])]
-        elif target:
-            name = target[1] or target[2]
-            found.append((name.split(".")[-1], node, None if "." in name or name in shared else owners.get(node)))
-    return found
-
-
-def suppliers(file: str, node: "Any", code: str) -> "list[tuple[str, Any]]":
-    """The statements that give a value to the names in this part of a statement. Names are compared by their spelling."""
-    if re.fullmatch(r"return( None| False| \[\]| {})?", code):
-        return [(file, each) for each in statements(file) if isinstance(each, ast.If) and node in each.body + each.orelse]
-    exits = own_code.exits.copy()
-    names = set(re.findall(r"""(?<!["'])\b\w+\b(?!["']|=[^=])""", re.sub(r"\.(get|items|keys|values)\(", "(", code)))
-    found = []
-    for name, each, function in reversed(bindings(file)):
-        if name in names and function and each.lineno < node.lineno and node in ast.walk(function):
-            found.append((file, each))
-            names.remove(name)
-    for other in dict.fromkeys([file, *(each[0] for each in inputs.reads.copy()), *(each[0] for each in inputs.responses.copy())]):
-        visible = [(name, each) for name, each, function in bindings(other) if name in names and not function and each is not node]
-        returned = {name for name, each in visible if (other, each.lineno) in exits}
-        found += [(other, each) for name, each in visible if name not in returned or (other, each.lineno) in exits]
-        names -= {name for name, _ in visible}
-    return found
-
-
-def trace(file: str, node: "Any", operand: str = "", suspects: "list[str] | None" = None) -> str:
-    """The step for the nearest input at fault behind a statement or its operand. `suspects` limits the variables that it may blame."""
-    level = suppliers(file, node, operand) if operand else [(file, node)]
-    for _ in range(TRACE_DEPTH):
-        without_default = [each for each in level if not re.search(r"""\) or (["']\w|\d)""", source(*each))]
-        read = [name for path, line, name in inputs.reads.copy() if (path, statement(path, line)) in without_default]
-        read = [name for name in read if (suspects is None or name in suspects) and not re.fullmatch(inputs.SWITCH, name)]
-        received = {(path, statement(path, line)): step for (path, line), step in inputs.responses.copy().items()}
-        literals = [text for each in level for text in re.findall(r"""["']([\w./-]*\.\w+)["']""", source(*each))]
-        steps = [*(received.get(each, "") for each in level), inputs.variable_step(list(dict.fromkeys(read)))]
-        steps += map(own_code.unusable, literals)
-        if any(steps):
-            return next(filter(None, steps))
-        # What went into a successful call does not explain its result.
-        level = [found for each in level if each not in received for found in suppliers(*each, source(*each))][:TRACE_WIDTH]
-    return ""
-
-
-def guard(file: str, node: "Any") -> str:
-    """The step that avoids this statement, if it is directly under a condition."""
-    for each in statements(file):
-        if isinstance(each, ast.If) and node in each.body + each.orelse:
-            cause = trace(file, each)
-            if cause:
-                has_alternative = isinstance(each.test, ast.BoolOp) and isinstance(each.test.op, ast.And)
-                return f"{cause}; {'or else change what is checked' if has_alternative else 'the code checks that'} in {quoted(file, each)}"
-            names = [name for path, line, name in inputs.reads.copy() if path == file and statement(path, line) is each]
-            step = "pass " + inputs.options(names) if names else "change the request or the data"
-            return f"{step} so that {quoted(file, each)} is {str(node in each.orelse).lower()}"
-    # The statement may instead follow a condition under which the function returns.
-    blocks = [getattr(each, "body", []) for each in statements(file) if node in getattr(each, "body", [])[1:]]
-    before = blocks[0][blocks[0].index(node) - 1] if blocks else None
-    branches = [each for each in ast.walk(before or ast.Pass()) if isinstance(each, ast.If)]
-    returning = [each for each in branches if any(isinstance(inner, ast.Return) for inner in ast.walk(each))][:3]
-    if not returning:
-        return ""
-    conditions = ", ".join(quoted(file, each) for each in returning)
-    return trace(file, returning[0]) or f"no earlier branch returned; change the request or the data to take one, such as {conditions}"
-
-
-def exit_taken(signs: "list[str]") -> "tuple[str, str]":
-    """The place and the guard of this call's last `return` or `raise` that has one of these patterns. A helper stands for its caller."""
-    taken = [(file, statement(file, number)) for file, number in reversed(own_code.exits.copy())]
-    found = [index for sign in signs for index, each in enumerate(taken) if re.search(sign, source(*each))]
-    if not found:
-        return "", ""
-    file, node = taken[found[0]]
-    for caller in taken[found[0] + 1:]:
-        names = [each.name for each in statements(file) if isinstance(each, ast.FunctionDef) and each.body[-1] is node]
-        if not names or names[0] + "(" not in source(*caller) or (not guard(*caller) and re.search(signs[0], source(file, node))):
-            break
-        file, node = caller
-    return f"{own_code.shown(file)}:{node.lineno}", guard(file, node)
-
-
-def message_guards(message: str) -> "list[str]":
-    files = {file for file, _ in own_code.exits.copy()}
-    return [guard(file, node) for file in files for node in statements(file) if message in source(file, node)]
-
-
-def returned_from_except() -> bool:
-    """Whether the call ended in an `except` block. A helper may have built the response."""
-    for file, number in list(own_code.exits)[-2:]:
-        if any(block.body[-1].lineno == number for each in statements(file) for block in getattr(each, "handlers", [])):
-            return True
-    return False
 
 
 def operands(code: str, scope: "dict[str, Any]") -> "dict[str, Any]":
@@ -191,7 +58,7 @@ def similar(wanted: str, names: "list[str]") -> str:
 
 def import_step(name: str, file: str) -> str:
     """For a name that the project defines elsewhere, or that is in a module which this file imports from."""
-    homes = [each["__name__"] for each in own_code.modules() if name in each and getattr(each[name], "__module__", "") == each["__name__"]]
+    homes = [each["__name__"] for each in project.modules() if name in each and getattr(each[name], "__module__", "") == each["__name__"]]
     imported = [each.module or "" for each in statements(file) if isinstance(each, ast.ImportFrom) and not each.level]
     homes += [each for each in [*imported, name.lower()] if name in getattr(sys.modules.get(each), "__dict__", ())]
     return f"write `from {homes[0]} import {name}`" if homes else ""
@@ -200,7 +67,7 @@ def import_step(name: str, file: str) -> str:
 def release_step(error: BaseException) -> str:
     """For a module that lacks a name, and for a package that does not fit Python or another package."""
     _, file, node = failed_statement(error)
-    user, version = own_code.release(innermost(error).f_code.co_filename)
+    user, version = project.release(innermost(error).f_code.co_filename)
     words = re.match(r"(?:cannot import name|module) '([\w.]+)' (?:from|has no attribute) '([\w.]+)'", str(error))
     if words:
         name, module = words.groups() if isinstance(error, ImportError) else words.groups()[::-1]
@@ -208,11 +75,11 @@ def release_step(error: BaseException) -> str:
         path = members.get("__file__") or getattr(error, "path", "") or ""
         if isinstance(error, AttributeError) and PathFinder.find_spec(name, list(members.get("__path__", []))):
             return f"add `import {module}.{name}`"
-        owner, installed = own_code.release(path)
+        owner, installed = project.release(path)
         near = similar(name, list(members))
         edit = f"require {user}>{version}" if user else import_step(name, file) or near and "write " + near
         if owner and owner != user and ".vendored" not in module:
-            return f"{owner} {installed} has no {name} there; {edit and edit + ', or '}{own_code.other_release(owner, installed)}"
+            return f"{owner} {installed} has no {name} there; {edit and edit + ', or '}{project.other_release(owner, installed)}"
         # In a circular import, the file has the name.
         if own_code.contains(path) and not re.search(rf"\b{name}\b", "".join(linecache.getlines(path))):
             step = f"rename that file, which hides a module from {user}" if user else f"{edit and edit + ', or '}define it there"
@@ -231,8 +98,8 @@ def signature_step(function: "Any", error: BaseException) -> str:
     parameters = [each.replace(annotation=each.empty, default=each.empty if each.default is each.empty else ...)
                   for each in inspect.signature(function).parameters.values() if each.name not in ("self", "cls")]
     step = f"make the call's arguments agree with {function.__qualname__}{inspect.Signature(parameters)}".replace("Ellipsis", "...")[:300]
-    owner, version = own_code.release(code.co_filename)
-    return step + (", or " + own_code.other_release(owner, version) if owner and "unexpected keyword" in str(error) else "")
+    owner, version = project.release(code.co_filename)
+    return step + (", or " + project.other_release(owner, version) if owner and "unexpected keyword" in str(error) else "")
 
 
 def mistake(error: BaseException) -> str:
@@ -397,4 +264,4 @@ def tool_step(error: BaseException) -> str:
     seen = inputs.absence(error) or mistake(error)
     step, _, cause = ("", "", "") if seen else explain(error)
     module = (error.name or "") if isinstance(error, ModuleNotFoundError) else ""
-    return seen or (module and own_code.uncommitted(module.replace(".", "/") + ".py")) or cause or step
+    return seen or (module and project.uncommitted(module.replace(".", "/") + ".py")) or cause or step

@@ -1,4 +1,4 @@
-"""Records what the project's code got from the request, variables and services. tidegate_evidence.py traces errors back to them."""
+"""Records what the project's code got from the request, variables and services. tidegate_tracing.py follows errors back to them."""
 import _thread
 import binascii
 import contextlib
@@ -6,10 +6,12 @@ import functools
 import linecache
 import os
 import re
+import socket
 import sys
 import traceback
 
 import tidegate_own_code as own_code
+import tidegate_project as project
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -38,6 +40,9 @@ unset: "dict[str, str]" = {}
 reads: "dict[tuple[str, int, str], None]" = {}
 # By file and line: the next step for the last response that was received there. It is empty if that response was in order.
 responses: "dict[tuple[str, int], str]" = {}
+# By port, because a client tries each address of a host: the host, and what went wrong.
+unreachable: "dict[str, tuple[str, str]]" = {}
+hosts: "dict[str, str]" = {}
 
 
 def store(table: "dict[Any, Any]", key: object, value: object) -> None:
@@ -116,7 +121,7 @@ def origin(text: str) -> str:
     addresses = [text.lower(), *re.findall(r"""(?<=["'@/])[\w.-]+|(?<![\w.-])[\w.-]+(?=:\d)""", text.lower())]
     names = [name for name, host in hosts.items() if host in addresses and (name in variables or host != "localhost")]
     domains = {each for each in addresses if re.fullmatch(r"([\w-]+\.){2,}[a-z]+", each)}
-    files = [each["__file__"] for each in own_code.modules()] if domains else []
+    files = [each["__file__"] for each in project.modules()] if domains else []
     places = [f"{own_code.shown(file)}:{number}" for file in files for number, line in enumerate(linecache.getlines(file), 1)
               if any(each in line.split("# ")[0] for each in domains)]
     return ", which you can change with " + options(names) if names else " at " + ", ".join(places[:3]) if places else ""
@@ -215,9 +220,9 @@ def absence(error: BaseException) -> str:
     if name:
         # Either the name is an absent file, or another module has taken the place of one.
         module = name[2].replace(".", "/")
-        folders = [each for each in (own_code.ROOT + module, os.path.join(own_code.PROJECT, module)) if os.path.isdir(each)]
+        folders = [each for each in (own_code.ROOT + module, os.path.join(project.PROJECT, module)) if os.path.isdir(each)]
         paths = [own_code.shown(f"{each}/{name[1]}.py") for each in folders] + [module + ".py"]
-        return next(filter(None, map(own_code.uncommitted, paths)), "")
+        return next(filter(None, map(project.uncommitted, paths)), "")
     if isinstance(error, KeyError) and type(frames[-1].f_locals.get("event")) is dict and "wsgi.input" in frames[-1].f_locals["event"]:
         return "because a Lambda handler was called as a WSGI application, name the application itself in custom.wsgi.app or app_function"
     if not isinstance(error, FileNotFoundError) or not error.filename:
@@ -225,7 +230,7 @@ def absence(error: BaseException) -> str:
     if frames[-1].f_code.co_name == "_execute_child" and "/" not in str(error.filename):
         return f"because the code runs the program {error.filename}, install that program in /usr/bin or /usr/local/bin"
     path = os.path.abspath(error.filename)
-    return own_code.absent_file(own_code.shown(path)) if own_code.contains(path) else ""
+    return project.absent_file(own_code.shown(path)) if own_code.contains(path) else ""
 
 
 def key_step(table: "dict[str, Any]") -> str:
@@ -303,3 +308,40 @@ def watch_responses() -> None:
     for module, owner, name in [("http.client", "HTTPConnection", "getresponse"), ("botocore.parsers", "ResponseParser", "parse")]:
         with contextlib.suppress(KeyError, AttributeError):
             watch_method(getattr(sys.modules[module], owner), name)
+
+
+def watch_connections() -> None:
+    resolve = socket.getaddrinfo
+    open_connection = socket.socket.connect
+
+    def note(host: str, port: object, reason: str) -> None:
+        where = own_code.locate(traceback.walk_stack(sys._getframe()))[0]
+        store(unreachable, str(port), (host, f"({reason})" + (where and " from " + where)))
+
+    def getaddrinfo(host: "Any", port: "Any", *arguments: int, **named: int) -> "Any":
+        name = host.decode("latin-1") if isinstance(host, bytes) else str(host)
+        try:
+            found = resolve(host, port, *arguments, **named)
+        except socket.gaierror:
+            if port:
+                note(name, port, "its name does not resolve")
+            raise
+        for entry in found:
+            store(hosts, str(entry[4][:2]), name)
+        return found
+
+    def connect(self: socket.socket, address: "Any") -> None:
+        if not isinstance(address, tuple) or self.type != socket.SOCK_STREAM or self.gettimeout() == 0:
+            return open_connection(self, address)
+        watch_responses()
+        host = hosts.get(str(address[:2]), str(address[0]))
+        note(host, address[1], "no response")
+        try:
+            open_connection(self, address)
+        except OSError as error:
+            note(host, address[1], error.strerror or "no response")
+            raise
+        unreachable.pop(str(address[1]), None)
+
+    socket.getaddrinfo = getaddrinfo
+    socket.socket.connect = connect  # type: ignore[method-assign, assignment]

@@ -1,0 +1,166 @@
+"""Searches the project for what a function lacks: a file, a module, a handler, a route or a package's release."""
+import linecache
+import os
+import re
+import sys
+
+from tidegate_own_code import ROOT, contains, installed_names, shown
+
+TYPE_CHECKING = False
+if TYPE_CHECKING:
+    from typing import Any, Iterator
+
+PROJECT: str = os.environ.get("TIDEGATE_PROJECT", ROOT)
+FOLDERS_MAX: int = 500
+MODULES_MAX: int = 200
+
+
+def walk(root: str) -> "Iterator[tuple[str, list[str]]]":
+    """Each folder with the names in it, without installed packages."""
+    for _, (folder, folders, files) in zip(range(FOLDERS_MAX), os.walk(root)):
+        skipped = installed_names(folder) | {"node_modules", "tests"}
+        folders[:] = sorted(each for each in folders if "." not in each and each.lower() not in skipped)
+        yield folder, folders + files
+
+
+def modules() -> "list[dict[str, Any]]":
+    loaded = [vars(each) for each in list(sys.modules.values()) if type(each) is type(sys)]
+    return [each for each in loaded if contains(str(each.get("__file__")))][:MODULES_MAX]
+
+
+def unusable(path: str) -> str:
+    """For a file that the code names. Readers of settings ignore an absent one."""
+    if not os.path.isfile(path):
+        name = os.path.basename(path)
+        is_absent = name.endswith((".env", ".ini", ".cfg", ".conf")) and not any(name in names for _, names in walk(ROOT))
+        return absent_file(path) or f"because the code's folder has no {path}, create it with these settings" if is_absent else ""
+    is_pointer = os.path.getsize(path) < 1024 and linecache.getline(path, 1).startswith("version https://git-lfs")
+    return f"because {path} is only a pointer to Git LFS, run `git lfs pull`" if is_pointer else ""
+
+
+def absent_file(path: str) -> str:
+    name = os.path.basename(path)
+    found = [os.path.relpath(os.path.join(folder, name), PROJECT) for folder, names in walk(PROJECT) if name in names]
+    found.sort(key=lambda each: not each.endswith("/" + path))
+    target = os.path.relpath(ROOT + path, PROJECT)
+    if target.startswith("../"):
+        target = f"{path} in the function's folder"
+    return f"because the project has it elsewhere, copy {found[0]} to {target}" if found else uncommitted(path)
+
+
+def misplaced(message: str) -> str:
+    """For a message about an absent file, if the project has the same path below another folder."""
+    path = re.search(re.escape(ROOT) + r"([\w./-]*\w)", message)
+    is_elsewhere = path and not os.path.exists(path[0]) and any(os.path.isfile(f"{folder}/{path[1]}") for folder, _ in walk(PROJECT))
+    return absent_file(path[1]) if path and is_elsewhere else ""
+
+
+def uncommitted(path: str) -> str:
+    """For a file that its author keeps out of the repository."""
+    wanted = os.path.basename(path)
+    step = ""
+    for folder, names in [] if os.path.exists(ROOT + path) else walk(PROJECT):
+        for name in set(names) - {wanted}:
+            if re.sub(r"(?i)[._-](example|sample|template|dist|default)|^(example|sample|template)[._-]", "", name) == wanted:
+                sample = os.path.relpath(os.path.join(folder, name), PROJECT)
+                return f"because the project has only a sample, copy {sample} to {path} in the code's folder, and fill it in"
+        if any(line.strip().split("/")[-1] == wanted for line in linecache.getlines(os.path.join(folder, ".gitignore"))):
+            step = f"because .gitignore keeps {wanted} out of the repository, create {path} in the code's folder with your own values"
+    return step
+
+
+def module_advice(name: str) -> str:
+    """For a module that the project has or lists, but that Python does not find."""
+    step = uncommitted(name.replace(".", "/") + ".py")
+    if step or "." in name:
+        return step
+    lines = linecache.getlines(ROOT + "requirements.txt") or linecache.getlines(PROJECT + "/requirements.txt")
+    listed = re.findall(r"(?m)^(\w[\w-]*) *(?:[=<>~\[][^;\n]*)?$", "".join(lines).lower())
+    if name.lower() in [each.replace("-", "_") for each in listed] and os.path.exists(ROOT + "requirements.txt"):
+        return "requirements.txt lists it, but it was not installed; resolve the warning about that file above"
+    for folder, names in walk(ROOT):
+        if folder != ROOT and {name, name + ".py"} & set(names):
+            inner = shown(folder)
+            return (f"{inner}/ has that name but is not searched; import {inner.replace('/', '.')}.{name}, "
+                    f"pass --env PYTHONPATH={inner}, or add a package's requirement")
+    if name == os.path.basename(ROOT[:-1]):
+        return f"{name} is the function's folder itself; import without that prefix"
+    for folder, names in walk(PROJECT):
+        if {name, name + ".py"} & set(names):
+            return f"{os.path.relpath(folder, PROJECT)}/ has that name but is outside the function's code; copy it in, or list a package"
+    if not any(re.search("requirements|Pipfile|pyproject", each) for _, names in walk(PROJECT) for each in names):
+        return f"if {name} comes from a package, create requirements.txt in the function's folder, and list that package"
+    installed = {each for folder in sys.path for each in installed_names(folder)}
+    failed = ", ".join([each for each in listed if each.replace("-", "_") not in installed][:5])
+    return failed and f"add the package of {name} to the requirements; if it is {failed}, resolve any warning about that above"
+
+
+def definitions(pattern: str) -> "list[str]":
+    """The names that the pattern finds in the function's files, each after its module's name."""
+    files = [os.path.join(folder, name) for folder, names in walk(ROOT) for name in names if name.endswith(".py")]
+    return [shown(file)[:-3].replace("/", ".") + "." + name for file in files[:FOLDERS_MAX]
+            for name in re.findall(pattern, "".join(linecache.getlines(file)))]
+
+
+def absent_application(text: str, adapter: str) -> str:
+    """For an adapter whose setting names no web application."""
+    setting = {"zappa": "app_function", "tidegate_wsgi": "custom.wsgi.app"}.get(adapter)
+    if not setting or not re.match(r"AttributeError: module '[\w.]+' has no", text):
+        return ""
+    found = definitions(r"(?m)^(\w+) *= *[\w.]*(?:Flask|Bottle|(?:create|make)_app|wsgi_application)\(")
+    return f"set {setting} to {' or '.join(found[:3])}" if found else f"assign the application to that name, or correct {setting}"
+
+
+def absent_handler(wanted: str) -> str:
+    """Offers the handlers that the function's folder has."""
+    import difflib
+    found = definitions(r"(?m)^(?:def (?=\w*handler\((?!\w*\))|\w+\(_?event\b)|(?=\w*handler *=))(\w+)")
+    near = " or ".join([each for each in found if each.endswith("." + wanted)][:3] or difflib.get_close_matches(wanted, found, 3, 0))
+    step = f"define it, or set the handler to {near}" if near else "add it, or name its folder with --code"
+    return f"the function's code has no {wanted}; {step}"
+
+
+def django_paths(resolver: "Any") -> "list[str]":
+    """It follows each `include`, but leaves out the many pages of the admin site."""
+    if not hasattr(resolver, "url_patterns") or resolver.app_name == "admin":
+        return [""]
+    return [str(getattr(each, "pattern", "")).strip("^$") + rest for each in resolver.url_patterns for rest in django_paths(each)]
+
+
+def content_types(route: str, method: str) -> "list[str]":
+    """Those that a Chalice view accepts."""
+    views = [value.routes.get(route, {}).get(method) for each in modules() for value in each.values() if type(value).__name__ == "Chalice"]
+    return next((each.content_types for each in views if each), [])
+
+
+def absent_route(route: str) -> str:
+    """For a request that the gateway passed on through this route, and for which the web framework has no view."""
+    objects = [value for each in modules() for value in each.values() if type(value).__name__ in ("Flask", "FastAPI")]
+    rules = [rule for each in objects for rule in getattr(each, "routes", None) or each.url_map.iter_rules()]
+    views = [rule for rule in rules if type(rule).__name__ != "Route" and getattr(rule, "endpoint", "") != "static"]
+    found = [",".join(sorted(set(getattr(each, "methods", None) or ["ANY"]) - {"HEAD", "OPTIONS"})) + f" {getattr(each, 'path', each)}"
+             for each in views]
+    if not found and "django.urls" in sys.modules:
+        found = ["ANY /" + each for each in django_paths(sys.modules["django.urls"].get_resolver())]
+    prefix = "/" if "$default" in route else route.split("{")[0]
+    is_greedy = route == "/" or route.endswith(("+}", "$default"))
+    reachable = [each for each in found if is_greedy and " " + prefix in each]
+    can_call = reachable or is_greedy and not found
+    step = "call one of its own" if can_call else f"add it there, or change the gateway's route {route} and the call to one of its own"
+    paths = ", ".join(list(dict.fromkeys(reachable or found))[:12])
+    return f"the application has no route for this method and path; {step}" + (paths and ": " + paths)
+
+
+def release(file: str) -> "tuple[str, str]":
+    """The name and the version of the installed package that has this file. Both are empty if there is none."""
+    for folder in [each for each in sys.path if os.path.isdir(each) and file.startswith(each + "/")]:
+        for name in [each for each in os.listdir(folder) if each.endswith(".dist-info")]:
+            if any(line.startswith(file[len(folder) + 1:] + ",") for line in linecache.getlines(f"{folder}/{name}/RECORD")):
+                return name.split("-")[0], name[:-len(".dist-info")].split("-")[-1]
+    return "", ""
+
+
+def other_release(name: str, version: str) -> str:
+    """A package usually removes names in a new major version, or in a minor one before 2.0."""
+    bound = ".".join(version.split(".")[:2 if version.startswith(("0.", "1.")) else 1])
+    return f"require {name}<{bound} if an older release had it, or else {name}>{version}"
