@@ -14,11 +14,11 @@ class OptionsNamed(BuildCase):
                      "staged": function("staged") | {"environment": {"B": "${self:custom.sizes.${sls:stage}}"}},
                      "idle": {"handler": "index.handler", "timeout": "${self:custom.absent}"}}
         settings = {"service": "your-shop", "functions": functions, "custom": {"sizes": {"live": "9"}},
-                    "plugins": ["serverless-step-functions"], "stepFunctions": {"stateMachines": {}}}
+                    "plugins": ["serverless-unknown"], "stepFunctions": {"stateMachines": {}}}
         dev = self.serve({"serverless.yml": service(A="served") | settings, "index.py": HANDLER}, "--setup", "PATH=/absent; aws s3 ls")
         self.assert_body(dev, "served", "/dev/hello")
         for step in ("/dev/slow +501: .*`--value throttle=ignore`", "--parameter stage=.*such as live", "install the AWS CLI",
-                     "the rest is served without it", "declare them under `resources`"):
+                     "the rest is served without it", "needs serverless-step-functions"):
             self.assertRegex(dev.process.output, step)
         self.assertNotIn("`values", dev.process.output)
 

@@ -170,7 +170,7 @@ final class DevSession: DevelopmentSession {
   private static func step(after finding: TemplateFinding) -> String {
     if case .disabledResources = finding.topic { return "; to serve it, change the condition's input with --parameter" }
     if finding.message.hasPrefix("the service is served in ") { return "; change that with --region" }
-    if finding.message.hasPrefix("`stepFunctions` ") { return "; to get its state machines and routes, declare them under `resources`" }
+    if finding.message.hasPrefix("`stepFunctions` ") { return "; it needs serverless-step-functions under `plugins`" }
     guard case .unusedResources = finding.topic else { return "" }
     func isAny(_ types: String...) -> Bool { types.contains { finding.commandLineDescription.contains($0 + ",") } }
     if isAny("::DBInstance", "::DBCluster", "::CacheCluster", "::ReplicationGroup", "OpenSearchService::Domain", "Elasticsearch::Domain") {

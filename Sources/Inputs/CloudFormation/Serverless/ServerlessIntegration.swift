@@ -11,13 +11,15 @@ struct ServerlessIntegration {
       })
 
   let service: ServerlessService
-  let function: String
+  let event: ServerlessService.Event
   let http: Node
 
   private var request: Node { http["request"] }
+  private var action: String { http["action"].text ?? "StartExecution" }
   private var isMapped: Bool { !type.hasSuffix("_PROXY") }
 
   private var type: String {
+    guard event.stateMachine == nil else { return "AWS" }
     let given: String? = http["integration"].uppercased.text?.replacingAll("-", with: "_").replacingAll("LAMBDA", with: "AWS")
     return given ?? (http["async"].flag == true ? "AWS" : "AWS_PROXY")
   }
@@ -35,9 +37,13 @@ struct ServerlessIntegration {
       "Type": Node(type, at: http["integration"].origin), "ResponseTransferMode": mode,
       "TimeoutInMillis": http["timeoutInMillis"].or(service.provider["apiGateway"]["timeoutInMillis"]),
     ]
-    if type.hasPrefix("AWS") {
+    if event.stateMachine != nil {
+      result["IntegrationHttpMethod"] = "POST"
+      result["Uri"] = Node("arn:\(service.expansion.partition):apigateway:\(service.expansion.region):states:action/\(action)")
+      result["Credentials"] = http["iamRole"]
+    } else if type.hasPrefix("AWS") {
       (result["IntegrationHttpMethod"], result["Uri"]) = (
-        "POST", service.invocationURI(service.arn(ofFunction: function), streams: mode.text == "STREAM")
+        "POST", service.invocationURI(service.arn(ofFunction: event.function), streams: mode.text == "STREAM")
       )
     } else if type.hasPrefix("HTTP") {
       (result["IntegrationHttpMethod"], result["Uri"]) = (request["method"].or(http["method"]).uppercased, request["uri"])
@@ -56,12 +62,12 @@ struct ServerlessIntegration {
       }
       return result
     }
-    var templates: Node = type == "AWS" ? usualTemplates : [:]
+    var templates: Node = event.stateMachine.map(executionTemplates) ?? (type == "AWS" ? usualTemplates : [:])
     for (contentType, template) in request["template"].members { templates[contentType] = template }
     (result["RequestTemplates"], result["IntegrationResponses"]) = (templates, Node(responses))
-    (result["PassthroughBehavior"], result["ContentHandling"]) = (
-      request["passThrough"].or(type == "AWS" ? "NEVER" : .null), request["contentHandling"]
-    )
+    let passthrough: Node = event.stateMachine != nil && !action.hasPrefix("Start") ? "WHEN_NO_TEMPLATES" : "NEVER"
+    result["PassthroughBehavior"] = request["passThrough"].or(type == "AWS" ? passthrough : .null)
+    result["ContentHandling"] = request["contentHandling"]
     result.doubts = request["template"].ownDoubts + http["response"].unresolved
     return result
   }
@@ -74,8 +80,12 @@ struct ServerlessIntegration {
   }
 
   private var responses: [Node] {
-    let response: Node = http["response"]
+    var response: Node = http["response"]
     var statuses: Node = response["statusCodes"].or(ServerlessIntegration.usualStatuses)
+    if event.stateMachine != nil {
+      statuses = ["200": ["template": response["template"]], "400": ["pattern": #"4\d\d"#], "500": ["pattern": #"5\d\d"#]]
+      response["template"] = .null
+    }
     if !statuses.members.contains(where: { $0.value["pattern"].text ?? "" == "" }) { statuses["200"] = [:] }
     var cors: Node = [:]
     if !http["cors"].isNull, http["cors"].flag != false {
@@ -93,14 +103,39 @@ struct ServerlessIntegration {
     }
   }
 
+  private func string(_ expression: String) -> String { #""$util.escapeJavaScript(\#(expression)).replaceAll("\\'", "'")""# }
+  private func context(_ name: String) -> String { string("\"$!context.\(name)\"") }
+  private func object(_ map: String) -> String {
+    let value: String = string("\"$!\(map.dropFirst()).get($name)\"")
+    return "{#foreach($name in \(map).keySet())\(string("$name")): \(value)#if($foreach.hasNext), #end#end}"
+  }
+
+  /// They start an execution with the request's body as its input. Other actions get the body as their parameters.
+  private func executionTemplates(for machine: String) -> Node {
+    guard action.hasPrefix("Start") else { return [:] }
+    let isProxy: Bool = request["template"].text == "lambda_proxy"
+    let input: String = isProxy ? "#define($event)\(proxyEvent)#end" + string(#""$event""#) : string("$input.json('$')")
+    let start: Node = Node(#"{"input": \#(input), "name": "$context.requestId", "stateMachineArn": ""#)
+    let template: Node = ["Fn::Join": ["", [start, ["Ref": Node(machine)], #""}"#]]]
+    return ["application/json": template, "application/x-www-form-urlencoded": template]
+  }
+
+  /// The event of a Lambda proxy integration, without its `multiValue` maps.
+  private var proxyEvent: String {
+    func nullable(_ map: String) -> String { "#if(\(map).size() > 0)\(object(map))#{else}null#end" }
+    let names: [String] = "accountId apiId domainName httpMethod path protocol requestId requestTime resourceId resourcePath stage".words()
+    return """
+      {"resource": \(context("resourcePath")), "path": \(context("path")), "httpMethod": \(context("httpMethod")),
+      "headers": \(object("$input.params().header")), "queryStringParameters": \(nullable("$input.params().querystring")),
+      "pathParameters": \(nullable("$input.params().path")), "stageVariables": \(nullable("$stageVariables")),
+      "requestContext": {\(names.map { "\"\($0)\": \(context($0))" }.joined(separator: ", ")),
+      "identity": \(object("$context.identity")), "authorizer": \(object("$context.authorizer"))},
+      "body": \(string("$input.body")), "isBase64Encoded": false}
+      """
+  }
+
   /// They produce the event that the framework documents for `integration: lambda`.
   private var usualTemplates: Node {
-    func string(_ expression: String) -> String { #""$util.escapeJavaScript(\#(expression)).replaceAll("\\'", "'")""# }
-    func context(_ name: String) -> String { string("\"$!context.\(name)\"") }
-    func object(_ map: String) -> String {
-      let value: String = string("\"$!\(map.dropFirst()).get($name)\"")
-      return "{#foreach($name in \(map).keySet())\(string("$name")): \(value)#if($foreach.hasNext), #end#end}"
-    }
     let claims: [String] = (http["authorizer"]["claims"].items.compactMap(\.text) + ["sub"]).filter { $0.isWord(allowing: ":_-") }.map {
       "\"\($0.parts(separatedBy: ":").last ?? $0)\": \(context("authorizer.claims['\($0)']"))"
     }

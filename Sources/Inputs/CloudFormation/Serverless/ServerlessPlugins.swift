@@ -20,6 +20,8 @@ struct ServerlessPlugins {
 
   private var names: Set<String> = []
   private(set) var hasUnknown: Bool = false
+  /// False if the plug-in is waived, so that a node can serve the functions without values for the state machines.
+  private(set) var addsStateMachines: Bool = false
 
   var bundles: Bool { ServerlessPlugins.bundlers.contains(where: has) }
 
@@ -30,6 +32,10 @@ struct ServerlessPlugins {
       names.insert(name)
       if name == "webpack" || name == "bundle" {
         expansion.warn(at: entry.origin, "\(full): the functions are bundled with esbuild, and webpack's configuration is not read")
+      }
+      if name == "step-functions", expansion.inputs.values[full] != "ignore" {
+        addsStateMachines = true
+        continue
       }
       let isHarmless: Bool = ServerlessPlugins.harmless.contains(name) || name.hasPrefix("offline-")
       guard !isHarmless, !(ServerlessPlugins.bundlers + ServerlessPlugins.covered).contains(name) else { continue }

@@ -109,8 +109,9 @@ final class ServerlessREST {
     guard routes.insert("\(method) \(path)").inserted else {
       return service.reject(http, "\(Shown.text("\(method) /\(path)")) is defined twice; remove one")
     }
+    let eventKeys: Section = event.stateMachine == nil ? ServerlessREST.eventKeys : ServerlessStateMachines.eventKeys
     var doubts: [String] =
-      shared + event.doubts + service.keys.check(http, as: ServerlessREST.eventKeys)
+      shared + event.doubts + service.keys.check(http, as: eventKeys)
       + service.keys.check(http["request"], as: ServerlessREST.requestKeys)
       + service.keys.check(http["request"]["parameters"], as: Section("querystrings headers paths"))
     if !http["cors"].isNull, http["cors"].flag != false {
@@ -118,7 +119,7 @@ final class ServerlessREST {
       preflights.set(path, ServerlessCORS(http["cors"], method: method, after: preflights[path]))
     }
     let id: String = service.unusedID("ApiGatewayMethod" + ServerlessNames.path(path) + ServerlessNames.path(method))
-    let integration: ServerlessIntegration = ServerlessIntegration(service: service, function: event.function, http: http)
+    let integration: ServerlessIntegration = ServerlessIntegration(service: service, event: event, http: http)
     var properties: Node = [
       "RestApiId": api, "ResourceId": resource(path, at: http), "HttpMethod": Node(method, at: http.origin),
       "ApiKeyRequired": http["private"],

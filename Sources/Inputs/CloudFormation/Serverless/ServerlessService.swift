@@ -3,13 +3,15 @@ import Runtime
 
 /// The file's own `resources` refer to those ids and override those resources, so both must meet in one template.
 final class ServerlessService {
-  /// An entry of a function's `events`.
+  /// An entry of the `events` of a function or a state machine.
   struct Event {
     let function: String
     let type: String
     let settings: Node
     /// What is unresolved or unknown around it, and could be meant to protect it.
     let doubts: [String]
+    /// The logical id of the state machine that it calls in place of a function.
+    var stateMachine: String?
   }
 
   /// The ids of resources that the framework generates and that mean nothing here. Overrides of them are dropped.
@@ -46,7 +48,9 @@ final class ServerlessService {
         at: provider.origin)
       return .null
     }
-    doubts = keys.check(root, as: .service) + (provider.text == "aws" ? [] : keys.check(provider, as: .provider))
+    var ownSections: Node = root
+    if plugins.addsStateMachines { ownSections["stepFunctions"] = .null }
+    doubts = keys.check(ownSections, as: .service) + (provider.text == "aws" ? [] : keys.check(provider, as: .provider))
     if expansion.inputs.parameters["stage"] == nil { expansion.demand(provider["stage"].unresolved) }
     if let cause = root["service"]["name"].or(root["service"]).unresolved.first {
       let problem: String = "the service is called `\(name)`, because \(Shown.text(cause)) has no value"
@@ -57,11 +61,12 @@ final class ServerlessService {
     if let region = variables.declaredRegion, region != expansion.region {
       expansion.warn(at: provider["region"].origin, "the service is served in \(expansion.region), not in \(Shown.text(region))")
     }
-    functions = OrderedMap(section("functions").members)
+    functions = OrderedMap(section("functions", of: root).members)
     if functions.entries.count > Limits.resources { expansion.refuse("the file has more than \(Limits.resources) functions", at: nil) }
     let events: [Event] = functions.entries.flatMap { self.events(of: $0.name, $0.value) }
     ServerlessFunctions(service: self).add(events: events)
-    ServerlessREST(service: self).add(events.filter { $0.type == "http" })
+    let machineRoutes: [Event] = plugins.addsStateMachines ? ServerlessStateMachines(service: self).add() : []
+    ServerlessREST(service: self).add(events.filter { $0.type == "http" } + machineRoutes)
     ServerlessHTTP(service: self).add(events.filter { $0.type == "httpApi" })
     ServerlessWebSocket(service: self).add(events.filter { $0.type == "websocket" })
     return withOwnResources()
@@ -104,8 +109,8 @@ final class ServerlessService {
   }
 
   /// A section that is a map, or a list of maps from several files.
-  private func section(_ name: String) -> Node {
-    root[name].items.reduce([:]) { all, part in
+  func section(_ name: String, of parent: Node) -> Node {
+    parent[name].items.reduce([:]) { all, part in
       if !part.isMap, !part.isNull, part.text != "" { reject(part, "`\(name)` must be a map, or a list of maps") }
       doubts += keys.duplicates(in: part) + keys.duplicates(in: part["Resources"])
       return part.isMap ? merge(part, into: all) : all
@@ -117,8 +122,12 @@ final class ServerlessService {
       reject(settings, "the function \(Shown.text(function)) must be a map with a `handler`")
       return []
     }
-    let shared: [String] = keys.check(settings, as: .function)
-    return settings["events"].items.compactMap { entry in
+    return events(of: function, in: settings["events"], shared: keys.check(settings, as: .function))
+  }
+
+  /// - Parameter shared: the doubts about their owner.
+  func events(of function: String, in list: Node, shared: [String]) -> [Event] {
+    list.items.compactMap { entry in
       let route: Node.Member? = entry.members.first { ["http", "httpApi", "websocket"].contains($0.name) }
       guard let (type, value) = route ?? entry.members.first ?? entry.knownText.map({ ($0, entry) }) else {
         if !entry.isNull { reject(entry, "an event must be a map, such as `httpApi: GET /orders`") }
@@ -134,7 +143,7 @@ final class ServerlessService {
   }
 
   private func withOwnResources() -> Node {
-    var template: Node = section("resources")
+    var template: Node = section("resources", of: root)
     for part in ["Resources", "extensions"] where !template[part].isNull && !template[part].isMap {
       reject(template[part], "`resources.\(part)` must be a map")
     }

@@ -1,0 +1,61 @@
+"""The state machines and routes of the plug-in serverless-step-functions."""
+import json
+
+from test_dev_obstacles import service
+from test_dev_resources import Case
+
+CODE: str = """
+def handler(event, context): return {"seen": event}
+def guard(event, context):
+    effect = "Allow" if event["authorizationToken"] == "good" else "Deny"
+    statement = {"Effect": effect, "Action": "execute-api:Invoke", "Resource": event["methodArn"]}
+    return {"principalId": "ada", "policyDocument": {"Version": "2012-10-17", "Statement": [statement]}}
+"""
+DEFINITION: dict[str, object] = {"StartAt": "skip", "States": {
+    "skip": {"Type": "Pass", "Result": "discarded", "ResultPath": None, "Next": "call"},
+    "call": {"Type": "Task", "Resource": {"Fn::GetAtt": ["say-it", "Arn"]}, "End": True}}}
+ORDER: dict[str, object] = {"text": 'it\'s "new"\n', "count": 2}
+KEY: str = "k" * 24
+
+
+def route(path: str, **more: object) -> dict[str, object]:
+    return {"http": {"method": "post", "path": path, **more}}
+
+
+class PluginStateMachines(Case):
+    def post(self, path: str, *fields: tuple[str, str], body: object = ORDER, status: int = 200):
+        response = self.dev.get("/dev/" + path, [("Content-Type", "application/json"), *fields], "POST", json.dumps(body).encode())
+        self.assertEqual(response.status, status, f"{response.body}\n{self.dev.process.output}")
+        return json.loads(response.body)
+
+    def test_routes_start_executions_and_keep_their_protections(self) -> None:
+        events = [{"http": "POST start"}, route("status", action="DescribeExecution"), route("guarded", authorizer="guard"),
+                  route("keyed", private=True), route("signed", authorizer="aws_iam"), route("typo", authoriser="guard"),
+                  route("stray") | {"private": True}, {"schedule": "rate(1 day)"},
+                  route("mapped", cors=True, iamRole="arn:aws:iam::000000000000:role/api",
+                        response={"template": {"application/json": '{"ok": true}'}})]
+        waiting = [route("run", action="StartSyncExecution"),
+                   route("proxy/{id}", action="StartSyncExecution", request={"template": "lambda_proxy"})]
+        machines = {"slow": {"definition": DEFINITION, "events": events, "notifications": {}},
+                    "fast": {"name": "fast-one", "type": "EXPRESS", "definition": DEFINITION, "events": waiting}}
+        settings = service() | {"plugins": ["serverless-step-functions"], "stepFunctions": {"stateMachines": machines}}
+        variables = {"A": {"Ref": "FastDashone"}, "B": {"Ref": "SlowStepFunctionsStateMachine"}}
+        settings["functions"] = {"say-it": {"handler": "index.handler"}, "guard": {"handler": "index.guard", "environment": variables}}
+        settings["provider"]["apiGateway"] = {"apiKeys": [{"name": "one", "value": KEY}]}
+        dev = self.serve({"serverless.yml": settings, "index.py": CODE})
+
+        execution = self.post("start")["executionArn"]
+        self.assertEqual(json.loads(self.post("status", body={"executionArn": execution})["input"]), ORDER)
+        self.post("status", body={"executionArn": execution + "0"}, status=400)
+        self.assertEqual(json.loads(self.post("run")["output"]), {"seen": ORDER})
+        event = json.loads(self.post("proxy/7")["output"])["seen"]
+        self.assertEqual((json.loads(event["body"]), event["pathParameters"], event["queryStringParameters"]), (ORDER, {"id": "7"}, None))
+        self.assertEqual(self.post("mapped"), {"ok": True})
+
+        for path, status in {"guarded": 401, "keyed": 403, "signed": 403, "typo": 501, "stray": 501}.items():
+            self.post(path, status=status)
+        self.post("guarded", ("Authorization", "bad"), status=403)
+        self.post("guarded", ("Authorization", "good"))
+        self.post("keyed", ("x-api-key", KEY))
+        for warning in ("`notifications` is not a key", "`schedule` event of the state machine slow is not supported"):
+            self.assertIn(warning, dev.process.output)
