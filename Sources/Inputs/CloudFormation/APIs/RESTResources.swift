@@ -103,7 +103,8 @@ struct RESTResources {
       let name: Substring = part.hasPrefix("{") && part.hasSuffix("}") ? part.dropFirst().dropLast() : part[...]
       return !name.contains { $0 == "{" || $0 == "}" || $0.isWhitespace }
     }
-    let message: String = "the PathPart \(Shown.text(text)) must be a name without braces and spaces, {name} or {name+}"
+    let step: String = text.includes("?") && text.includes("=") ? "; remove the query: a route accepts any" : ""
+    let message: String = "the PathPart \(Shown.text(text)) must be a name without braces and spaces, {name} or {name+}\(step)"
     return isValid ? [] : [resource.mistake(at: resource["PathPart"], message)]
   }
 

@@ -265,7 +265,7 @@ final class Expansion {
     files.append(path)
     switch inputs.read(inputs.isUploaded ? path : inputs.values["sample:" + path] ?? path) {
     case .absent: return nil
-    case .document(let document): trees[path] = tree(of: document)
+    case .document(let document): trees[path] = tree(of: document, includedAt: ServerlessSummary.isService(source.root) ? origin : nil)
     case .invalid(let reason):
       var tree: Node = Node(.map([]), at: origin)
       tree.doubts = [mistake(at: origin, "cannot read \(Shown.text(path)): \(reason)")]
@@ -281,7 +281,7 @@ final class Expansion {
     return text
   }
 
-  func tree(of document: DefinitionDocument) -> Node {
+  func tree(of document: DefinitionDocument, includedAt site: Origin? = nil) -> Node {
     let before: Int = bytesLeft
     guard fits(document.root, depth: 0) else {
       refuse("\(Shown.text(document.file)) is nested more than \(Limits.depth) levels deep, or is too large", at: nil)
@@ -289,7 +289,7 @@ final class Expansion {
     }
     // Evaluating the user's own file once is free, so that a large file which expands to nothing more is never refused.
     if document.file == source.file, files.isEmpty { bytesLeft = before + (before - bytesLeft) * 8 }
-    return Origin.tree(of: document)
+    return Origin.tree(of: document, includedAt: site)
   }
 
   private func fits(_ value: JSONValue, depth: Int) -> Bool {

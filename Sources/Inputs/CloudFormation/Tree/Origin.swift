@@ -6,16 +6,21 @@ final class Origin: Sendable {
   let document: DefinitionDocument
   private let parent: Origin?
   private let token: String
+  /// The `${file(...)}` that first included the document.
+  private let site: Origin?
 
-  private init(document: DefinitionDocument, parent: Origin?, token: String) {
+  private init(document: DefinitionDocument, parent: Origin?, token: String, site: Origin?) {
     self.document = document
     self.parent = parent
     self.token = token
+    self.site = site
   }
 
   /// The document as a tree in which every node has its origin.
-  static func tree(of document: DefinitionDocument) -> Node {
-    Node(document.root, at: Origin(document: document, parent: nil, token: "")) { Origin(document: document, parent: $0, token: $1) }
+  static func tree(of document: DefinitionDocument, includedAt site: Origin?) -> Node {
+    Node(document.root, at: Origin(document: document, parent: nil, token: "", site: site)) {
+      Origin(document: document, parent: $0, token: $1, site: site)
+    }
   }
 
   var pointer: DocumentPointer { DocumentPointer(sequence(first: self, next: \.parent).map(\.token).reversed().dropFirst().map { $0 }) }
@@ -38,7 +43,8 @@ final class Origin: Sendable {
       } else {
         node = node[token]
       }
-      if let origin = node.origin, origin.document.file == file { nearest = origin }
+      guard let origin = node.origin else { continue }
+      nearest = sequence(first: origin, next: \.site).first { $0.document.file == file } ?? nearest
     }
     return nearest?.pointer ?? DocumentPointer()
   }

@@ -89,7 +89,7 @@ extension DefinitionImporter {
         parts = try ResourceTree.parts(DefinitionImporter.joined(basePath, path), limits)
         number = try tree.insert(parts)
       } catch {
-        refuse(item.node, error.reason)
+        refuse(item.node, error.reason + PathRefusal.step(for: path))
         continue
       }
       if path.count > 1, path.hasSuffix("/") { note(item.node, "the slash at the end of the path makes no difference to a REST API") }
@@ -163,7 +163,7 @@ extension DefinitionImporter {
     do throws(RouteKeyError) {
       return try RouteKey(text, limits: bounds)
     } catch {
-      fail(operation, error.description)
+      fail(operation, error.description + PathRefusal.step(for: path))
       return nil
     }
   }

@@ -5,6 +5,18 @@ import Runtime
 /// Why a path was refused.
 struct PathRefusal: Error, Equatable {
   let reason: String
+
+  /// The end of a message about a path in the syntax of a web framework, or else nothing.
+  static func step(for path: String) -> String {
+    if path.contains("*") { return "; to match the rest of the path, end it with /{proxy+}" }
+    if path.contains("<") || path.contains("[") { return "; write a parameter as {name}" }
+    guard let mark = path.firstIndex(of: "?") else {
+      let sharesSegment: Bool = path.split(separator: "/").contains { $0.dropFirst().contains("{") || $0.dropLast().contains("}") }
+      return sharesSegment && !path.contains("$") ? "; keep only one {name} in that segment, and split its value in the code" : ""
+    }
+    let isOptional: Bool = !path[mark...].contains(where: \.isLetter) || path[mark...].hasPrefix("?}")
+    return isOptional ? "; for an optional part, write one route with it and one without" : "; remove the query: a route accepts any"
+  }
 }
 
 /// Resources by path. Whatever the order of insertion, the model's is the same: siblings by their text, parents before children.
@@ -36,10 +48,13 @@ struct ResourceTree {
       }
       if part.parameterName != nil {
         if let other = nodes[node].variable {
+          let isSameKind: Bool = other.text.hasSuffix("+}") == part.text.hasSuffix("+}")
+          let step: String =
+            isSameKind ? "write \(Shown.text(other.text)) here too, and read that name in the code" : "put a fixed part before one of them"
           // As AWS says it; a request could not tell which one is meant.
           throw PathRefusal(
             reason: "A sibling (\(Shown.text(other.text))) of this resource already has a variable path part -- "
-              + "only one unique variable path part is allowed: \(Shown.text(part.text))")
+              + "only one unique variable path part is allowed: \(Shown.text(part.text)); \(step)")
         }
         nodes[node].variable = part
       }
@@ -87,7 +102,7 @@ struct ResourceTree {
       if text.isEmpty { throw PathRefusal(reason: "a path segment is empty; write one slash between segments") }
       let part = try part(String(text))
       if let name = part.parameterName, !names.insert(name).inserted {
-        throw PathRefusal(reason: "the parameter \"\(Shown.text(name))\" appears twice in the path")
+        throw PathRefusal(reason: "the parameter \"\(Shown.text(name))\" appears twice in the path; give each its own name")
       }
       if case .greedy? = parts.last {
         throw PathRefusal(reason: "a greedy parameter takes the rest of the path, so it must be the last segment")
@@ -111,7 +126,8 @@ struct ResourceTree {
       }
       return isGreedy ? .greedy(name) : .parameter(name)
     }
-    guard text.utf8.allSatisfy(isPathByte) else {
+    // AWS also accepts `$`, which its guide omits (aws/aws-cdk issue 27083). `$default` means that an HTTP API was intended.
+    guard text != "$default", text.utf8.allSatisfy({ isPathByte($0) || $0 == UInt8(ascii: "$") }) else {
       throw PathRefusal(reason: "\"\(Shown.text(text))\" is not allowed in a path; \(allowed)")
     }
     // RFC 3986 section 5.2.4 takes them out of a path, so that no request could reach them.
