@@ -47,9 +47,21 @@ struct ProjectCandidate {
     let hasProper: Bool = all.contains { !$0.isStray }
     var chosen: [ProjectCandidate] = []
     for each in all.sorted(by: { $0.order.lexicographicallyPrecedes($1.order) }) where !hasProper || !each.isStray {
+      if each.isConsoleExport, all.contains(where: each.isExcerpt) { continue }
       if !chosen.contains(where: each.isVariant) { chosen.append(each) }
     }
     return all.filter { each in chosen.contains { $0.file == each.file } }
+  }
+
+  /// The Lambda console exports one function at a time, with this description. Templates that grew from an export often keep it.
+  private var isConsoleExport: Bool { recipes.count == 1 && BuildFiles.text(file)?.contains("template describing your function") == true }
+
+  /// Whether a fuller template has this export's function. The console makes the logical id from the function's name.
+  private func isExcerpt(of other: ProjectCandidate) -> Bool {
+    let isFuller: Bool = other.recipes.count > 1 || other.isConventional && !other.isConsoleExport
+    guard isFuller, !other.isStray, !other.hasErrors else { return false }
+    let names: [String] = other.recipes.map(\.logicalID) + (other.functionNames ?? [])
+    return names.contains { name in name.filter { $0.isLetter || $0.isNumber } == recipes.first?.logicalID }
   }
 
   /// Of variants, the least is served.
