@@ -35,7 +35,9 @@ class Leftovers(BuildCase):
         for arguments in ("init", "add -f .", "-c user.name=a -c user.email=a@example.com -c commit.gpgsign=false commit -m a"):
             subprocess.run(["git", *arguments.split()], cwd=self.folder, check=True, capture_output=True)
         self.assertRegex(self.run_command(*invoke), '(?s)"source".*may be stale')
-        write(self.folder, {PACKAGE: packaged(2)})
+        write(self.folder, {"serverless.yml": service() | {"functions": "broken"}})
+        self.assertIn('"zipped"', self.run_command(*invoke))
+        write(self.folder, {PACKAGE: packaged(2), "serverless.yml": service()})
         self.assertIn('"zipped"', self.run_command(*invoke))
 
     def test_a_console_export_is_skipped_if_a_fuller_template_has_its_function(self) -> None:

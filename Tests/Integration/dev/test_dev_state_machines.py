@@ -1,7 +1,8 @@
 """The state machines and routes of the plug-in serverless-step-functions."""
 import json
 
-from test_dev_obstacles import service
+from support.serverless import command
+from test_dev_obstacles import HANDLER, service
 from test_dev_resources import Case
 
 CODE: str = """
@@ -20,6 +21,13 @@ KEY: str = "k" * 24
 
 def route(path: str, **more: object) -> dict[str, object]:
     return {"http": {"method": "post", "path": path, **more}}
+
+
+def project(**machines: object) -> dict[str, object]:
+    plugins = ["serverless-step-functions", "serverless-pseudo-parameters"]
+    functions = {"say-it": {"handler": "index.handler", "events": [{"http": "GET hello"}]}}
+    settings = {"plugins": plugins, "functions": functions, "stepFunctions": {"stateMachines": machines}}
+    return {"serverless.yml": service() | settings, "index.py": HANDLER}
 
 
 class PluginStateMachines(Case):
@@ -59,3 +67,31 @@ class PluginStateMachines(Case):
         self.post("keyed", ("x-api-key", KEY))
         for warning in ("`notifications` is not a key", "`schedule` event of the state machine slow is not supported"):
             self.assertIn(warning, dev.process.output)
+
+    def test_unusable_state_machines_are_reported_and_spare_the_functions(self) -> None:
+        dev = self.serve(project(old=DEFINITION, absent="${file(absent.yml)}",
+                                 flat={"definition": DEFINITION, "events": [{"http": None, "path": "a"}]},
+                                 nested={"definition": DEFINITION | {"events": [route("a", private=True)]}}))
+        self.assertEqual(dev.get("/dev/hello").status, 200)
+        for message in ("old must be a map with", "absent.yml", "indent them", "`events` is not a key"):
+            self.assertIn(message, dev.process.output)
+
+    def test_a_protection_in_an_entry_of_its_own_blocks_the_route(self) -> None:
+        self.serve(project(one={"definition": DEFINITION, "events": [route("run"), {"private": True}]}))
+        self.post("run", status=501)
+
+    def test_a_string_with_a_pseudo_parameter_may_have_quotes(self) -> None:
+        definition = {"StartAt": "a", "States": {"a": {"Type": "Pass", "Result": 'in "#{AWS::Partition}"', "End": True}}}
+        self.serve(project(one={"type": "EXPRESS", "definition": definition, "events": [route("run", action="StartSyncExecution")]}))
+        self.assertEqual(json.loads(self.post("run")["output"]), 'in "aws"')
+
+    def test_slips_are_reported_unless_the_plugin_is_waived(self) -> None:
+        events = [route("a", action=["StopExecution"]), route("b", request={"template": "lambda-proxy"})]
+        machine = {"name": "same", "definition": DEFINITION}
+        files = project(one=machine | {"events": events}, two=machine | {"name": "Same"}, three=machine | {"id": "Other"})
+        dev = self.serve(files, "--value", "serverless-step-functions=ignore")
+        self.post("b", status=403)
+        self.assertNotIn("under `plugins`", dev.process.output)
+        report = command("import", "serverless.yml", folder=self.folder)
+        for message in ("`action` must be a name", "this `template` is ignored", "logical id Same is taken", "are called same"):
+            self.assertIn(message, report.stdout + report.stderr)

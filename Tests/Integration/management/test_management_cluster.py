@@ -35,11 +35,13 @@ class ThreeNodes(unittest.TestCase):
 
         def create(number):
             aws = self.clients[number % 3]
-            return outcome(aws.create_resource, restApiId=api, parentId=place["resourceId"], pathPart=f"p{number // 3}")
+            return outcome(aws.create_resource, restApiId=api, parentId=place["resourceId"], pathPart=f"$p{number // 3}")
         with concurrent.futures.ThreadPoolExecutor(9) as pool:
             statuses = list(pool.map(create, range(18)))
         self.assertEqual([sorted(statuses[start:start + 3]) for start in range(0, 18, 3)], [[200, 409, 409]] * 6)
         self.assertEqual([len(aws.get_resources(restApiId=api)["items"]) for aws in self.clients], [7] * 3)
+        for part in ("$default", "{$name}"):
+            self.assertEqual(outcome(self.clients[0].create_resource, restApiId=api, parentId=place["resourceId"], pathPart=part), 400)
 
     def test_changes_survive_crashes_and_a_returning_node_catches_up(self):
         places = [mock_api(self.clients[0], "one") for _ in range(4)]

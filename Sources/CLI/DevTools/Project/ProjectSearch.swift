@@ -75,7 +75,8 @@ struct ProjectSearch {
     guard file.hasPrefix(".serverless/"), gitSucceeds("ls-files", "--error-unmatch"),
       gitSucceeds("diff-index", "--patch", "--exit-code", "--ignore-space-at-eol", "HEAD")
     else { return nil }
-    return ProjectOptions.serviceFiles.first(where: ProjectOptions.isProjectFile)
+    // A stale package is better than a source that cannot start.
+    return ProjectOptions.serviceFiles.first(where: ProjectOptions.isProjectFile).flatMap { candidate($0)?.hasErrors == false ? $0 : nil }
   }
 
   private func isPartOfTemplate(_ file: String) -> Bool {

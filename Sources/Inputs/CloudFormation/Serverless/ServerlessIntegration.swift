@@ -16,6 +16,7 @@ struct ServerlessIntegration {
 
   private var request: Node { http["request"] }
   private var action: String { http["action"].text ?? "StartExecution" }
+  private var sendsProxyEvent: Bool { event.stateMachine != nil && action.hasPrefix("Start") && request["template"].text == "lambda_proxy" }
   private var isMapped: Bool { !type.hasSuffix("_PROXY") }
 
   private var type: String {
@@ -61,6 +62,10 @@ struct ServerlessIntegration {
         service.expansion.warn(at: unused.origin, "a proxy integration maps neither requests nor responses, so this setting is ignored")
       }
       return result
+    }
+    if !request["template"].isNull, !request["template"].isMap, request["template"].unresolved.isEmpty, !sendsProxyEvent {
+      let other: String = event.stateMachine == nil ? "" : ", or `lambda_proxy` if the action starts an execution"
+      service.expansion.warn(at: request["template"].origin, "this `template` is ignored; write a map by content type\(other)")
     }
     var templates: Node = event.stateMachine.map(executionTemplates) ?? (type == "AWS" ? usualTemplates : [:])
     for (contentType, template) in request["template"].members { templates[contentType] = template }
@@ -113,8 +118,7 @@ struct ServerlessIntegration {
   /// They start an execution with the request's body as its input. Other actions get the body as their parameters.
   private func executionTemplates(for machine: String) -> Node {
     guard action.hasPrefix("Start") else { return [:] }
-    let isProxy: Bool = request["template"].text == "lambda_proxy"
-    let input: String = isProxy ? "#define($event)\(proxyEvent)#end" + string(#""$event""#) : string("$input.json('$')")
+    let input: String = sendsProxyEvent ? "#define($event)\(proxyEvent)#end" + string(#""$event""#) : string("$input.json('$')")
     let start: Node = Node(#"{"input": \#(input), "name": "$context.requestId", "stateMachineArn": ""#)
     let template: Node = ["Fn::Join": ["", [start, ["Ref": Node(machine)], #""}"#]]]
     return ["application/json": template, "application/x-www-form-urlencoded": template]

@@ -9,7 +9,7 @@ final class ServerlessService {
     let type: String
     let settings: Node
     /// What is unresolved or unknown around it, and could be meant to protect it.
-    let doubts: [String]
+    var doubts: [String]
     /// The logical id of the state machine that it calls in place of a function.
     var stateMachine: String?
   }
@@ -49,7 +49,8 @@ final class ServerlessService {
       return .null
     }
     var ownSections: Node = root
-    if plugins.addsStateMachines { ownSections["stepFunctions"] = .null }
+    let hasOneSection: Bool = root.members.count { $0.name == "stepFunctions" } == 1
+    if plugins.has("step-functions"), hasOneSection { ownSections["stepFunctions"] = .null }
     doubts = keys.check(ownSections, as: .service) + (provider.text == "aws" ? [] : keys.check(provider, as: .provider))
     if expansion.inputs.parameters["stage"] == nil { expansion.demand(provider["stage"].unresolved) }
     if let cause = root["service"]["name"].or(root["service"]).unresolved.first {
@@ -65,11 +66,22 @@ final class ServerlessService {
     if functions.entries.count > Limits.resources { expansion.refuse("the file has more than \(Limits.resources) functions", at: nil) }
     let events: [Event] = functions.entries.flatMap { self.events(of: $0.name, $0.value) }
     ServerlessFunctions(service: self).add(events: events)
-    let machineRoutes: [Event] = plugins.addsStateMachines ? ServerlessStateMachines(service: self).add() : []
+    let machineRoutes: [Event] = plugins.addsStateMachines ? addStateMachines() : []
     ServerlessREST(service: self).add(events.filter { $0.type == "http" } + machineRoutes)
     ServerlessHTTP(service: self).add(events.filter { $0.type == "httpApi" })
     ServerlessWebSocket(service: self).add(events.filter { $0.type == "websocket" })
     return withOwnResources()
+  }
+
+  /// What is wrong or missing in `stepFunctions` blocks only the routes of that section.
+  private func addStateMachines() -> [Event] {
+    let before: Int = doubts.count
+    var routes: [Event] = ServerlessStateMachines(service: self).add()
+    let own: [String] = Array(doubts[before...])
+    doubts.removeLast(own.count)
+    expansion.besideRoutes(if: true) { expansion.demand(own) }
+    for index in routes.indices { routes[index].doubts += own }
+    return routes
   }
 
   /// Adds a resource, or merges the properties into the one that has this id.

@@ -5,6 +5,7 @@ struct ServerlessStateMachines {
   typealias Section = ServerlessKeys.Section
   static let eventKeys: Section = Section("method path authorizer private cors request response action iamRole timeoutInMillis")
   private static let machineKeys: Section = Section("id name type role definition events dependsOn tags inheritGlobalTags retain")
+  private static let definitionKeys: Section = Section("Comment QueryLanguage StartAt States TimeoutSeconds Version")
 
   let service: ServerlessService
 
@@ -12,7 +13,12 @@ struct ServerlessStateMachines {
   func add() -> [ServerlessService.Event] {
     let section: Node = service.section("stepFunctions", of: service.root)
     let doubts: [String] = service.keys.check(section, as: Section("stateMachines validate noOutput"))
-    return service.section("stateMachines", of: section).members.flatMap { add($0.name, $0.value, doubts: doubts) }
+    var names: Set<String> = []
+    return service.section("stateMachines", of: section).members.flatMap { key, machine -> [ServerlessService.Event] in
+      guard let name = machine["name"].knownText, !names.insert(name).inserted else { return add(key, machine, doubts: doubts) }
+      service.reject(machine["name"], "two state machines are called \(Shown.text(name)); give each its own `name`")
+      return []
+    }
   }
 
   private func add(_ key: String, _ machine: Node, doubts: [String]) -> [ServerlessService.Event] {
@@ -21,12 +27,19 @@ struct ServerlessStateMachines {
       return []
     }
     let id: String = ServerlessNames.normalized(machine["id"].or(machine["name"]).knownText ?? key + "StepFunctionsStateMachine")
+    guard service.unusedID(id) == id else {
+      service.reject(machine, "the logical id \(Shown.text(id)) is taken; give the state machine \(Shown.text(key)) its own `id` or `name`")
+      return []
+    }
     let properties: Node = [
       "StateMachineName": machine["name"], "StateMachineType": machine["type"], "DefinitionString": text(of: machine["definition"]),
       "RoleArn": machine["role"].or(["Fn::Sub": "arn:${AWS::Partition}:iam::${AWS::AccountId}:role/states"]),
     ]
     service.add(id, "StepFunctions::StateMachine", at: machine, properties)
-    let shared: [String] = doubts + service.keys.check(machine, as: ServerlessStateMachines.machineKeys)
+    var shared: [String] = doubts + service.keys.check(machine, as: ServerlessStateMachines.machineKeys)
+    if machine["definition"]["States"].isMap { shared += service.keys.check(machine["definition"], as: Self.definitionKeys) }
+    // No route would report them if `events` itself is misplaced.
+    service.expansion.besideRoutes(if: true) { service.expansion.demand(shared) }
     return service.events(of: key, in: machine["events"], shared: shared).compactMap { event in
       guard event.type == "http" else {
         let reason: String = "the `\(Shown.text(event.type))` event of the state machine \(Shown.text(key)) is not supported"
@@ -37,7 +50,15 @@ struct ServerlessStateMachines {
         }
         return nil
       }
-      let own: [String] = service.keys.check(event.settings["response"], as: Section("headers template"))
+      guard !event.settings.asRoute["path"].isNull else {
+        service.reject(event.settings, "an `http` event needs a `method` and a `path`; indent them below it")
+        return nil
+      }
+      var own: [String] = service.keys.check(event.settings["response"], as: Section("headers template"))
+      let action: Node = event.settings["action"]
+      if !action.isNull, action.unresolved.isEmpty, action.text?.first?.isUppercase != true {
+        own.append(service.expansion.mistake(at: action.origin, "`action` must be a name such as StartExecution or DescribeExecution"))
+      }
       return ServerlessService.Event(function: key, type: "http", settings: event.settings, doubts: event.doubts + own, stateMachine: id)
     }
   }
@@ -46,14 +67,21 @@ struct ServerlessStateMachines {
   private func text(of definition: Node) -> Node {
     guard definition.isMap else { return definition }
     var variables: [Node.Member] = []
+    var hasPseudoParameters: Bool = false
     func replacingCalls(in node: Node) -> Node {
+      // A string with `#{...}` has become an `Fn::Sub` of the same origin. It stays in the text, so that its quotes are escaped.
+      if node["Fn::Sub"].knownText != nil, node["Fn::Sub"].origin === node.origin {
+        hasPseudoParameters = true
+        return node["Fn::Sub"]
+      }
       guard Evaluator.call(in: node) != nil || !node.ownDoubts.isEmpty else { return node.mapChildren { replacingCalls(in: $1) } }
       let name: String = "value\(variables.count)"
       variables.append((name, withLogicalIDs(node)))
       return Node("${\(name)}")
     }
     let text: Node = Node(replacingCalls(in: definition).json.text(), at: definition.origin)
-    return variables.isEmpty ? text : Node(members: [("Fn::Sub", [text, Node(members: variables)])], at: definition.origin)
+    if variables.isEmpty, !hasPseudoParameters { return text }
+    return Node(members: [("Fn::Sub", [text, Node(members: variables)])], at: definition.origin)
   }
 
   /// In a definition, `Ref` and `Fn::GetAtt` may name a function by its key.

@@ -61,7 +61,8 @@ enum ResourceOperations {
     let part: String = resource.pathPart
     let parent: ResourceRecord = try resources.require(resource.parentID ?? "", missing: missing)
     let kind: APIDefinition.PathPart = RestDefinition.part(part)
-    guard Constraint.isWord(kind.parameterName ?? part, allowing: "._-:,"), part != ".", part != ".." else {
+    let isWord: Bool = Constraint.isWord(kind.parameterName ?? part, allowing: kind.parameterName == nil ? "._-:,$" : "._-:,")
+    guard isWord, ![".", "..", "$default"].contains(part) else {
       throw ControlError.badRequest(
         "Resource's path part only allow a-zA-Z0-9._-: or a valid greedy path variable and curly braces at the beginning and the end "
           + "and an optional plus sign before the closing brace.")
