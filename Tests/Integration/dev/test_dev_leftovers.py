@@ -1,10 +1,10 @@
 """Repositories with leftovers of other tools: packages, exported templates and the paths of web frameworks."""
 import json
-import subprocess
+import re
 import zipfile
 
 from support.registries import BuildCase
-from support.serverless import command, template, write
+from support.serverless import command, template
 from test_build import python
 from test_dev_obstacles import HANDLER, service
 
@@ -15,8 +15,8 @@ def routes(*paths: str, kind: str = "Api") -> dict[str, object]:
     return {f"E{index}": {"Type": kind, "Properties": {"Path": path, "Method": "get"}} for index, path in enumerate(paths)}
 
 
-def packaged(time: int) -> str:
-    properties = {"Code": {"S3Bucket": "b", "S3Key": f"serverless/shop/{time}/shop.zip"}, "Handler": "index.handler",
+def packaged() -> str:
+    properties = {"Code": {"S3Bucket": "b", "S3Key": "serverless/shop/1/shop.zip"}, "Handler": "index.handler",
                   "Runtime": "python3.11", "Timeout": 60}
     return json.dumps({"Resources": {"HelloLambdaFunction": {"Type": "AWS::Lambda::Function", "Properties": properties}}})
 
@@ -26,19 +26,15 @@ class Leftovers(BuildCase):
         result = command(*arguments, folder=self.folder, stdin="", environment=self.environment)
         return result.stdout + result.stderr
 
-    def test_a_package_is_skipped_only_while_it_equals_its_commit(self) -> None:
-        self.project({PACKAGE: packaged(1), "serverless.yml": service(), "index.py": HANDLER})
+    def test_a_package_beside_its_source_is_used_with_a_warning(self) -> None:
+        self.project({PACKAGE: packaged(), "serverless.yml": service(), "index.py": HANDLER})
         with zipfile.ZipFile(self.folder / ".serverless/shop.zip", "w") as archive:
             archive.writestr("index.py", HANDLER.replace("source", "zipped"))
         invoke = ("invoke", "HelloLambdaFunction", "--payload", "{}")
-        self.assertIn('"zipped"', self.run_command(*invoke))
-        for arguments in ("init", "add -f .", "-c user.name=a -c user.email=a@example.com -c commit.gpgsign=false commit -m a"):
-            subprocess.run(["git", *arguments.split()], cwd=self.folder, check=True, capture_output=True)
-        self.assertRegex(self.run_command(*invoke), '(?s)"source".*may be stale')
-        write(self.folder, {"serverless.yml": service() | {"functions": "broken"}})
-        self.assertIn('"zipped"', self.run_command(*invoke))
-        write(self.folder, {PACKAGE: packaged(2), "serverless.yml": service()})
-        self.assertIn('"zipped"', self.run_command(*invoke))
+        output = self.run_command(*invoke)
+        self.assertIn('"zipped"', output)
+        step = re.search(r"lacks any edit.*`.*?(\S+) (serverless.yml)`", output)
+        self.assertIn('"source"', self.run_command(*invoke, *step.groups()))
 
     def test_a_console_export_is_skipped_if_a_fuller_template_has_its_function(self) -> None:
         exported = {"Description": "An AWS Serverless Application Model template describing your function."}

@@ -38,9 +38,10 @@ struct ProjectSearch {
       if !ProjectSearch.templates(below: folder).files.isEmpty { return addingSharedData(to: try choose(in: folder)) }
     }
     var chosen: String? = named ?? ProjectOptions.conventionalFile
-    if named == nil, let file = chosen, let source = source(ofCommittedPackage: file) {
-      NodeCommands.complain("warning: .serverless comes from a commit and may be stale, so it is skipped; `\(command) .serverless` uses it")
-      chosen = source
+    let foundPackage: Bool = named == nil && chosen?.hasPrefix(".serverless/") == true
+    if foundPackage, let source = ProjectOptions.serviceFiles.first(where: ProjectOptions.isProjectFile) {
+      NodeCommands.complain(
+        "warning: .serverless is used, and lacks any edit since it was packaged; `\(command) \(source)` uses the source")
     }
     if named == nil, ["openapi.", "swagger."].contains(where: { chosen?.hasPrefix($0) == true }) {
       chosen = TerraformModule.roots(among: [""]).first ?? chosen
@@ -67,16 +68,6 @@ struct ProjectSearch {
     let served: [String] = files.map { BuildFiles.absolute($0) }
     return candidates(ProjectSearch.templates(below: ".").files).filter { $0.rank == 2 && !served.contains(BuildFiles.absolute($0.file)) }
       .map(\.file)
-  }
-
-  /// Nil if the user has packaged the service since the last commit: `serverless package` writes its time into the template.
-  private func source(ofCommittedPackage file: String) -> String? {
-    func gitSucceeds(_ arguments: String...) -> Bool { (try? ExternalCommand(["git"] + arguments + ["--", file]).run()) != nil }
-    guard file.hasPrefix(".serverless/"), gitSucceeds("ls-files", "--error-unmatch"),
-      gitSucceeds("diff-index", "--patch", "--exit-code", "--ignore-space-at-eol", "HEAD")
-    else { return nil }
-    // A stale package is better than a source that cannot start.
-    return ProjectOptions.serviceFiles.first(where: ProjectOptions.isProjectFile).flatMap { candidate($0)?.hasErrors == false ? $0 : nil }
   }
 
   private func isPartOfTemplate(_ file: String) -> Bool {
