@@ -6,10 +6,14 @@ from support.registries import BuildCase, wheel
 from support.serverless import template
 from test_build import python
 
-CODE: str = """import json, os, uuid
+CODE: str = """import http.server, json, os, threading, urllib.request, uuid
 import helpers, shelf
 KEY = os.getenv("UNUSED_KEY")
 SECRET = os.environ["SECRET"]
+try:
+    import payments
+except ImportError:
+    payments = None
 def field(body):
     return body["title"], body["price"]
 def nested(body):
@@ -76,6 +80,70 @@ def imitated(body):
         raise ValueError("no cluster")
 def misplaced(body):
     return shelf.load(os.path.abspath("views/get.py"))
+def disabled(body):
+    if not payments:
+        return {"statusCode": 503}
+def load_secret():
+    try:
+        return aws("secretsmanager").get_secret_value(SecretId="shop")
+    except Exception:
+        return {}
+def swallowed(body):
+    secret = load_secret()
+    return secret["consequence"]
+def substituted(body):
+    try:
+        colours = json.load(open("colours.json"))
+    except OSError:
+        colours = {"red": 1}
+    return colours["blue"]
+def topic(body):
+    aws("sns").publish(TopicArn="news", Message="a")
+def sample_bucket(body):
+    aws("s3").list_objects_v2(Bucket="<bucket>")
+def model(body):
+    path = "model.bin"
+    if not os.path.exists(path):
+        raise RuntimeError("no model")
+def search():
+    for row in aws("dynamodb").scan(TableName="counts")["Items"]:
+        return row
+    return None
+def searched(body):
+    if not search():
+        return {"statusCode": 200, "body": "No rows yet"}
+def apologizes(body):
+    try: body.push()
+    except Exception: return {"statusCode": 200, "body": '{"success": false}'}
+def quotes_key(body):
+    try: body["size"]
+    except KeyError as key:
+        return {"statusCode": 200, "body": "a" * 60 + str(key)}
+def appended(body):
+    totals.append(1)
+def outside(token):
+    server = http.server.HTTPServer(("127.0.0.1", 0), http.server.BaseHTTPRequestHandler)
+    threading.Thread(target=server.handle_request).start()
+    return urllib.request.Request(f"http://127.0.0.1:{server.server_port}", headers={"token": str(token)})
+def sample_token(body):
+    token = "<your token>"
+    urllib.request.urlopen(outside(token))
+class BaseSettings:
+    model_config = {"env_prefix": "shop_"}
+settings = BaseSettings()
+settings.table = ""
+def setting(body):
+    aws("dynamodb").scan(TableName=settings.table)
+def unset_token(body):
+    token = os.getenv("TOKEN")
+    urllib.request.urlopen(outside(token))
+def queue(body):
+    aws("sqs").send_message(QueueUrl=os.getenv("QUEUE", ""), MessageBody="a")
+def named_bucket(body):
+    aws("s3").get_object(Bucket=os.getenv("BUCKET", "A_B"), Key="a")
+def empty_json(body):
+    login = json.loads(os.getenv("LOGIN", "{}"))
+    return login["user"]
 def handler(event, context):
     return globals()[event["rawQueryString"]](json.loads(event["body"]))
 """
@@ -105,10 +173,28 @@ STEPS: dict[str, str] = {
     "key": "the table counts has the key id (string) and no index",
     "collected": "out of range; because the table counts has no matching item",
     "complains": "200 Invalid id; because the table counts has no matching item",
-    "bucket": "S3 allows no bucket named MY_BUCKET, replace it in the project",
+    "bucket": "MY_BUCKET, which does not exist, change that to a valid name such as my-bucket",
     "incomplete": "the call lacks Key",
-    "imitated": "no cluster; because the local server only imitates ecs, pass --aws",
+    "imitated": "no cluster; because the local AWS server only imitates ecs",
     "misplaced": "copy src/lib/views/get.py to src/views/get.py",
+    "swallowed": "the secret shop, which does not exist, create it with --setup 'aws secretsmanager create-secret --name shop",
+    "substituted": "`colours` has only 'red'",
+    "topic": "exist, change that to a valid name such as arn:aws:sns:us-east-1:000000000000:news",
+    "sample_bucket": 'change "<bucket>" to a valid name',
+    "model": "because the function finds no model.bin",
+    "searched": "200 No rows yet; because the table counts has no matching item",
+    "apologizes": "supply an object that has push",
+    "quotes_key": "JSON body has no 'size'",
+    "appended": "import or define totals",
+    "sample_token": "has only a placeholder, put the real value there",
+}
+VARIABLE_STEPS: dict[str, str] = {
+    "disabled": "failed before with ModuleNotFoundError: No module named 'payments'",
+    "setting": "pass --env SHOP_TABLE=...",
+    "unset_token": "responded with 501 and nothing sets TOKEN",
+    "queue": "incomplete name '' and nothing sets QUEUE",
+    "named_bucket": "set the name with --env BUCKET=...",
+    "empty_json": "because nothing sets LOGIN",
 }
 
 
@@ -123,8 +209,11 @@ class Evidence(BuildCase):
         for case, step in STEPS.items():
             dev.get("/hello?" + case, fields=[("content-type", "application/json")], body=json.dumps({"user": "ada"}).encode())
             dev.wait_for(step)
-        dev.wait_for("S3 allows no such name")
-        self.assertNotRegex(dev.process.output, "hint: .*(--env|hunter2|optional)")
+        dev.wait_for("warning: the code uses the bucket MY_BUCKET")
+        self.assertNotRegex(dev.process.output, "hint: .*(--env|hunter2|optional|consequence)")
+        for case, step in VARIABLE_STEPS.items():
+            dev.get("/hello?" + case, fields=[("content-type", "application/json")], body=b"{}")
+            dev.wait_for(step)
 
 
 if __name__ == "__main__":

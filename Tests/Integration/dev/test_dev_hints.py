@@ -140,6 +140,17 @@ class Hints(BuildCase):
             dev.get(path)
             dev.wait_for(text)
 
+    def test_an_application_that_zappa_failed_to_load_gets_the_first_hint_again(self) -> None:
+        wheel(self.wheels, "zappa", "1.0", code="tries = []\ndef handler(*_, app=None):\n tries.append(1)\n"
+              " if len(tries) == 1: import index\n app()")
+        dev = self.serve({"src/index.py": "1 / 0", "src/requirements.txt": "zappa",
+                          "template.yaml": template(Hello=python(Timeout=60, Handler="zappa.handler"))})
+        for number in range(3):
+            dev.get(f"/hello?{number}")
+            dev.wait_for(f"/hello?{number} 500")
+        dev.wait_for("hint: index.py:1: ZeroDivisionError")
+        self.assertNotRegex(dev.process.output, "hint: .*not callable")
+
     def test_refusals_of_the_gateway_name_their_cause(self) -> None:
         check = python(Timeout=60, Handler="index.authorize", Events={}, Environment={"Variables": {"API_SECRET": "<your secret>"}})
         auth = {"DefaultAuthorizer": "Check", "Authorizers": {"Check": {"FunctionArn": {"Fn::GetAtt": ["Check", "Arn"]}}}}

@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 # Shortly before the gateway and the start of a function time out.
 CALL_SECONDS: int = 25
 START_SECONDS: int = 9
+COMPLAINT: str = r'(?i)error|fail|wrong|invalid|sorry|unable|(^|")no [a-z]|\bnot (found|exist|set|avail|config)|"(ok|success)": ?false'
 # Errors that can follow from an earlier one which the code caught.
 CONSEQUENCE: str = r"(?i)none|NameError|Unbound|no attribute|not ?found|no such|n.t exist|\braise "
 
@@ -30,6 +31,10 @@ CONSEQUENCE: str = r"(?i)none|NameError|Unbound|no attribute|not ?found|no such|
 errors: "dict[str, tuple[str, str]]" = {}
 # Those that the code caught while it was imported. They often explain a later one.
 start_errors: "dict[str, tuple[str, str]]" = {}
+# The next step for each error of these two tables.
+steps: "dict[str, str]" = {}
+start_steps: "dict[str, str]" = {}
+last_failure_hints: "list[str]" = []
 # The exceptions of `errors`. Their frames are inspected only if the call fails.
 exceptions: "dict[str, BaseException]" = {}
 # Those that passed through no line of the project's code, each with its package.
@@ -129,9 +134,21 @@ def next_step(text: str, code: str) -> str:
     return rule or ("" if is_seen else guess or advice(text, code)) or step or f"correct `{code}`"
 
 
+def derive_steps() -> "dict[str, str]":
+    """It keeps the order of the errors, so that a later failure can be traced to an earlier one."""
+    for text, error in [each for each in exceptions.copy().items() if each[0] not in steps][-10:]:
+        where, code = errors.get(text, ("", ""))
+        step = steps[text] = next_step(text, code)
+        is_obstacle = isinstance(error, (ImportError, OSError)) or re.search(r"--(env \S+=|setup|aws)|does not provide", step)
+        if is_obstacle and error.__traceback__:
+            place = (error.__traceback__.tb_frame.f_code.co_filename, error.__traceback__.tb_lineno)
+            store(inputs.caught, place, step if step.startswith("because ") else f"because {where} failed before with {text}, {step}")
+    return steps
+
+
 def advice(text: str, code: str = "", among: "list[tuple[str, str]] | None" = None) -> str:
     module = re.search(r"No module named '([\w.]+)'", text)
-    step = project.module_advice(module[1]) if module else ""
+    step = project.module_advice(module[1], code) if module else ""
     field = re.fullmatch(r"KeyError: '(\w+)'", text)
     is_absent = field and field[1] not in event_fields and re.search(rf"\bevent(\[.{field[1]}.\]|, context)", code)
     if is_absent and "requestContext" not in event_fields:
@@ -168,9 +185,9 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
         hint(f"cannot reach {host[:200]}:{port} {reason}: {step if is_service else rules()[0][1]}{inputs.origin(host)}")
     # Clients in C, such as psycopg2, do not use Python's sockets.
     connections = [each for each in found if re.search(rules()[0][0], each[0])]
-    # An optional import matters only if a failed line uses its name.
-    used = re.findall(r"\w+", " ".join(code for text, (_, code) in found if re.search("NoneType' object has|^NameError", text)))
-    optional = [text for text, (_, code) in [*start_errors.items(), *found] if "import " in code and code.split()[-1] not in used]
+    # An optional import matters if its name is then undefined.
+    undefined = re.findall(r"name '(\w+)' is not defined", " ".join(errors.copy()))
+    optional = [text for text, (_, code) in [*start_errors.items(), *found] if "import " in code and code.split()[-1] not in undefined]
     earlier = [each for each in start_errors.items() if each[0] not in optional and (not found or re.search(CONSEQUENCE, str(found)))]
     hidden = [each for each in found if each[0] in swallowed and advice(each[0], "", rules("Kinds"))]
     causes = connections[:1] or (earlier[-1:] + found[-3:] if has_failed else hidden[-1:])
@@ -179,12 +196,19 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
     is_import = bool(causes) and causes[-1][0].startswith(("ImportError", "ModuleNotFoundError"))
     causes = [each for each in causes[:-1] if not is_import and not (each[0] in optional and "No module" in each[0])] + causes[-1:]
     suspects_variables = has_failed and not causes and (not package_errors or bool(re.search(inputs.ABSENCE, str([*package_errors]))))
+    given: list[str] = []
     for text, (where, code) in [] if unreachable else causes:
-        step = next_step(text, code)
-        hint(f"{where}: {text}; {step}{inputs.origin(text) if connections else ''}")
+        step = derive_steps().get(text) or start_steps.get(text) or next_step(text, code)
+        if not step.endswith(tuple(given)):
+            hint(f"{where}: {text}; {step}{inputs.origin(text) if connections else ''}")
+        given.append(step)
         is_open = re.search(inputs.ABSENCE, text) and not re.match("Import|Module", text) and not re.match("because|send|create|`", step)
         suspects_variables |= bool(is_open or re.search(r"--env \S+=|credentials|database, |password of|setting that", step))
-    if has_failed and not found and not unreachable:
+    # Zappa tries only once to load the application.
+    if last_failure_hints and "zappa" in sys.modules and "TypeError: 'NoneType' object is not callable" in package_errors:
+        for text in last_failure_hints:
+            hint(text)
+    elif has_failed and not found and not unreachable:
         for text, name in [each for each in package_errors.copy().items() if each[1]][-2:]:
             where = tracing().exit_taken(["^return"])[0]
             suspect = f"what {where} returns to it" if where else "its settings"
@@ -194,13 +218,15 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
     if suspects_variables or is_refused or unreachable or connections:
         report_variables()
     if has_failed:
+        last_failure_hints[:] = shown
         shown.clear()
-    for table in (exceptions, own_code.exits, own_code.escaped, errors, swallowed, package_errors, unreachable):
+    for table in (exceptions, steps, own_code.exits, own_code.escaped, errors, swallowed, package_errors, unreachable):
         table.clear()
 
 
 def explain_status(status: str, body: str) -> None:
     """For an error response without an exception: finds the line that ran and has its message or its status."""
+    derive_steps()
     signs = [*map(re.escape, re.findall(r'[^"{}<>:]{9,}', body)[:3]), rf"(?<!\d){status}(?!\d)"]
     where, condition = tracing().exit_taken([*signs, "^raise"])
     if own_code.escaped and not condition:
@@ -209,7 +235,9 @@ def explain_status(status: str, body: str) -> None:
             return
     if not where and own_code.exits and status != "422":
         where, condition = tracing().exit_taken([r"(?i)error|fail|not_?found|bad_?request|unauth|forbid|status\."])
-    step = condition or (f"meet the condition that it checks at {where}" if where else project.misplaced(body) or advice(body))
+    absent = [each for each in re.findall(re.escape(own_code.ROOT) + r"([\w./-]*\w)", body) if not os.path.exists(own_code.ROOT + each)]
+    misplaced = next((step for step in map(project.absent_file, absent[:1]) if f"/{absent[0]} to " in step), "")
+    step = condition or (f"meet the condition that it checks at {where}" if where else misplaced or advice(body))
     context = event_fields.get("requestContext") or {}
     no_route = r'requested (URL|resource)|Page not found at|"detail": ?"(Not Found|Method Not)'
     if status in ("404", "405") and re.search(no_route, body + " ".join(package_errors.copy())):
@@ -238,7 +266,7 @@ def report_result(result: object) -> None:
             body = binascii.a2b_base64(body).decode(errors="replace")
     body = " ".join(body.split())
     # Much code reports an error only in the body, or only prints it.
-    is_doubtful = status.startswith("4") or content is None or bool(re.search("(?i)error|fail|wrong", body[:60]))
+    is_doubtful = status.startswith("4") or content is None or bool(re.search(COMPLAINT, body[:60]))
     quoted = [text for text in errors.copy() if not text.endswith(": ") and text.partition(": ")[2][:30] in body]
     # The message of a KeyError is only a key, which the data of a successful call can contain too.
     may_be_data = status.startswith("2") and len(body) > 60 and all(text.startswith("KeyError") for text in quoted)
@@ -255,10 +283,10 @@ def report_result(result: object) -> None:
     is_unexplained = not has_errors or status.startswith("4") and not quotes_error and not tracing().returned_from_except()
     if is_error and is_unexplained and not unreachable:
         explain_status(status, body)
-    complaint = re.search(r"(?i)invalid [\w ]+|[\w ]+ not (found|exist)", body[:60]) if status == "200" and not is_error else None
-    steps = tracing().message_guards(complaint[0]) if complaint else []
-    if len(steps) == 1 and steps[0].startswith("because "):
-        hint(f"the function itself returned 200 {body[:60]}; {steps[0]}")
+    message = re.search(r"\w+ [\w ]+", body[:80]) if status == "200" and is_doubtful and not is_error and not errors else None
+    guards = tracing().message_guards(message[0]) if message else []
+    if len(guards) == 1 and guards[0].startswith("because "):
+        hint(f"the function itself returned 200 {body[:60]}; {guards[0]}")
     is_proxied = "multiValueHeaders" in event_fields and "methodArn" not in event_fields
     if is_proxied and own_code.exits and isinstance(response.get("body"), (dict, list)):
         hint(f"{tracing().exit_taken(['body', ''])[0]} returns a body that is not a string; convert it with json.dumps")
@@ -329,11 +357,12 @@ def observe(seconds: float, action: "Callable[..., Any]", *arguments: object) ->
                     hint(project.absent_handler(os.environ["_HANDLER"]))
                 report(has_failed=True)
             raise
-    if callable(result):
-        start_errors.update(errors)
-        swallowed.clear()
     # A hint must never change the call's result.
     with contextlib.suppress(Exception):
+        if callable(result):
+            start_errors.update(errors)
+            swallowed.clear()
+            start_steps.update(derive_steps())
         report_result(result)
     return result
 
@@ -349,8 +378,10 @@ def load_handler(load: "Callable[..., Any]", *arguments: object) -> "Callable[..
     inputs.watch_connections()
     watch_logs()
     handler = observe(START_SECONDS, load, *arguments)
+    caught_at_start = inputs.caught.copy()
 
     def call(event: object, context: "Any") -> object:
+        inputs.caught = caught_at_start.copy()
         event_fields.clear()
         inputs.responses.update({place: "" for place, step in inputs.responses.copy().items() if "no matching item" in step})
         event_fields.update(event if isinstance(event, dict) else {})

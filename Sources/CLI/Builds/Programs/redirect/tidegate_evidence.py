@@ -253,8 +253,8 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
         invented = [name for name in inputs.placeholders() if inputs.variables[name] in held + re.split(r"""[\s'"]""", str(error))]
         cause = trace(file, node, "", invented + (empty if is_about_absence or "" in held and isinstance(error, ValueError) else []))
     # The text of a model often passes through too many helpers to be traced.
-    if not cause and hasattr(error, "doc") and inputs.MODEL_STEP in inputs.responses.copy().values():
-        cause = inputs.MODEL_STEP
+    if not cause and hasattr(error, "doc"):
+        cause = next((each for each in inputs.responses.copy().values() if "imitates bedrock" in each), "")
     used = [f"`{name}` ({type(value).__name__})" for name, value in values.items() if not callable(value) and type(value) is not type(os)]
     return f"correct `{code[:160]}`" + (", which got " + ", ".join(used[-3:]) if used else ""), "", cause
 

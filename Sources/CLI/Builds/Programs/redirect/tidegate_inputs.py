@@ -26,9 +26,6 @@ PLACEHOLDER: str = r"(?i)<[\w -]+>|\byour[-_ ]|xxxx|change_?me|replace[-_ ]?(me|
 SWITCH: str = r"PYTEST_\w+|CI|(\w+_)?(TESTING|DEBUG|VERBOSE|LOG_?LEVEL)"
 # Errors that an unset variable can cause.
 ABSENCE: str = r"""(?i)none|''|""|not set|empty|must (be )?set|expected a|credential|api.key|secret|configur|value: 0|invalid endpoint"""
-# See `IMITATED` in the server's emulator.py.
-IMITATED: str = r"bedrock[\w-]*|translate|transcribe|athena|glue|batch|codebuild|ec2|ecs|rds|rds-data|elasticmapreduce"
-MODEL_STEP: str = "because the local server makes up a model's results, pass --aws"
 
 # A copy of the current call's event, if that is a map.
 event_fields: "dict[str, Any]" = {}
@@ -40,6 +37,8 @@ unset: "dict[str, str]" = {}
 reads: "dict[tuple[str, int, str], None]" = {}
 # By file and line: the next step for the last response that was received there. It is empty if that response was in order.
 responses: "dict[tuple[str, int], str]" = {}
+# By file and line: the step for an error that the code caught there, if it shows that something is absent.
+caught: "dict[tuple[str, int], str]" = {}
 # By port, because a client tries each address of a host: the host, and what went wrong.
 unreachable: "dict[str, tuple[str, str]]" = {}
 hosts: "dict[str, str]" = {}
@@ -74,7 +73,7 @@ def record_variable(name: str, value: str, frame: "FrameType") -> None:
             return
         is_optional |= frame.f_code.co_name == "__contains__"
         default = frame.f_locals.get("default")
-        if not value and default is not None:
+        if not value and default is not None and not (type(default) is str and default == "{}"):
             value = default if type(default) is str else "?"
         frame = frame.f_back
     if own_code.contains(frame.f_code.co_filename):
@@ -200,11 +199,6 @@ def absence(error: BaseException) -> str:
         names = re.findall(r"""(?m)^[\w:]+ ?=.*environ\[["'](\w+)""", "".join(linecache.getlines(files[-1])))
         names = [name for name in dict.fromkeys([error.args[0], *names]) if name not in os.environ][:12]
         return f"because nothing sets {', '.join(names)}, pass {options(names)}"
-    bucket = frames[-1].f_locals.get("api_params", {}).get("Bucket") if "(NoSuchBucket)" in str(error) else None
-    if bucket and not re.fullmatch(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]", bucket):
-        setting = options([name for name, value in variables.copy().items() if value == bucket])
-        step = f"{'pass ' + setting if setting else 'replace it in the project'} with a name of lower-case letters, digits and hyphens"
-        return f"because S3 allows no bucket named {bucket}, {step}, and create that with --setup 'aws s3 mb s3://NAME'"
     for each in (error, error.__context__):
         file = (each.filename or "") if isinstance(each, SyntaxError) else ""
         roots = [folder + "/" for folder in sys.path if folder and file.startswith(folder + "/")]
@@ -212,9 +206,14 @@ def absence(error: BaseException) -> str:
             package = file[max(map(len, roots)):].split("/")[0]
             return f"because the package {package} was written for another Python, require a version of it that fits this runtime"
     fields = re.findall(r"(?mi)^(\w+)\n +field required", str(error))
-    for model in [getattr(error, "model", None), *(type(value) for value in frames[-1].f_locals.values())] if fields else []:
+    models = dict.fromkeys([getattr(error, "model", None), *map(type, frames[-1].f_locals.values())] if fields else [], fields)
+    # Pydantic copies all variables at once, so only its objects show which ones are empty.
+    for kind in re.findall(r'(table|secret|bucket)(?:(?:name|id), value: 0| name "")', str(error).lower()):
+        objects = [value for each in project.modules() for value in each.values() if "BaseSettings" in str(type(value).__mro__)]
+        models = {type(each): [name for name, value in vars(each).items() if value == "" and kind in name.lower()] for each in objects}
+    for model, fields in models.items():
         prefix = getattr(model, "model_config", {}).get("env_prefix", getattr(getattr(model, "__config__", None), "env_prefix", None))
-        if prefix is not None:
+        if prefix is not None and fields:
             return "because these settings come from variables, pass " + options([(prefix + name).upper() for name in fields])
     name = re.match(r"(?:cannot import name '(\w+)' from|module) '([\w.]+)", str(error))
     if name:
@@ -247,10 +246,15 @@ def key_step(table: "dict[str, Any]") -> str:
 def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "dict[str, Any]") -> str:
     """For a call of the local server."""
     import shlex
-    if result.get("Error", {}).get("Code") in ("404", "NoSuchKey") and "Key" in request:
+    obstacle: str = result["ResponseMetadata"]["HTTPHeaders"].pop("tidegate-obstacle", "")
+    is_misnamed = re.search("; (change|check) ", obstacle)
+    if operation in ("GetObject", "HeadObject") and result["ResponseMetadata"]["HTTPStatusCode"] == 404 and not is_misnamed:
         bucket = "s3://" + request["Bucket"]
         command = f"aws s3 mb {bucket}; aws s3 cp FILE {shlex.quote(bucket + '/' + request['Key'])}"
         return f"because the local server has no such object, upload it with --setup {shlex.quote(command)}"
+    if obstacle:
+        names = [name for name, value in settings().items() if is_misnamed and value and f" {value}, which" in obstacle]
+        return "because " + obstacle.replace("; ", ", ", 1) + ("; set the name with " + options(names) if names else "")
     if "TableName" in request and re.search("schema|the key|for (Index )?[Kk]ey|specified index", str(result.get("Error"))):
         return key_step(client.describe_table(TableName=request["TableName"])["Table"]) if operation != "DescribeTable" else ""
     if "Error" in result:
@@ -260,17 +264,13 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
     if operation in ("ListObjects", "ListObjectsV2") and not {"Contents", "CommonPrefixes"} & set(result):
         command = "aws s3 cp FILE " + shlex.quote(f"s3://{request['Bucket']}/{request.get('Prefix', '')}NAME")
         return f"because the bucket has no matching object, upload one with --setup {shlex.quote(command)}"
-    if result.get("Parameters") == [] or result.get("InvalidParameters"):
-        name = (result.get("InvalidParameters") or [request["Path"].rstrip("/") + "/NAME"])[0]
-        command = f"aws ssm put-parameter --name {shlex.quote(name)} --type String --value VALUE"
+    if result.get("Parameters") == []:
+        command = f"aws ssm put-parameter --name {shlex.quote(request['Path'].rstrip('/') + '/NAME')} --type String --value VALUE"
         return f"because the local server has no such parameter, create it with --setup {shlex.quote(command)}"
     if operation == "GetSecretValue":
         command = f"aws secretsmanager put-secret-value --secret-id {shlex.quote(result['Name'])} --secret-string VALUE"
         return f"because the value comes from a local secret, store the real one with --setup {shlex.quote(command)}"
-    if "modelId" in request:
-        return MODEL_STEP
-    service = client.meta.service_model.signing_name
-    return f"because the local server only imitates {service}, pass --aws" if re.fullmatch(IMITATED, service) else ""
+    return ""
 
 
 def record_response(receiver: "Any", result: "Any") -> None:

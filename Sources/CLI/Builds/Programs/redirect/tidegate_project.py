@@ -28,12 +28,12 @@ def modules() -> "list[dict[str, Any]]":
     return [each for each in loaded if contains(str(each.get("__file__")))][:MODULES_MAX]
 
 
-def unusable(path: str) -> str:
+def unusable(path: str, is_needed: bool) -> str:
     """For a file that the code names. Readers of settings ignore an absent one."""
     if not os.path.isfile(path):
         name = os.path.basename(path)
-        is_absent = name.endswith((".env", ".ini", ".cfg", ".conf")) and not any(name in names for _, names in walk(ROOT))
-        return absent_file(path) or f"because the code's folder has no {path}, create it with these settings" if is_absent else ""
+        is_absent = (is_needed or name.endswith((".env", ".ini", ".cfg", ".conf"))) and not any(name in names for _, names in walk(ROOT))
+        return absent_file(path) or f"because the function finds no {path}, create or build that file" if is_absent else ""
     is_pointer = os.path.getsize(path) < 1024 and linecache.getline(path, 1).startswith("version https://git-lfs")
     return f"because {path} is only a pointer to Git LFS, run `git lfs pull`" if is_pointer else ""
 
@@ -46,13 +46,6 @@ def absent_file(path: str) -> str:
     if target.startswith("../"):
         target = f"{path} in the function's folder"
     return f"because the project has it elsewhere, copy {found[0]} to {target}" if found else uncommitted(path)
-
-
-def misplaced(message: str) -> str:
-    """For a message about an absent file, if the project has the same path below another folder."""
-    path = re.search(re.escape(ROOT) + r"([\w./-]*\w)", message)
-    is_elsewhere = path and not os.path.exists(path[0]) and any(os.path.isfile(f"{folder}/{path[1]}") for folder, _ in walk(PROJECT))
-    return absent_file(path[1]) if path and is_elsewhere else ""
 
 
 def uncommitted(path: str) -> str:
@@ -69,7 +62,7 @@ def uncommitted(path: str) -> str:
     return step
 
 
-def module_advice(name: str) -> str:
+def module_advice(name: str, code: str) -> str:
     """For a module that the project has or lists, but that Python does not find."""
     step = uncommitted(name.replace(".", "/") + ".py")
     if step or "." in name:
@@ -81,8 +74,8 @@ def module_advice(name: str) -> str:
     for folder, names in walk(ROOT):
         if folder != ROOT and {name, name + ".py"} & set(names):
             inner = shown(folder)
-            return (f"{inner}/ has that name but is not searched; import {inner.replace('/', '.')}.{name}, "
-                    f"pass --env PYTHONPATH={inner}, or add a package's requirement")
+            edit = code and f", import {inner.replace('/', '.')}.{name}, or add a package's requirement"
+            return f"{inner}/ has that name but is not searched; pass --env PYTHONPATH={inner}{edit}"
     if name == os.path.basename(ROOT[:-1]):
         return f"{name} is the function's folder itself; import without that prefix"
     for folder, names in walk(PROJECT):

@@ -12,6 +12,7 @@ import tidegate_project as project
 # How many assignments a value is followed through, and how many statements are examined for each.
 TRACE_DEPTH: int = 7
 TRACE_WIDTH: int = 20
+SAMPLE_CREDENTIAL: str = r"""(?i)[\w.]*(key|token|secret|password) ?= ?["'](["']$|<|your|xxx)"""
 
 
 @functools.lru_cache(50)
@@ -50,8 +51,8 @@ def bindings(file: str) -> "list[tuple[str, Any, Any]]":
         local = re.match(r"for ([\w, ]+?) in |(\w+(?:, ?\w+)+) = |(\w+)\.(?:append|extend)\(", source(file, node))
         if isinstance(node, ast.Return) and node in owners:
             found.append((owners[node].name, node, None))
-        elif local and node in owners:
-            found += [(name, node, owners[node]) for name in re.findall(r"\w+", local[1] or local[2] or local[3])]
+        elif local:
+            found += [(name, node, owners.get(node)) for name in re.findall(r"\w+", local[1] or local[2] or local[3])]
         elif target:
             name = target[1] or target[2]
             found.append((name.split(".")[-1], node, None if "." in name or name in shared else owners.get(node)))
@@ -61,7 +62,8 @@ def bindings(file: str) -> "list[tuple[str, Any, Any]]":
 def suppliers(file: str, node: "Any", code: str) -> "list[tuple[str, Any]]":
     """The statements that give a value to the names in this part of a statement. Names are compared by their spelling."""
     if re.fullmatch(r"return( None| False| \[\]| {})?", code):
-        return [(file, each) for each in statements(file) if isinstance(each, ast.If) and node in each.body + each.orelse]
+        return [(file, each) for each in statements(file) if isinstance(each, ast.If) and node in each.body + each.orelse
+                or isinstance(each, ast.For) and statement(file, node.lineno - 1) in ast.walk(each)]
     exits = own_code.exits.copy()
     names = set(re.findall(r"""(?<!["'])\b\w+\b(?!["']|=[^=])""", re.sub(r"\.(get|items|keys|values)\(", "(", code)))
     found = []
@@ -69,7 +71,7 @@ def suppliers(file: str, node: "Any", code: str) -> "list[tuple[str, Any]]":
         if name in names and function and each.lineno < node.lineno and node in ast.walk(function):
             found.append((file, each))
             names.remove(name)
-    for other in dict.fromkeys([file, *(each[0] for each in inputs.reads.copy()), *(each[0] for each in inputs.responses.copy())]):
+    for other in dict.fromkeys([file, *(str(each[0]) for each in [*inputs.reads, *inputs.responses, *inputs.caught])]):
         visible = [(name, each) for name, each, function in bindings(other) if name in names and not function and each is not node]
         returned = {name for name, each in visible if (other, each.lineno) in exits}
         found += [(other, each) for name, each in visible if name not in returned or (other, each.lineno) in exits]
@@ -77,22 +79,40 @@ def suppliers(file: str, node: "Any", code: str) -> "list[tuple[str, Any]]":
     return found
 
 
+def left_blank(file: str, line: int) -> "list[Any]":
+    """The rest of the `try` statement that failed in this line, unless its handlers supply a real value instead."""
+    failed = statement(file, line)
+    blocks = [each for each in statements(file) if isinstance(each, ast.Try) and any(failed in ast.walk(part) for part in each.body)][-1:]
+    handling = [source(file, each) for block in blocks for handler in block.handlers for each in handler.body]
+    has_substitute = any(re.match(r"""(return|[\w.]+ =) (?!None|False|\[\]|{}|""|'')""", each) for each in handling)
+    return [] if has_substitute else [each for block in blocks for each in ast.walk(block) if getattr(each, "lineno", 0) >= failed.lineno]
+
+
 def trace(file: str, node: "Any", operand: str = "", suspects: "list[str] | None" = None) -> str:
     """The step for the nearest input at fault behind a statement or its operand. `suspects` limits the variables that it may blame."""
     level = suppliers(file, node, operand) if operand else [(file, node)]
+    received = {(path, statement(path, line)): step for (path, line), step in inputs.responses.copy().items()}
+    received.update({(path, each): step for (path, line), step in inputs.caught.copy().items() for each in left_blank(path, line)})
+    needs_file = re.match(r"(if not|assert) [\w.]*\b(exists|is_?file)\(", source(file, node))
+    # A service has refused a call, and the cause may be in what went into it.
+    refusal = ""
     for _ in range(TRACE_DEPTH):
+        for refused in [each for each in level if ", check the " in received.get(each, "")][:1]:
+            level = [refused]
+            refusal = received.pop(refused)
         without_default = [each for each in level if not re.search(r"""\) or (["']\w|\d)""", source(*each))]
         read = [name for path, line, name in inputs.reads.copy() if (path, statement(path, line)) in without_default]
-        read = [name for name in read if (suspects is None or name in suspects) and not re.fullmatch(inputs.SWITCH, name)]
-        received = {(path, statement(path, line)): step for (path, line), step in inputs.responses.copy().items()}
+        read = [name for name in read if (refusal or suspects is None or name in suspects) and not re.fullmatch(inputs.SWITCH, name)]
         literals = [text for each in level for text in re.findall(r"""["']([\w./-]*\.\w+)["']""", source(*each))]
         steps = [*(received.get(each, "") for each in level), inputs.variable_step(list(dict.fromkeys(read)))]
-        steps += map(project.unusable, literals)
-        if any(steps):
-            return next(filter(None, steps))
+        steps += [project.unusable(each, bool(needs_file)) for each in literals]
+        steps += [f"because {own_code.shown(path)}:{each.lineno} has only a placeholder, put the real value there"
+                  for path, each in level if refusal and re.match(SAMPLE_CREDENTIAL, source(path, each))]
+        for step in filter(None, steps):
+            return step.replace("because", refusal.split(", check the ")[0] + " and", 1) if refusal else step
         # What went into a successful call does not explain its result.
         level = [found for each in level if each not in received for found in suppliers(*each, source(*each))][:TRACE_WIDTH]
-    return ""
+    return refusal
 
 
 def guard(file: str, node: "Any") -> str:

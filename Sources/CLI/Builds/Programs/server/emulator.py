@@ -44,7 +44,7 @@ CREATIONS: dict[str, str] = {
              "--attribute-definitions AttributeName=KEY,AttributeType=S"}
 UNKNOWN_OPERATION: bytes = (
     rb"InvalidAction|UnknownOperation|Unsupported service|not implemented|No route for |Un(known|supported) [\w -]{0,20}(path|route): ")
-# MiniStack accepts calls of these services, but has no models, machines or databases behind them here. tidegate_inputs.py also lists them.
+# MiniStack accepts calls of these services, but has no models, machines or databases behind them here.
 IMITATED: bytes = rb"/(bedrock[\w-]*|translate|transcribe|athena|glue|batch|codebuild|ec2|ecs|rds|rds-data|elasticmapreduce)/aws4_request"
 POLLS: tuple[bytes, ...] = (
     b".ReceiveMessage", b".GetQueueAttributes", b".GetRecords", b".ListShards", b".DescribeStream",
@@ -207,26 +207,33 @@ def save() -> None:
     persistence.save_all(app._build_persistence_save_dict())
 
 
-def name_absent_resource(host: str, path: str, request: bytes, response: bytes) -> None:
+def absent_resource(host: str, path: str, request: bytes, response: bytes) -> str:
     found = None
     if b"<Code>NoSuchBucket<" in response:
         found = "bucket", app._extract_s3_vhost_bucket(host) or path.split("/")[1]
     for sign, kind, member in ABSENCES:
-        named = re.search(rf'\b(?:{member})(?:":[\s{{]*"|=)([^"&]+)', request.decode("latin-1"))
+        named = re.search(rf'\b(?:{member})(?:":[\s{{]*"|=)([^"&]*)', request.decode("latin-1"))
         if named and re.search(sign, response):
             found = kind, urllib.parse.unquote(named[1])
     # GetParameters succeeds, and lists those that are absent.
     if invalid := re.search(rb'"InvalidParameters": ?\["([\w./-]+)', response):
         found = "parameter", invalid[1].decode()
-    if found:
-        kind, address = found
-        name = re.split(":" if kind in ("parameter", "secret") else "[:/]", address)[-1]
-        command = "aws " + CREATIONS[kind].format(shlex.quote(name))
-        if kind in ("queue", "topic") and name.endswith(".fifo"):
-            command += f" --attributes Fifo{kind.title()}=true"
-        is_invalid = kind == "bucket" and not re.fullmatch(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]", name)
-        step = "S3 allows no such name, so change it" if is_invalid else f"create it with --setup {shlex.quote(command)}"
-        warn(f"the code uses the {kind} {address}, which does not exist; {step}")
+    if not found:
+        return ""
+    kind, address = found
+    name = re.split(":" if kind in ("parameter", "secret") else "[:/]", address)[-1]
+    if not name or re.search(r"(\b|_)(None|undefined)(\b|_)", name):
+        return f"the code uses a {kind} with the incomplete name '{name}'; check the setting that it comes from"
+    is_valid = re.fullmatch(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]" if kind == "bucket" else r"[\w./+=@!-]+", name)
+    name = name if is_valid else "my-" + kind
+    command = "aws " + CREATIONS[kind].format(shlex.quote(name))
+    if kind in ("queue", "topic") and name.endswith(".fifo"):
+        command += f" --attributes Fifo{kind.title()}=true"
+    step = f"create it with --setup {shlex.quote(command)}"
+    if not is_valid or kind == "topic" and not address.startswith("arn:"):
+        prefix = f"arn:aws:sns:{SETTINGS['region']}:{SETTINGS['account']}:" if kind == "topic" else ""
+        step = f"change that to a valid name such as {prefix}{name}, and {step}"
+    return f"the code uses the {kind} {address}, which does not exist; {step}"
 
 
 def lacks_service(scope: dict[str, Any], service: str) -> bool:
@@ -237,12 +244,12 @@ def lacks_service(scope: dict[str, Any], service: str) -> bool:
 
 
 async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callable[[Any], Any], host: str) -> None:
-    request, status, fields = b"", 0, dict(scope["headers"])
+    request = b""
+    fields = dict(scope["headers"])
+    heads: list[dict[str, Any]] = []
     TRACE.set(fields.get(b"x-amzn-trace-id", b"").decode("latin-1"))
     is_own = any(name == b"user-agent" and value.startswith(b"tidegate-dev") for name, value in scope["headers"])
     is_poll = fields.get(b"x-amz-target", b"").endswith(POLLS) or (is_own and scope["method"] in ("GET", "HEAD"))
-    if imitated := re.search(IMITATED, fields.get(b"authorization", b"")):
-        warn(f"the local AWS server only imitates {imitated[1].decode()}, so results are empty or made up; pass --aws to call AWS")
 
     async def receiving() -> dict[str, Any]:
         nonlocal request
@@ -257,22 +264,35 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
         request = request or message.get("body", b"")
         return message
 
-    async def sending(message: dict[str, Any]) -> None:
+    async def sending(message: dict[str, Any]) -> Any:
         global is_changed
-        nonlocal status
-        status, is_changed = message.get("status", status), is_changed or not is_poll
+        is_changed = is_changed or not is_poll
+        # The head waits for the start of the body, which shows the obstacle.
+        if "status" in message:
+            return heads.append(message)
+        if not heads:
+            return await send(message)
+        status = heads[0]["status"]
+        obstacle = ""
         signed = re.search(r"/([\w-]+)/aws4_request", fields.get(b"authorization", b"").decode("latin-1")) if status >= 400 else None
         if signed and not is_own and (lacks_service(scope, signed[1]) or re.search(UNKNOWN_OPERATION, message.get("body", b""))):
             action = re.match(rb"Action=(\w+)", request)
             target = action[1] if action else fields.get(b"x-amz-target", b"")
             operation = target.decode("latin-1").split(".")[-1] or f"{scope['method']} {scope['path']}"
-            warn(f"the local AWS server lacks {operation} of {signed[1]}; pass --aws to call AWS, or --aws-endpoint for another server")
+            obstacle = f"the local AWS server lacks {operation} of {signed[1]}; pass --aws, or --aws-endpoint for another server"
+        elif imitated := re.search(IMITATED, fields.get(b"authorization", b"")):
+            obstacle = f"the local AWS server only imitates {imitated[1].decode()} with empty or made-up results; pass --aws to call AWS"
         elif (status in (400, 404) or fields.get(b"x-amz-target") == b"AmazonSSM.GetParameters") and not is_own:
-            name_absent_resource(host, scope["path"], request, message.get("body", b""))
+            obstacle = absent_resource(host, scope["path"], request, message.get("body", b""))
             # A REST API often maps every response of a service to 200.
             reason = re.search(rb'(?i)(?:"message": ?"|<Message>)([^"<]+)', message.get("body", b""))
             if signed and reason and fields.get(b"user-agent", b"").startswith(b"AmazonAPIGateway_"):
                 warn(f"{signed[1]} refused a route's call: {reason[1][:300].decode(errors='replace')}; check the request and its mapping")
+        if obstacle:
+            warn(obstacle)
+            # tidegate_inputs.py reads this, so that a hint agrees with the warning.
+            heads[0]["headers"] = [*heads[0]["headers"], (b"tidegate-obstacle", re.sub("[^ -~]", "?", obstacle[:600]).strip().encode())]
+        await send(heads.pop())
         await send(message)
 
     await app.app(scope, receiving, sending)
