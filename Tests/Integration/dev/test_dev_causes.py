@@ -87,7 +87,7 @@ class Causes(BuildCase):
                                ".gitignore": "secrets.py", "data/words.txt": "", "src/model.pkl": "version https://git-lfs.invalid"})
         followed = {"guarded": "because nothing sets SIGNING_KEY, pass --env SIGNING_KEY=...", "parsed": "because nothing sets ACCOUNT,",
                     "database": "DB_HOST exists only at AWS", "sample": "copy src/local.example.py to local.py",
-                    "ignored": ".gitignore keeps secrets.py out", "silent": "has no app.ini", "swallowed": "copy data/words.txt to"}
+                    "ignored": ".gitignore keeps secrets.py out", "silent": "finds no app.ini", "swallowed": "copy data/words.txt to"}
         others = {"unrelated": "division by zero; correct", "model": "git lfs pull", "formatted": "runs the program absent-converter",
                   "service": "127.0.0.1 responded with 501", "item": "the table counts has no matching item",
                   "wrapped": "the code checks the token itself", "adapter": "called as a WSGI application",

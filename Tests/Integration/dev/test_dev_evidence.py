@@ -144,12 +144,46 @@ def named_bucket(body):
 def empty_json(body):
     login = json.loads(os.getenv("LOGIN", "{}"))
     return login["user"]
+def cached(body):
+    try:
+        text = open("optional.txt").read()
+    except Exception:
+        text = "fresh"
+    return {"statusCode": 200, "body": '{"error": null, "failed": 0}'}
+def recovered(body):
+    cached(body)
+    return body["weight"]
+def credentials(body):
+    raise ValueError("/a?id=hunter2hunter " + os.environ["DB_PASSWORD"])
+def literal(body):
+    dict(password="hunter2") + 1
+def dropped(body):
+    shelf.fail("ladder has been removed")
+def claims(body):
+    return body["authorizer"]["claims"]["sub"]
+def row(body):
+    user = shelf.first()
+    if user is None:
+        return {"statusCode": 404}
+def header(body):
+    request = urllib.request.Request("http://127.0.0.1")
+    return request.headers.get("user").strip()
+async def later(): pass
+def unawaited(body):
+    later()["a"]
+class Meta:
+    shelf_name = os.getenv("SHELF_NAME")
+    shelf_size = os.getenv("SHELF_SIZE")
+def named_setting(body):
+    shelf.fail("shelf_name is required")
 def handler(event, context):
     return globals()[event["rawQueryString"]](json.loads(event["body"]))
 """
 SHELF: str = """class Shelf:
     def __init__(self, width, token="hunter2"): pass
 def load(path): return {"statusCode": 404, "body": "No file " + path}
+def first(): pass
+def fail(message): raise RuntimeError(message)
 def serve(view, request):
     try: view(request)
     except KeyError: return {"statusCode": 400}
@@ -186,10 +220,20 @@ STEPS: dict[str, str] = {
     "apologizes": "supply an object that has push",
     "quotes_key": "JSON body has no 'size'",
     "appended": "import or define totals",
+    "cached": "cached 200",
+    "recovered": "JSON body has no 'weight'",
+    "credentials": "/a?id=*** ***; ",
+    "literal": "correct `dict(password=...) + 1`",
+    "dropped": "shelf 3.1 has dropped that",
+    "claims": "give the route the authorizer",
+    "row": "because the database has no matching row",
+    "header": "request.headers has no 'user', send it with curl -H",
+    "unawaited": "add `await`",
     "sample_token": "has only a placeholder, put the real value there",
 }
 VARIABLE_STEPS: dict[str, str] = {
     "disabled": "failed before with ModuleNotFoundError: No module named 'payments'",
+    "named_setting": "not set: SHELF_SIZE (",
     "setting": "pass --env SHOP_TABLE=...",
     "unset_token": "responded with 501 and nothing sets TOKEN",
     "queue": "incomplete name '' and nothing sets QUEUE",
@@ -202,7 +246,7 @@ class Evidence(BuildCase):
     def test_steps_name_what_is_at_fault_and_no_variable_that_is_not(self) -> None:
         wheel(self.wheels, "shelf", "3.1", code=SHELF)
         wheel(self.wheels, "elder", "1.0", code="hash([])")
-        hello = python(Timeout=60, MemorySize=512, Environment={"Variables": {"SECRET": "<your secret>"}})
+        hello = python(Timeout=60, MemorySize=512, Environment={"Variables": {"SECRET": "<your secret>", "DB_PASSWORD": "hunter2"}})
         stack = template(Hello=hello, Counts={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "counts"}})
         dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/helpers.py": "def load_users(): pass",
                           "src/requirements.txt": "shelf\nelder", "src/lib/get.py": "", "src/lib/views/get.py": ""})

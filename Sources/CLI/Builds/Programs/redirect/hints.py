@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 CALL_SECONDS: int = 25
 START_SECONDS: int = 9
 COMPLAINT: str = r'(?i)error|fail|wrong|invalid|sorry|unable|(^|")no [a-z]|\bnot (found|exist|set|avail|config)|"(ok|success)": ?false'
+EMPTY_FIELD: str = r'"(errors?|fail\w*)": ?(null|false|0|\[\]|"")'
 # Errors that can follow from an earlier one which the code caught.
 CONSEQUENCE: str = r"(?i)none|NameError|Unbound|no attribute|not ?found|no such|n.t exist|\braise "
 
@@ -50,7 +51,7 @@ def hint(text: str) -> None:
     if text not in shown:
         store(shown, text, None)
         # Lambda's log handler does not end the last line of a traceback.
-        sys.stderr.write(("\nhint: " if has_logged_traceback else "hint: ") + re.sub(r"://[^/\s]*@", "://***@", text) + "\n")
+        sys.stderr.write(("\nhint: " if has_logged_traceback else "hint: ") + inputs.masked(text) + "\n")
         has_logged_traceback = False
 
 
@@ -150,10 +151,7 @@ def advice(text: str, code: str = "", among: "list[tuple[str, str]] | None" = No
     module = re.search(r"No module named '([\w.]+)'", text)
     step = project.module_advice(module[1], code) if module else ""
     field = re.fullmatch(r"KeyError: '(\w+)'", text)
-    is_absent = field and field[1] not in event_fields and re.search(rf"\bevent(\[.{field[1]}.\]|, context)", code)
-    if is_absent and "requestContext" not in event_fields:
-        step = f"this call's event has only {', '.join(list(event_fields)[:12])}" if event_fields else "this call's event is empty"
-        step += "; change what its caller sends, or give its route a proxy integration"
+    step = inputs.event_step(field[1], code) if field else step
     subject = f"{text} | {code}" + ("" if "TIDEGATE_AWS_REDIRECT" in os.environ else " | at AWS")
     for pattern, template in [] if step else among or rules():
         match = re.search(pattern, subject)
@@ -163,9 +161,10 @@ def advice(text: str, code: str = "", among: "list[tuple[str, str]] | None" = No
 
 
 def report_variables() -> None:
-    """Those that no step has named."""
-    named = re.findall(r"--env (\S+)=", " ".join(shown.copy()))
-    absent = [name for name in unset.copy() if name not in named][-12:]
+    """Those that no step has named. If a step has named one, only its family matters, such as DB_USER for DB_HOST."""
+    named = re.findall(r"--env (?!NAME=)(\S+)=", " ".join(shown.copy()))
+    families = tuple(name[:name.find("_") + 1] for name in named)
+    absent = [name for name in unset.copy() if name not in named and name.startswith(families or "")][-12:]
     if absent:
         names = ", ".join(f"{name} ({unset.get(name)})" for name in absent)
         hint(f"the code read variables that are not set: {names}; if it needs them, pass {inputs.options(absent)}")
@@ -189,7 +188,10 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
     undefined = re.findall(r"name '(\w+)' is not defined", " ".join(errors.copy()))
     optional = [text for text, (_, code) in [*start_errors.items(), *found] if "import " in code and code.split()[-1] not in undefined]
     earlier = [each for each in start_errors.items() if each[0] not in optional and (not found or re.search(CONSEQUENCE, str(found)))]
-    hidden = [each for each in found if each[0] in swallowed and advice(each[0], "", rules("Kinds"))]
+    hidden = [each for each in found[-10:] if each[0] in swallowed and advice(each[0], "", rules("Kinds"))
+              and not tracing().is_harmless(exceptions.get(each[0]))]
+    if has_failed and not re.search(CONSEQUENCE, str(found[-1:])):
+        found = [each for each in found[-10:-1] if not tracing().is_harmless(exceptions.get(each[0]))] + found[-1:]
     causes = connections[:1] or (earlier[-1:] + found[-3:] if has_failed else hidden[-1:])
     # An error that the code raises in place of another one adds nothing.
     causes = [each for each in causes if not re.match(r"raise |(return )?(\w+\.)?abort\(", each[1][1]) or found == [each]] or causes
@@ -240,6 +242,7 @@ def explain_status(status: str, body: str) -> None:
     step = condition or (f"meet the condition that it checks at {where}" if where else misplaced or advice(body))
     context = event_fields.get("requestContext") or {}
     no_route = r'requested (URL|resource)|Page not found at|"detail": ?"(Not Found|Method Not)'
+    no_route += "" if where else '|404,"message":"Not found"'
     if status in ("404", "405") and re.search(no_route, body + " ".join(package_errors.copy())):
         step = project.absent_route(str(event_fields.get("resource") or event_fields.get("routeKey") or "/").split()[-1])
         body = ""
@@ -266,7 +269,7 @@ def report_result(result: object) -> None:
             body = binascii.a2b_base64(body).decode(errors="replace")
     body = " ".join(body.split())
     # Much code reports an error only in the body, or only prints it.
-    is_doubtful = status.startswith("4") or content is None or bool(re.search(COMPLAINT, body[:60]))
+    is_doubtful = status.startswith("4") or content is None or bool(re.search(COMPLAINT, re.sub(EMPTY_FIELD, "", body[:80])[:60]))
     quoted = [text for text in errors.copy() if not text.endswith(": ") and text.partition(": ")[2][:30] in body]
     # The message of a KeyError is only a key, which the data of a successful call can contain too.
     may_be_data = status.startswith("2") and len(body) > 60 and all(text.startswith("KeyError") for text in quoted)

@@ -84,6 +84,8 @@ def release_step(error: BaseException) -> str:
         if own_code.contains(path) and not re.search(rf"\b{name}\b", "".join(linecache.getlines(path))):
             step = f"rename that file, which hides a module from {user}" if user else f"{edit and edit + ', or '}define it there"
             return f"{own_code.shown(path)} has no {name}; {step}"
+    if user and re.search(r"\b(is|was|been) (removed|moved|renamed|deprecated)|no longer supported", str(error)):
+        return f"{user} {version} has dropped that; change the code as the message says, or {project.other_release(user, version)}"
     fails_to_load = isinstance(node, (ast.Import, ast.ImportFrom)) and type(error) in (TypeError, AttributeError)
     if user and "None" not in str(error) and (words or fails_to_load):
         return f"{user} {version} does not fit this Python or another package; require {user}>{version}, or change the runtime"
@@ -252,11 +254,14 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
         held = [each for each in innermost(error).f_locals.values() if type(each) is str and innermost(error) is not frame]
         invented = [name for name in inputs.placeholders() if inputs.variables[name] in held + re.split(r"""[\s'"]""", str(error))]
         cause = trace(file, node, "", invented + (empty if is_about_absence or "" in held and isinstance(error, ValueError) else []))
+    # A package may name the setting that it lacks.
+    if not cause and innermost(error) is not frame and re.search("must|required|missing", str(error)):
+        cause = trace(file, node, " ".join(word for word in re.findall(r"\w+", str(error)[:400]) if "_" in word) or "None", empty)
     # The text of a model often passes through too many helpers to be traced.
     if not cause and hasattr(error, "doc"):
         cause = next((each for each in inputs.responses.copy().values() if "imitates bedrock" in each), "")
     used = [f"`{name}` ({type(value).__name__})" for name, value in values.items() if not callable(value) and type(value) is not type(os)]
-    return f"correct `{code[:160]}`" + (", which got " + ", ".join(used[-3:]) if used else ""), "", cause
+    return f"correct `{inputs.masked(code)[:160]}`" + (", which got " + ", ".join(used[-3:]) if used else ""), "", cause
 
 
 def tool_step(error: BaseException) -> str:

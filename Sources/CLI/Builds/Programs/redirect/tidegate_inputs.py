@@ -22,6 +22,7 @@ ENTRIES_MAX: int = 200
 MAIN_THREAD: int = _thread.get_ident()
 # What authors write in place of a value that they keep out of their repository.
 PLACEHOLDER: str = r"(?i)<[\w -]+>|\byour[-_ ]|xxxx|change_?me|replace[-_ ]?(me|with)|\$\{\w+[.:]"
+CREDENTIAL: str = r"(?i)(PASS|PASSWORD|_PWD|TOKEN|SECRET|(API|SECRET|ACCESS|PRIVATE)_?KEY)$"
 # Variables for tests and logs, which a deployed function does without.
 SWITCH: str = r"PYTEST_\w+|CI|(\w+_)?(TESTING|DEBUG|VERBOSE|LOG_?LEVEL)"
 # Errors that an unset variable can cause.
@@ -114,6 +115,15 @@ def settings() -> "dict[str, str]":
     return {**given, **variables}
 
 
+def masked(text: str) -> str:
+    """Hides the credentials in URLs, in literals and from variables. Plain words and the names in commands stay."""
+    for name, value in settings().items():
+        if re.search(CREDENTIAL, name) and re.match(r"(?=.*\d).{6}|.{32}", value) and not re.search(f"-(name|id) {re.escape(value)}", text):
+            text = text.replace(value, "***")
+    text = re.sub(r"""(?i)((?:secret|password|token|key)["'\])]{0,2} ?[!=]?= ?)("[^"]+"|'[^']+')""", r"\1...", text)
+    return re.sub(r"""(://)[^/\s]*(@)|([?&][\w-]+=)[\w%.+*/=-]{8,}""", r"\1\3***\2", text)
+
+
 def origin(text: str) -> str:
     """Names the variables that hold an address in the text, or else the lines of code that do."""
     hosts = {name: re.split("[:/]", re.split("@|://", value.lower())[-1])[0] for name, value in settings().items()}
@@ -156,17 +166,34 @@ def request_part(value: object, code: str) -> str:
 
 def lookup_step(code: str, values: "dict[str, Any]") -> str:
     """For an expression that gave None. `values` has its operands."""
-    if re.search(r"\.(fetchone|first|one_or_none|find_one)\([^()]*\)$", code):
+    if re.search(r"\.(fetchone|first|one_or_none|find_one|scalar_one_or_none|query\.get)\([^()]*\)$", code):
         return "because the database has no matching row, write one first, or load data with --setup"
     lookup = re.fullmatch(r"""(.+)\.get(?:env)?\(["']([\w-]+)["'](?:, None)?\)""", code)
     owner, key = lookup.groups() if lookup else ("", "")
     if owner in ("os", "os.environ", "environ"):
         return variable_step([key])
+    if owner.endswith(("request.headers", "request.cookies", "request.form", "request.POST")):
+        return f"because {owner} has no '{key}', send it with curl " + {"headers": "-H", "cookies": "-b"}.get(owner[-7:], "-d")
     holder = values.get(owner)
     is_query = holder is not None and holder is event_fields.get("queryStringParameters")
     part = "the request's query" if is_query or owner.endswith(("request.args", "request.GET")) else ""
     part = part or (request_part(holder, owner) if type(holder) is dict else "")
     return part and f"because {part} has no '{key}', send that field"
+
+
+def event_step(key: str, code: str) -> str:
+    """For a key that no request can supply, because this kind of event lacks it."""
+    context = event_fields.get("requestContext")
+    if context and "authorizer" in code and not context.get("authorizer"):
+        return "give the route the authorizer whose result the code reads"
+    if key in event_fields or not re.search(rf"\bevent(\[.{key}.\]|, context)", code):
+        return ""
+    if context:
+        is_late = context.get("eventType") in ("MESSAGE", "DISCONNECT") and key in ("headers", "queryStringParameters")
+        return f"read {key} in the route $connect, and store what later routes need under the connectionId" if is_late else ""
+    step = f"this call's event has only {', '.join(list(event_fields)[:12])}" if event_fields else "this call's event is empty"
+    kind = "the authorizer the type REQUEST" if event_fields.get("type") == "TOKEN" else "its route a proxy integration"
+    return f"{step}; change what its caller sends, or give {kind}"
 
 
 def has_json_body() -> bool:
@@ -274,16 +301,17 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
 
 
 def record_response(receiver: "Any", result: "Any") -> None:
-    """`receiver` is an HTTP connection or botocore's parser."""
+    """`receiver` is an HTTP connection, a response of httpx or botocore's parser."""
     calls = [frame.f_locals for frame, _ in traceback.walk_stack(sys._getframe()) if frame.f_code.co_name == "_make_api_call"]
     redirect = os.environ.get("TIDEGATE_AWS_REDIRECT")
     step = ""
     if calls and redirect and isinstance(result, dict):
         step = aws_step(calls[0]["self"], calls[0]["operation_name"], calls[0]["api_params"], result)
-    elif not calls and result.status >= 400:
-        step = f"because {receiver.host} responded with {result.status}, check the credentials and the request that the code sends there"
-        if redirect and re.search(redirect.split(" ")[2], receiver.host):
-            step = f"because {receiver.host} exists only at AWS, pass --aws, or give the code the address of your own server"
+    elif not calls and (result.status if result else receiver.status_code) >= 400:
+        host, status = (receiver.host, result.status) if result else ("a server", receiver.status_code)
+        step = f"because {host} responded with {status}, check the credentials and the request that the code sends there"
+        if redirect and re.search(redirect.split(" ")[2], host):
+            step = f"because {host} exists only at AWS, pass --aws, or give the code the address of your own server"
     # A package's thread, such as that of a download, works for the main thread.
     frame = own_frame(sys._getframe()) or own_frame(sys._current_frames().get(MAIN_THREAD))
     if frame:
@@ -305,7 +333,8 @@ def watch_method(owner: type, name: str) -> None:
 
 def watch_responses() -> None:
     """Call it before each connection. Its client is loaded by then, so a cold start need not import any."""
-    for module, owner, name in [("http.client", "HTTPConnection", "getresponse"), ("botocore.parsers", "ResponseParser", "parse")]:
+    for module, owner, name in [("http.client", "HTTPConnection", "getresponse"), ("botocore.parsers", "ResponseParser", "parse"),
+                                ("httpx", "Response", "__init__")]:
         with contextlib.suppress(KeyError, AttributeError):
             watch_method(getattr(sys.modules[module], owner), name)
 
@@ -331,9 +360,9 @@ def watch_connections() -> None:
         return found
 
     def connect(self: socket.socket, address: "Any") -> None:
+        watch_responses()
         if not isinstance(address, tuple) or self.type != socket.SOCK_STREAM or self.gettimeout() == 0:
             return open_connection(self, address)
-        watch_responses()
         host = hosts.get(str(address[:2]), str(address[0]))
         note(host, address[1], "no response")
         try:

@@ -103,26 +103,31 @@ def compile_module(source: str, file: str) -> "Any":
     tree = ast.parse(source, file)
 
     def insert(block: "list[ast.stmt]", index: int, name: str, *values: "Any") -> None:
-        call = ast.Expr(ast.Call(ast.Name(name, ast.Load()), [ast.Constant(each) for each in values], []))
-        block.insert(index, ast.fix_missing_locations(ast.copy_location(call, block[min(index, len(block) - 1)])))
+        neighbor = block[min(index, len(block) - 1)]
+        at = {each: getattr(neighbor, each) for each in neighbor._attributes}
+        call = ast.Call(ast.Name(name, ast.Load(), **at), [ast.Constant(each, **at) for each in values], [], **at)
+        block.insert(index, ast.Expr(call, **at))
 
-    for node in ast.walk(tree):
+    # The loop also visits what it appends. It leaves out expressions, which would slow a cold start.
+    nodes: list[Any] = [tree]
+    for node in nodes:
+        nodes += [each for field in ("body", "orelse", "handlers", "finalbody", "cases") for each in getattr(node, field, ())]
         for block in (getattr(node, "body", None), getattr(node, "orelse", None)):
-            if block and isinstance(block, list) and isinstance(block[-1], (ast.Return, ast.Raise)) and contains(file):
+            if block and isinstance(block[-1], (ast.Return, ast.Raise)) and contains(file):
                 insert(block, len(block) - 1, EXIT_CALLBACK, (file, block[-1].lineno))
         if isinstance(node, ast.ExceptHandler):
             insert(node.body, 0, CALLBACK, node.type is None or getattr(node.type, "id", "") == "Exception")
         elif isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef)):
             # A web framework calls such a function from its own `except` block.
             names = node.name + "".join(str(getattr(getattr(each, "func", each), "attr", "")) for each in node.decorator_list)
+            start = int(ast.get_docstring(node, False) is not None)
             if "error" in names or "exception" in names:
-                insert(node.body, int(ast.get_docstring(node) is not None), CALLBACK)
-    for view in [each for each in ast.walk(tree) if isinstance(each, (ast.FunctionDef, ast.AsyncFunctionDef))]:
-        start = int(ast.get_docstring(view) is not None)
-        if any(getattr(each, "id", "") in ("request", "abort") for part in view.body for each in ast.walk(part)):
-            clause = ast.ExceptHandler(None, None, [ast.copy_location(ast.Raise(None, None), view)])
-            insert(clause.body, 0, ESCAPE_CALLBACK)
-            view.body[start:] = [ast.fix_missing_locations(ast.copy_location(ast.Try(view.body[start:], [clause], [], []), view))]
+                insert(node.body, start, CALLBACK)
+            parts = ast.walk(node) if ("request" in source or "abort" in source) and node.body[start:] else ()
+            if any(getattr(each, "id", getattr(each, "arg", "")) in ("request", "abort") for each in parts):
+                clause = ast.copy_location(ast.ExceptHandler(None, None, [ast.copy_location(ast.Raise(None, None), node)]), node)
+                insert(clause.body, 0, ESCAPE_CALLBACK)
+                node.body[start:] = [ast.copy_location(ast.Try(node.body[start:], [clause], [], []), node)]
     return compile(tree, file, "exec", dont_inherit=True)
 
 

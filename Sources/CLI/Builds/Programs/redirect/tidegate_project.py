@@ -98,7 +98,8 @@ def definitions(pattern: str) -> "list[str]":
 def absent_application(text: str, adapter: str) -> str:
     """For an adapter whose setting names no web application."""
     setting = {"zappa": "app_function", "tidegate_wsgi": "custom.wsgi.app"}.get(adapter)
-    if not setting or not re.match(r"AttributeError: module '[\w.]+' has no", text):
+    module = re.escape(getattr(sys.modules.get("zappa_settings"), "APP_MODULE", ""))
+    if not setting or not re.match(rf"AttributeError: module '[\w.]+' has no|\w+: No module named '{module}'", text):
         return ""
     found = definitions(r"(?m)^(\w+) *= *[\w.]*(?:Flask|Bottle|(?:create|make)_app|wsgi_application)\(")
     return f"set {setting} to {' or '.join(found[:3])}" if found else f"assign the application to that name, or correct {setting}"

@@ -12,6 +12,7 @@ import tidegate_project as project
 # How many assignments a value is followed through, and how many statements are examined for each.
 TRACE_DEPTH: int = 7
 TRACE_WIDTH: int = 20
+BLANK: str = r"""None|False|\[\]|{}|""|''"""
 SAMPLE_CREDENTIAL: str = r"""(?i)[\w.]*(key|token|secret|password) ?= ?["'](["']$|<|your|xxx)"""
 
 
@@ -35,8 +36,7 @@ def source(file: str, node: "Any") -> str:
 
 
 def quoted(file: str, node: "Any") -> str:
-    code = re.sub(r"""(?i)((?:secret|password|token|key)["'\])]{0,2} ?[!=]?= ?)("[^"]+"|'[^']+')""", r"\1...", source(file, node))
-    return f"`{code[:120]}` ({own_code.shown(file)}:{node.lineno})"
+    return f"`{inputs.masked(source(file, node))[:120]}` ({own_code.shown(file)}:{node.lineno})"
 
 
 @functools.lru_cache(50)
@@ -79,12 +79,23 @@ def suppliers(file: str, node: "Any", code: str) -> "list[tuple[str, Any]]":
     return found
 
 
+def is_harmless(error: "Any") -> bool:
+    """Whether the code created its table or bucket again, or gave the failed assignment another value. Other errors of AWS matter."""
+    if "when calling" in str(error) or not getattr(error, "__traceback__", None):
+        return bool(re.search("BucketAlreadyOwned|Table already exists", str(error)))
+    file = error.__traceback__.tb_frame.f_code.co_filename
+    failed = statement(file, error.__traceback__.tb_lineno)
+    substitute = re.escape(source(file, failed).partition(" = ")[0]) + rf" = (?!{BLANK})"
+    handlers = [each for block in statements(file) if isinstance(block, ast.Try) and failed in block.body for each in block.handlers]
+    return any(re.match(substitute, source(file, part)) for each in handlers if not each.name for part in each.body)
+
+
 def left_blank(file: str, line: int) -> "list[Any]":
     """The rest of the `try` statement that failed in this line, unless its handlers supply a real value instead."""
     failed = statement(file, line)
     blocks = [each for each in statements(file) if isinstance(each, ast.Try) and any(failed in ast.walk(part) for part in each.body)][-1:]
     handling = [source(file, each) for block in blocks for handler in block.handlers for each in handler.body]
-    has_substitute = any(re.match(r"""(return|[\w.]+ =) (?!None|False|\[\]|{}|""|'')""", each) for each in handling)
+    has_substitute = any(re.match(rf"(return|[\w.]+ =) (?!{BLANK})", each) for each in handling)
     return [] if has_substitute else [each for block in blocks for each in ast.walk(block) if getattr(each, "lineno", 0) >= failed.lineno]
 
 
@@ -119,7 +130,9 @@ def guard(file: str, node: "Any") -> str:
     """The step that avoids this statement, if it is directly under a condition."""
     for each in statements(file):
         if isinstance(each, ast.If) and node in each.body + each.orelse:
-            cause = trace(file, each)
+            lacking = re.match(r"if (?:not (\w+)|(\w+) is None):", source(file, each)) if node in each.body else None
+            made = suppliers(file, each, lacking[1] or lacking[2]) if lacking else []
+            cause = len(made) == 1 and inputs.lookup_step(source(*made[0]).partition(" = ")[2], {}) or trace(file, each)
             if cause:
                 has_alternative = isinstance(each.test, ast.BoolOp) and isinstance(each.test.op, ast.And)
                 return f"{cause}; {'or else change what is checked' if has_alternative else 'the code checks that'} in {quoted(file, each)}"
