@@ -62,6 +62,8 @@ public struct StackInventory: Sendable {
   public private(set) var authorizers: [String: JSONValue] = [:]
   /// The ARNs of roles and log groups and the addresses of APIs, by the name under which they would be missing.
   public private(set) var derivedValues: [String: String] = [:]
+  /// Usual values for the missing names that set a function's memory or timeout.
+  public private(set) var usualLimits: [String: String] = [:]
   /// What is wrong in the resources' properties, by the names of the markers.
   public private(set) var mistakes: [String: String] = [:]
   /// The `opt:NAME` and `param:NAME` variables of a `serverless.yml` that have no value, by NAME.
@@ -79,7 +81,6 @@ public struct StackInventory: Sendable {
 
   init(_ stack: Stack) {
     remoteDocuments = stack.expansion.remoteDocuments
-    importNames = stack.expansion.importNames
     programVariables = stack.expansion.programVariables
     remoteCode = stack.expansion.remoteCode
     withholdsTriggers = stack.expansion.withholdsTriggers
@@ -93,6 +94,7 @@ public struct StackInventory: Sendable {
           functionName: resource.isFunction ? resource.functionName : nil, runtime: resource["Runtime"].text))
       derive(from: resource)
     }
+    importNames = stack.expansion.importNames
     mistakes = stack.expansion.mistakes
     unsetOptions = stack.expansion.unsetOptions
     for (route, events, filter) in stack.outsideNotifications {
@@ -169,6 +171,9 @@ public struct StackInventory: Sendable {
     let (expansion, id): (Expansion, String) = (resource.expansion, resource.id)
     let generated: String = "\(expansion.inputs.stackName)-\(id)"
     let roles: String = "arn:aws:iam::\(expansion.account):role/"
+    for (property, value) in [("Timeout", "30"), ("MemorySize", "512")] where resource.isFunction {
+      for name in resource[property].unresolved { usualLimits[name] = value }
+    }
     switch resource.type {
     case "AWS::IAM::Role":
       derivedValues[id] = generated

@@ -162,7 +162,7 @@ class Settings(unittest.TestCase):
 
     def test_a_placeholder_that_the_template_refuses_does_not_prevent_the_start(self):
         body = {**application(), "Parameters": {"Size": {"Type": "Number"}}}
-        body["Resources"]["Sized"] = function("/sized", InlineCode=CODE, MemorySize={"Ref": "Size"})
+        body["Resources"]["Sized"] = function("/sized", InlineCode=CODE, EphemeralStorage={"Size": {"Ref": "Size"}})
         with Project({"template.yaml": body}) as folder, Dev(folder) as dev:
             self.assertEqual((dev.get("/hello").status, dev.get("/sized").status), (200, 501))
 

@@ -39,7 +39,7 @@ struct ChaliceGenerator {
     do {
       try tools.run(["python", "-c", ChaliceGenerator.script] + arguments, in: copy, title: "$ chalice \(ExternalCommand(arguments))")
     } catch {
-      throw FunctionError("\(error)" + (stageProblem.map { "; " + $0 } ?? ""))
+      throw FunctionError("\(error)".replacing(copy + "/", with: "") + (stageProblem.map { "; " + $0 } ?? ""))
     }
     let packaged: String = copy + "/.packaged/sam." + (BuildFiles.exists(copy + "/.packaged/sam.yaml") ? "yaml" : "json")
     try BuildFiles.write(BuildFiles.document(packaged).text(), to: "\(output)/\(template)")

@@ -119,6 +119,7 @@ struct ToolFailure {
     if let advice {
       steps = ["\(place): " + advice.replacing("the request, ", with: "")]
       steps[0].replace("the request or the data", with: "the settings")
+      steps[0].replace(", or declare it in a template for --resources", with: ", because templates' resources do not exist yet")
       steps[0].replace("the function's folder", with: "the project")
       if advice.hasPrefix(ToolFailure.tracedStep) { return steps[0] }
       if ["ModuleNotFoundError", "ImportError"].contains(where: { exception?.hasPrefix($0) == true }) { return steps[0] }
@@ -127,6 +128,7 @@ struct ToolFailure {
     if !variables.isEmpty { steps.append("the code reads \(variables.joined(separator: ", ")), which you may need to pass with --env") }
     let keys: [String] = contextKeys.filter { environment["CDK_CONTEXT_JSON"]?.contains("\"\($0)\"") == false }
     if !keys.isEmpty { steps.append("it reads context without a value: pass" + keys.map { " --value context:\($0)=..." }.joined()) }
+    if !keys.isEmpty, exception?.contains("'NoneType' object") == true { steps.append("if it is a map, add it to cdk.json's context") }
     return steps.joined(separator: "; ")
   }
 

@@ -119,7 +119,7 @@ extension DevOptions {
   mutating func resolveService() {
     guard let file, project.service(in: file) != nil else { return }
     project.parameters["stage"] = project.parameters["stage"] ?? stage
-    project.givenRegion = project.givenRegion ?? project.service(in: file)?.region
+    project.givenRegion = project.givenRegion ?? project.service(in: file)?.region.flatMap { SAMConfiguration.isRegion($0) ? $0 : nil }
     // An HTTP API has no stage in its paths.
     if stage != nil, (try? ProjectStack(file, options: project))?.definition.apis.allSatisfy({ $0.kind == .http }) == true { stage = nil }
   }

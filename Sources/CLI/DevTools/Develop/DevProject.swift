@@ -103,7 +103,7 @@ struct DevProject {
     for function in stack.definition.functions.map(\.definition) {
       for case .path(let path) in (function.code.map { [$0] } ?? []) + function.layers { paths.append(path) }
     }
-    notices += stack.definition.findings.compactMap(DevProject.notice)
+    notices += stack.definition.findings.compactMap { DevProject.notice($0)?.appending(RefusalAdvice.exampleIssuer(for: $0, in: stack)) }
     if stack.inventory.withholdsTriggers {
       notices.append("warning: no trigger of \(settings.name) is started, because it would consume the events at AWS")
     }

@@ -86,7 +86,7 @@ final class DevSession: DevelopmentSession {
     let advice: RefusalAdvice = RefusalAdvice(
       region: options.project.region, operations: stages.flatMap(\.operations),
       stages: stages.filter { $0.kind == .rest }.map(\.identity.stage).filter { $0 != options.stage }, notices: project?.notices ?? [],
-      basePaths: basePaths.count == 1 ? basePaths[0] : [:])
+      basePaths: basePaths.count == 1 ? basePaths[0] : [:], addressParameters: reader.stacks.flatMap(\.addressParameters))
     return Snapshot(
       application: DevApplication(
         snapshot.application, gate: gate, watcher: watcher, log: output, tokens: tokens, lambda: lambda, advice: advice),
@@ -152,6 +152,7 @@ final class DevSession: DevelopmentSession {
     let parts: [String] = fault.trimmingPrefix("tidegate: ").components(separatedBy: ":")
     guard let number = Int(parts[1]), number > 0, let text = BuildFiles.text(parts[0]) else { return nil }
     let entry: String = (text.components(separatedBy: "\n").dropFirst(number - 1).first ?? "").trimmingCharacters(in: .newlines)
+    if entry.hasSuffix("null"), !options.frameworks.isEmpty { return "the project's code left it unset; pass its variable with --env" }
     if entry.contains("AWS::StackName") { return "set stack_name in [default.global.parameters] of samconfig.toml, or correct that entry" }
     let name: String? = reader.stacks.flatMap(\.inventory.parameters).map(\.name).first { entry.hasSuffix("!Ref " + $0) }
     return name.map { "pass `--parameter \(Shown.text($0))=...`, or correct that entry" }

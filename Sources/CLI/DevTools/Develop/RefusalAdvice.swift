@@ -1,6 +1,7 @@
 // Says why the gateway responded with an error, and what makes the request pass under `tidegate dev`.
 import APIModel
 import Builds
+import CloudFormation
 import Foundation
 import Functions
 import Gateway
@@ -16,6 +17,7 @@ struct RefusalAdvice: Sendable {
   let notices: [String]
   /// By stage: the base path at which its custom domain has it.
   let basePaths: [String: String]
+  let addressParameters: [String]
 
   /// The arguments of `tidegate token` for each token that these routes need.
   static func tokenArguments(for operations: [OperationPlan]) -> [String] {
@@ -66,10 +68,20 @@ struct RefusalAdvice: Sendable {
       notices.first { notice in [" \(name)=", "'\(name)'=", "the authorizer \(name) "].contains { notice.contains($0) } }
     }
     if !known.isEmpty, known.count == names.count { return Set(known).sorted().joined(separator: "; ") }
+    // A value would not bring a resource into being, so the warning about its creation has the better step.
+    for part in message.components(separatedBy: " is known only where the ").dropLast() {
+      let id: Substring = (part.split(separator: " ").last ?? "").prefix { $0 != "." }
+      let failure: String? = notices.first {
+        $0.contains(" \(id) is not created") || $0.contains("cannot create the ") && $0.contains(" \(id): ")
+      }
+      if let failure { return String(failure.trimmingPrefix("warning: ")) }
+    }
     let rules: [(pattern: String, step: String)] = [
       (#"(the value "([^"]+)" is missing for [^;]+); supply it with the option that `tidegate dev` prints"#, "$1; pass `--value '$2'=...`"),
       (#"`(value|parameter)s: \{ "?([^"`]+?)"?: (VALUE|PATH|ignore) \}`"#, "`--$1 '$2'=$3`"),
       (#"(`--\w+) '([\w:./-]+)'="#, "$1 $2="), ("add `--", "pass `--"), ("=VALUE`", "=...`"), ("=PATH`", "=FOLDER`"),
+      ("is not an IP address or a CIDR range$", "$0; replace it with one, such as 127.0.0.1/32 for this machine"),
+      ("Not a zip archive$", "$0; build it again, run `git lfs pull` if Git LFS stores it, or name its source folder with --code"),
       ("set the parameter `stage` to", "pass `--parameter stage=...` with"),
       (
         #"an authorizer from outside this stack, [^;]{1,80}; pass `--value ([^=`]+)=\.\.\.`"#,
@@ -77,6 +89,18 @@ struct RefusalAdvice: Sendable {
       ),
     ]
     return rules.reduce(message) { $0.replacingOccurrences(of: $1.pattern, with: $1.step, options: .regularExpression) }
+  }
+
+  /// For a missing user pool or issuer. Test tokens pass whichever it is, so the user needs no real one.
+  static func exampleIssuer(for finding: TemplateFinding, in stack: ProjectStack) -> String {
+    guard case .missing(let name, _) = finding.kind else { return "" }
+    let text: String = stack.definition.apis.map { $0.document.root.text() }.joined()
+    let pool: String = "arn:aws:cognito-idp:us-east-1:000000000000:userpool/us-east-1_local"
+    let examples: [(lead: String, value: String)] = [
+      (#""providerARNs":[""#, pool), (#""issuer":""#, "https://issuer.invalid"), (":userpool/", "us-east-1_local"),
+    ]
+    let value: String? = examples.first { text.contains($0.lead + MissingValue.marker(name)) }?.value
+    return value.map { "; for `tidegate token`, \($0) will do" } ?? ""
   }
 
   /// Nil for a success, and for an integration's own 4xx.
@@ -130,8 +154,10 @@ struct RefusalAdvice: Sendable {
     let matched: [OperationPlan] = operations.filter { route.hasSuffix($0.name) }
     let plans: [any AuthorizerPlan] = matched.flatMap { $0.access.policies + $0.access.authorizers }
     if error.type == .accessDenied, plans.contains(where: { $0.summary.hasSuffix("resource policy") }) {
+      let options: String = addressParameters.map { "`--parameter \(Shown.text($0))=...`" }.joined(separator: " or ")
       return "\(reason); check that the API's resource policy allows this caller and its address, such as 127.0.0.1, "
-        + "and change the policy or its --parameter" + (exchange.identityFields.isEmpty ? "" : "; its authorizer must allow the call too")
+        + (options.isEmpty ? "and change the policy or its --parameter" : "and set its addresses with \(options)")
+        + (exchange.identityFields.isEmpty ? "" : "; its authorizer must allow the call too")
     }
     if plans.contains(where: { $0.checkKind == .signature }) {
       // The full message repeats the request's Authorization header.

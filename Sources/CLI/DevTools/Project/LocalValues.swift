@@ -64,7 +64,8 @@ struct LocalValues {
     if let address, declaration["AllowedValues"] == .none { return address }
     guard inventory.plainParameters.contains(name) else { return nil }
     if let first = declaration["AllowedValues"]?[0] ?? declaration["MinValue"] { return first.stringValue ?? first.text() }
-    if let usual = ["Timeout": 30, "Memory": 512, "MemorySize": 512].first(where: { name.hasSuffix($0.key) })?.value {
+    let byName: Int? = ["Timeout": 30, "Memory": 512, "MemorySize": 512].first { name.hasSuffix($0.key) }?.value
+    if let usual = inventory.usualLimits[name].flatMap({ Int($0) }) ?? byName {
       return String(min(usual, declaration["MaxValue"].flatMap { Int($0.stringValue ?? $0.text()) } ?? usual))
     }
     if declaration["Type"] == "Number" { return "1" }
@@ -92,10 +93,28 @@ struct LocalValues {
 
   /// ARNs or versions for the layers that only a deployed stack could name. The builder looks for their modules in the project.
   static func absentLayers(of stack: ProjectStack) -> [(name: String, value: String)] {
-    stack.definition.recipes.flatMap(\.remoteLayers).compactMap { arn in
+    let blanks: [String] = stack.missingNames(because: "the layer ")
+    let arns: [String] = blanks.filter { stack.settings.values[$0] == nil && (!$0.contains("/") || $0.hasPrefix("dummy-value")) }.map(
+      MissingValue.marker)
+    return (stack.definition.recipes.flatMap(\.remoteLayers) + arns).compactMap { arn in
       guard let name = stack.missingNames.first(where: { arn.hasSuffix(MissingValue.marker($0)) }) else { return nil }
       return (name, arn == MissingValue.marker(name) ? "arn:aws:lambda:us-east-1:000000000000:layer:\(text(for: name)):1" : "1")
     }
+  }
+
+  /// For settings from outside the project, by their use: a function's limits, all of its variables, or a resource's name or key.
+  static func absentSettings(of stack: ProjectStack) -> [String: String] {
+    var values: [String: String] = stack.inventory.usualLimits
+    let absentFiles: [String] = stack.missingNames(because: "names a file that does not exist")
+    let incidental: [String] = ["SSESpecification", "BucketEncryption", "KmsMasterKeyId", "CorsConfiguration", "SmsConfiguration"]
+    for entry in stack.inventory.resources {
+      let texts: [String] = [DataResource(entry, stack: "")?.name ?? ""] + incidental.map { entry.properties[at: $0].text() }
+      for name in MissingValue.names(in: texts.joined()) where !name.hasPrefix("env:") { values[name] = label(for: name) }
+      let variables: [String] = entry.functionName == nil ? [] : entry.doubts + MissingValue.names(in: entry.properties.stringValue ?? "")
+      for name in variables where absentFiles.contains(name) { values[name] = "{}" }
+    }
+    let needs: [String: String] = stack.needs
+    return values.filter { stack.isOutside($0.key) || ["env:", "ssm:"].contains(where: (needs[$0.key] ?? "").hasPrefix) }
   }
 
   /// Whether a `serverless.yml` expects the value from the shell or the command line.
@@ -110,10 +129,14 @@ struct LocalValues {
     return word.hasSuffix("stage") || word.hasSuffix("stagename") || ["env", "environment"].contains(word) ? "dev" : nil
   }
 
+  private static func label(for name: String) -> String {
+    name.lowercased().split { !$0.isASCII || !($0.isLetter || $0.isNumber) }.joined(separator: "-")
+  }
+
   private static func text(for name: String) -> String {
     // Code often converts the port before it connects, and that error would hide the absent server.
     if name.range(of: "(Port|(^|[-_./])(?i:port))$", options: .regularExpression) != nil { return "1" }
-    let lower: String = name.lowercased().split { !$0.isASCII || !($0.isLetter || $0.isNumber) }.joined(separator: "-")
+    let lower: String = label(for: name)
     let usual: [(sign: String, text: String)] = [
       ("origin", "http://localhost"), ("url", "http://localhost"), ("email", "dev@example.com"), ("log-level", "INFO"),
       ("loglevel", "INFO"),

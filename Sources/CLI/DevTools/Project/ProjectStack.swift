@@ -50,6 +50,13 @@ struct ProjectStack {
     inventory.parameters.contains { $0.name == name } || inventory.resources.contains { $0.logicalID == name.prefix { $0 != "." } }
   }
 
+  func isAPIKey(_ name: String) -> Bool {
+    guard let entry = inventory.resources.first(where: { $0.logicalID + ".Value" == name }) else {
+      return name.hasSuffix("ApiKey.Value")
+    }
+    return entry.type == "AWS::ApiGateway::ApiKey"
+  }
+
   /// What `StackOffers` calls a value of `needs`. Nil for a resource of this stack, and for its stage.
   func offerName(of source: String) -> String? {
     if inventory.parameters.contains(where: { $0.name == source }) {
@@ -67,12 +74,16 @@ struct ProjectStack {
       || folders.contains { Builds.SourceText(below: $0).contains(pattern) }
   }
 
-  /// Finds the documents that the template expects in a bucket, and the samples of absent files that its variables need.
+  /// Finds the documents that the template expects in a bucket, paths that it spells differently, and the samples of absent files.
   /// - Returns: a warning for each.
   mutating func findRemoteDocuments() throws(DefinitionFileFault) -> [String] {
     var found: [String: String] = inventory.remoteDocuments.isEmpty ? [:] : RemoteCodeSearch(self, origin: nil).documents
     for file in definition.files where missingNames.contains(where: { $0.contains(BuildFiles.name(file) + ")") }) {
       found["sample:" + file] = usableSample(of: file)
+    }
+    for file in definition.files { found["sample:" + file] = SampleFiles.respelled(file) ?? found["sample:" + file] }
+    for source in definition.recipes.flatMap({ $0.layers + [$0.code].compactMap { $0 } }) {
+      found[source.id + ".Source"] = SampleFiles.respelled(source.path)
     }
     found = found.filter { settings.values[$0.key] == nil }
     guard !found.isEmpty else { return [] }
@@ -82,6 +93,26 @@ struct ProjectStack {
       "\(Shown.text($0.key)) is taken from \(Shown.text(BuildFiles.shown($0.value))); choose another file with --value"
     }
     return try warnings + findRemoteDocuments()
+  }
+
+  /// Takes a made-up value, unless it changes an API or causes another problem.
+  mutating func adopt(_ value: String, for name: String) -> Bool {
+    var trial: ProjectStack = self
+    guard trial.settings.values.updateValue(value, forKey: name) == nil else { return false }
+    guard (try? trial.expand()) != nil, !trial.definition.findings.contains(where: \.stopsDevelopment) else { return false }
+    let keepsAPIs: Bool = trial.definition.apis.map(\.document.root) == definition.apis.map(\.document.root)
+    guard keepsAPIs, Set(trial.needs.keys).isSubset(of: needs.keys) else { return false }
+    self = trial
+    return true
+  }
+
+  /// The parameters that hold an IP address of a resource policy.
+  var addressParameters: [String] {
+    let policies: String = definition.apis.map { $0.document.root[at: "x-amazon-apigateway-policy"].text() }.joined()
+    return inventory.parameters.filter {
+      let value: String = settings.parameters[$0.name] ?? settings.values[$0.name] ?? $0.value[text: "Default"] ?? ""
+      return value.range(of: #"^\d+(\.\d+){3}"#, options: .regularExpression).map { policies.contains("\"" + value[$0]) } ?? false
+    }.map(\.name)
   }
 
   /// A sample must not decide an access rule, or name resources in the user's account.
@@ -95,17 +126,19 @@ struct ProjectStack {
   }
 
   /// The names without a value that an API or a needed function lacks.
-  var missingNames: [String] {
+  var missingNames: [String] { missingNames(because: nil) }
+
+  func missingNames(because reason: String?) -> [String] {
     definition.findings.compactMap { finding in
-      guard case .missing(let name, _) = finding.kind else { return nil }
+      guard case .missing(let name, _) = finding.kind, reason.map(finding.message.contains) != false else { return nil }
       return name
     }
   }
 
-  /// The missing values that an uncommitted file or another stack would have.
-  var outsideNames: [String] {
-    missingNames.filter { inventory.importNames.contains($0) || ["file(", "cf:", "cf.", "cf("].contains(where: $0.hasPrefix) }
-      .filter { !inventory.programVariables.contains($0) }
+  /// Whether an uncommitted file, a plug-in or another stack would have the value.
+  func isOutside(_ name: String) -> Bool {
+    let hasSource: Bool = ["file(", "cf:", "cf.", "cf(", "s3:", "output:", "git:"].contains(where: name.hasPrefix)
+    return inventory.importNames.contains(name) || hasSource && !inventory.programVariables.contains(name)
   }
 
   /// The names without a value, each with the name under which another stack would offer it.

@@ -178,6 +178,11 @@ final class ProjectStacks {
         warnings.append("\(Shown.text(name)) has no value, so it is \"\(value)\"; set it with --value")
         stacks[index].settings.values[name] = value
       }
+      if stacks[index].settings != stack.settings { try stacks[index].expand() }
+      for (name, value) in LocalValues.absentSettings(of: stack).sorted(by: <) where fillsParameters && aws?.target == .local {
+        guard StackOffers.find(stack.needs[name] ?? name, among: offers).isEmpty, stacks[index].adopt(value, for: name) else { continue }
+        warnings.append("\(Shown.text(name)) has no value, so it is \"\(value)\"; set it with --value")
+      }
       for (name, value) in LocalValues.absentLayers(of: stack) where fillsParameters {
         warnings.append("\(Shown.text(name)) has no value, so functions run without that layer; give its folder with --value")
         stacks[index].settings.values[name] = value
@@ -303,7 +308,7 @@ final class ProjectStacks {
         values.append((name, host))
       } else if fillsParameters, isEmptyEnvironment(name, of: stack) {
         values.append((name, ""))
-      } else if isAPIKey(name, of: stack) {
+      } else if stack.isAPIKey(name) {
         values.append((name, options.apiKey(named: "\(stack.settings.name) \(name)")))
       } else if aws?.assumesAnyRole == true, let value = stack.inventory.derivedValues[name] {
         values.append((name, value))
@@ -334,18 +339,11 @@ final class ProjectStacks {
     return references.contains { (name + "}").hasPrefix($0) } && parent.members.contains { $0.name == path.last && $0.value == .null }
   }
 
-  private func isAPIKey(_ name: String, of stack: ProjectStack) -> Bool {
-    guard let entry = stack.inventory.resources.first(where: { $0.logicalID + ".Value" == name }) else {
-      return name.hasSuffix("ApiKey.Value")
-    }
-    return entry.type == "AWS::ApiGateway::ApiKey"
-  }
-
   private func setEnvironments(of stack: inout ProjectStack, offers: [StackOffers], overrides: inout VariableOverrides) throws {
     // By now, neither a template nor the server has these.
     let stored: [String] = aws?.server.hasFailed == false ? ["ssm:", "ssm-secure:", "secretsmanager:"] : []
     let invented: Set<String> = LocalValues(stack).inventedParameters(among: stack.settings.values)
-    let outside: [String] = stack.outsideNames.filter { StackOffers.find($0, among: offers).isEmpty }
+    let outside: [String] = stack.missingNames.filter { stack.isOutside($0) && StackOffers.find($0, among: offers).isEmpty }
     var local: LocalValues = LocalValues(stack, replacing: ["env:"] + stored + outside)
     for entry in stack.inventory.resources where entry.functionName != nil {
       let key: String = entry.logicalID + ".Environment"

@@ -34,6 +34,8 @@ struct SAMConfiguration {
     } catch { warnings.append("\(error); the file is ignored") }
   }
 
+  static func isRegion(_ text: String) -> Bool { text.range(of: #"^[a-z0-9-]*[0-9]\z"#, options: .regularExpression) != nil }
+
   private mutating func read(_ root: JSONValue, environment: String?) {
     guard let chosen = root[environment ?? "default"] else {
       let names: [String] = (root.objectValue ?? []).filter { $0.value.objectValue != nil }.map { Shown.text($0.name) }
@@ -48,8 +50,7 @@ struct SAMConfiguration {
       commands.compactMap { chosen[$0]?["parameters"]?[name] }.first { $0 != "" }
     }
     (region, stackName) = (setting("region")?.stringValue, setting("stack_name")?.stringValue)
-    if let given = region, given.last?.isNumber != true || !given.allSatisfy({ $0.isASCII && ($0.isLowercase || $0.isNumber || $0 == "-") })
-    {
+    if let given = region, !SAMConfiguration.isRegion(given) {
       warnings.append("\(Shown.text(given)) is not a region and is ignored")
       region = nil
     }

@@ -16,6 +16,15 @@ enum SampleFiles {
     return BuildFiles.names(in: folder).first { target(of: "/" + $0) == "/" + BuildFiles.name(path) }.map { "\(folder)/\($0)" }
   }
 
+  /// What Windows or macOS would find at an absent path. They ignore case, and Windows accepts backslashes.
+  static func respelled(_ file: String) -> String? {
+    guard !BuildFiles.exists(file) else { return nil }
+    let path: String = BuildFiles.absolute(file.replacing("\\", with: "/"))
+    let folder: String = respelled(BuildFiles.parent(path)) ?? BuildFiles.parent(path)
+    let names: [String] = BuildFiles.names(in: folder).filter { $0.lowercased() == BuildFiles.name(path).lowercased() }
+    return names.count == 1 ? "\(folder)/\(names[0])" : nil
+  }
+
   /// The variable's value in the sample of the `.env` beside a template, unless it only asks for one.
   static func value(ofVariable name: Substring, besides template: String) -> String? {
     let text: String = sample(of: BuildFiles.parent(BuildFiles.absolute(template)) + "/.env").flatMap { BuildFiles.text($0) } ?? ""

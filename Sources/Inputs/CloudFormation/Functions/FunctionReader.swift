@@ -235,7 +235,8 @@ struct FunctionReader {
   private mutating func readLayers(_ layers: [String: Resource]) {
     unresolved += resource["Layers"].allDoubts
     for item in resource["Layers"].items {
-      let arn: String = item.text ?? ""
+      let replacement: String = expansion.inputs.isUploaded ? "" : expansion.inputs.values[item.text ?? ""] ?? ""
+      let arn: String = replacement.hasPrefix("arn:") ? replacement : item.text ?? ""
       if layers[arn] == nil, FunctionDefinition.isWebAdapter(layer: arn) {
         definition.isWebServer = true
         if !expansion.inputs.isUploaded { continue }

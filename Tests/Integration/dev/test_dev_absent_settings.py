@@ -1,0 +1,51 @@
+"""`tidegate dev` serves a clone without its author's settings and file system, or names what to supply."""
+from support.registries import BuildCase
+from support.serverless import template
+from test_build import python
+from test_dev_obstacles import HANDLER, service
+
+
+class AbsentSettings(BuildCase):
+    def test_windows_paths_unset_limits_and_a_blank_layer(self) -> None:
+        stack = template(Hello=python(CodeUri=".\\Code\\hello", Timeout="{{resolve:ssm:/seconds}}", MemorySize={"Ref": "Size"},
+                                      Layers=["<LAYER_ARN>"], Environment={"Variables": {"A": {"Ref": "Size"}}}))
+        stack["Parameters"] = {"Size": {"Type": "Number"}}
+        dev = self.serve({"template.yaml": stack, "code/hello/index.py": HANDLER})
+        self.assert_body(dev, "512")
+        for warning in ("is taken from code/hello", "ssm:/seconds has no value", "without that layer"):
+            self.assertIn(warning, dev.process.output)
+
+    def test_absent_files_serve_open_routes_and_open_no_others(self) -> None:
+        def function(path: str, environment: object, **route: object) -> object:
+            return {"handler": "index.handler", "environment": environment, "events": [{"http": {"method": "get", "path": path, **route}}]}
+
+        functions = {"a": function("a", "${file(env.yml):dev}"), "b": function("b", "${file(Config/b.yml)}"),
+                     "c": function("c", "${self:custom}", private="${self:custom.closed, false}")}
+        settings = service(A="${git:branch}") | {"functions": functions, "custom": "${file(custom.yml)}"}
+        settings["provider"]["region"] = "<your-region>"
+        dev = self.serve({"serverless.yml": settings, "config/b.yml": "A: found", "index.py": HANDLER})
+        self.assertEqual([dev.get(path).body for path in ("/dev/a", "/dev/b")], [b"branch", b"found"], dev.process.output)
+        self.assertEqual(dev.get("/dev/c").status, 501)
+
+    def test_a_table_of_unknown_name_is_created_and_a_failed_queue_is_explained(self) -> None:
+        table = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "{{resolve:ssm:/users/name}}"}}
+        topic = {"Type": "AWS::SNS::Topic", "Properties": {"KmsMasterKeyId": {"Fn::ImportValue": "key"}}}
+        queue = {"Type": "AWS::SQS::Queue", "Properties": {"DelaySeconds": {"Fn::ImportValue": "delay"}}}
+        events = {"Get": {"Type": "HttpApi", "Properties": {"Path": "/jobs", "Method": "get"}}}
+        stack = template(Users=table, Jobs=queue, Hello=python(Timeout=60, Environment={"Variables": {"A": {"Ref": "Users"}}}),
+                         News=topic, Other=python(Events=events, Environment={"Variables": {"A": {"Ref": "Jobs"}}}))
+        dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER})
+        self.assert_body(dev, "ssm-users-name")
+        self.assertNotIn("News is not created", dev.process.output)
+        self.assertIn("501: the queue Jobs is not created, because delay has no value", dev.process.output)
+
+    def test_access_rules_name_their_parameters(self) -> None:
+        auth = {"ResourcePolicy": {"IpRangeWhitelist": [{"Ref": "Office"}]}, "Authorizers": {"Users": {"UserPoolArn": {"Ref": "Pool"}}}}
+        events = {"A": {"Type": "Api", "Properties": {"Path": "/a", "Method": "get"}},
+                  "B": {"Type": "Api", "Properties": {"Path": "/b", "Method": "get", "Auth": {"Authorizer": "Users"}}}}
+        stack = template(Hello=python(Events=events)) | {"Globals": {"Api": {"Auth": auth}}}
+        stack["Parameters"] = {"Office": {"Type": "String", "Default": "203.0.113.0/24"}, "Pool": {"Type": "String"}}
+        dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER})
+        self.assertEqual([dev.get(path).status for path in ("/Prod/a", "/Prod/b")], [403, 501])
+        self.assertIn("userpool/us-east-1_local will do", dev.process.output)
+        dev.wait_for("--parameter Office=")
