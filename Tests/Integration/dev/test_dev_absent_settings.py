@@ -21,11 +21,25 @@ class AbsentSettings(BuildCase):
 
         functions = {"a": function("a", "${file(env.yml):dev}"), "b": function("b", "${file(Config/b.yml)}"),
                      "c": function("c", "${self:custom}", private="${self:custom.closed, false}")}
+        functions |= {"d": function("d", {}, authorizer="guard"), "guard": {"handler": "index.handler", "environment": "${file(key.yml)}"}}
         settings = service(A="${git:branch}") | {"functions": functions, "custom": "${file(custom.yml)}"}
         settings["provider"]["region"] = "<your-region>"
         dev = self.serve({"serverless.yml": settings, "config/b.yml": "A: found", "index.py": HANDLER})
         self.assertEqual([dev.get(path).body for path in ("/dev/a", "/dev/b")], [b"branch", b"found"], dev.process.output)
-        self.assertEqual(dev.get("/dev/c").status, 501)
+        self.assertEqual([dev.get(path).status for path in ("/dev/c", "/dev/d")], [501, 501])
+        self.assertIn("not in <your-region>", dev.process.output)
+
+    def test_layer_folders_from_the_command_line_and_a_mail_address(self) -> None:
+        events = {"Get": {"Type": "HttpApi", "Properties": {"Path": "/slip", "Method": "get"}}}
+        stack = template(Hello=python(Layers=[{"Ref": "One"}, {"Ref": "Two"}], Environment={"Variables": {"A": {"Ref": "OurMailAddress"}}}),
+                         Other=python(Layers=[{"Ref": "Slip"}], Events=events))
+        stack["Parameters"] = {name: {"Type": "AWS::SSM::Parameter::Value<String>", "Default": name} for name in ("One", "Two", "Slip")}
+        stack["Parameters"]["OurMailAddress"] = {"Type": "String"}
+        files = {"api/template.yaml": stack, "api/src/index.py": "import a, b\n" + HANDLER, "one/python/a.py": "", "two/python/b.py": ""}
+        dev = self.serve(files, "--value=One=one", "--value=arn:aws:lambda:us-east-1:000000000000:layer:two:1=two", "--value=Slip=tow")
+        self.assert_body(dev, "dev@example.com")
+        self.assertIn(b"tow does not exist", dev.get("/slip").body)
+        self.assertNotIn("without that layer", dev.process.output)
 
     def test_a_table_of_unknown_name_is_created_and_a_failed_queue_is_explained(self) -> None:
         table = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "{{resolve:ssm:/users/name}}"}}
@@ -34,8 +48,11 @@ class AbsentSettings(BuildCase):
         events = {"Get": {"Type": "HttpApi", "Properties": {"Path": "/jobs", "Method": "get"}}}
         stack = template(Users=table, Jobs=queue, Hello=python(Timeout=60, Environment={"Variables": {"A": {"Ref": "Users"}}}),
                          News=topic, Other=python(Events=events, Environment={"Variables": {"A": {"Ref": "Jobs"}}}))
+        for name in ("One", "Two"):
+            stack["Resources"][name] = {"Type": "AWS::S3::Bucket", "Properties": {"BucketName": "{{resolve:ssm:/" + name + "/photos}}"}}
         dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER})
         self.assert_body(dev, "ssm-users-name")
+        self.assertRegex(dev.process.output, r"bucket One +photos\n +bucket Two +photos-\w+")
         self.assertNotIn("News is not created", dev.process.output)
         self.assertIn("501: the queue Jobs is not created, because delay has no value", dev.process.output)
 

@@ -231,6 +231,7 @@ class Packaging(BuildCase):
                              "from aws_cdk import Stack": "has no Stack: pin", "import dotenv": "if dotenv comes from a package",
                              "import os; int(os.getenv('SHARDS'))": "because nothing sets SHARDS, pass --env SHARDS=...",
                              "node.try_get_context('size')": "pass --value context:size=...",
+                             r"raise RuntimeError('with the following errors:\n  [A] a\n  [B] b')": "[A] a [B] b; correct each construct",
                              "1 / 0": "failed: ZeroDivisionError: division by zero; app.py:1: correct `1 / 0`",
                              "import stacks.api": "import it by its full name, stacks.table",
                              "exit('SHOP_NAME must be set')": "failed: SHOP_NAME must be set; pass each with --env",

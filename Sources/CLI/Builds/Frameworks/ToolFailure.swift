@@ -75,6 +75,12 @@ struct ToolFailure {
       let namesVariable: Bool = line.range(of: ToolFailure.demandPattern, options: .regularExpression) != nil
       demand = namesVariable ? TerminalText.singleLine(String(line.prefix(400))) : nil
     }
+    if let text = exception, text.contains("with the following errors:"), text.count < 800, line.drop(while: \.isWhitespace).first == "[" {
+      // The CDK validates all constructs at the end, so the failing statement is not the mistake.
+      exception = text + " " + TerminalText.singleLine(String(line.drop(while: \.isWhitespace).prefix(400)))
+      advice = "correct each construct that is named in brackets"
+      place = nil
+    }
     // An exception can have any name, but it always follows its frames.
     let pattern: String = isInTraceback ? #"^[\w.]+(: |$)"# : #"^[\w.]*(Error|Exception|NotFound): "#
     if line.range(of: pattern, options: .regularExpression) != nil {

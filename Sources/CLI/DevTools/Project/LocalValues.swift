@@ -93,27 +93,42 @@ struct LocalValues {
 
   /// ARNs or versions for the layers that only a deployed stack could name. The builder looks for their modules in the project.
   static func absentLayers(of stack: ProjectStack) -> [(name: String, value: String)] {
-    let blanks: [String] = stack.missingNames(because: "the layer ")
-    let arns: [String] = blanks.filter { stack.settings.values[$0] == nil && (!$0.contains("/") || $0.hasPrefix("dummy-value")) }.map(
-      MissingValue.marker)
-    return (stack.definition.recipes.flatMap(\.remoteLayers) + arns).compactMap { arn in
+    let blanks: [String] = stack.missingNames(because: "the layer ").filter { !$0.contains("/") || $0.hasPrefix("dummy-value") }
+    let arns: [String] = Set(blanks).subtracting(stack.settings.values.keys).subtracting(stack.misplacedLayers.keys).sorted()
+    return (stack.definition.recipes.flatMap(\.remoteLayers) + arns.map(MissingValue.marker)).compactMap { arn in
       guard let name = stack.missingNames.first(where: { arn.hasSuffix(MissingValue.marker($0)) }) else { return nil }
       return (name, arn == MissingValue.marker(name) ? "arn:aws:lambda:us-east-1:000000000000:layer:\(text(for: name)):1" : "1")
     }
   }
 
   /// For settings from outside the project, by their use: a function's limits, all of its variables, or a resource's name or key.
-  static func absentSettings(of stack: ProjectStack) -> [String: String] {
+  static func absentSettings(of index: Int, in stacks: [ProjectStack]) -> [String: String] {
+    let stack: ProjectStack = stacks[index]
+    let needs: [String: String] = stack.needs
     var values: [String: String] = stack.inventory.usualLimits
-    let absentFiles: [String] = stack.missingNames(because: "names a file that does not exist")
+    var absentFiles: Set<String> = Set(stack.missingNames(because: "names a file that does not exist"))
+    // An authorizer without its secret could admit a request that has none.
+    let uris: String = absentFiles.isEmpty ? "" : stacks.flatMap(\.authorizerURIs).joined().replacing("/", with: ":")
+    for entry in stack.inventory.resources where uris.contains(":function:\(entry.functionName ?? ""):") || uris.contains("${") {
+      absentFiles.subtract(entry.doubts + MissingValue.names(in: entry.properties.text()))
+    }
+    var owners: [String: String] = Dictionary(stacks.flatMap { $0.settings.values.map { ($0.value, $0.key) } }) { min($0, $1) }
     let incidental: [String] = ["SSESpecification", "BucketEncryption", "KmsMasterKeyId", "CorsConfiguration", "SmsConfiguration"]
     for entry in stack.inventory.resources {
       let texts: [String] = [DataResource(entry, stack: "")?.name ?? ""] + incidental.map { entry.properties[at: $0].text() }
-      for name in MissingValue.names(in: texts.joined()) where !name.hasPrefix("env:") { values[name] = label(for: name) }
+      for name in MissingValue.names(in: texts.joined()) where !name.hasPrefix("env:") && values[name] == nil {
+        // A bucket that only a variable names is called so too, and may hold data already.
+        let short: String = label(for: String(needs[name]?.split { ":/".contains($0) }.last ?? ""))
+        let text: String = entry.type == "AWS::S3::Bucket" && short.count >= 3 ? short : label(for: name)
+        let owner: String = name.hasPrefix("file(") && !name.contains("../") ? stack.settings.name + name : name
+        owners[text] = owners[text] ?? owner
+        values[name] = owners[text] == owner ? text : text + "-" + String(StableHash.hash(owner), radix: 36)
+      }
       let variables: [String] = entry.functionName == nil ? [] : entry.doubts + MissingValue.names(in: entry.properties.stringValue ?? "")
       for name in variables where absentFiles.contains(name) { values[name] = "{}" }
     }
-    let needs: [String: String] = stack.needs
+    let offers: [StackOffers] = stacks.map(\.offers)
+    values = values.filter { stack.settings.values[$0.key] == nil && StackOffers.find(needs[$0.key] ?? $0.key, among: offers).isEmpty }
     return values.filter { stack.isOutside($0.key) || ["env:", "ssm:"].contains(where: (needs[$0.key] ?? "").hasPrefix) }
   }
 
@@ -139,10 +154,11 @@ struct LocalValues {
     let lower: String = label(for: name)
     let usual: [(sign: String, text: String)] = [
       ("origin", "http://localhost"), ("url", "http://localhost"), ("email", "dev@example.com"), ("log-level", "INFO"),
-      ("loglevel", "INFO"),
-      ("stage", "dev"), ("env", "dev"),
+      ("loglevel", "INFO"), ("stage", "dev"), ("env", "dev"),
     ]
     if ["table", "bucket", "queue", "topic"].contains(where: { lower.contains($0) }), !lower.hasSuffix("url") { return lower }
+    let mailPattern: String = "mail-?(addr(ess)?|from|to|sender|recipient)?$|(from|sender|recipient|reply-?to)-?address$"
+    if lower.range(of: mailPattern, options: .regularExpression) != nil { return "dev@example.com" }
     return usual.first { lower.contains($0.sign) }?.text ?? lower
   }
 

@@ -95,15 +95,30 @@ struct ProjectStack {
     return try warnings + findRemoteDocuments()
   }
 
-  /// Takes a made-up value, unless it changes an API or causes another problem.
-  mutating func adopt(_ value: String, for name: String) -> Bool {
+  /// Takes and returns the made-up values that change no API and cause no other problem. Each trial expands the whole template.
+  mutating func adopt(_ values: ArraySlice<(key: String, value: String)>) -> [(key: String, value: String)] {
+    guard !values.isEmpty else { return [] }
     var trial: ProjectStack = self
-    guard trial.settings.values.updateValue(value, forKey: name) == nil else { return false }
-    guard (try? trial.expand()) != nil, !trial.definition.findings.contains(where: \.stopsDevelopment) else { return false }
+    for (name, value) in values { trial.settings.values[name] = value }
+    let isValid: Bool = (try? trial.expand()) != nil && !trial.definition.findings.contains(where: \.stopsDevelopment)
     let keepsAPIs: Bool = trial.definition.apis.map(\.document.root) == definition.apis.map(\.document.root)
-    guard keepsAPIs, Set(trial.needs.keys).isSubset(of: needs.keys) else { return false }
+    guard isValid, keepsAPIs, Set(trial.needs.keys).isSubset(of: needs.keys) else {
+      return values.count == 1 ? [] : adopt(values.prefix(values.count / 2)) + adopt(values.dropFirst(values.count / 2))
+    }
     self = trial
-    return true
+    return Array(values)
+  }
+
+  var authorizerURIs: [String] {
+    let texts: [String] = definition.apis.map { $0.document.root.text() } + inventory.authorizers.values.map { $0.text() }
+    return texts.flatMap { $0.replacing("AuthorizerUri", with: "authorizerUri").components(separatedBy: #"authorizerUri":""#).dropFirst() }
+      .map { uri in String(uri.prefix { $0 != "\"" }) }
+  }
+
+  /// The layers' folders from `--value` that are not beside the template, taken from the current folder, by their missing names.
+  var misplacedLayers: [String: String] {
+    let folders: [(String, String)] = missingNames(because: "the layer ").map { ($0, settings.values[$0] ?? $0) }
+    return Dictionary(folders.filter { !$0.1.isEmpty && options.values.values.contains($0.1) }) { $1 }.mapValues { BuildFiles.absolute($0) }
   }
 
   /// The parameters that hold an IP address of a resource policy.

@@ -179,14 +179,17 @@ final class ProjectStacks {
         stacks[index].settings.values[name] = value
       }
       if stacks[index].settings != stack.settings { try stacks[index].expand() }
-      for (name, value) in LocalValues.absentSettings(of: stack).sorted(by: <) where fillsParameters && aws?.target == .local {
-        guard StackOffers.find(stack.needs[name] ?? name, among: offers).isEmpty, stacks[index].adopt(value, for: name) else { continue }
+      let absent: [String: String] = fillsParameters && aws?.target == .local ? LocalValues.absentSettings(of: index, in: stacks) : [:]
+      for (name, value) in stacks[index].adopt(absent.sorted(by: <)[...]) {
         warnings.append("\(Shown.text(name)) has no value, so it is \"\(value)\"; set it with --value")
       }
       for (name, value) in LocalValues.absentLayers(of: stack) where fillsParameters {
-        warnings.append("\(Shown.text(name)) has no value, so functions run without that layer; give its folder with --value")
         stacks[index].settings.values[name] = value
+        guard stack.settings.values[value] == nil else { continue }
+        warnings.append("\(Shown.text(name)) has no value, so functions run without that layer; give its folder with --value")
       }
+      if stacks[index].settings != stack.settings { try stacks[index].expand() }
+      stacks[index].settings.values.merge(stacks[index].misplacedLayers.filter { BuildFiles.exists($0.value) }) { $1 }
       guard stacks[index].settings != stack.settings else { continue }
       try stacks[index].expand()
       hasNews = true
