@@ -3,7 +3,7 @@ import json
 import unittest
 
 from support.registries import BuildCase, wheel
-from support.serverless import template
+from support.serverless import command, template
 from test_build import python
 
 CODE: str = """import http.server, json, os, threading, urllib.request, uuid
@@ -176,12 +176,46 @@ class Meta:
     shelf_size = os.getenv("SHELF_SIZE")
 def named_setting(body):
     shelf.fail("shelf_name is required")
+def uncalled(body):
+    row.save()
+class Page:
+    def load(self):
+        self.rows = open("absent.csv")
+class Report:
+    def load(self):
+        import boto3
+        self.rows = shelf.Frame(boto3.client("dynamodb").scan(TableName="counts")["Items"])
+        self.rows.Date
+def column(body):
+    Report().load()
+def swapped(body, method="GET"):
+    if method == "POST":
+        return "saved"
+    else:
+        return {"statusCode": 400}
+def two_checks(body):
+    if body.get("secret") != SECRET:
+        message = "Wrong login"
+    if body.get("locked"):
+        message = "Wrong login"
+    return {"statusCode": 200, "body": message}
+def refused(body):
+    import httpx, socket
+    with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()):
+        reply = httpx.Response(429).json()
+    reply["choices"]
+def unknown_path(body):
+    return shelf.load_page()
 def handler(event, context):
+    event["headers"]
     return globals()[event["rawQueryString"]](json.loads(event["body"]))
 """
 SHELF: str = """class Shelf:
     def __init__(self, width, token="hunter2"): pass
 def load(path): return {"statusCode": 404, "body": "No file " + path}
+def load_page(): return {"statusCode": 404, "body": '{"statusCode":404,"message":"Not found"}'}
+class Frame(list):
+    def __getattr__(self, name): return object.__getattribute__(self, name)
 def first(): pass
 def fail(message): raise RuntimeError(message)
 def serve(view, request):
@@ -228,12 +262,18 @@ STEPS: dict[str, str] = {
     "claims": "give the route the authorizer",
     "row": "because the database has no matching row",
     "header": "request.headers has no 'user', send it with curl -H",
+    "uncalled": "call it, as in row(...).save",
+    "column": "'Date'; because the table counts has no matching item",
+    "swapped": "give the route GET /hello another handler",
+    "unknown_path": "the application has no route for this method and path",
     "unawaited": "add `await`",
     "sample_token": "has only a placeholder, put the real value there",
 }
 VARIABLE_STEPS: dict[str, str] = {
     "disabled": "failed before with ModuleNotFoundError: No module named 'payments'",
     "named_setting": "not set: SHELF_SIZE (",
+    "refused": "because a server responded with 429",
+    "two_checks": "Wrong login; possibly because only a placeholder is in SECRET",
     "setting": "pass --env SHOP_TABLE=...",
     "unset_token": "responded with 501 and nothing sets TOKEN",
     "queue": "incomplete name '' and nothing sets QUEUE",
@@ -246,10 +286,11 @@ class Evidence(BuildCase):
     def test_steps_name_what_is_at_fault_and_no_variable_that_is_not(self) -> None:
         wheel(self.wheels, "shelf", "3.1", code=SHELF)
         wheel(self.wheels, "elder", "1.0", code="hash([])")
+        wheel(self.wheels, "httpx", "1.0", code="class Response:\n json = dict\n def __init__(self, status): self.status_code = status")
         hello = python(Timeout=60, MemorySize=512, Environment={"Variables": {"SECRET": "<your secret>", "DB_PASSWORD": "hunter2"}})
         stack = template(Hello=hello, Counts={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "counts"}})
         dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/helpers.py": "def load_users(): pass",
-                          "src/requirements.txt": "shelf\nelder", "src/lib/get.py": "", "src/lib/views/get.py": ""})
+                          "src/requirements.txt": "shelf\nelder\nhttpx", "src/lib/get.py": "", "src/lib/views/get.py": ""})
         for case, step in STEPS.items():
             dev.get("/hello?" + case, fields=[("content-type", "application/json")], body=json.dumps({"user": "ada"}).encode())
             dev.wait_for(step)
@@ -258,6 +299,8 @@ class Evidence(BuildCase):
         for case, step in VARIABLE_STEPS.items():
             dev.get("/hello?" + case, fields=[("content-type", "application/json")], body=b"{}")
             dev.wait_for(step)
+        command("invoke", "Hello", "--payload", json.dumps({"requestContext": {"eventType": "MESSAGE"}}), folder=self.folder)
+        dev.wait_for("read headers in the route $connect")
 
 
 if __name__ == "__main__":

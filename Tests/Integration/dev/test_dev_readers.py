@@ -57,6 +57,8 @@ class AdviceRules(unittest.TestCase):
             call.format("ValidationException", "Attribute name is a reserved keyword; reserved keyword: name"): "DynamoDB reserves",
             call.format("ValidationException", "Type mismatch for key id expected: S actual: N"): "N is a number",
             call.format("ValidationException", "It refers to an attribute that does not exist in the item"): "if_not_exists",
+            "ConnectError: All connection attempts failed | await client.get(url)": "cannot be reached",
+            call.format("AccessDenied", "User: arn:aws:sts::1:assumed-role/a/b is not authorized to perform: s3:GetObject"): "allow $1",
             call.format("InvalidPasswordException", "Password not long enough"): "pool's policy",
             call.format("UsernameExistsException", "User already exists"): "another name",
             call.format("UserNotConfirmedException", "User is not confirmed."): "confirm the user",

@@ -1,5 +1,7 @@
 """`tidegate dev --setup` runs a project's own scripts that load data."""
 import json
+import re
+import shlex
 import venv
 
 from support.registries import BuildCase, wheel
@@ -12,6 +14,37 @@ SEED = """import boto3
 outputs = {each["OutputKey"]: each["OutputValue"] for each in stack["Outputs"]}
 boto3.resource("dynamodb").Table(outputs["Items"]).put_item(Item={"id": outputs["Text"]})
 """
+MODELS = """class ByBuyer(GlobalSecondaryIndex):
+    class Meta:
+        index_name = "buyers"
+    buyer = UnicodeAttribute(hash_key=True)
+    day = NumberAttribute(range_key=True)
+class Sale(Model):
+    class Meta:
+        table_name = "sales"
+    day = NumberAttribute(range_key=True)
+    shop = UnicodeAttribute(hash_key=True, attr_name="PK")
+    by_buyer = ByBuyer()
+"""
+
+
+class Advice(Case):
+    def test_the_command_for_a_table_has_its_whole_key(self):
+        dev = self.serve(project() | {"models.py": MODELS, "calls.py": "key = {'a': a, 'b': b}\ntable.get_item(Key=key)\n" * 2})
+        for name in ("sales", "other"):
+            self.probe(f"table('{name}').load()", 500)
+        dev.wait_for("that key is incomplete: replace KEY")
+        [advised] = shlex.split(re.findall("warning: .* table sales,.* --setup (.*)", dev.process.output)[0])
+        (self.folder / "README.md").write_text(advised)
+        self.probe("[table('sales').put_item(Item={'PK': 'a', 'day': day, 'buyer': 'b'}) for day in (1, 2)]")
+        self.assertEqual(self.probe("table('sales').scan(IndexName='buyers')['Count']"), 2)
+        self.probe("table('other').put_item(Item={'a': 1, 'b': 2})")
+        dev.wait_for("the key in the code (a, b)")
+
+    def test_the_local_reply_for_the_public_address_has_a_warning(self):
+        dev = self.serve(project())
+        self.assertEqual(self.probe("fetch(env['AWS_ENDPOINT_URL'], headers={'Host': 'checkip.amazonaws.com'})"), "127.0.0.1\n")
+        dev.wait_for("warning: `dev` answers for checkip.amazonaws.com")
 
 
 class Outputs(Case):

@@ -180,6 +180,15 @@ class Tools(BuildCase):
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
         dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "shop.app", "project_name": "shop"}}, "shop.py": FLASK})
         self.assertRegex(dev.get("/dev/old").get("location"), "^http://[^/]+/dev/hello$")
+        dev.get("/dev/absent")
+        dev.wait_for("call one of its own: GET /hello, GET /old")
+
+    @full_only
+    def test_a_zappa_application_in_another_module_is_named(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
+        dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "absent.app", "project_name": "shop"}}, "shop.py": FLASK})
+        dev.get("/dev/hello")
+        dev.wait_for("set app_function to shop.app")
 
     @full_only
     def test_the_events_of_zappa_reach_their_functions(self) -> None:

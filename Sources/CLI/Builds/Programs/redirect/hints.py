@@ -288,8 +288,8 @@ def report_result(result: object) -> None:
         explain_status(status, body)
     message = re.search(r"\w+ [\w ]+", body[:80]) if status == "200" and is_doubtful and not is_error and not errors else None
     guards = tracing().message_guards(message[0]) if message else []
-    if len(guards) == 1 and guards[0].startswith("because "):
-        hint(f"the function itself returned 200 {body[:60]}; {guards[0]}")
+    for cause in [each for each in guards if each.startswith("because ")][:1]:
+        hint(f"the function itself returned 200 {body[:60]}; {'possibly ' if len(guards) > 1 else ''}{cause}")
     is_proxied = "multiValueHeaders" in event_fields and "methodArn" not in event_fields
     if is_proxied and own_code.exits and isinstance(response.get("body"), (dict, list)):
         hint(f"{tracing().exit_taken(['body', ''])[0]} returns a body that is not a string; convert it with json.dumps")

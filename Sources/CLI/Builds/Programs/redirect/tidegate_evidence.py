@@ -147,6 +147,8 @@ def access_step(error: BaseException, name: str, value: object, code: str) -> st
         return f"`{name}` is a {kind}; write {name}{'(...)' if callable(value) else '.NAME'}, or supply a dict"
     if not attribute:
         return ""
+    if kind == "function":
+        return f"`{name}` is a function; call it, as in {name}(...).{attribute}, or rename it if it hides another object"
     near = f'{name}["{attribute}"]' if type(value) is dict and attribute in value else similar(attribute, list(object.__dir__(value)))
     return f"`{name}` is a {kind}; " + (near and f"write {near}, or ") + f"supply an object that has {attribute}"
 
@@ -235,9 +237,10 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
             continue
         caller, path, call, argument = passed_from(error, name)
         made = suppliers(path, call, argument.split("[")[0].replace("self.", ""))
-        assignment = source(*made[0]) if len(made) == 1 else ""
-        is_lacking = value is None or isinstance(error, LookupError)
-        cause = trace(path, call, argument, [] if value else empty) if is_lacking else ""
+        assignment = source(*made[0]) if len(made) == 1 and not inspect.isfunction(value) else ""
+        lacks_column = isinstance(error, AttributeError) and hasattr(type(value), "__getattr__") and hasattr(type(value), "__len__")
+        is_lacking = value is None or isinstance(error, LookupError) or lacks_column
+        cause = trace(path, call, argument, [] if lacks_column or value else empty) if is_lacking else ""
         if value is None:
             lookup = assignment.partition("=")[2].strip() if argument.isidentifier() else argument
             cause = inputs.lookup_step(lookup, operands(lookup, caller.f_locals)) or cause

@@ -73,6 +73,9 @@ def suppliers(file: str, node: "Any", code: str) -> "list[tuple[str, Any]]":
             names.remove(name)
     for other in dict.fromkeys([file, *(str(each[0]) for each in [*inputs.reads, *inputs.responses, *inputs.caught])]):
         visible = [(name, each) for name, each, function in bindings(other) if name in names and not function and each is not node]
+        classes = [each for each in statements(other) if "self." in code and isinstance(each, ast.ClassDef) and node in ast.walk(each)]
+        members = [(name, each) for name, each in visible if classes and "self." + name in code and each in ast.walk(classes[-1])]
+        visible = members + [(name, each) for name, each in visible if name not in dict(members)]
         returned = {name for name, each in visible if (other, each.lineno) in exits}
         found += [(other, each) for name, each in visible if name not in returned or (other, each.lineno) in exits]
         names -= {name for name, _ in visible}
@@ -138,6 +141,10 @@ def guard(file: str, node: "Any") -> str:
                 return f"{cause}; {'or else change what is checked' if has_alternative else 'the code checks that'} in {quoted(file, each)}"
             names = [name for path, line, name in inputs.reads.copy() if path == file and statement(path, line) is each]
             step = "pass " + inputs.options(names) if names else "change the request or the data"
+            route = str(inputs.event_fields.get("routeKey"))
+            checks_method = re.fullmatch(r"(el)?if \S*[Mm]ethod\W{0,2} [!=]= .(GET|POST|PUT|PATCH|DELETE).:", source(file, each))
+            if checks_method and re.match("(?!ANY)[A-Z]+ /", route):
+                step = f"give the route {route} another handler, or call this one through another route"
             return f"{step} so that {quoted(file, each)} is {str(node in each.orelse).lower()}"
     # The statement may instead follow a condition under which the function returns.
     blocks = [getattr(each, "body", []) for each in statements(file) if node in getattr(each, "body", [])[1:]]

@@ -40,8 +40,8 @@ CREATIONS: dict[str, str] = {
     "bucket": "s3 mb s3://{}", "queue": "sqs create-queue --queue-name {}", "topic": "sns create-topic --name {}",
     "parameter": "ssm put-parameter --name {} --type String --value VALUE",
     "secret": "secretsmanager create-secret --name {} --secret-string VALUE",
-    "table": "dynamodb create-table --table-name {} --billing-mode PAY_PER_REQUEST --key-schema AttributeName=KEY,KeyType=HASH "
-             "--attribute-definitions AttributeName=KEY,AttributeType=S"}
+    "table": "dynamodb create-table --table-name {} --billing-mode PAY_PER_REQUEST {}"}
+UNKNOWN_KEY: str = "--key-schema AttributeName=KEY,KeyType=HASH --attribute-definitions AttributeName=KEY,AttributeType=S"
 UNKNOWN_OPERATION: bytes = (
     rb"InvalidAction|UnknownOperation|Unsupported service|not implemented|No route for |Un(known|supported) [\w -]{0,20}(path|route): ")
 # MiniStack accepts calls of these services, but has no models, machines or databases behind them here.
@@ -226,10 +226,14 @@ def absent_resource(host: str, path: str, request: bytes, response: bytes) -> st
         return f"the code uses a {kind} with the incomplete name '{name}'; check the setting that it comes from"
     is_valid = re.fullmatch(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]" if kind == "bucket" else r"[\w./+=@!-]+", name)
     name = name if is_valid else "my-" + kind
-    command = "aws " + CREATIONS[kind].format(shlex.quote(name))
+    key = tables.key_options(name) if kind == "table" else ""
+    command = "aws " + CREATIONS[kind].format(shlex.quote(name), key or UNKNOWN_KEY)
     if kind in ("queue", "topic") and name.endswith(".fifo"):
         command += f" --attributes Fifo{kind.title()}=true"
     step = f"create it with --setup {shlex.quote(command)}"
+    if kind == "table" and not key:
+        step += ("; that key is incomplete: replace KEY, write N for a number's type, and for a sort key add "
+                 "AttributeName=SORT,KeyType=RANGE to the schema and AttributeName=SORT,AttributeType=S to the definitions")
     if not is_valid or kind == "topic" and not address.startswith("arn:"):
         prefix = f"arn:aws:sns:{SETTINGS['region']}:{SETTINGS['account']}:" if kind == "topic" else ""
         step = f"change that to a valid name such as {prefix}{name}, and {step}"
@@ -291,7 +295,7 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
         if obstacle:
             warn(obstacle)
             # tidegate_inputs.py reads this, so that a hint agrees with the warning.
-            heads[0]["headers"] = [*heads[0]["headers"], (b"tidegate-obstacle", re.sub("[^ -~]", "?", obstacle[:600]).strip().encode())]
+            heads[0]["headers"] = [*heads[0]["headers"], (b"tidegate-obstacle", re.sub("[^ -~]", "?", obstacle[:2000]).strip().encode())]
         await send(heads.pop())
         await send(message)
 

@@ -105,6 +105,7 @@ async def application(scope: Message, receive: Receive, send: Send) -> None:
     if reason := refusal(scope, host, headers.get("origin")):
         return await refuse(send, reason)
     if host == "checkip.amazonaws.com":  # The sample of `sam init` calls it.
+        warn(f"`dev` answers for {host} with 127.0.0.1; for your public address, pass --aws")
         return await respond(send, 200, b"127.0.0.1\n", [("content-type", "text/plain")])
     if scope["path"].startswith("/_tidegate/"):
         request = json.loads(await read_body(receive))

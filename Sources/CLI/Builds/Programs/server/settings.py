@@ -21,7 +21,7 @@ SETTINGS: dict[str, Any] = current()
 def warn(text: str) -> None:
     """Prints each text once."""
     with contextlib.suppress(OSError):
-        print("warning: " + "".join(letter if letter.isprintable() else " " for letter in text[:600]), flush=True)
+        print("warning: " + "".join(letter if letter.isprintable() else " " for letter in text[:2000]), flush=True)
 
 
 def fetch(method: str, base: str, target: str, body: bytes, headers: dict[str, str]) -> tuple[int, bytes, list[tuple[str, str]]]:

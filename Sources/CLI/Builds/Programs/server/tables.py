@@ -5,7 +5,8 @@ import contextlib
 import itertools
 import os
 import pathlib
-from collections.abc import Callable
+import re
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from ministack.services import dynamodb
@@ -40,27 +41,61 @@ def key_names(node: ast.AST, variables: dict[str, ast.expr]) -> list[str]:
         keys = value.keys if isinstance(value, ast.Dict) else []
         names = [str(key.value) for key in keys if isinstance(key, ast.Constant)]
         return names if len(names) == len(keys) else []
-    if not isinstance(node, ast.ClassDef) or any("Index" in ast.unparse(base) for base in node.bases):
-        return []
+    return list(model_key(node)) if isinstance(node, ast.ClassDef) and not any("Index" in ast.unparse(base) for base in node.bases) else []
+
+
+def model_key(node: ast.ClassDef) -> dict[str, str]:
+    """The name and the type of each attribute in the key of a model or an index."""
     roles = {}
     for field in node.body:
         if isinstance(field, (ast.Assign, ast.AnnAssign)) and isinstance(field.value, ast.Call):
             options = {each.arg: getattr(each.value, "value", None) for each in field.value.keywords}
             name = options.get("attr_name", ast.unparse(field.targets[0] if isinstance(field, ast.Assign) else field.target))
-            roles.update({role: str(name) for role in ("hash_key", "range_key") if options.get(role)})
-    return [roles[role] for role in sorted(roles)] if "hash_key" in roles else []
+            maker = ast.unparse(field.value.func)
+            kind = "N" if re.search("Number|Integer|Float|Timestamp|TTL", maker) else "B" if "Binary" in maker else "S"
+            roles.update({role: (str(name), kind) for role in ("hash_key", "range_key") if options.get(role)})
+    return dict(roles[role] for role in sorted(roles)) if "hash_key" in roles else {}
+
+
+def modules_with_keys() -> Iterator[list[ast.AST]]:
+    for file in itertools.islice(sources(SETTINGS["project"], ".py"), FILES_MAX):
+        with contextlib.suppress(*UNREADABLE):
+            text = file.read_bytes()
+            yield list(ast.walk(ast.parse(text if b"_item" in text or b"hash_key" in text else "")))
+
+
+def key_options(table: str) -> str:
+    """The options of `create-table` for the one model that names this table, or else nothing."""
+    def schema(node: ast.ClassDef) -> list[str]:
+        return [f"AttributeName={name},KeyType={role}" for name, role in zip(model_key(node), ("HASH", "RANGE"), strict=False)]
+
+    classes = [node for nodes in modules_with_keys() for node in nodes if isinstance(node, ast.ClassDef) and model_key(node)]
+    models = [node for node in classes if f" table_name = {table!r}\n" in ast.unparse(node) + "\n"]
+    if len(models) != 1:
+        return ""
+    types = model_key(models[0])
+    options = {"key-schema": schema(models[0])}
+    for field, maker in re.findall(r"(?m)^    (\w+)(?:: \w+)? = (?:\w+\.)*(\w+)\(\)", ast.unparse(models[0])):
+        # Of several classes with that name, the last one before the model is meant.
+        for index in [node for node in classes + classes[:classes.index(models[0])] if node.name == maker][-1:]:
+            types |= model_key(index)
+            name = [*re.findall(r" index_name = '([\w.-]+)'", ast.unparse(index)), field][0]
+            scope = "local" if "LocalSecondaryIndex" in ast.unparse(index) else "global"
+            definition = f'"IndexName={name},KeySchema=[{{{"},{".join(schema(index))}}}],Projection={{ProjectionType=ALL}}"'
+            options.setdefault(scope + "-secondary-indexes", []).append(definition)
+    options["attribute-definitions"] = [f"AttributeName={name},AttributeType={kind}" for name, kind in types.items()]
+    is_plain = all(re.fullmatch(r"(?!None$)[\w.#-]+", name) for name in types)
+    return " ".join(f"--{option} {' '.join(words)}" for option, words in options.items()) if is_plain else ""
 
 
 def keys_in_code() -> list[list[str]]:
     """The attribute names of each distinct key."""
     found: dict[frozenset[str], list[str]] = {}
-    for file in itertools.islice(sources(SETTINGS["project"], ".py"), FILES_MAX):
+    for nodes in modules_with_keys():
         with contextlib.suppress(*UNREADABLE):
-            text = file.read_bytes()
-            nodes = list(ast.walk(ast.parse(text if b"_item" in text or b"hash_key" in text else "")))
             # A variable counts only if it gets one value, and no further item.
             targets = [(ast.unparse(node.targets[0]), node.value) for node in nodes if isinstance(node, ast.Assign)]
-            counts = collections.Counter(target.partition("[")[0] for target, _ in targets)
+            counts = collections.Counter(target.partition("[")[0] for target, _ in {(name, ast.dump(value)) for name, value in targets})
             variables = {target: value for target, value in targets if counts[target] == 1}
             for node in nodes:
                 if 0 < len(names := key_names(node, variables)) <= 2:
