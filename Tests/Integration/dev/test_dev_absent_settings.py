@@ -42,7 +42,7 @@ class AbsentSettings(BuildCase):
         self.assertNotIn("without that layer", dev.process.output)
 
     def test_a_table_of_unknown_name_is_created_and_a_failed_queue_is_explained(self) -> None:
-        table = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "{{resolve:ssm:/users/name}}"}}
+        table = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "{{resolve:ssm:/shop/users}}"}}
         topic = {"Type": "AWS::SNS::Topic", "Properties": {"KmsMasterKeyId": {"Fn::ImportValue": "key"}}}
         queue = {"Type": "AWS::SQS::Queue", "Properties": {"DelaySeconds": {"Fn::ImportValue": "delay"}}}
         events = {"Get": {"Type": "HttpApi", "Properties": {"Path": "/jobs", "Method": "get"}}}
@@ -51,7 +51,7 @@ class AbsentSettings(BuildCase):
         for name in ("One", "Two"):
             stack["Resources"][name] = {"Type": "AWS::S3::Bucket", "Properties": {"BucketName": "{{resolve:ssm:/" + name + "/photos}}"}}
         dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER})
-        self.assert_body(dev, "ssm-users-name")
+        self.assert_body(dev, "users")
         self.assertRegex(dev.process.output, r"bucket One +photos\n +bucket Two +photos-\w+")
         self.assertNotIn("News is not created", dev.process.output)
         self.assertIn("501: the queue Jobs is not created, because delay has no value", dev.process.output)

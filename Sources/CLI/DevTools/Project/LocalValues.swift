@@ -117,9 +117,9 @@ struct LocalValues {
     for entry in stack.inventory.resources {
       let texts: [String] = [DataResource(entry, stack: "")?.name ?? ""] + incidental.map { entry.properties[at: $0].text() }
       for name in MissingValue.names(in: texts.joined()) where !name.hasPrefix("env:") && values[name] == nil {
-        // A bucket that only a variable names is called so too, and may hold data already.
+        // A variable gets the same placeholder, so a resource of that name may hold data already.
         let short: String = label(for: String(needs[name]?.split { ":/".contains($0) }.last ?? ""))
-        let text: String = entry.type == "AWS::S3::Bucket" && short.count >= 3 ? short : label(for: name)
+        let text: String = short.count >= 3 ? short : label(for: name)
         let owner: String = name.hasPrefix("file(") && !name.contains("../") ? stack.settings.name + name : name
         owners[text] = owners[text] ?? owner
         values[name] = owners[text] == owner ? text : text + "-" + String(StableHash.hash(owner), radix: 36)

@@ -116,7 +116,8 @@ struct UndeclaredResources {
       warnings.append(
         "no template declares the table \(named.name); if it is in DynamoDB, create it with your key in place of `id`: "
           + "--setup 'aws dynamodb create-table --table-name \(named.name) --billing-mode PAY_PER_REQUEST "
-          + "--key-schema AttributeName=id,KeyType=HASH --attribute-definitions AttributeName=id,AttributeType=S'")
+          + "--key-schema AttributeName=id,KeyType=HASH --attribute-definitions AttributeName=id,AttributeType=S'"
+          + "; add a sort key to both lists, with KeyType=RANGE")
     }
   }
 }
