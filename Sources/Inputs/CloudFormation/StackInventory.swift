@@ -62,12 +62,20 @@ public struct StackInventory: Sendable {
   public private(set) var authorizers: [String: JSONValue] = [:]
   /// The ARNs of roles and log groups and the addresses of APIs, by the name under which they would be missing.
   public private(set) var derivedValues: [String: String] = [:]
-  /// Usual values for the missing names that set a function's memory or timeout.
+  /// Usual values for the missing names that set one of the `limits`.
   public private(set) var usualLimits: [String: String] = [:]
   /// What is wrong in the resources' properties, by the names of the markers.
   public private(set) var mistakes: [String: String] = [:]
   /// The `opt:NAME` and `param:NAME` variables of a `serverless.yml` that have no value, by NAME.
   public private(set) var unsetOptions: [String: String] = [:]
+
+  /// By resource type: the properties for which the placeholder 1 is invalid or too small.
+  private static let limits: [String: KeyValuePairs<String, Int>] = [
+    "AWS::Lambda::Function": ["Timeout": 30, "MemorySize": 512], "AWS::Kinesis::Stream": ["RetentionPeriodHours": 24],
+    "AWS::SQS::Queue": [
+      "VisibilityTimeout": 30, "MessageRetentionPeriod": 345_600, "MaximumMessageSize": 262_144, "KmsDataKeyReusePeriodSeconds": 300,
+    ],
+  ]
 
   public init() {}
 
@@ -171,8 +179,8 @@ public struct StackInventory: Sendable {
     let (expansion, id): (Expansion, String) = (resource.expansion, resource.id)
     let generated: String = "\(expansion.inputs.stackName)-\(id)"
     let roles: String = "arn:aws:iam::\(expansion.account):role/"
-    for (property, value) in [("Timeout", "30"), ("MemorySize", "512")] where resource.isFunction {
-      for name in resource[property].unresolved { usualLimits[name] = value }
+    for (property, value) in StackInventory.limits[resource.isFunction ? "AWS::Lambda::Function" : resource.type] ?? [:] {
+      for name in resource[property].unresolved { usualLimits[name] = String(value) }
     }
     switch resource.type {
     case "AWS::IAM::Role":

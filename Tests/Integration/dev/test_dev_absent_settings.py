@@ -1,5 +1,5 @@
 """`tidegate dev` serves a clone without its author's settings and file system, or names what to supply."""
-from support.registries import BuildCase
+from support.registries import BuildCase, wheel
 from support.serverless import template
 from test_build import python
 from test_dev_obstacles import HANDLER, service
@@ -35,7 +35,10 @@ class AbsentSettings(BuildCase):
                          Other=python(Layers=[{"Ref": "Slip"}], Events=events))
         stack["Parameters"] = {name: {"Type": "AWS::SSM::Parameter::Value<String>", "Default": name} for name in ("One", "Two", "Slip")}
         stack["Parameters"]["OurMailAddress"] = {"Type": "String"}
-        files = {"api/template.yaml": stack, "api/src/index.py": "import a, b\n" + HANDLER, "one/python/a.py": "", "two/python/b.py": ""}
+        files = {"api/template.yaml": stack, "api/src/index.py": "import a, b\n" + HANDLER, "one/python/a.py": "import first",
+                 "one/requirements.txt": "first", "two/b.py": "__import__('second')", "two/requirements.txt": "second"}
+        for name in ("first", "second"):
+            wheel(self.wheels, name, "1.0")
         dev = self.serve(files, "--value=One=one", "--value=arn:aws:lambda:us-east-1:000000000000:layer:two:1=two", "--value=Slip=tow")
         self.assert_body(dev, "dev@example.com")
         self.assertIn(b"tow does not exist", dev.get("/slip").body)
@@ -50,11 +53,25 @@ class AbsentSettings(BuildCase):
                          News=topic, Other=python(Events=events, Environment={"Variables": {"A": {"Ref": "Jobs"}}}))
         for name in ("One", "Two"):
             stack["Resources"][name] = {"Type": "AWS::S3::Bucket", "Properties": {"BucketName": "{{resolve:ssm:/" + name + "/photos}}"}}
+        stack["Parameters"] = {"Seconds": {"Type": "Number"}}
+        stack["Resources"]["Mail"] = {"Type": "AWS::SQS::Queue", "Properties": {"MessageRetentionPeriod": {"Ref": "Seconds"}}}
         dev = self.serve({"template.yaml": stack, "src/index.py": HANDLER})
         self.assert_body(dev, "users")
+        self.assertNotIn("cannot create the queue Mail", dev.process.output)
+        self.assertIn('Seconds has no value, so it is "345600"', dev.process.output)
         self.assertRegex(dev.process.output, r"bucket One +photos\n +bucket Two +photos-\w+")
         self.assertNotIn("News is not created", dev.process.output)
         self.assertIn("501: the queue Jobs is not created, because delay has no value", dev.process.output)
+
+    def test_many_rejected_placeholders_leave_the_usable_one(self) -> None:
+        def function(path: str, seconds: str, **route: object) -> object:
+            return {"handler": "index.handler", "timeout": seconds, "events": [{"http": {"method": "get", "path": path, **route}}]}
+
+        names = [f"${{ssm:/a{number}}}" for number in range(70)]
+        functions = {f"f{number}": function(f"f{number}", name, private=name) for number, name in enumerate(names)}
+        settings = service(A="a") | {"functions": functions | {"open": function("open", "${ssm:/z}")}}
+        dev = self.serve({"serverless.yml": settings, "index.py": HANDLER})
+        self.assertEqual([dev.get(path).status for path in ("/dev/open", "/dev/f0")], [200, 501])
 
     def test_access_rules_name_their_parameters(self) -> None:
         auth = {"ResourcePolicy": {"IpRangeWhitelist": [{"Ref": "Office"}]}, "Authorizers": {"Users": {"UserPoolArn": {"Ref": "Pool"}}}}

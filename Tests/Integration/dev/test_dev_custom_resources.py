@@ -3,7 +3,8 @@ import json
 import unittest
 
 from support.serverless import Project, function
-from test_dev_resources import IDS, TABLE, Case, project, resource, sub
+from test_dev_obstacles import service
+from test_dev_resources import IDS, PROBE, TABLE, Case, project, resource, sub
 
 LOADER: str = """
 import boto3, cfnresponse
@@ -45,6 +46,22 @@ class CustomResources(Case):
             self.assertEqual(self.probe(IDS), ["call"])
         with self.start():
             self.assertEqual(self.probe(IDS), ["Create2", "call"])
+
+    def test_the_folders_of_s3_sync_are_uploaded_if_they_are_in_the_project(self) -> None:
+        outside = self.enterContext(Project({"other.txt": ""}))
+        folders = [{"bucketName": "files", "localDir": folder} for folder in ("data", str(outside), "linked", "absent")]
+        folders += [{"bucketNameKey": "Name", "localDir": "data", "bucketPrefix": "copy/"},
+                    {"bucketName": "files", "localDir": "data", "bucketPrefix": "off", "enabled": False}]
+        resources = {"Resources": {"Files": resource("S3::Bucket", BucketName="files")}, "Outputs": {"Name": {"Value": {"Ref": "Files"}}}}
+        settings = service() | {"plugins": ["serverless-s3-sync"], "custom": {"s3Sync": folders}, "resources": resources}
+        settings["functions"]["hello"]["events"] = [{"httpApi": "POST /probe"}]
+        self.folder = self.enterContext(Project({"serverless.yml": settings, "index.py": PROBE, "data/a/b.txt": "", "linked/c": ""}))
+        (self.folder / "linked/other.txt").symlink_to(outside / "other.txt")
+        with self.start() as dev:
+            keys = self.probe("[each['Key'] for each in aws('s3').list_objects_v2(Bucket='files')['Contents']]")
+            self.assertEqual(keys, ["a/b.txt", "copy/a/b.txt"])
+            for warning in ("S3Sync2 failed: .*outside the project", "S3Sync3 failed: .*outside the project", "S3Sync4 failed: .*absent"):
+                self.assertRegex(dev.process.output, warning)
 
 
 if __name__ == "__main__":

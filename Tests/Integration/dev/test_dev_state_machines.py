@@ -14,8 +14,10 @@ def guard(event, context):
 """
 DEFINITION: dict[str, object] = {"StartAt": "skip", "States": {
     "skip": {"Type": "Pass", "Result": "discarded", "ResultPath": None, "Next": "call"},
-    "call": {"Type": "Task", "Resource": {"Fn::GetAtt": ["say-it", "Arn"]}, "End": True}}}
+    "call": {"Type": "Task", "Resource": {"Fn::GetAtt": ["say-it", "Arn"]}, "ResultPath": None, "Next": "again"},
+    "again": {"Type": "Task", "Resource": {"Ref": "say-it"}, "End": True}}}
 ORDER: dict[str, object] = {"text": 'it\'s "new"\n', "count": 2}
+WAITING: dict[str, object] = {"action": "StartSyncExecution", "request": {"template": {"text/plain": "{}"}}}
 KEY: str = "k" * 24
 
 
@@ -42,7 +44,7 @@ class PluginStateMachines(Case):
                   route("stray") | {"private": True}, {"schedule": "rate(1 day)"},
                   route("mapped", cors=True, iamRole="arn:aws:iam::000000000000:role/api",
                         response={"template": {"application/json": '{"ok": true}'}})]
-        waiting = [route("run", action="StartSyncExecution"),
+        waiting = [route("run", **WAITING), route("raw", action="StartSyncExecution"),
                    route("proxy/{id}", action="StartSyncExecution", request={"template": "lambda_proxy"})]
         machines = {"slow": {"definition": DEFINITION, "events": events, "notifications": {}},
                     "fast": {"name": "fast-one", "type": "EXPRESS", "definition": DEFINITION, "events": waiting}}
@@ -56,6 +58,8 @@ class PluginStateMachines(Case):
         self.assertEqual(json.loads(self.post("status", body={"executionArn": execution})["input"]), ORDER)
         self.post("status", body={"executionArn": execution + "0"}, status=400)
         self.assertEqual(json.loads(self.post("run")["output"]), {"seen": ORDER})
+        parameters = {"stateMachineArn": self.post("run")["stateMachineArn"], "input": '{"a": 1}'}
+        self.assertEqual(json.loads(self.post("raw", body=parameters)["output"]), {"seen": {"a": 1}})
         event = json.loads(self.post("proxy/7")["output"])["seen"]
         self.assertEqual((json.loads(event["body"]), event["pathParameters"], event["queryStringParameters"]), (ORDER, {"id": "7"}, None))
         self.assertEqual(self.post("mapped"), {"ok": True})
@@ -76,13 +80,38 @@ class PluginStateMachines(Case):
         for message in ("old must be a map with", "absent.yml", "indent them", "`events` is not a key"):
             self.assertIn(message, dev.process.output)
 
+    def test_a_mistake_blocks_only_its_own_routes(self) -> None:
+        slips = {"action": {"action": [1]}, "verb": {"method": "pots"}, "bare": {"method": None}, "guard": {"authorizer": "absent"},
+                 "key": {"private": "maybe"}, "twice": {"private": True}, "blank": {"authorizer": {"type": "CUSTOM", "authorizerId": ""}}}
+        events = [route("twice")] + [route(path, **slip) for path, slip in slips.items()]
+        events += [route("good/{id}"), route("good/{id}/more"), route("good/{name}/other"), route("a b")]
+        dev = self.serve(project(one={"definition": DEFINITION, "events": events}, two={"events": [route("empty", timeoutInMillis="x")]}))
+        self.assertEqual(dev.get("/dev/hello").status, 200)
+        self.post("good/1/more")
+        for path in [*slips, "empty"]:
+            self.post(path, status=501)
+        self.assertRegex(dev.process.output, "warning: .*POST /twice is defined twice")
+
+    def test_text_is_substituted_as_the_plugin_does(self) -> None:
+        def machine(path: str, result: object) -> object:
+            definition = {"StartAt": "a", "States": {"a": {"Type": "Pass", "Result": result, "End": True}}}
+            return {"name": path, "type": "EXPRESS", "definition": definition, "events": [route(path, **WAITING)]}
+
+        files = project(a=machine("hash", "#{AWS::Partition}"), b=machine("bare", "${AWS::Region}"),
+                        c=machine("quote", {"Fn::Join": ["", ["a", '"']]}), d=machine("escaped", {"Fn::Join": ["", ["a", '\\"']]}))
+        files["serverless.yml"]["plugins"].remove("serverless-pseudo-parameters")
+        dev = self.serve(files)
+        self.assertEqual([json.loads(self.post(path)["output"]) for path in ("hash", "bare", "escaped")], ["aws", "${AWS::Region}", 'a"'])
+        self.assertIn("is not replaced in this definition", dev.process.output)
+        dev.wait_for("the definition of quote is not JSON")
+
     def test_a_protection_in_an_entry_of_its_own_blocks_the_route(self) -> None:
         self.serve(project(one={"definition": DEFINITION, "events": [route("run"), {"private": True}]}))
         self.post("run", status=501)
 
     def test_a_string_with_a_pseudo_parameter_may_have_quotes(self) -> None:
         definition = {"StartAt": "a", "States": {"a": {"Type": "Pass", "Result": 'in "#{AWS::Partition}"', "End": True}}}
-        self.serve(project(one={"type": "EXPRESS", "definition": definition, "events": [route("run", action="StartSyncExecution")]}))
+        self.serve(project(one={"type": "EXPRESS", "definition": definition, "events": [route("run", **WAITING)]}))
         self.assertEqual(json.loads(self.post("run")["output"]), 'in "aws"')
 
     def test_slips_are_reported_unless_the_plugin_is_waived(self) -> None:

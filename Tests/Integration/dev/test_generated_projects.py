@@ -178,7 +178,8 @@ class Tools(BuildCase):
     @full_only
     def test_the_links_of_a_zappa_application_have_the_stage(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
-        dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "shop.app", "project_name": "shop"}}, "shop.py": FLASK})
+        dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "shop.app", "project_name": "shop-<you>"}}, "shop.py": FLASK})
+        self.assertIn("is not a valid name, so it is", dev.process.output)
         self.assertRegex(dev.get("/dev/old").get("location"), "^http://[^/]+/dev/hello$")
         dev.get("/dev/absent")
         dev.wait_for("call one of its own: GET /hello, GET /old")

@@ -58,7 +58,7 @@ struct FunctionBuilder {
     var built: BuiltFunction = BuiltFunction(signature: recipe.signature)
     for layer in recipe.layers {
       let product: BuildProduct =
-        isUnpackaged(layer)
+        isUnpackaged(layer) && layer.metadata["IsGiven"] != true
         ? try UnpackagedSource(builder: python).layer(layer) : try product(of: layer, runsUnbuilt: true) { try buildLayer(layer) }
       built.layers[layer.id] = product.folder
       // A later layer overwrites an earlier one, and the function's own packages come before both.
@@ -197,6 +197,11 @@ struct FunctionBuilder {
       packages: try isPython ? python.packages(in: folders, fileName: list) : node.packages(in: folders))
     if isPython, !context.isProduction {
       product.packages += (layer.property("PackageFolders")?.arrayValue ?? []).compactMap(\.stringValue)
+      let hasSource: Bool = BuildFiles.names(in: layer.path).contains { $0.hasSuffix(".py") || $0 == "requirements.txt" }
+      if layer.metadata["IsGiven"] == true, hasSource, !BuildFiles.isFolder(folders[1]) {
+        context.note("warning: the layer \(Shown.text(BuildFiles.shown(layer.path))) has no folder `python`, so it is used as that folder")
+        product.packages.append(layer.path)
+      }
       product.packages += try libraries(replacing: layer.path, isCode: false)
       product = try BundledSource(source: layer, builder: python).adding(to: product, handler: nil)
     }

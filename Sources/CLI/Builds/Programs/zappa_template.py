@@ -4,6 +4,7 @@ import functools
 import io
 import json
 import os
+import re
 import shutil
 import sys
 import sysconfig
@@ -56,13 +57,19 @@ cli.api_stage = stage = stage or ("dev" if "dev" in cli.zappa_settings else next
 if stage not in cli.zappa_settings:
     sys.exit("there is no stage %s; the stages are %s" % (stage, ", ".join(cli.zappa_settings)))
 region = cli.stage_config.get("aws_region") or os.environ["AWS_REGION"]
+notices = []
+written = cli.stage_config.get("project_name", "app")
+usable = re.sub(r"[^\w-]+", "-", str(written or "app"), flags=re.ASCII)
+if usable != written or len(usable) > 80:
+    usable = usable[:40].strip("-") or "app"
+    cli.override_stage_config_setting("project_name", usable)
+    notices.append("warning: project_name %r is not a valid name, so it is %r; correct it before you deploy" % (written, usable))
 try:
     cli.load_settings(file, session=boto3.Session("unused", "unused", region_name=region))
 except Exception as error:
     if not type(error).__module__.startswith(("zappa", "click", "botocore")):
         raise
-    setting = "project_name" if type(error).__name__ == "InvalidAwsLambdaName" else "the settings"
-    sys.exit("%s; correct %s of the stage %s" % (error, setting, stage))
+    sys.exit("%s; correct the settings of the stage %s" % (error, stage))
 
 
 def settings_module() -> str:
@@ -105,7 +112,6 @@ def triggers(event: Any, number: int) -> "list[tuple[str, object]]":
 
 # `zappa deploy` creates these outside its template.
 added = {}
-notices = []
 for number, event in enumerate(cli.stage_config.get("events") or []):
     found = triggers(event, number)
     added.update({"Event%dPart%d" % (number, index): each for index, each in enumerate(found)})

@@ -14,7 +14,7 @@ struct CustomResources: Sendable {
 
     let id: String
     let kind: Kind
-    /// The argument of `load` in Programs/server/contents.py.
+    /// The argument of `load` in Programs/server/custom_resources.py.
     let request: JSONValue
   }
 
@@ -40,7 +40,7 @@ struct CustomResources: Sendable {
     for stack in reader.stacks {
       let entries: [StackInventory.Entry] = stack.inventory.resources.filter { $0.properties[at: "ServiceToken"] != .null }
       // The template's own warning covers all resources of a type, also those that run.
-      var types: Set<String> = ["Custom::AWS", "Custom::CDKBucketDeployment", "AWS::CloudFormation::CustomResource"]
+      var types: Set<String> = ["Custom::AWS", "Custom::CDKBucketDeployment", "Custom::S3Sync", "AWS::CloudFormation::CustomResource"]
       for entry in entries where server != nil && values[entry.logicalID] == nil {
         guard let loader = loader(for: entry, of: stack, among: reader.stacks) else { continue }
         loaders.append(loader)
@@ -108,6 +108,11 @@ struct CustomResources: Sendable {
     } else if action.range(of: CustomResources.writingActions, options: .regularExpression) != nil {
       kind = .call
     } else if !sources.isEmpty, sources.allSatisfy(BuildFiles.exists) {
+      kind = .upload
+    } else if given[at: "ServiceToken"] == "s3-sync", let folder = properties[text: "Folder"], given[at: "DestinationBucketName"] != .null {
+      let service: String = BuildFiles.parent(BuildFiles.absolute(stack.settings.template))
+      request[at: "root"] = .string(BuildFiles.folders(from: service, upTo: BuildFiles.absolute(".")).last ?? service)
+      request[at: "properties"][at: "SourceObjectKeys"] = [.string(BuildFiles.absolute(folder))]
       kind = .upload
     } else {
       return nil

@@ -63,11 +63,13 @@ struct LocalValues {
     }
     if let address, declaration["AllowedValues"] == .none { return address }
     guard inventory.plainParameters.contains(name) else { return nil }
-    if let first = declaration["AllowedValues"]?[0] ?? declaration["MinValue"] { return first.stringValue ?? first.text() }
+    if let first = declaration["AllowedValues"]?[0] { return first.stringValue ?? first.text() }
     let byName: Int? = ["Timeout": 30, "Memory": 512, "MemorySize": 512].first { name.hasSuffix($0.key) }?.value
     if let usual = inventory.usualLimits[name].flatMap({ Int($0) }) ?? byName {
-      return String(min(usual, declaration["MaxValue"].flatMap { Int($0.stringValue ?? $0.text()) } ?? usual))
+      func bound(_ key: String) -> Int? { declaration[key].flatMap { Int($0.stringValue ?? $0.text()) } }
+      return String(max(bound("MinValue") ?? 0, min(usual, bound("MaxValue") ?? usual)))
     }
+    if let least = declaration["MinValue"] { return least.stringValue ?? least.text() }
     if declaration["Type"] == "Number" { return "1" }
     let text: String = LocalValues.text(for: name)
     let length: Int = declaration["MinLength"].flatMap { Int($0.stringValue ?? $0.text()) } ?? 0

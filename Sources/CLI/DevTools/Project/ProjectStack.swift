@@ -95,18 +95,26 @@ struct ProjectStack {
     return try warnings + findRemoteDocuments()
   }
 
-  /// Takes and returns the made-up values that change no API and cause no other problem. Each trial expands the whole template.
-  mutating func adopt(_ values: ArraySlice<(key: String, value: String)>) -> [(key: String, value: String)] {
-    guard !values.isEmpty else { return [] }
+  /// Takes and returns the made-up values that change no API and cause no other problem.
+  mutating func adopt(_ values: [String: String]) -> [(key: String, value: String)] {
+    let inAPIs: Set<String> = Set(values.isEmpty ? [] : definition.apis.flatMap { MissingValue.names(in: $0.document.root.text()) })
+    var groups: [ArraySlice<(key: String, value: String)>] = [values.filter { !inAPIs.contains($0.key) }.sorted(by: <)[...]]
+    // Each trial expands the whole template, so their number is limited. The values that are left stay missing.
+    for _ in 0..<64 where !groups.isEmpty {
+      let group: ArraySlice<(key: String, value: String)> = groups.removeFirst()
+      if !group.isEmpty, !adoptAll(group), group.count > 1 { groups += [group.prefix(group.count / 2), group.dropFirst(group.count / 2)] }
+    }
+    return values.filter { settings.values[$0.key] == $0.value }.sorted(by: <)
+  }
+
+  private mutating func adoptAll(_ values: ArraySlice<(key: String, value: String)>) -> Bool {
     var trial: ProjectStack = self
     for (name, value) in values { trial.settings.values[name] = value }
     let isValid: Bool = (try? trial.expand()) != nil && !trial.definition.findings.contains(where: \.stopsDevelopment)
     let keepsAPIs: Bool = trial.definition.apis.map(\.document.root) == definition.apis.map(\.document.root)
-    guard isValid, keepsAPIs, Set(trial.needs.keys).isSubset(of: needs.keys) else {
-      return values.count == 1 ? [] : adopt(values.prefix(values.count / 2)) + adopt(values.dropFirst(values.count / 2))
-    }
+    guard isValid, keepsAPIs, Set(trial.needs.keys).isSubset(of: needs.keys) else { return false }
     self = trial
-    return Array(values)
+    return true
   }
 
   var authorizerURIs: [String] {

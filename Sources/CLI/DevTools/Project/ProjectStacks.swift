@@ -180,7 +180,7 @@ final class ProjectStacks {
       }
       if stacks[index].settings != stack.settings { try stacks[index].expand() }
       let absent: [String: String] = fillsParameters && aws?.target == .local ? LocalValues.absentSettings(of: index, in: stacks) : [:]
-      for (name, value) in stacks[index].adopt(absent.sorted(by: <)[...]) {
+      for (name, value) in stacks[index].adopt(absent) {
         warnings.append("\(Shown.text(name)) has no value, so it is \"\(value)\"; set it with --value")
       }
       for (name, value) in LocalValues.absentLayers(of: stack) where fillsParameters {

@@ -183,12 +183,14 @@ final class Expansion {
   /// Reports the causes of unresolved names that have reached the result.
   func demand(_ names: [String]) {
     for name in names where !isRefused {
+      var report: Report = cause(of: name)
+      // A mistake in that section of a `serverless.yml` blocks its own routes, and the functions' routes do not need it.
+      let sparesRoutes: Bool = report.kind == .error && (sparesRoutes || report.origin?.section == "stepFunctions")
       if let index = reported[name] {
         if !sparesRoutes { reports[index].sparesRoutes = false }
         continue
       }
-      var report: Report = cause(of: name)
-      report.sparesRoutes = sparesRoutes && report.kind == .error
+      report.sparesRoutes = sparesRoutes
       reported[name] = reports.count
       add(report)
     }

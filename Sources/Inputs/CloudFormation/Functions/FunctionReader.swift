@@ -264,9 +264,13 @@ struct FunctionReader {
     }
   }
 
-  /// Under `tidegate dev`, a layer of another template is built like one of this template.
+  /// Under `tidegate dev`, a layer of another template or from `--value` is built like one of this template.
   private mutating func buildOutput(forLayer arn: String, at path: String) -> String {
-    guard let id = expansion.inputs.values[arn + ".LogicalId"] else { return path }
+    guard let id = expansion.inputs.values[arn + ".LogicalId"] else {
+      let source: BuildRecipe.Source = BuildRecipe.Source(id: path, path: path, metadata: ["IsGiven": true])
+      if expansion.inputs.takesInventory, expansion.exists(path) { recipe.layers.append(source) }
+      return path
+    }
     let metadata: JSONValue = (try? JSONValue.parse(expansion.inputs.values[arn + ".Metadata"] ?? "")) ?? .null
     recipe.layers.append(BuildRecipe.Source(id: id, path: path, metadata: metadata))
     return built?.layers[id] ?? path

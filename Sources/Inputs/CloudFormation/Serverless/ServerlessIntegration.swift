@@ -41,6 +41,7 @@ struct ServerlessIntegration {
     if event.stateMachine != nil {
       result["IntegrationHttpMethod"] = "POST"
       result["Uri"] = Node("arn:\(service.expansion.partition):apigateway:\(service.expansion.region):states:action/\(action)")
+      if !event.doubts.isEmpty { result["TimeoutInMillis"] = .null }
       result["Credentials"] = http["iamRole"]
     } else if type.hasPrefix("AWS") {
       (result["IntegrationHttpMethod"], result["Uri"]) = (
@@ -70,7 +71,7 @@ struct ServerlessIntegration {
     var templates: Node = event.stateMachine.map(executionTemplates) ?? (type == "AWS" ? usualTemplates : [:])
     for (contentType, template) in request["template"].members { templates[contentType] = template }
     (result["RequestTemplates"], result["IntegrationResponses"]) = (templates, Node(responses))
-    let passthrough: Node = event.stateMachine != nil && !action.hasPrefix("Start") ? "WHEN_NO_TEMPLATES" : "NEVER"
+    let passthrough: Node = event.stateMachine != nil && !http["action"].isNull ? "WHEN_NO_TEMPLATES" : "NEVER"
     result["PassthroughBehavior"] = request["passThrough"].or(type == "AWS" ? passthrough : .null)
     result["ContentHandling"] = request["contentHandling"]
     result.doubts = request["template"].ownDoubts + http["response"].unresolved
@@ -88,8 +89,8 @@ struct ServerlessIntegration {
     var response: Node = http["response"]
     var statuses: Node = response["statusCodes"].or(ServerlessIntegration.usualStatuses)
     if event.stateMachine != nil {
-      statuses = ["200": ["template": response["template"]], "400": ["pattern": #"4\d\d"#], "500": ["pattern": #"5\d\d"#]]
-      response["template"] = .null
+      statuses = ["200": response, "400": ["pattern": #"4\d\d"#], "500": ["pattern": #"5\d\d"#]]
+      response = .null
     }
     if !statuses.members.contains(where: { $0.value["pattern"].text ?? "" == "" }) { statuses["200"] = [:] }
     var cors: Node = [:]
@@ -115,9 +116,9 @@ struct ServerlessIntegration {
     return "{#foreach($name in \(map).keySet())\(string("$name")): \(value)#if($foreach.hasNext), #end#end}"
   }
 
-  /// They start an execution with the request's body as its input. Other actions get the body as their parameters.
+  /// They start an execution with the request's body as its input. An explicit `action` gets the body as its parameters.
   private func executionTemplates(for machine: String) -> Node {
-    guard action.hasPrefix("Start") else { return [:] }
+    guard event.doubts.isEmpty, action.hasPrefix("Start"), http["action"].isNull || !request["template"].isNull else { return [:] }
     let input: String = sendsProxyEvent ? "#define($event)\(proxyEvent)#end" + string(#""$event""#) : string("$input.json('$')")
     let start: Node = Node(#"{"input": \#(input), "name": "$context.requestId", "stateMachineArn": ""#)
     let template: Node = ["Fn::Join": ["", [start, ["Ref": Node(machine)], #""}"#]]]

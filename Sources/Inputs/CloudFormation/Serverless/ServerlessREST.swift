@@ -23,7 +23,8 @@ final class ServerlessREST {
   private let api: Node
   /// References by path.
   private var resources: [String: Node] = [:]
-  private var routes: Set<String> = []
+  /// The logical ids of the methods, by `METHOD path`.
+  private var routes: [String: String] = [:]
   private var preflights: OrderedMap<ServerlessCORS> = OrderedMap()
   /// By logical id: the function or user pool.
   private var authorizers: [String: JSONValue] = [:]
@@ -40,7 +41,7 @@ final class ServerlessREST {
       service.keys.check(gateway, as: ServerlessREST.gatewayKeys) + ServerlessUsagePlans(service: service, api: api, stage: stage).add()
     if gateway["restApiId"].isNull { addAPI(doubts: doubts) }
     for event in withoutRepeats(events) where !service.expansion.isRefused { addMethod(event, doubts: doubts) }
-    for (path, cors) in preflights.entries where !routes.contains("OPTIONS " + path) {
+    for (path, cors) in preflights.entries where routes["OPTIONS " + path] == nil {
       var properties: Node = cors.preflightMethod
       (properties["RestApiId"], properties["ResourceId"]) = (api, resource(path, at: cors.source))
       service.add(
@@ -101,13 +102,32 @@ final class ServerlessREST {
   }
 
   private func addMethod(_ event: ServerlessService.Event, doubts shared: [String]) {
-    let http: Node = event.settings.asRoute
+    var http: Node = event.settings.asRoute
+    var event: ServerlessService.Event = event
+    if event.stateMachine != nil, http["method"].text != "*", http["method"].knownText.flatMap(APIDocument.member(forMethod:)) == nil {
+      // Only this path is blocked, not the whole API.
+      let mistake: String = service.expansion.mistake(at: http.origin, "an `http` event needs a `method`; write one such as POST")
+      event.doubts += http["method"].unresolved.isEmpty ? [mistake] : http["method"].unresolved
+      http["method"] = "ANY"
+    }
     guard let verb = http["method"].knownText?.uppercased(), let written = http["path"].text, http["path"].unresolved.isEmpty else {
       return service.reject(event.settings, "an `http` event needs a `method` and a `path`, indented below it or written as `GET orders`")
     }
     let (method, path): (String, String) = (verb == "*" ? "ANY" : verb, written.split(separator: "/").joined(separator: "/"))
-    guard routes.insert("\(method) \(path)").inserted else {
-      return service.reject(http, "\(Shown.text("\(method) /\(path)")) is defined twice; remove one")
+    let starts: [String] = path.indices.filter { path[$0] == "{" }.prefix(Limits.pathDepth).map { "/" + path[...$0] }
+    func hasOtherVariable(after start: String) -> Bool {
+      let siblings: [String] = resources.keys.filter { $0.hasPrefix(start) }
+      return !siblings.isEmpty && !siblings.contains(where: ("/" + path).hasPrefix)
+    }
+    if event.stateMachine != nil, path.contains(" ") || starts.contains(where: hasOtherVariable) {
+      let message: String = "this `path` has a space, or names a variable differently from another route"
+      return service.expansion.demand([service.expansion.mistake(at: http.origin, message)])
+    }
+    if let first = routes["\(method) \(path)"] {
+      let message: String = "\(Shown.text("\(method) /\(path)")) is defined twice; remove one"
+      guard event.stateMachine != nil else { return service.reject(http, message) }
+      service.add(first, "ApiGateway::Method", at: http, doubts: event.doubts + [service.expansion.mistake(at: http.origin, message)], [:])
+      return
     }
     let eventKeys: Section = event.stateMachine == nil ? ServerlessREST.eventKeys : ServerlessStateMachines.eventKeys
     var doubts: [String] =
@@ -119,6 +139,7 @@ final class ServerlessREST {
       preflights.set(path, ServerlessCORS(http["cors"], method: method, after: preflights[path]))
     }
     let id: String = service.unusedID("ApiGatewayMethod" + ServerlessNames.path(path) + ServerlessNames.path(method))
+    routes["\(method) \(path)"] = id
     let integration: ServerlessIntegration = ServerlessIntegration(service: service, event: event, http: http)
     var properties: Node = [
       "RestApiId": api, "ResourceId": resource(path, at: http), "HttpMethod": Node(method, at: http.origin),

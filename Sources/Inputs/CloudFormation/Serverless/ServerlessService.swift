@@ -66,17 +66,18 @@ final class ServerlessService {
     if functions.entries.count > Limits.resources { expansion.refuse("the file has more than \(Limits.resources) functions", at: nil) }
     let events: [Event] = functions.entries.flatMap { self.events(of: $0.name, $0.value) }
     ServerlessFunctions(service: self).add(events: events)
-    let machineRoutes: [Event] = plugins.addsStateMachines ? addStateMachines() : []
+    let machineRoutes: [Event] = plugins.addsStateMachines ? confiningDoubts(to: ServerlessStateMachines(service: self).add) : []
     ServerlessREST(service: self).add(events.filter { $0.type == "http" } + machineRoutes)
     ServerlessHTTP(service: self).add(events.filter { $0.type == "httpApi" })
     ServerlessWebSocket(service: self).add(events.filter { $0.type == "websocket" })
+    if expansion.inputs.takesInventory { ServerlessUploads(service: self).add() }
     return withOwnResources()
   }
 
-  /// What is wrong or missing in `stepFunctions` blocks only the routes of that section.
-  private func addStateMachines() -> [Event] {
+  /// What `read` rejects blocks only the routes that it returns.
+  func confiningDoubts(to read: () -> [Event]) -> [Event] {
     let before: Int = doubts.count
-    var routes: [Event] = ServerlessStateMachines(service: self).add()
+    var routes: [Event] = read()
     let own: [String] = Array(doubts[before...])
     doubts.removeLast(own.count)
     expansion.besideRoutes(if: true) { expansion.demand(own) }

@@ -15,27 +15,36 @@ struct ServerlessStateMachines {
     let doubts: [String] = service.keys.check(section, as: Section("stateMachines validate noOutput"))
     var names: Set<String> = []
     return service.section("stateMachines", of: section).members.flatMap { key, machine -> [ServerlessService.Event] in
-      guard let name = machine["name"].knownText, !names.insert(name).inserted else { return add(key, machine, doubts: doubts) }
-      service.reject(machine["name"], "two state machines are called \(Shown.text(name)); give each its own `name`")
-      return []
+      service.confiningDoubts {
+        if let name = machine["name"].knownText, !names.insert(name).inserted {
+          service.reject(machine["name"], "two state machines are called \(Shown.text(name)); give each its own `name`")
+          return routes(of: key, machine, id: "", doubts: doubts)
+        }
+        return service.expansion.isRefused ? [] : routes(of: key, machine, id: add(key, machine), doubts: doubts)
+      }
     }
   }
 
-  private func add(_ key: String, _ machine: Node, doubts: [String]) -> [ServerlessService.Event] {
-    guard !machine["definition"].isNull, !service.expansion.isRefused else {
-      service.reject(machine, "the state machine \(Shown.text(key)) must be a map with a `definition`")
-      return []
-    }
+  /// - Returns: its logical id.
+  private func add(_ key: String, _ machine: Node) -> String {
     let id: String = ServerlessNames.normalized(machine["id"].or(machine["name"]).knownText ?? key + "StepFunctionsStateMachine")
+    guard !machine["definition"].isNull else {
+      service.reject(machine, "the state machine \(Shown.text(key)) must be a map with a `definition`")
+      return id
+    }
     guard service.unusedID(id) == id else {
       service.reject(machine, "the logical id \(Shown.text(id)) is taken; give the state machine \(Shown.text(key)) its own `id` or `name`")
-      return []
+      return id
     }
     let properties: Node = [
       "StateMachineName": machine["name"], "StateMachineType": machine["type"], "DefinitionString": text(of: machine["definition"]),
       "RoleArn": machine["role"].or(["Fn::Sub": "arn:${AWS::Partition}:iam::${AWS::AccountId}:role/states"]),
     ]
     service.add(id, "StepFunctions::StateMachine", at: machine, properties)
+    return id
+  }
+
+  private func routes(of key: String, _ machine: Node, id: String, doubts: [String]) -> [ServerlessService.Event] {
     var shared: [String] = doubts + service.keys.check(machine, as: ServerlessStateMachines.machineKeys)
     if machine["definition"]["States"].isMap { shared += service.keys.check(machine["definition"], as: Self.definitionKeys) }
     // No route would report them if `events` itself is misplaced.
@@ -50,7 +59,7 @@ struct ServerlessStateMachines {
         }
         return nil
       }
-      guard !event.settings.asRoute["path"].isNull else {
+      guard case let path = event.settings.asRoute["path"], path.text != nil, path.unresolved.isEmpty else {
         service.reject(event.settings, "an `http` event needs a `method` and a `path`; indent them below it")
         return nil
       }
@@ -59,6 +68,9 @@ struct ServerlessStateMachines {
       if !action.isNull, action.unresolved.isEmpty, action.text?.first?.isUppercase != true {
         own.append(service.expansion.mistake(at: action.origin, "`action` must be a name such as StartExecution or DescribeExecution"))
       }
+      if case let timeout = event.settings["timeoutInMillis"], !timeout.isNull, timeout.integer == nil, Evaluator.call(in: timeout) == nil {
+        service.reject(timeout, "`timeoutInMillis` must be a whole number")
+      }
       return ServerlessService.Event(function: key, type: "http", settings: event.settings, doubts: event.doubts + own, stateMachine: id)
     }
   }
@@ -66,6 +78,7 @@ struct ServerlessStateMachines {
   /// The definition as JSON text, since evaluating it as a map would drop `ResultPath: null`.
   private func text(of definition: Node) -> Node {
     guard definition.isMap else { return definition }
+    let functionIDs: Set<String> = Set(service.functions.entries.map { ServerlessSummary.logicalID(ofFunction: $0.name) })
     var variables: [Node.Member] = []
     var hasPseudoParameters: Bool = false
     func replacingCalls(in node: Node) -> Node {
@@ -74,14 +87,23 @@ struct ServerlessStateMachines {
         hasPseudoParameters = true
         return node["Fn::Sub"]
       }
+      if let text = node.knownText, text.includes("#{") {
+        hasPseudoParameters = true
+        return Node(text.replacingSpans("#{", "}") { "${\($0)}" }, at: node.origin)
+      }
       guard Evaluator.call(in: node) != nil || !node.ownDoubts.isEmpty else { return node.mapChildren { replacingCalls(in: $1) } }
       let name: String = "value\(variables.count)"
-      variables.append((name, withLogicalIDs(node)))
+      // The plug-in turns a `Ref` to a function into its ARN.
+      let call: Node = withLogicalIDs(node)
+      variables.append((name, functionIDs.contains(call["Ref"].text ?? "") ? ["Fn::GetAtt": [call["Ref"], "Arn"]] : call))
       return Node("${\(name)}")
     }
     let text: Node = Node(replacingCalls(in: definition).json.text(), at: definition.origin)
-    if variables.isEmpty, !hasPseudoParameters { return text }
-    return Node(members: [("Fn::Sub", [text, Node(members: variables)])], at: definition.origin)
+    if !variables.isEmpty || hasPseudoParameters { return Node(members: [("Fn::Sub", [text, Node(members: variables)])], at: text.origin) }
+    if text.string?.includes("${AWS::") == true {
+      service.expansion.warn(at: text.origin, "`${AWS::...}` is not replaced in this definition, nor at AWS; write `#{AWS::...}`")
+    }
+    return text
   }
 
   /// In a definition, `Ref` and `Fn::GetAtt` may name a function by its key.

@@ -13,7 +13,7 @@ public struct ServerlessSummary {
 
   /// The settings that decide who may call a route.
   public var accessRules: [JSONValue] {
-    ["provider", "functions", "resources"].flatMap { ServerlessSummary.accessRules(in: resolved[at: $0]) }
+    ["provider", "functions", "stepFunctions", "resources"].flatMap { ServerlessSummary.accessRules(in: resolved[at: $0]) }
   }
 
   private static func accessRules(in value: JSONValue) -> [JSONValue] {

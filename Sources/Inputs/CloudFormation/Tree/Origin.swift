@@ -25,6 +25,9 @@ final class Origin: Sendable {
 
   var pointer: DocumentPointer { DocumentPointer(sequence(first: self, next: \.parent).map(\.token).reversed().dropFirst().map { $0 }) }
 
+  /// The top-level key of the outermost file under which the value is written or included.
+  var section: String? { site?.section ?? pointer.tokens.first }
+
   /// Turns an expanded tree into a document whose positions point into `source`. A generated value gets the position of the nearest
   /// value around it that came from `source`.
   static func document(from root: Node, source: DefinitionDocument) -> DefinitionDocument {

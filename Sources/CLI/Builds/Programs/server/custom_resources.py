@@ -1,4 +1,5 @@
 """Runs the custom resources that load data into the local server."""
+import itertools
 import json
 import mimetypes
 import pathlib
@@ -63,12 +64,15 @@ def call_service(call: Message) -> None:
             raise
 
 
-def upload(properties: Message) -> None:
-    """CDKAssembly.swift has replaced the keys of the sources with their paths."""
-    prefix = properties.get("DestinationBucketKeyPrefix", "").strip("/")
+def upload(properties: Message, root: pathlib.Path) -> None:
+    """CDKAssembly.swift has replaced the keys of the sources with their paths. The files must be below `root`."""
+    prefix = str(properties.get("DestinationBucketKeyPrefix") or "").strip("/")
     markers = dict(enumerate(properties.get("SourceMarkers", [])))
     for index, source in enumerate(map(pathlib.Path, properties["SourceObjectKeys"])):
         files: dict[str, pathlib.Path | zipfile.Path]
+        for path in itertools.chain([source], source.rglob("*")):
+            if not path.resolve().is_relative_to(root):
+                raise RuntimeError(f"{path} leads outside the project")
         if source.is_dir():
             files = {str(file.relative_to(source)): file for file in source.rglob("*") if file.is_file()}
         else:
@@ -99,6 +103,6 @@ def load(request: Message) -> dict[str, bool]:
     elif request.get("function"):
         call_provider(request)
     else:
-        upload(request["properties"])
+        upload(request["properties"], pathlib.Path(request.get("root", "/")).resolve())
     deploy(request["record"], {"Type": "AWS::CloudFormation::WaitConditionHandle"}, False)
     return {"ran": True}

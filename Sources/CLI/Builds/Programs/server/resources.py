@@ -180,6 +180,12 @@ def apply(request: dict[str, Any]) -> dict[str, Any]:
     if request.get("keep"):
         with contextlib.suppress(ClientError, LookupError, ValueError):
             return {"values": attributes(request), "message": connect_bucket(request) if request["type"] == "AWS::S3::Bucket" else None}
+    definition = request["properties"].get("DefinitionString")
+    if isinstance(definition, str) and definition.startswith("{") and not request["properties"].get("DefinitionSubstitutions"):
+        try:
+            json.loads(definition)
+        except ValueError as error:
+            warn(f"the definition of {request['name']} is not JSON ({error}); in Fn::Join or Fn::Sub, write a quote in a string as \\\"")
     problem = None
     properties = typed_properties(request["type"], request["properties"])
     for is_lost in (False, True):
