@@ -206,6 +206,23 @@ def refused(body):
     reply["choices"]
 def unknown_path(body):
     return shelf.load_page()
+USERS = {"hunter2": 1}
+def unknown_user(body):
+    return USERS[body["user"]]
+def inside(body):
+    shelf.measure(body)
+def no_endpoint(body):
+    aws("apigatewaymanagementapi").post_to_connection(ConnectionId="a", Data=b"a")
+def staged(body):
+    aws("dynamodb").scan(TableName="counts-prod")
+def own_client(body):
+    def _make_api_call():
+        headers = {"x-amz-target": "DynamoDB_20120810.DescribeTable"}
+        urllib.request.urlopen(urllib.request.Request(aws("dynamodb").meta.endpoint_url, b'{"TableName": "notes"}', headers))
+    _make_api_call()
+def several(body):
+    return (os.environ["FIRST"],
+            os.environ["SECOND"])
 def handler(event, context):
     event["headers"]
     return globals()[event["rawQueryString"]](json.loads(event["body"]))
@@ -217,6 +234,7 @@ def load_page(): return {"statusCode": 404, "body": '{"statusCode":404,"message"
 class Frame(list):
     def __getattr__(self, name): return object.__getattribute__(self, name)
 def first(): pass
+def measure(size): return size["depth"]
 def fail(message): raise RuntimeError(message)
 def serve(view, request):
     try: view(request)
@@ -233,7 +251,7 @@ STEPS: dict[str, str] = {
     "signature": "Shelf.__init__(width, token=...), or require shelf<3 if",
     "removed": "shelf 3.1 has no drawer there; require shelf<3 if",
     "outdated": "require elder>1.0",
-    "renamed": "helpers.py has no load_user; write load_users",
+    "renamed": "helpers.py has no load_user, write load_users",
     "unimported": "write `from helpers import load_users`",
     "submodule": "add `import json.tool`",
     "falls": "such as `if password == ...:`",
@@ -266,6 +284,11 @@ STEPS: dict[str, str] = {
     "column": "'Date'; because the table counts has no matching item",
     "swapped": "give the route GET /hello another handler",
     "unknown_path": "the application has no route for this method and path",
+    "unknown_user": "JSON field user, send a key that `USERS` has",
+    "inside": "this arose in measure() of shelf 3.1",
+    "no_endpoint": "because the WebSocket client has no endpoint",
+    "staged": "exist, use the existing table counts",
+    "own_client": "because the code uses the table notes",
     "unawaited": "add `await`",
     "sample_token": "has only a placeholder, put the real value there",
 }
@@ -278,6 +301,7 @@ VARIABLE_STEPS: dict[str, str] = {
     "unset_token": "responded with 501 and nothing sets TOKEN",
     "queue": "incomplete name '' and nothing sets QUEUE",
     "named_bucket": "set the name with --env BUCKET=...",
+    "several": "because nothing sets FIRST, SECOND",
     "empty_json": "because nothing sets LOGIN",
 }
 
@@ -289,7 +313,7 @@ class Evidence(BuildCase):
         wheel(self.wheels, "httpx", "1.0", code="class Response:\n json = dict\n def __init__(self, status): self.status_code = status")
         hello = python(Timeout=60, MemorySize=512, Environment={"Variables": {"SECRET": "<your secret>", "DB_PASSWORD": "hunter2"}})
         stack = template(Hello=hello, Counts={"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "counts"}})
-        dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/helpers.py": "def load_users(): pass",
+        dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/helpers.py": "def load_users(): pass  # load_user",
                           "src/requirements.txt": "shelf\nelder\nhttpx", "src/lib/get.py": "", "src/lib/views/get.py": ""})
         for case, step in STEPS.items():
             dev.get("/hello?" + case, fields=[("content-type", "application/json")], body=json.dumps({"user": "ada"}).encode())

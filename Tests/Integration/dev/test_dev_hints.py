@@ -57,12 +57,14 @@ class Hints(BuildCase):
         port = closed.getsockname()[1]
         dev = self.serve({"src/index.py": CODE, "template.yaml": template(
             Hello=python(Timeout=60, Environment={"Variables": {"DB_HOST": "127.0.0.1", "DB_PORT": port}}),
+            Dotted=python("/dotted", Timeout=60, Handler="./index.handler"),
             Logged=python("/logged", Timeout=60, Handler="index.logged"))})
         self.assertEqual(dev.get("/hello?harmless").status, 200)
         for path, texts in {
                 "/hello?database": [f"hint: cannot reach 127.0.0.1:{port} (Connection refused)", "--env DB_HOST=..."],
                 "/hello?native": ["index.py:3: OSError: connection to server at postgres://***@localhost failed; `dev` does not provide"],
                 "/hello?variable": ["because nothing sets API_TOKEN, pass --env API_TOKEN=..."],
+                "/dotted": ["set the handler to index.handler"],
                 "/logged": ["] hint: index.py:5: FileNotFoundError"]}.items():
             dev.get(path)
             for text in texts:
@@ -103,6 +105,12 @@ class Hints(BuildCase):
         for _ in range(8):
             dev.get("/hello?dropped")
         dev.wait_for("index.js:4: ReferenceError: absent is not defined; import or define absent")
+        # A process stops using the debugger after many failures.
+        for _ in range(4000):
+            dev.get("/hello?dropped")
+            if "find the reason with --debug" in dev.process.output:
+                break
+        dev.wait_for("returned 500; find the reason with --debug")
 
     def test_hints_do_not_need_the_local_aws_server(self) -> None:
         folder = self.project({"src/index.py": CODE, "template.yaml": template(Hello=python(Timeout=60, Handler="index.uncaught"))})

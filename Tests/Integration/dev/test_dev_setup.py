@@ -40,6 +40,9 @@ class Advice(Case):
         self.assertEqual(self.probe("table('sales').scan(IndexName='buyers')['Count']"), 2)
         self.probe("table('other').put_item(Item={'a': 1, 'b': 2})")
         dev.wait_for("the key in the code (a, b)")
+        (self.folder / "models.py").write_text(MODELS.replace("sales", "refunds").replace("PK", "edited"))
+        self.probe("table('refunds').load()", 500)
+        dev.wait_for("--key-schema AttributeName=edited,")
 
     def test_the_local_reply_for_the_public_address_has_a_warning(self):
         dev = self.serve(project())

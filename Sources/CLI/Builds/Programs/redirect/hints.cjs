@@ -14,6 +14,8 @@ const shown = new Set();
 let errors = [];
 let timer;
 let session;
+// Calls get slower with each further session of the debugger.
+let sessionsLeft = 200;
 
 /** @type {(text: string) => void} */
 function hint(text) {
@@ -83,6 +85,7 @@ function record(value) {
 // Only the debugger sees an error that is caught and dropped. It slows the code, so it runs only from one failure to the next.
 function watchCaughtErrors() {
   session = new (require('inspector').Session)();
+  sessionsLeft -= 1;
   session.connect();
   session.on('Debugger.paused', ({ params: { data } }) => {
     if (data?.subtype !== 'error') return;
@@ -103,9 +106,10 @@ function report(result, error) {
   session = undefined;
   errors.forEach(explain);
   if (status >= 500 && errors.length === 0) {
-    const step = wasWatching ? 'nothing was thrown, so check the condition that returns it' : 'call it again to see errors that it catches';
+    const search = sessionsLeft > 0 ? 'call it again to see errors that it catches' : 'find the reason with --debug';
+    const step = wasWatching ? 'nothing was thrown, so check the condition that returns it' : search;
     hint(`the function itself returned ${`${status} ${result.body ?? ''}`.slice(0, 160).trim()}; ${step}`);
-    if (!wasWatching) watchCaughtErrors();
+    if (!wasWatching && sessionsLeft > 0) watchCaughtErrors();
   }
   if (errors.length > 0 || status >= 500 || status === 401 || status === 403) explainVariables();
 }

@@ -14,7 +14,7 @@ import traceback
 import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 import tidegate_project as project
-from tidegate_inputs import event_fields, store, unreachable, unset
+from tidegate_inputs import event_fields, kind_of, store, unreachable, unset
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -103,10 +103,10 @@ def package(error: BaseException) -> str:
 
 
 @functools.lru_cache(3)
-def rules(before: str = "\0") -> "list[tuple[str, str]]":
-    """Those before the section with this heading, or all."""
+def rules(before: str = "\0") -> "list[tuple[str, str, str]]":
+    """The pattern, the step and the kind of those before the section with this heading, or of all."""
     text = "".join(linecache.getlines(os.path.dirname(own_code.__file__) + "/advice.txt"))
-    return re.findall(r"(?m)^(.+)\n  (.+)$", text.split("\n# " + before)[0])
+    return re.findall(r"(?m)^(.+)\n  (.+)(?:\n# kind: (.+))?$", text.split("\n# " + before)[0])
 
 
 def tracing() -> "Any":
@@ -129,9 +129,9 @@ def next_step(text: str, code: str) -> str:
     inner = getattr(exceptions.get(text), "__cause__", None)
     rule = advice(text, subject, rules("Guesses")) or cause or advice(f"{type(inner).__name__}: {inner}"[:400], "", rules("Guesses"))
     guess = advice(text, subject, rules("Kinds"))
-    is_refuted = guess.startswith("send a JSON") and inputs.has_json_body() or "--env" in guess and "` has " in step
-    is_refuted |= guess.startswith("send the fields") and step.startswith("change the request")
-    is_seen = is_refuted or not guess and step and not step.startswith(("correct", "the code"))
+    is_refuted = kind_of(guess) == "body" and inputs.has_json_body()
+    is_refuted |= (kind_of(guess), kind_of(step)) in (("variable", "lookup"), ("fields", "condition"))
+    is_seen = is_refuted or not guess and step and kind_of(step) != "fallback"
     return rule or ("" if is_seen else guess or advice(text, code)) or step or f"correct `{code}`"
 
 
@@ -140,23 +140,23 @@ def derive_steps() -> "dict[str, str]":
     for text, error in [each for each in exceptions.copy().items() if each[0] not in steps][-10:]:
         where, code = errors.get(text, ("", ""))
         step = steps[text] = next_step(text, code)
-        is_obstacle = isinstance(error, (ImportError, OSError)) or re.search(r"--(env \S+=|setup|aws)|does not provide", step)
+        is_obstacle = isinstance(error, (ImportError, OSError)) or kind_of(step) == "server" or re.search(r"--(env \S+=|setup|aws)", step)
         if is_obstacle and error.__traceback__:
             place = (error.__traceback__.tb_frame.f_code.co_filename, error.__traceback__.tb_lineno)
             store(inputs.caught, place, step if step.startswith("because ") else f"because {where} failed before with {text}, {step}")
     return steps
 
 
-def advice(text: str, code: str = "", among: "list[tuple[str, str]] | None" = None) -> str:
+def advice(text: str, code: str = "", among: "list[tuple[str, str, str]] | None" = None) -> str:
     module = re.search(r"No module named '([\w.]+)'", text)
     step = project.module_advice(module[1], code) if module else ""
     field = re.fullmatch(r"KeyError: '(\w+)'", text)
     step = inputs.event_step(field[1], code) if field else step
     subject = f"{text} | {code}" + ("" if "TIDEGATE_AWS_REDIRECT" in os.environ else " | at AWS")
-    for pattern, template in [] if step else among or rules():
+    for pattern, template, kind in [] if step else among or rules():
         match = re.search(pattern, subject)
         if match:
-            return match.expand(template.replace("$1", r"\1"))
+            return inputs.tagged(kind, match.expand(template.replace("$1", r"\1")))
     return step
 
 
@@ -181,7 +181,8 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
     for port, (host, reason) in unreachable.copy().items():
         is_service = port in ("80", "443", "465", "587") and re.search(r"\.(?!invalid$)[a-z]+$", host)
         step = "the code needs that outside service; give this machine access to it, or correct its address"
-        hint(f"cannot reach {host[:200]}:{port} {reason}: {step if is_service else rules()[0][1]}{inputs.origin(host)}")
+        step = "set the value that is None in that address" if re.match(r"(?i)none(\.|$)", host) else step if is_service else rules()[0][1]
+        hint(f"cannot reach {host[:200]}:{port} {reason}: {step}{inputs.origin(host)}")
     # Clients in C, such as psycopg2, do not use Python's sockets.
     connections = [each for each in found if re.search(rules()[0][0], each[0])]
     # An optional import matters if its name is then undefined.
@@ -205,7 +206,7 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
             hint(f"{where}: {text}; {step}{inputs.origin(text) if connections else ''}")
         given.append(step)
         is_open = re.search(inputs.ABSENCE, text) and not re.match("Import|Module", text) and not re.match("because|send|create|`", step)
-        suspects_variables |= bool(is_open or re.search(r"--env \S+=|credentials|database, |password of|setting that", step))
+        suspects_variables |= bool(is_open or kind_of(step) in ("setting", "refusal") or re.search(r"--env \S+=", step))
     # Zappa tries only once to load the application.
     if last_failure_hints and "zappa" in sys.modules and "TypeError: 'NoneType' object is not callable" in package_errors:
         for text in last_failure_hints:
@@ -291,12 +292,14 @@ def report_result(result: object) -> None:
     for cause in [each for each in guards if each.startswith("because ")][:1]:
         hint(f"the function itself returned 200 {body[:60]}; {'possibly ' if len(guards) > 1 else ''}{cause}")
     is_proxied = "multiValueHeaders" in event_fields and "methodArn" not in event_fields
-    if is_proxied and own_code.exits and isinstance(response.get("body"), (dict, list)):
-        hint(f"{tracing().exit_taken(['body', ''])[0]} returns a body that is not a string; convert it with json.dumps")
-    elif is_denied and not errors:
+    has_object_body = is_proxied and own_code.exits and isinstance(response.get("body"), (dict, list))
+    malformed = tracing().exit_taken(["body", ""])[0] if has_object_body else ""
+    if is_denied and not errors:
         where, condition = tracing().exit_taken([r"(?i)deny|false|routes=\[\]", ""])
         hint(f"{where or 'the authorizer'} denied the request; {condition or 'send the credentials that it checks before that'}")
     report(status.startswith("5") or (is_doubtful or is_denied) and (has_errors or bool(errors)), is_refused)
+    if malformed:
+        hint(f"{malformed} returns a body that is not a string; convert it with json.dumps")
 
 
 def watch_logs() -> None:
@@ -356,7 +359,8 @@ def observe(seconds: float, action: "Callable[..., Any]", *arguments: object) ->
                 is_import = any(name.startswith(("Import", "Module")) for name in errors) or any(package_errors.values())
                 # An adapter fails for the application that it loads.
                 is_import |= os.environ["_HANDLER"].startswith("tidegate_")
-                if re.search("Handler|ImportModule", str(getattr(error, "exception_type", ""))) and not is_import:
+                is_absent = re.search("Handler|ImportModule", str(getattr(error, "exception_type", ""))) and not is_import
+                if is_absent or os.environ["_HANDLER"].startswith("."):
                     hint(project.absent_handler(os.environ["_HANDLER"]))
                 report(has_failed=True)
             raise
@@ -386,7 +390,7 @@ def load_handler(load: "Callable[..., Any]", *arguments: object) -> "Callable[..
     def call(event: object, context: "Any") -> object:
         inputs.caught = caught_at_start.copy()
         event_fields.clear()
-        inputs.responses.update({place: "" for place, step in inputs.responses.copy().items() if "no matching item" in step})
+        inputs.responses.update({place: "" for place, step in inputs.responses.copy().items() if kind_of(step) == "no item"})
         event_fields.update(event if isinstance(event, dict) else {})
         return observe(min(context.get_remaining_time_in_millis() * 0.0008, CALL_SECONDS), handler, event, context)
 

@@ -16,6 +16,7 @@ import tidegate_project as project
 from tidegate_tracing import bindings, guard, quoted, source, statement, statements, suppliers, trace
 
 UNKNOWN: object = object()
+RAISED_STEP: str = "the code raises this itself; meet the condition that it checks before that line"
 
 
 def operands(code: str, scope: "dict[str, Any]") -> "dict[str, Any]":
@@ -81,13 +82,13 @@ def release_step(error: BaseException) -> str:
         if owner and owner != user and ".vendored" not in module:
             return f"{owner} {installed} has no {name} there; {edit and edit + ', or '}{project.other_release(owner, installed)}"
         # In a circular import, the file has the name.
-        if own_code.contains(path) and not re.search(rf"\b{name}\b", "".join(linecache.getlines(path))):
+        if own_code.contains(path) and not re.search(rf"(?m)^[^#\n]*\b{name}\b", "".join(linecache.getlines(path))):
             step = f"rename that file, which hides a module from {user}" if user else f"{edit and edit + ', or '}define it there"
-            return f"{own_code.shown(path)} has no {name}; {step}"
+            return f"because {own_code.shown(path)} has no {name}, {step}"
     if user and re.search(r"\b(is|was|been) (removed|moved|renamed|deprecated)|no longer supported", str(error)):
         return f"{user} {version} has dropped that; change the code as the message says, or {project.other_release(user, version)}"
     fails_to_load = isinstance(node, (ast.Import, ast.ImportFrom)) and type(error) in (TypeError, AttributeError)
-    if user and "None" not in str(error) and (words or fails_to_load):
+    if user and "None" not in str(error) and (words or fails_to_load or type(error) is NameError):
         return f"{user} {version} does not fit this Python or another package; require {user}>{version}, or change the runtime"
     return ""
 
@@ -105,9 +106,15 @@ def signature_step(function: "Any", error: BaseException) -> str:
 
 
 def mistake(error: BaseException) -> str:
-    """For an undefined name, for incomplete settings of a database, and for a call that does not fit its function."""
+    """For an unset variable or name, for incomplete settings of a database, and for a call that does not fit its function."""
     frame, file, node = failed_statement(error)
     scope = {**frame.f_globals, **frame.f_locals}
+    if isinstance(error, KeyError) and innermost(error).f_globals.get("__name__") == "os":
+        # The other variables of this statement and of the file's top level would each fail at a further start.
+        certain = [node, *(each for each in statements(file) if isinstance(each, (ast.Assign, ast.AnnAssign)) and not each.col_offset)]
+        names = re.findall(r"""environ\[["'](\w+)["']\](?! ?=[^=]| if )""", " ".join(source(file, each) for each in certain))
+        names = [name for name in dict.fromkeys([error.args[0], *names]) if name not in os.environ][:12]
+        return f"because nothing sets {', '.join(names)}, pass {inputs.options(names)}"
     if type(error) is NameError and innermost(error) is frame:
         name = str(error).split("'")[1]
         assignments = [each for bound, each, _ in bindings(file) if bound == name and re.match(name + "[^.]", source(file, each))]
@@ -156,7 +163,7 @@ def access_step(error: BaseException, name: str, value: object, code: str) -> st
 def value_step(error: BaseException, name: str, values: "dict[str, Any]", code: str) -> str:
     """Empty unless the statement fails on this operand."""
     value = values[name]
-    indexes = re.findall(rf"(?<![\w.]){re.escape(name)}\[([^\]]+)\]", code)
+    indexes = re.findall(rf"(?<![\w.]){re.escape(name)}\[((?:[^\[\]]|\[[^\[\]]*\])+)\]", code)
     if type(error) is KeyError and type(value) is dict and error.args[0] not in value:
         keys = str([key for key in value if type(key) is str][:12])[1:-1][:200]
         step = f"`{name}` {'has only ' + keys if keys else 'has no such key'}; read another key, or supply {error}"
@@ -191,7 +198,7 @@ def rejected_input(error: BaseException, values: "dict[str, Any]", file: str, no
     part = next(filter(None, parts), "")
     if hasattr(error, "doc") and inputs.event_fields.get("isBase64Encoded") and error.doc == inputs.event_fields.get("body"):
         return "because the body arrives in Base64, decode it, or send a Content-Type that the API does not treat as binary"
-    return part and f"because the value is {part}, send one that {quoted(file, node)} accepts"
+    return part and inputs.tagged("request", f"send one that {quoted(file, node)} accepts", f"the value is {part}")
 
 
 def passed_from(error: BaseException, name: str) -> "tuple[Any, str, Any, str]":
@@ -228,7 +235,7 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
     if isinstance(node, (ast.Raise, ast.Assert)) or re.match(r"(return )?(\w+\.)?abort\(", code):
         step = trace(file, node) if isinstance(node, ast.Assert) else guard(file, node)
         cause = step if step.startswith("because ") else ""
-        return step or "the code raises this itself; meet the condition that it checks before that line", "", cause
+        return step or inputs.tagged("fallback", RAISED_STEP), "", cause
     values = operands(code, {**frame.f_globals, **frame.f_locals})
     empty = [name for name, value in inputs.variables.copy().items() if not value]
     for name, value in values.items():
@@ -250,7 +257,13 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
             others = ", ".join([key for key in keys if key not in value and key != error.args[0]][:12])
             cause = f"because {part} has no {error}, send that field" + (others and "; the code also reads " + others)
         place = f" in {part}" if part else assignment and f" for {quoted(*made[0])}"
-        return step + place, assignment, rejected_input(error, values, file, node) or cause
+        rejected = rejected_input(error, values, file, node)
+        if isinstance(error, KeyError) and isinstance(rejected, inputs.Step):
+            choice = f", send a key that `{name}` has, or" if value else f" and `{name}` is empty in this process,"
+            # The keys may be credentials, so their assignment is not quoted.
+            home = assignment and f" ({own_code.shown(made[0][0])}:{made[0][1].lineno})"
+            rejected = cause or f"because {rejected.fact}{choice} first add that entry to it{home}"
+        return inputs.tagged("lookup" if isinstance(error, LookupError) else "", step + place), assignment, rejected or cause
     cause = rejected_input(error, values, file, node)
     is_about_absence = re.search(inputs.ABSENCE, str(error))
     if not cause and (is_about_absence or not isinstance(error, (TypeError, AttributeError, NameError))):
@@ -262,9 +275,14 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
         cause = trace(file, node, " ".join(word for word in re.findall(r"\w+", str(error)[:400]) if "_" in word) or "None", empty)
     # The text of a model often passes through too many helpers to be traced.
     if not cause and hasattr(error, "doc"):
-        cause = next((each for each in inputs.responses.copy().values() if "imitates bedrock" in each), "")
+        cause = next((each for each in inputs.responses.copy().values() if inputs.kind_of(each).startswith("bedrock")), "")
     used = [f"`{name}` ({type(value).__name__})" for name, value in values.items() if not callable(value) and type(value) is not type(os)]
-    return f"correct `{inputs.masked(code)[:160]}`" + (", which got " + ", ".join(used[-3:]) if used else ""), "", cause
+    call = f"`{inputs.masked(code)[:160]}`" + (", which got " + ", ".join(used[-3:]) if used else "")
+    package, version = project.release(innermost(error).f_code.co_filename)
+    if package and type(error) in (KeyError, IndexError, AttributeError, TypeError):
+        inside = f"this arose in {innermost(error).f_code.co_name}() of {package} {version}"
+        return f"{inside}; compare that version's documentation with {call}", "", cause
+    return inputs.tagged("fallback", "correct " + call), "", cause
 
 
 def tool_step(error: BaseException) -> str:

@@ -45,6 +45,23 @@ unreachable: "dict[str, tuple[str, str]]" = {}
 hosts: "dict[str, str]" = {}
 
 
+class Step(str):
+    """A next step with a kind, so that the choice between steps does not depend on their words. `fact` is what was observed."""
+    kind: str
+    fact: str
+
+
+def tagged(kind: str, text: str, fact: str = "") -> str:
+    step = Step(f"because {fact}, {text}" if fact else text)
+    step.kind = kind
+    step.fact = fact
+    return step
+
+
+def kind_of(step: object) -> str:
+    return step.kind if isinstance(step, Step) else ""
+
+
 def store(table: "dict[Any, Any]", key: object, value: object) -> None:
     if len(table) >= ENTRIES_MAX and key not in table:
         table.clear()
@@ -218,14 +235,8 @@ def variable_step(names: "list[str]") -> str:
 
 
 def absence(error: BaseException) -> str:
-    """For an error that shows which variable, program or file is absent."""
+    """For an error that shows which setting, program or file is absent."""
     frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
-    if isinstance(error, KeyError) and frames[-1].f_globals.get("__name__") == "os":
-        # The file's other variables would each fail at a further start.
-        files = [each.f_code.co_filename for each in frames if own_code.contains(each.f_code.co_filename)]
-        names = re.findall(r"""(?m)^[\w:]+ ?=.*environ\[["'](\w+)""", "".join(linecache.getlines(files[-1])))
-        names = [name for name in dict.fromkeys([error.args[0], *names]) if name not in os.environ][:12]
-        return f"because nothing sets {', '.join(names)}, pass {options(names)}"
     for each in (error, error.__context__):
         file = (each.filename or "") if isinstance(each, SyntaxError) else ""
         roots = [folder + "/" for folder in sys.path if folder and file.startswith(folder + "/")]
@@ -270,24 +281,31 @@ def key_step(table: "dict[str, Any]") -> str:
     return f"because the table {table['TableName']} has the key {key(table)} and {others}, use exactly that, or change its definition"
 
 
+def obstacle_step(field: str) -> str:
+    """For the header in which the local server repeats its warning, after the kind of obstacle."""
+    kind, _, text = field.partition(":")
+    fact, _, step = text.partition("; ")
+    names = [name for name, value in settings().items() if value and f" {value}," in fact] if kind == "misnamed" else []
+    return tagged(kind, step + ("; set the name with " + options(names) if names else ""), fact)
+
+
 def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "dict[str, Any]") -> str:
     """For a call of the local server."""
     import shlex
-    obstacle: str = result["ResponseMetadata"]["HTTPHeaders"].pop("tidegate-obstacle", "")
-    is_misnamed = re.search("; (change|check) ", obstacle)
+    obstacle = obstacle_step(result["ResponseMetadata"]["HTTPHeaders"].pop("tidegate-obstacle", ""))
+    is_misnamed = kind_of(obstacle) in ("misnamed", "refusal")
     if operation in ("GetObject", "HeadObject") and result["ResponseMetadata"]["HTTPStatusCode"] == 404 and not is_misnamed:
         bucket = "s3://" + request["Bucket"]
         command = f"aws s3 mb {bucket}; aws s3 cp FILE {shlex.quote(bucket + '/' + request['Key'])}"
         return f"because the local server has no such object, upload it with --setup {shlex.quote(command)}"
     if obstacle:
-        names = [name for name, value in settings().items() if is_misnamed and value and f" {value}, which" in obstacle]
-        return "because " + obstacle.replace("; ", ", ", 1) + ("; set the name with " + options(names) if names else "")
+        return obstacle
     if "TableName" in request and re.search("schema|the key|for (Index )?[Kk]ey|specified index", str(result.get("Error"))):
         return key_step(client.describe_table(TableName=request["TableName"])["Table"]) if operation != "DescribeTable" else ""
     if "Error" in result:
         return variable_step([name for name, value in variables.copy().items() if value and value in str(result["Error"])])
     if result.get("Items") == [] or operation == "GetItem" and "Item" not in result:
-        return f"because the table {request['TableName']} has no matching item, write one first, or load data with --setup"
+        return tagged("no item", "write one first, or load data with --setup", f"the table {request['TableName']} has no matching item")
     if operation in ("ListObjects", "ListObjectsV2") and not {"Contents", "CommonPrefixes"} & set(result):
         command = "aws s3 cp FILE " + shlex.quote(f"s3://{request['Bucket']}/{request.get('Prefix', '')}NAME")
         return f"because the bucket has no matching object, upload one with --setup {shlex.quote(command)}"
@@ -307,9 +325,12 @@ def record_response(receiver: "Any", result: "Any") -> None:
     step = ""
     if calls and redirect and isinstance(result, dict):
         step = aws_step(calls[0]["self"], calls[0]["operation_name"], calls[0]["api_params"], result)
+    elif calls and redirect and hasattr(result, "getheader"):
+        # Some clients, such as PynamoDB's, do not use botocore's parser.
+        step = obstacle_step(result.getheader("tidegate-obstacle", ""))
     elif not calls and (result.status if result else receiver.status_code) >= 400:
         host, status = (receiver.host, result.status) if result else ("a server", receiver.status_code)
-        step = f"because {host} responded with {status}, check the credentials and the request that the code sends there"
+        step = tagged("refusal", "check the credentials and the request that the code sends there", f"{host} responded with {status}")
         if redirect and re.search(redirect.split(" ")[2], host):
             step = f"because {host} exists only at AWS, pass --aws, or give the code the address of your own server"
     # A package's thread, such as that of a download, works for the main thread.

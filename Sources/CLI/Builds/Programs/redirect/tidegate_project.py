@@ -67,9 +67,9 @@ def module_advice(name: str, code: str) -> str:
     step = uncommitted(name.replace(".", "/") + ".py")
     if step or "." in name:
         return step
-    lines = linecache.getlines(ROOT + "requirements.txt") or linecache.getlines(PROJECT + "/requirements.txt")
+    lines = linecache.getlines(ROOT + "requirements.txt")
     listed = re.findall(r"(?m)^(\w[\w-]*) *(?:[=<>~\[][^;\n]*)?$", "".join(lines).lower())
-    if name.lower() in [each.replace("-", "_") for each in listed] and os.path.exists(ROOT + "requirements.txt"):
+    if name.lower() in [each.replace("-", "_") for each in listed]:
         return "requirements.txt lists it, but it was not installed; resolve the warning about that file above"
     for folder, names in walk(ROOT):
         if folder != ROOT and {name, name + ".py"} & set(names):
@@ -83,9 +83,7 @@ def module_advice(name: str, code: str) -> str:
             return f"{os.path.relpath(folder, PROJECT)}/ has that name but is outside the function's code; copy it in, or list a package"
     if not any(re.search("requirements|Pipfile|pyproject", each) for _, names in walk(PROJECT) for each in names):
         return f"if {name} comes from a package, create requirements.txt in the function's folder, and list that package"
-    installed = {each for folder in sys.path for each in installed_names(folder)}
-    failed = ", ".join([each for each in listed if each.replace("-", "_") not in installed][:5])
-    return failed and f"add the package of {name} to the requirements; if it is {failed}, resolve any warning about that above"
+    return ""
 
 
 def definitions(pattern: str) -> "list[str]":
@@ -109,7 +107,10 @@ def absent_handler(wanted: str) -> str:
     """Offers the handlers that the function's folder has."""
     import difflib
     found = definitions(r"(?m)^(?:def (?=\w*handler\((?!\w*\))|\w+\(_?event\b)|(?=\w*handler *=))(\w+)")
-    near = " or ".join([each for each in found if each.endswith("." + wanted)][:3] or difflib.get_close_matches(wanted, found, 3, 0))
+    dotted = wanted.replace("/", ".").lstrip(".")
+    if wanted.startswith(".") and dotted in found:
+        return f"Python cannot import a handler that begins with a dot; set the handler to {dotted}"
+    near = " or ".join([each for each in found if each.endswith("." + dotted)][:3] or difflib.get_close_matches(wanted, found, 3, 0))
     step = f"define it, or set the handler to {near}" if near else "add it, or name its folder with --code"
     return f"the function's code has no {wanted}; {step}"
 

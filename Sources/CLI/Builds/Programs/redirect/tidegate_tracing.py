@@ -111,7 +111,7 @@ def trace(file: str, node: "Any", operand: str = "", suspects: "list[str] | None
     # A service has refused a call, and the cause may be in what went into it.
     refusal = ""
     for _ in range(TRACE_DEPTH):
-        for refused in [each for each in level if ", check the " in received.get(each, "")][:1]:
+        for refused in [each for each in level if inputs.kind_of(received.get(each)) == "refusal"][:1]:
             level = [refused]
             refusal = received.pop(refused)
         without_default = [each for each in level if not re.search(r"""\) or (["']\w|\d)""", source(*each))]
@@ -123,7 +123,7 @@ def trace(file: str, node: "Any", operand: str = "", suspects: "list[str] | None
         steps += [f"because {own_code.shown(path)}:{each.lineno} has only a placeholder, put the real value there"
                   for path, each in level if refusal and re.match(SAMPLE_CREDENTIAL, source(path, each))]
         for step in filter(None, steps):
-            return step.replace("because", refusal.split(", check the ")[0] + " and", 1) if refusal else step
+            return step.replace("because", f"because {refusal.fact} and", 1) if isinstance(refusal, inputs.Step) else step
         # What went into a successful call does not explain its result.
         level = [found for each in level if each not in received for found in suppliers(*each, source(*each))][:TRACE_WIDTH]
     return refusal
@@ -145,7 +145,7 @@ def guard(file: str, node: "Any") -> str:
             checks_method = re.fullmatch(r"(el)?if \S*[Mm]ethod\W{0,2} [!=]= .(GET|POST|PUT|PATCH|DELETE).:", source(file, each))
             if checks_method and re.match("(?!ANY)[A-Z]+ /", route):
                 step = f"give the route {route} another handler, or call this one through another route"
-            return f"{step} so that {quoted(file, each)} is {str(node in each.orelse).lower()}"
+            return inputs.tagged("condition", f"{step} so that {quoted(file, each)} is {str(node in each.orelse).lower()}")
     # The statement may instead follow a condition under which the function returns.
     blocks = [getattr(each, "body", []) for each in statements(file) if node in getattr(each, "body", [])[1:]]
     before = blocks[0][blocks[0].index(node) - 1] if blocks else None

@@ -207,7 +207,8 @@ def save() -> None:
     persistence.save_all(app._build_persistence_save_dict())
 
 
-def absent_resource(host: str, path: str, request: bytes, response: bytes) -> str:
+def absent_resource(host: str, path: str, request: bytes, response: bytes) -> tuple[str, str]:
+    """The kind of obstacle, and its description."""
     found = None
     if b"<Code>NoSuchBucket<" in response:
         found = "bucket", app._extract_s3_vhost_bucket(host) or path.split("/")[1]
@@ -219,11 +220,11 @@ def absent_resource(host: str, path: str, request: bytes, response: bytes) -> st
     if invalid := re.search(rb'"InvalidParameters": ?\["([\w./-]+)', response):
         found = "parameter", invalid[1].decode()
     if not found:
-        return ""
+        return "", ""
     kind, address = found
     name = re.split(":" if kind in ("parameter", "secret") else "[:/]", address)[-1]
     if not name or re.search(r"(\b|_)(None|undefined)(\b|_)", name):
-        return f"the code uses a {kind} with the incomplete name '{name}'; check the setting that it comes from"
+        return "refusal", f"the code uses a {kind} with the incomplete name '{name}'; check the setting that it comes from"
     is_valid = re.fullmatch(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]" if kind == "bucket" else r"[\w./+=@!-]+", name)
     name = name if is_valid else "my-" + kind
     key = tables.key_options(name) if kind == "table" else ""
@@ -234,10 +235,14 @@ def absent_resource(host: str, path: str, request: bytes, response: bytes) -> st
     if kind == "table" and not key:
         step += ("; that key is incomplete: replace KEY, write N for a number's type, and for a sort key add "
                  "AttributeName=SORT,KeyType=RANGE to the schema and AttributeName=SORT,AttributeType=S to the definitions")
-    if not is_valid or kind == "topic" and not address.startswith("arn:"):
+    near = tables.similar(name) if kind == "table" else ""
+    is_misnamed = not is_valid or kind == "topic" and not address.startswith("arn:")
+    if near:
+        step = f"use the existing table {near} if that is meant, or else {step}"
+    elif is_misnamed:
         prefix = f"arn:aws:sns:{SETTINGS['region']}:{SETTINGS['account']}:" if kind == "topic" else ""
         step = f"change that to a valid name such as {prefix}{name}, and {step}"
-    return f"the code uses the {kind} {address}, which does not exist; {step}"
+    return "misnamed" if is_misnamed else "", f"the code uses the {kind} {address}, which does not exist; {step}"
 
 
 def lacks_service(scope: dict[str, Any], service: str) -> bool:
@@ -277,17 +282,20 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
         if not heads:
             return await send(message)
         status = heads[0]["status"]
-        obstacle = ""
+        kind = obstacle = ""
         signed = re.search(r"/([\w-]+)/aws4_request", fields.get(b"authorization", b"").decode("latin-1")) if status >= 400 else None
-        if signed and not is_own and (lacks_service(scope, signed[1]) or re.search(UNKNOWN_OPERATION, message.get("body", b""))):
+        if signed and scope["path"].startswith("/@connections/"):
+            obstacle = "the WebSocket client has no endpoint; set it to https://{domainName}/{stage} from the event's requestContext"
+        elif signed and not is_own and (lacks_service(scope, signed[1]) or re.search(UNKNOWN_OPERATION, message.get("body", b""))):
             action = re.match(rb"Action=(\w+)", request)
             target = action[1] if action else fields.get(b"x-amz-target", b"")
             operation = target.decode("latin-1").split(".")[-1] or f"{scope['method']} {scope['path']}"
             obstacle = f"the local AWS server lacks {operation} of {signed[1]}; pass --aws, or --aws-endpoint for another server"
         elif imitated := re.search(IMITATED, fields.get(b"authorization", b"")):
-            obstacle = f"the local AWS server only imitates {imitated[1].decode()} with empty or made-up results; pass --aws to call AWS"
+            kind = imitated[1].decode()
+            obstacle = f"the local AWS server only imitates {kind} with empty or made-up results; pass --aws to call AWS"
         elif (status in (400, 404) or fields.get(b"x-amz-target") == b"AmazonSSM.GetParameters") and not is_own:
-            obstacle = absent_resource(host, scope["path"], request, message.get("body", b""))
+            kind, obstacle = absent_resource(host, scope["path"], request, message.get("body", b""))
             # A REST API often maps every response of a service to 200.
             reason = re.search(rb'(?i)(?:"message": ?"|<Message>)([^"<]+)', message.get("body", b""))
             if signed and reason and fields.get(b"user-agent", b"").startswith(b"AmazonAPIGateway_"):
@@ -295,7 +303,8 @@ async def serve(scope: dict[str, Any], receive: Callable[[], Any], send: Callabl
         if obstacle:
             warn(obstacle)
             # tidegate_inputs.py reads this, so that a hint agrees with the warning.
-            heads[0]["headers"] = [*heads[0]["headers"], (b"tidegate-obstacle", re.sub("[^ -~]", "?", obstacle[:2000]).strip().encode())]
+            field = re.sub("[^ -~]", "?", f"{kind}:{obstacle[:2000]}").strip()
+            heads[0]["headers"] = [*heads[0]["headers"], (b"tidegate-obstacle", field.encode())]
         await send(heads.pop())
         await send(message)
 

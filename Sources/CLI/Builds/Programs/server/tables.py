@@ -2,6 +2,7 @@
 import ast
 import collections
 import contextlib
+import functools
 import itertools
 import os
 import pathlib
@@ -12,6 +13,9 @@ from typing import Any
 from ministack.services import dynamodb
 from settings import SETTINGS, warn
 from table_definitions import FILES_MAX, UNREADABLE, Request, find, sources
+
+# The model classes of a file, and the attribute names of each key that it uses.
+Keys = tuple[list[ast.ClassDef], list[list[str]]]
 
 
 def create_as_defined(table: str) -> None:
@@ -57,11 +61,32 @@ def model_key(node: ast.ClassDef) -> dict[str, str]:
     return dict(roles[role] for role in sorted(roles)) if "hash_key" in roles else {}
 
 
-def modules_with_keys() -> Iterator[list[ast.AST]]:
+@functools.lru_cache(2 * FILES_MAX)
+def read_module(file: pathlib.Path, version: tuple[int, int]) -> Keys:
+    """`version` makes an edited file miss the cache."""
+    with contextlib.suppress(*UNREADABLE):
+        text = file.read_bytes()
+        nodes = list(ast.walk(ast.parse(text if b"_item" in text or b"hash_key" in text else "")))
+        # A variable counts only if it gets one value, and no further item.
+        targets = [(ast.unparse(node.targets[0]), node.value) for node in nodes if isinstance(node, ast.Assign)]
+        counts = collections.Counter(target.partition("[")[0] for target, _ in {(name, ast.dump(value)) for name, value in targets})
+        variables = {target: value for target, value in targets if counts[target] == 1}
+        keys = [names for node in nodes if 0 < len(names := key_names(node, variables)) <= 2]
+        return [node for node in nodes if isinstance(node, ast.ClassDef) and model_key(node)], keys
+    return [], []
+
+
+def modules_with_keys() -> Iterator[Keys]:
     for file in itertools.islice(sources(SETTINGS["project"], ".py"), FILES_MAX):
-        with contextlib.suppress(*UNREADABLE):
-            text = file.read_bytes()
-            yield list(ast.walk(ast.parse(text if b"_item" in text or b"hash_key" in text else "")))
+        with contextlib.suppress(OSError):
+            status = file.stat()
+            yield read_module(file, (status.st_ctime_ns, status.st_size))
+
+
+def similar(table: str) -> str:
+    """The existing table that an absent one probably stands for. Names at AWS often have a stage or a random ending."""
+    names: list[str] = [name for name in dynamodb._tables.keys() if table.startswith(name + "-") or name.startswith(table + "-")]
+    return names[0] if len(names) == 1 else ""
 
 
 def key_options(table: str) -> str:
@@ -69,7 +94,7 @@ def key_options(table: str) -> str:
     def schema(node: ast.ClassDef) -> list[str]:
         return [f"AttributeName={name},KeyType={role}" for name, role in zip(model_key(node), ("HASH", "RANGE"), strict=False)]
 
-    classes = [node for nodes in modules_with_keys() for node in nodes if isinstance(node, ast.ClassDef) and model_key(node)]
+    classes = [node for nodes, _ in modules_with_keys() for node in nodes]
     models = [node for node in classes if f" table_name = {table!r}\n" in ast.unparse(node) + "\n"]
     if len(models) != 1:
         return ""
@@ -91,15 +116,9 @@ def key_options(table: str) -> str:
 def keys_in_code() -> list[list[str]]:
     """The attribute names of each distinct key."""
     found: dict[frozenset[str], list[str]] = {}
-    for nodes in modules_with_keys():
-        with contextlib.suppress(*UNREADABLE):
-            # A variable counts only if it gets one value, and no further item.
-            targets = [(ast.unparse(node.targets[0]), node.value) for node in nodes if isinstance(node, ast.Assign)]
-            counts = collections.Counter(target.partition("[")[0] for target, _ in {(name, ast.dump(value)) for name, value in targets})
-            variables = {target: value for target, value in targets if counts[target] == 1}
-            for node in nodes:
-                if 0 < len(names := key_names(node, variables)) <= 2:
-                    found.setdefault(frozenset(names), names)
+    for _, keys in modules_with_keys():
+        for names in keys:
+            found.setdefault(frozenset(names), names)
     return list(found.values())
 
 
