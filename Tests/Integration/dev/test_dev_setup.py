@@ -26,6 +26,28 @@ class Sale(Model):
     shop = UnicodeAttribute(hash_key=True, attr_name="PK")
     by_buyer = ByBuyer()
 """
+CALLS = """users = db.Table("users")
+users.get_item(Key={"user": a})
+db.Table("orders").query(KeyConditionExpression=Key("time").gt(b) & Key("user").eq(a))
+db.Table("notes").query(KeyConditionExpression=Key("user").eq(a))
+db.Table("notes").query(IndexName="i", KeyConditionExpression=Key("user").eq(a) & Key("time").gt(b))
+visits.get_item(Key={"day": a, "page": b})
+visits.query(KeyConditionExpression=Key("page").eq(b))
+"""
+
+
+class InferredKeys(Case):
+    def test_a_table_gets_its_own_key_and_a_replaced_item_is_reported(self):
+        dev = self.serve(project() | {"calls.py": CALLS})
+        self.probe("[table('orders').put_item(Item={'user': 'a', 'time': time}) for time in (1, 2)]")
+        self.assertEqual(self.probe("table('orders').scan()['Count']"), 2)
+        dev.wait_for("the key in the code (user, time)")
+        self.assertIn("ResourceNotFound", self.probe("table('notes').put_item(Item={'user': 'a', 'time': 1})", 500))
+        self.probe("table('visits').put_item(Item={'day': 1, 'page': 'a'})")
+        dev.wait_for("the key in the code (page, day)")
+        self.probe("[table('users').put_item(Item={'user': 'a', 'time': time}) for time in (1, 2)]")
+        dev.wait_for("a write replaced an item of the table users")
+        self.assertEqual(dev.process.output.count("a write replaced"), 1)
 
 
 class Advice(Case):
@@ -55,7 +77,9 @@ class Outputs(Case):
         files = project(Table=TABLE) | {"seed.py": SEED, "samconfig.toml": '[default.global.parameters]\nstack_name = "shop"'}
         outputs = {"Items": {"Value": {"Ref": "Table"}}, "Text": {"Value": "<a&b>"}}
         files["template.yaml"] = json.dumps(files["template.yaml"] | {"Outputs": outputs})
-        self.serve(files, "--setup", "python3 seed.py")
+        files["secret.py"] = "import boto3\nboto3.client('secretsmanager').create_secret(Name='a', SecretString='b')"
+        self.serve(files, "--setup", "python3 seed.py", "--setup", "python3 secret.py && python3 secret.py")
+        self.assertIn("leave out this --setup if it has run before", self.dev.process.output)
         self.assertEqual(self.probe(IDS), ["<a&b>"], self.dev.process.output)
         self.assertIn("does not exist; `dev` serves shop", self.probe("aws('cloudformation').describe_stacks(StackName='shpo')", 500))
 

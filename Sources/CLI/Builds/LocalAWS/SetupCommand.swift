@@ -18,10 +18,19 @@ public struct SetupCommand {
     do { command.environment["TIDEGATE_FALLBACK_PATH"] = try absentSDK(context) } catch { context.progress("warning: \(error)") }
     context.progress("$ \(command)")
     do throws(FunctionError) { try command.run { context.progress("  " + $0) } } catch {
-      let moduleStep: String = "it does not get the functions' packages, so use a Python that has the module, as in `uv run --with PACKAGE`"
-      let step: String? = "\(error)".contains("No module named") ? moduleStep : FailureAdvice.text(for: "\(error)")
+      let step: String? = SetupCommand.step(for: "\(error)")
       context.progress("warning: the set-up command failed: \(error)" + (step.map { "; " + $0 } ?? ""))
     }
+  }
+
+  private static func step(for error: String) -> String? {
+    if error.contains("No module named") {
+      return "it does not get the functions' packages, so use a Python that has the module, as in `uv run --with PACKAGE`"
+    }
+    if error.range(of: "(?i)already ?(exists|owned)|(Username|Resource)Exists", options: .regularExpression) != nil {
+      return "local data survives a restart, so leave out this --setup if it has run before"
+    }
+    return FailureAdvice.text(for: error)
   }
 
   /// A folder with boto3, if the command runs Python and `python3` lacks it. The hook searches it after Python's own packages.

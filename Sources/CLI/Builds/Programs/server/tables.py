@@ -8,14 +8,26 @@ import os
 import pathlib
 import re
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 from ministack.services import dynamodb
 from settings import SETTINGS, warn
 from table_definitions import FILES_MAX, UNREADABLE, Request, find, sources
 
-# The model classes of a file, and the attribute names of each key that it uses.
-Keys = tuple[list[ast.ClassDef], list[list[str]]]
+# Marks a table's record in the server's state, so that it survives a restart.
+INFERRED: str = "_has_inferred_key"
+
+
+class KeyUse(NamedTuple):
+    """The key attributes in one call or model. `table` is empty unless the code spells out the name."""
+    table: str
+    names: list[str]
+    is_ordered: bool = False
+    may_lack_sort_key: bool = False
+
+
+# The model classes of a file, and the keys that it uses.
+Keys = tuple[list[ast.ClassDef], list[KeyUse]]
 
 
 def create_as_defined(table: str) -> None:
@@ -38,14 +50,31 @@ def create_as_defined(table: str) -> None:
     warn(f"the definition of the table {table} in {file} is invalid; correct it, or declare the table in a template for --resources")
 
 
-def key_names(node: ast.AST, variables: dict[str, ast.expr]) -> list[str]:
-    """Those of a `Key={...}` argument, where people write the partition key first, or of a model class that marks its key."""
-    if isinstance(node, ast.keyword) and node.arg == "Key":
-        value = variables.get(node.value.id) if isinstance(node.value, ast.Name) else node.value
-        keys = value.keys if isinstance(value, ast.Dict) else []
-        names = [str(key.value) for key in keys if isinstance(key, ast.Constant)]
-        return names if len(names) == len(keys) else []
-    return list(model_key(node)) if isinstance(node, ast.ClassDef) and not any("Index" in ast.unparse(base) for base in node.bases) else []
+def key_use(node: ast.AST, variables: dict[str, ast.expr]) -> KeyUse:
+    """Reads a `Key={...}` argument, a query of the table itself, or a model class that marks its key."""
+    def resolved(value: ast.expr | None) -> ast.expr | None:
+        return variables.get(ast.unparse(value)) if isinstance(value, (ast.Name, ast.Attribute)) else value
+
+    if isinstance(node, ast.ClassDef) and not any("Index" in ast.unparse(base) for base in node.bases):
+        return KeyUse("", list(model_key(node)), is_ordered=True)
+    if not isinstance(node, ast.Call) or not any(each.arg in ("Key", "KeyConditionExpression") for each in node.keywords):
+        return KeyUse("", [])
+    options = {each.arg: resolved(each.value) for each in node.keywords}
+    name = options.get("TableName")
+    match resolved(getattr(node.func, "value", None)):
+        case ast.Call(func=ast.Attribute(attr="Table"), args=[argument]):
+            name = resolved(argument)
+    table = str(name.value or "") if isinstance(name, ast.Constant) else ""
+    if isinstance(key := options.get("Key"), ast.Dict):
+        names = [str(each.value) for each in map(resolved, key.keys) if isinstance(each, ast.Constant)]
+        return KeyUse(table, names if len(names) == len(key.keys) else [])
+    condition = options.get("KeyConditionExpression")
+    may_use_index = "IndexName" in options or None in options
+    text = ast.unparse(condition) if condition and not may_use_index else ""
+    # A partition key can only be compared for equality.
+    comparisons = sorted(re.findall(r"\bKey\('([^']{1,255})'\)\.(\w+)", text), key=lambda each: each[1] != "eq")
+    is_whole = len(comparisons) == text.count(" & ") + 1
+    return KeyUse(table, [attribute for attribute, _ in comparisons if is_whole], is_ordered=True, may_lack_sort_key=len(comparisons) < 2)
 
 
 def model_key(node: ast.ClassDef) -> dict[str, str]:
@@ -66,12 +95,12 @@ def read_module(file: pathlib.Path, version: tuple[int, int]) -> Keys:
     """`version` makes an edited file miss the cache."""
     with contextlib.suppress(*UNREADABLE):
         text = file.read_bytes()
-        nodes = list(ast.walk(ast.parse(text if b"_item" in text or b"hash_key" in text else "")))
+        nodes = list(ast.walk(ast.parse(text if re.search(b"_item|hash_key|KeyCondition", text) else "")))
         # A variable counts only if it gets one value, and no further item.
         targets = [(ast.unparse(node.targets[0]), node.value) for node in nodes if isinstance(node, ast.Assign)]
         counts = collections.Counter(target.partition("[")[0] for target, _ in {(name, ast.dump(value)) for name, value in targets})
         variables = {target: value for target, value in targets if counts[target] == 1}
-        keys = [names for node in nodes if 0 < len(names := key_names(node, variables)) <= 2]
+        keys = [use for node in nodes if 0 < len((use := key_use(node, variables)).names) <= 2]
         return [node for node in nodes if isinstance(node, ast.ClassDef) and model_key(node)], keys
     return [], []
 
@@ -113,12 +142,14 @@ def key_options(table: str) -> str:
     return " ".join(f"--{option} {' '.join(words)}" for option, words in options.items()) if is_plain else ""
 
 
-def keys_in_code() -> list[list[str]]:
-    """The attribute names of each distinct key."""
+def keys_in_code(table: str) -> list[list[str]]:
+    """The distinct keys that the table may have. The partition key comes first, as a model or query shows it, or else as written."""
+    uses = [use for _, keys in modules_with_keys() for use in keys if use.table in ("", table)]
+    partition_keys = {use.names[0] for use in uses if use.is_ordered}
     found: dict[frozenset[str], list[str]] = {}
-    for _, keys in modules_with_keys():
-        for names in keys:
-            found.setdefault(frozenset(names), names)
+    for use in uses:
+        if not use.may_lack_sort_key:
+            found.setdefault(frozenset(use.names), sorted(use.names, key=lambda name: name not in partition_keys))
     return list(found.values())
 
 
@@ -132,8 +163,23 @@ def create(table: str, item: Request, keys: list[list[str]]) -> None:
         "KeySchema": [{"AttributeName": name, "KeyType": role} for name, role in zip(fitting[0], ("HASH", "RANGE"), strict=False)],
         "AttributeDefinitions": [{"AttributeName": name, "AttributeType": min(item[name])} for name in fitting[0]]})
     if response[0] == 200:
+        dynamodb._tables[table][INFERRED] = True
         warn(f"no template declares the table {table}, so it is created with the key in the code ({', '.join(fitting[0])}); "
              "for another key or for indexes, declare it in a template for --resources, and pass --reset")
+
+
+def with_replacement_warning(put_item: Callable[[Request], Any]) -> Callable[[Request], Any]:
+    """If an inferred key belongs to another table, a write can replace an item that AWS would keep."""
+    def serve(request: Request) -> Any:
+        name = str(request.get("TableName"))
+        table = dynamodb._tables.get(name) or {}
+        count = table.get("ItemCount")
+        response = put_item(request)
+        if table.get(INFERRED) and response[0] == 200 and table["ItemCount"] == count:
+            warn(f"a write replaced an item of the table {name}, whose key was taken from the code; "
+                 "if it should have added one, declare the table with its whole key in a template for --resources, and pass --reset")
+        return response
+    return serve
 
 
 def with_inferred_table(action: Callable[[Request], Any], empty: Request | None) -> Callable[[Request], Any]:
@@ -145,7 +191,7 @@ def with_inferred_table(action: Callable[[Request], Any], empty: Request | None)
                 create_as_defined(name)
         # Beside declared tables, an absent one is probably misspelled.
         is_undeclared = ":" not in table and table not in dynamodb._tables and not SETTINGS.get("declares_tables")
-        if is_undeclared and (keys := keys_in_code()):
+        if is_undeclared and (keys := keys_in_code(table)):
             if empty is not None:
                 warn(f"no template declares the table {table}; it is read as empty until the code writes to it")
                 return dynamodb.json_response(empty)
@@ -155,6 +201,7 @@ def with_inferred_table(action: Callable[[Request], Any], empty: Request | None)
 
 
 def infer_from_code() -> None:
+    dynamodb._put_item = with_replacement_warning(dynamodb._put_item)
     no_items: Request = {"Items": [], "Count": 0, "ScannedCount": 0}
     results = {"_put_item": None, "_update_item": None, "_delete_item": None, "_get_item": {}, "_scan": no_items, "_query": no_items}
     for name, empty in (results | {"_batch_write_item": None, "_batch_get_item": None}).items():
