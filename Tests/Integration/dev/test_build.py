@@ -237,6 +237,16 @@ class Production(BuildCase):
         write(folder, {"template.yaml": template(Hello=function(Handler="index.other"))})
         self.assertIn("run `tidegate build` again", command("validate", folder=folder).stderr)
 
+    def test_a_stack_that_does_not_name_its_build_gets_a_warning_if_that_has_packages(self) -> None:
+        wheel(self.wheels, "top", "1.0")
+        folder = self.project({"template.yaml": template(Hello=python()), "src/index.py": versions("top")})
+        for files, stack, warns in (({}, {}, False), ({"src/requirements.txt": "top"}, {}, True),
+                                    ({}, {"build": ".tidegate/build"}, False)):
+            write(folder, {**files, "tidegate.yaml": node_settings(stacks=[{"template": "template.yaml", **stack}])})
+            self.assertEqual(command("build", folder=folder, environment=self.environment).returncode, 0)
+            done = command("validate", folder=folder)
+            self.assertEqual((done.returncode, "has no `build`, so Hello" in done.stderr), (0, warns), done.stderr)
+
     def test_other_files_are_not_overwritten_and_a_missing_step_is_named(self) -> None:
         files = {"template.yaml": template(Hello=function(Runtime="java21")), "src/part-one": "mine"}
         self.assertEqual(command("build", "--output", "src", folder=self.project(files), environment=self.environment).returncode, 1)

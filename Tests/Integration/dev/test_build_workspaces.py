@@ -88,6 +88,14 @@ class Python(ProductionCase):
         dev = self.serve({**self.workspace, "src/requirements.txt": "-e ../near\ntop==2.0"}, "src/template.yaml")
         self.assert_body(dev, "own own 2.0")
 
+    def test_a_requirements_file_that_differs_from_the_lock_gets_a_warning(self) -> None:
+        self.project({**self.workspace, "src/requirements.txt": "top"})
+        self.assertRegex(self.build("src/template.yaml"), "warning: src/requirements.txt .* uv.lock, and omits near and .* top==1.0")
+        write(self.folder, {"src/requirements.txt": "-e ../near\ntop==1.0 ; python_version > '3'"})
+        self.assertNotIn("uv.lock", self.build("src/template.yaml"))
+        write(self.folder, {"src/requirements.txt": "top", "uv.lock": "<<<<<<< HEAD"})
+        self.build("src/template.yaml")
+
     def test_an_outdated_lock_stops_the_build_unless_that_is_waived(self) -> None:
         self.project({**self.workspace, "src/pyproject.toml": pyproject("api", "top>1.0")})
         self.assertRegex(self.build("src/template.yaml", status=1), "uv.lock has no version of top.*--allow-unlocked")
@@ -231,6 +239,29 @@ class Node(ProductionCase):
         self.build()
         self.assertEqual(self.shipped("*.txt"), ["edited"])
         self.assertNotIn("??=", next((self.cache / "out").rglob("app.js")).read_text())
+        self.assertNotIn("apply only", dev.process.output)
+
+    def test_a_service_of_es_modules_runs_with_and_without_its_package_file(self) -> None:
+        read = "readFileSync(new URL('../word.txt', import.meta.url), 'utf8')"
+        cases = {"shipped.ts": (read, ["package.json"]), "plain.ts": (read, []), "waiting.ts": ("await " + read, []),
+                 "copied.js": (read, ["package.json", "src/**"]), "common.cts": (read, ["package.json"]),
+                 "older.ts": ("require('fs').readFileSync(__dirname + '/../word.txt', 'utf8')", [])}
+        files = {"package.json": {"type": "module"}, "word.txt": "word", "lib.ts": "export {readFileSync} from 'fs';"}
+        functions = {}
+        for file, (body, patterns) in cases.items():
+            name = file.split(".")[0]
+            files["src/" + file] = (f"import {{readFileSync}} from '../lib'; const body = {body};"
+                                    "export const main = async () => ({statusCode: 200, body});")
+            functions[name] = {"handler": f"src/{name}.main", "package": {"patterns": patterns}, "events": [{"httpApi": "GET /" + name}]}
+        service = {"service": "shop", "provider": {"name": "aws", "timeout": 20}, "package": {"patterns": ["word.txt"]},
+                   "build": {"esbuild": {"bundle": True}}, "functions": functions}
+        dev = self.serve({**files, "serverless.yml": service})
+        for name in functions:
+            self.assert_body(dev, "word", "/" + name)
+        self.assertNotRegex(dev.process.output, "apply only|Top-level await")
+        service["build"]["esbuild"]["banner"] = {"js": "import {createRequire} from 'module';"}
+        write(self.folder, {"serverless.yml": service, "word.txt": "edited"})
+        self.assert_body(dev, "edited", "/plain")
 
 
 if __name__ == "__main__":

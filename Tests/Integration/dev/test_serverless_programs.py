@@ -69,6 +69,12 @@ class Programs(BuildCase):
             self.assertEqual(done.returncode, 1)
             self.assertRegex(done.stderr, message)
 
+    def test_a_misspelled_alias_is_not_taken_for_a_package(self) -> None:
+        settings = {"compilerOptions": {"baseUrl": ".", "paths": {"@own/*": ["src/*"], "*": ["types/*"]}}}
+        for name, step in (("@own/helo", "maps it to src/helo; correct the import"), ("absent", "install the project's packages")):
+            self.project({"serverless.ts": f"import '{name}';", "tsconfig.json": settings})
+            self.assertIn(step, command("dev", "serverless.ts", folder=self.folder, environment=self.environment).stderr)
+
 
 class Services(BuildCase):
     def test_compose_passes_outputs_as_parameters(self) -> None:
@@ -89,6 +95,10 @@ class Services(BuildCase):
 
     def test_sst_gets_the_nearest_way(self) -> None:
         self.assertIn("sst build", command("dev", folder=self.project({"sst.config.ts": ""})).stderr)
+
+    def test_a_tool_is_named_from_files_in_deeper_folders(self) -> None:
+        for file, tool in (("stages/test/main.tf", "Terraform files declare no function"), ("ops/aws/Pulumi.yaml", "Pulumi")):
+            self.assertIn(tool, command("dev", folder=self.project({file: ""})).stderr)
 
 
 if __name__ == "__main__":

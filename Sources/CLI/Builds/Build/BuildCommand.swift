@@ -58,7 +58,7 @@ public struct BuildCommand {
     .definition
     let errors: [String] = stack.findings.filter { $0.kind == .error }.map(\.description)
     guard errors.isEmpty else { throw FunctionError(errors.joined(separator: "\n")) }
-    let folder: String = BuildFiles.absolute(output ?? BuildFiles.parent(BuildFiles.absolute(file)) + "/.tidegate/build")
+    let folder: String = BuildFiles.absolute(output ?? BuildFiles.parent(BuildFiles.absolute(file)) + BuildManifest.defaultFolder)
     if let other = BuildFiles.names(in: folder).first(where: { !BuildCommand.isOwn($0) }) {
       throw FunctionError("\(BuildFiles.shown(folder)) holds \(Shown.text(other)), which no build wrote; pass another folder with --output")
     }

@@ -15,6 +15,9 @@ struct Bundler {
   /// CommonJS packages inside an ES module bundle need `require`.
   private static let requireBanner: String =
     "import{createRequire as __require_}from'module';globalThis.require=__require_(import.meta.url);"
+  /// Stands for `import.meta` in a CommonJS bundle, where esbuild leaves that empty.
+  private static let importMeta: String =
+    "export const __meta_ = {url: require('url').pathToFileURL(__filename).href, filename: __filename, dirname: __dirname};"
 
   /// The absolute path of the handler's source.
   let entry: String
@@ -58,24 +61,44 @@ struct Bundler {
 
   /// - Parameter modules: `node_modules` folders outside the source.
   /// - Parameter aliases: by package name, the folder that stands for it.
-  func build(with esbuild: String, modules: [String], aliases: [String: String]) throws -> BuildProduct {
+  /// - Parameter isService: the Serverless Framework follows the `type` in `package.json`, and `sam build` does not.
+  func build(with esbuild: String, modules: [String], aliases: [String: String], isService: Bool) throws -> BuildProduct {
     let patterns: [String] = Bundler.texts(source.property("PackagePatterns"))
     let extras: PackagePatterns = try PackagePatterns(patterns, in: source.path)
     // Code finds such files relative to its own folder, so the bundle keeps the handler's path.
     let name: String = extras.inputs.isEmpty || handler.module.contains("..") ? Bundler.stem(entry) : handler.module
     let entries: [String] = ["\(name)=\(entry)"] + otherEntries.map { "\(Bundler.stem($0))=\($0)" }
-    let arguments: [String] = [esbuild] + entries + aliases.map { "--alias:\($0)=\($1)" }.sorted() + options
+    let arguments: [String] = [esbuild] + entries + aliases.map { "--alias:\($0)=\($1)" }.sorted()
+    let package: [String]? = isService || source.method == nil ? modulePackage : nil
+    let shipsPackage: Bool = package.map(extras.includes) ?? false
+    // CommonJS is preferred, because code that uses `__dirname` or imports external files without a suffix runs only in that format.
+    let mayBeModule: Bool = package != nil && source.property("Format") == nil && ![".cts", ".cjs"].contains(where: entry.hasSuffix)
+    let isModule: Bool = isDeclaredModule || mayBeModule && (shipsPackage || hasModuleBanner)
+    var preferred: [String] = options(isModule: isModule)
+    if !isModule, package != nil { preferred = try importMetaOptions() + preferred + (shipsPackage ? ["--out-extension:.js=.cjs"] : []) }
     let settings: [String] = BuildFiles.folders(from: BuildFiles.parent(entry), upTo: context.root).flatMap { folder in
       (["tsconfig.json", "package.json"] + NodeLock.files.map(\.name)).map { "\(folder)/\($0)" }
     }
-    let folder: String = try context.result(of: arguments + modules + patterns, inputs: [entry] + settings + extras.inputs) { output in
+    let identity: [String] = arguments + preferred + modules + patterns + [String(mayBeModule)]
+    let folder: String = try context.result(of: identity, inputs: [entry] + settings + extras.inputs) { output in
       context.progress("Bundling \(BuildFiles.shown(entry)) with esbuild")
       let report: String = output + "/esbuild-report.json"
       defer { BuildFiles.remove(report) }
-      try ExternalCommand(
-        arguments + ["--outdir=" + output, "--metafile=" + report], in: source.path, adding: ["NODE_PATH": modules.joined(separator: ":")]
-      ).run { context.progress("  " + $0) }
+      var messages: [String] = []
+      defer { for message in messages { context.progress("  " + message) } }
+      func bundle(_ options: [String]) throws {
+        messages = []
+        let command: [String] = arguments + options + ["--outdir=" + output, "--metafile=" + report]
+        try ExternalCommand(command, in: source.path, adding: ["NODE_PATH": modules.joined(separator: ":")]).run { messages.append($0) }
+      }
+      do { try bundle(preferred) } catch {
+        guard mayBeModule, messages.contains(where: { $0.contains("Top-level await") }) else { throw error }
+        try bundle(options(isModule: true))
+      }
+      // A pattern may select the handler's source, which the runtime would load instead of a bundle with a later suffix.
+      let rivals: [String] = Bundler.javaScript.map { "\(output)/\(name)\($0)" }.prefix { !BuildFiles.exists($0) }
       try extras.copy(to: output, modules: modules)
+      rivals.forEach(BuildFiles.remove)
       let parsed: JSONValue = try JSONValue.parse(
         Array((BuildFiles.text(report) ?? "").utf8), limits: JSONLimits(bytesMax: 64 << 20, valuesMax: 16 << 20))
       let base: String = URL(fileURLWithPath: source.path).resolvingSymlinksInPath().path
@@ -86,8 +109,30 @@ struct Bundler {
     return BuildProduct(folder: folder, handler: name + handler.export)
   }
 
-  private var options: [String] {
-    let isModule: Bool = source.property("Format").map { $0 == "esm" } ?? (entry.hasSuffix(".mts") || entry.hasSuffix(".mjs"))
+  private var isDeclaredModule: Bool { source.property("Format").map { $0 == "esm" } ?? [".mts", ".mjs"].contains(where: entry.hasSuffix) }
+
+  private var hasModuleBanner: Bool {
+    Bundler.texts(source.property("Banner")).contains { $0.range(of: #"(?m)(^|^js=|;) ?import[ {*]"#, options: .regularExpression) != nil }
+  }
+
+  /// The parts of the path from the source to the handler's nearest `package.json`, if that has `"type": "module"`.
+  private var modulePackage: [String]? {
+    let files: [String] = BuildFiles.ancestors(of: BuildFiles.parent(entry)).map { $0 + "/package.json" }
+    guard let file = files.first(where: BuildFiles.exists), (try? BuildFiles.document(file))?["type"] == "module" else { return nil }
+    let parents: [String] = BuildFiles.ancestors(of: source.path)
+    guard let steps = parents.firstIndex(where: { file.hasPrefix($0 + "/") }) else { return nil }
+    return Array(repeating: "..", count: steps) + file.dropFirst(parents[steps].count).split(separator: "/").map(String.init)
+  }
+
+  private func importMetaOptions() throws -> [String] {
+    let file: String = "/node_modules/import-meta.js"
+    let folder: String = try context.cache.entry("node", key: [Bundler.importMeta]) {
+      try BuildFiles.write(Bundler.importMeta, to: $0 + file)
+    }
+    return ["--inject:" + folder + file, "--define:import.meta=__meta_"]
+  }
+
+  private func options(isModule: Bool) -> [String] {
     var options: [String] = ["--bundle", "--platform=node", "--log-level=error", "--log-limit=1", "--color=false"]
     options += isModule ? ["--format=esm", "--out-extension:.js=.mjs", "--banner:js=" + Bundler.requireBanner] : ["--format=cjs"]
     if Bundler.texts(source.property("Target")).isEmpty {

@@ -37,7 +37,8 @@ struct NodeBuilder {
     let installed: String? =
       (modules + own).map { $0 + "/.bin/esbuild" }.first(where: BuildFiles.exists) ?? ExternalCommand.locate("esbuild").first
     var product: BuildProduct = try bundler.build(
-      with: try installed ?? install(["esbuild@0"]) + "/.bin/esbuild", modules: modules, aliases: aliases)
+      with: try installed ?? install(["esbuild@0"]) + "/.bin/esbuild", modules: modules, aliases: aliases,
+      isService: BuildFiles.name(recipe.file).hasPrefix("serverless."))
     if !context.isProduction {
       product.packages = modules + own.filter { !modules.contains($0) }
     } else if bundler.leavesPackagesOut || !recipe.layers.isEmpty {

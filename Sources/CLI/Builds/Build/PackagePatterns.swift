@@ -41,12 +41,15 @@ struct PackagePatterns {
         let parts: [String] = base + path.split(separator: "/").map(String.init)
         // As in the framework's archives, a file from above the service loses its `../`.
         let target: String = ([output] + parts.filter { $0 != ".." }).joined(separator: "/")
-        guard rules.last(where: { PackagePatterns.matches($0.parts, parts) })?.includes == true, !BuildFiles.exists(target) else {
-          continue
-        }
+        guard includes(parts), !BuildFiles.exists(target) else { continue }
         try BuildFiles.copy(URL(fileURLWithPath: start + path).resolvingSymlinksInPath().path, to: target)
       }
     }
+  }
+
+  func includes(_ path: [String]) -> Bool {
+    bases.contains { path.starts(with: $0) && !path.dropFirst($0.count).contains("..") }
+      && rules.last { PackagePatterns.matches($0.parts, path) }?.includes == true
   }
 
   static func matches(_ pattern: [String], _ path: [String]) -> Bool {

@@ -62,7 +62,8 @@ struct PythonManifest: Decodable {
 }
 
 extension PythonManifest {
-  /// - Parameter arguments: `main`; or `groups`, which adds development packages; or `siblings` and the lines of a requirements file.
+  /// - Parameter arguments: `main`; or `groups`, which adds development packages; or `siblings` and the lines of a requirements file;
+  ///   or `compare` and such lines, whose differences from the locked project become `problems`.
   init(of file: String, in folder: String, arguments: [String], builder: PythonBuilder) throws {
     func read(_ output: String) throws -> PythonManifest {
       try JSONDecoder().decode(PythonManifest.self, from: Data((BuildFiles.text(output + "/list.json") ?? "").utf8))

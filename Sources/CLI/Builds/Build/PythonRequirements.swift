@@ -30,6 +30,8 @@ struct PythonRequirements {
   private var included: Set<String> = []
   /// What `pyproject.toml` or `Pipfile` says besides the lines.
   private var manifests: [PythonManifest] = []
+  /// The `entries` of a requirements file as it is written. Empty if it has constraints, which may pin its versions.
+  private var listedEntries: [String] = []
   private let builder: PythonBuilder
 
   var localFolders: [String] { locals.map(\.folder) }
@@ -67,6 +69,7 @@ struct PythonRequirements {
     let isList: Bool = !others.contains(file) && !file.hasSuffix("/poetry.lock")
     if isList, BuildFiles.exists(file) || fileName != nil { try include(file, from: folder, context) }
     guard lines.isEmpty, locals.isEmpty else {
+      listedEntries = lines.contains { $0.hasPrefix("-c ") } ? [] : entries
       try addSiblings(from: folder)
       return
     }
@@ -87,13 +90,25 @@ struct PythonRequirements {
     try add(packages.joined(separator: "\n"), of: file, from: BuildFiles.parent(file), builder.context)
   }
 
+  /// The local packages and the named ones, without options.
+  private var entries: [String] {
+    let named: [String] = lines.filter { !PythonRequirements.name(in: $0).isEmpty }.map { $0.components(separatedBy: " --")[0] }
+    return locals.map { $0.folder + $0.suffix } + named
+  }
+
+  /// A requirements file comes before `pyproject.toml` and its lock file, which may name other packages.
+  func warnAboutHiddenLock(in folder: String) {
+    guard !listedEntries.isEmpty, BuildFiles.ancestors(of: folder).contains(where: { BuildFiles.exists($0 + "/pyproject.toml") }),
+      let problem = try? PythonManifest(of: file, in: folder, arguments: ["compare"] + listedEntries, builder: builder).problems.first
+    else { return }
+    builder.context.note("warning: \(BuildFiles.shown(file)) \(TerminalText.singleLine(problem))")
+  }
+
   /// A requirements file can name a member of a workspace, or a local package that needs one.
   private mutating func addSiblings(from folder: String) throws {
     let manifests: [String] = ([folder] + localFolders).flatMap(BuildFiles.ancestors).compactMap { BuildFiles.text($0 + "/pyproject.toml") }
     guard manifests.contains(where: { $0.contains("tool.uv") || $0.contains("tool.poetry") }) else { return }
-    let named: [String] = lines.filter { !PythonRequirements.name(in: $0).isEmpty }.map { $0.components(separatedBy: " --")[0] }
-    let arguments: [String] = ["siblings"] + locals.map { $0.folder + $0.suffix } + named
-    let manifest: PythonManifest = try PythonManifest(of: file, in: folder, arguments: arguments, builder: builder)
+    let manifest: PythonManifest = try PythonManifest(of: file, in: folder, arguments: ["siblings"] + entries, builder: builder)
     let siblings: Set<String> = Set(manifest.siblings).subtracting([""])
     lines.removeAll { siblings.contains(PythonRequirements.name(in: $0)) }
     locals = []

@@ -324,6 +324,22 @@ def convert() -> "list[str]":
             for line in needed.get(name, [line for package in choices for line in pin(package, len(choices) > 1)])]
 
 
+def compare() -> "list[str]":
+    """How a requirements file differs from the locked project. An export of the lock file does not."""
+    entries = with_sources([line for line in listed if not line.startswith("/")], here)
+    declared = dependencies(here, [])
+    present = {name for name, _ in entries} | set(result["siblings"])
+    differences = ["omits " + name for name, entry in declared if os.path.isdir(entry.get("path", "")) and name not in present]
+    for name, entry in entries:
+        versions = [package["version"] for package in locked.get(name, []) if pin(package, False)]
+        if versions and entry["specifier"].strip("= ") not in versions:
+            differences.append("does not pin %s==%s" % (name, versions[0]))
+    if not locked or not differences:
+        return []
+    step = "export the lock file to it" + (", or delete it to install pyproject.toml" if declared else "")
+    return ["is installed instead of %s, and %s; %s" % (lock_name, " and ".join(differences[:3]), step)]
+
+
 here = os.getcwd()
 root, members = find_workspace(here)
 locks = ((name, load(root, name)) for name in ("uv.lock", "poetry.lock", "pdm.lock", "pylock.toml") if mode != "siblings")
@@ -335,11 +351,13 @@ for item in lock.get("package", lock.get("packages", [])):
     locked.setdefault(normalized(item["name"]), []).append(item)
     origin = item.get("source", {})
     commits[normalized(item["name"])] = origin.get("resolved_reference") or origin.get("git", "").partition("#")[2]
-if mode == "siblings":
+if mode in ("siblings", "compare"):
     paths = [re.findall(r"([^[;]*)(?:\[(.*?)\])?\s*;?(.*)", line)[0] for line in listed if line.startswith("/")]
     follow([("", {"path": path.strip(), "extras": re.findall(r"[\w.-]+", extras), "markers": marker}) for path, extras, marker in paths]
            + [each for each in with_sources([line for line in listed if not line.startswith("/")], here) if each[1].get("path") != here])
     constraints = []
+    if mode == "compare":
+        result["problems"] = compare()
 else:
     constraints = convert()
 # Metadata that only a build reveals can name a sibling too.

@@ -94,7 +94,13 @@ function resolveWith(aliases) {
         if (error.code !== 'MODULE_NOT_FOUND') throw error;
       }
     }
-    const error = new Error(`cannot find '${name}'; ${isPath ? 'create that file' : "install the project's packages"}`);
+    // `baseUrl` and the pattern `*` match the name of every package too.
+    const paths = Object.fromEntries(Object.entries(aliases.paths ?? {}).filter(([pattern]) => pattern !== '*'));
+    const [aliased] = aliasTargets(name, { paths, folder: aliases.base ?? aliases.folder }).filter(isOwn);
+    const step = aliased
+      ? `tsconfig.json maps it to ${path.relative('.', aliased)}; correct the import, or create that file`
+      : "install the project's packages";
+    const error = new Error(`cannot find '${name}'; ${isPath ? 'create that file' : step}`);
     throw Object.assign(error, { code: 'MODULE_NOT_FOUND', needsPackages: !isPath, absentPackage: !isPath && name });
   };
 }

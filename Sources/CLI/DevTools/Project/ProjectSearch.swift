@@ -161,7 +161,9 @@ struct ProjectSearch {
     guard !groups.isEmpty else {
       let place: String = folder == "." ? "this folder" : folder
       let advice: String =
-        otherTool(in: folder) ?? all.first.map { "\(Shown.text($0.file)) has no function and no API; declare them there" }
+        otherTool(in: folder, searched: folders) ?? all.first.map {
+          "\(Shown.text($0.file)) has no function and no API; declare them there"
+        }
         ?? "name one: `\(command) path/to/template.yaml`, or start from `tidegate init --example notes`"
       throw FunctionError("found no template or OpenAPI document in \(place)\(limit); \(advice)")
     }
@@ -237,8 +239,8 @@ struct ProjectSearch {
 
   private func candidate(_ file: String) -> Candidate? { Candidate(file, options: options) }
 
-  /// Names the tool of a project that `dev` cannot read, from the files in the folder and directly below it.
-  private func otherTool(in folder: String) -> String? {
+  /// Names the tool of a project that `dev` cannot read, from the files in the folder and directly below it, or else deeper.
+  private func otherTool(in folder: String, searched: [String]) -> String? {
     let tools: [(ending: String, name: String)] = [
       (".tf", "Terraform"), ("cdktf.json", "CDKTF"), (".tf.json", "Terraform"), ("Pulumi.yaml", "Pulumi"), ("sst.config.ts", "SST"),
       ("sst.json", "SST"),
@@ -247,9 +249,10 @@ struct ProjectSearch {
     let files: [String] = BuildFiles.names(in: folder).prefix(ProjectSearch.foldersMax).flatMap { name in
       [name] + BuildFiles.names(in: "\(folder)/\(name)").map { "\(name)/\($0)" }
     }
-    guard let tool = tools.first(where: { tool in files.contains { $0.hasSuffix(tool.ending) } }) else {
-      return ProjectSearch.absentSettings(among: files.map { "\(folder)/\($0)" })
-    }
+    let near = tools.first { tool in files.contains { $0.hasSuffix(tool.ending) } }
+    if near == nil, let advice = ProjectSearch.absentSettings(among: files.map { "\(folder)/\($0)" }) { return advice }
+    let deeper: [String] = searched.flatMap { path in BuildFiles.names(in: path + ".").map { path + $0 } }
+    guard let tool = near ?? tools.first(where: { tool in deeper.contains { $0.hasSuffix(tool.ending) } }) else { return nil }
     if tool.name == "Terraform" { return "its Terraform files declare no function and no API; name a root module's main.tf" }
     if tool.name == "SST" {
       return "SST needs an AWS account to evaluate a project, so `dev` cannot run it; with SST 2, run `npx sst build` and then "

@@ -30,13 +30,19 @@ struct ServerlessFunctions {
       add(name, function, role: role(of: name, function, shared: statements))
     }
     for event in events where !["http", "httpApi", "websocket"].contains(event.type) { addSource(of: event) }
-    let bundlesAll: Bool =
-      service.plugins.bundles
-      && service.functions.entries.allSatisfy { $0.value["runtime"].or(provider["runtime"]).text?.hasPrefix("nodejs") != false }
+    let bundlesAll: Bool = service.functions.entries.allSatisfy { isBundled($0.value) }
     let packages: [Node] = [service.root["package"]] + service.functions.entries.map { $0.value["package"] }
     if let patterns = packages.map({ $0["patterns"].or($0["exclude"]).or($0["include"]) }).first(where: { !$0.isNull }), !bundlesAll {
       expansion.warn(at: patterns.origin, "the patterns of `package` apply only to Node.js bundles")
     }
+  }
+
+  private func isBundled(_ function: Node) -> Bool {
+    guard function["runtime"].or(provider["runtime"]).text?.hasPrefix("nodejs") != false else { return false }
+    if service.plugins.bundles || service.root["build"]["esbuild"].isMap { return true }
+    let module: String = (function["handler"].text ?? "").parts(separatedBy: ".").dropLast().joined(separator: ".")
+    func exists(_ suffix: String) -> Bool { expansion.inputs.exists(Expansion.path(module + suffix, besides: expansion.source.file)) }
+    return [".ts", ".mts", ".cts", ".tsx"].contains(where: exists) && ![".js", ".mjs", ".cjs"].contains(where: exists)
   }
 
   private func add(_ name: String, _ function: Node, role: Node) {

@@ -5,6 +5,8 @@ import Foundation
 
 public struct BuildManifest: Codable {
   public static let fileName: String = "build.json"
+  /// Follows the path of the template's folder.
+  public static let defaultFolder: String = "/.tidegate/build"
   private static let currentFormat: Int = 1
 
   private var format: Int = BuildManifest.currentFormat

@@ -64,6 +64,22 @@ public struct ExpandedStack {
       + (existing?.secretNames ?? []).sorted().compactMap { inputs.values[$0] }
   }
 
+  /// A warning if the stack names no build, although `tidegate build` has left packages or code for its functions beside the template.
+  var unusedBuild: TemplateFinding? {
+    guard settings.build == nil, let path = try? TemplateFile.locate(settings.template) else { return nil }
+    let folder: String = URL(fileURLWithPath: path).deletingLastPathComponent().path + BuildManifest.defaultFolder
+    guard let manifest = try? BuildManifest(folder: folder) else { return nil }
+    let affected: String? = definition.functions.map(\.logicalID).first { id in
+      guard let built = manifest.functions[id], settings.functions[id]?.code == nil else { return false }
+      return built.code != nil || !built.packages.isEmpty || !built.layers.isEmpty
+    }
+    guard let affected else { return nil }
+    let message: String =
+      "the stack has no `build`, so \(Shown.text(affected)) runs without the packages and code from `tidegate build`; "
+      + "add `build: \(JSONValue.string(folder).text())`, or delete that folder if it is not needed"
+    return TemplateFinding(.warning, file: path, position: nil, message: message)
+  }
+
   /// Whether the stack has no other API. Adding a function URL changes neither the name nor the hosts of an API.
   func isOnly(_ api: StackDefinition.API) -> Bool { definition.apis.count { api.isFunctionURL || !$0.isFunctionURL } == 1 }
 

@@ -104,6 +104,7 @@ public struct FiledStacks: Sendable {
       throw CompileFault(faults: [fault] + findings.map(\.description))
     }
     warnings += findings.filter { $0.kind == .warning }.map(DeploymentWarning.finding)
+    if let finding = stack.unusedBuild { warnings.append(.finding(finding)) }
   }
 
   /// A function that cannot run refuses the routes that call it, or the stack if that has nothing but functions.
