@@ -141,7 +141,12 @@ class Agreement(unittest.TestCase):
         pages = self.logs[node].get_paginator("describe_log_groups").paginate()
         groups = [{"name": masked(group["logGroupName"]), "days": group.get("retentionInDays")} for group in pages.search("logGroups")
                   if not group["storedBytes"] or "retentionInDays" in group]
-        return normalized_resources(served["resources"] | {"log_groups": groups}, names)
+        text = json.dumps(served["resources"] | {"log_groups": groups})
+        # Only CloudFormation puts the cluster's address into variables. A file keeps AWS's, with a warning (test_stacks.Addresses).
+        for name in names:
+            text = text.replace(masked(f"http://{name}.execute-api.localhost:{node.port()}"),
+                                masked(f"https://{name}.execute-api.us-east-1.amazonaws.com"))
+        return normalized_resources(json.loads(text), names)
 
     def deploy_file(self, source):
         """Returns the stages by API and name and the other resources, or None if the node refuses the stack."""

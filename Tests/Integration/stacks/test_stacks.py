@@ -152,6 +152,18 @@ class Revisions(unittest.TestCase):
         self.assertNotIn(secret, gateway.admin("/config", fields=AUTHORIZED).text)
 
 
+class Addresses(unittest.TestCase):
+    def test_a_variable_with_the_aws_address_of_the_stacks_api_gets_a_warning(self):
+        variables = {name: {"Fn::Sub": f"https://{api}.execute-api.us-east-1.amazonaws.com"}
+                     for name, api in (("OWN_URL", "${ServerlessHttpApi}"), ("OTHER_URL", "a1b2c3d4e5"))}
+        with Project({"tidegate.yaml": node_settings(stacks=STACK), "app/src/index.js": "",
+                      "app/template.yaml": template(Hello=function("/hello", Environment={"Variables": variables}))}) as folder:
+            result = command("validate", folder=folder)
+        self.assertEqual(result.returncode, 0, result.stderr)
+        self.assertIn("OWN_URL has this stack's API at amazonaws.com", result.stderr)
+        self.assertNotIn("OTHER_URL", result.stderr)
+
+
 class Packages(unittest.TestCase):
     def validate(self, files, code, prepare=None):
         config = node_settings(functions={"f": {"runtime": "nodejs20.x", "handler": "index.handler", "code": code}})

@@ -80,6 +80,18 @@ public struct ExpandedStack {
     return TemplateFinding(.warning, file: path, position: nil, message: message)
   }
 
+  /// For variables that hold the AWS host name of one of the stack's APIs. A node redirects only those of WebSocket APIs.
+  var addressWarnings: [String] {
+    let hosts: [String] = definition.apis.filter { $0.kind != .websocket }.map { "\($0.id).execute-api." }
+    let variables = definition.functions.flatMap(\.definition.environment).filter { _, value in
+      value.contains(".amazonaws.com") && hosts.contains { value.contains($0) }
+    }
+    return Set(variables.map(\.key)).sorted().map {
+      "the variable \(Shown.text($0)) has this stack's API at amazonaws.com, which does not lead to the cluster; "
+        + "set it to one of the API's `hosts` or domains"
+    }
+  }
+
   /// Whether the stack has no other API. Adding a function URL changes neither the name nor the hosts of an API.
   func isOnly(_ api: StackDefinition.API) -> Bool { definition.apis.count { api.isFunctionURL || !$0.isFunctionURL } == 1 }
 
