@@ -1,7 +1,7 @@
 """The state machines and routes of the plug-in serverless-step-functions."""
 import json
 
-from support.serverless import command
+from support.serverless import command, write
 from test_dev_obstacles import HANDLER, service
 from test_dev_resources import Case
 
@@ -91,6 +91,41 @@ class PluginStateMachines(Case):
         for path in [*slips, "empty"]:
             self.post(path, status=501)
         self.assertRegex(dev.process.output, "warning: .*POST /twice is defined twice")
+
+    def test_no_wider_route_answers_for_a_protected_route_that_is_left_out(self) -> None:
+        def machine(event: object) -> dict[str, object]:
+            return {"stepFunctions": {"stateMachines": {"one": {"definition": DEFINITION, "events": [event]}}}}
+
+        files = project()
+        settings = files["serverless.yml"]
+        settings["functions"]["say-it"]["events"] += [{"http": "ANY {proxy+}"}, {"http": "ANY all"}, {"http": "GET a/{id}"}]
+        keyed = route("a/1/go", private=True)
+        slips = {"names a variable differently": machine(route("a/{name}/go", private=True)),
+                 "indent them": machine({"http": {"method": "post", "paht": "a/1/go", "authoriser": "guard"}}),
+                 "ssm:/path": machine(route("${ssm:/path}", private=True)),
+                 "`htp` is not an event": machine({"htp": keyed["http"]}),
+                 "absent.yml": {"stepFunctions": "${file(absent.yml)}"},
+                 "did you mean `stateMachines`": {"stepFunctions": {"statemachines": {"one": {"events": [keyed]}}}},
+                 "did you mean `events`": {"functions": settings["functions"] | {"b": {"handler": "index.handler", "evnts": [keyed]}}}}
+        dev = self.serve(files)
+        for message, slip in slips.items():
+            with self.subTest(message):
+                write(self.folder, files)
+                self.assertEqual(dev.get("/dev/a/1/go", method="POST").status, 200)
+                write(self.folder, {"serverless.yml": settings | slip})
+                self.post("a/1/go", status=501)
+                self.post("all", status=501)
+                self.assertEqual(dev.get("/dev/hello").status, 200)
+                dev.wait_for(message)
+
+    def test_unknown_states_and_functions_are_named(self) -> None:
+        states = {"a": {"Type": "Task", "Resource": {"Ref": "sayit"}, "End": True}}
+        lost = {"StartAt": "z", "States": {"a": {"Type": "Pass", "Next": "y"}}}
+        dev = self.serve(project(one={"definition": lost, "events": [route("run")]},
+                                 two={"definition": {"StartAt": "a", "States": states}}))
+        self.post("run")
+        for message in ("leads to 'z'", "leads to 'y'", "sayit is not one of the `functions`"):
+            dev.wait_for(message)
 
     def test_text_is_substituted_as_the_plugin_does(self) -> None:
         def machine(path: str, result: object) -> object:

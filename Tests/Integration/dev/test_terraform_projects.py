@@ -197,7 +197,11 @@ class TerraformProjects(BuildCase):
 
     def test_errors_name_their_place_in_the_project(self) -> None:
         api = 'resource "aws_apigatewayv2_api" "api" {\n  protocol_type = "HTTP"\n  name = %s\n}\n'
+        route = api % '"a"' + 'resource "aws_apigatewayv2_route" "all" { %s }'
         cases = [
+            (route % 'authorisation_type = "AWS_IAM"', [], "api.tf:5: aws_apigatewayv2_route.all has no argument `authorisation_type`"),
+            (route % 'authorization_type = "JWT"', [], "api.tf:5: aws_apigatewayv2_route.all needs `authorizer_id`"),
+            ('resource "aws_api_gateway_rest_api" "api" { polcy = "{}" }', [], "did you mean `policy`?"),
             (api % "var.absent", [], "api.tf:3: Reference to undeclared input variable"),
             (FUNCTION_URL.replace("  handler ", "  handlr "), [], "api.tf:10: aws_lambda_function.hello needs `handler`"),
             (api % '"open', [], "api.tf:3: this string is not closed"),

@@ -11,7 +11,7 @@ struct ProjectStack {
   /// Call `expand` after a change.
   var settings: Configuration.Stack
   private(set) var expanded: ExpandedStack
-  let sam: SAMConfiguration
+  private(set) var sam: SAMConfiguration
   private let options: ProjectOptions
 
   var definition: StackDefinition { expanded.definition }
@@ -33,6 +33,7 @@ struct ProjectStack {
     settings.startsTriggers = AWSTarget(options) != .aws
     settings.name = names.first { !takenNames.contains($0) } ?? "\(given.name.prefix(60))-\(takenNames.count + 1)"
     expanded = try ExpandedStack(settings, region: options.region, account: ExecuteAPISettings().account, takesInventory: true)
+    sam.checkParameters(against: expanded.definition.inventory.parameters.map(\.name))
     let before: Configuration.Stack = settings
     // They are `values`, so that one which the template does not allow cannot prevent the start.
     for parameter in inventory.parameters where !ProjectStack.isStored(parameter) && settings.values[parameter.name] == nil {

@@ -36,6 +36,15 @@ struct SAMConfiguration {
 
   static func isRegion(_ text: String) -> Bool { text.range(of: #"^[a-z0-9-]*[0-9]\z"#, options: .regularExpression) != nil }
 
+  /// Only a name that resembles a parameter is reported, since the file may serve several templates.
+  mutating func checkParameters(against declared: [String]) {
+    let unset: [String] = declared.filter { parameters[$0] == nil }
+    for name in parameters.keys.sorted() where !declared.contains(name) {
+      guard let file, let meant = NearMiss.nearest(to: name, among: unset) else { continue }
+      warnings.append("\(BuildFiles.shown(file)): the parameter \(Shown.text(name)) is ignored; did you mean \(Shown.text(meant))?")
+    }
+  }
+
   private mutating func read(_ root: JSONValue, environment: String?) {
     guard let chosen = root[environment ?? "default"] else {
       let names: [String] = (root.objectValue ?? []).filter { $0.value.objectValue != nil }.map { Shown.text($0.name) }
@@ -46,8 +55,10 @@ struct SAMConfiguration {
     for command in commands where chosen[command]?["parameters"]?.stringValue != nil {
       warnings.append("\(command).parameters is not a map and is ignored")
     }
+    let keys: [String] = commands.flatMap { chosen[$0]?["parameters"]?.objectValue ?? [] }.map(\.name)
     func setting(_ name: String) -> JSONValue? {
-      commands.compactMap { chosen[$0]?["parameters"]?[name] }.first { $0 != "" }
+      if let slip = NearMiss.nearest(to: name, among: keys) { warnings.append("\(Shown.text(slip)) is ignored; did you mean \(name)?") }
+      return commands.compactMap { chosen[$0]?["parameters"]?[name] }.first { $0 != "" }
     }
     (region, stackName) = (setting("region")?.stringValue, setting("stack_name")?.stringValue)
     if let given = region, !SAMConfiguration.isRegion(given) {
@@ -59,11 +70,16 @@ struct SAMConfiguration {
   }
 
   private mutating func add(_ overrides: JSONValue) {
+    // The TOML library writes 1.1 as 1.1000000000000001.
+    func text(of value: JSONValue) -> String {
+      let isFraction: Bool = file?.hasSuffix(".toml") == true && value.text().contains(".")
+      return value.stringValue ?? (isFraction ? Double(value.text())?.description : nil) ?? value.text()
+    }
     for item in overrides.arrayValue ?? [] { add(item) }
     for member in overrides.objectValue ?? [] {
-      parameters[member.name] = (member.value.arrayValue ?? [member.value]).map { $0.stringValue ?? $0.text() }.joined(separator: ",")
+      parameters[member.name] = (member.value.arrayValue ?? [member.value]).map(text).joined(separator: ",")
     }
-    for word in SAMConfiguration.words(overrides.stringValue ?? "") {
+    for word in words(overrides.stringValue ?? "") {
       let parts: [String] = word.trimmingPrefix("ParameterKey=").components(
         separatedBy: word.hasPrefix("ParameterKey=") ? ",ParameterValue=" : "=")
       if parts.count > 1 {
@@ -75,7 +91,7 @@ struct SAMConfiguration {
   }
 
   /// Splits at white space that is neither quoted nor escaped. A quote counts only at the start of a name or a value.
-  private static func words(_ text: String) -> [String] {
+  private mutating func words(_ text: String) -> [String] {
     var (words, word, rest): ([String], String, Substring) = ([], "", text[...])
     var quote: Character?
     while let character = rest.popFirst() {
@@ -91,6 +107,7 @@ struct SAMConfiguration {
         word.append(character)
       }
     }
+    if quote != nil { warnings.append("a quote in parameter_overrides is not closed, so all that follows it is one value; close it") }
     return (words + [word]).filter { !$0.isEmpty }
   }
 }

@@ -82,7 +82,7 @@ struct ServerlessKeys {
     }
   }
 
-  private func holdsProtection(_ value: Node) -> Bool {
+  func holdsProtection(_ value: Node) -> Bool {
     var isFound: Bool = false
     value.visit { node in
       isFound = isFound || node.members.contains { ServerlessKeys.protections.contains($0.name) && !ProtectionSigns.isOff($0.value) }

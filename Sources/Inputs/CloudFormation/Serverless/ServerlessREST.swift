@@ -114,15 +114,6 @@ final class ServerlessREST {
       return service.reject(event.settings, "an `http` event needs a `method` and a `path`, indented below it or written as `GET orders`")
     }
     let (method, path): (String, String) = (verb == "*" ? "ANY" : verb, written.split(separator: "/").joined(separator: "/"))
-    let starts: [String] = path.indices.filter { path[$0] == "{" }.prefix(Limits.pathDepth).map { "/" + path[...$0] }
-    func hasOtherVariable(after start: String) -> Bool {
-      let siblings: [String] = resources.keys.filter { $0.hasPrefix(start) }
-      return !siblings.isEmpty && !siblings.contains(where: ("/" + path).hasPrefix)
-    }
-    if event.stateMachine != nil, path.contains(" ") || starts.contains(where: hasOtherVariable) {
-      let message: String = "this `path` has a space, or names a variable differently from another route"
-      return service.expansion.demand([service.expansion.mistake(at: http.origin, message)])
-    }
     if let first = routes["\(method) \(path)"] {
       let message: String = "\(Shown.text("\(method) /\(path)")) is defined twice; remove one"
       guard event.stateMachine != nil else { return service.reject(http, message) }

@@ -30,6 +30,8 @@ final class ServerlessService {
   private var resources: OrderedMap<Node> = OrderedMap()
   /// What keeps every route from being served.
   private var doubts: [String] = []
+  /// Why routes that may be protected are left out. These block every route that could answer in their place.
+  private var omissions: [String] = []
 
   var provider: Node { root["provider"] }
 
@@ -66,12 +68,35 @@ final class ServerlessService {
     if functions.entries.count > Limits.resources { expansion.refuse("the file has more than \(Limits.resources) functions", at: nil) }
     let events: [Event] = functions.entries.flatMap { self.events(of: $0.name, $0.value) }
     ServerlessFunctions(service: self).add(events: events)
-    let machineRoutes: [Event] = plugins.addsStateMachines ? confiningDoubts(to: ServerlessStateMachines(service: self).add) : []
-    ServerlessREST(service: self).add(events.filter { $0.type == "http" } + machineRoutes)
-    ServerlessHTTP(service: self).add(events.filter { $0.type == "httpApi" })
+    let machineRoutes: [Event] =
+      plugins.addsStateMachines ? confiningDoubts { ServerlessStateMachines(service: self).add(beside: events) } : []
+    let routes: [Event] = (events + machineRoutes).map(blockedIfWide)
+    ServerlessREST(service: self).add(routes.filter { $0.type == "http" })
+    ServerlessHTTP(service: self).add(routes.filter { $0.type == "httpApi" })
     ServerlessWebSocket(service: self).add(events.filter { $0.type == "websocket" })
     if expansion.inputs.takesInventory { ServerlessUploads(service: self).add() }
     return withOwnResources()
+  }
+
+  /// Reports why routes are left out, since no route will.
+  func omitRoutes(because causes: [String], mayBeProtected: Bool = true) {
+    expansion.besideRoutes(if: true) { expansion.demand(causes) }
+    if mayBeProtected, !causes.isEmpty { omissions = (omissions + causes).distinct }
+  }
+
+  /// Reads a part that may have routes, so that what `read` rejects counts as omitted routes.
+  func notingOmissions<Part>(of read: () -> Part) -> Part {
+    let before: Int = doubts.count
+    defer { omitRoutes(because: Array(doubts[before...])) }
+    return read()
+  }
+
+  private func blockedIfWide(_ event: Event) -> Event {
+    let route: Node = event.settings.asRoute
+    let hasWildcard: Bool = (route["path"].text ?? "*").contains(where: "{*$".contains)
+    var event: Event = event
+    if hasWildcard || ["ANY", "*"].contains(route["method"].uppercased.text) { event.doubts += omissions }
+    return event
   }
 
   /// What `read` rejects blocks only the routes that it returns.
@@ -135,7 +160,11 @@ final class ServerlessService {
       reject(settings, "the function \(Shown.text(function)) must be a map with a `handler`")
       return []
     }
-    return events(of: function, in: settings["events"], shared: keys.check(settings, as: .function))
+    let shared: [String] = keys.check(settings, as: .function)
+    let others: [Node] = settings.members.filter { $0.name != "events" }.flatMap(\.value.items)
+    let hasStrayRoutes: Bool = !settings["http"].isNull || others.contains { !$0["http"].or($0["httpApi"]).isNull }
+    if hasStrayRoutes { omitRoutes(because: shared) }
+    return events(of: function, in: settings["events"], shared: shared)
   }
 
   /// - Parameter shared: the doubts about their owner.

@@ -10,11 +10,13 @@ struct ServerlessStateMachines {
   let service: ServerlessService
 
   /// - Returns: the `http` events of the state machines.
-  func add() -> [ServerlessService.Event] {
-    let section: Node = service.section("stepFunctions", of: service.root)
+  func add(beside events: [ServerlessService.Event]) -> [ServerlessService.Event] {
+    let section: Node = service.notingOmissions { service.section("stepFunctions", of: service.root) }
+    let machines: Node = service.notingOmissions { service.section("stateMachines", of: section) }
     let doubts: [String] = service.keys.check(section, as: Section("stateMachines validate noOutput"))
+    service.omitRoutes(because: doubts)
     var names: Set<String> = []
-    return service.section("stateMachines", of: section).members.flatMap { key, machine -> [ServerlessService.Event] in
+    let own: [ServerlessService.Event] = machines.members.flatMap { key, machine -> [ServerlessService.Event] in
       service.confiningDoubts {
         if let name = machine["name"].knownText, !names.insert(name).inserted {
           service.reject(machine["name"], "two state machines are called \(Shown.text(name)); give each its own `name`")
@@ -23,6 +25,35 @@ struct ServerlessStateMachines {
         return service.expansion.isRefused ? [] : routes(of: key, machine, id: add(key, machine), doubts: doubts)
       }
     }
+    return withUsablePaths(own, beside: events.filter { $0.type == "http" })
+  }
+
+  /// Omits the routes whose paths would make the whole API invalid.
+  private func withUsablePaths(_ own: [ServerlessService.Event], beside others: [ServerlessService.Event]) -> [ServerlessService.Event] {
+    var variables: [ArraySlice<Substring>: Substring] = [:]
+    func claimPath(of event: ServerlessService.Event) -> Bool {
+      let path: String = event.settings.asRoute["path"].text ?? ""
+      let parts: ArraySlice<Substring> = path.split(separator: "/").prefix(Limits.pathDepth)
+      for index in parts.indices where parts[index].hasPrefix("{") {
+        guard variables[parts[..<index], default: parts[index]] == parts[index] else { return false }
+        variables[parts[..<index]] = parts[index]
+      }
+      return !path.contains(" ")
+    }
+    for event in others { _ = claimPath(of: event) }
+    return own.filter { event in
+      let isUsable: Bool = claimPath(of: event)
+      if !isUsable { omit(event, "this `path` has a space, or names a variable differently from another route") }
+      return isUsable
+    }
+  }
+
+  private func omit(_ event: ServerlessService.Event, _ message: String) {
+    let missing: [String] = event.settings.unresolved
+    let doubts: [String] = event.doubts + missing + (event.settings.isMap ? service.keys.check(event.settings, as: Self.eventKeys) : [])
+    service.omitRoutes(
+      because: missing.isEmpty ? [service.expansion.mistake(at: event.settings.origin, message)] : missing,
+      mayBeProtected: !doubts.isEmpty || service.keys.holdsProtection(event.settings))
   }
 
   /// - Returns: its logical id.
@@ -47,20 +78,20 @@ struct ServerlessStateMachines {
   private func routes(of key: String, _ machine: Node, id: String, doubts: [String]) -> [ServerlessService.Event] {
     var shared: [String] = doubts + service.keys.check(machine, as: ServerlessStateMachines.machineKeys)
     if machine["definition"]["States"].isMap { shared += service.keys.check(machine["definition"], as: Self.definitionKeys) }
-    // No route would report them if `events` itself is misplaced.
-    service.expansion.besideRoutes(if: true) { service.expansion.demand(shared) }
-    return service.events(of: key, in: machine["events"], shared: shared).compactMap { event in
+    // `events` itself may be misplaced.
+    service.omitRoutes(because: shared)
+    return service.notingOmissions { service.events(of: key, in: machine["events"], shared: shared) }.compactMap { event in
       guard event.type == "http" else {
         let reason: String = "the `\(Shown.text(event.type))` event of the state machine \(Shown.text(key)) is not supported"
         if event.type == "httpApi" {
-          service.reject(event.settings, reason + "; write `http`")
+          omit(event, reason + "; write `http`")
         } else {
           service.expansion.reportUnsupported("\(id).\(event.type)", at: event.settings.origin, reason)
         }
         return nil
       }
       guard case let path = event.settings.asRoute["path"], path.text != nil, path.unresolved.isEmpty else {
-        service.reject(event.settings, "an `http` event needs a `method` and a `path`; indent them below it")
+        omit(event, "an `http` event needs a `method` and a `path`; indent them below it")
         return nil
       }
       var own: [String] = service.keys.check(event.settings["response"], as: Section("headers template"))
@@ -110,7 +141,13 @@ struct ServerlessStateMachines {
   private func withLogicalIDs(_ node: Node) -> Node {
     node.mapChildren { name, value in
       let parts: [String] = value.items.compactMap(\.text).flatMap { $0.parts(separatedBy: ".") }
-      guard name == "Ref" || name == "Fn::GetAtt", let key = parts.first, service.functions[key] != nil else {
+      guard name == "Ref" || name == "Fn::GetAtt", let key = parts.first else { return withLogicalIDs(value) }
+      guard service.functions[key] != nil else {
+        // The logical ids that the framework generates start with a capital letter.
+        let isDeclared: Bool = service.root["resources"].items.contains { !$0["Resources"][key].or($0["Parameters"][key]).isNull }
+        if key.first?.isLowercase == true, !isDeclared, service.expansion.inputs.values[parts.joined(separator: ".")] == nil {
+          return service.arn(ofFunction: key, at: value)
+        }
         return withLogicalIDs(value)
       }
       return Node(([ServerlessSummary.logicalID(ofFunction: key)] + parts.dropFirst()).joined(separator: "."), at: value.origin)

@@ -38,7 +38,8 @@ final class ServerlessVariables {
   /// Earlier files win. Version 4 of the framework reads them without `useDotenv`.
   private func readDotEnv() {
     var files: [String] = root["useDotenv"].flag == false ? [] : [".env.\(stage)", ".env"]
-    if plugins.contains(where: { $0.text == "serverless-dotenv-plugin" }) {
+    let plugin: Node? = plugins.first { $0.text == "serverless-dotenv-plugin" }
+    if plugin != nil {
       parameterNames.insert("env")
       let name: String =
         environment("NODE_ENV") ?? expansion.inputs.parameters["env"] ?? expansion.inputs.parameters["stage"] ?? "development"
@@ -49,6 +50,10 @@ final class ServerlessVariables {
     for file in files {
       let parsed: DotEnv = DotEnv(file: Expansion.path(file, besides: expansion.source.file), in: expansion, lookUp: environment)
       for (name, value) in parsed.assignments() where dotEnv[name] == nil { dotEnv.set(name, value) }
+    }
+    if let plugin, let file = files.last, dotEnv.entries.isEmpty {
+      let effect: String = "functions and authorizers get no variables from serverless-dotenv-plugin"
+      expansion.warn(at: plugin.origin, "\(Shown.text(file)) is absent or empty, so \(effect); write them into that file")
     }
     resolved = [:]
   }

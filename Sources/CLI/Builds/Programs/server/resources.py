@@ -168,6 +168,17 @@ def connect_bucket(request: dict[str, Any]) -> str | None:
     return None
 
 
+def check_states(name: str, part: dict[str, Any]) -> dict[str, Any]:
+    """Warns of transitions that lead nowhere, if this object of a definition is a state machine or a branch."""
+    if "StartAt" in part and isinstance(states := part.get("States"), dict):
+        steps = [part, *(state for state in states.values() if isinstance(state, dict))]
+        steps += [rule for step in steps for key in ("Choices", "Catch") if isinstance(step.get(key), list) for rule in step[key]]
+        targets = {str(step[key]) for step in steps for key in ("StartAt", "Next", "Default") if isinstance(step, dict) and key in step}
+        for target in sorted(targets - states.keys()):
+            warn(f"the definition of {name} leads to {target!r}, which is not one of its States; correct the name")
+    return part
+
+
 def apply(request: dict[str, Any]) -> dict[str, Any]:
     """A resource whose update fails stays in use. One that was deleted is created again."""
     if request["type"] == "AWS::DynamoDB::Table":
@@ -180,10 +191,10 @@ def apply(request: dict[str, Any]) -> dict[str, Any]:
     if request.get("keep"):
         with contextlib.suppress(ClientError, LookupError, ValueError):
             return {"values": attributes(request), "message": connect_bucket(request) if request["type"] == "AWS::S3::Bucket" else None}
-    definition = request["properties"].get("DefinitionString")
+    definition = request["properties"].get("DefinitionString") or json.dumps(request["properties"].get("Definition"))
     if isinstance(definition, str) and definition.startswith("{") and not request["properties"].get("DefinitionSubstitutions"):
         try:
-            json.loads(definition)
+            json.loads(definition, object_hook=functools.partial(check_states, request["name"]))
         except ValueError as error:
             warn(f"the definition of {request['name']} is not JSON ({error}); in Fn::Join or Fn::Sub, write a quote in a string as \\\"")
     problem = None

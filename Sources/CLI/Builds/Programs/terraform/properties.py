@@ -1,4 +1,5 @@
 """Which CloudFormation type and properties each resource of the AWS provider corresponds to."""
+import difflib
 import json
 import re
 from dataclasses import dataclass, field
@@ -167,6 +168,10 @@ HARMLESS: re.Pattern[str] = re.compile(
     r"tags|(stage_)?description|region|timeouts|triggers|publish|source_code_hash|s3_object_version|statement_id.*|(name|bucket)_prefix|"
     r"force_.*|skip_destroy|billing_mode|(read|write)_capacity|point_in_time_recovery|deletion_.*|server_side_encryption.*|path|"
     r"max_session_duration|recovery_window_in_days|compatible_architectures")
+# These decide who may call a route. MAPPINGS and HARMLESS have all their arguments, except a route's `request_parameter`.
+ACCESS_KINDS: re.Pattern[str] = re.compile(r"aws_(api_gateway_(method|authorizer)|apigatewayv2_(route|authorizer)|lambda_function_url)")
+# The optional arguments of other resources that restrict access.
+PROTECTIONS: set[str] = {"policy", "endpoint_configuration", "quota_settings", "throttle_settings", "source_arn", "source_account"}
 # The keys of these maps are the user's.
 MAPS: set[str] = {"variables", "stage_variables", "parameters", "input_paths"} | {
     f"{side}_{part}" for side in ("request", "response") for part in ("parameters", "templates", "models")}
@@ -179,6 +184,20 @@ def is_needed(kind: str, argument: str | None = None) -> bool:
     if kind in MAPPINGS:
         return argument is None or argument in MAPPINGS[kind].names
     return kind in ("archive_file", "data.archive_file", "data.aws_iam_policy_document", "data.template_file")
+
+
+def check_access(resource: Resource) -> None:
+    """Refuses what the provider would refuse, where ignoring it could leave a route open."""
+    given = resource.arguments
+    known = MAPPINGS[resource.kind].names.keys()
+    subject = f"{resource.place}: {resource.address}"
+    for name in sorted(given.keys() - known - {"request_parameter"}):
+        meant = difflib.get_close_matches(name, known, n=1, cutoff=0.8)
+        if not HARMLESS.fullmatch(name) and (ACCESS_KINDS.fullmatch(resource.kind) or PROTECTIONS.intersection(meant)):
+            raise ProjectError(f"{subject} has no argument `{name}`; " + (f"did you mean `{meant[0]}`?" if meant else "correct its name"))
+    kind = given.get("authorization_type", given.get("authorization"))
+    if "authorizer_id" in known - given.keys() and kind in ("JWT", "CUSTOM", "COGNITO_USER_POOLS"):
+        raise ProjectError(f"{subject} needs `authorizer_id` for {kind}")
 
 
 def pascal(name: str) -> str:

@@ -5,7 +5,7 @@ from collections import defaultdict
 from typing import Any
 
 from hcl import ProjectError
-from properties import MAPPINGS, Resource, Values, converted, is_set, pascal, properties
+from properties import MAPPINGS, Resource, Values, check_access, converted, is_set, pascal, properties
 from sources import Sources
 
 PATH_DEPTH_MAX: int = 64
@@ -76,6 +76,7 @@ class Template:
             if resource.kind in OWNER_ARGUMENTS:
                 self.by_owner[(resource.kind, *(str(resource[name]) for name in OWNER_ARGUMENTS[resource.kind]))].append(resource)
             if resource.kind in MAPPINGS and MAPPINGS[resource.kind].type:
+                check_access(resource)
                 self.by_id[self.logical_id(resource)] = resource
         # What replaces the text that stood in for an attribute.
         self.links: Values = {}
