@@ -254,6 +254,14 @@ class Packaging(BuildCase):
             error = command("dev", folder=folder, environment=self.environment).stderr
             self.assertEqual("other releases" in error, retries, error)
 
+    @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
+    def test_zappa_on_python_3_8_gets_releases_that_still_ran_on_it(self) -> None:
+        self.use_uv()
+        for name in ("zappa", "setuptools"):
+            self.publish(name, ("1.0", 2024, "raise ValueError('older')"), ("2.0", 2025, "raise ValueError('later')"))
+        folder = self.project({"zappa_settings.json": {"dev": {"runtime": "python3.8"}}, "boto3.py": ""})
+        self.assertIn("failed: ValueError: older", command("dev", folder=folder, environment=self.environment).stderr)
+
     def test_the_cdk_is_installed_from_any_list_of_requirements(self) -> None:
         wheel(self.wheels, "aws_cdk_core", "1.0", code="raise ValueError('it was imported')")
         folder = self.project({"cdk.json": {"app": "python app.py"}, "app.py": "import aws_cdk_core",

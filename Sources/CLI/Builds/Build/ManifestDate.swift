@@ -10,6 +10,9 @@ struct ManifestDate {
   /// 2018-11-19.
   private static let python37Seconds: Double = 1_542_585_600
 
+  /// In May 2024, the tools had wheels and still worked on Python 3.8. Later releases may only claim to.
+  static let python38: ManifestDate = ManifestDate(day: "2024-05-01", runtime: "python3.8", predatesRuntime: false)
+
   /// Such as `2021-06-30`.
   let day: String
 
@@ -23,8 +26,8 @@ struct ManifestDate {
   /// Until pip 20.3, a list's own versions won over those that its packages asked for.
   var allowsConflicts: Bool { day < "2020-12-01" }
 
-  /// For a tool that no manifest lists. In May 2024, the tools had wheels and still worked on Python 3.8.
-  var forUnlistedTool: ManifestDate { ManifestDate(day: max(day, "2024-05-01"), runtime: runtime, predatesRuntime: false) }
+  /// For a tool that no manifest lists.
+  var forUnlistedTool: ManifestDate { ManifestDate(day: max(day, ManifestDate.python38.day), runtime: runtime, predatesRuntime: false) }
 
   /// The releases to try, in order: those of an uncommitted edit, of the last commit to the code or a template, of the last commit to
   /// the file, and today's.

@@ -135,6 +135,11 @@ struct FrameworkTools {
     } else if isRetired {
       throw FunctionError("Zappa before 0.48 needs a version of Python before 3.7; list a newer one in \(BuildFiles.shown(file))")
     }
+    let canUseDates: Bool = context.sessionFolder != nil && !PythonInstaller.hasOwnIndex
+    let isLater: Bool = dates[0].map { $0.day > ManifestDate.python38.day } ?? true
+    if canUseDates, isLater, runtime(in: [project.folder], date: nil) == ManifestDate.python38.runtime {
+      all.insert(Attempt(dates: [ManifestDate.python38], ignoresManifest: !lists.isEmpty), at: lists.isEmpty ? 0 : all.count)
+    }
     return all
   }
 

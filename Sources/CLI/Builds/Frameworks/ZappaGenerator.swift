@@ -20,7 +20,7 @@ struct ZappaGenerator {
     try tools.run(
       ["python", "-c", ZappaGenerator.script] + arguments + [tools.isPython2 ? "2" : "3"],
       title: "Running Zappa on \(BuildFiles.shown(project.file))")
-    if isAlone { tools.context.note("warning: \(BuildFiles.shown(project.file)) runs with a newer Zappa; list it before you deploy") }
+    if isAlone { tools.context.note("warning: \(BuildFiles.shown(project.file)) runs with another Zappa; list it before you deploy") }
     return try JSONDecoder().decode(GeneratedProject.self, from: Data((BuildFiles.text(output + "/project.json") ?? "").utf8))
   }
 

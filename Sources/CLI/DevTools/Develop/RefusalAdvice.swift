@@ -65,7 +65,9 @@ struct RefusalAdvice: Sendable {
   static func usingOptions(_ message: String, notices: [String] = []) -> String {
     let names: [Substring] = message.components(separatedBy: "the value \"").dropFirst().map { $0.prefix { $0 != "\"" } }
     let known: [String] = names.compactMap { name in
-      notices.first { notice in [" \(name)=", "'\(name)'=", "the authorizer \(name) "].contains { notice.contains($0) } }
+      notices.first { notice in
+        [" \(name)=", "'\(name)'=", "the authorizer \(name) ", "the API \(name) is not defined"].contains { notice.contains($0) }
+      }
     }
     if !known.isEmpty, known.count == names.count { return Set(known).sorted().joined(separator: "; ") }
     // A value would not bring a resource into being, so the warning about its creation has the better step.

@@ -65,7 +65,12 @@ enum SAMEvents {
   private static func addStandIn(_ name: String, _ flavor: Flavor, to template: Template, at origin: Origin?) {
     guard template.resources[name] == nil, !template.declares(parameter: name) else { return }
     let id: String = template.prefix + name
-    let message: String = "the API \(Shown.text(id)) is not defined, so its routes are not served; add its \(flavor.type) to the template"
+    let declared: [String] = template.resources.entries.compactMap { name, resource in
+      resource.type == flavor.type && resource.origin?.pointer.tokens.last == name ? name : nil
+    }
+    let correction: String = NearMiss.nearest(to: name, among: declared).map { "write \(Shown.text($0)) if that is meant, or " } ?? ""
+    let step: String = "\(correction)add its \(flavor.type) to the template"
+    let message: String = "the API \(Shown.text(id)) is not defined, so its routes are not served; \(step)"
     var api: Node = ["Type": Node(flavor.type), "Implicit": Node(flag: true), "Properties": ["StageName": "default"]]
     api.origin = origin
     api.doubts = [template.expansion.cause(id, .missing(name: id, line: nil), at: origin, message)]

@@ -24,6 +24,7 @@ struct ServerlessKeys {
       usagePlan resourcePolicy endpointType vpcEndpointIds logs stackParameters profile architecture tags stackTags stackPolicy tracing vpc
       deploymentBucket deploymentPrefix deploymentMethod cfnRole versionFunctions lambdaHashingVersion logRetentionInDays ecr kmsKeyArn s3
       logDataProtectionPolicy notificationArns rollbackConfiguration disableRollback runtimeManagement eventBridge kinesis alb cloudFront
+      variableSyntax
       """)
     static let function: Section = Section(
       """

@@ -8,6 +8,7 @@ final class ServerlessVariables {
 
   private let expansion: Expansion
   private let root: Node
+  private let hasDoubleBraces: Bool
   /// By file and path.
   private var resolved: [[String]: Node] = [:]
   private var pending: Set<[String]> = []
@@ -18,8 +19,16 @@ final class ServerlessVariables {
 
   init(_ expansion: Expansion) {
     (self.expansion, root) = (expansion, expansion.tree(of: expansion.source))
+    let syntax: Node = root["provider"]["variableSyntax"]
+    let pattern: String = (syntax.string ?? "${(").replacingAll("\\", with: "")
+    hasDoubleBraces = pattern.hasPrefix("${{(")
+    if !hasDoubleBraces, !pattern.hasPrefix("${(") {
+      expansion.warn(at: syntax.origin, "this `variableSyntax` is not supported; remove it, and write each variable as ${...}")
+    }
     readDotEnv()
   }
+
+  private func split(_ text: String) -> [VariableSyntax.Part]? { VariableSyntax.parts(of: text, hasDoubleBraces: hasDoubleBraces) }
 
   var stage: String { expansion.inputs.parameters["stage"] ?? self["provider", "stage"].knownText ?? "dev" }
   /// The region that the file asks for. Variables give the region in which the stack is served.
@@ -68,7 +77,7 @@ final class ServerlessVariables {
     var (node, rest): (Node, ArraySlice<String>) = (tree, path[...])
     while node.string == nil, let name = rest.popFirst() { node = child(node, name) }
     // A section that is a whole file is not resolved at once, because its values may refer to each other through `self`.
-    if !rest.isEmpty, let parts = node.string.flatMap(VariableSyntax.parts), parts.count == 1, case .variable(let all) = parts[0],
+    if !rest.isEmpty, let parts = node.string.flatMap(split), parts.count == 1, case .variable(let all) = parts[0],
       all.count == 1, all[0].hasPrefix("file("), pending.insert([file] + path).inserted
     {
       defer { pending.remove([file] + path) }
@@ -89,7 +98,7 @@ final class ServerlessVariables {
     expansion.descend(at: node.origin) { () -> Node in
       guard let text = node.string else { return node.mapChildren { resolve($1) } }
       guard text.includes("${"), expansion.charge(text.utf8.count * 8, at: node.origin) else { return node }
-      guard let parts = VariableSyntax.parts(of: text) else { return expansion.invalid(at: node.origin, "a variable has no closing `}`") }
+      guard let parts = split(text) else { return expansion.invalid(at: node.origin, "a variable has no closing `}`") }
       let values: [Node] = parts.map { part in
         switch part {
         case .text(let literal): Node(literal)

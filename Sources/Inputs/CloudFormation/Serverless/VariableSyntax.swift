@@ -23,20 +23,24 @@ enum VariableSyntax {
   }
 
   /// Nil if a variable is not closed.
-  static func parts(of text: String) -> [Part]? {
+  /// - Parameter hasDoubleBraces: variables are written `${{opt:stage}}`, and `${...}` is text.
+  static func parts(of text: String, hasDoubleBraces: Bool) -> [Part]? {
+    let opening: String = hasDoubleBraces ? "${{" : "${"
+    let closing: String = hasDoubleBraces ? "}}" : "}"
     let bytes: [UInt8] = Array(text.utf8)
     var (parts, literal, cursor): ([Part], [UInt8], Int) = ([], [], 0)
     while cursor < bytes.count {
-      let isStart: Bool = bytes[cursor] == UInt8(ascii: "$") && startsVariable(bytes[cursor...])
+      let isStart: Bool = bytes[cursor] == UInt8(ascii: "$") && startsVariable(bytes[cursor...], with: opening)
       guard isStart, literal.last != UInt8(ascii: "\\") else {
         if isStart { literal.removeLast() }
         literal.append(bytes[cursor])
         cursor += 1
         continue
       }
-      guard let (alternatives, end) = variable(in: bytes, from: cursor + 2) else { return nil }
+      guard let (alternatives, end) = variable(in: bytes, from: cursor + opening.count) else { return nil }
+      guard bytes[end...].starts(with: closing.utf8) else { return nil }
       parts += [.text(String(decoding: literal, as: UTF8.self)), .variable(alternatives)]
-      (literal, cursor) = ([], end + 1)
+      (literal, cursor) = ([], end + closing.count)
     }
     return (parts + [.text(String(decoding: literal, as: UTF8.self))]).filter { $0 != .text("") }
   }
@@ -46,9 +50,9 @@ enum VariableSyntax {
   }
 
   /// `${AWS::Region}`, `${Table.Arn}` and `${input.json('$')}` belong to CloudFormation and to mapping templates.
-  private static func startsVariable(_ bytes: ArraySlice<UInt8>) -> Bool {
-    guard bytes.starts(with: "${".utf8) else { return false }
-    let head: Substring = String(decoding: bytes.dropFirst(2).prefix(48), as: UTF8.self).drop(while: \.isWhitespace)
+  private static func startsVariable(_ bytes: ArraySlice<UInt8>, with opening: String) -> Bool {
+    guard bytes.starts(with: opening.utf8) else { return false }
+    let head: Substring = String(decoding: bytes.dropFirst(opening.count).prefix(48), as: UTF8.self).drop(while: \.isWhitespace)
     let name: Substring = head.prefix { $0.isLetter || $0.isNumber }
     let rest: Substring = head.dropFirst(name.count)
     if name == "ssm" || name == "cf", rest.hasPrefix(".") { return true }

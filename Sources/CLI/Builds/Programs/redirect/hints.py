@@ -128,6 +128,8 @@ def next_step(text: str, code: str) -> str:
     # A package may wrap the error that says what is wrong.
     inner = getattr(exceptions.get(text), "__cause__", None)
     rule = advice(text, subject, rules("Guesses")) or cause or advice(f"{type(inner).__name__}: {inner}"[:400], "", rules("Guesses"))
+    with contextlib.suppress(Exception):
+        rule = rule + evidence.server_origin(exceptions[text]) if kind_of(rule) == "network" else rule
     guess = advice(text, subject, rules("Kinds"))
     is_refuted = kind_of(guess) == "body" and inputs.has_json_body()
     is_refuted |= (kind_of(guess), kind_of(step)) in (("variable", "lookup"), ("fields", "condition"))

@@ -1,5 +1,6 @@
 """Derives a next step from the state of the failed code. It runs none of that code, and shows types and keys, but no values."""
 import ast
+import builtins
 import difflib
 import inspect
 import linecache
@@ -105,6 +106,16 @@ def signature_step(function: "Any", error: BaseException) -> str:
     return step + (", or " + project.other_release(owner, version) if owner and "unexpected keyword" in str(error) else "")
 
 
+def builtin_step(file: str, node: "Any", scope: "dict[str, Any]") -> str:
+    """A name such as `id` or `input` causes no NameError if its quotes or its assignment are missing, so a later line fails."""
+    for path, line in [(file, node), *suppliers(file, node, source(file, node))]:
+        maps = [each for each in ast.walk(line) if isinstance(each, ast.Dict) and not hasattr(line, "body")]
+        for name in [part.id for each in maps for part in [*each.keys, *each.values] if isinstance(part, ast.Name)]:
+            if name not in scope and inspect.isbuiltin(getattr(builtins, name, None)):
+                return f'because {name} is a function of Python in {quoted(path, line)}, write "{name}" there, or assign {name} first'
+    return ""
+
+
 def mistake(error: BaseException) -> str:
     """For an unset variable or name, for incomplete settings of a database, and for a call that does not fit its function."""
     frame, file, node = failed_statement(error)
@@ -126,6 +137,8 @@ def mistake(error: BaseException) -> str:
             return f"add `import {name}`, or define that name" if name + "." in source(file, node) and name != "datetime" else ""
         near = {"true": "True", "false": "False", "null": "None"}.get(name) or similar(name, list(scope))
         return near and f"write {near}, or define {name}"
+    if "builtin_function_or_method" in str(error):
+        return builtin_step(file, node, scope)
     is_in_backend = "NoneType" in str(error) and re.search(r"/db/backends/\w+/base.py", innermost(error).f_code.co_filename)
     if is_in_backend or re.search(r"settings\.DATABASES|available database backend|attribute 'drivername'", str(error)):
         return trace(file, node, "DATABASES, SQLALCHEMY_DATABASE_URI")
@@ -283,6 +296,18 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
         inside = f"this arose in {innermost(error).f_code.co_name}() of {package} {version}"
         return f"{inside}; compare that version's documentation with {call}", "", cause
     return inputs.tagged("fallback", "correct " + call), "", cause
+
+
+def server_origin(error: BaseException) -> str:
+    """For a failed connection whose error names no server: the host of a variable's URL, if the failed client was working with it."""
+    frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+    called = frames[frames.index(failed_statement(error)[0]) + 1:]
+    held = " ".join(each[:400] for frame in called for each in frame.f_locals.values() if type(each) is str)
+    addresses = [re.sub("^[^/]*@", "", each.partition("://")[2]) for each in inputs.settings().values()]
+    # The text before a further `@` could be a credential.
+    hosts = {host for each in addresses if "@" not in each for host in re.findall(r"^[\w.-]+", each)}
+    hosts &= set(re.findall(r"[\w.-]+", held))
+    return "".join(f" ({host}){inputs.origin(host)}" for host in hosts) if len(hosts) == 1 else ""
 
 
 def tool_step(error: BaseException) -> str:

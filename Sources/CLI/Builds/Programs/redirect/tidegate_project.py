@@ -62,6 +62,15 @@ def uncommitted(path: str) -> str:
     return step
 
 
+def holders(module: str, root: str) -> "list[str]":
+    """The folders from which a module could be imported. A library's folder often has the same name as the package in it."""
+    def is_library(folder: str) -> bool:
+        return any(os.path.isfile(f"{folder}/{each}") for each in ("pyproject.toml", "setup.py", "setup.cfg"))
+
+    found = [folder for folder, names in walk(root) if {module, module + ".py"} & set(names)]
+    return sorted(found, key=lambda folder: is_library(f"{folder}/{module}"))
+
+
 def module_advice(name: str, code: str) -> str:
     """For a module that the project has or lists, but that Python does not find."""
     step = uncommitted(name.replace(".", "/") + ".py")
@@ -71,16 +80,17 @@ def module_advice(name: str, code: str) -> str:
     listed = re.findall(r"(?m)^(\w[\w-]*) *(?:[=<>~\[][^;\n]*)?$", "".join(lines).lower())
     if name.lower() in [each.replace("-", "_") for each in listed]:
         return "requirements.txt lists it, but it was not installed; resolve the warning about that file above"
-    for folder, names in walk(ROOT):
-        if folder != ROOT and {name, name + ".py"} & set(names):
+    for folder in holders(name, ROOT):
+        if folder != ROOT:
             inner = shown(folder)
             edit = code and f", import {inner.replace('/', '.')}.{name}, or add a package's requirement"
             return f"{inner}/ has that name but is not searched; pass --env PYTHONPATH={inner}{edit}"
     if name == os.path.basename(ROOT[:-1]):
         return f"{name} is the function's folder itself; import without that prefix"
-    for folder, names in walk(PROJECT):
-        if {name, name + ".py"} & set(names):
-            return f"{os.path.relpath(folder, PROJECT)}/ has that name but is outside the function's code; copy it in, or list a package"
+    for folder in holders(name, PROJECT):
+        outer = os.path.relpath(folder, PROJECT)
+        entry = name + ".py" if os.path.isfile(f"{folder}/{name}.py") else name
+        return f"{outer}/ has that name but is outside the function's code; copy {outer}/{entry} into that code, or list a package"
     if not any(re.search("requirements|Pipfile|pyproject", each) for _, names in walk(PROJECT) for each in names):
         return f"if {name} comes from a package, create requirements.txt in the function's folder, and list that package"
     return ""

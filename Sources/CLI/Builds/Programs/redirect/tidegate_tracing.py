@@ -129,6 +129,16 @@ def trace(file: str, node: "Any", operand: str = "", suspects: "list[str] | None
     return refusal
 
 
+def route_step(code: str) -> str:
+    """For code that needs a path parameter on a route without any. No request can supply one."""
+    event = inputs.event_fields
+    route = f"{event.get('httpMethod')} {event['resource']}" if "resource" in event else str(event.get("routeKey"))
+    reads_only_path = "pathParameters" in code and not re.search("(?i)query|body|header|method", code)
+    if not reads_only_path or " /" not in route or "{" in route:
+        return ""
+    return f"because the route {route} has no path parameter, add the one that the code reads to its path, or give it other code"
+
+
 def guard(file: str, node: "Any") -> str:
     """The step that avoids this statement, if it is directly under a condition."""
     for each in statements(file):
@@ -136,6 +146,7 @@ def guard(file: str, node: "Any") -> str:
             lacking = re.match(r"if (?:not (\w+)|(\w+) is None):", source(file, each)) if node in each.body else None
             made = suppliers(file, each, lacking[1] or lacking[2]) if lacking else []
             cause = len(made) == 1 and inputs.lookup_step(source(*made[0]).partition(" = ")[2], {}) or trace(file, each)
+            cause = cause or route_step(source(*made[0]) if len(made) == 1 else source(file, each))
             if cause:
                 has_alternative = isinstance(each.test, ast.BoolOp) and isinstance(each.test.op, ast.And)
                 return f"{cause}; {'or else change what is checked' if has_alternative else 'the code checks that'} in {quoted(file, each)}"

@@ -114,7 +114,11 @@ def modules_with_keys() -> Iterator[Keys]:
 
 def similar(table: str) -> str:
     """The existing table that an absent one probably stands for. Names at AWS often have a stage or a random ending."""
-    names: list[str] = [name for name in dynamodb._tables.keys() if table.startswith(name + "-") or name.startswith(table + "-")]
+    def folded(name: str) -> str:
+        return name.lower().replace("-", "").replace("_", "")
+
+    names: list[str] = [name for name in dynamodb._tables.keys() if folded(name) == folded(table)]
+    names = names or [name for name in dynamodb._tables.keys() if table.startswith(name + "-") or name.startswith(table + "-")]
     return names[0] if len(names) == 1 else ""
 
 
