@@ -1,6 +1,6 @@
 """`tidegate dev` warns of settings that have no effect because of a slip or an absent file."""
 from support.registries import BuildCase
-from support.serverless import template
+from support.serverless import command, node_settings, template
 from test_build import python
 from test_dev_obstacles import HANDLER, service
 
@@ -24,3 +24,18 @@ class SettingSlips(BuildCase):
     def test_the_dotenv_plugin_without_its_file(self) -> None:
         dev = self.serve({"serverless.yml": service() | {"plugins": ["serverless-dotenv-plugin"]}, "index.py": HANDLER})
         self.assertIn(".env is absent or empty", dev.process.output)
+
+    def test_an_upload_without_a_folder(self) -> None:
+        settings = {"plugins": ["serverless-s3-sync"], "custom": {"s3Sync": [{"bucketName": "site", "localdir": "www"}]}}
+        dev = self.serve({"serverless.yml": service() | settings, "index.py": HANDLER})
+        self.assertIn("has no `localDir`", dev.process.output)
+
+    def test_a_node_refuses_disabled_protected_routes_only_beside_a_wildcard(self) -> None:
+        admin = {"handler": "index.handler", "disabled": [{"http": {"method": "GET", "path": "admin", "authorizer": "aws_iam"}}]}
+        for path, status, text in (("hello", 0, "outside `events`"), ("{proxy+}", 1, "`disabled` is not a key")):
+            functions = {"admin": admin, "open": {"handler": "index.handler", "events": [{"http": "GET " + path}]}}
+            folder = self.project({"app/serverless.yml": service() | {"functions": functions}, "app/index.py": HANDLER,
+                                   "tidegate.yaml": node_settings(stacks=[{"template": "app/serverless.yml"}])})
+            result = command("validate", folder=folder, environment=self.environment)
+            self.assertEqual(result.returncode, status, result.stderr)
+            self.assertIn(text, result.stderr)

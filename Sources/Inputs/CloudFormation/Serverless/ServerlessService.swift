@@ -74,7 +74,7 @@ final class ServerlessService {
     ServerlessREST(service: self).add(routes.filter { $0.type == "http" })
     ServerlessHTTP(service: self).add(routes.filter { $0.type == "httpApi" })
     ServerlessWebSocket(service: self).add(events.filter { $0.type == "websocket" })
-    if expansion.inputs.takesInventory { ServerlessUploads(service: self).add() }
+    ServerlessUploads(service: self).add()
     return withOwnResources()
   }
 
@@ -163,7 +163,11 @@ final class ServerlessService {
     let shared: [String] = keys.check(settings, as: .function)
     let others: [Node] = settings.members.filter { $0.name != "events" }.flatMap(\.value.items)
     let hasStrayRoutes: Bool = !settings["http"].isNull || others.contains { !$0["http"].or($0["httpApi"]).isNull }
-    if hasStrayRoutes { omitRoutes(because: shared) }
+    if hasStrayRoutes, !shared.isEmpty {
+      // Renaming `events` is a way to disable routes, so it is an error only for a route that would answer in their place.
+      omissions = (omissions + shared).distinct
+      expansion.warn(at: settings.origin, "the routes of \(Shown.text(function)) outside `events` are not served; move or remove them")
+    }
     return events(of: function, in: settings["events"], shared: shared)
   }
 

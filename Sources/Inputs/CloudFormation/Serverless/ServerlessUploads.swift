@@ -8,7 +8,11 @@ struct ServerlessUploads {
     let settings: Node = service.root["custom"]["s3Sync"]
     guard service.plugins.has("s3-sync"), settings["noSync"].flag != true else { return }
     for (index, entry) in settings["buckets"].or(settings).items.enumerated() where entry["enabled"].flag != false {
-      guard let folder = entry["localDir"].text else { continue }
+      guard let folder = entry["localDir"].text else {
+        service.expansion.warn(at: entry.origin, "this entry of `s3Sync` has no `localDir`, so it uploads nothing")
+        continue
+      }
+      guard service.expansion.inputs.takesInventory else { continue }
       let outputs: [Node] = service.root["resources"].items.map { $0["Outputs"][entry["bucketNameKey"].text ?? ""]["Value"] }
       let properties: Node = [
         "ServiceToken": "s3-sync", "Folder": Node(Expansion.path(folder, besides: service.expansion.source.file)),
