@@ -29,6 +29,8 @@ class SettingSlips(BuildCase):
         settings = {"plugins": ["serverless-s3-sync"], "custom": {"s3Sync": [{"bucketName": "site", "localdir": "www"}]}}
         dev = self.serve({"serverless.yml": service() | settings, "index.py": HANDLER})
         self.assertIn("has no `localDir`", dev.process.output)
+        self.assertIn("`localdir` of `s3Sync` is ignored", dev.process.output)
+        self.assertNotIn("`bucketName` of", dev.process.output)
 
     def test_a_node_refuses_disabled_protected_routes_only_beside_a_wildcard(self) -> None:
         admin = {"handler": "index.handler", "disabled": [{"http": {"method": "GET", "path": "admin", "authorizer": "aws_iam"}}]}

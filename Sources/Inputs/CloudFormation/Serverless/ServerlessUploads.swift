@@ -2,12 +2,17 @@
 import Runtime
 
 struct ServerlessUploads {
+  private static let keys: Set<String> = ["localDir", "bucketName", "bucketNameKey", "bucketPrefix", "enabled"]
+
   let service: ServerlessService
 
   func add() {
     let settings: Node = service.root["custom"]["s3Sync"]
     guard service.plugins.has("s3-sync"), settings["noSync"].flag != true else { return }
     for (index, entry) in settings["buckets"].or(settings).items.enumerated() where entry["enabled"].flag != false {
+      for (name, value) in entry.members where !ServerlessUploads.keys.contains(name) {
+        service.expansion.warn(at: value.origin, "`\(Shown.text(name))` of `s3Sync` is ignored")
+      }
       guard let folder = entry["localDir"].text else {
         service.expansion.warn(at: entry.origin, "this entry of `s3Sync` has no `localDir`, so it uploads nothing")
         continue
