@@ -210,7 +210,7 @@ let product: [Target] = [
     "CLI/Builds", .background,
     [
       "APIModel", "AWSWire", "Admin", "CEpoll", "CloudFormation", "Commands", "Config", "Functions", "Gateway", "MasterProcess", "Node",
-      "Proxy", "Runtime", "CPrograms", "CTOML",
+      "Proxy", "Runtime", "CPrograms", "CTOML", "ACME",
     ]),
   module("CLI/OriginService", .small, ["Builds", "CEpoll", "MasterProcess", "Proxy", "Runtime"]),
   module(

@@ -33,6 +33,16 @@ public enum X509Documents {
       extensions: [("basicConstraints", "CA:FALSE"), ("extendedKeyUsage", "clientAuth")])
   }
 
+  /// An authority's certificate and key as PEM. It can sign only for these domains and the names below them (RFC 5280 §4.2.1.10).
+  public static func authority(for domains: [String]) throws(ACMEError) -> String {
+    try selfSigned(
+      domains.joined(separator: ",DNS:"), commonName: "Tidegate local authority",
+      extensions: [
+        ("basicConstraints", "critical,CA:TRUE,pathlen:0"), ("keyUsage", "critical,keyCertSign"), ("subjectKeyIdentifier", "01"),
+        ("nameConstraints", "critical," + domains.map { "permitted;DNS:\($0)" }.joined(separator: ",")),
+      ])
+  }
+
   /// The certificate and key, as PEM, that meet a TLS-ALPN-01 challenge (RFC 8737 §3).
   public static func certificate(for challenge: Challenge) throws(ACMEError) -> String {
     let digest: String = SHA256Hasher().digest(challenge.keyAuthorization).description

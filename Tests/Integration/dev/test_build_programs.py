@@ -53,6 +53,7 @@ class Search(BuildCase):
         for resource, files, words in (
                 (provided("bin/create.zip"), {"a/create/main.go": MAIN, "b/create/main.go": MAIN}, "a/create/main.go, b/create"),
                 (provided("scr"), {"src/main.go": MAIN}, "nor its source"),
+                (provided("api"), {"api/main.go": "package api"}, "needs `package main`"),
                 (provided("."), {"bootstrap": FOREIGN}, "another kind of machine"),
                 (provided("."), {"main.go": MAIN, "go.mod": "require github.com/aws/aws-lambda-go v1.6.0"}, "RPC mode"),
                 (function(Runtime="java21"), {"src/pom.xml": ""}, "cannot build Hello")):
@@ -62,20 +63,50 @@ class Search(BuildCase):
             self.assertIn(words, done.stderr)
         self.assertEqual(command("build", "--skip", "Hello", folder=folder, environment=self.environment).returncode, 0)
 
+    def test_a_compiler_error_is_the_only_reason_given_and_invoke_waits_for_its_fix(self) -> None:
+        self.install("go", "echo undefined: handle; exit 1")
+        dev = self.serve({"template.yaml": template(Hello=provided("bin/api.zip")), "go.mod": "module shop", "api/main.go": MAIN})
+        self.assertIn(b"undefined: handle", dev.get("/hello").body)
+        self.assertNotIn("--code", dev.process.output)
+        write(self.wheels, {"program": "#!/bin/sh\n" + LOOP.replace("NUMBER", "7")})
+        self.install("go", f'sleep 1; install {self.wheels}/program "$3"')
+        write(self.folder, {"api/main.go": MAIN + "\nfunc handle() {}"})
+        done = command("invoke", "Hello", folder=self.folder, environment=self.environment)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("in the `tidegate dev`", done.stderr)
+
     def test_a_command_is_found_on_the_users_path(self) -> None:
         self.install("shop-runtime", LOOP.replace("NUMBER", "7"))
         self.assert_body(self.serve({"template.yaml": template(Hello=provided("."))}, "--command", "Hello=shop-runtime"), "7")
 
 
 class Toolchains(BuildCase):
-    @full_only
-    def test_dev_replaces_an_aws_lambda_go_that_has_only_the_rpc_mode(self) -> None:
+    def publish_library(self) -> str:
         module = "github.com/aws/aws-lambda-go"
         write(self.wheels, {f"{module}/@v/v1.18.0.mod": f"module {module}\n", f"{module}/@v/v1.18.0.info": {"Version": "v1.18.0"}})
+        write(self.wheels, {f"{module}/@v/list": "v1.18.0\n"})
         with zipfile.ZipFile(self.wheels / module / "@v/v1.18.0.zip", "w") as archive:
             code = GO.replace("package main", "package lambda").replace("main()", "Start()").replace("NUMBER", "18")
             archive.writestr(f"{module}@v1.18.0/lambda/entry.go", code)
         self.environment.update(GOPROXY=self.wheels.as_uri(), GOSUMDB="off", GOPATH=str(self.cache / "go"), GOFLAGS="-modcacherw")
+        return module
+
+    @full_only
+    def test_only_dev_compiles_without_a_go_mod(self) -> None:
+        module = self.publish_library()
+        main = f'package main\nimport "{module}/lambda"\nimport _ "example.test/ada/shop/lambda"\nfunc main() {{ lambda.Start() }}'
+        files = {"template.yaml": template(Hello=provided("api")), "api/main.go": main, "lambda/own.go": "package own"}
+        dev = self.serve(files)
+        self.assert_body(dev, "18")
+        self.assert_only_files(files)
+        done = command("build", folder=self.folder, environment=self.environment)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        for output in (dev.process.output, done.stderr):
+            self.assertIn("go mod init example.test/ada/shop", output)
+
+    @full_only
+    def test_dev_replaces_an_aws_lambda_go_that_has_only_the_rpc_mode(self) -> None:
+        module = self.publish_library()
         files = {"template.yaml": template(Hello=provided("bin/api.zip")), "go.mod": f"module shop\ngo 1.19\nrequire {module} v1.6.0\n",
                  "api/main.go": f'package main\nimport "{module}/lambda"\nfunc main() {{ lambda.Start() }}'}
         self.assert_body(self.serve(files), "18")
@@ -90,6 +121,8 @@ class Toolchains(BuildCase):
             "crates/first/src/bin/get_item.rs": RUST.replace("NUMBER", "1"), "crates/second/src/main.rs": RUST.replace("NUMBER", "2")})
         self.assert_body(dev, "1")
         self.assert_body(dev, "2", "/b")
+        write(self.folder, {"crates/second/src/main.rs": "fn main() { absent() }"})
+        self.assertIn(b"main.rs:1:13: error[E0425]", dev.get("/b").body)
 
 
 if __name__ == "__main__":

@@ -316,11 +316,17 @@ class Redirection(Case):
         self.assertNotIn("/absent", dev.process.output)
         self.assertIn("/absent", self.probe("table('any').scan()", 500))
 
-    def test_other_runtimes_get_a_proxy_that_refuses_only_aws(self):
-        files = project(Hello=function(InlineCode=returning("hi")))
+    def test_custom_runtimes_get_a_proxy_that_redirects_only_aws(self):
+        chat = resource("ApiGatewayV2::Api", Name="chat", ProtocolType="WEBSOCKET", RouteSelectionExpression="$request.body.action")
+        stage = resource("ApiGatewayV2::Stage", ApiId={"Ref": "Sockets"}, StageName="live")
+        files = project(Hello=function(InlineCode=returning("hi")), Sockets=chat, Stage=stage)
         files["template.yaml"]["Resources"]["Probe"]["Properties"]["Runtime"] = "provided.al2023"
         dev = self.serve(files, "--command", f"Probe=exec {ROOT}/var/frameworks/venv/bin/python3 -m awslambdaric probe.handler")
-        self.assertIn("403", self.probe("os.popen('curl -sS https://sts.amazonaws.com 2>&1').read()"))
+        for bundle in ("SSL_CERT_FILE", "AWS_CA_BUNDLE"):  # The WebSocket API causes the second.
+            client = f"aws('dynamodb', endpoint_url='https://dynamodb.eu-west-1.amazonaws.com', verify=env['{bundle}'])"
+            self.assertEqual(self.probe(client + ".list_tables()['TableNames']"), [])
+            self.assertFalse(self.probe(f"'PRIVATE KEY' in open(env['{bundle}']).read()"))
+        self.assertIn("403", self.probe("os.popen('curl -sS https://sts.amazonaws.com:8443 2>&1').read()"))
         self.assertEqual(self.probe(f"os.popen('NO_PROXY= curl -sS -p -x $HTTPS_PROXY localhost:{dev.port}/hello 2>&1').read()"), "hi")
 
     def test_programs_that_a_function_starts_get_that_proxy_too(self):

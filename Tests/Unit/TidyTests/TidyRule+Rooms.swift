@@ -85,7 +85,7 @@ enum House {
     ],
     "Builds": [
       "APIModel", "AWSWire", "Admin", "CEpoll", "CloudFormation", "Commands", "Config", "Foundation", "Functions", "Gateway",
-      "MasterProcess", "Node", "Proxy", "Runtime", "CPrograms", "CTOML",
+      "MasterProcess", "Node", "Proxy", "Runtime", "CPrograms", "CTOML", "ACME",
     ],
     "OriginService": ["Builds", "CEpoll", "Foundation", "MasterProcess", "Proxy", "Runtime"],
     "DevTools": [

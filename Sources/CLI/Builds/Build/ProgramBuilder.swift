@@ -29,6 +29,9 @@ struct ProgramBuilder {
     if let program = try search.find(onlyInCode: mayRun) { return try compile(program) }
     if let obstacle { throw FunctionError("its program \(obstacle)") }
     if mayRun { return BuildProduct() }
+    if BuildFiles.names(in: source.path).contains(where: { $0.hasSuffix(".go") }), try search.programs(below: source.path).isEmpty {
+      throw FunctionError("\(Shown.text(BuildFiles.shown(source.path))) has no Go program; a file needs `package main` and `func main()`")
+    }
     let others: [String] = try search.programs(below: context.root).prefix(5).map { Shown.text(BuildFiles.shown($0.path)) }
     guard !others.isEmpty || context.isProduction && BuildFiles.exists(source.path) else { return BuildProduct() }
     throw FunctionError(
@@ -74,9 +77,10 @@ struct ProgramBuilder {
   }
 
   private func go(_ program: ProgramSource, files: [String], tags: String?) throws -> String {
-    let parents: [String] = BuildFiles.ancestors(of: program.folder)
-    let module: String = parents.first { BuildFiles.exists($0 + "/go.mod") } ?? program.folder
-    let workspace: String? = parents.first { BuildFiles.exists($0 + "/go.work") }
+    func nearest(_ name: String) -> String? { BuildFiles.ancestors(of: program.folder).first { BuildFiles.exists("\($0)/\(name)") } }
+    let project: String = program.folder.hasPrefix(context.root + "/") ? context.root : program.folder
+    let module: String = nearest("go.mod") ?? nearest("Gopkg.toml") ?? project
+    let workspace: String? = nearest("go.work")
     let manifest: String = BuildFiles.text(module + "/go.mod") ?? ""
     let replaced: [String] = manifest.components(separatedBy: "=> ").dropFirst()
       .filter { $0.hasPrefix("../") }.map { BuildFiles.absolute(String($0.prefix { !$0.isWhitespace }), in: module) }
@@ -86,12 +90,20 @@ struct ProgramBuilder {
       context.progress("Compiling \(BuildFiles.shown(program.path))")
       var arguments: [String] = ["go", "build", "-o", output + "/bootstrap"]
       if let repaired {
-        try BuildFiles.write(repaired, to: output + "/go.mod")
-        try BuildFiles.write(BuildFiles.text(module + "/go.sum") ?? "", to: output + "/go.sum")
-        arguments += ["-mod=mod", "-modfile=\(output)/go.mod"]
+        let sums: String = BuildFiles.text(module + "/go.sum") ?? ""
+        // The copy outlasts the build, so that an edit needs no network and changes no version.
+        let copy: String = try context.cache.entry("go", key: [module, repaired, sums, String(context.isProduction)]) { copy in
+          try BuildFiles.write(repaired, to: copy + "/go.mod")
+          try BuildFiles.write(sums, to: copy + "/go.sum")
+          // Despite -modfile, Go needs to see a go.mod at the module's root.
+          let overlay: JSONValue = ["Replace": JSONValue(texts: [module + "/go.mod": copy + "/go.mod"])]
+          try BuildFiles.write(overlay.text(), to: copy + "/overlay.json")
+        }
+        arguments += ["-mod=mod", "-modfile=\(copy)/go.mod"] + (manifest.isEmpty ? ["-overlay=\(copy)/overlay.json"] : [])
       }
       do { try context.run(ExternalCommand(arguments + targets, in: program.folder, adding: ["GOOS": "", "GOARCH": ""])) } catch {
-        throw FunctionError("\(error)" + (manifest.isEmpty ? "; the project has no go.mod, so run `go mod init NAME && go mod tidy`" : ""))
+        guard manifest.isEmpty, repaired == nil else { throw error }
+        throw FunctionError("\(error); the project has no go.mod, so run `go mod init \(inferredName(of: module)) && go mod tidy`")
       }
       if let obstacle = ProgramFile.obstacle(of: output + "/bootstrap") { throw FunctionError("its program \(obstacle)") }
       return []
@@ -101,6 +113,10 @@ struct ProgramBuilder {
   /// The text of a private go.mod that Go may complete, if the project's own gives no program that runs here.
   private func repairedManifest(_ manifest: String, of module: String) throws -> String? {
     let file: String = BuildFiles.shown(module + "/go.mod")
+    if manifest.isEmpty, !context.isProduction, ProcessInfo.processInfo.environment["GO111MODULE"] != "off" {
+      try context.departFromLock("\(file) is absent; run `go mod init \(inferredName(of: module)) && go mod tidy` in its folder")
+      return "module \(inferredName(of: module))\n"
+    }
     let library: String = ProgramBuilder.goLibrary
     // A second mention replaces the library.
     let pieces: [String] = manifest.components(separatedBy: library + " ")
@@ -113,6 +129,46 @@ struct ProgramBuilder {
     }
     guard !BuildFiles.exists(module + "/go.sum"), !BuildFiles.exists(module + "/vendor") else { return nil }
     return manifest
+  }
+
+  /// The path by which a project without go.mod imports itself: every import below that path is one of the project's own packages.
+  private func inferredName(of folder: String) -> String {
+    context.once(["go module", folder]) { () -> String in
+      var packages: Set<String> = []
+      var imports: Set<String> = []
+      let entries = (try? BuildFiles.list(folder, skipping: BuildContext.generatedNames.union(["vendor"])))?.entries ?? []
+      for entry in entries where entry.path.hasSuffix(".go") && !entry.path.hasSuffix("_test.go") {
+        let lines: [Substring] = (BuildFiles.text("\(folder)/\(entry.path)") ?? "").split(whereSeparator: \.isNewline)
+        let head: ArraySlice<Substring> = lines.prefix { line in !["func ", "type ", "var ", "const "].contains { line.hasPrefix($0) } }
+        if !head.contains("package main") { packages.insert(entry.path.contains("/") ? BuildFiles.parent(entry.path) : "") }
+        imports.formUnion(head.compactMap { $0.components(separatedBy: "\"").dropFirst().first })
+      }
+      let names: [String] = imports.flatMap { path in
+        packages.filter { !$0.isEmpty && path.hasSuffix($0) }.map { String(path.dropLast($0.count)) }
+      }
+      let fitting: Set<String> = Set(names).filter { name in
+        // `net/http` and `github.com/pkg/errors` must not be taken for the project's own `http` and `errors`.
+        let isProject: Bool = name.split(separator: "/").count >= 3 || BuildFiles.name(name) == BuildFiles.name(folder)
+        let below: Set<String> = imports.filter { ($0 + "/").hasPrefix(name + "/") }
+        return isProject && !name.hasPrefix("github.com/aws/") && below.allSatisfy { packages.contains(String($0.dropFirst(name.count))) }
+      }
+      let name: String? = fitting.count == 1 ? fitting.first : fitting.sorted().first { BuildFiles.name($0) == BuildFiles.name(folder) }
+      return ExternalCommand.quoted(name ?? "app")
+    }
+  }
+
+  /// Throws the first error that has a location, because the last lines of cargo's output only count the errors.
+  private func runCargo(_ command: ExternalCommand) throws -> String {
+    var lines: [String] = []
+    do {
+      return try context.run(command) { line in
+        lines.append(line.trimmingCharacters(in: .whitespaces))
+        return !line.hasPrefix("{")
+      }
+    } catch {
+      guard let first = zip(lines, lines.dropFirst()).first(where: { $0.hasPrefix("error") && $1.hasPrefix("--> ") }) else { throw error }
+      throw FunctionError("\(first.1.dropFirst("--> ".count)): \(first.0); correct that line")
+    }
   }
 
   private func rust(_ program: ProgramSource, _ binary: ProgramSource.CargoBinary) throws -> String {
@@ -128,11 +184,9 @@ struct ProgramBuilder {
       let about: [Substring] = try ExternalCommand(["cargo", "-vV"], in: program.folder).run().split(whereSeparator: \.isWhitespace)
       command.environment["CARGO_BUILD_TARGET"] = about.drop { $0 != "host:" }.dropFirst().first.map(String.init)
       let locked: String? = BuildFiles.text(lock)
-      let reports: [JSONValue] = try context.run(command) { !$0.hasPrefix("{") }.split(separator: "\n").compactMap {
-        try? JSONValue.parse(String($0))
-      }
+      let reports: [JSONValue] = try runCargo(command).split(separator: "\n").compactMap { try? JSONValue.parse(String($0)) }
       if let locked, locked != BuildFiles.text(lock) {
-        context.note("warning: cargo has updated \(BuildFiles.shown(lock)), which was outdated")
+        context.progress("warning: cargo has updated \(BuildFiles.shown(lock)), which was outdated")
       }
       guard let file = reports.compactMap({ $0["executable"]?.stringValue }).last else { throw FunctionError("cargo has built no program") }
       try BuildFiles.copy(file, to: output + "/bootstrap")

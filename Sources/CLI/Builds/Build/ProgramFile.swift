@@ -18,6 +18,6 @@ enum ProgramFile {
     if isMachO || isELF && bytes[18] != machine { return "is compiled for another kind of machine; compile it for this one" }
     func has(_ text: String) -> Bool { bytes.range(of: Data(text.utf8)) != nil }
     guard isELF, !has("AWS_LAMBDA_RUNTIME_API"), has("_LAMBDA_SERVER_PORT") else { return nil }
-    return "has only the RPC mode of aws-lambda-go, which is not supported; compile it with v1.18.0 or newer"
+    return "has only the unsupported RPC mode of aws-lambda-go, or never calls lambda.Start; call that with v1.18.0 or newer"
   }
 }

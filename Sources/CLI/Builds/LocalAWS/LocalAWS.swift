@@ -3,6 +3,7 @@ import APIModel
 import AWSWire
 import Config
 import Foundation
+import Functions
 import Runtime
 
 /// What `LocalAWS` needs from the options of `tidegate dev` and `tidegate invoke`.
@@ -33,6 +34,9 @@ public final class LocalAWS: Sendable {
   /// Whether all integrations call MiniStack, whose STS issues keys for a role that does not exist.
   public let assumesAnyRole: Bool
   private let proxy: RefusingProxy
+  /// For Go and custom runtimes, which trust the server through the file `authorities`.
+  private let redirectingProxy: RefusingProxy
+  private let authorities: String
   private let hooks: String
   private let region: String
   private let lambdaURL: String?
@@ -58,6 +62,9 @@ public final class LocalAWS: Sendable {
       settings: settings, programFolder: options.dataFolder + "/server", dataFolder: data, failure: options.serverFailure,
       avoiding: options.willListen, report: report)
     proxy = try RefusingProxy(avoiding: options.willListen, report: report)
+    redirectingProxy = try RefusingProxy(localPort: server.secure.port, avoiding: options.willListen, report: report)
+    authorities = "\(hooks)/authorities-\(server.secure.port).pem"
+    try BuildFiles.write(TrustedCertificate.bundle(adding: server.authorityCertificate), to: authorities)
     let own: [String: String] = options.project.awsEndpoint == nil ? AWSTarget.configuredEndpoints(of: LocalAWS.services) : [:]
     assumesAnyRole = target == .local && own.isEmpty
     let section: JSONValue = ["endpoint": .string(target.url ?? server.plain.url), "endpoints": JSONValue(texts: own)]
@@ -94,7 +101,12 @@ public final class LocalAWS: Sendable {
     // Some HTTP libraries of Node.js misuse a proxy, so only the functions without a hook get one.
     let hasHook: Bool = ["nodejs", "python"].contains { function.runtime?.hasPrefix($0) == true }
     if usesProxy, !hasHook, function.environment["https_proxy"] == nil {
-      (variables["HTTPS_PROXY"], variables["NO_PROXY"]) = (proxy.listener.url, "127.0.0.1,localhost")
+      let isProgram: Bool = [.go, .custom].contains(LambdaRuntime(function.runtime)?.family)
+      let trustsServer: Bool = isProgram && function.environment["SSL_CERT_FILE"] == nil && function.environment["AWS_CA_BUNDLE"] == nil
+      // The variable AWS_CA_BUNDLE would make the SDKs for Go reject a custom HTTP client.
+      if trustsServer { variables["SSL_CERT_FILE"] = authorities }
+      variables["HTTPS_PROXY"] = (trustsServer ? redirectingProxy : proxy).listener.url
+      variables["NO_PROXY"] = "127.0.0.1,localhost"
     } else if usesProxy, function.environment["https_proxy"] == nil, function.environment["HTTPS_PROXY"] == nil {
       variables["TIDEGATE_AWS_PROXY"] = proxy.listener.url
     }

@@ -1,4 +1,5 @@
 // Holds the ports of the local AWS server, and installs and starts the server when the first connection arrives.
+import ACME
 import AWSWire
 import Foundation
 import Functions
@@ -21,6 +22,8 @@ public final class LocalServer: Sendable {
   public let plain: LoopbackSocket
   /// For connections to AWS's own host names.
   let secure: LoopbackSocket
+  /// The certificate and key that sign for `secure`. Functions must trust it before the server starts, and after it restarts.
+  private let authority: String
   private let programFolder: String
   let dataFolder: String
   private let report: @Sendable (String) -> Void
@@ -37,6 +40,7 @@ public final class LocalServer: Sendable {
     // Applications store URLs of objects and queues, so the port should outlast a restart.
     plain = try LoopbackSocket(preferring: BuildFiles.text(dataFolder + "/port").flatMap { UInt16($0) } ?? 0, avoiding: isReserved)
     secure = try LoopbackSocket(avoiding: isReserved)
+    authority = try X509Documents.authority(for: AWSTarget.domains)
     (self.programFolder, self.dataFolder, self.report) = (programFolder, dataFolder, report)
     state = Locked(State(settings: settings.setting("port", JSONValue(plain.port)), failure: failure))
     Thread.detachNewThread { [self] in supervise() }
@@ -60,6 +64,9 @@ public final class LocalServer: Sendable {
     return reason
   }
 
+  var authorityCertificate: String {
+    authority.firstRange(of: "-----END CERTIFICATE-----\n").map { String(authority[..<$0.upperBound]) } ?? ""
+  }
   /// Whether the last attempt to start failed. That has been reported.
   public var hasFailed: Bool { state.withLock { $0.failure != nil } }
   /// Whether it has run for this project, now or earlier.
@@ -135,6 +142,7 @@ public final class LocalServer: Sendable {
     }
     // Where `pip install --user` puts the wheel's extra. A virtual environment ignores it.
     environment["PYTHONUSERBASE"] = inherited["PYTHONUSERBASE"] ?? inherited["HOME"].map { $0 + "/.local" }
+    environment["TIDEGATE_AUTHORITY"] = authority
     running.enter()
     defer { running.leave() }
     let process: ServiceProcess = try ServiceProcess(

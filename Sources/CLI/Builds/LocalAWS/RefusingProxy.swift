@@ -1,4 +1,4 @@
-// The `HTTPS_PROXY` of programs that load no redirect hook. It refuses AWS's hosts, and connects to all others.
+// The `HTTPS_PROXY` of programs that load no redirect hook. It connects to every host but AWS's.
 import APIModel
 import CEpoll
 import Config
@@ -12,8 +12,11 @@ final class RefusingProxy: Sendable {
   let listener: LoopbackSocket
   private let tunnels: DispatchSemaphore = DispatchSemaphore(value: RefusingProxy.tunnelsMax)
   private let report: @Sendable (String) -> Void
+  /// The local server's HTTPS port, which takes the place of AWS's hosts. Without it, they are refused.
+  private let localPort: UInt16?
 
-  init(avoiding isReserved: (UInt16) -> Bool, report: @escaping @Sendable (String) -> Void) throws {
+  init(localPort: UInt16? = nil, avoiding isReserved: (UInt16) -> Bool, report: @escaping @Sendable (String) -> Void) throws {
+    self.localPort = localPort
     (listener, self.report) = (try LoopbackSocket(avoiding: isReserved), report)
     Thread.detachNewThread { [self] in
       while !LoopbackSocket.readable([listener.descriptor]).isEmpty {
@@ -31,9 +34,10 @@ final class RefusingProxy: Sendable {
   /// RFC 9110 §9.3.6.
   private func serve(_ client: Int32) {
     let words: [Substring] = LoopbackSocket.head(from: client).split(separator: " ", maxSplits: 2)
-    guard words.count == 3, words[0] == "CONNECT", let target = try? HostPort.parse(String(words[1])) else {
+    guard words.count == 3, words[0] == "CONNECT", var target = try? HostPort.parse(String(words[1])) else {
       return LoopbackSocket.refuse(client, "this proxy accepts only CONNECT")
     }
+    if let localPort, target.port == 443, AWSTarget.isAtAWS(target.host) { target = HostPort(host: "127.0.0.1", port: localPort) }
     guard !AWSTarget.isAtAWS(target.host) else {
       let reason: String =
         "a call to \(Shown.text(target.host)) was refused; make the client use AWS_ENDPOINT_URL, or pass --aws to call AWS"

@@ -88,12 +88,20 @@ public struct InvokeCommand {
   }
 
   private func call(in dev: RunningDev, _ request: FunctionRequest) throws(CompileFault) -> Int32 {
-    guard case .local(let function, let blockers) = try find(in: try catalog(of: dev.configuration)) else { return 1 }
-    guard blockers.isEmpty else { throw CompileFault(faults: ["the function \(name) cannot run: \(blockers.joined(separator: "; "))"]) }
-    NodeCommands.complain("Calling \(function.name) in the `tidegate dev` at \(dev.address), which prints its log.")
-    let url: String = "http://\(dev.address)\(LambdaRelay.path)/2015-03-31/functions/\(function.name)/invocations"
+    let functions: String = "http://\(dev.address)\(LambdaRelay.path)/2015-03-31/functions"
     let client: HTTPClient = HTTPClient()
     defer { client.shutdown() }
+    var target: Target? = try? find(in: try catalog(of: dev.configuration))
+    if case .local(_, let blockers)? = target, !blockers.isEmpty { target = nil }
+    if target == nil {
+      // `dev` may still be building the edit that fixes this. It holds any request until then.
+      _ = try? client.sendAndWait(HTTPClient.Request(method: "GET", url: functions, timeout: .seconds(910)))
+      target = try find(in: try catalog(of: dev.configuration))
+    }
+    guard case .local(let function, let blockers)? = target else { return 1 }
+    guard blockers.isEmpty else { throw CompileFault(faults: ["the function \(name) cannot run: \(blockers.joined(separator: "; "))"]) }
+    NodeCommands.complain("Calling \(function.name) in the `tidegate dev` at \(dev.address), which prints its log.")
+    let url: String = "\(functions)/\(function.name)/invocations"
     do throws(AWSFailure) {
       let response: HTTPClient.Response = try client.sendAndWait(
         HTTPClient.Request(

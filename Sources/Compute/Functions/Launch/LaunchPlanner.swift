@@ -56,7 +56,9 @@ struct LaunchPlanner: Sendable {
         debugger: options.debugger(for: definition))
       if let pem = deployment.trustedCertificate {
         var layout: FunctionLayout = draft.layout
-        try TrustedCertificate(pem: pem).install(in: folder.path, &layout, &draft.environment)
+        // Only `dev` reads a file that a function names.
+        let ownBundle: String? = options.showsLambdaPaths && sandbox == nil ? definition.environment["SSL_CERT_FILE"] : nil
+        try TrustedCertificate(pem: pem, ownBundle: ownBundle).install(in: folder.path, &layout, &draft.environment)
         draft.layout = layout
       }
       let web: WebSettings? = try webSettings(draft)

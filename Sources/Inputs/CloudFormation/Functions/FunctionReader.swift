@@ -185,9 +185,11 @@ struct FunctionReader {
     if path == nil, let relative = written ?? owner.metadata("aws:asset:path").knownText ?? CDKAssets.path(for: location, of: owner) {
       path = buildOutput(for: Expansion.path(relative, besides: file), of: owner, at: location)
     }
+    // The build's error already explains why a program is absent.
+    let failedToCompile: Bool = path != nil && built?.failure != nil && [.go, .custom].contains(LambdaRuntime(definition.runtime)?.family)
     if path == nil, location.string != nil, !location.unresolved.isEmpty, location.text?.includes("://") == false {
       unresolved += location.unresolved
-    } else if path.map(expansion.exists) != true {
+    } else if path.map(expansion.exists) != true, !failedToCompile {
       let reason: String =
         path.map { "its code \(Shown.text($0)) does not exist" } ?? "its code is not on this machine and is not downloaded"
       if path == nil, let key = location["S3Key"].or(location["Key"]).or(location).text {
