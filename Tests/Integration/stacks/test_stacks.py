@@ -12,7 +12,10 @@ import zipfile
 
 from support.cluster_nodes import KEY
 from support.harness import free_port, loopback, wait_until
-from support.serverless import AUTHORIZED, Project, command, function, get, node_settings, node_with, reload, returning, template, write
+from support.machines import Machine, Node
+from support.registries import PYTHON, wheel
+from support.serverless import (AUTHORIZED, FRAMEWORKS, Project, command, function, get, node_settings, node_with, proxy_document, reload,
+                                returning, template, write)
 
 STACK = [{"template": "app/template.yaml"}]
 
@@ -71,6 +74,43 @@ class Cluster(unittest.TestCase):
         second = self.start((config, files))
         wait_until(lambda: "admin.token" in second.admin("/deployments").text, "the second node reports why it refuses the stack")
         self.assertEqual((body(first), body(second)), ("hi", 404))
+
+    def test_a_node_that_joins_while_the_package_index_fails_serves_when_it_is_back(self):
+        code = {"app/src/index.py": "def handler(*_): return {'statusCode': 200, 'body': 'hi'}"}
+        functions = {"own": {"runtime": PYTHON, "handler": "index.handler", "code": "app/src", "timeout": "20s"}}
+        files = code | {"app/template.yaml": template(Hello=function("/prod/own", Runtime=PYTHON)), "own.json": proxy_document("own")}
+        config, _ = self.member("a", [], functions=functions, apis=[{"openapi": "own.json", "hosts": ["own.test"], "stages": {"prod": {}}}],
+                                stacks=[STACK[0] | {"apis": {"ServerlessHttpApi": {"hosts": ["stack.test"]}}}])
+        self.start((config, files, {"PATH": f"{FRAMEWORKS}/bin:/usr/bin"}))
+        index = self.enterContext(Project({}))
+        wheel(index, "boto3", "1.30")
+        second = self.start((*self.member("b", [config["cluster"]["listen"]], code, functions=functions),
+                             {"PATH": "/usr/bin", "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(index)}))
+        wait_until(lambda: second.process.output.count("cannot apply a deployment") >= 2, "the second node refuses both APIs", 120)
+        self.assertIn("pip could not install awslambdaric", second.admin("/deployments", fields=AUTHORIZED).text)
+        # The wheel gets the files of the real runtime client.
+        wheel(index, "awslambdaric", "3.0", code="__version__ = VERSION")
+        installed = FRAMEWORKS / f"lib/{PYTHON}/site-packages"
+        with zipfile.ZipFile(next(index.glob("awslambdaric-*")), "a") as out:
+            for pattern in ("awslambdaric/*.py", "simplejson/*.py", "runtime_client*.so", "snapshot_restore_py.py"):
+                for path in set(installed.glob(pattern)) - {installed / "awslambdaric/__init__.py"}:
+                    out.write(path, path.relative_to(installed))
+        wait_until(lambda: all(get(second.port(), "/prod/own", host=host).body == b"hi" for host in ("stack.test", "own.test")),
+                   "the second node serves both APIs", 150)
+
+    def test_a_node_with_a_full_disk_serves_a_stack_when_it_has_space_again(self):
+        machine, host = Machine(self), {"isolation": "none"}
+        first = Node(self, self.member("a", [], stacks=STACK, function_host=host)[0], machine)
+        write(first.folder, {"app/template.yaml": template(Hello=function()), "app/src/index.js": returning("hi")}
+              | {f"app/src/{number}": "" for number in range(200)})
+        second = Node(self, self.member("b", [first.config["cluster"]["listen"]], function_host=host)[0], machine)
+        machine.run(f"mkdir -p {second.data}/functions; mount -t tmpfs -o nr_inodes=100 none {second.data}/functions")
+        first.start()
+        second.start()
+        wait_until(lambda: "No space left" in second.admin("/deployments", fields=AUTHORIZED).text, "the second node refuses the stack", 60)
+        machine.run(f"mount -o remount,nr_inodes=1000 {second.data}/functions")
+        with machine.network():
+            wait_until(lambda: body(second) == "hi", "the second node serves the stack", 60)
 
 
 class Revisions(unittest.TestCase):

@@ -36,7 +36,7 @@ struct PythonPackages: Sendable {
         if mayTry && !Files.isFolder(folder) { try install(package, for: python, into: folder) }
       } catch {
         failures[folder] = (error, SystemTime().monotonic())
-        if package == "boto3" { warn("\(error); until then, functions that import boto3 must bring their own copy") }
+        if package == "boto3" { warn("\(error), and restart; until then, functions that import boto3 must bring their own copy") }
       }
       if Files.isFolder(folder) {
         folders.append(folder)

@@ -37,15 +37,21 @@ final class Runtimes: Sendable {
   }
 
   /// Does the slow part of a function's plan ahead of it. A failure is remembered, and the plan reports it.
-  func install(for function: FunctionDefinition) {
-    guard Runtimes.mayNeedInstallation(function), let runtime = function.runtime else { return }
+  /// - Returns: whether the function has what it needs to start.
+  @discardableResult
+  func install(for function: FunctionDefinition) -> Bool {
+    guard Runtimes.mayNeedInstallation(function), let runtime = function.runtime else { return true }
     if let known = LambdaRuntime(runtime), known.row.isCompiled {
-      _ = try? folder(of: RuntimeClient(known, toolchain: Toolchain.find(known, compiles: false, searchPath: searchPath)))
-      return
+      return (try? folder(of: RuntimeClient(known, toolchain: Toolchain.find(known, compiles: false, searchPath: searchPath)))) != nil
     }
     let needed: [String] = function.isWebServer ? ["boto3"] : ["awslambdaric", "boto3"]
     for name in ["python" + Runtimes.pythonVersion(of: runtime), "python3"] {
-      if let python = find(name, .python), (try? folders(for: python, packages: needed)) != nil { return }
+      if let python = find(name, .python), (try? folders(for: python, packages: needed)) != nil { return true }
     }
+    return false
   }
+}
+
+extension PackagedFunction {
+  public var mayNeedInstallation: Bool { blockers.isEmpty && Runtimes.mayNeedInstallation(definition) }
 }

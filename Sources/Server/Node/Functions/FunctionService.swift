@@ -48,6 +48,7 @@ public final class FunctionService {
   let recorder: RequestRecorder
   /// Also gets the functions' output, for CloudWatch Logs. Set it before `start`.
   var collector: LogCollector?
+  var deploymentRetries: DeploymentRetries?
   private var requestedRuntimes: Set<String> = []
   let observer = DeferredFunctionObserver()
   let callbacks: CallbackEndpoints = CallbackEndpoints()
@@ -181,7 +182,10 @@ public final class FunctionService {
 
   /// - Returns: why a function of the file cannot run.
   private func check(_ function: PackagedFunction, in configuration: Configuration?) -> UnavailableFunction? {
-    if let known = checked[function.definition.name], known.function == function { return known.failure }
+    if let known = checked[function.definition.name], known.function == function {
+      let mayHaveRecovered: Bool = known.failure != nil && deploymentRetries != nil
+      if !mayHaveRecovered { return known.failure }
+    }
     guard let registry else { return nil }
     let context: FunctionContext = context(configuration)
     let failure: UnavailableFunction? = registry.configured.queue.sync {
@@ -215,8 +219,13 @@ public final class FunctionService {
       if function.blockers.isEmpty { return CheckedFunction() }
       throw UnavailableFunction(description: function.blockers.joined(separator: "; "))
     }
-    guard origin == .file else { return try registry.handle(pinning: function, from: origin, in: context(compiling)) }
-    if let failure = check(function, in: compiling) { throw failure }
+    do throws(UnavailableFunction) {
+      guard origin == .file else { return try registry.handle(pinning: function, from: origin, in: context(compiling)) }
+      if let failure = check(function, in: compiling) { throw failure }
+    } catch {
+      deploymentRetries?.note(error, of: function, in: registry)
+      throw error
+    }
     let name: String = function.definition.name
     let handle: FunctionHandle = handles[name] ?? registry.handle(FunctionID(name, from: .file))
     handles[name] = handle

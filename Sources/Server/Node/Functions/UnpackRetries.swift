@@ -1,4 +1,4 @@
-// The uploaded functions that cannot run because this node's disk is full. They are prepared again until they can.
+// The functions that cannot run because this node's disk is full. They are prepared again until they can.
 import Dispatch
 import Functions
 import Glibc
