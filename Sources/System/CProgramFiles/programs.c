@@ -80,6 +80,7 @@ const unsigned char *const tg_program_viewer_style = viewer_style;
 const long tg_program_viewer_style_count = sizeof viewer_style;
 
 const unsigned char *const tg_program_python_manifest = (const unsigned char[]){
+#embed "../../CLI/Builds/Programs/python_notation.py" suffix(,)
 #embed "../../CLI/Builds/Programs/python_manifest.py"
   , 0};
 

@@ -1,13 +1,8 @@
 """Builds follow a project's workspace, lock file, indexes and patches."""
-import base64
-import functools
-import http.server
 import json
-import os
 import pathlib
 import shutil
 import subprocess
-import threading
 import unittest
 from typing import Any
 
@@ -39,15 +34,6 @@ def library(name: str, *needs: str) -> dict[str, str]:
     system = '[build-system]\nrequires = []\nbuild-backend = "backend"\nbackend-path = ["."]\n'
     return {f"{name}/pyproject.toml": pyproject(name, *needs) + system, f"{name}/backend.py": BACKEND,
             f"{name}/{name}/__init__.py": "VERSION = 'own'"}
-
-
-class PrivateIndex(http.server.SimpleHTTPRequestHandler):
-    def send_head(self) -> Any:
-        is_known = self.headers["Authorization"] == "Basic " + base64.b64encode(b"me:a/b").decode()
-        return super().send_head() if is_known else self.send_error(401)
-
-    def log_message(self, *_: Any) -> None:
-        pass
 
 
 class ProductionCase(BuildCase):
@@ -101,24 +87,6 @@ class Python(ProductionCase):
         self.assertRegex(self.build("src/template.yaml", status=1), "uv.lock has no version of top.*--allow-unlocked")
         self.assertRegex(self.build("src/template.yaml", "--allow-unlocked"), "warning: .*uv.lock")
         self.assertEqual(self.shipped("__init__.py"), ["2.0"])
-
-    def test_each_package_comes_from_its_own_index(self) -> None:
-        for index, name, version in (("private", "near", "1.1"), ("private", "top", "8.0"),
-                                     ("open", "near", "9.0"), ("open", "top", "2.0")):
-            (self.wheels / index / name).mkdir(parents=True)
-            wheel(self.wheels / index / name, name, version)
-            write(self.wheels / index / name, {"index.html": f'<a href="{name}-{version}-py3-none-any.whl">wheel</a>'})
-        handler = functools.partial(PrivateIndex, directory=self.wheels)
-        server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler))
-        threading.Thread(target=server.serve_forever, daemon=True).start()
-        self.addCleanup(server.shutdown)
-        self.environment.update(PIP_NO_INDEX="0", PIP_FIND_LINKS="", PIP_EXTRA_INDEX_URL="", PIP_CONFIG_FILE=os.devnull,
-                                PIP_INDEX_URL=(self.wheels / "open").as_uri(), UV_INDEX_OURS_USERNAME="me", UV_INDEX_OURS_PASSWORD="a/b")
-        settings = (f'[[tool.uv.index]]\nname = "ours"\nurl = "http://127.0.0.1:{server.server_port}/private"\nexplicit = true\n'
-                    '[tool.uv.sources]\nnear = {index = "ours"}')
-        self.project({"template.yaml": template(Hello=python()), "src/pyproject.toml": pyproject("api", "near", "top") + settings})
-        self.build()
-        self.assertEqual(self.shipped("__init__.py"), ["1.1", "2.0"])
 
 
 class Node(ProductionCase):
@@ -187,6 +155,37 @@ class Node(ProductionCase):
     def test_bun(self) -> None:
         self.use_managers()
         self.check_tool("bun", "workspace:*", {})
+
+    def check_local_package(self, manager: str, more: dict[str, Any]) -> None:
+        self.environment.update(HOME=str(self.cache), CI="")
+        self.workspace("file:../words", {"package.json": {}, "words/.env": "'secret'", "words/.yarnrc.yml": "# 'secret'", **more,
+                                         "api/package.json": {"packageManager": manager, "dependencies": {"words": "file:../words"}}})
+        self.build("api/template.yaml")
+        shutil.rmtree(self.folder / "words")
+        self.assertEqual(self.shipped("index.js"), ["left@1.0.0", "own"])
+        self.assertEqual(self.shipped("words/.*"), [])
+
+    def test_a_local_package_is_shipped_without_its_secrets(self) -> None:
+        self.check_local_package("npm@10.0.0", {})
+
+    @full_only
+    def test_buns_links_to_a_local_package_are_replaced_with_files(self) -> None:
+        self.use_managers()
+        self.check_local_package("bun@1.3.0", {})
+
+    @full_only
+    def test_yarn_takes_the_registry_from_a_parent_folder(self) -> None:
+        self.use_managers()
+        outer = {"npmRegistryServer": self.npm.url, "unsafeHttpWhitelist": ["127.0.0.1"], "npmMinimalAgeGate": 0}
+        inner = {"enableTelemetry": False, "enableNetwork": False, "networkSettings": {"127.0.0.1": {"enableNetwork": True}}}
+        self.check_local_package("yarn@4.0.0", {".git/HEAD": "", ".yarnrc.yml": outer, "api/.yarnrc.yml": inner})
+
+    def test_neither_braces_nor_a_malformed_root_send_a_sibling_to_the_registry(self) -> None:
+        self.workspace("*", {"package.json": {"workspaces": ["{api,words}"]}})
+        self.build("api/template.yaml")
+        self.assertEqual(self.shipped("words/index.js"), ["own"])
+        write(self.folder, {"package.json": '{"workspaces": ["*"]'})
+        self.assertIn("is not JSON", self.build("api/template.yaml", status=1))
 
     def test_a_lerna_sibling_is_not_taken_from_the_registry(self) -> None:
         self.workspace("^1.0.0", {"package.json": {}, "lerna.json": {"packages": ["*"]}})

@@ -79,12 +79,13 @@ class Programs(BuildCase):
 class Services(BuildCase):
     def test_compose_passes_outputs_as_parameters(self) -> None:
         base = {"service": "base", "provider": {"name": "aws"}, "resources": {"Outputs": {"Word": {"Value": "${param:size}-output"}}}}
-        services = {"shop": {"path": "shop", "params": {"word": "${base.Word} ${sls:stage}"}},
+        services = {"shop": {"path": "shop", "params": {"word": "${ base.Word } ${param:word}"}},
                     "base": {"path": "base", "params": {"size": 2}}}
-        self.project({"serverless-compose.yml": {"services": services}, "base/serverless.yml": base, "shop/app.js": CODE,
+        compose = {"services": services, "stages": {"default": {"params": {"word": "${opt:stage, 'dev'} ${env:UNSET, 'a,b'}"}}}}
+        self.project({"serverless-compose.yml": compose, "base/serverless.yml": base, "shop/app.js": CODE,
                       "shop/serverless.ts": "export default " + configuration("'${param:word}'")})
         with Dev(self.folder, "--stage", "prod", environment=self.environment) as dev:
-            self.assert_body(dev, "2-output prod")
+            self.assert_body(dev, "2-output prod a,b")
 
     def test_dotenv_files_have_references_defaults_and_escapes(self) -> None:
         forms = {"=$LATER/v1": "db/v1", "=${NO:-${NONE:-$LATER}}!": "db!", r"=pa\$word": "pa$word", "='$LATER'": "db", "=5$ ${": "5$ ${",

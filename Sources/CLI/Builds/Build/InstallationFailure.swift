@@ -8,7 +8,10 @@ struct InstallationFailure {
   private static let invalidLabel: String = "Invalid requirement: "
   private static let unpublishedSign: String = " was not found in the package registry"
   /// What pip and uv print if an index is unreachable or refuses the user. No other list would do better.
-  private static let networkErrors: [String] = ["Retrying (", "Could not fetch", "Failed to fetch", "error sending request", "HTTP error"]
+  private static let networkErrors: [String] = [
+    "Retrying (", "Could not fetch", "Failed to fetch", "error sending request", "HTTP error", refusal,
+  ]
+  private static let refusal: String = "401 Unauthorized"
   /// What a package's build prints if the machine lacks a compiler or a library's development files.
   private static let absentTool: String =
     #"\b\w{1,40}_config( executable|:)? not found|\b[\w/]{1,60}\.h: No such file|\b(gcc|cc|g\+\+)' failed: No such file"#
@@ -24,13 +27,17 @@ struct InstallationFailure {
   var isFromNetwork: Bool { InstallationFailure.networkErrors.contains { text.contains($0) } }
 
   var step: String {
+    let login: String = "check the index's credentials in its URL, in ~/.netrc, or in UV_INDEX_<NAME>_USERNAME and _PASSWORD"
+    if text.contains(InstallationFailure.refusal) { return login }
     guard let cause else { return "correct that list, or check that its index can be reached" }
     if cause.range(of: InstallationFailure.absentTool, options: .regularExpression) != nil {
       return "install a compiler, pkg-config and the development files of the system library that it wraps, and start again"
     }
     if cause.hasPrefix(InstallationFailure.invalidLabel) { return "write it as NAME or NAME==VERSION" }
     if cause.contains(InstallationFailure.unpublishedSign) { return "correct its name, or add the index that has it" }
-    return "list a version or a replacement of that package that supports this Python"
+    // pip reports an index that refuses the user as an empty one.
+    let mayBeRefused: Bool = text.contains("Looking in indexes: http") && text.contains("(from versions: none)")
+    return (mayBeRefused ? login + ", or " : "") + "list a version or a replacement of that package that supports this Python"
   }
 
   /// The step after another version was installed. If the index lacks the listed release, its package may only share the name.

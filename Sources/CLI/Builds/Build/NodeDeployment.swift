@@ -18,7 +18,7 @@ struct NodeDeployment {
       var pending: [(origin: String, copy: String)] = [(installed + package.folder.dropFirst(root.count), output)]
       var origins: [String: String] = [:]
       while let (origin, copy) = pending.popLast() {
-        for name in try needs(of: origin) {
+        for (name, isLocal) in try needs(of: origin) {
           guard let found = places(of: name, from: origin, upTo: installed).first(where: BuildFiles.exists) else { continue }
           let link: String? = try? FileManager.default.destinationOfSymbolicLink(atPath: found)
           let source: String = link.map { BuildFiles.absolute($0, in: BuildFiles.parent(found)) } ?? found
@@ -29,7 +29,7 @@ struct NodeDeployment {
           }
           let target: String = "\(visible == nil ? output : copy)/node_modules/\(name)"
           origins[target] = source
-          pending.append((try self.copy(source, to: target), target))
+          pending.append((try self.copy(source, to: target, isLocal: isLocal), target))
         }
       }
       return []
@@ -37,28 +37,31 @@ struct NodeDeployment {
   }
 
   /// - Returns: the folder from which the package's own dependencies are found.
-  private func copy(_ source: String, to target: String) throws -> String {
+  private func copy(_ source: String, to target: String, isLocal: Bool) throws -> String {
+    let secrets: [String] = BuildFiles.names(in: source).filter { $0.hasPrefix(".env") } + NodeInstaller.settingsNames
+    let skipped: Set<String> = BuildContext.generatedNames.union(secrets + [".git"])
     guard source.hasPrefix(root + "/"), !source.hasPrefix(installed + "/") else {
-      for name in BuildFiles.names(in: source) where name != "node_modules" {
-        try BuildFiles.copy("\(source)/\(name)", to: "\(target)/\(name)")
+      // Bun installs a local package as one link for each file.
+      let original: String = BuildFiles.parent(URL(fileURLWithPath: source + "/package.json").resolvingSymlinksInPath().path)
+      for name in BuildFiles.names(in: original) where isLocal ? !skipped.contains(name) : name != "node_modules" {
+        try BuildFiles.copy("\(original)/\(name)", to: "\(target)/\(name)")
       }
       return source
     }
     if let main = NodeWorkspace.absentMain(of: try BuildFiles.document(source + "/package.json"), in: source) {
       throw FunctionError("\(BuildFiles.shown(source)) has no \(Shown.text(main)); run that package's build, or bundle the function")
     }
-    let hidden: [String] = BuildFiles.names(in: source).filter { $0.hasPrefix(".env") || $0 == ".npmrc" }
-    try BuildFiles.copySource(source, to: target, skipping: BuildContext.generatedNames.union(hidden))
+    try BuildFiles.copySource(source, to: target, skipping: skipped)
     return installed + source.dropFirst(root.count)
   }
 
-  private func needs(of folder: String) throws -> [String] {
+  private func needs(of folder: String) throws -> [(name: String, isLocal: Bool)] {
     let manifest: JSONValue = try BuildFiles.document(folder + "/package.json")
     let peers: [JSONMember] = (manifest["peerDependencies"]?.objectValue ?? []).filter {
       manifest["peerDependenciesMeta"]?[$0.name]?["optional"] != true
     }
     let own: [JSONMember] = NodePackage.sections(withDevelopment: false).flatMap { manifest[$0]?.objectValue ?? [] }
-    return (own + peers).map(\.name).filter { !$0.contains("..") }
+    return (own + peers).filter { !$0.name.contains("..") }.map { ($0.name, $0.value.stringValue?.hasPrefix("file:") == true) }
   }
 
   private func places(of name: String, from folder: String, upTo top: String) -> [String] {

@@ -8,6 +8,8 @@ struct NodeInstaller {
   private static let refusals: [String] = ["EUSAGE", "_LOCKFILE", "lockfile needs to be updated", "YN0028", "lockfile is frozen"]
   /// A file in an installation that says why it does not follow the lock file.
   private static let problemFile: String = "/.unlocked"
+  /// They may hold the token of a registry.
+  static let settingsNames: [String] = [".npmrc", ".yarnrc", ".yarnrc.yml", "bunfig.toml"]
 
   let lock: NodeLock?
   let tool: NodeTool
@@ -55,10 +57,9 @@ struct NodeInstaller {
     key += manifests.map { $0.key + $0.value.setting("scripts", .none).text() }.sorted()
     key += inputs.map { BuildFiles.text($0) ?? BuildFiles.fingerprint($0, skipping: BuildContext.generatedNames) }
     let installed: String = try context.install(BuildFiles.shown(root + "/package.json"), kind: "node", key: key) { target in
-      // The settings may hold the token of a registry.
       chmod(target, 0o700)
       defer { for file in settings { BuildFiles.remove("\(target)/\(BuildFiles.name(file))") } }
-      for file in settings { try BuildFiles.write(BuildFiles.text(file) ?? "", to: "\(target)/\(BuildFiles.name(file))") }
+      for file in settings { try addSettings(file, to: "\(target)/\(BuildFiles.name(file))") }
       if BuildFiles.isFolder(root + "/.yarn") { try BuildFiles.copySource(root + "/.yarn", to: target + "/.yarn", skipping: ["unplugged"]) }
       for file in files where !file.hasPrefix(root + "/.yarn/") {
         try BuildFiles.copy(URL(fileURLWithPath: file).resolvingSymlinksInPath().path, to: target + file.dropFirst(root.count))
@@ -75,11 +76,24 @@ struct NodeInstaller {
     return installed
   }
 
+  /// The nearest come first. Only Yarn combines the files of several folders.
   private var settings: [String] {
     let parents: [String] = BuildFiles.folders(from: root, upTo: BuildFiles.repository(of: context.root) ?? context.root)
-    return [".npmrc", ".yarnrc", ".yarnrc.yml", "bunfig.toml"].compactMap { name in
-      parents.map { "\($0)/\(name)" }.first(where: BuildFiles.exists)
+    return NodeInstaller.settingsNames.flatMap { name in
+      parents.map { "\($0)/\(name)" }.filter(BuildFiles.exists).prefix(tool.isYarn && name != "bunfig.toml" ? parents.count : 1)
     }
+  }
+
+  /// What `copy` already has takes precedence. Of an outer YAML file only the registries count, because its paths are relative.
+  private func addSettings(_ file: String, to copy: String) throws {
+    guard file.hasSuffix(".yml"), var merged = try? BuildFiles.document(copy), merged.objectValue != nil else {
+      return try BuildFiles.write([file, copy].compactMap(BuildFiles.text).joined(separator: "\n"), to: copy)
+    }
+    for outer in try BuildFiles.document(file).objectValue ?? [] where ["npm", "unsafeHttp"].contains(where: outer.name.hasPrefix) {
+      let inner: JSONValue = merged[outer.name] ?? outer.value
+      merged = merged.setting(outer.name, inner.objectValue?.reduce(outer.value) { $0.setting($1.name, $1.value) } ?? inner)
+    }
+    try BuildFiles.write(merged.text(), to: copy)
   }
 
   private func runTool(in target: String, withDevelopment: Bool) throws {
@@ -132,7 +146,7 @@ struct NodeInstaller {
   }
 
   /// The folders and archives that are dependencies but not members of the workspace.
-  private var locals: [String] { dependencies.compactMap { localPath($0.package.value, from: $0.folder) } }
+  var locals: [String] { dependencies.compactMap { localPath($0.package.value, from: $0.folder) } }
 
   private func localPath(_ version: JSONValue, from folder: String) -> String? {
     guard let text = version.stringValue, ["file:", "link:", "portal:", "./", "../"].contains(where: text.hasPrefix) else { return nil }

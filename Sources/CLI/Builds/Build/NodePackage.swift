@@ -56,7 +56,8 @@ struct NodePackage {
     }
     if isComplete, !context.isProduction || withDevelopment && workspace != nil { return own }
     let installed: String = try installer.install(withDevelopment: withDevelopment)
-    if context.isProduction, !withDevelopment, workspace != nil || installer.tool == .modernYarn {
+    let hasSurplus: Bool = workspace != nil || installer.tool == .modernYarn || !installer.locals.isEmpty
+    if context.isProduction, !withDevelopment, hasSurplus {
       return [try NodeDeployment(root: root, installed: installed).modules(of: self, context: context)]
     }
     return try workspace?.modules(of: self, in: installed, context: context) ?? [installed + "/node_modules"]

@@ -15,21 +15,22 @@ struct NodeWorkspace {
 
   /// Nil if the folder declares no workspace.
   init?(root: String) throws {
-    let declared: [[JSONValue]?] = ["pnpm-workspace.yaml", "package.json", "lerna.json"].map { name in
-      let document: JSONValue? = try? BuildFiles.document("\(root)/\(name)")
+    let declared: [[JSONValue]?] = try ["pnpm-workspace.yaml", "package.json", "lerna.json"].map { name in
+      // A malformed file is an error, because the registry would be asked for the members.
+      guard BuildFiles.text("\(root)/\(name)")?.contains(name == "package.json" ? "workspaces" : "packages") == true else { return nil }
+      let document: JSONValue? = try BuildFiles.document("\(root)/\(name)")
       let section: JSONValue? = name == "package.json" ? document?["workspaces"] : document
       return section?.arrayValue ?? section?["packages"]?.arrayValue
     }
     guard let list = declared.compactMap({ $0 }).first else { return nil }
     isLinkedByLerna = declared[0] == nil && declared[1] == nil
     self.root = root
-    let patterns: [String] = list.compactMap(\.stringValue)
+    let patterns: PackagePatterns = try PackagePatterns(list.compactMap(\.stringValue), in: root)
     for entry in try BuildFiles.list(root, skipping: BuildContext.generatedNames).entries where entry.path.hasSuffix("/package.json") {
       let folder: String = BuildFiles.parent(entry.path)
-      let match: String? = patterns.last {
-        fnmatch(BuildFiles.absolute(String($0.trimmingPrefix("!")), in: "/."), folder, $0.contains("**") ? 0 : FNM_PATHNAME) == 0
-      }
-      if match?.hasPrefix("!") == false { manifests[folder] = try BuildFiles.document("\(root)/\(entry.path)") }
+      let path: [String] = entry.path.split(separator: "/").map(String.init)
+      let match = patterns.rules.last { PackagePatterns.matches($0.parts + ["package.json"], path) }
+      if match?.includes == true { manifests[folder] = try BuildFiles.document("\(root)/\(entry.path)") }
     }
     folders = Dictionary(manifests.map { ($1["name"]?.stringValue ?? $0, $0) }, uniquingKeysWith: min)
   }

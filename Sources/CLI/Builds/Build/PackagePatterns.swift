@@ -7,14 +7,14 @@ struct PackagePatterns {
   private static let patternsMax: Int = 1_000
 
   private let folder: String
-  private var rules: [(includes: Bool, parts: [String])] = []
+  private(set) var rules: [(includes: Bool, parts: [String])] = []
 
   init(_ patterns: [String], in folder: String) throws {
     self.folder = folder
     var pending: [String] = patterns.reversed()
     while let pattern = pending.popLast() {
       guard rules.count + pending.count < PackagePatterns.patternsMax else {
-        throw FunctionError("`package.patterns` expands to more than \(PackagePatterns.patternsMax) patterns")
+        throw FunctionError("the patterns in \(BuildFiles.shown(folder)) expand to more than \(PackagePatterns.patternsMax) patterns")
       }
       if let close = pattern.firstIndex(of: "}"), let open = pattern[..<close].lastIndex(of: "{") {
         let choices: [String] = pattern[open..<close].dropFirst().components(separatedBy: ",")

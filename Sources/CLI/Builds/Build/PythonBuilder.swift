@@ -160,7 +160,7 @@ struct PythonBuilder {
       if dates[0] != nil { list.removeTools(besides: skippedPackages.isEmpty ? [] : ["pyyaml", "future"], unusedIn: context.root) }
       if !context.isProduction { list.removeBackports() }
       if list.isSatisfied(in: folder) { return [] }
-      list.warnAboutHiddenLock(in: folder)
+      if let text = list.lockDifference { context.note("warning: \(BuildFiles.shown(list.file)) \(TerminalText.singleLine(text))") }
       let installed: String = try install(list, from: folder, for: folders[0], dates: dates)
       // Under `dev`, the project's own packages are imported from their source, so that edits apply.
       let own: [String] = context.isProduction ? [] : list.sourceFolders

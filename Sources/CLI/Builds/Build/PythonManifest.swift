@@ -12,14 +12,17 @@ struct PythonManifest: Decodable {
     let name: String?
     let url: String
 
-    /// A line for a requirements file, with the credentials from the variables of uv or Poetry.
+    /// A line for a requirements file, with the credentials from the variables of uv or Poetry, or of an index on the same server.
     var option: String {
       let key: String = String((name ?? "").uppercased().map { $0.isLetter || $0.isNumber ? $0 : "_" })
       func variable(_ field: String) -> String? {
         ["UV_INDEX", "POETRY_HTTP_BASIC"].compactMap { ProcessInfo.processInfo.environment["\($0)_\(key)_\(field)"] }.first
       }
-      guard let password = variable("PASSWORD"), var parts = URLComponents(string: url) else { return "--index-url " + url }
-      parts.user = variable("USERNAME") ?? parts.user ?? ""
+      guard var parts = URLComponents(string: url) else { return "--index-url " + url }
+      let given: URLComponents? = PythonManifest.indexVariables.compactMap { ProcessInfo.processInfo.environment[$0] }
+        .compactMap { URLComponents(string: $0) }.first { ($0.scheme, $0.host, $0.port) == (parts.scheme, parts.host, parts.port) }
+      guard let password = variable("PASSWORD") ?? (parts.user == nil ? given?.password : nil) else { return "--index-url " + url }
+      parts.user = variable("USERNAME") ?? parts.user ?? given?.user ?? ""
       parts.password = password
       return "--index-url " + (parts.string ?? url)
     }
@@ -31,6 +34,8 @@ struct PythonManifest: Decodable {
     let index: Index
     let lines: [String]
   }
+
+  private static let indexVariables: [String] = ["PIP_INDEX_URL", "UV_DEFAULT_INDEX", "UV_INDEX", "UV_INDEX_URL", "UV_EXTRA_INDEX_URL"]
 
   /// In the format of a requirements file.
   let lines: [String]
@@ -63,7 +68,7 @@ struct PythonManifest: Decodable {
 
 extension PythonManifest {
   /// - Parameter arguments: `main`; or `groups`, which adds development packages; or `siblings` and the lines of a requirements file;
-  ///   or `compare` and such lines, whose differences from the locked project become `problems`.
+  ///   or `compare` and such lines, whose differences from the locked project become `problems`, and which get its indexes.
   init(of file: String, in folder: String, arguments: [String], builder: PythonBuilder) throws {
     func read(_ output: String) throws -> PythonManifest {
       try JSONDecoder().decode(PythonManifest.self, from: Data((BuildFiles.text(output + "/list.json") ?? "").utf8))
@@ -71,7 +76,7 @@ extension PythonManifest {
     let context: BuildContext = builder.context
     let script: [String] = [try builder.installer().python.executable, "-I", "-c", String(cString: tg_program_python_manifest)]
     let settings: [String] = [context.cache.folder + "/requirements", context.isProduction ? "production" : "dev"] + arguments
-    let variables: [String] = ["PIP_INDEX_URL", "UV_DEFAULT_INDEX"].map { BuildContext.variablePrefix + $0 }
+    let variables: [String] = PythonManifest.indexVariables.map { BuildContext.variablePrefix + $0 }
     let parents: [String] = BuildFiles.ancestors(of: folder).filter { BuildFiles.exists($0 + "/pyproject.toml") }
     let known: [String] = parents.flatMap { [$0 + "/pyproject.toml", $0 + "/uv.lock", $0 + "/poetry.lock"] }
     let output: String = try context.result(of: script + settings + [folder], inputs: variables + known) { output in

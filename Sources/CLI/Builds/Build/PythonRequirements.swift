@@ -30,8 +30,8 @@ struct PythonRequirements {
   private var included: Set<String> = []
   /// What `pyproject.toml` or `Pipfile` says besides the lines.
   private var manifests: [PythonManifest] = []
-  /// The `entries` of a requirements file as it is written. Empty if it has constraints, which may pin its versions.
-  private var listedEntries: [String] = []
+  /// How a requirements file differs from the lock file that it overrides.
+  private(set) var lockDifference: String?
   private let builder: PythonBuilder
 
   var localFolders: [String] { locals.map(\.folder) }
@@ -44,7 +44,7 @@ struct PythonRequirements {
   /// a private package that stayed could require one of them, and get a stranger's package of that name.
   var omissibleSources: [String] {
     let sources: [String] = lines.filter(PythonRequirements.namesSource)
-    let hasIndex: Bool = sources.contains { $0.hasPrefix("-") } || manifests.contains { $0.index != nil || !$0.downloads.isEmpty }
+    let hasIndex: Bool = sources.contains { $0.hasPrefix("-") } || !indexKey.isEmpty
     guard !sources.isEmpty, locals.isEmpty, !hasIndex, !PythonInstaller.hasOwnIndex, !PythonInstaller.hasUVIndex else { return [] }
     // So could another entry of the same name.
     let provided: [String] = sources.flatMap { $0.components(separatedBy: "egg=") + [InstallationFailure.sourceName($0)] }
@@ -53,10 +53,12 @@ struct PythonRequirements {
     return ProjectCommands.fileNamingIndex(in: builder.context) == nil ? sources : []
   }
   /// Equal for manifests that install the same.
-  var key: [String] { lines + locals.map { $0.folder + $0.suffix } + related + dateKey }
+  var key: [String] { [lines, locals.map { $0.folder + $0.suffix }, related, indexKey, date.map { [$0.day] } ?? []].flatMap { $0 } }
   /// Completes the title of an installation.
   var dateSuffix: String { date.map { " as of " + $0.day } ?? "" }
-  private var dateKey: [String] { date.map { [$0.day] } ?? [] }
+  private var indexKey: [String] {
+    manifests.compactMap(\.index?.url) + manifests.flatMap(\.downloads).flatMap { $0.lines + [$0.index.url] }
+  }
 
   /// Nil if the folder has no manifest.
   /// - Parameter withGroups: adds the development dependencies of `pyproject.toml` or `Pipfile`.
@@ -69,7 +71,7 @@ struct PythonRequirements {
     let isList: Bool = !others.contains(file) && !file.hasSuffix("/poetry.lock")
     if isList, BuildFiles.exists(file) || fileName != nil { try include(file, from: folder, context) }
     guard lines.isEmpty, locals.isEmpty else {
-      listedEntries = lines.contains { $0.hasPrefix("-c ") } ? [] : entries
+      compareWithLock(in: folder)
       try addSiblings(from: folder)
       return
     }
@@ -97,11 +99,16 @@ struct PythonRequirements {
   }
 
   /// A requirements file comes before `pyproject.toml` and its lock file, which may name other packages.
-  func warnAboutHiddenLock(in folder: String) {
-    guard !listedEntries.isEmpty, BuildFiles.ancestors(of: folder).contains(where: { BuildFiles.exists($0 + "/pyproject.toml") }),
-      let problem = try? PythonManifest(of: file, in: folder, arguments: ["compare"] + listedEntries, builder: builder).problems.first
-    else { return }
-    builder.context.note("warning: \(BuildFiles.shown(file)) \(TerminalText.singleLine(problem))")
+  /// Unless it names an index itself, its packages still come from the project's indexes.
+  private mutating func compareWithLock(in folder: String) {
+    guard BuildFiles.ancestors(of: folder).contains(where: { BuildFiles.exists($0 + "/pyproject.toml") }) else { return }
+    do {
+      let manifest = try PythonManifest(of: "pyproject.toml", in: folder, arguments: ["compare"] + entries, builder: builder)
+      // Constraints may pin its versions.
+      if !lines.contains(where: { $0.hasPrefix("-c ") }) { lockDifference = manifest.problems.first }
+      let options: [String] = ["-i", "-f"] + PythonRequirements.sourceOptions.map { "--" + $0 }
+      if !lines.contains(where: { options.contains(where: $0.hasPrefix) }) { manifests.append(manifest) }
+    } catch { lockDifference = "is installed without the project's indexes: \(error)" }
   }
 
   /// A requirements file can name a member of a workspace, or a local package that needs one.
@@ -120,7 +127,6 @@ struct PythonRequirements {
       try builder.context.departFromLock("\(BuildFiles.shown(file)): \(TerminalText.singleLine(problem))")
     }
     manifests.append(manifest)
-    related += [manifest.index?.url].compactMap { $0 } + manifest.downloads.map { $0.name + $0.index.url }
     try add(manifest.lines.joined(separator: "\n"), of: file, from: folder, builder.context)
   }
 

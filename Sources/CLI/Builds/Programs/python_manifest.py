@@ -1,4 +1,5 @@
 """Converts pyproject.toml, Pipfile and their lock files into a requirements file. PythonManifest.swift has the arguments."""
+import difflib
 import glob
 import hashlib
 import importlib
@@ -7,12 +8,13 @@ import os
 import pathlib
 import re
 import sys
-import urllib.parse
 import zipfile
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
+
+    from python_notation import allows, as_list, normalized, pin, requirement
 
 output, store, purpose, mode, *listed = sys.argv[1:]
 result: "dict[str, Any]" = {key: [] for key in ("lines", "inputs", "siblings", "sources", "problems", "downloads")}
@@ -34,28 +36,6 @@ def load(folder: str, name: str = "pyproject.toml") -> "Any":
     sys.exit("this Python has no TOML parser; install pip for it")
 
 
-def normalized(name: str) -> str:
-    return re.sub(r"[-_.]+", "-", name).lower()
-
-
-def version_range(text: str) -> str:
-    """Poetry's notation as PEP 440 writes it. Of alternatives, the last one is taken."""
-    clauses = []
-    for operator, version in re.findall(r"([<>=!~^]*)\s*(\d[^\s,]*)", text.split("|")[-1]):
-        if operator not in ("^", "~"):
-            clauses.append(("==" if operator in ("", "=") else operator) + version)
-            continue
-        numbers = [int(part) for part in re.findall(r"\d+(?:\.\d+)*", version)[0].split(".")]
-        last = len(numbers) - 1
-        index = min(1, last) if operator == "~" else next((at for at, number in enumerate(numbers) if number), last)
-        clauses += [">=" + version.rstrip(".*"), "<" + ".".join(map(str, numbers[:index] + [numbers[index] + 1]))]
-    return ",".join(clauses)
-
-
-def as_list(value: "Any") -> "list[Any]":
-    return value if isinstance(value, list) else [value]
-
-
 def tool(document: "Any", name: str) -> "Any":
     return document.get("tool", {}).get(name, {})
 
@@ -64,21 +44,11 @@ def name_of(document: "Any") -> str:
     return normalized(document.get("project", {}).get("name") or tool(document, "poetry").get("name", ""))
 
 
-def requirement(name: str, entry: "Any") -> str:
-    extras = "[%s]" % ",".join(entry["extras"]) if entry.get("extras") else ""
-    place = entry.get("path") or entry.get("url") or entry.get("file")
-    if "git" in entry:
-        reference = commits.get(normalized(name)) or next((entry[key] for key in ("rev", "ref", "tag", "branch") if key in entry), "")
-        place = "git+" + re.sub(r"^git\+", "", entry["git"]) + (reference and "@" + reference)
-        place += "#subdirectory=" + entry["subdirectory"] if "subdirectory" in entry else ""
-    if place:
-        line = "%s%s @ %s" % (name, extras, place) if "://" in place else os.path.join(".", place) + extras
-    else:
-        line = name + extras + (entry.get("specifier") or version_range(entry.get("version", "")))
-    markers = ["(%s)" % entry[key].strip() for key in ("markers", "marker") if entry.get(key)]
-    markers += ["python_version %s '%s'" % pair for pair in re.findall(r"([<>=!~]+)([^,]+)", version_range(entry.get("python", "")))]
-    markers += ["sys_platform == '%s'" % entry["platform"]] if "platform" in entry else []
-    return line + (" ; " + " and ".join(markers) if markers else "")
+def check_spelling(section: "Any", *keys: str) -> None:
+    """Ignoring such a key would omit packages, or take a private one from PyPI."""
+    for key in (key for key in keys if key not in section):
+        for written in difflib.get_close_matches(key, [each for each in section if len(each) < len(key) + 3], cutoff=0.8):
+            sys.exit("`%s` is not a setting; write `%s`" % (written, key))
 
 
 def table(packages: "dict[str, Any]", folder: str) -> "list[tuple[str, Any]]":
@@ -86,6 +56,7 @@ def table(packages: "dict[str, Any]", folder: str) -> "list[tuple[str, Any]]":
     entries = [(normalized(name), {"version": each} if isinstance(each, str) else dict(each))
                for name, entry in packages.items() for each in as_list(entry) if name != "python"]
     for _, entry in entries:
+        check_spelling(entry, "source", "index", "version")
         if "path" in entry:
             entry["path"] = os.path.normpath(os.path.join(folder, entry["path"]))
     return entries
@@ -140,7 +111,10 @@ def dependencies(folder: str, extras: "list[str]") -> "list[tuple[str, Any]]":
     project, poetry = document.get("project", {}), tool(document, "poetry")
     offered = {**poetry.get("extras", {}), **project.get("optional-dependencies", {})}
     optional = [line for extra, lines in offered.items() if normalized(extra) in map(normalized, extras) for line in lines]
-    older = [(name, entry) for name, entry in table(poetry.get("dependencies", {}), folder) if not entry.get("optional")]
+    check_spelling({**project, **poetry}, "dependencies", "source")
+    check_spelling(tool(document, "uv"), "sources", "index")
+    main = {**poetry.get("dependencies", {}), **poetry.get("group", {}).get("main", {}).get("dependencies", {})}
+    older = [(name, entry) for name, entry in table(main, folder) if not entry.get("optional")]
     return (with_sources(project.get("dependencies", []), folder) or older) + with_sources(optional, folder)
 
 
@@ -190,7 +164,7 @@ def follow(entries: "list[tuple[str, Any]]") -> "dict[str, Any]":
     """Lists the entries, and all local packages behind them: an installer asks the index for every name that it has no path for.
 
     Returns the entries that are not local."""
-    remote, visited = {}, set()
+    remote: "dict[str, Any]" = {}
     pending = [(name, entry, here) for name, entry in entries]
     for name, entry, owner in pending:
         folder, extras = entry.get("path", ""), entry.get("extras", [])
@@ -201,22 +175,34 @@ def follow(entries: "list[tuple[str, Any]]") -> "dict[str, Any]":
             result["siblings"].append(name_of(load(folder)) or name)
             entry = dict(entry, path=installable(folder), extras=extras if owner == here else [])
         elif not folder:
-            remote[name] = entry
+            for alternative in re.findall(r"[^|]+", entry.get("version", "")):
+                if any(allows(requirement(name, {"version": alternative}), each.get("version")) for each in locked.get(name, [])):
+                    entry["version"] = alternative
+            # A sibling's entry must not erase the index that the project names.
+            is_placed = owner != here and {"index", "source"} & set(remote.get(name, {}))
+            if name not in remote or not is_placed and not allows(requirement(name, entry)):
+                remote[name] = entry
         # Poetry writes a URL into the package's metadata, and uv does not.
         has_url = bool({"git", "url"} & set(entry)) and owner != here
         if folder or owner == here and mode != "siblings" or has_url and not tool(load(owner), "poetry"):
-            result["lines"].append(requirement(name, entry))
+            result["lines"].append(requirement(name, entry, commits.get(name)))
         elif has_url and commits.get(name) and not commits[name].startswith(entry.get("rev", "?")):
             result["problems"].append("%s has a commit of %s that %s does not name; set its `rev`" % (lock_name, name, owner))
     return remote
 
 
-def allows(name: str, entry: "Any", version: str) -> bool:
-    try:
-        wanted = importlib.import_module("pip._vendor.packaging.requirements").Requirement(requirement(name, entry))
-        return bool(wanted.marker or wanted.specifier.contains(version, prereleases=True))
-    except (ImportError, ValueError):
-        return True  # The installer reports the conflict.
+def for_this_platform(name: str, entry: "Any") -> "list[Any]":
+    """A name's locked releases. Poetry 1 gives them no markers, and takes the newest that this Python and the dependents allow."""
+    choices = locked.get(name, [])
+    if len(choices) < 2 or lock_name != "poetry.lock" or any("markers" in package for package in choices):
+        return [package for package in choices if not any(map(allows, pin(package, len(choices) > 1)))] or choices
+    wishes = [entry] + [wish for others in locked.values() if len(others) == 1
+                        for key, wish in table(others[0].get("dependencies", {}), root) if key == name]
+    fitting = [package for package in choices if not allows(requirement(name, {"python": package.get("python-versions", "")}))]
+    for wish in wishes:
+        lines = [requirement(name, dict(wish, version=each)) for each in re.split(r"\|+", wish.get("version", ""))]
+        fitting = [package for package in fitting if any(allows(line, package["version"]) for line in lines)]
+    return fitting[-1:] or choices
 
 
 def pins(remote: "dict[str, Any]") -> "dict[str, list[str]]":
@@ -227,54 +213,59 @@ def pins(remote: "dict[str, Any]") -> "dict[str, list[str]]":
         if name in found:
             continue
         found[name] = []
-        choices = locked.get(name, [])
-        is_current = name not in remote or any(allows(name, remote[name], package.get("version", "0")) for package in choices)
-        if locked and not is_current and (choices or not {"python", "platform"} & set(remote[name]) and not remote[name].get("markers")):
+        choices = for_this_platform(name, remote.get(name, {}))
+        versions = [package.get("version", "0") for package in choices] or [None]
+        is_current = name not in remote or any(allows(requirement(name, remote[name]), version) for version in versions)
+        if locked and not is_current:
             result["problems"].append("%s has no version of %s that the manifest allows; lock the project again" % (lock_name, name))
-        for package in choices if is_current else []:
+        for package in choices:
             for group in [package.get("dependencies", []), *package.get("optional-dependencies", {}).values()]:
                 pending += [normalized(re.split(r"[^\w.-]", each)[0] if isinstance(each, str) else each["name"]) for each in group]
-            found[name] += pin(package, len(choices) > 1)
+            found[name] += pin(package, len(choices) > 1) if is_current else []
     return found
-
-
-def pin(package: "Any", has_rivals: bool) -> "list[str]":
-    source = package.get("source", {})
-    if "version" not in package or source and "registry" not in source and source.get("type") != "legacy":
-        return []
-    markers = package.get("resolution-markers") or package.get("markers") or package.get("marker") or []
-    marker = " or ".join("(%s)" % each for each in (markers.values() if isinstance(markers, dict) else as_list(markers)))
-    line = "%s==%s" % (package["name"], package["version"])
-    return [line] if not has_rivals else [line + " ; " + marker] if marker else []
 
 
 def is_private(index: "Any") -> bool:
     return "url" in index and not re.match(r"https?://(www\.)?pypi\.(python\.)?org(/|$)", index["url"])
 
 
+def address(url: str) -> str:
+    return re.sub(r"(/simple)?/?$", "", re.sub(r"//[^/]*@", "//", url))
+
+
+def origin_of(name: str, entry: "Any", indexes: "list[Any]") -> "Any":
+    """The index that the manifest or the lock file names for a package. Empty if the installer's own settings decide."""
+    source = (for_this_platform(name, entry) or [{}])[0].get("source", {})
+    url = source.get("registry") or (source["url"] if source.get("type") == "legacy" else "")
+    label = entry.get("index") or entry.get("source") or url and source.get("reference", "")
+    matches = [index for index in indexes if label and index.get("name", "").lower() == label.lower()]
+    matches += [index for index in indexes if url and address(index.get("url", "")) == address(url)]
+    if not matches and "://" in url:
+        settings = [load(os.environ.get("XDG_CONFIG_HOME") or os.path.expanduser("~/.config"), "uv/uv.toml")]
+        settings += [os.environ.get(key) for key in ("UV_INDEX", "UV_INDEX_URL", "UV_EXTRA_INDEX_URL")]
+        is_only = all(each.get("source") == source for choices in locked.values() for each in choices if pin(each, False))
+        return {} if address(url).partition("//")[2] in str(settings) else {"name": label, "url": url, "default": is_only}
+    if label.lower() not in ("", "pypi") and not matches:
+        sys.exit("%s comes from the index %s, which is not declared; correct that name, or declare the index" % (name, label))
+    return matches[0] if matches else {}
+
+
 def choose_indexes(indexes: "list[Any]", remote: "dict[str, Any]", needed: "dict[str, list[str]]") -> None:
     """Each package comes from one index. An installer that is given two could take a stranger's package of the same name."""
-    def place(url: str) -> str:
-        return re.sub(r"//.*@", "//", url).rstrip("/")
-
     given = os.environ.get("PIP_INDEX_URL") or os.environ.get("UV_DEFAULT_INDEX")
-    searched = [index for index in indexes if not index.get("explicit") and index.get("priority") != "explicit"]
-    origins: "dict[str, Any]" = {}
-    for name in set(needed) - set(result["siblings"]):
-        entry, source = remote.get(name, {}), locked.get(name, [{}])[0].get("source", {})
-        url = place(source.get("registry") or source.get("url", ""))
-        origins[name] = next((index for index in indexes if index.get("name", "") == entry.get("index", entry.get("source"))
-                              or url and place(index.get("url", "")) == url), {})
+    indexes = indexes + [dict(index, explicit=True) for folder, *_ in sorted(visited) for index in declared_indexes(folder)]
+    origins = {name: origin_of(name, remote.get(name, {}), indexes) for name in needed if name not in result["siblings"]}
+    searched = [each for each in [*indexes, *origins.values()] if each and not each.get("explicit") and each.get("priority") != "explicit"]
     has_all = [index for index in searched if locked and not given and all(index == origin for origin in origins.values())]
     default: "Any" = next(iter(has_all + [index for index in searched if index.get("default")]), {})
     unclear = [index for index in searched if is_private(index) and index != default]
-    if unclear and not locked and not given and not all(origins.values()):
+    if unclear and mode != "compare" and not given and not all(index or name in locked for name, index in origins.items()):
         sys.exit("it does not say which packages come from the package index %s; lock the project, or set PIP_INDEX_URL"
                  % unclear[0].get("name", ""))
     if is_private(default) and not given:
         result["index"] = default
     for name, index in sorted(origins.items()):
-        is_given = given and urllib.parse.urlsplit(place(given)).netloc == urllib.parse.urlsplit(place(index.get("url", ""))).netloc
+        is_given = given and address(given) == address(index.get("url", ""))
         if is_private(index) and index != default and not is_given:
             result["downloads"].append({"name": name, "index": index, "lines": needed[name] or [requirement(name, remote.get(name, {}))]})
 
@@ -282,9 +273,12 @@ def choose_indexes(indexes: "list[Any]", remote: "dict[str, Any]", needed: "dict
 def declared_indexes(folder: str) -> "list[Any]":
     document = load(folder)
     uv = {**tool(document, "uv"), **load(folder, "uv.toml")}
-    indexes: "list[Any]" = uv.get("index", []) + [{"url": url} for url in uv.get("extra-index-url", [])]
+    indexes: "list[Any]" = as_list(uv.get("index", [])) + [{"url": url} for url in uv.get("extra-index-url", [])]
     indexes += [{"url": uv["index-url"], "default": True}] if "index-url" in uv else []
-    sources = tool(document, "poetry").get("source", [])
+    sources = as_list(tool(document, "poetry").get("source", []))
+    for index in indexes + sources:
+        if "url" not in index and index.get("name", "").lower() != "pypi":
+            sys.exit("the index %s has no `url`; add it" % index.get("name", ""))
     primary = [each for each in sources if each.get("priority", "primary") in ("primary", "default") and not each.get("secondary")]
     # Poetry's lock file names no source for a package from PyPI.
     uses_pypi = any("source" not in choices[0] for choices in locked.values()) or not all(map(is_private, sources))
@@ -316,7 +310,6 @@ def convert() -> "list[str]":
             entries += table(pipfile.get(section, {}), here)
     remote = follow(entries)
     needed = pins(remote)
-    indexes += [dict(index, explicit=True) for name in result["siblings"] if name in members for index in declared_indexes(members[name])]
     choose_indexes(indexes, remote, needed)
     result["problems"] += ["%s does not say which version of %s is for this platform; lock it with a newer tool" % (lock_name, name)
                            for name in needed if len({package.get("version") for package in locked.get(name, [])}) > 1 and not needed[name]]
@@ -328,6 +321,9 @@ def compare() -> "list[str]":
     """How a requirements file differs from the locked project. An export of the lock file does not."""
     entries = with_sources([line for line in listed if not line.startswith("/")], here)
     declared = dependencies(here, [])
+    # `uv export` leaves out the indexes.
+    remote = {name: entry for name, entry in entries if "/" not in entry["specifier"] and not {"path", "git", "url"} & set(entry)}
+    choose_indexes(declared_indexes(here) + declared_indexes(root), remote, pins(remote))
     present = {name for name, _ in entries} | set(result["siblings"])
     differences = ["omits " + name for name, entry in declared if os.path.isdir(entry.get("path", "")) and name not in present]
     for name, entry in entries:
@@ -345,6 +341,7 @@ root, members = find_workspace(here)
 locks = ((name, load(root, name)) for name in ("uv.lock", "poetry.lock", "pdm.lock", "pylock.toml") if mode != "siblings")
 lock: "Any"
 lock_name, lock = next(((name, content) for name, content in locks if content), ("", {}))
+visited: "set[tuple[str, ...]]" = set()  # The folder and the extras of each local package.
 commits: "dict[str, str]" = {}
 locked: "dict[str, list[Any]]" = {}
 for item in lock.get("package", lock.get("packages", [])):
@@ -357,7 +354,7 @@ if mode in ("siblings", "compare"):
            + [each for each in with_sources([line for line in listed if not line.startswith("/")], here) if each[1].get("path") != here])
     constraints = []
     if mode == "compare":
-        result["problems"] = compare()
+        result.update(problems=compare(), sources=[])
 else:
     constraints = convert()
 # Metadata that only a build reveals can name a sibling too.

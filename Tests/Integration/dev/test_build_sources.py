@@ -1,0 +1,103 @@
+"""Python builds take each package from the project's index for it, and read Poetry's notation as Poetry does."""
+import base64
+import functools
+import http.server
+import os
+import threading
+import unittest
+from typing import Any
+
+from support.registries import wheel
+from support.serverless import template, write
+from test_build import python
+from test_build_workspaces import ProductionCase, library, pyproject
+
+POETRY = "[tool.poetry.dependencies]\n"
+
+
+def locked(name: str, version: str, more: str = "") -> str:
+    return f'[[package]]\nname = "{name}"\nversion = "{version}"\n{more}\n'
+
+
+class PrivateIndex(http.server.SimpleHTTPRequestHandler):
+    def send_head(self) -> Any:
+        is_known = self.headers["Authorization"] == "Basic " + base64.b64encode(b"me:a/b").decode()
+        return super().send_head() if is_known else self.send_error(401)
+
+    def log_message(self, *_: Any) -> None:
+        pass
+
+
+class PythonSources(ProductionCase):
+    def setUp(self) -> None:
+        super().setUp()
+        for index, name, version in (("private", "near", "1.1"), ("private", "top", "8.0"),
+                                     ("open", "near", "9.0"), ("open", "top", "2.0")):
+            (self.wheels / index / name).mkdir(parents=True)
+            wheel(self.wheels / index / name, name, version)
+            write(self.wheels / index / name, {"index.html": f'<a href="{name}-{version}-py3-none-any.whl">wheel</a>'})
+        handler = functools.partial(PrivateIndex, directory=self.wheels)
+        server = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler))
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        self.addCleanup(server.shutdown)
+        self.environment.update(PIP_NO_INDEX="0", PIP_FIND_LINKS="", PIP_EXTRA_INDEX_URL="", PIP_CONFIG_FILE=os.devnull,
+                                PIP_INDEX_URL=(self.wheels / "open").as_uri(), UV_INDEX_OURS_USERNAME="me", UV_INDEX_OURS_PASSWORD="a/b")
+        self.host = f"127.0.0.1:{server.server_port}"
+        self.index = f'name = "ours"\nurl = "http://{self.host}/private"\n'
+        self.uv = f'[[tool.uv.index]]\n{self.index}explicit = true\n[tool.uv.sources]\nnear = {{index = "ours"}}'
+        self.project({"template.yaml": template(Hello=python()), "src/pyproject.toml": pyproject("api", "near", "top") + self.uv})
+
+    def assert_ships(self, files: dict[str, str], *versions: str) -> None:
+        write(self.folder / "src", files)
+        self.build()
+        self.assertEqual(self.shipped("__init__.py"), list(versions))
+
+    def test_each_package_comes_from_its_own_index(self) -> None:
+        self.assert_ships({}, "1.1", "2.0")
+
+    def test_an_exported_list_keeps_the_projects_indexes(self) -> None:
+        self.assert_ships({"requirements.txt": "near\ntop"}, "1.1", "2.0")
+
+    def test_a_local_package_keeps_its_indexes(self) -> None:
+        files = library("far", "near")
+        files["far/pyproject.toml"] += self.uv
+        self.assert_ships({**files, "pyproject.toml": POETRY + 'far = {path = "far"}'}, "1.1", "own")
+
+    def test_an_index_that_only_the_lock_names_is_not_replaced_by_another_on_its_server(self) -> None:
+        self.environment["PIP_INDEX_URL"] = f"http://me:a%2Fb@{self.host}/open"
+        lock = locked("near", "1.1", f'source = {{registry = "http://{self.host}/private"}}') + locked("top", "2.0")
+        self.assert_ships({"pyproject.toml": pyproject("api", "near", "top"), "uv.lock": lock}, "1.1", "2.0")
+
+    def test_a_slip_does_not_send_a_private_name_to_the_default_index(self) -> None:
+        manifest = POETRY + f'near = {{source = "OURS"}}\n[[tool.poetry.source]]\n{self.index}priority = "explicit"'
+        for right, wrong, message in (("OURS", "our", "our, which is not declared"), ("{source", "{sorce", "write `source`"),
+                                      ("url", "uri", "has no `url`"), ("dependencies", "dependancies", "write `dependencies`")):
+            write(self.folder, {"src/pyproject.toml": manifest.replace(right, wrong)})
+            self.assertIn(message, self.build(status=1))
+        write(self.folder, {"src/pyproject.toml": manifest})
+        self.environment["UV_INDEX_OURS_PASSWORD"] = "expired"
+        output = self.build(status=1)
+        self.assertIn("check the index's credentials", output)
+        self.assertNotIn("expired", output)
+
+    def test_a_name_that_the_lock_lacks_may_be_private(self) -> None:
+        self.environment.update(PIP_INDEX_URL="", UV_DEFAULT_INDEX="", PIP_NO_INDEX="1")
+        write(self.folder / "src", {"pyproject.toml": pyproject("api", "near", "top") + "[[tool.uv.index]]\n" + self.index,
+                                    "uv.lock": locked("top", "2.0")})
+        self.assertIn("which packages come from the package index ours", self.build("--allow-unlocked", status=1))
+
+    def test_alternatives_the_main_group_and_poetry_1s_releases_for_several_pythons(self) -> None:
+        self.environment.update(PIP_NO_INDEX="1", PIP_FIND_LINKS=str(self.wheels))
+        for release in (("top", "1.0", "base"), ("base", "2.0"), ("base", "3.0"), ("near", "4.0"), ("far", "5.0")):
+            wheel(self.wheels, *release)
+        manifest = POETRY + ('top = "^1 || ^7"\nnear = {python = "^3.7.1 || ~2.7", platform = "linux || darwin"}\n'
+                             '[tool.poetry.group.main.dependencies]\nfar = "*"')
+        needs = """dependencies.base = [{version = "<3", markers = "python_version > '3'"}, {version = "*", python = "<3"}]"""
+        lock = locked("base", "2.0") + locked("base", "3.0") + locked("top", "1.0", needs) + locked("near", "4.0") + locked("far", "5.0")
+        self.assert_ships({"pyproject.toml": manifest, "poetry.lock": lock}, "1.0", "2.0", "4.0", "5.0")
+        write(self.folder, {"src/pyproject.toml": manifest + '\nadded = {platform = "linux"}'})
+        self.assertIn("poetry.lock has no version of added", self.build(status=1))
+
+
+if __name__ == "__main__":
+    unittest.main()
