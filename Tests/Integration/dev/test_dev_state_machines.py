@@ -91,6 +91,7 @@ class PluginStateMachines(Case):
         for path in [*slips, "empty"]:
             self.post(path, status=501)
         self.assertRegex(dev.process.output, "warning: .*POST /twice is defined twice")
+        self.assertNotIn("invalid-", dev.process.output)
 
     def test_no_wider_route_answers_for_a_protected_route_that_is_left_out(self) -> None:
         def machine(event: object) -> dict[str, object]:
@@ -122,10 +123,12 @@ class PluginStateMachines(Case):
         states = {"a": {"Type": "Task", "Resource": {"Ref": "sayit"}, "End": True}}
         lost = {"StartAt": "z", "States": {"a": {"Type": "Pass", "Next": "y"}}}
         dev = self.serve(project(one={"definition": lost, "events": [route("run")]},
-                                 two={"definition": {"StartAt": "a", "States": states}}))
+                                 two={"definition": {"StartAt": "a", "States": states}, "events": [route("slip")]}))
         self.post("run")
-        for message in ("leads to 'z'", "leads to 'y'", "sayit is not one of the `functions`"):
+        for message in ("leads to 'z'", "leads to 'y'", "sayit is not one of the `functions`", "correct that name in its definition"):
             dev.wait_for(message)
+        self.assertRegex(dev.process.output, "501: .*sayit is not one of")
+        self.assertNotIn("--value", dev.process.output)
 
     def test_text_is_substituted_as_the_plugin_does(self) -> None:
         def machine(path: str, result: object) -> object:

@@ -33,7 +33,8 @@ struct UnpackagedSource {
     let candidates: [String] = named.isEmpty && UnpackagedSource.isOutput(code.path, in: context.root) ? nearest : named
     guard candidates.count == 1 else {
       let places: String = all.prefix(5).map { Shown.text(BuildFiles.shown($0)) }.joined(separator: " and ")
-      if !all.isEmpty { context.note("warning: the module of \(Shown.text(handler)) is in \(places); name its folder in the template") }
+      let step: String = "name its folder in the template, unless it belongs to another function"
+      if !all.isEmpty { context.note("warning: the module of \(Shown.text(handler)) is in \(places); \(step)") }
       return nil
     }
     warn(code, "its functions run from \(Shown.text(BuildFiles.shown(candidates[0])))")

@@ -24,7 +24,7 @@ public final class LocalResources {
     var outcome: Outcome = Outcome(resource: resource)
     if let name = resource.unresolved.first {
       if let mistake = resource.mistakes[name] {
-        outcome.warning = "\(subject) is not created: \(mistake); correct its properties"
+        outcome.warning = "\(subject) is not created: \(mistake)" + (mistake.contains("; ") ? "" : "; correct its properties")
       } else if !aws.server.hasFailed {
         outcome.warning = "\(subject) is not created, because \(Shown.text(name)) has no value; set it with --value"
       }

@@ -17,6 +17,8 @@ struct DevProject {
   private(set) var paths: [String] = []
   /// Missing values and unsupported features. The routes that need them answer 501.
   private(set) var notices: [String] = []
+  /// By the name of a missing value: the mistake in a template that leaves it undefined. No option can supply such a value.
+  private(set) var mistakes: [String: String] = [:]
   private(set) var serviceResources: [ServiceResource] = []
   private(set) var faults: [String] = []
   private(set) var configuration: JSONValue = .null
@@ -103,7 +105,14 @@ struct DevProject {
     for function in stack.definition.functions.map(\.definition) {
       for case .path(let path) in (function.code.map { [$0] } ?? []) + function.layers { paths.append(path) }
     }
-    notices += stack.definition.findings.compactMap { DevProject.notice($0)?.appending(RefusalAdvice.exampleIssuer(for: $0, in: stack)) }
+    mistakes.merge(stack.inventory.mistakes) { $1 }
+    for finding in stack.definition.findings {
+      if case .missing(let name, _) = finding.kind, let warning = warning(aboutInvalidResourceOf: name) {
+        mistakes[name] = warning
+      } else if let notice = DevProject.notice(finding) {
+        notices.append(notice + RefusalAdvice.exampleIssuer(for: finding, in: stack))
+      }
+    }
     if stack.inventory.withholdsTriggers {
       notices.append("warning: no trigger of \(settings.name) is started, because it would consume the events at AWS")
     }
@@ -116,6 +125,12 @@ struct DevProject {
       "values": JSONValue(texts: settings.values), "functions": .object(functions), "triggers": .bool(settings.startsTriggers),
     ]
     return (entry.setting("build", settings.build.map { .string($0) }), stack.definition.apis.map(\.id))
+  }
+
+  /// - Parameter value: such as `Orders` or `Orders.Arn`.
+  private func warning(aboutInvalidResourceOf value: String) -> String? {
+    let id: Substring = value.prefix { $0 != "." }
+    return notices.first { $0.contains(" \(id) is not created: ") }
   }
 
   /// Replaces the function URLs in a stack's variables with their local addresses.

@@ -86,6 +86,7 @@ final class DevSession: DevelopmentSession {
     let advice: RefusalAdvice = RefusalAdvice(
       region: options.project.region, operations: stages.flatMap(\.operations),
       stages: stages.filter { $0.kind == .rest }.map(\.identity.stage).filter { $0 != options.stage }, notices: project?.notices ?? [],
+      mistakes: project?.mistakes ?? [:],
       basePaths: basePaths.count == 1 ? basePaths[0] : [:], addressParameters: reader.stacks.flatMap(\.addressParameters))
     return Snapshot(
       application: DevApplication(
@@ -243,7 +244,7 @@ final class DevSession: DevelopmentSession {
 
   private func target(of operation: OperationPlan) -> String {
     if let reason = operation.summary.unavailableReason {
-      return "501: " + RefusalAdvice.usingOptions(reason, notices: project?.notices ?? [])
+      return "501: " + RefusalAdvice.usingOptions(reason, notices: project?.notices ?? [], mistakes: project?.mistakes ?? [:])
     }
     let checks: [String] = RefusalAdvice.protections(of: operation)
     return "\(operation.summary.integration)  [\(checks.isEmpty ? "open" : checks.joined(separator: ", "))]"

@@ -15,6 +15,8 @@ struct RefusalAdvice: Sendable {
   let stages: [String]
   /// What was printed at the start about missing values.
   let notices: [String]
+  /// As `DevProject.mistakes`.
+  let mistakes: [String: String]
   /// By stage: the base path at which its custom domain has it.
   let basePaths: [String: String]
   let addressParameters: [String]
@@ -62,10 +64,11 @@ struct RefusalAdvice: Sendable {
 
   /// Rewrites the steps that name a node's configuration file, which `dev` does not have.
   /// - Parameter notices: the gateway knows only the name of a missing value. Its notice has the place, the cause and the option.
-  static func usingOptions(_ message: String, notices: [String] = []) -> String {
+  static func usingOptions(_ message: String, notices: [String] = [], mistakes: [String: String] = [:]) -> String {
     let names: [Substring] = message.components(separatedBy: "the value \"").dropFirst().map { $0.prefix { $0 != "\"" } }
     let known: [String] = names.compactMap { name in
-      notices.first { notice in
+      if let mistake = mistakes[String(name)] { return notices.first { $0.contains(mistake) } ?? mistake }
+      return notices.first { notice in
         [" \(name)=", "'\(name)'=", "the authorizer \(name) ", "the API \(name) is not defined"].contains { notice.contains($0) }
       }
     }
@@ -146,7 +149,7 @@ struct RefusalAdvice: Sendable {
         exchange.pointee.route < 0 && !stages.isEmpty && !(stages + [".tidegate"] + Array(basePaths.values)).contains(first)
       return isUnrouted ? "a path of a REST API begins with its stage, such as /\(stages[0])/, unless you pass --stage" : nil
     }
-    if exchange.pointee.status == 501 { return RefusalAdvice.usingOptions(reason, notices: notices) }
+    if exchange.pointee.status == 501 { return RefusalAdvice.usingOptions(reason, notices: notices, mistakes: mistakes) }
     let lacksRoute: Bool = exchange.pointee.route < 0 && [.missingAuthenticationToken, .resourceNotFound].contains(error.type)
     if lacksRoute, let step = greedyRouteStep(path: exchange.path.text, firstSegment: first) { return step }
     let general: String =

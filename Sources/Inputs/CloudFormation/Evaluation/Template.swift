@@ -134,9 +134,16 @@ final class Template: Namespace {
     if let value = SAMGeneratedNames(template: self).reference(name, attribute: attribute, at: origin) { return value }
     guard doubts.isEmpty else { return .markers(doubts, at: origin) }
     // Some teams keep a template in several files and join them before they deploy, so the user may supply the name.
-    return required(
-      expansion.value(
-        full, at: origin, "\(Shown.text(name)) is neither a parameter nor a resource of the template; declare it, or correct the name"))
+    return required(expansion.value(full, at: origin, explanation(ofUndeclared: name)))
+  }
+
+  /// It looks for a similar name only in a developer's own project, because an uploaded template could make that search slow.
+  private func explanation(ofUndeclared name: String) -> String {
+    let declared: [String] = expansion.inputs.takesInventory ? resources.entries.map { $0.0 } : []
+    let longer: [String] = declared.filter { $0.hasPrefix(name) }
+    let near: String? = NearMiss.nearest(to: name, among: declared) ?? (longer.count == 1 ? longer[0] : nil)
+    let step: String = near.map { "write \(Shown.text($0)) if that is meant" } ?? "correct the name"
+    return "\(Shown.text(name)) is neither a parameter nor a resource of the template; declare it, or \(step)"
   }
 
   func importedValue(_ name: String, at origin: Origin?) -> Node {

@@ -180,11 +180,6 @@ def report_variables() -> None:
 def report(has_failed: bool, is_refused: bool = False) -> None:
     """An absent server is always named. Other errors and unset variables are normal in a call that succeeds."""
     found = list(errors.copy().items())
-    for port, (host, reason) in unreachable.copy().items():
-        is_service = port in ("80", "443", "465", "587") and re.search(r"\.(?!invalid$)[a-z]+$", host)
-        step = "the code needs that outside service; give this machine access to it, or correct its address"
-        step = "set the value that is None in that address" if re.match(r"(?i)none(\.|$)", host) else step if is_service else rules()[0][1]
-        hint(f"cannot reach {host[:200]}:{port} {reason}: {step}{inputs.origin(host)}")
     # Clients in C, such as psycopg2, do not use Python's sockets.
     connections = [each for each in found if re.search(rules()[0][0], each[0])]
     # An optional import matters if its name is then undefined.
@@ -202,13 +197,19 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
     causes = [each for each in causes[:-1] if not is_import and not (each[0] in optional and "No module" in each[0])] + causes[-1:]
     suspects_variables = has_failed and not causes and (not package_errors or bool(re.search(inputs.ABSENCE, str([*package_errors]))))
     given: list[str] = []
-    for text, (where, code) in [] if unreachable else causes:
+    reported = [each for each in found if has_failed and each[0] in swallowed and id(exceptions.get(each[0])) in inputs.handled]
+    for text, (where, code) in reported if unreachable else causes:
         step = derive_steps().get(text) or start_steps.get(text) or next_step(text, code)
         if not step.endswith(tuple(given)):
             hint(f"{where}: {text}; {step}{inputs.origin(text) if connections else ''}")
         given.append(step)
         is_open = re.search(inputs.ABSENCE, text) and not re.match("Import|Module", text) and not re.match("because|send|create|`", step)
         suspects_variables |= bool(is_open or kind_of(step) in ("setting", "refusal") or re.search(r"--env \S+=", step))
+    for port, (host, reason) in unreachable.copy().items():
+        is_service = port in ("80", "443", "465", "587") and re.search(r"\.(?!invalid$)[a-z]+$", host)
+        step = "the code needs that outside service; give this machine access to it, or correct its address"
+        step = "set the value that is None in that address" if re.match(r"(?i)none(\.|$)", host) else step if is_service else rules()[0][1]
+        hint(f"cannot reach {host[:200]}:{port} {reason}: {step}{inputs.origin(host)}")
     # Zappa tries only once to load the application.
     if last_failure_hints and "zappa" in sys.modules and "TypeError: 'NoneType' object is not callable" in package_errors:
         for text in last_failure_hints:
@@ -294,14 +295,14 @@ def report_result(result: object) -> None:
     for cause in [each for each in guards if each.startswith("because ")][:1]:
         hint(f"the function itself returned 200 {body[:60]}; {'possibly ' if len(guards) > 1 else ''}{cause}")
     is_proxied = "multiValueHeaders" in event_fields and "methodArn" not in event_fields
-    has_object_body = is_proxied and own_code.exits and isinstance(response.get("body"), (dict, list))
-    malformed = tracing().exit_taken(["body", ""])[0] if has_object_body else ""
+    is_malformed = own_code.exits and isinstance(response.get("body"), (dict, list)) or isinstance(result, (str, list, tuple, type(None)))
+    malformed = tracing().malformed_result(result) if is_proxied and is_malformed else ""
     if is_denied and not errors:
         where, condition = tracing().exit_taken([r"(?i)deny|false|routes=\[\]", ""])
         hint(f"{where or 'the authorizer'} denied the request; {condition or 'send the credentials that it checks before that'}")
     report(status.startswith("5") or (is_doubtful or is_denied) and (has_errors or bool(errors)), is_refused)
     if malformed:
-        hint(f"{malformed} returns a body that is not a string; convert it with json.dumps")
+        hint(malformed)
 
 
 def watch_logs() -> None:

@@ -14,7 +14,7 @@ from typing import Any
 import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 import tidegate_project as project
-from tidegate_tracing import bindings, guard, quoted, source, statement, statements, suppliers, trace
+from tidegate_tracing import bindings, guard, lookup_step, quoted, source, statement, statements, suppliers, trace
 
 UNKNOWN: object = object()
 RAISED_STEP: str = "the code raises this itself; meet the condition that it checks before that line"
@@ -125,7 +125,7 @@ def mistake(error: BaseException) -> str:
         certain = [node, *(each for each in statements(file) if isinstance(each, (ast.Assign, ast.AnnAssign)) and not each.col_offset)]
         names = re.findall(r"""environ\[["'](\w+)["']\](?! ?=[^=]| if )""", " ".join(source(file, each) for each in certain))
         names = [name for name in dict.fromkeys([error.args[0], *names]) if name not in os.environ][:12]
-        return f"because nothing sets {', '.join(names)}, pass {inputs.options(names)}"
+        return f"because nothing sets {', '.join(names)}, pass {inputs.options(names)}{inputs.renaming(names)}"
     if type(error) is NameError and innermost(error) is frame:
         name = str(error).split("'")[1]
         assignments = [each for bound, each, _ in bindings(file) if bound == name and re.match(name + "[^.]", source(file, each))]
@@ -263,7 +263,7 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
         cause = trace(path, call, argument, [] if lacks_column or value else empty) if is_lacking else ""
         if value is None:
             lookup = assignment.partition("=")[2].strip() if argument.isidentifier() else argument
-            cause = inputs.lookup_step(lookup, operands(lookup, caller.f_locals)) or cause
+            cause = lookup_step(lookup, operands(lookup, caller.f_locals)) or cause
         part = inputs.request_part(value, assignment + " " + name.split("[")[-1])
         if part and isinstance(error, KeyError) and not cause:
             keys = dict.fromkeys(re.findall(rf"""\b{re.escape(name)}\[["']([\w-]+)["']\](?! ?=[^=])""", inspect.getsource(frame)))

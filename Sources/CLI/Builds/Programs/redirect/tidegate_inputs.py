@@ -43,6 +43,8 @@ caught: "dict[tuple[str, int], str]" = {}
 # By port, because a client tries each address of a host: the host, and what went wrong.
 unreachable: "dict[str, tuple[str, str]]" = {}
 hosts: "dict[str, str]" = {}
+# The id of the exception that was being handled when the first of these connections began, for example to report it.
+handled: "list[int]" = []
 
 
 class Step(str):
@@ -181,23 +183,6 @@ def request_part(value: object, code: str) -> str:
     return "the request's " + " or ".join("".join(each)[:80] for each in found) if 0 < len(found) < 3 else ""
 
 
-def lookup_step(code: str, values: "dict[str, Any]") -> str:
-    """For an expression that gave None. `values` has its operands."""
-    if re.search(r"\.(fetchone|first|one_or_none|find_one|scalar_one_or_none|query\.get)\([^()]*\)$", code):
-        return "because the database has no matching row, write one first, or load data with --setup"
-    lookup = re.fullmatch(r"""(.+)\.get(?:env)?\(["']([\w-]+)["'](?:, None)?\)""", code)
-    owner, key = lookup.groups() if lookup else ("", "")
-    if owner in ("os", "os.environ", "environ"):
-        return variable_step([key])
-    if owner.endswith(("request.headers", "request.cookies", "request.form", "request.POST")):
-        return f"because {owner} has no '{key}', send it with curl " + {"headers": "-H", "cookies": "-b"}.get(owner[-7:], "-d")
-    holder = values.get(owner)
-    is_query = holder is not None and holder is event_fields.get("queryStringParameters")
-    part = "the request's query" if is_query or owner.endswith(("request.args", "request.GET")) else ""
-    part = part or (request_part(holder, owner) if type(holder) is dict else "")
-    return part and f"because {part} has no '{key}', send that field"
-
-
 def event_step(key: str, code: str) -> str:
     """For a key that no request can supply, because this kind of event lacks it."""
     context = event_fields.get("requestContext")
@@ -209,6 +194,11 @@ def event_step(key: str, code: str) -> str:
         is_late = context.get("eventType") in ("MESSAGE", "DISCONNECT") and key in ("headers", "queryStringParameters")
         return f"read {key} in the route $connect, and store what later routes need under the connectionId" if is_late else ""
     step = f"this call's event has only {', '.join(list(event_fields)[:12])}" if event_fields else "this call's event is empty"
+    for name, part in event_fields.items():
+        if name in ("body", "query", "path") and isinstance(part, dict) and key in part:
+            return f"the route's mapping puts it into {name}; read event['{name}']['{key}']"
+    if not re.search("body|headers|Parameters|^(path|resource|httpMethod|requestContext|isBase64Encoded)$", key):
+        return f"{step}; change what its caller sends, or add {key} to its route's mapping template"
     kind = "the authorizer the type REQUEST" if event_fields.get("type") == "TOKEN" else "its route a proxy integration"
     return f"{step}; change what its caller sends, or give {kind}"
 
@@ -216,6 +206,16 @@ def event_step(key: str, code: str) -> str:
 def has_json_body() -> bool:
     parts = {(kind + name).lower(): value for kind, name, value in request_parts()}
     return "json body" in parts and "json" in str(parts.get("header content-type"))
+
+
+def renaming(absent: "list[str]") -> str:
+    """A further step, if the function has a variable with nearly such a name, which its code does not mention."""
+    import difflib
+    for name in absent:
+        for near in difflib.get_close_matches(name, list(settings().keys() - variables.keys() - {name}), 1, 0.9):
+            if not project.definitions(rf"\b({re.escape(near)})\b"):
+                return f", or read {near} if that is meant"
+    return ""
 
 
 def variable_step(names: "list[str]") -> str:
@@ -231,7 +231,7 @@ def variable_step(names: "list[str]") -> str:
     facts = [f"{fact} {', '.join(found)}" for fact, found in (("nothing sets", absent), ("only a placeholder is in", invented)) if found]
     is_database = any(re.search(r"(DATABASE|\bDB|SQL|POSTGRES|MONGO)\w*(UR[IL]|HOST)", name) for name in absent + invented)
     action = "start a database, and pass" if is_database else "pass"
-    return f"because {' and '.join(facts)}, {action} {options(absent + invented)}" if facts else ""
+    return f"because {' and '.join(facts)}, {action} {options(absent + invented)}{renaming(absent)}" if facts else ""
 
 
 def absence(error: BaseException) -> str:
@@ -366,6 +366,9 @@ def watch_connections() -> None:
 
     def note(host: str, port: object, reason: str) -> None:
         where = own_code.locate(traceback.walk_stack(sys._getframe()))[0]
+        error = sys.exc_info()[1]
+        if not unreachable:
+            handled[:] = [id(error.__context__ if isinstance(error, socket.gaierror) else error)]
         store(unreachable, str(port), (host, f"({reason})" + (where and " from " + where)))
 
     def getaddrinfo(host: "Any", port: "Any", *arguments: int, **named: int) -> "Any":

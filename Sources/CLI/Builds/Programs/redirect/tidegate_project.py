@@ -120,7 +120,12 @@ def absent_handler(wanted: str) -> str:
     dotted = wanted.replace("/", ".").lstrip(".")
     if wanted.startswith(".") and dotted in found:
         return f"Python cannot import a handler that begins with a dot; set the handler to {dotted}"
-    near = " or ".join([each for each in found if each.endswith("." + dotted)][:3] or difflib.get_close_matches(wanted, found, 3, 0))
+    module, _, function = dotted.rpartition(".")
+    moved = [each for each in found if each.endswith("." + dotted)]
+    inside = [each for each in found if each.startswith(module + ".")]
+    moved += [each for each in inside if each.endswith("." + function) and each not in moved]
+    # If the module has handlers, those of other modules belong to other functions.
+    near = " or ".join(moved[:3] or difflib.get_close_matches(wanted, inside or found, 3, 0))
     step = f"define it, or set the handler to {near}" if near else "add it, or name its folder with --code"
     return f"the function's code has no {wanted}; {step}"
 
@@ -142,6 +147,8 @@ def absent_route(route: str) -> str:
     """For a request that the gateway passed on through this route, and for which the web framework has no view."""
     objects = [value for each in modules() for value in each.values() if type(value).__name__ in ("Flask", "FastAPI")]
     rules = [rule for each in objects for rule in getattr(each, "routes", None) or each.url_map.iter_rules()]
+    # Newer releases of FastAPI list an included router in place of its routes.
+    rules = [rule for each in rules for rule in (each.effective_route_contexts() if hasattr(each, "effective_route_contexts") else [each])]
     views = [rule for rule in rules if type(rule).__name__ != "Route" and getattr(rule, "endpoint", "") != "static"]
     found = [",".join(sorted(set(getattr(each, "methods", None) or ["ANY"]) - {"HEAD", "OPTIONS"})) + f" {getattr(each, 'path', each)}"
              for each in views]

@@ -129,6 +129,23 @@ def trace(file: str, node: "Any", operand: str = "", suspects: "list[str] | None
     return refusal
 
 
+def lookup_step(code: str, values: "dict[str, Any]") -> str:
+    """For an expression that gave None. `values` has its operands."""
+    if re.search(r"\.(fetchone|first|one_or_none|find_one|scalar_one_or_none|query\.get)\([^()]*\)$", code):
+        return "because the database has no matching row, write one first, or load data with --setup"
+    lookup = re.fullmatch(r"""(.+)\.get(?:env)?\(["']([\w-]+)["'](?:, None)?\)""", code)
+    owner, key = lookup.groups() if lookup else ("", "")
+    if owner in ("os", "os.environ", "environ"):
+        return inputs.variable_step([key])
+    if owner.endswith(("request.headers", "request.cookies", "request.form", "request.POST")):
+        return f"because {owner} has no '{key}', send it with curl " + {"headers": "-H", "cookies": "-b"}.get(owner[-7:], "-d")
+    holder = values.get(owner)
+    is_query = holder is not None and holder is inputs.event_fields.get("queryStringParameters")
+    part = "the request's query" if is_query or owner.endswith(("request.args", "request.GET")) else ""
+    part = part or (inputs.request_part(holder, owner) if type(holder) is dict else "")
+    return part and f"because {part} has no '{key}', send that field"
+
+
 def route_step(code: str) -> str:
     """For code that needs a path parameter on a route without any. No request can supply one."""
     event = inputs.event_fields
@@ -139,14 +156,36 @@ def route_step(code: str) -> str:
     return f"because the route {route} has no path parameter, add the one that the code reads to its path, or give it other code"
 
 
+def field_step(file: str, check: ast.If) -> str:
+    """For a condition that holds because the request lacks fields, such as `not title or "price" not in data`."""
+    kinds = {"JSON field ": r"loads\(.*\bbody\b|json_body|request\.(get_)?json", "header ": r"(event|request)\S{1,6}headers",
+             "query parameter ": r"queryStringParameters|request\.(args|query_params)"}
+    sent = {(kind + name).lower() for kind, name, _ in inputs.request_parts()}
+    absent = []
+    for term in source(file, check).partition("if ")[2].split(" or "):
+        term = term.strip("():")
+        empty = re.fullmatch(r"not (\w+)|(\w+) is None", term)
+        made = suppliers(file, check, empty[1] or empty[2]) if empty else []
+        term = source(*made[0]) if len(made) == 1 else term
+        read = re.match(r"""(?:\w+ =|not) (?P<owner>[\w.]+)\.get\(["'](?P<key>[\w-]+)["'](?!\)[.\[](?!strip))(?!.* and )""", term)
+        read = read or re.fullmatch(r"""["'](?P<key>[\w-]+)["'] not in (?P<owner>[\w.]+)""", term)
+        if read:
+            origin = " ".join([read["owner"], *(source(*each) for each in suppliers(file, check, read["owner"]))])[:400]
+            fields = [kind + read["key"] for kind, sign in kinds.items() if re.search(sign, origin) and re.search("event|request", origin)]
+            absent += [each for each in fields if len(fields) == 1 and each.lower() not in sent]
+    is_request = "requestContext" in inputs.event_fields
+    return f"because the request is incomplete, send the {' and the '.join(absent)}" if absent and is_request else ""
+
+
 def guard(file: str, node: "Any") -> str:
     """The step that avoids this statement, if it is directly under a condition."""
     for each in statements(file):
         if isinstance(each, ast.If) and node in each.body + each.orelse:
             lacking = re.match(r"if (?:not (\w+)|(\w+) is None):", source(file, each)) if node in each.body else None
             made = suppliers(file, each, lacking[1] or lacking[2]) if lacking else []
-            cause = len(made) == 1 and inputs.lookup_step(source(*made[0]).partition(" = ")[2], {}) or trace(file, each)
+            cause = len(made) == 1 and lookup_step(source(*made[0]).partition(" = ")[2], {}) or trace(file, each)
             cause = cause or route_step(source(*made[0]) if len(made) == 1 else source(file, each))
+            cause = cause or (field_step(file, each) if node in each.body else "")
             if cause:
                 has_alternative = isinstance(each.test, ast.BoolOp) and isinstance(each.test.op, ast.And)
                 return f"{cause}; {'or else change what is checked' if has_alternative else 'the code checks that'} in {quoted(file, each)}"
@@ -183,6 +222,17 @@ def exit_taken(signs: "list[str]") -> "tuple[str, str]":
     return f"{own_code.shown(file)}:{node.lineno}", guard(file, node)
 
 
+def malformed_result(result: object) -> str:
+    """The hint for a result that a REST API's proxy integration refuses."""
+    if isinstance(result, dict):
+        return f"{exit_taken(['body', ''])[0]} returns a body that is not a string; convert it with json.dumps"
+    step = 'return {"statusCode": 200, "body": TEXT}'
+    if result is None:
+        return f"the handler returned nothing; {step} on every path"
+    where = exit_taken(["^return"])[0]
+    return f"the handler returned a {type(result).__name__}; {step}" + (where and f"; the last `return` was at {where}")
+
+
 def message_guards(message: str) -> "list[str]":
     files = {file for file, _ in own_code.exits.copy()}
     return [guard(file, node) for file in files for node in statements(file) if message in source(file, node)]
@@ -191,6 +241,7 @@ def message_guards(message: str) -> "list[str]":
 def returned_from_except() -> bool:
     """Whether the call ended in an `except` block. A helper may have built the response."""
     for file, number in list(own_code.exits)[-2:]:
-        if any(block.body[-1].lineno == number for each in statements(file) for block in getattr(each, "handlers", [])):
+        taken = statement(file, number)
+        if any(taken in ast.walk(block) for each in statements(file) for block in getattr(each, "handlers", [])):
             return True
     return False

@@ -29,6 +29,9 @@ class KeyUse(NamedTuple):
 # The model classes of a file, and the keys that it uses.
 Keys = tuple[list[ast.ClassDef], list[KeyUse]]
 
+# By absent table: the name and the type of each attribute in the `Key` of its latest call. Helpers often hide that key in the code.
+called_keys: dict[str, dict[str, str]] = {}
+
 
 def create_as_defined(table: str) -> None:
     """A definition whose name is a variable counts only if the project has no other table."""
@@ -123,23 +126,24 @@ def similar(table: str) -> str:
 
 
 def key_options(table: str) -> str:
-    """The options of `create-table` for the one model that names this table, or else nothing."""
-    def schema(node: ast.ClassDef) -> list[str]:
-        return [f"AttributeName={name},KeyType={role}" for name, role in zip(model_key(node), ("HASH", "RANGE"), strict=False)]
+    """The options of `create-table` for the one model that names this table, or for a call's only key attribute, or else nothing."""
+    def schema(key: dict[str, str]) -> list[str]:
+        return [f"AttributeName={name},KeyType={role}" for name, role in zip(key, ("HASH", "RANGE"), strict=False)]
 
     classes = [node for nodes, _ in modules_with_keys() for node in nodes]
     models = [node for node in classes if f" table_name = {table!r}\n" in ast.unparse(node) + "\n"]
-    if len(models) != 1:
+    has_model = len(models) == 1
+    types = model_key(models[0]) if has_model else called_keys.get(table, {})
+    if not has_model and len(types) != 1:
         return ""
-    types = model_key(models[0])
-    options = {"key-schema": schema(models[0])}
-    for field, maker in re.findall(r"(?m)^    (\w+)(?:: \w+)? = (?:\w+\.)*(\w+)\(\)", ast.unparse(models[0])):
+    options = {"key-schema": schema(types)}
+    for field, maker in re.findall(r"(?m)^    (\w+)(?:: \w+)? = (?:\w+\.)*(\w+)\(\)", ast.unparse(models[0]) if has_model else ""):
         # Of several classes with that name, the last one before the model is meant.
         for index in [node for node in classes + classes[:classes.index(models[0])] if node.name == maker][-1:]:
             types |= model_key(index)
             name = [*re.findall(r" index_name = '([\w.-]+)'", ast.unparse(index)), field][0]
             scope = "local" if "LocalSecondaryIndex" in ast.unparse(index) else "global"
-            definition = f'"IndexName={name},KeySchema=[{{{"},{".join(schema(index))}}}],Projection={{ProjectionType=ALL}}"'
+            definition = f'"IndexName={name},KeySchema=[{{{"},{".join(schema(model_key(index)))}}}],Projection={{ProjectionType=ALL}}"'
             options.setdefault(scope + "-secondary-indexes", []).append(definition)
     options["attribute-definitions"] = [f"AttributeName={name},AttributeType={kind}" for name, kind in types.items()]
     is_plain = all(re.fullmatch(r"(?!None$)[\w.#-]+", name) for name in types)
@@ -149,6 +153,8 @@ def key_options(table: str) -> str:
 def keys_in_code(table: str) -> list[list[str]]:
     """The distinct keys that the table may have. The partition key comes first, as a model or query shows it, or else as written."""
     uses = [use for _, keys in modules_with_keys() for use in keys if use.table in ("", table)]
+    if table in called_keys:
+        uses.append(KeyUse(table, list(called_keys[table])))
     partition_keys = {use.names[0] for use in uses if use.is_ordered}
     found: dict[frozenset[str], list[str]] = {}
     for use in uses:
@@ -186,6 +192,13 @@ def with_replacement_warning(put_item: Callable[[Request], Any]) -> Callable[[Re
     return serve
 
 
+def remember_key(table: str, key: object) -> None:
+    if isinstance(key, dict) and len(key) in (1, 2):
+        types = {name: kind for name, value in key.items() for kind in "SNB" if isinstance(value, dict) and kind in value}
+        if len(types) == len(key):
+            called_keys[table] = types
+
+
 def with_inferred_table(action: Callable[[Request], Any], empty: Request | None) -> Callable[[Request], Any]:
     """`empty` is the result of a read before the first write."""
     def serve(request: Request) -> Any:
@@ -193,6 +206,8 @@ def with_inferred_table(action: Callable[[Request], Any], empty: Request | None)
         for name in request.get("RequestItems") or [table]:
             if ":" not in name and name not in dynamodb._tables:
                 create_as_defined(name)
+        if table not in dynamodb._tables:
+            remember_key(table, request.get("Key"))
         # Beside declared tables, an absent one is probably misspelled.
         is_undeclared = ":" not in table and table not in dynamodb._tables and not SETTINGS.get("declares_tables")
         if is_undeclared and (keys := keys_in_code(table)):

@@ -1,5 +1,6 @@
 """Runs the tasks of state machines that MiniStack lacks, and reports failed executions. Importing this module applies the changes."""
 import json
+import re
 import urllib.parse
 from contextvars import ContextVar
 from typing import Any
@@ -10,6 +11,13 @@ from settings import SETTINGS, fetch, warn
 
 LAMBDA_TASK: str = "arn:aws:states:::lambda:invoke"
 CALLBACK_TASK: str = "arn:aws:states:::tidegate:callback"
+# By a pattern in the cause of a failed execution. Other causes, such as that of a Fail state, get no step.
+FAILURE_STEPS: dict[str, str] = {
+    "MiniStack": "the local AWS server lacks this task, so deploy it and pass --aws",
+    '"errorMessage"': "see that function's log above",
+    r"^(StartAt s|S)tate '[^']*' not found": "correct that name in its definition",
+    r"\$[.\[]": "give the state an input that has this path, or correct the path in the definition",
+}
 
 # The context object, `$$`, of the current state.
 state_context: ContextVar[Document | None] = ContextVar("state_context", default=None)
@@ -125,8 +133,8 @@ def report_unknown_path(original: Function, path: str) -> Any:
 
 @replaces(stepfunctions, "_fail_execution")
 def report_failure(original: Function, execution: Document, error: str, cause: object) -> None:
-    step = "the local AWS server lacks this task, so deploy it and pass --aws" if "MiniStack" in text(cause) else "check its input"
-    warn(f"the state machine {execution['stateMachineArn'].split(':')[6]} failed with {error}: {text(cause)[:300]}; {step}")
+    step = next((step for sign, step in FAILURE_STEPS.items() if re.search(sign, text(cause))), "")
+    warn(f"the state machine {execution['stateMachineArn'].split(':')[6]} failed with {error}: {text(cause)[:300]}{step and '; ' + step}")
     original(execution, error, cause)
 
 

@@ -1,0 +1,86 @@
+"""The steps of `tidegate dev` come from what a call shows, and name its first obstacle."""
+import socket
+
+from support.registries import BuildCase
+from support.serverless import command, template
+from test_build import python
+
+CODE: str = """import json, os, socket
+def text(event):
+    return "done"
+def nothing(event):
+    pass
+def fields(event):
+    data = json.loads(event["body"])
+    title = data.get("title")
+    if not title or "price" not in data or "id" not in data:
+        return {"statusCode": 400}
+def query(event):
+    if "page" not in event["queryStringParameters"]:
+        pass
+def variable(event):
+    os.environ["ORDERS_TABLE"]
+def branch(event):
+    try:
+        [][0]
+    except IndexError as error:
+        if error.args:
+            return {"statusCode": 404}
+        raise
+def alert(event):
+    try:
+        json.loads(event["body"])["colour"]
+    except Exception:
+        socket.create_connection(("127.0.0.1", int(os.environ["PORT"])))
+class Router:
+    def effective_route_contexts(self): return ["/inner"]
+class FastAPI:
+    routes = [Router()]
+app = FastAPI()
+def router(event):
+    return {"statusCode": 404, "body": '{"detail":"Not Found"}'}
+def table(event):
+    import boto3
+    orders = boto3.resource("dynamodb").Table("orders")
+    key = json.loads(event["body"])
+    if "Item" not in orders.get_item(Key=key):
+        orders.put_item(Item={**key, "name": "tea"})
+    return {"statusCode": 200, "body": orders.get_item(Key=key)["Item"]["name"]}
+def handler(event, context):
+    return globals()[event["pathParameters"]["case"]](event) if "resource" in event else event["tenant"]
+"""
+BODY: bytes = b'{"id": 1}'
+
+
+def function(path: str, **more: object) -> object:
+    return python(Timeout=60, MemorySize=512, Events={"Post": {"Type": "Api", "Properties": {"Path": path, "Method": "POST"}}}, **more)
+
+
+class ObservedSteps(BuildCase):
+    def test_hints_name_what_the_call_lacked(self) -> None:
+        closed = self.enterContext(socket.socket())
+        closed.bind(("127.0.0.1", 0))
+        variables = {"ORDER_TABLE": "orders", "PORT": str(closed.getsockname()[1])}
+        stack = template(Hello=function("/{case}", Environment={"Variables": variables}), Other=function("/other", Handler="other.run"))
+        dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/other.py": "def main(event, context): pass"})
+        steps = {"text": "the last `return` was at index.py:3", "nothing": "the handler returned nothing",
+                 "fields": "send the JSON field title and the JSON field price;", "query": "send the query parameter page",
+                 "variable": "or read ORDER_TABLE if that is meant", "branch": "IndexError", "alert": "send the field 'colour'",
+                 "other": "set the handler to other.main", "router": "its own: ANY /inner"}
+        for case, text in steps.items():
+            dev.get("/Prod/" + case, [], "POST", BODY)
+            dev.wait_for(text)
+        for guess in ("`if error.args:`", "other.main or"):
+            self.assertNotIn(guess, dev.process.output)
+        self.assertEqual(dev.get("/Prod/table", [], "POST", BODY).body, b"tea")
+        for event, text in {'{"body": {"tenant": 1}}': "read event['body']['tenant']", "{}": "add tenant to its route's mapping"}.items():
+            command("invoke", "Hello", "--payload", event, folder=self.folder, environment=self.environment)
+            dev.wait_for(text)
+
+    def test_steps_for_absent_tables_have_the_near_name_or_the_key_of_the_call(self) -> None:
+        stack = template(Hello=function("/{case}"), Users={"Type": "AWS::Serverless::SimpleTable"},
+                         Other=function("/other", Environment={"Variables": {"A": {"Ref": "Usres"}}}))
+        dev = self.serve({"template.yaml": stack, "src/index.py": CODE})
+        self.assertIn("write Users if that is meant", dev.process.output)
+        dev.get("/Prod/table", [], "POST", BODY)
+        dev.wait_for("AttributeName=id,KeyType=HASH --attribute-definitions AttributeName=id,AttributeType=N")
