@@ -17,6 +17,10 @@ def provided(code: str, path: str = "/hello") -> dict[str, Any]:
     return function(path, Runtime="provided.al2023", Handler="bootstrap", CodeUri=code)
 
 
+def importing(*paths: str) -> str:
+    return "package main\n" + "".join(f'import "{path}"\n' for path in paths) + "func main() {}"
+
+
 class Search(BuildCase):
     def setUp(self) -> None:
         super().setUp()
@@ -52,7 +56,12 @@ class Search(BuildCase):
     def test_a_function_that_cannot_be_built_fails_the_build_unless_it_is_skipped(self) -> None:
         for resource, files, words in (
                 (provided("bin/create.zip"), {"a/create/main.go": MAIN, "b/create/main.go": MAIN}, "a/create/main.go, b/create"),
-                (provided("scr"), {"src/main.go": MAIN}, "nor its source"),
+                (provided("scr"), {"src/main.go": MAIN}, "did you mean"),
+                (provided("other"), {"src/main.go": MAIN}, "nor its source"),
+                (provided("cmd/helo"), {"cmd/hello/main.go": MAIN}, "did you mean"),
+                (built(provided("."), "go"), {"main.go": MAIN}, "write go1.x"),
+                (provided("."), {"main.go": importing("example.test/shop/db"), "db/db.go": "package db",
+                                 "go.mod": "module old\nrequire github.com/aws/aws-lambda-go v1.18.0"}, "`module example.test/shop`"),
                 (provided("api"), {"api/main.go": "package api"}, "needs `package main`"),
                 (provided("."), {"bootstrap": FOREIGN}, "another kind of machine"),
                 (provided("."), {"main.go": MAIN, "go.mod": "require github.com/aws/aws-lambda-go v1.6.0"}, "RPC mode"),
@@ -62,6 +71,30 @@ class Search(BuildCase):
             self.assertEqual(done.returncode, 1, done.stderr)
             self.assertIn(words, done.stderr)
         self.assertEqual(command("build", "--skip", "Hello", folder=folder, environment=self.environment).returncode, 0)
+
+    def test_the_projects_own_imports_name_its_module(self) -> None:
+        self.install("go", "exit 1")
+        shop = "example.test/shop"
+        for imports, packages, words in (
+                ([shop], ["."], f"init {shop} "), ([shop + "/db", shop + "/absent"], ["db"], f"init {shop} "),
+                (["shop/api/db"], ["api/db"], "init shop "), (["shop/db"], ["api/db"], "init shop "),
+                (["net/http", "github.com/pkg/errors"], ["http", "errors"], "init app "), ([shop + "/db"], ["DB"], f"import {shop}/DB ")):
+            folder = self.project({".git/HEAD": "", "api/template.yaml": template(Hello=provided(".")), "api/main.go": importing(*imports),
+                                   **{name + "/own.go": "package shop" for name in packages}})
+            self.assertIn(words, command("build", folder=folder / "api", environment=self.environment).stderr)
+
+    def test_a_program_gets_the_users_authorities_and_a_step_for_its_absent_file(self) -> None:
+        report = """#!/bin/sh
+            url=http://$AWS_LAMBDA_RUNTIME_API/2018-06-01/runtime/invocation
+            while id=$(curl -sSi $url/next | grep -i '^lambda-runtime-aws-request-id' | tr -d '\\r' | cut -d' ' -f2); [ "$id" ]; do
+              curl -sS $url/$id/error -d '{"errorMessage": "open '$(tail -1 "$SSL_CERT_FILE")': no such file or directory"}'
+            done"""
+        write(self.wheels, {"program": report, "company.pem": "company\n"})
+        self.install("go", f'install {self.wheels}/program "$3"')
+        self.environment["SSL_CERT_FILE"] = str(self.wheels / "company.pem")
+        dev = self.serve({"template.yaml": template(Hello=provided(".")), "go.mod": "module shop", "main.go": MAIN})
+        dev.get("/hello")
+        dev.wait_for("embed company with //go:embed")
 
     def test_a_compiler_error_is_the_only_reason_given_and_invoke_waits_for_its_fix(self) -> None:
         self.install("go", "echo undefined: handle; exit 1")
@@ -103,6 +136,17 @@ class Toolchains(BuildCase):
         self.assertEqual(done.returncode, 1, done.stderr)
         for output in (dev.process.output, done.stderr):
             self.assertIn("go mod init example.test/ada/shop", output)
+
+    @full_only
+    def test_only_dev_completes_a_go_sum(self) -> None:
+        module = self.publish_library()
+        dev = self.serve({"template.yaml": template(Hello=provided(".")), "go.mod": f"module shop\ngo 1.19\nrequire {module} v1.18.0\n",
+                          "go.sum": "", "main.go": f'package main\nimport "{module}/lambda"\nfunc main() {{ lambda.Start() }}'})
+        self.assert_body(dev, "18")
+        done = command("build", folder=self.folder, environment=self.environment)
+        self.assertEqual((done.returncode, (self.folder / "go.sum").read_text()), (1, ""))
+        for output in (dev.process.output, done.stderr):
+            self.assertIn("is incomplete; run `go mod tidy`", output)
 
     @full_only
     def test_dev_replaces_an_aws_lambda_go_that_has_only_the_rpc_mode(self) -> None:

@@ -5,8 +5,6 @@ import Functions
 import Runtime
 
 struct ProgramBuilder {
-  private static let goLibrary: String = "github.com/aws/aws-lambda-go"
-
   let source: BuildRecipe.Source
   let recipe: BuildRecipe
   let context: BuildContext
@@ -18,7 +16,9 @@ struct ProgramBuilder {
   func build() throws -> BuildProduct {
     if source.method == "makefile", BuildFiles.isFolder(source.path) { return try make() }
     if let method = source.method, !["go1.x", "rust-cargolambda", "makefile"].contains(method), !method.hasPrefix("provided") {
-      throw FunctionError("the BuildMethod \(Shown.text(method)) is not supported here; run `sam build`")
+      let isKnownToSAM: Bool = ["dotnet", "esbuild", "java", "nodejs", "python", "ruby"].contains { method.hasPrefix($0) }
+      let step: String = isKnownToSAM ? "run `sam build`" : "write go1.x, rust-cargolambda or makefile"
+      throw FunctionError("the BuildMethod \(Shown.text(method)) is not supported here; \(step)")
     }
     let isArchive: Bool = BuildFiles.isFile(source.path)
     let obstacle: String? = isArchive ? try obstacleInArchive() : ProgramFile.obstacle(of: "\(source.path)/\(fileName)")
@@ -71,89 +71,10 @@ struct ProgramBuilder {
       context.note("\(Shown.text(source.id)) is compiled from \(places[0]), in place of \(places[1])")
     }
     switch program.kind {
-    case .go(let files, let tags): return BuildProduct(folder: try go(program, files: files, tags: tags), handler: "bootstrap")
+    case .go(let files, let tags):
+      return BuildProduct(
+        folder: try GoModule(of: program, context: context).compile(program, files: files, tags: tags), handler: "bootstrap")
     case .rust(let binary): return BuildProduct(folder: try rust(program, binary), handler: "bootstrap")
-    }
-  }
-
-  private func go(_ program: ProgramSource, files: [String], tags: String?) throws -> String {
-    func nearest(_ name: String) -> String? { BuildFiles.ancestors(of: program.folder).first { BuildFiles.exists("\($0)/\(name)") } }
-    let project: String = program.folder.hasPrefix(context.root + "/") ? context.root : program.folder
-    let module: String = nearest("go.mod") ?? nearest("Gopkg.toml") ?? project
-    let workspace: String? = nearest("go.work")
-    let manifest: String = BuildFiles.text(module + "/go.mod") ?? ""
-    let replaced: [String] = manifest.components(separatedBy: "=> ").dropFirst()
-      .filter { $0.hasPrefix("../") }.map { BuildFiles.absolute(String($0.prefix { !$0.isWhitespace }), in: module) }
-    let repaired: String? = workspace == nil ? try repairedManifest(manifest, of: module) : nil
-    let targets: [String] = (tags.map { ["-tags=" + $0] } ?? []) + (files.isEmpty ? ["."] : files.map { "./" + $0 })
-    return try context.result(of: ["go", program.folder] + targets, inputs: [workspace ?? module] + replaced) { output in
-      context.progress("Compiling \(BuildFiles.shown(program.path))")
-      var arguments: [String] = ["go", "build", "-o", output + "/bootstrap"]
-      if let repaired {
-        let sums: String = BuildFiles.text(module + "/go.sum") ?? ""
-        // The copy outlasts the build, so that an edit needs no network and changes no version.
-        let copy: String = try context.cache.entry("go", key: [module, repaired, sums, String(context.isProduction)]) { copy in
-          try BuildFiles.write(repaired, to: copy + "/go.mod")
-          try BuildFiles.write(sums, to: copy + "/go.sum")
-          // Despite -modfile, Go needs to see a go.mod at the module's root.
-          let overlay: JSONValue = ["Replace": JSONValue(texts: [module + "/go.mod": copy + "/go.mod"])]
-          try BuildFiles.write(overlay.text(), to: copy + "/overlay.json")
-        }
-        arguments += ["-mod=mod", "-modfile=\(copy)/go.mod"] + (manifest.isEmpty ? ["-overlay=\(copy)/overlay.json"] : [])
-      }
-      do { try context.run(ExternalCommand(arguments + targets, in: program.folder, adding: ["GOOS": "", "GOARCH": ""])) } catch {
-        guard manifest.isEmpty, repaired == nil else { throw error }
-        throw FunctionError("\(error); the project has no go.mod, so run `go mod init \(inferredName(of: module)) && go mod tidy`")
-      }
-      if let obstacle = ProgramFile.obstacle(of: output + "/bootstrap") { throw FunctionError("its program \(obstacle)") }
-      return []
-    }
-  }
-
-  /// The text of a private go.mod that Go may complete, if the project's own gives no program that runs here.
-  private func repairedManifest(_ manifest: String, of module: String) throws -> String? {
-    let file: String = BuildFiles.shown(module + "/go.mod")
-    if manifest.isEmpty, !context.isProduction, ProcessInfo.processInfo.environment["GO111MODULE"] != "off" {
-      try context.departFromLock("\(file) is absent; run `go mod init \(inferredName(of: module)) && go mod tidy` in its folder")
-      return "module \(inferredName(of: module))\n"
-    }
-    let library: String = ProgramBuilder.goLibrary
-    // A second mention replaces the library.
-    let pieces: [String] = manifest.components(separatedBy: library + " ")
-    guard pieces.count == 2 else { return nil }
-    let version: Substring = pieces[1].prefix { !$0.isWhitespace }
-    if version.dropFirst().split(separator: ".").compactMap({ Int($0) }).lexicographicallyPrecedes([1, 18]) {
-      try context.departFromLock(
-        "\(file) has aws-lambda-go \(Shown.text(String(version))), whose RPC mode is not supported; run `go get \(library)@v1.18.0`")
-      return "\(pieces[0])\(library) v1.18.0\(pieces[1].dropFirst(version.count))"
-    }
-    guard !BuildFiles.exists(module + "/go.sum"), !BuildFiles.exists(module + "/vendor") else { return nil }
-    return manifest
-  }
-
-  /// The path by which a project without go.mod imports itself: every import below that path is one of the project's own packages.
-  private func inferredName(of folder: String) -> String {
-    context.once(["go module", folder]) { () -> String in
-      var packages: Set<String> = []
-      var imports: Set<String> = []
-      let entries = (try? BuildFiles.list(folder, skipping: BuildContext.generatedNames.union(["vendor"])))?.entries ?? []
-      for entry in entries where entry.path.hasSuffix(".go") && !entry.path.hasSuffix("_test.go") {
-        let lines: [Substring] = (BuildFiles.text("\(folder)/\(entry.path)") ?? "").split(whereSeparator: \.isNewline)
-        let head: ArraySlice<Substring> = lines.prefix { line in !["func ", "type ", "var ", "const "].contains { line.hasPrefix($0) } }
-        if !head.contains("package main") { packages.insert(entry.path.contains("/") ? BuildFiles.parent(entry.path) : "") }
-        imports.formUnion(head.compactMap { $0.components(separatedBy: "\"").dropFirst().first })
-      }
-      let names: [String] = imports.flatMap { path in
-        packages.filter { !$0.isEmpty && path.hasSuffix($0) }.map { String(path.dropLast($0.count)) }
-      }
-      let fitting: Set<String> = Set(names).filter { name in
-        // `net/http` and `github.com/pkg/errors` must not be taken for the project's own `http` and `errors`.
-        let isProject: Bool = name.split(separator: "/").count >= 3 || BuildFiles.name(name) == BuildFiles.name(folder)
-        let below: Set<String> = imports.filter { ($0 + "/").hasPrefix(name + "/") }
-        return isProject && !name.hasPrefix("github.com/aws/") && below.allSatisfy { packages.contains(String($0.dropFirst(name.count))) }
-      }
-      let name: String? = fitting.count == 1 ? fitting.first : fitting.sorted().first { BuildFiles.name($0) == BuildFiles.name(folder) }
-      return ExternalCommand.quoted(name ?? "app")
     }
   }
 

@@ -39,14 +39,26 @@ struct ProgramSearch {
     let direct: ProgramSource? = only(all.filter { $0.folder == code })
     if onlyInCode { return direct ?? (isCrate ? only(all) : nil) }
     if let direct, direct.usesLambda { return direct }
+    let isPlausible: Bool = BuildFiles.exists(code) || UnpackagedSource.isOutput(code, in: top)
+    if !isPlausible { try checkSpelling(of: code, among: all) }
     let artifact: String = String(code.trimmingPrefix(top))
     let id: String = source.id.replacing("Dash", with: "").replacing("Underscore", with: "")
     for name in ["\(artifact)/\(handler)", artifact, id] {
       if let program = closest(to: name, among: all) { return program }
     }
     // A misspelled folder must not get the code of another function.
-    guard BuildFiles.exists(code) || UnpackagedSource.isOutput(code, in: top) else { return nil }
+    guard isPlausible else { return nil }
     return direct ?? only(all.filter(\.usesLambda)) ?? only(all)
+  }
+
+  private func checkSpelling(of code: String, among programs: [ProgramSource]) throws {
+    guard let absent = BuildFiles.ancestors(of: code).last(where: { !BuildFiles.exists($0) }) else { return }
+    let parent: String = BuildFiles.parent(absent)
+    guard let name = NearMiss.nearest(to: BuildFiles.name(absent), among: BuildFiles.names(in: parent)) else { return }
+    let meant: String = "\(parent)/\(name)\(code.dropFirst(absent.count))"
+    guard programs.contains(where: { $0.path.hasPrefix(meant + "/") }) else { return }
+    let places: [String] = [code, meant].map { Shown.text(BuildFiles.shown($0)) }
+    throw FunctionError("its code \(places[0]) does not exist; did you mean \(places[1])?")
   }
 
   func programs(below folder: String) throws -> [ProgramSource] {

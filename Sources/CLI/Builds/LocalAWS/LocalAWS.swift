@@ -64,7 +64,8 @@ public final class LocalAWS: Sendable {
     proxy = try RefusingProxy(avoiding: options.willListen, report: report)
     redirectingProxy = try RefusingProxy(localPort: server.secure.port, avoiding: options.willListen, report: report)
     authorities = "\(hooks)/authorities-\(server.secure.port).pem"
-    try BuildFiles.write(TrustedCertificate.bundle(adding: server.authorityCertificate), to: authorities)
+    let usersBundle: String = ProcessInfo.processInfo.environment["SSL_CERT_FILE"].flatMap(BuildFiles.text) ?? ""
+    try BuildFiles.write(TrustedCertificate.bundle(adding: server.authorityCertificate + usersBundle), to: authorities)
     let own: [String: String] = options.project.awsEndpoint == nil ? AWSTarget.configuredEndpoints(of: LocalAWS.services) : [:]
     assumesAnyRole = target == .local && own.isEmpty
     let section: JSONValue = ["endpoint": .string(target.url ?? server.plain.url), "endpoints": JSONValue(texts: own)]
