@@ -109,6 +109,10 @@ extension ProjectOptions {
     let mayBeService: Bool =
       TemplateFile.isProgram(file) || Data((try? DefinitionFile.bytes(of: file)) ?? []).range(of: Data("provider".utf8)) != nil
     guard mayBeService, let document = try? document(file) else { return nil }
+    return service(document)
+  }
+
+  public func service(_ document: DefinitionDocument) -> ServerlessSummary? {
     var inputs: TemplateInputs = TemplateInputs(stackName: "service")
     (inputs.region, inputs.parameters, inputs.values) = (region, parameters, values)
     inputs.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }

@@ -8,8 +8,8 @@ import unittest
 from typing import Any
 
 from support.registries import wheel
-from support.serverless import template, write
-from test_build import python
+from support.serverless import command, template, write
+from test_build import python, versions
 from test_build_workspaces import ProductionCase, library, pyproject
 
 POETRY = "[tool.poetry.dependencies]\n"
@@ -97,6 +97,35 @@ class PythonSources(ProductionCase):
         self.assert_ships({"pyproject.toml": manifest, "poetry.lock": lock}, "1.0", "2.0", "4.0", "5.0")
         write(self.folder, {"src/pyproject.toml": manifest + '\nadded = {platform = "linux"}'})
         self.assertIn("poetry.lock has no version of added", self.build(status=1))
+
+    def test_a_malformed_project_file_beside_a_list_stops_build_and_stops_dev_if_it_has_an_index(self) -> None:
+        for text, is_installed in (("[project", True), (self.uv.replace("url", "uri"), False), (self.uv + "[", False)):
+            write(self.folder / "src", {"pyproject.toml": text, "requirements.txt": "near", "index.py": versions("near")})
+            self.assertIn("cannot read the dependencies in pyproject.toml", self.build(status=1))
+            done = command("invoke", "Hello", folder=self.folder, environment=self.environment)
+            self.assertEqual("9.0" in done.stdout, is_installed, done.stderr)
+            self.assertIn("without the project's indexes" if is_installed else "cannot read the dependencies", done.stderr)
+
+    def test_a_lock_that_is_empty_or_lacks_an_extra_is_outdated(self) -> None:
+        wheel(self.wheels / "open/top", "top", "2.0", "near ; extra == 'more'\nProvides-Extra: more")
+        for lock, message in (("", "uv.lock has no version of top"), (locked("top", "2.0"), "needs near, which its lock file lacks")):
+            write(self.folder / "src", {"pyproject.toml": pyproject("api", "top[more]"), "uv.lock": lock})
+            self.assertIn(message, self.build(status=1))
+        self.assertIn("which its lock file lacks", self.build("--allow-unlocked"))
+
+    def test_each_alternative_is_tried_without_a_lock(self) -> None:
+        self.assert_ships({"pyproject.toml": POETRY + 'top = "^2 || ^4"'}, "2.0")
+
+    def test_a_leftover_lock_of_uv_does_not_replace_poetrys(self) -> None:
+        write(self.folder / "src", {"pyproject.toml": POETRY + 'top = "*"', "uv.lock": locked("top", "1.0"),
+                                    "poetry.lock": locked("top", "2.0")})
+        self.assertIn("poetry.lock is followed and uv.lock is ignored", self.build())
+
+    def test_a_mirror_of_pypi_in_the_lock_is_not_needed(self) -> None:
+        self.environment.update(PIP_INDEX_URL="", UV_DEFAULT_INDEX="", PIP_NO_INDEX="1", PIP_FIND_LINKS=str(self.wheels / "open/top"))
+        source = f'source.registry = "http://{self.host}/gone"\nsdist.url = "http://{self.host}/packages/ab/cd/{"e" * 60}/top.zip"'
+        write(self.folder / "src", {"pyproject.toml": pyproject("api", "top"), "uv.lock": locked("top", "2.0", source)})
+        self.assertIn("made with a mirror of PyPI", self.build())
 
 
 if __name__ == "__main__":

@@ -122,6 +122,15 @@ class Node(ProductionCase):
         write(root, {"words/package.json": {"name": "words", "version": "1.0.0", "dependencies": {"left": "3.0.0"}}})
         self.assertIn("--allow-unlocked", self.build(status=1))
 
+    def test_the_lock_that_is_taken_is_named_unless_the_package_manager_is_declared(self) -> None:
+        for manager, message in (("", "package-lock.json is followed and bun.lock is ignored"), ("yarn@1.22.0", "names Yarn 1"),
+                                 ("bun@1.2.0", "bun.lock ")):
+            self.project({"template.yaml": template(Hello=function(CodeUri=".")), "index.js": "", "package-lock.json": {}, "bun.lock": "",
+                          "package.json": {"packageManager": manager, "dependencies": {"left": "1.0.0"}}})
+            output = self.build(status=1)
+            self.assertIn(message, output)
+            self.assertEqual("package-lock.json" in output, not manager.startswith("bun"))
+
     def test_npm(self) -> None:
         self.check_tool("npm", "*", {})
 

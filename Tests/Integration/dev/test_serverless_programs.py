@@ -79,13 +79,15 @@ class Programs(BuildCase):
 class Services(BuildCase):
     def test_compose_passes_outputs_as_parameters(self) -> None:
         base = {"service": "base", "provider": {"name": "aws"}, "resources": {"Outputs": {"Word": {"Value": "${param:size}-output"}}}}
-        services = {"shop": {"path": "shop", "params": {"word": "${ base.Word } ${param:word}"}},
-                    "base": {"path": "base", "params": {"size": 2}}}
+        services = {"shop": {"path": "shop", "params": {"word": "${ base.Word } ${param:word} ${env:TOP} ${file(a.json):b} ${aws:region}"}},
+                    "base": {"path": "base", "params": {"size": 2, "remote": "${ssm:/a, 'b'}"}}}
         compose = {"services": services, "stages": {"default": {"params": {"word": "${opt:stage, 'dev'} ${env:UNSET, 'a,b'}"}}}}
         self.project({"serverless-compose.yml": compose, "base/serverless.yml": base, "shop/app.js": CODE,
+                      ".env": "TOP=root", "a.json": {"b": "file"},
                       "shop/serverless.ts": "export default " + configuration("'${param:word}'")})
         with Dev(self.folder, "--stage", "prod", environment=self.environment) as dev:
-            self.assert_body(dev, "2-output prod a,b")
+            self.assert_body(dev, "2-output prod a,b root file us-east-1")
+            dev.wait_for("--parameter remote=")
 
     def test_dotenv_files_have_references_defaults_and_escapes(self) -> None:
         forms = {"=$LATER/v1": "db/v1", "=${NO:-${NONE:-$LATER}}!": "db!", r"=pa\$word": "pa$word", "='$LATER'": "db", "=5$ ${": "5$ ${",

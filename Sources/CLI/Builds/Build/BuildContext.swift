@@ -34,6 +34,9 @@ public final class BuildContext {
 
   func note(_ message: String) { if !notices.contains(message) { notices.append(message) } }
 
+  /// For a warning that may explain a failure. A production build that fails prints no notices.
+  func noteAtOnce(_ message: String) { if isProduction { once(["note", message]) { progress(message) } } else { note(message) } }
+
   func once<Value>(_ key: [String], _ compute: () throws -> Value) rethrows -> Value {
     if let known = answers[key] as? [Value] { return known[0] }
     let value: Value = try compute()

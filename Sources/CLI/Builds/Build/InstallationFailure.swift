@@ -4,6 +4,7 @@ import Runtime
 
 /// An installer's error is stored as text for the rest of the session, so the cause is part of that text.
 struct InstallationFailure {
+  static let projectIndexNote: String = " (the project's manifest or lock file names the index)"
   private static let causeLabel: String = "; the cause: "
   private static let invalidLabel: String = "Invalid requirement: "
   private static let unpublishedSign: String = " was not found in the package registry"
@@ -29,6 +30,9 @@ struct InstallationFailure {
   var step: String {
     let login: String = "check the index's credentials in its URL, in ~/.netrc, or in UV_INDEX_<NAME>_USERNAME and _PASSWORD"
     if text.contains(InstallationFailure.refusal) { return login }
+    if text.contains(InstallationFailure.projectIndexNote) {
+      return "check that it can be reached, or set PIP_INDEX_URL to another (https://pypi.org/simple only if no package is private)"
+    }
     guard let cause else { return "correct that list, or check that its index can be reached" }
     if cause.range(of: InstallationFailure.absentTool, options: .regularExpression) != nil {
       return "install a compiler, pkg-config and the development files of the system library that it wraps, and start again"

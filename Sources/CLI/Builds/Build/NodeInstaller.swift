@@ -47,6 +47,7 @@ struct NodeInstaller {
 
   /// - Returns: the folder of the cache that stands for `root`.
   func install(withDevelopment: Bool) throws -> String {
+    if let warning = lock?.warning { context.noteAtOnce(warning) }
     let names: [String] = ["pnpm-workspace.yaml", ".pnpmfile.cjs", ".yarn/patches", ".yarn/plugins", ".yarn/releases"] + declaredPatches
     let files: [String] = Set(names.map { BuildFiles.absolute($0, in: root) } + [lock?.path ?? ""])
       .filter { $0.hasPrefix(root + "/") && BuildFiles.exists($0) }.sorted()

@@ -46,18 +46,26 @@ struct NodeLock {
 
   let path: String
   let tool: NodeTool
+  /// Set if the project may use another tool than this file's.
+  private(set) var warning: String?
   /// Without white space. Only the package manager parses it.
   private let text: String
 
   /// - Parameter declared: decides between several lock files.
   init?(in folder: String, declared: NodeTool?) {
     let present: [(name: String, tool: NodeTool)] = NodeLock.files.filter { BuildFiles.exists("\(folder)/\($0.name)") }
-    guard let file = present.first(where: { $0.tool == declared || $0.tool.isYarn && declared?.isYarn == true }) ?? present.first else {
-      return nil
-    }
+    let chosen = present.first { $0.tool == declared || $0.tool.isYarn && declared?.isYarn == true }
+    guard let file = chosen ?? present.first else { return nil }
     path = "\(folder)/\(file.name)"
     text = NodeLock.compact(BuildFiles.text(path) ?? "")
     tool = file.tool.isYarn && text.prefix(1_000).contains("__metadata:") ? .modernYarn : file.tool
+    guard chosen == nil else { return }
+    let start: String = "warning: \(BuildFiles.shown(path)) is followed"
+    if let declared {
+      warning = "\(start), although `packageManager` names \(declared.rawValue); lock the project with that tool, or correct the field"
+    } else if let other = present.first(where: { $0.tool != file.tool }) {
+      warning = "\(start) and \(other.name) is ignored; delete the one that you do not use, or set `packageManager` in package.json"
+    }
   }
 
   func mentions(_ words: String) -> Bool { text.withCString { strstr($0, NodeLock.compact(words)) != nil } }

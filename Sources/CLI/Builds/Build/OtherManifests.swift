@@ -100,6 +100,20 @@ struct OtherManifests {
         + "\(Shown.text(BuildFiles.shown(file))); list it beside the code before you deploy")
   }
 
+  /// The folder's lists under other names than `requirements.txt`.
+  static func otherLists(in folder: String) -> [String] {
+    let names: [String] = BuildFiles.names(in: folder) + BuildFiles.names(in: folder + "/requirements").map { "requirements/" + $0 }
+    return names.filter { $0.lowercased().contains("requirement") && $0.hasSuffix(".txt") && $0 != "requirements.txt" }
+  }
+
+  /// The one of them that the project's own script most likely deploys.
+  static func deployedList(in folder: String) -> String? {
+    let names: [String] = otherLists(in: folder)
+    let signs: [String] = ["lambda", "layer", "prod", "base", "common", "requirement.", "requirements."]
+    return signs.lazy.compactMap { sign in names.first { $0.lowercased().contains(sign) && !$0.contains("dev") && !$0.contains("test") } }
+      .first
+  }
+
   /// What a package's name usually shares with its module's, as in python-dotenv and PyJWT.
   private static func stem(_ name: String) -> String {
     let words: [Substring] = name.lowercased().split { "-_.".contains($0) }.filter { $0 != "python" && $0 != "binary" }

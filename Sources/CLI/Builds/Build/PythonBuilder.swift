@@ -148,7 +148,7 @@ struct PythonBuilder {
     }
     var places: [(folder: String, name: String?)] = folders.map { ($0, fileName) }
     for folder in folders where !context.isProduction {
-      if let name = PythonRequirements.deployedList(in: folder) { places.append((folder, name)) }
+      if let name = OtherManifests.deployedList(in: folder) { places.append((folder, name)) }
     }
     for (folder, name) in places {
       guard var list = try PythonRequirements(in: folder, fileName: name, builder: self) else { continue }
@@ -162,6 +162,7 @@ struct PythonBuilder {
       if list.isSatisfied(in: folder) { return [] }
       if let text = list.lockDifference { context.note("warning: \(BuildFiles.shown(list.file)) \(TerminalText.singleLine(text))") }
       let installed: String = try install(list, from: folder, for: folders[0], dates: dates)
+      try list.checkLock(against: installed)
       // Under `dev`, the project's own packages are imported from their source, so that edits apply.
       let own: [String] = context.isProduction ? [] : list.sourceFolders
       return own + [installed]

@@ -31,7 +31,7 @@ struct PythonInstaller {
   func makeEnvironment(_ folder: String, installing arguments: [String], from workingFolder: String) throws(FunctionError) {
     let own: String = folder + "/bin/python"
     if let uv = try uv() {
-      try run([uv, "venv", "--quiet", "--python", python.executable, folder], in: "/")
+      try run([uv, "venv", "--quiet", "--allow-existing", "--python", python.executable, folder], in: "/")
       try run([uv, "pip", "install", "--no-sources", "--python", own] + arguments, in: workingFolder)
     } else if (try? run([python.executable, "-m", "venv", folder], in: "/")) != nil {
       try run([own, "-I", "-m", "pip"] + PythonInstaller.pipArguments + ["--no-compile"] + arguments, in: workingFolder)

@@ -11,6 +11,8 @@ struct PythonManifest: Decodable {
   struct Index: Decodable {
     let name: String?
     let url: String
+    /// Whether `PIP_INDEX_URL` replaces it.
+    let `default`: Bool?
 
     /// A line for a requirements file, with the credentials from the variables of uv or Poetry, or of an index on the same server.
     var option: String {
@@ -47,16 +49,21 @@ struct PythonManifest: Decodable {
   let sources: [String]
   /// Where the lock file cannot be followed.
   let problems: [String]
+  let warnings: [String]
+  /// The names in the lock file, if one is followed.
+  let locked: [String]?
+  /// The replacements of lines to try in turn, because PEP 440 cannot express Poetry's `^1 || ^3`. The first replaces nothing.
+  let variants: [[String: String]]
   /// Replaces PyPI.
   let index: Index?
   let downloads: [Download]
 
   /// The lines that make an installer take each package from its own index.
-  func indexOptions(downloadingTo scratch: String, with installer: PythonInstaller) throws -> [String] {
+  func indexOptions(downloadingTo scratch: String, with installer: PythonInstaller, variant: [String: String]) throws -> [String] {
     var options: [String] = [index?.option].compactMap { $0 }
     for download in downloads {
       let folder: String = "\(scratch)/\(BuildCache().digest([download.name]))"
-      try BuildFiles.write(([download.index.option] + download.lines).joined(separator: "\n"), to: folder + ".in")
+      try BuildFiles.write(([download.index.option] + download.lines.map { variant[$0] ?? $0 }).joined(separator: "\n"), to: folder + ".in")
       try installer.download(folder + ".in", into: folder)
       guard let file = BuildFiles.names(in: folder).first else { continue }
       try BuildFiles.write("\(download.name) @ \(URL(fileURLWithPath: "\(folder)/\(file)").absoluteString)", to: folder + ".txt")
@@ -89,5 +96,6 @@ extension PythonManifest {
       }
     }
     self = try read(output)
+    for warning in warnings { context.noteAtOnce("warning: \(BuildFiles.shown(file)): \(warning)") }
   }
 }

@@ -71,7 +71,7 @@ struct PythonRequirements {
     let isList: Bool = !others.contains(file) && !file.hasSuffix("/poetry.lock")
     if isList, BuildFiles.exists(file) || fileName != nil { try include(file, from: folder, context) }
     guard lines.isEmpty, locals.isEmpty else {
-      compareWithLock(in: folder)
+      try compareWithLock(in: folder)
       try addSiblings(from: folder)
       return
     }
@@ -100,15 +100,21 @@ struct PythonRequirements {
 
   /// A requirements file comes before `pyproject.toml` and its lock file, which may name other packages.
   /// Unless it names an index itself, its packages still come from the project's indexes.
-  private mutating func compareWithLock(in folder: String) {
-    guard BuildFiles.ancestors(of: folder).contains(where: { BuildFiles.exists($0 + "/pyproject.toml") }) else { return }
+  private mutating func compareWithLock(in folder: String) throws {
+    let texts: [String] = BuildFiles.ancestors(of: folder).compactMap { BuildFiles.text($0 + "/pyproject.toml") }
+    guard !texts.isEmpty else { return }
+    let options: [String] = ["-i", "-f"] + PythonRequirements.sourceOptions.map { "--" + $0 }
+    let namesIndex: Bool = lines.contains { options.contains(where: $0.hasPrefix) }
     do {
       let manifest = try PythonManifest(of: "pyproject.toml", in: folder, arguments: ["compare"] + entries, builder: builder)
       // Constraints may pin its versions.
       if !lines.contains(where: { $0.hasPrefix("-c ") }) { lockDifference = manifest.problems.first }
-      let options: [String] = ["-i", "-f"] + PythonRequirements.sourceOptions.map { "--" + $0 }
-      if !lines.contains(where: { options.contains(where: $0.hasPrefix) }) { manifests.append(manifest) }
-    } catch { lockDifference = "is installed without the project's indexes: \(error)" }
+      if !namesIndex { manifests.append(manifest) }
+    } catch {
+      let mayBePrivate: Bool = texts.joined().range(of: #"(poetry|uv)\.(source|index)|index(-url)? ?="#, options: .regularExpression) != nil
+      if !namesIndex, mayBePrivate || builder.context.isProduction { throw error }
+      lockDifference = "is installed without the project's indexes: \(error)"
+    }
   }
 
   /// A requirements file can name a member of a workspace, or a local package that needs one.
@@ -127,21 +133,8 @@ struct PythonRequirements {
       try builder.context.departFromLock("\(BuildFiles.shown(file)): \(TerminalText.singleLine(problem))")
     }
     manifests.append(manifest)
+    related += manifest.variants.flatMap { $0.values.sorted() }
     try add(manifest.lines.joined(separator: "\n"), of: file, from: folder, builder.context)
-  }
-
-  /// The folder's lists under other names than `requirements.txt`.
-  static func otherLists(in folder: String) -> [String] {
-    let names: [String] = BuildFiles.names(in: folder) + BuildFiles.names(in: folder + "/requirements").map { "requirements/" + $0 }
-    return names.filter { $0.lowercased().contains("requirement") && $0.hasSuffix(".txt") && $0 != "requirements.txt" }
-  }
-
-  /// The one of them that the project's own script most likely deploys.
-  static func deployedList(in folder: String) -> String? {
-    let names: [String] = otherLists(in: folder)
-    let signs: [String] = ["lambda", "layer", "prod", "base", "common", "requirement.", "requirements."]
-    return signs.lazy.compactMap { sign in names.first { $0.lowercased().contains(sign) && !$0.contains("dev") && !$0.contains("test") } }
-      .first
   }
 
   /// The normalized name of the package in a line (PEP 503). Empty for an option.
@@ -242,6 +235,14 @@ struct PythonRequirements {
     return !isLocked && !PythonRequirements.installed(in: folder).isSubset(of: pinned)
   }
 
+  /// Only an installation shows what an extra needs. Poetry 1 does not lock the packaging tools.
+  func checkLock(against folder: String) throws {
+    guard let locked = manifests.first?.locked else { return }
+    let known: [String] = locked + names + manifests[0].siblings + ["setuptools", "pip", "wheel"]
+    guard let name = PythonRequirements.installed(in: folder).subtracting(known).min() else { return }
+    try builder.context.departFromLock("\(BuildFiles.shown(file)) needs \(name), which its lock file lacks; lock the project again")
+  }
+
   private static func installed(in folder: String) -> Set<String> {
     Set(BuildFiles.names(in: folder).filter { $0.hasSuffix(".dist-info") }.map { name(in: String($0.prefix { $0 != "-" })) })
   }
@@ -260,8 +261,23 @@ struct PythonRequirements {
 
   /// Calls `body` with an installer's arguments. Local packages are copied, because building one writes into its folder.
   func withArguments(_ body: ([String]) throws -> Void) throws {
+    do { try withArguments(variant: [:], body) } catch {
+      if InstallationFailure(error).isFromNetwork {
+        let isReplaceable: Bool = manifests.contains { $0.index?.default == true && $0.downloads.isEmpty } && !hasOwnSources
+        throw FunctionError("\(error)" + (isReplaceable ? InstallationFailure.projectIndexNote : ""))
+      }
+      for variant in manifests.flatMap(\.variants) where !variant.isEmpty && (try? withArguments(variant: variant, body)) != nil { return }
+      throw error
+    }
+  }
+
+  private func withArguments(variant: [String: String], _ body: ([String]) throws -> Void) throws {
+    let lines: [String] = lines.map { variant[$0] ?? $0 }
     guard let scratch = TemporaryFolder(prefix: "tidegate-build") else { throw FunctionError("cannot create a temporary folder") }
-    var all: [String] = try manifests.flatMap { try $0.indexOptions(downloadingTo: scratch.path, with: builder.installer()) } + lines
+    var all: [String] = try manifests.flatMap {
+      try $0.indexOptions(downloadingTo: scratch.path, with: builder.installer(), variant: variant)
+    }
+    all += lines
     // The copies keep their places, because packages refer to each other by relative paths.
     for local in locals.sorted(by: { $0.folder < $1.folder }) {
       let copy: String = scratch.path + "/source" + local.folder

@@ -101,11 +101,11 @@ struct FrameworkTools {
     for folder in folders where lists.isEmpty {
       var main: PythonRequirements? = try PythonRequirements(in: folder, withGroups: includesGroups, builder: builder)
       if main.map({ provides($0, package) }) != true { main = try PythonRequirements(in: folder, withGroups: true, builder: builder) }
-      if main == nil, project.kind != .cdk, let name = PythonRequirements.deployedList(in: folder) {
+      if main == nil, project.kind != .cdk, let name = OtherManifests.deployedList(in: folder) {
         main = try PythonRequirements(in: folder, fileName: name, builder: builder)
       }
       lists = [main].compactMap { $0 }
-      for name in PythonRequirements.otherLists(in: folder) where !lists.contains(where: { provides($0, package) }) {
+      for name in OtherManifests.otherLists(in: folder) where !lists.contains(where: { provides($0, package) }) {
         if let list = try? PythonRequirements(in: folder, fileName: name, builder: builder), provides(list, package) { lists.append(list) }
       }
       // requirements.txt may be only for the functions, with the CDK as a development package of the Pipfile or pyproject.toml.

@@ -14,10 +14,12 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
-    from python_notation import allows, as_list, normalized, pin, requirement
+    from python_notation import address, allows, as_list, is_copy_from_pypi, is_private, normalized, pin, requirement
 
 output, store, purpose, mode, *listed = sys.argv[1:]
-result: "dict[str, Any]" = {key: [] for key in ("lines", "inputs", "siblings", "sources", "problems", "downloads")}
+result: "dict[str, Any]" = {key: [] for key in ("lines", "inputs", "siblings", "sources", "problems", "warnings", "downloads")}
+result["variants"] = [{}]
+VARIANTS_MAX = 16
 
 
 def load(folder: str, name: str = "pyproject.toml") -> "Any":
@@ -32,6 +34,10 @@ def load(folder: str, name: str = "pyproject.toml") -> "Any":
         except ImportError:
             continue
         except ValueError as error:
+            names_index = re.search(rb'"legacy"|registry = "(?!https://pypi\.org/)', pathlib.Path(file).read_bytes())
+            if mode == "compare" and name.endswith(".lock") and not names_index:
+                result["warnings"].append("%s is malformed, so it is ignored; lock the project again" % name)
+                return {}
             sys.exit("%s: %s" % (os.path.relpath(file), error))
     sys.exit("this Python has no TOML parser; install pip for it")
 
@@ -178,6 +184,9 @@ def follow(entries: "list[tuple[str, Any]]") -> "dict[str, Any]":
             for alternative in re.findall(r"[^|]+", entry.get("version", "")):
                 if any(allows(requirement(name, {"version": alternative}), each.get("version")) for each in locked.get(name, [])):
                     entry["version"] = alternative
+            lines = [requirement(name, dict(entry, version=each)) for each in re.findall(r"[^|]+", entry.get("version", ""))]
+            result["variants"] += [{**variant, lines[-1]: line} for line in lines[-2::-1] for variant in result["variants"]]
+            del result["variants"][VARIANTS_MAX:]
             # A sibling's entry must not erase the index that the project names.
             is_placed = owner != here and {"index", "source"} & set(remote.get(name, {}))
             if name not in remote or not is_placed and not allows(requirement(name, entry)):
@@ -216,21 +225,13 @@ def pins(remote: "dict[str, Any]") -> "dict[str, list[str]]":
         choices = for_this_platform(name, remote.get(name, {}))
         versions = [package.get("version", "0") for package in choices] or [None]
         is_current = name not in remote or any(allows(requirement(name, remote[name]), version) for version in versions)
-        if locked and not is_current:
+        if "locked" in result and not is_current:
             result["problems"].append("%s has no version of %s that the manifest allows; lock the project again" % (lock_name, name))
         for package in choices:
             for group in [package.get("dependencies", []), *package.get("optional-dependencies", {}).values()]:
                 pending += [normalized(re.split(r"[^\w.-]", each)[0] if isinstance(each, str) else each["name"]) for each in group]
             found[name] += pin(package, len(choices) > 1) if is_current else []
     return found
-
-
-def is_private(index: "Any") -> bool:
-    return "url" in index and not re.match(r"https?://(www\.)?pypi\.(python\.)?org(/|$)", index["url"])
-
-
-def address(url: str) -> str:
-    return re.sub(r"(/simple)?/?$", "", re.sub(r"//[^/]*@", "//", url))
 
 
 def origin_of(name: str, entry: "Any", indexes: "list[Any]") -> "Any":
@@ -240,6 +241,10 @@ def origin_of(name: str, entry: "Any", indexes: "list[Any]") -> "Any":
     label = entry.get("index") or entry.get("source") or url and source.get("reference", "")
     matches = [index for index in indexes if label and index.get("name", "").lower() == label.lower()]
     matches += [index for index in indexes if url and address(index.get("url", "")) == address(url)]
+    is_mirror = url and all(is_copy_from_pypi(each) for choices in locked.values() for each in choices if each.get("source") == source)
+    if is_mirror and is_private({"url": url}) and not label and (given or not matches):
+        result["warnings"].append("%s was made with a mirror of PyPI; its packages are taken from your default index" % lock_name)
+        return {}
     if not matches and "://" in url:
         settings = [load(os.environ.get("XDG_CONFIG_HOME") or os.path.expanduser("~/.config"), "uv/uv.toml")]
         settings += [os.environ.get(key) for key in ("UV_INDEX", "UV_INDEX_URL", "UV_EXTRA_INDEX_URL")]
@@ -252,7 +257,6 @@ def origin_of(name: str, entry: "Any", indexes: "list[Any]") -> "Any":
 
 def choose_indexes(indexes: "list[Any]", remote: "dict[str, Any]", needed: "dict[str, list[str]]") -> None:
     """Each package comes from one index. An installer that is given two could take a stranger's package of the same name."""
-    given = os.environ.get("PIP_INDEX_URL") or os.environ.get("UV_DEFAULT_INDEX")
     indexes = indexes + [dict(index, explicit=True) for folder, *_ in sorted(visited) for index in declared_indexes(folder)]
     origins = {name: origin_of(name, remote.get(name, {}), indexes) for name in needed if name not in result["siblings"]}
     searched = [each for each in [*indexes, *origins.values()] if each and not each.get("explicit") and each.get("priority") != "explicit"]
@@ -301,6 +305,7 @@ def convert() -> "list[str]":
     indexes = [index for folder in dict.fromkeys([here, root]) for index in declared_indexes(folder)]
     if not entries and not files:
         locked.clear()
+        result.pop("locked", None)
         pipfile = load(here, "Pipfile.lock") or load(here, "Pipfile")
         sources = pipfile.get("_meta", {}).get("sources", pipfile.get("source", []))
         indexes = [dict(source, default=at == 0, url=re.sub(r"\$(\w+)", r"${\1}", source["url"])) for at, source in enumerate(sources)]
@@ -336,11 +341,25 @@ def compare() -> "list[str]":
     return ["is installed instead of %s, and %s; %s" % (lock_name, " and ".join(differences[:3]), step)]
 
 
+def choose_lock() -> "tuple[str, Any]":
+    """The lock file's name and content. uv cannot lock the dependencies in Poetry's own table."""
+    document = load(root)
+    is_poetry = tool(document, "poetry").get("dependencies") and not document.get("project", {}).get("dependencies")
+    names = (["poetry.lock", "uv.lock"] if is_poetry else ["uv.lock", "poetry.lock"]) + ["pdm.lock", "pylock.toml"]
+    result["inputs"] += [os.path.join(root, name) for name in names]
+    present = [name for name in names if os.path.exists(os.path.join(root, name))]
+    if not present or mode == "siblings":
+        return "", {}
+    taken = next((name for name in present if os.path.getsize(os.path.join(root, name))), present[0])
+    result["warnings"] += ["%s is followed and %s is ignored; delete the one that you do not use" % (taken, name)
+                           for name in present if name not in (taken, "pylock.toml") and mode != "compare"]
+    return taken, load(root, taken)
+
+
 here = os.getcwd()
+given = os.environ.get("PIP_INDEX_URL") or os.environ.get("UV_DEFAULT_INDEX")
 root, members = find_workspace(here)
-locks = ((name, load(root, name)) for name in ("uv.lock", "poetry.lock", "pdm.lock", "pylock.toml") if mode != "siblings")
-lock: "Any"
-lock_name, lock = next(((name, content) for name, content in locks if content), ("", {}))
+lock_name, lock = choose_lock()
 visited: "set[tuple[str, ...]]" = set()  # The folder and the extras of each local package.
 commits: "dict[str, str]" = {}
 locked: "dict[str, list[Any]]" = {}
@@ -354,8 +373,10 @@ if mode in ("siblings", "compare"):
            + [each for each in with_sources([line for line in listed if not line.startswith("/")], here) if each[1].get("path") != here])
     constraints = []
     if mode == "compare":
-        result.update(problems=compare(), sources=[])
+        result.update(problems=compare(), sources=[], variants=[])
 else:
+    if lock_name:
+        result["locked"] = sorted(locked)
     constraints = convert()
 # Metadata that only a build reveals can name a sibling too.
 constraints += ["%s @ %s" % (name, pathlib.Path(folder).as_uri()) for name, folder in members.items()

@@ -49,6 +49,20 @@ def requirement(name: str, entry: "Any", commit: "str | None" = None) -> str:
     return line + (" ; " + " and ".join(markers) if markers else "")
 
 
+def is_private(index: "Any") -> bool:
+    return "url" in index and not re.match(r"https?://(www\.)?pypi\.(python\.)?org(/|$)", index["url"])
+
+
+def address(url: str) -> str:
+    return re.sub(r"(/simple)?/?$", "", re.sub(r"//[^/]*@", "//", url))
+
+
+def is_copy_from_pypi(package: "Any") -> bool:
+    """Most mirrors keep PyPI's paths, which are made of a file's hash. TestPyPI has such paths for other packages."""
+    url = (package.get("wheels") or [package.get("sdist", {})])[0].get("url", "")
+    return bool(re.search(r"/packages/\w\w/\w\w/[0-9a-f]{60}/", url)) and "//test-files." not in url
+
+
 def pin(package: "Any", has_rivals: bool) -> "list[str]":
     source = package.get("source", {})
     if "version" not in package or source and "registry" not in source and source.get("type") != "legacy":

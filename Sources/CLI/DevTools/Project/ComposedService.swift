@@ -9,10 +9,14 @@ import Runtime
 /// `dependsOn` needs no handling, because resources are created as soon as their values are known.
 struct ComposedService: Codable, Sendable {
   private static let countMax: Int = 100
+  private static let output: String = #"\$\{ *([\w-]+\.\w+) *(,[^${}]*)?\}"#
+  /// A source that is not read here, such as SSM or a program. Its default must not hide that.
+  private static let unreadSource: String = #"\$\{(?! *(env|opt|param|sls|aws|file|output)[:(])|\.[cm]?[jt]s['"]?\)"#
 
   let name: String
   let file: String
-  /// A value may have `${SERVICE.OUTPUT}`, `${sls:stage}` and `${env:NAME, 'default'}`.
+  let composeFile: String
+  /// A value may have `${SERVICE.OUTPUT}` and the variables of a `serverless.yml`.
   let parameters: [String: String]
   /// Those of `stages`, which `${param:NAME}` refers to.
   let shared: [String: String]
@@ -44,40 +48,29 @@ struct ComposedService: Codable, Sendable {
         throw FunctionError("\(subject) has no \(Shown.text(names[0])) in \(Shown.text(path)); correct its `path`")
       }
       let parameters: [String: String] = texts(shared + entry.value[at: "params"].members)
-      return ComposedService(name: entry.name, file: BuildFiles.shown(found), parameters: parameters, shared: texts(shared))
+      return ComposedService(
+        name: entry.name, file: BuildFiles.shown(found), composeFile: file, parameters: parameters, shared: texts(shared))
     }
   }
 
   /// The entries for the stack's `values`, without those that refer to something unknown.
   /// - Parameter outputs: by `SERVICE.OUTPUT`.
   func values(options: ProjectOptions, outputs: [String: String]) -> [(String, String)] {
-    func value(of reference: String, isNested: Bool) -> String? {
-      if let quote = reference.first, "'\"".contains(quote) { return String(reference.dropFirst().prefix { $0 != quote }) }
-      if Double(reference) != nil || Bool(reference) != nil { return reference }
-      if ["sls:stage", "opt:stage"].contains(reference) { return options.parameters["stage"] ?? "dev" }
-      let key: String = String(reference.drop { $0 != ":" }.dropFirst())
-      if reference.hasPrefix("param:") {
-        return options.parameters[key] ?? (shared[key] ?? parameters[key]).flatMap { isNested ? nil : resolved($0, isNested: true) }
+    func section(_ texts: [String: String]) -> JSONValue {
+      let members: [JSONMember] = texts.map { name, written in
+        let text: String = written.replacingOccurrences(of: ComposedService.output, with: #"\${output:$1}"#, options: .regularExpression)
+        let isRead: Bool = text.range(of: ComposedService.unreadSource, options: .regularExpression) == nil
+        return JSONMember(name, .string(isRead ? text : "${output:}"))
       }
-      guard reference.hasPrefix("env:") else { return outputs[reference] }
-      return options.values[reference] ?? options.environment[key] ?? ProcessInfo.processInfo.environment[key]
+      return .object(members)
     }
-    func resolved(_ text: String, isNested: Bool) -> String? {
-      let parts: [String] = text.components(separatedBy: "${")
-      var result: String = parts[0]
-      for part in parts.dropFirst() {
-        guard let end = part.firstIndex(of: "}") else { return nil }
-        let commas: Int = part[..<end].prefix { !"'\"".contains($0) }.count { $0 == "," }
-        let choices: [String] = part[..<end].split(separator: ",", maxSplits: commas).map { $0.trimmingCharacters(in: .whitespaces) }
-        // A default must not hide a source that is not read here, such as a file.
-        let first: String? = choices.first {
-          value(of: $0, isNested: isNested) != nil || !["env:", "param:"].contains(where: $0.hasPrefix)
-        }
-        guard let first, let found = value(of: first, isNested: isNested) else { return nil }
-        result += found + part[end...].dropFirst()
-      }
-      return result
-    }
-    return parameters.compactMap { name, text in resolved(text, isNested: false).map { ("param:" + name, $0) } }
+    var options: ProjectOptions = options
+    options.parameters["stage"] = options.parameters["stage"] ?? "dev"
+    for (name, value) in outputs { for key in [name, "output:" + name] { options.values[key] = value } }
+    let known: JSONValue = section(parameters.merging(shared) { $1 })
+    let root: JSONValue = ["service": "compose", "provider": ["name": "aws"], "params": ["default": known], "custom": section(parameters)]
+    let resolved: [JSONMember] = options.service(DefinitionDocument(file: composeFile, root: root))?.resolved[at: "custom"].members ?? []
+    return resolved.filter { $0.value != .null }.map { ("param:" + $0.name, $0.value.stringValue ?? $0.value.text()) }
+      .filter { !MissingValue.occurs(in: $0.1) }
   }
 }
