@@ -11,6 +11,7 @@ struct Bundler {
   private static let ownProperties: Set<String> = [
     "EntryPoints", "External", "Exclude", "Format", "OutExtension", "UseNpmCi", "PackagePatterns",
   ]
+  private static let outputNames: Set<String> = ["dist", "build", ".build", "built", "out"]
   private static let sdk: [String] = ["@aws-sdk/*", "aws-sdk"]
   /// CommonJS packages inside an ES module bundle need `require`.
   private static let requireBanner: String =
@@ -33,8 +34,10 @@ struct Bundler {
     }
     let all: [String] = Bundler.typeScript + Bundler.javaScript
     // A handler may name the output of tsc, which a fresh clone lacks.
-    let uncompiled: String = handler.module.split(separator: "/").map { ["dist", "build"].contains($0) ? "src" : $0 }.joined(separator: "/")
-    let named: String? = file(handler.module, all) ?? file(uncompiled, Bundler.typeScript)
+    let uncompiled: [String] = ["src", "."].map { folder in
+      handler.module.components(separatedBy: "/").map { Bundler.outputNames.contains($0) ? folder : $0 }.joined(separator: "/")
+    }
+    let named: String? = file(handler.module, all) ?? uncompiled.compactMap { file($0, Bundler.typeScript) }.first
     guard source.method == "esbuild" || file(handler.module, Bundler.javaScript) == nil && named != nil else {
       return nil
     }
@@ -57,12 +60,13 @@ struct Bundler {
     }
   }
 
-  var leavesPackagesOut: Bool { !externals.isEmpty || source.property("Packages") == "external" }
+  var leavesPackagesOut: Bool { !externals.isEmpty || leavesAllPackagesOut }
+  private var leavesAllPackagesOut: Bool { externals.contains("*") || source.property("Packages") == "external" }
 
   /// - Parameter modules: `node_modules` folders outside the source.
-  /// - Parameter aliases: by package name, the folder that stands for it.
   /// - Parameter isService: the Serverless Framework follows the `type` in `package.json`, and `sam build` does not.
-  func build(with esbuild: String, modules: [String], aliases: [String: String], isService: Bool) throws -> BuildProduct {
+  func build(with esbuild: String, modules: [String], manifest: NodePackage?, isService: Bool) throws -> BuildProduct {
+    let aliases: [String: String] = manifest?.uncompiledSources ?? [:]
     let patterns: [String] = Bundler.texts(source.property("PackagePatterns"))
     let extras: PackagePatterns = try PackagePatterns(patterns, in: source.path)
     // Code finds such files relative to its own folder, so the bundle keeps the handler's path.
@@ -85,11 +89,29 @@ struct Bundler {
       let report: String = output + "/esbuild-report.json"
       defer { BuildFiles.remove(report) }
       var messages: [String] = []
-      defer { for message in messages { context.progress("  " + message) } }
-      func bundle(_ options: [String]) throws {
+      let installed: [String] = (modules + NodePackage.searchPath(from: BuildFiles.parent(entry))).flatMap(NodePackage.names)
+      defer { for message in messages.prefix(12) { context.progress("  " + message) } }
+      func run(_ options: [String]) throws {
         messages = []
         let command: [String] = arguments + options + ["--outdir=" + output, "--metafile=" + report]
         try ExternalCommand(command, in: source.path, adding: ["NODE_PATH": modules.joined(separator: ":")]).run { messages.append($0) }
+      }
+      func bundle(_ given: [String]) throws {
+        let options: [String] = try adapted(given, to: esbuild, packages: installed)
+        do { try run(options) } catch {
+          let absent: [UnresolvedImport] = UnresolvedImport.all(in: messages)
+          if absent.isEmpty { throw error }
+          // Packages import optional ones, such as a driver for each database.
+          if let needed = absent.first(where: { leavesAllPackagesOut ? $0.isPath : context.isProduction || !$0.isBetweenPackages }) {
+            messages = []
+            throw FunctionError(
+              needed.problem(listed: manifest?.dependencies(withDevelopment: true).map(\.name) ?? [], installed: installed))
+          }
+          let names: [String] = Set(absent.map(\.name)).sorted()
+          try run(options + names.map { "--external:" + $0 })
+          let list: String = Shown.text(names.joined(separator: ", "))
+          context.progress("warning: bundled without \(list); add those that you use to package.json, unless a layer has them")
+        }
       }
       do { try bundle(preferred) } catch {
         guard mayBeModule, messages.contains(where: { $0.contains("Top-level await") }) else { throw error }
@@ -107,6 +129,14 @@ struct Bundler {
       }
     }
     return BuildProduct(folder: folder, handler: name + handler.export)
+  }
+
+  /// Before 0.19, esbuild lacks `--packages` or applies it to the `paths` of tsconfig.json too, so it gets the packages' names.
+  private func adapted(_ options: [String], to esbuild: String, packages: [String]) throws -> [String] {
+    guard leavesAllPackagesOut else { return options }
+    let version: String = try ExternalCommand([esbuild, "--version"], in: source.path).run { _ in }
+    guard version.compare("0.19", options: .numeric) == .orderedAscending else { return options }
+    return options.filter { $0 != "--packages=external" } + packages.map { "--external:" + $0 }
   }
 
   private var isDeclaredModule: Bool { source.property("Format").map { $0 == "esm" } ?? [".mts", ".mjs"].contains(where: entry.hasSuffix) }
@@ -133,7 +163,9 @@ struct Bundler {
   }
 
   private func options(isModule: Bool) -> [String] {
-    var options: [String] = ["--bundle", "--platform=node", "--log-level=error", "--log-limit=1", "--color=false"]
+    var options: [String] = ["--bundle", "--platform=node", "--log-level=error", "--log-limit=0", "--color=false"]
+    // hints.cjs reads the map. The function's own options follow and override these.
+    if !context.isProduction { options += ["--sourcemap=external", "--sources-content=false"] }
     options += isModule ? ["--format=esm", "--out-extension:.js=.mjs", "--banner:js=" + Bundler.requireBanner] : ["--format=cjs"]
     if Bundler.texts(source.property("Target")).isEmpty {
       // SAM's default. Every runtime with ES modules also has top-level await, which esbuild cannot rewrite.

@@ -46,7 +46,7 @@ struct FunctionBuilder {
     if let image = recipe.image { return try ImageBuilder(recipe: recipe, context: context).build(image) }
     if recipe.runtime == "python2.7", !recipe.hasCommand, !context.isProduction { return try buildForPython3() }
     guard isPython || isNode || isProgram || toolchain != nil || recipe.code?.method == "makefile" else { return nil }
-    if let code = recipe.code, isUnpackaged(code),
+    if isPython, let code = recipe.code, isUnpackaged(code),
       case let zappa?? = try context.tolerating({ try ZappaGenerator.recipe(replacing: recipe, in: context) })
     {
       context.inputs.insert(code.path)
@@ -55,18 +55,30 @@ struct FunctionBuilder {
       built?.handler = zappa.handler
       return built
     }
+    if isNode, let code = recipe.code, isUnpackaged(code), code.metadata["SkipBuild"] != true,
+      let folder = UnpackagedSource(context: context, suffixes: NodeBuilder.sourceSuffixes).folder(of: code, handler: recipe.handler),
+      folder != code.path
+    {
+      var fromSource: BuildRecipe = recipe
+      fromSource.code?.path = folder
+      var built: BuiltFunction? = try build(as: fromSource)
+      if built?.code == nil { built?.code = folder }
+      return built
+    }
     var built: BuiltFunction = BuiltFunction(signature: recipe.signature)
     for layer in recipe.layers {
       let product: BuildProduct =
-        isUnpackaged(layer) && layer.metadata["IsGiven"] != true
-        ? try UnpackagedSource(builder: python).layer(layer) : try product(of: layer, runsUnbuilt: true) { try buildLayer(layer) }
+        isPython && isUnpackaged(layer) && layer.metadata["IsGiven"] != true
+        ? try UnpackagedSource(context: context).layer(layer, builder: python)
+        : try product(of: layer, runsUnbuilt: true) { try buildLayer(layer) }
       built.layers[layer.id] = product.folder
       // A later layer overwrites an earlier one, and the function's own packages come before both.
       built.packages = product.packages + built.packages
     }
     if var code = recipe.code {
       let source: String? =
-        try isUnpackaged(code) ? UnpackagedSource(builder: python).folder(of: code, handler: recipe.handler) : folder(forFile: code.path)
+        try isPython && isUnpackaged(code)
+        ? UnpackagedSource(context: context).folder(of: code, handler: recipe.handler) : folder(forFile: code.path)
       code.path = source ?? code.path
       let hasPackages: Bool = built.packages.contains { $0.hasPrefix(context.cache.folder + "/") }
       let product: BuildProduct = try product(of: code, runsUnbuilt: hasHandler(in: code.path)) {
@@ -147,7 +159,7 @@ struct FunctionBuilder {
   }
 
   private func isUnpackaged(_ source: BuildRecipe.Source) -> Bool {
-    isPython && !context.isProduction && source.samOutput == nil && source.method != "makefile" && UnpackagedSource.isAbsent(source.path)
+    !context.isProduction && source.samOutput == nil && source.method != "makefile" && UnpackagedSource.isAbsent(source.path)
   }
 
   /// - Parameter runsUnbuilt: whether `dev` can use the source as it is if the build fails.

@@ -17,7 +17,7 @@ struct NodeHandler {
 }
 
 struct NodeBuilder {
-  private static let sourceSuffixes: [String] = [".js", ".mjs", ".cjs", ".ts", ".mts", ".cts", ".tsx"]
+  static let sourceSuffixes: [String] = [".js", ".mjs", ".cjs", ".ts", ".mts", ".cts", ".tsx"]
 
   let recipe: BuildRecipe
   let context: BuildContext
@@ -30,14 +30,16 @@ struct NodeBuilder {
     var folders: [String] = folders(above: bundler.entry, of: source)
     // A service of a monorepo may have no manifest of its own.
     if let last = folders.last, BuildFiles.repository(of: last) != nil { folders += BuildFiles.ancestors(of: last).dropFirst() }
-    let aliases: [String: String] = (try? NodePackage(firstOf: folders, context: context)?.workspace())?.uncompiledSources ?? [:]
     var modules: [String] = try packages(in: folders, withDevelopment: true)
+    // Most development packages are tools that the bundle does not need, and old ones often fail to install.
+    if modules.isEmpty { modules = try packages(in: folders) }
     modules += try sdk(besides: modules)
     let own: [String] = NodePackage.searchPath(from: folders[0])
     let installed: String? =
       (modules + own).map { $0 + "/.bin/esbuild" }.first(where: BuildFiles.exists) ?? ExternalCommand.locate("esbuild").first
     var product: BuildProduct = try bundler.build(
-      with: try installed ?? install(["esbuild@0"]) + "/.bin/esbuild", modules: modules, aliases: aliases,
+      with: try installed ?? install(["esbuild@0"]) + "/.bin/esbuild", modules: modules,
+      manifest: try? NodePackage(firstOf: folders, context: context),
       isService: BuildFiles.name(recipe.file).hasPrefix("serverless."))
     if !context.isProduction {
       product.packages = modules + own.filter { !modules.contains($0) }

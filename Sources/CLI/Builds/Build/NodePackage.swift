@@ -34,6 +34,26 @@ struct NodePackage {
     sequence(first: folder) { $0 == "/" ? nil : BuildFiles.parent($0) }.map { $0 + "/node_modules" }.filter(BuildFiles.isFolder)
   }
 
+  /// The packages in a `node_modules` folder.
+  static func names(in modules: String) -> [String] {
+    BuildFiles.names(in: modules).flatMap { name in
+      name.hasPrefix("@") ? BuildFiles.names(in: "\(modules)/\(name)").map { "\(name)/\($0)" } : [name]
+    }
+  }
+
+  /// By name: the TypeScript source of the siblings and `file:` dependencies whose `main` has not been compiled.
+  var uncompiledSources: [String: String] {
+    var folders: [String: String] = (try? workspace()).map { found in found.folders.mapValues { found.root + $0 } } ?? [:]
+    for package in dependencies(withDevelopment: true) {
+      guard let version = package.value.stringValue, version.hasPrefix("file:") else { continue }
+      folders[package.name] = BuildFiles.absolute(String(version.trimmingPrefix("file:")), in: folder)
+    }
+    return folders.filter { name, folder in
+      !name.hasPrefix("/") && BuildFiles.exists(folder + "/src/index.ts")
+        && NodeWorkspace.absentMain(of: try? BuildFiles.document(folder + "/package.json"), in: folder) != nil
+    }.mapValues { $0 + "/src" }
+  }
+
   /// Identifies the installed Node.js, for which native add-ons are compiled.
   static var nodeIdentity: String { BuildFiles.fingerprint(ExternalCommand.locate("node").first ?? "") }
 

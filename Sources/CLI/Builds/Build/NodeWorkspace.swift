@@ -35,14 +35,6 @@ struct NodeWorkspace {
     folders = Dictionary(manifests.map { ($1["name"]?.stringValue ?? $0, $0) }, uniquingKeysWith: min)
   }
 
-  /// By package name: the TypeScript source of those whose `main` has not been compiled.
-  var uncompiledSources: [String: String] {
-    folders.filter { name, folder in
-      !name.hasPrefix("/") && BuildFiles.exists(root + folder + "/src/index.ts")
-        && NodeWorkspace.absentMain(of: manifests[folder], in: root + folder) != nil
-    }.mapValues { root + $0 + "/src" }
-  }
-
   static func absentMain(of manifest: JSONValue?, in folder: String) -> String? {
     guard let main = manifest?["main"]?.stringValue, main != "index.js" else { return nil }
     return ["", ".js", ".ts"].contains { BuildFiles.exists("\(folder)/\(main)\($0)") } ? nil : main

@@ -1,4 +1,4 @@
-// Finds the Python source behind a folder or zip file that the project's own packaging script has not made yet.
+// Finds the Python or Node.js source behind a folder or zip file that the project's own packaging script has not made yet.
 import CloudFormation
 import Foundation
 import Functions
@@ -6,9 +6,8 @@ import Runtime
 
 /// Such scripts copy the source and install the requirements, often in Docker. Only `dev` and `invoke` do without them.
 struct UnpackagedSource {
-  let builder: PythonBuilder
-
-  private var context: BuildContext { builder.context }
+  let context: BuildContext
+  var suffixes: [String] = [".py"]
 
   /// Git cannot store an empty folder, so one with only hidden files counts too.
   static func isAbsent(_ path: String) -> Bool {
@@ -18,10 +17,13 @@ struct UnpackagedSource {
   /// The folder of the project that has the handler's module. Of several, the one that is named like the absent code, or its parent.
   func folder(of code: BuildRecipe.Source, handler: String) -> String? {
     let module: String = "/" + handler.split { "./".contains($0) }.dropLast().joined(separator: "/")
+    let export: Substring = handler.split(separator: ".").last ?? ""
     func folders(with file: String) -> [String] {
-      files.filter { $0.hasSuffix(file) }.map { String($0.dropLast(file.count)) }.filter { $0.count >= context.root.count }
+      // A front end has an `index.js` too, but without the handler.
+      files.filter { $0.hasSuffix(file) && (file.hasSuffix(".py") || BuildFiles.text($0)?.contains(export) == true) }
+        .map { String($0.dropLast(file.count)) }.filter { $0.count >= context.root.count }
     }
-    let plain: [String] = folders(with: module + ".py")
+    let plain: [String] = Set(suffixes.flatMap { folders(with: module + $0) }).sorted()
     let all: [String] = plain.isEmpty ? folders(with: module + "/__init__.py") : plain
     let named: [String] = all.filter { name(of: $0) == name(of: code.path) }
     let parent: String = BuildFiles.parent(code.path)
@@ -42,7 +44,7 @@ struct UnpackagedSource {
   }
 
   /// A layer is replaced by the modules and the manifest of the folder that is named like it, or else of the nearest one above it.
-  func layer(_ layer: BuildRecipe.Source) throws -> BuildProduct {
+  func layer(_ layer: BuildRecipe.Source, builder: PythonBuilder) throws -> BuildProduct {
     let named: Set<String> = Set(
       files.map { BuildFiles.parent($0.components(separatedBy: "/python/")[0] + ($0.contains("/python/") ? "/python" : "")) }
     ).filter { name(of: $0) == name(of: layer.path) }
@@ -55,12 +57,12 @@ struct UnpackagedSource {
       packages: try builder.packages(in: [layer.path] + modules + above) + modules)
   }
 
-  /// The project's Python files and requirements.
+  /// The project's source files and requirements.
   private var files: [String] {
-    context.once(["unpackaged"]) {
+    context.once(["unpackaged"] + suffixes) {
       let skipped: Set<String> = BuildContext.generatedNames.union(["site-packages", "tests", "test"])
       return ((try? BuildFiles.list(context.root, skipping: skipped))?.entries ?? []).map { context.root + "/" + $0.path }
-        .filter { $0.hasSuffix(".py") || $0.hasSuffix("/requirements.txt") }
+        .filter { suffixes.contains(where: $0.hasSuffix) || $0.hasSuffix("/requirements.txt") }
     }
   }
 

@@ -308,7 +308,7 @@ function neverSettled() {
 }
 
 function callBuffered(handler, event, context, invocation) {
-  hints?.begin(invocation.deadline);
+  hints?.begin(invocation.deadline, event);
   let hasCalledBack = false;
   const callback = (error, result) => {
     if (hasCalledBack) return;

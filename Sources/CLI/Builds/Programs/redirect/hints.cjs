@@ -10,8 +10,10 @@ const SOURCE_BYTES_MAX = 100000;
 const CALL_MILLISECONDS = 25000;
 const root = fs.realpathSync(process.env.LAMBDA_TASK_ROOT);
 const shown = new Set();
+const maps = new Map();
 // Those of the current call.
 let errors = [];
+let stageInPath;
 let timer;
 let session;
 // Calls get slower with each further session of the debugger.
@@ -41,10 +43,28 @@ function lines(file) {
   return status?.isFile() && status.size < SOURCE_BYTES_MAX ? fs.readFileSync(file, 'utf8').split('\n') : [];
 }
 
+/** The source map of a bundle, with absolute paths. @type {(file: string) => import('module').SourceMap | undefined} */
+function sourceMap(file) {
+  if (!maps.has(file) && fs.existsSync(`${file}.map`)) {
+    safely(() => {
+      const { mappings, names, sources } = JSON.parse(fs.readFileSync(`${file}.map`, 'utf8'));
+      const files = sources.map((source) => path.resolve(path.dirname(file), source));
+      if (files.some(fs.existsSync)) maps.set(file, new (require('module').SourceMap)({ mappings, names, sources: files }));
+    });
+  }
+  return maps.get(file);
+}
+
+/** @type {(file: string) => string} */
+const shortPath = (file) => path.relative(file.startsWith(`${root}/`) ? root : process.env.TIDEGATE_PROJECT, file);
+
 /** @type {(error: Error) => {file: string, line: number} | undefined} */
 function ownFrame(error) {
-  const frames = [...String(error.stack).slice(-5000).matchAll(/(?:\(|at |async |file:\/\/|SyntaxError: )(\/[^:\n]+):(\d+)/g)];
-  return frames.map(([, file, line]) => ({ file, line: Number(line) })).find(({ file }) => isOwn(file));
+  const frames = [...String(error.stack).slice(-5000).matchAll(/(?:\(|at |async |file:\/\/|SyntaxError: )(\/[^:\n]+):(\d+):?(\d*)/g)];
+  return frames.filter(([, file]) => isOwn(file)).map(([, file, line, column]) => {
+    const entry = sourceMap(file)?.findEntry(line - 1, Math.max(column - 1, 0));
+    return entry?.originalSource ? { file: entry.originalSource, line: entry.originalLine + 1 } : { file, line: Number(line) };
+  }).find(({ file }) => isOwn(file));
 }
 
 /** @type {(error: Error) => void} */
@@ -57,7 +77,7 @@ function explain(error) {
   const host = error.hostname ?? error.address;
   const names = Object.keys(process.env).filter((name) => host && !/^(_|AWS_|TIDEGATE_)/.test(name) && process.env[name].includes(host));
   const origin = names.length ? `, which you can change with ${names.map((name) => `--env ${name}=...`).join(' ')}` : '';
-  const place = frame ? `${path.relative(root, frame.file)}:${frame.line}: ` : '';
+  const place = frame ? `${shortPath(frame.file)}:${frame.line}: ` : '';
   hint(`${place}${text}; ${step ?? `check the values that reach ${code ? `\`${code}\`` : 'that call'}, with --debug`}${origin}`);
 }
 
@@ -66,10 +86,11 @@ function explainVariables() {
   const files = new Set([`${main}.js`, `${main}.mjs`, ...Object.keys(require.cache), ...errors.map((error) => ownFrame(error)?.file)]);
   const placeholders = process.env.TIDEGATE_PLACEHOLDERS?.split(' ') ?? [];
   const found = new Map();
-  for (const file of [...files].filter((each) => each && isOwn(each)).slice(0, ENTRIES_MAX)) {
+  const sources = [...files].filter((each) => each && isOwn(each)).flatMap((each) => sourceMap(each)?.payload.sources ?? each);
+  for (const file of sources.filter(isOwn).slice(0, ENTRIES_MAX)) {
     for (const [index, line] of lines(file).entries()) {
       for (const [, name] of line.matchAll(/process\.env\.(\w+)\b(?!\s*(\|\||\?|[=!]))/g)) {
-        if (!process.env[name] || placeholders.includes(name)) found.set(name, `${name} (${path.relative(root, file)}:${index + 1})`);
+        if (!process.env[name] || placeholders.includes(name)) found.set(name, `${name} (${shortPath(file)}:${index + 1})`);
       }
     }
   }
@@ -105,6 +126,10 @@ function report(result, error) {
   session?.disconnect();
   session = undefined;
   errors.forEach(explain);
+  if (status === 404 && stageInPath) {
+    const step = 'code that routes by path needs that prefix or the stage $default';
+    hint(`the function itself returned 404; its path begins with the stage /${stageInPath}, so ${step}`);
+  }
   if (status >= 500 && errors.length === 0) {
     const search = sessionsLeft > 0 ? 'call it again to see errors that it catches' : 'find the reason with --debug';
     const step = wasWatching ? 'nothing was thrown, so check the condition that returns it' : search;
@@ -141,8 +166,10 @@ net.Socket.prototype.destroy = function (error, ...rest) {
 
 module.exports = {
   record,
-  /** @type {(deadline: number) => void} */
-  begin(deadline) {
+  /** @type {(deadline: number, event: any) => void} */
+  begin(deadline, event) {
+    const stage = typeof event?.rawPath === 'string' && event.rawPath.split('/')[1];
+    stageInPath = stage === event?.requestContext?.stage ? stage : undefined;
     timer = setTimeout(safely, Math.max(1, Math.min((deadline - Date.now()) * 0.8, CALL_MILLISECONDS)), reportWait).unref();
   },
   /** @type {(result: unknown, error?: unknown) => void} */

@@ -1,0 +1,31 @@
+// An import that esbuild could not find, and the step that supplies it.
+import Foundation
+import Runtime
+
+struct UnresolvedImport {
+  let name: String
+  /// As in `src/app.ts:1:18:`.
+  let location: String
+
+  static func all(in messages: [String]) -> [UnresolvedImport] {
+    let lines: [String] = messages.map { $0.trimmingCharacters(in: .whitespaces) }.filter { !$0.isEmpty }
+    return zip(lines, lines.dropFirst()).compactMap { line, next in
+      let parts: [String] = line.components(separatedBy: "\"")
+      return parts.count > 2 && parts[0].hasSuffix("] Could not resolve ") ? UnresolvedImport(name: parts[1], location: next) : nil
+    }
+  }
+
+  var isPath: Bool { name.hasPrefix(".") || name.hasPrefix("/") }
+  var isBetweenPackages: Bool { !isPath && location.contains("node_modules/") }
+
+  /// - Parameter listed: the packages in `package.json`.
+  /// - Parameter installed: those in `node_modules`.
+  func problem(listed: [String], installed: [String]) -> String {
+    let package: String = name.split(separator: "/").prefix(name.hasPrefix("@") ? 2 : 1).joined(separator: "/")
+    let start: String = "\(Shown.text(location)) cannot find \(Shown.text(name)); "
+    if isPath { return start + "create or generate that file, or correct its path, including the case" }
+    if installed.contains(package) { return start + "the package lacks that file, so build it or list a version that has it" }
+    if listed.contains(package) { return start + "package.json lists it, so correct the failed installation above and start again" }
+    return start + "add \(Shown.text(package)) to package.json, or to `paths` in tsconfig.json if it stands for your own code"
+  }
+}
