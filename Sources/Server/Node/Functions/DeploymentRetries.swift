@@ -20,9 +20,9 @@ final class DeploymentRetries: Sendable {
   private let hasRefusals: @Sendable () -> Bool
   private let deployAgain: @Sendable () -> Void
 
-  init(hasRefusals: @escaping @Sendable () -> Bool, deployAgain: @escaping @Sendable () -> Void) {
-    self.hasRefusals = hasRefusals
-    self.deployAgain = deployAgain
+  init(_ deployments: DeploymentService, _ server: ServerState) {
+    hasRefusals = { [weak deployments] in deployments?.state.withLock { !$0.refused.isEmpty && !$0.isEnding } ?? false }
+    deployAgain = { [weak server] in server?.wish(.deployments) }
   }
 
   func note(_ error: UnavailableFunction, of function: PackagedFunction, in registry: FunctionRegistry) {

@@ -48,7 +48,7 @@ public final class FunctionService {
   let recorder: RequestRecorder
   /// Also gets the functions' output, for CloudWatch Logs. Set it before `start`.
   var collector: LogCollector?
-  var deploymentRetries: DeploymentRetries?
+  private var deploymentRetries: DeploymentRetries?
   private var requestedRuntimes: Set<String> = []
   let observer = DeferredFunctionObserver()
   let callbacks: CallbackEndpoints = CallbackEndpoints()
@@ -91,7 +91,11 @@ public final class FunctionService {
   var callsUndeclaredFunctions: Bool { development?.callsAWS ?? true }
 
   /// Makes the service run functions. The isolation, the region and the data folder of this configuration hold until a restart.
-  func start(_ configuration: Configuration, store: CodeStore, log nodeLog: NodeLog, warn: @escaping @Sendable (String) -> Void) {
+  func start(
+    _ configuration: Configuration, store: CodeStore, retries: DeploymentRetries, log nodeLog: NodeLog,
+    warn: @escaping @Sendable (String) -> Void
+  ) {
+    deploymentRetries = isDevelopment ? nil : retries
     endpoints = configuration.executeAPI.endpoints
     // `tidegate dev` prints warnings through this log, and the first ones precede `activate`.
     if isDevelopment { openLog(configuration.functions.log) }

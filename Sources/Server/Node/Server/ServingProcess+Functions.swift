@@ -13,12 +13,7 @@ extension ServingProcess {
     let (log, output, isDevelopment): (NodeLog, FunctionLog, Bool) = (log, compiler.functions.log, dev != nil)
     state.authorizers.start(host: NodeAuthorizerHost(folder: configuration.node.data, log: log, console: isDevelopment ? output : nil))
     compiler.functions.collector = state.controlPlane.logs
-    if !isDevelopment {
-      compiler.functions.deploymentRetries = DeploymentRetries(
-        hasRefusals: { [weak deployments] in deployments?.state.withLock { !$0.refused.isEmpty && !$0.isEnding } ?? false },
-        deployAgain: { [weak state] in state?.wish(.deployments) })
-    }
-    compiler.functions.start(configuration, store: deployments.code, log: log) { warning in
+    compiler.functions.start(configuration, store: deployments.code, retries: DeploymentRetries(deployments, state), log: log) { warning in
       if isDevelopment { output.write("warning: \(warning)") } else { log.warning("functions", ["warning": .string(warning)]) }
     }
   }
