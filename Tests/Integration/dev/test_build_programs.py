@@ -147,6 +147,10 @@ class Toolchains(BuildCase):
         self.assertEqual((done.returncode, (self.folder / "go.sum").read_text()), (1, ""))
         for output in (dev.process.output, done.stderr):
             self.assertIn("is incomplete; run `go mod tidy`", output)
+        (self.folder / "go.sum").unlink()
+        done = command("build", folder=self.folder, environment=self.environment)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("is incomplete; run `go mod tidy`", done.stderr)
 
     @full_only
     def test_dev_replaces_an_aws_lambda_go_that_has_only_the_rpc_mode(self) -> None:

@@ -113,6 +113,13 @@ class PythonSources(ProductionCase):
             self.assertIn(message, self.build(status=1))
         self.assertIn("which its lock file lacks", self.build("--allow-unlocked"))
 
+    def test_a_pipfile_that_changed_after_locking_gets_a_warning(self) -> None:
+        (self.folder / "src/pyproject.toml").unlink()
+        write(self.folder / "src", {"Pipfile": '[packages]\nTop = "*"', "Pipfile.lock": {"default": {"top": {"version": "==2.0"}}}})
+        self.assertNotIn("outdated", self.build())
+        write(self.folder / "src", {"Pipfile": '[packages]\ntop = "<2"\nnear = "*"'})
+        self.assertIn("outdated for top, near", self.build())
+
     def test_each_alternative_is_tried_without_a_lock(self) -> None:
         self.assert_ships({"pyproject.toml": POETRY + 'top = "^2 || ^4"'}, "2.0")
 

@@ -97,7 +97,8 @@ struct GoModule {
     if BuildFiles.exists(folder + "/vendor") { return nil }
     let wasIncomplete: Bool = !context.isProduction && BuildFiles.exists(context.cache.path("go", key: key(ofCopy: manifest)))
     guard wasIncomplete || !BuildFiles.exists(folder + "/go.sum") else { return nil }
-    if !context.isProduction { try context.departFromLock(incompleteness) }
+    // Without go.sum, go.mod still fixes the versions, so `build` goes on.
+    if context.isProduction { context.note("warning: \(incompleteness)") } else { try context.departFromLock(incompleteness) }
     return manifest
   }
 }

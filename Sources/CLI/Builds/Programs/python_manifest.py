@@ -1,4 +1,5 @@
 """Converts pyproject.toml, Pipfile and their lock files into a requirements file. PythonManifest.swift has the arguments."""
+import contextlib
 import difflib
 import glob
 import hashlib
@@ -14,7 +15,7 @@ TYPE_CHECKING = False
 if TYPE_CHECKING:
     from typing import Any
 
-    from python_notation import address, allows, as_list, is_copy_from_pypi, is_private, normalized, pin, requirement
+    from python_notation import address, allows, as_list, is_copy_from_pypi, is_private, normalized, pin, pipfile_changes, requirement
 
 output, store, purpose, mode, *listed = sys.argv[1:]
 result: "dict[str, Any]" = {key: [] for key in ("lines", "inputs", "siblings", "sources", "problems", "warnings", "downloads")}
@@ -313,6 +314,9 @@ def convert() -> "list[str]":
             index["explicit"] = "_meta" in pipfile
         for section in ["default", "packages"] + (["develop", "dev-packages"] if mode == "groups" else []):
             entries += table(pipfile.get(section, {}), here)
+        if "default" in pipfile:
+            with contextlib.suppress(SystemExit):  # The lock file is followed even if the Pipfile is malformed.
+                result["warnings"] += pipfile_changes(table(load(here, "Pipfile").get("packages", {}), here), dict(entries))
     remote = follow(entries)
     needed = pins(remote)
     choose_indexes(indexes, remote, needed)

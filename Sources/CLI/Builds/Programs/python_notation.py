@@ -73,6 +73,13 @@ def pin(package: "Any", has_rivals: bool) -> "list[str]":
     return [line] if not has_rivals else [line + " ; " + marker] if marker else []
 
 
+def pipfile_changes(declared: "list[tuple[str, Any]]", pinned: "dict[str, Any]") -> "list[str]":
+    """A warning, if packages of an index were added to a Pipfile or changed after it was locked."""
+    names = [name for name, entry in declared if "version" in entry and "/" not in entry["version"]
+             and not allows(requirement(name, entry), pinned.get(name, {}).get("version", "").lstrip("="))]
+    return ["Pipfile.lock is followed, but it is outdated for %s; run `pipenv lock`" % ", ".join(names)] if names else []
+
+
 def allows(line: str, version: "str | None" = None) -> bool:
     """Whether a requirement accepts this version, or else the package's absence. One for another platform accepts both."""
     try:
