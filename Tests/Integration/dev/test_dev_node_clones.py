@@ -72,3 +72,53 @@ class NodeClones(BuildCase):
             Hello=function(event={"ApiId": {"Ref": "Api"}}))})
         self.assertEqual(dev.get("/prod/hello").status, 404)
         dev.wait_for("its path begins with the stage /prod")
+
+    def test_webpacks_entry_replaces_an_absent_or_empty_module_only_under_dev(self) -> None:
+        settings = {
+            "stub": "// entry: './other.ts',\nentry: ['./first.js', './app.ts'], output: {filename: 'index.js'}",
+            "named": "entry: {other: './other.ts', 'index': path.resolve(__dirname, 'lib', 'app')}",
+            "plain": "entry: './app.js', output: {filename: './index.js'}", "wrong": "entry: '../plain/app.js'"}
+        dev = self.serve({
+            "template.yaml": template(Stub=function("/stub", CodeUri="stub"), Named=function("/named", CodeUri="named/dist"),
+                                      Plain=function("/plain", CodeUri="plain/dist"), Wrong=function("/wrong", CodeUri="wrong/dist")),
+            **{f"{name}/webpack.config.js": f"module.exports = {{\n{text}}};" for name, text in settings.items()},
+            "stub/index.js": "// Empty.", "stub/first.js": "globalThis.word = 'stub';", "stub/word.ts": "export const id = word;",
+            "stub/app.ts": importing("./word"), "named/lib/app.ts": returning("named"), "plain/app.js": returning("plain")})
+        for name in ("stub", "named", "plain"):
+            self.assert_body(dev, name, "/" + name)
+        self.assertEqual(dev.get("/wrong").status, 501)
+        self.assertIn("run webpack", command("build", folder=self.folder, environment=self.environment).stderr)
+
+    def test_an_unbuilt_layer_is_bundled_with_its_packages(self) -> None:
+        self.npm.publish("left", "1.0.0")
+        layers = {name: {"Type": "AWS::Serverless::LayerVersion", "Properties": {"ContentUri": path}}
+                  for name, path in (("Absent", "layer/dist"), ("Source", "layer"), ("Built", "other"))}
+        dev = self.serve({
+            "template.yaml": template(**layers, Hello=function(Layers=[{"Ref": "Absent"}, {"Ref": "Built"}]),
+                                      Second=function("/second", Layers=[{"Ref": "Source"}, {"Ref": "Built"}])),
+            "tsconfig.json": {"compilerOptions": {"paths": {"/opt/nodejs/word": ["./layer/src/word"]}}},
+            "src/index.ts": importing("/opt/nodejs/word") + "import '/opt/nodejs/built';", "other/nodejs/built.js": "",
+            "layer/src/word.ts": "export { id } from 'left';", "layer/package.json": {"dependencies": {"left": "1"}}})
+        self.assert_body(dev, "left@1.0.0")
+        self.assert_body(dev, "left@1.0.0", "/second")
+        dev.wait_for("the layer Source has only TypeScript")
+        self.assertIn("layer/dist does not exist", command("build", folder=self.folder, environment=self.environment).stderr)
+
+    def test_a_build_refuses_to_bundle_an_unbuilt_local_package(self) -> None:
+        self.project({"template.yaml": template(Hello=function()), "src/index.ts": importing("words"), "words/src/index.ts": WORD,
+                      "package.json": {"dependencies": {"words": "file:words"}},
+                      "words/package.json": {"name": "words", "version": "1.0.0", "main": "dist/index.js"}})
+        done = command("build", folder=self.folder, environment=self.environment)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("words has no dist/index.js; run that package's build", done.stderr)
+
+    def test_a_failed_import_gets_the_step_for_its_cause(self) -> None:
+        steps = {"listed": "package.json lists it", "tool": "move tool from devDependencies"}
+        dev = self.serve({
+            "template.yaml": template(**{name: function("/" + name, Handler=name + ".handler") for name in steps}),
+            "package.json": {"dependencies": {"words": "file:words"}, "devDependencies": {"tool": "file:words"}},
+            "src/listed.mjs": "import 'words';", "src/tool.js": "require('tool/part');"})
+        dev.wait_for("its local package words does not exist")
+        for name, step in steps.items():
+            dev.get("/" + name)
+            dev.wait_for(step)

@@ -22,6 +22,8 @@ struct Bundler {
 
   /// The absolute path of the handler's source.
   let entry: String
+  /// Lets the `paths` of tsconfig.json resolve imports from `/opt`.
+  var includesLayers: Bool = false
   private let otherEntries: [String]
   private let source: BuildRecipe.Source
   private let handler: NodeHandler
@@ -67,6 +69,7 @@ struct Bundler {
   /// - Parameter isService: the Serverless Framework follows the `type` in `package.json`, and `sam build` does not.
   func build(with esbuild: String, modules: [String], manifest: NodePackage?, isService: Bool) throws -> BuildProduct {
     let aliases: [String: String] = manifest?.uncompiledSources ?? [:]
+    let listed: [String] = manifest?.dependencies(withDevelopment: true).map(\.name) ?? []
     let patterns: [String] = Bundler.texts(source.property("PackagePatterns"))
     let extras: PackagePatterns = try PackagePatterns(patterns, in: source.path)
     // Code finds such files relative to its own folder, so the bundle keeps the handler's path.
@@ -102,14 +105,14 @@ struct Bundler {
           let absent: [UnresolvedImport] = UnresolvedImport.all(in: messages)
           if absent.isEmpty { throw error }
           // Packages import optional ones, such as a driver for each database.
-          if let needed = absent.first(where: { leavesAllPackagesOut ? $0.isPath : context.isProduction || !$0.isBetweenPackages }) {
+          let own: [UnresolvedImport] = absent.filter { !$0.name.hasPrefix("/opt/") }
+          if let needed = own.first(where: { leavesAllPackagesOut ? $0.isPath : context.isProduction || !$0.isBetweenPackages }) {
             messages = []
-            throw FunctionError(
-              needed.problem(listed: manifest?.dependencies(withDevelopment: true).map(\.name) ?? [], installed: installed))
+            throw FunctionError(needed.problem(listed: listed, installed: installed))
           }
-          let names: [String] = Set(absent.map(\.name)).sorted()
-          try run(options + names.map { "--external:" + $0 })
-          let list: String = Shown.text(names.joined(separator: ", "))
+          try run(options + Set(absent.map { "--external:" + $0.name }))
+          let list: String = Shown.text(Set(own.map(\.package)).subtracting(listed).sorted().joined(separator: ", "))
+          if list.isEmpty { return }
           context.progress("warning: bundled without \(list); add those that you use to package.json, unless a layer has them")
         }
       }
@@ -171,7 +174,8 @@ struct Bundler {
       // SAM's default. Every runtime with ES modules also has top-level await, which esbuild cannot rewrite.
       options += ["--target=es2020"] + (isModule ? ["--supported:top-level-await=true"] : [])
     }
-    options += (externals + ["/opt/*"] + (context.isProduction ? [] : Bundler.sdk)).map {
+    options += (externals + ["/opt/*"] + (context.isProduction ? [] : Bundler.sdk)).filter { !includesLayers || !$0.hasPrefix("/opt/") }.map
+    {
       $0 == "*" ? "--packages=external" : "--external:" + $0
     }
     for property in source.metadata["BuildProperties"]?.objectValue ?? [] where !Bundler.ownProperties.contains(property.name) {

@@ -55,22 +55,16 @@ struct FunctionBuilder {
       built?.handler = zappa.handler
       return built
     }
-    if isNode, let code = recipe.code, isUnpackaged(code), code.metadata["SkipBuild"] != true,
-      let folder = UnpackagedSource(context: context, suffixes: NodeBuilder.sourceSuffixes).folder(of: code, handler: recipe.handler),
-      folder != code.path
-    {
+    if isNode, let code = recipe.code, let source = try nodeSource(replacing: code) {
       var fromSource: BuildRecipe = recipe
-      fromSource.code?.path = folder
+      fromSource.code = source
       var built: BuiltFunction? = try build(as: fromSource)
-      if built?.code == nil { built?.code = folder }
+      if built?.code == nil { built?.code = source.path }
       return built
     }
     var built: BuiltFunction = BuiltFunction(signature: recipe.signature)
     for layer in recipe.layers {
-      let product: BuildProduct =
-        isPython && isUnpackaged(layer) && layer.metadata["IsGiven"] != true
-        ? try UnpackagedSource(context: context).layer(layer, builder: python)
-        : try product(of: layer, runsUnbuilt: true) { try buildLayer(layer) }
+      let product: BuildProduct = try replacement(for: layer) ?? product(of: layer, runsUnbuilt: true) { try buildLayer(layer) }
       built.layers[layer.id] = product.folder
       // A later layer overwrites an earlier one, and the function's own packages come before both.
       built.packages = product.packages + built.packages
@@ -87,7 +81,8 @@ struct FunctionBuilder {
           return try BundledSource(source: code, builder: python).adding(to: plain, handler: recipe.handler)
         }
         if let toolchain { return try toolchain.function(code) }
-        return isNode ? try node.function(code) : try ProgramBuilder(source: code, recipe: recipe, context: context).build()
+        if isNode { return try node.function(code, layerPackages: built.packages) }
+        return try ProgramBuilder(source: code, recipe: recipe, context: context).build()
       }
       (built.code, built.handler, built.packages) = (product.folder ?? source, product.handler, product.packages + built.packages)
       if isPython, BuildFiles.name(recipe.file).hasPrefix("serverless.") { built.packages += try python.dashboardPackages(for: code.path) }
@@ -107,6 +102,22 @@ struct FunctionBuilder {
     context.inputs.formUnion(edited)
     if !edited.isEmpty, !context.isProduction { built.revision = edited.map { BuildFiles.fingerprint($0) }.joined() }
     return built
+  }
+
+  private func nodeSource(replacing code: BuildRecipe.Source) throws -> BuildRecipe.Source? {
+    guard code.metadata["SkipBuild"] != true else { return nil }
+    if !recipe.hasCommand, let entry = try WebpackEntry.source(replacing: code, NodeHandler(recipe.handler), context) { return entry }
+    guard isUnpackaged(code) else { return nil }
+    var source: BuildRecipe.Source = code
+    source.path =
+      UnpackagedSource(context: context, suffixes: NodeBuilder.sourceSuffixes).folder(of: code, handler: recipe.handler) ?? code.path
+    return source == code ? nil : source
+  }
+
+  private func replacement(for layer: BuildRecipe.Source) throws -> BuildProduct? {
+    guard isUnpackaged(layer), layer.metadata["IsGiven"] != true else { return nil }
+    let unpackaged: UnpackagedSource = UnpackagedSource(context: context)
+    return try isPython ? unpackaged.layer(layer, builder: python) : isNode ? unpackaged.layer(layer, builder: node) : nil
   }
 
   /// None for a function with a zip file, which may have any package.

@@ -22,9 +22,10 @@ struct NodeBuilder {
   let recipe: BuildRecipe
   let context: BuildContext
 
-  func function(_ source: BuildRecipe.Source) throws -> BuildProduct {
+  func function(_ source: BuildRecipe.Source, layerPackages: [String]) throws -> BuildProduct {
     let handler: NodeHandler = NodeHandler(recipe.handler)
-    guard !recipe.hasCommand, let bundler = try Bundler(source: source, handler: handler, context: context) else {
+    let hasUnbuiltLayer: Bool = recipe.layers.contains(where: isUnbuilt)
+    guard !recipe.hasCommand, var bundler = try Bundler(source: source, handler: handler, context: context) else {
       return BuildProduct(packages: try packages(in: folders(above: BuildFiles.absolute(handler.module, in: source.path), of: source)))
     }
     var folders: [String] = folders(above: bundler.entry, of: source)
@@ -33,6 +34,8 @@ struct NodeBuilder {
     var modules: [String] = try packages(in: folders, withDevelopment: true)
     // Most development packages are tools that the bundle does not need, and old ones often fail to install.
     if modules.isEmpty { modules = try packages(in: folders) }
+    bundler.includesLayers = hasUnbuiltLayer && !context.isProduction
+    if bundler.includesLayers { modules += layerPackages }
     modules += try sdk(besides: modules)
     let own: [String] = NodePackage.searchPath(from: folders[0])
     let installed: String? =
@@ -48,6 +51,19 @@ struct NodeBuilder {
       product.packages += try sdk(besides: product.packages)
     }
     return product
+  }
+
+  /// Whether a layer is absent or has only TypeScript. Warns of the latter.
+  private func isUnbuilt(_ layer: BuildRecipe.Source) -> Bool {
+    guard layer.method != "makefile" else { return false }
+    let files: [String] = context.once(["layer files", layer.path]) {
+      ((try? BuildFiles.list(layer.path, skipping: BuildContext.generatedNames))?.entries ?? []).map(\.path)
+        .filter { NodeBuilder.sourceSuffixes.contains(where: $0.hasSuffix) && !$0.hasSuffix(".d.ts") && !$0.contains(".config.") }
+    }
+    guard !files.isEmpty, !files.contains(where: { $0.hasSuffix("js") }) else { return UnpackagedSource.isAbsent(layer.path) }
+    let effect: String = context.isProduction ? "functions cannot import it" : "bundles get only what tsconfig.json maps to it"
+    context.note("warning: the layer \(Shown.text(layer.id)) has only TypeScript, so \(effect); compile it")
+    return true
   }
 
   private func folders(above file: String, of source: BuildRecipe.Source) -> [String] {

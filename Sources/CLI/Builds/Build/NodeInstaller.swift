@@ -65,7 +65,10 @@ struct NodeInstaller {
       for file in files where !file.hasPrefix(root + "/.yarn/") {
         try BuildFiles.copy(URL(fileURLWithPath: file).resolvingSymlinksInPath().path, to: target + file.dropFirst(root.count))
       }
-      try runTool(in: target, withDevelopment: withDevelopment)
+      do { try runTool(in: target, withDevelopment: withDevelopment) } catch {
+        guard let absent = locals.first(where: { !BuildFiles.exists($0) && "\(error)".contains($0) }) else { throw error }
+        throw FunctionError("its local package \(Shown.text(BuildFiles.shown(absent))) does not exist; build it, or correct that path")
+      }
       try BuildFiles.makeFolder(target + "/node_modules")
       try applyPatches(in: target)
       try workspace?.linkSources(in: target)

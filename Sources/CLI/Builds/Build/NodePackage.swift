@@ -42,9 +42,10 @@ struct NodePackage {
   }
 
   /// By name: the TypeScript source of the siblings and `file:` dependencies whose `main` has not been compiled.
+  /// The source of a `file:` dependency gets the function's versions of its packages, which only `dev` accepts.
   var uncompiledSources: [String: String] {
     var folders: [String: String] = (try? workspace()).map { found in found.folders.mapValues { found.root + $0 } } ?? [:]
-    for package in dependencies(withDevelopment: true) {
+    for package in dependencies(withDevelopment: true) where !context.isProduction {
       guard let version = package.value.stringValue, version.hasPrefix("file:") else { continue }
       folders[package.name] = BuildFiles.absolute(String(version.trimmingPrefix("file:")), in: folder)
     }
@@ -74,6 +75,7 @@ struct NodePackage {
     if withDevelopment || !context.isProduction, let lock = installer.lock, let other = lock.deviation(among: wanted, in: own) {
       try context.departFromLock("node_modules has \(other), which \(BuildFiles.shown(lock.path)) does not name; install the project again")
     }
+    defer { installer.locals.forEach(warnIfUnbuilt) }
     if isComplete, !context.isProduction || withDevelopment && workspace != nil { return own }
     let installed: String = try installer.install(withDevelopment: withDevelopment)
     let hasSurplus: Bool = workspace != nil || installer.tool == .modernYarn || !installer.locals.isEmpty
@@ -81,6 +83,12 @@ struct NodePackage {
       return [try NodeDeployment(root: root, installed: installed).modules(of: self, context: context)]
     }
     return try workspace?.modules(of: self, in: installed, context: context) ?? [installed + "/node_modules"]
+  }
+
+  private func warnIfUnbuilt(_ local: String) {
+    guard let main = NodeWorkspace.absentMain(of: try? BuildFiles.document(local + "/package.json"), in: local) else { return }
+    let until: String = context.isProduction ? "" : ". Until then, bundles use its src/index.ts, if any, with their own package versions"
+    context.noteAtOnce("warning: \(Shown.text(BuildFiles.shown(local))) has no \(Shown.text(main)); run that package's build\(until)")
   }
 
   /// The workspace that this package is installed with. Its root may be above the project's folder.

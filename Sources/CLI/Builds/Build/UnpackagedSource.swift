@@ -57,6 +57,16 @@ struct UnpackagedSource {
       packages: try builder.packages(in: [layer.path] + modules + above) + modules)
   }
 
+  /// Only its packages. A bundle gets the layer's code through the `paths` of tsconfig.json.
+  func layer(_ layer: BuildRecipe.Source, builder: NodeBuilder) throws -> BuildProduct? {
+    guard layer.path.hasPrefix(context.root + "/"), UnpackagedSource.isOutput(layer.path, in: context.root) else { return nil }
+    warn(layer, "its functions get the nearest package.json's packages and the code that tsconfig.json maps to /opt; build it for the rest")
+    let above: [String] = BuildFiles.folders(from: layer.path.replacing(".zip", with: ""), upTo: context.root)
+    return BuildProduct(
+      folder: try context.cache.entry("layers", key: ["nodejs"]) { try BuildFiles.makeFolder($0 + "/nodejs") },
+      packages: try builder.packages(in: above.flatMap { [$0 + "/nodejs", $0] }.filter(BuildFiles.isFolder)))
+  }
+
   /// The project's source files and requirements.
   private var files: [String] {
     context.once(["unpackaged"] + suffixes) {

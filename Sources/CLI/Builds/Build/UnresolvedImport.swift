@@ -15,13 +15,13 @@ struct UnresolvedImport {
     }
   }
 
+  var package: String { name.split(separator: "/").prefix(name.hasPrefix("@") ? 2 : 1).joined(separator: "/") }
   var isPath: Bool { name.hasPrefix(".") || name.hasPrefix("/") }
   var isBetweenPackages: Bool { !isPath && location.contains("node_modules/") }
 
   /// - Parameter listed: the packages in `package.json`.
   /// - Parameter installed: those in `node_modules`.
   func problem(listed: [String], installed: [String]) -> String {
-    let package: String = name.split(separator: "/").prefix(name.hasPrefix("@") ? 2 : 1).joined(separator: "/")
     let start: String = "\(Shown.text(location)) cannot find \(Shown.text(name)); "
     if isPath { return start + "create or generate that file, or correct its path, including the case" }
     if installed.contains(package) { return start + "the package lacks that file, so build it or list a version that has it" }

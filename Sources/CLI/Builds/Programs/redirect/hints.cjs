@@ -67,13 +67,25 @@ function ownFrame(error) {
   }).find(({ file }) => isOwn(file));
 }
 
+/** The step for a missing package that the manifest nearest to `file` lists. @type {(text: string, file: string) => string | undefined} */
+function importStep(text, file) {
+  const name = /Cannot find (?:module|package) '((?:@[^/']+\/)?\w[^/']*)/.exec(text)?.[1];
+  const folders = (name && require('module').createRequire(file).resolve.paths(name)) || [];
+  const manifest = folders.map((each) => path.join(each, '../package.json')).find(fs.existsSync);
+  if (!manifest || folders.some((each) => fs.existsSync(`${each}/${name}`))) return undefined;
+  const { dependencies, devDependencies } = require(manifest);
+  if (dependencies?.[name]) return `${shortPath(manifest)} lists it, so correct the failed installation above and start again`;
+  return devDependencies?.[name] && `move ${name} from devDependencies to dependencies in ${shortPath(manifest)}`;
+}
+
 /** @type {(error: Error) => void} */
 function explain(error) {
   const frame = ownFrame(error);
   const messages = [error, error.cause, error.errors?.[0]].filter((each) => each?.message).map((each) => each.message.split('\n')[0]);
   const text = `${error.name}: ${messages.join(': ').slice(0, 300)}`;
   const code = (frame && lines(frame.file)[frame.line - 1]?.trim().slice(0, 160)) || '';
-  const step = advice(`${text}${error.$metadata ? ' when calling the service' : ''} | ${code}`);
+  const step = importStep(text, frame?.file ?? path.join(root, process.env._HANDLER))
+    ?? advice(`${text}${error.$metadata ? ' when calling the service' : ''} | ${code}`);
   const host = error.hostname ?? error.address;
   const names = Object.keys(process.env).filter((name) => host && !/^(_|AWS_|TIDEGATE_)/.test(name) && process.env[name].includes(host));
   const origin = names.length ? `, which you can change with ${names.map((name) => `--env ${name}=...`).join(' ')}` : '';
