@@ -122,3 +122,10 @@ class NodeClones(BuildCase):
         for name, step in steps.items():
             dev.get("/" + name)
             dev.wait_for(step)
+
+    def test_hints_name_the_variables_with_an_invalid_url_or_a_blank_to_fill_in(self) -> None:
+        dev = self.serve({"template.yaml": template(Hello=function(Environment={"Variables": {"STORE": "local", "ZONE": "<ZONE>"}})),
+                          "src/index.js": "exports.handler = async () => new URL(process.env.STORE) + process.env.ZONE;"})
+        dev.get("/hello")
+        dev.wait_for("which you can change with --env STORE=...")
+        dev.wait_for("without a real value: ZONE (index.js:1);")

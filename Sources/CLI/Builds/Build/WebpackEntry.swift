@@ -20,7 +20,7 @@ enum WebpackEntry {
     let files: [String] = entries(in: file, making: module)
     guard let main = files.last else { return nil }
     context.inputs.formUnion([file, code.path])
-    let origin: String = Shown.text("webpack makes \(BuildFiles.shown(module)).js from \(BuildFiles.shown(main))")
+    let origin: String = "webpack makes \(Shown.text(BuildFiles.shown(module))).js from \(Shown.text(BuildFiles.shown(main)))"
     if context.isProduction { throw FunctionError("\(origin); run webpack and use its output, or name that source in the handler") }
     context.note("warning: \(origin), so that is bundled with esbuild, without the rest of webpack's configuration")
     let properties: JSONValue = JSONValue.object(code.metadata["BuildProperties"]?.objectValue ?? [])

@@ -86,8 +86,8 @@ function explain(error) {
   const code = (frame && lines(frame.file)[frame.line - 1]?.trim().slice(0, 160)) || '';
   const step = importStep(text, frame?.file ?? path.join(root, process.env._HANDLER))
     ?? advice(`${text}${error.$metadata ? ' when calling the service' : ''} | ${code}`);
-  const host = error.hostname ?? error.address;
-  const names = Object.keys(process.env).filter((name) => host && !/^(_|AWS_|TIDEGATE_)/.test(name) && process.env[name].includes(host));
+  const isOrigin = (value) => value === error.input || [error.hostname ?? error.address].some((host) => host && value.includes(host));
+  const names = Object.keys(process.env).filter((name) => !/^(_|AWS_|TIDEGATE_)/.test(name) && isOrigin(process.env[name]));
   const origin = names.length ? `, which you can change with ${names.map((name) => `--env ${name}=...`).join(' ')}` : '';
   const place = frame ? `${shortPath(frame.file)}:${frame.line}: ` : '';
   hint(`${place}${text}; ${step ?? `check the values that reach ${code ? `\`${code}\`` : 'that call'}, with --debug`}${origin}`);
@@ -96,13 +96,13 @@ function explain(error) {
 function explainVariables() {
   const main = path.join(root, process.env._HANDLER.replace(/\.[^/]*$/, ''));
   const files = new Set([`${main}.js`, `${main}.mjs`, ...Object.keys(require.cache), ...errors.map((error) => ownFrame(error)?.file)]);
-  const placeholders = process.env.TIDEGATE_PLACEHOLDERS?.split(' ') ?? [];
+  const isUnset = (name) => /^(<[\w -]+>)?$/.test(process.env[name] ?? '') || process.env.TIDEGATE_PLACEHOLDERS?.split(' ').includes(name);
   const found = new Map();
   const sources = [...files].filter((each) => each && isOwn(each)).flatMap((each) => sourceMap(each)?.payload.sources ?? each);
   for (const file of sources.filter(isOwn).slice(0, ENTRIES_MAX)) {
     for (const [index, line] of lines(file).entries()) {
       for (const [, name] of line.matchAll(/process\.env\.(\w+)\b(?!\s*(\|\||\?|[=!]))/g)) {
-        if (!process.env[name] || placeholders.includes(name)) found.set(name, `${name} (${shortPath(file)}:${index + 1})`);
+        if (isUnset(name)) found.set(name, `${name} (${shortPath(file)}:${index + 1})`);
       }
     }
   }
