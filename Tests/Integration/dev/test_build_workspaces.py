@@ -174,6 +174,16 @@ class Node(ProductionCase):
         self.assertEqual(self.shipped("index.js"), ["left@1.0.0", "own"])
         self.assertEqual(self.shipped("words/.*"), [])
 
+    def test_local_packages_can_need_each_other(self) -> None:
+        files = {"template.yaml": template(Hello=function()), "src/index.js": "", "c/package.json": {"name": "c", "version": "1.0.0"}}
+        for name, needed in (("src", "a"), ("a", "b"), ("b", "c")):
+            files[f"{name}/package.json"] = {"name": name, "version": "1.0.0", "dependencies": {needed: f"file:../{needed}"}}
+        self.project(files)
+        for text in ("first", "edited"):
+            write(self.folder, {"c/index.js": f"'{text}'"})
+            self.build()
+            self.assertEqual(self.shipped("c/index.js"), [text])
+
     def test_a_local_package_is_shipped_without_its_secrets(self) -> None:
         self.check_local_package("npm@10.0.0", {})
 

@@ -150,11 +150,26 @@ struct NodeInstaller {
   }
 
   /// The folders and archives that are dependencies but not members of the workspace.
-  var locals: [String] { dependencies.compactMap { localPath($0.package.value, from: $0.folder) } }
+  var locals: [String] { Set(localPackages.map(\.path)).sorted() }
+
+  /// For one that another local package needs, `parent` is the project's own dependency that leads to it.
+  private var localPackages: [(name: String, path: String, parent: String?)] {
+    var found: [(name: String, path: String, parent: String?)] = []
+    var pending: [(folder: String, package: JSONMember, parent: String?)] = dependencies.map { (root + $0.folder, $0.package, nil) }
+    var visited: Set<[String]> = []
+    while let (folder, package, parent) = pending.popLast() {
+      guard let path = localPath(package.value, from: folder) else { continue }
+      found.append((package.name, path, parent))
+      let top: String = parent ?? package.name
+      guard visited.insert([top, path]).inserted, let manifest = try? BuildFiles.document(path + "/package.json") else { continue }
+      pending += NodePackage.sections(withDevelopment: false).flatMap { manifest[at: $0].members }.map { (path, $0, top) }
+    }
+    return found
+  }
 
   private func localPath(_ version: JSONValue, from folder: String) -> String? {
     guard let text = version.stringValue, ["file:", "link:", "portal:", "./", "../"].contains(where: text.hasPrefix) else { return nil }
-    let path: String = BuildFiles.absolute(text.hasPrefix(".") ? text : String(text.drop { $0 != ":" }.dropFirst()), in: root + folder)
+    let path: String = BuildFiles.absolute(text.hasPrefix(".") ? text : String(text.drop { $0 != ":" }.dropFirst()), in: folder)
     return path.hasPrefix(root + "/") && workspace?.contains(path) == true ? nil : path
   }
 
@@ -164,6 +179,12 @@ struct NodeInstaller {
     for section in NodePackage.sections(withDevelopment: true) + ["peerDependencies"] where !isFrozen || tool == .classicYarn {
       guard let packages = manifest[section]?.objectValue else { continue }
       manifest = manifest.setting(section, .object(packages.map { JSONMember($0.name, .string(version(of: $0, in: folder, for: tool))) }))
+    }
+    if tool == .npm, folder.isEmpty {
+      // With --install-links, npm resolves a local package's own paths from its copy in node_modules.
+      for case (let name, let path, let parent?) in localPackages where manifest[at: "overrides"][at: parent].stringValue == nil {
+        manifest[at: "overrides"][at: parent][at: name] = .string("file:" + path)
+      }
     }
     // Yarn 1 ignores a member without a version, and would ask the registry for it.
     if tool == .classicYarn, manifest["version"]?.stringValue == nil { manifest = manifest.setting("version", "0.0.0") }
@@ -177,7 +198,7 @@ struct NodeInstaller {
   /// A sibling gets a version that can only mean its source.
   private func version(of package: JSONMember, in folder: String, for tool: NodeTool) -> String {
     let written: String = package.value.stringValue ?? "*"
-    if let path = localPath(package.value, from: folder) { return "file:" + path }
+    if let path = localPath(package.value, from: root + folder) { return "file:" + path }
     if let sibling = workspace?.folders[package.name], !written.hasPrefix("npm:") {
       switch tool {
       case .npm: return "*"

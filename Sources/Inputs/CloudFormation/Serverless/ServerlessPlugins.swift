@@ -31,7 +31,7 @@ struct ServerlessPlugins {
       let name: String = full.after("serverless-") ?? ""
       names.insert(name)
       if name == "webpack" || name == "bundle" {
-        expansion.warn(at: entry.origin, "\(full): the functions are bundled with esbuild, and webpack's configuration is not read")
+        expansion.warn(at: entry.origin, "\(full): the functions are bundled with esbuild, and webpack's configuration is not run")
       }
       if name == "step-functions", expansion.inputs.values[full] != "ignore" {
         addsStateMachines = true
