@@ -268,6 +268,12 @@ class Packaging(BuildCase):
                                "infra_requirements.txt": "aws-cdk.core"})
         self.assertIn("it was imported", command("dev", folder=folder, environment=self.environment).stderr)
 
+    def test_a_cdk_list_with_only_a_folder_that_is_no_package_is_skipped(self) -> None:
+        wheel(self.wheels, "aws_cdk_core", "1.0", code="raise ValueError('it was imported')")
+        folder = self.project({"infra/cdk.json": {"app": "python app.py"}, "infra/app.py": "import aws_cdk_core",
+                               "infra/requirements.txt": "-e .", "requirements.txt": "aws-cdk.core"})
+        self.assertIn("it was imported", command("dev", folder=folder, environment=self.environment).stderr)
+
     def test_a_stage_may_have_an_empty_environment_and_a_layer_at_aws_gets_an_option(self) -> None:
         layer = "arn:aws:lambda:us-east-1:000000000000:layer:own:1"
         dev = self.serve({"index.py": "def handler(*_): return {'statusCode': 200, 'body': 'ok'}", "serverless.yml": {

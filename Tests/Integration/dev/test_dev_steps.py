@@ -49,6 +49,39 @@ def table(event):
 def handler(event, context):
     return globals()[event["pathParameters"]["case"]](event) if "resource" in event else event["tenant"]
 """
+HAND_MADE: str = """import json, boto3
+db = boto3.resource("dynamodb")
+def unused(name):
+    db.create_table(TableName=name, KeySchema=[{"AttributeName": "colour", "KeyType": "HASH"}],
+                    AttributeDefinitions=[{"AttributeName": "colour", "AttributeType": "S"}])
+    db.Table("orders").get_item(Key={"id": 1})
+    db.Table("links").query(KeyConditionExpression="slug = :slug")
+def write(event):
+    for number in (1, 2):
+        db.Table("orders").put_item(Item={"id": number, "colour": "red"})
+    return {"statusCode": 200, "body": str(db.Table("orders").scan()["Count"])}
+def optional(event):
+    try:
+        note = json.loads(event["body"])["note"]
+    except Exception:
+        note = None
+    db.Table("links").put_item(Item={"note": note})
+def kind(event):
+    db.Table("orders").put_item(Item={"id": int})
+class Settings:
+    model_config = {"env_prefix": "shop_"}
+    def __init__(self):
+        raise ValueError("2 validation errors for Base\\nold\\n  Extra inputs are not permitted\\npin\\n  Value is too short")
+def setting(event):
+    Settings()
+DATABASES = {"default": {"NAME": {}.get("DB_NAME")}}
+def database(event):
+    code = "try: raise ValueError('settings.DATABASES')\\nexcept ValueError: import logging; logging.exception('')"
+    exec(compile(code, "/orm.py", "exec"), {"__name__": "orm"})
+    return {"statusCode": 500}
+def handler(event, context):
+    return globals()[event["pathParameters"]["case"]](event)
+"""
 BODY: bytes = b'{"id": 1}'
 
 
@@ -76,6 +109,17 @@ class ObservedSteps(BuildCase):
         for event, text in {'{"body": {"tenant": 1}}': "read event['body']['tenant']", "{}": "add tenant to its route's mapping"}.items():
             command("invoke", "Hello", "--payload", event, folder=self.folder, environment=self.environment)
             dev.wait_for(text)
+
+    def test_unrelated_definitions_and_errors_are_ignored(self) -> None:
+        stack = template(Hello=function("/{case}"), Other=function("/other", Handler="other.run"))
+        dev = self.serve({"template.yaml": stack, "src/index.py": HAND_MADE, "lib/other.py": "def run(event, context): pass"})
+        self.assertEqual(dev.get("/Prod/write", [], "POST", BODY).body, b"2")
+        steps = {"optional": "queries a table by slug", "kind": "write a value in place of `int`", "setting": "pass --env SHOP_PIN=...",
+                 "database": "pass --env DB_NAME=...", "other": "lib/ has that module"}
+        for case, text in steps.items():
+            dev.get("/Prod/" + case, [], "POST", BODY)
+            dev.wait_for(text)
+        self.assertNotIn("KeyError: 'note'", dev.process.output)
 
     def test_steps_for_absent_tables_have_the_near_name_or_the_key_of_the_call(self) -> None:
         stack = template(Hello=function("/{case}"), Users={"Type": "AWS::Serverless::SimpleTable"},

@@ -104,6 +104,12 @@ struct FrameworkTools {
       if main == nil, project.kind != .cdk, let name = OtherManifests.deployedList(in: folder) {
         main = try PythonRequirements(in: folder, fileName: name, builder: builder)
       }
+      let listsOnlyFolder: Bool = main?.localFolders == [folder] && main?.lines.allSatisfy { $0.hasPrefix("-c ") } == true
+      let isPackage: Bool = ["setup.py", "pyproject.toml"].contains { BuildFiles.exists("\(folder)/\($0)") }
+      if project.kind == .cdk, !context.isProduction, listsOnlyFolder, !isPackage, let list = main {
+        context.note("warning: \(BuildFiles.shown(list.file)) lists only its folder, which has no setup.py, so it is skipped; delete it")
+        main = nil
+      }
       lists = [main].compactMap { $0 }
       for name in OtherManifests.otherLists(in: folder) where !lists.contains(where: { provides($0, package) }) {
         if let list = try? PythonRequirements(in: folder, fileName: name, builder: builder), provides(list, package) { lists.append(list) }

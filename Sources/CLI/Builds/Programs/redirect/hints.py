@@ -193,8 +193,8 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
     causes = connections[:1] or (earlier[-1:] + found[-3:] if has_failed else hidden[-1:])
     # An error that the code raises in place of another one adds nothing.
     causes = [each for each in causes if not re.match(r"raise |(return )?(\w+\.)?abort\(", each[1][1]) or found == [each]] or causes
-    is_import = bool(causes) and causes[-1][0].startswith(("ImportError", "ModuleNotFoundError"))
-    causes = [each for each in causes[:-1] if not is_import and not (each[0] in optional and "No module" in each[0])] + causes[-1:]
+    causes = [each for each in causes[:-1] if tracing().may_explain(each[0], each[1][1], causes[-1][0])] + causes[-1:]
+    causes = [each for each in causes[:-1] if not (each[0] in optional and "No module" in each[0])] + causes[-1:]
     suspects_variables = has_failed and not causes and (not package_errors or bool(re.search(inputs.ABSENCE, str([*package_errors]))))
     given: list[str] = []
     reported = [each for each in found if has_failed and each[0] in swallowed and id(exceptions.get(each[0])) in inputs.handled]
@@ -218,7 +218,7 @@ def report(has_failed: bool, is_refused: bool = False) -> None:
         for text, name in [each for each in package_errors.copy().items() if each[1]][-2:]:
             where = tracing().exit_taken(["^return"])[0]
             suspect = f"what {where} returns to it" if where else "its settings"
-            step = project.absent_application(text, name) or advice(text)
+            step = project.absent_application(text, name) or tracing().database_step(text) or advice(text)
             step = step or f"check {suspect}, or pin the version that the code was written for"
             hint(f"{text.replace(':', f' in the package {name}:', 1)}; {step}")
     if suspects_variables or is_refused or unreachable or connections:

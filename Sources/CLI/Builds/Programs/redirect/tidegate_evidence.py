@@ -106,11 +106,13 @@ def signature_step(function: "Any", error: BaseException) -> str:
     return step + (", or " + project.other_release(owner, version) if owner and "unexpected keyword" in str(error) else "")
 
 
-def builtin_step(file: str, node: "Any", scope: "dict[str, Any]") -> str:
+def builtin_step(error: BaseException, file: str, node: "Any", scope: "dict[str, Any]") -> str:
     """A name such as `id` or `input` causes no NameError if its quotes or its assignment are missing, so a later line fails."""
     for path, line in [(file, node), *suppliers(file, node, source(file, node))]:
         maps = [each for each in ast.walk(line) if isinstance(each, ast.Dict) and not hasattr(line, "body")]
-        for name in [part.id for each in maps for part in [*each.keys, *each.values] if isinstance(part, ast.Name)]:
+        for name, number in [(part.id, part.lineno) for each in maps for part in [*each.keys, *each.values] if isinstance(part, ast.Name)]:
+            if name not in scope and f'value "<class {name!r}>' in str(error):
+                return f"because {own_code.shown(path)}:{number} holds Python's type {name}, write a value in place of `{name}`"
             if name not in scope and inspect.isbuiltin(getattr(builtins, name, None)):
                 return f'because {name} is a function of Python in {quoted(path, line)}, write "{name}" there, or assign {name} first'
     return ""
@@ -137,8 +139,8 @@ def mistake(error: BaseException) -> str:
             return f"add `import {name}`, or define that name" if name + "." in source(file, node) and name != "datetime" else ""
         near = {"true": "True", "false": "False", "null": "None"}.get(name) or similar(name, list(scope))
         return near and f"write {near}, or define {name}"
-    if "builtin_function_or_method" in str(error):
-        return builtin_step(file, node, scope)
+    if "builtin_function_or_method" in str(error) or "<class 'type'>" in str(error):
+        return builtin_step(error, file, node, scope)
     is_in_backend = "NoneType" in str(error) and re.search(r"/db/backends/\w+/base.py", innermost(error).f_code.co_filename)
     if is_in_backend or re.search(r"settings\.DATABASES|available database backend|attribute 'drivername'", str(error)):
         return trace(file, node, "DATABASES, SQLALCHEMY_DATABASE_URI")

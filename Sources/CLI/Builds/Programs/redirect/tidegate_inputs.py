@@ -243,7 +243,7 @@ def absence(error: BaseException) -> str:
         if roots and not own_code.contains(file):
             package = file[max(map(len, roots)):].split("/")[0]
             return f"because the package {package} was written for another Python, require a version of it that fits this runtime"
-    fields = re.findall(r"(?mi)^(\w+)\n +field required", str(error))
+    fields = re.findall(r"(?mi)^(\w+)\n  (?!extra )\w", str(error)) if " validation error" in str(error) else []
     models = dict.fromkeys([getattr(error, "model", None), *map(type, frames[-1].f_locals.values())] if fields else [], fields)
     # Pydantic copies all variables at once, so only its objects show which ones are empty.
     for kind in re.findall(r'(table|secret|bucket)(?:(?:name|id), value: 0| name "")', str(error).lower()):

@@ -79,7 +79,8 @@ def module_advice(name: str, code: str) -> str:
     lines = linecache.getlines(ROOT + "requirements.txt")
     listed = re.findall(r"(?m)^(\w[\w-]*) *(?:[=<>~\[][^;\n]*)?$", "".join(lines).lower())
     if name.lower() in [each.replace("-", "_") for each in listed]:
-        return "requirements.txt lists it, but it was not installed; resolve the warning about that file above"
+        step = "with --code, run `pip install -r requirements.txt -t .` in that folder; otherwise resolve the warning about that file above"
+        return "requirements.txt lists it, but it was not installed; " + step
     for folder in holders(name, ROOT):
         if folder != ROOT:
             inner = shown(folder)
@@ -127,6 +128,12 @@ def absent_handler(wanted: str) -> str:
     # If the module has handlers, those of other modules belong to other functions.
     near = " or ".join(moved[:3] or difflib.get_close_matches(wanted, inside or found, 3, 0))
     step = f"define it, or set the handler to {near}" if near else "add it, or name its folder with --code"
+    homes = [folder for folder, _ in walk(PROJECT) if os.path.isfile(f"{folder}/{module.replace('.', '/')}.py")]
+    if len(homes) == 1 and not moved and not os.path.isfile(ROOT + module.replace(".", "/") + ".py"):
+        home = os.path.relpath(homes[0], PROJECT)
+        step = f"{home}/ has that module; make it the function's folder in the template, or copy its files into the function's folder"
+    elif not homes and module.startswith("wsgi") and "serverless-wsgi" in "".join(linecache.getlines(ROOT + "serverless.yml")):
+        step = "for serverless-wsgi, set the handler to wsgi_handler.handler"
     return f"the function's code has no {wanted}; {step}"
 
 

@@ -93,6 +93,21 @@ def is_harmless(error: "Any") -> bool:
     return any(re.match(substitute, source(file, part)) for each in handlers if not each.name for part in each.body)
 
 
+def may_explain(caught: str, code: str, last: str) -> bool:
+    """No caught error explains a failed import, and an optional field of the request does not explain an absent table or bucket."""
+    is_field = caught.startswith(("KeyError", "TypeError")) and bool(re.search(r"request\.|\bevent\[|body\[", code))
+    lacks_resource = bool(re.search(r"\((ResourceNotFoundException|NoSuchBucket)\)", last))
+    return not last.startswith(("ImportError", "ModuleNotFoundError")) and not (is_field and lacks_resource)
+
+
+def database_step(text: str) -> str:
+    """For Django's incomplete DATABASES. A package may have read its variables, and such reads are not recorded."""
+    files = [each["__file__"] for each in project.modules() if "DATABASES" in each] if "settings.DATABASES" in text else []
+    code = " ".join(source(file, node) for file in files for name, node, _ in bindings(file) if name == "DATABASES")
+    names = [name for name in dict.fromkeys(re.findall(r"""\(["']([A-Z][A-Z0-9_]+)["']""", code)) if not inputs.settings().get(name)]
+    return f"because DATABASES reads unset variables, start a database, and pass {inputs.options(names)}" if names else ""
+
+
 def left_blank(file: str, line: int) -> "list[Any]":
     """The rest of the `try` statement that failed in this line, unless its handlers supply a real value instead."""
     failed = statement(file, line)

@@ -235,6 +235,8 @@ def absent_resource(host: str, path: str, request: bytes, response: bytes) -> tu
     if kind == "table" and not key:
         step += ("; that key is incomplete: replace KEY, write N for a number's type, and for a sort key add "
                  "AttributeName=SORT,KeyType=RANGE to the schema and AttributeName=SORT,AttributeType=S to the definitions")
+        queried = {use.names[0] for use in tables.key_uses(name) if use.is_ordered and re.fullmatch(r"[\w.#-]+", use.names[0], re.ASCII)}
+        step += f"; the code queries a table by {min(queried)}" if len(queried) == 1 else ""
     near = tables.similar(name) if kind == "table" else ""
     is_misnamed = not is_valid or kind == "topic" and not address.startswith("arn:")
     if near:

@@ -34,14 +34,17 @@ called_keys: dict[str, dict[str, str]] = {}
 
 
 def create_as_defined(table: str) -> None:
-    """A definition whose name is a variable counts only if the project has no other table."""
+    """A definition whose name is a variable counts only if no other definition and no key in the code shows another table."""
     definitions = list(find(SETTINGS["project"]))
     fitting = [each for each in definitions if each[0] == table]
     roots = [str(folder) for folder in pathlib.Path(SETTINGS["project"], "_").parents if os.path.exists(folder / ".git")]
     if not fitting and roots and roots[0] != SETTINGS["project"]:
         fitting = [each for each in find(roots[0]) if each[0] == table]
     if not fitting and not SETTINGS.get("declares_tables") and not len(dynamodb._tables):
-        fitting = [] if any(name for name, _, _ in definitions) else definitions
+        used = {name for use in key_uses(table) for name in use.names} if definitions else set()
+        schemas = [str(shape["KeySchema"]) for _, shape, _ in definitions if isinstance(shape["KeySchema"], list)]
+        uses_other_key = any(repr(name) not in schema for name in used for schema in schemas)
+        fitting = [] if uses_other_key or any(name for name, _, _ in definitions) else definitions
     fitting = [each for each in fitting if isinstance(each[1]["KeySchema"], list)] or fitting
     if not fitting or any(shape["KeySchema"] != fitting[0][1]["KeySchema"] for _, shape, _ in fitting):
         return
@@ -74,6 +77,8 @@ def key_use(node: ast.AST, variables: dict[str, ast.expr]) -> KeyUse:
     condition = options.get("KeyConditionExpression")
     may_use_index = "IndexName" in options or None in options
     text = ast.unparse(condition) if condition and not may_use_index else ""
+    if only := re.fullmatch(r"'(\w+) ?= ?:\w+'", text):
+        return KeyUse(table, [only[1]], is_ordered=True, may_lack_sort_key=True)
     # A partition key can only be compared for equality.
     comparisons = sorted(re.findall(r"\bKey\('([^']{1,255})'\)\.(\w+)", text), key=lambda each: each[1] != "eq")
     is_whole = len(comparisons) == text.count(" & ") + 1
@@ -115,13 +120,18 @@ def modules_with_keys() -> Iterator[Keys]:
             yield read_module(file, (status.st_ctime_ns, status.st_size))
 
 
+def key_uses(table: str) -> list[KeyUse]:
+    return [use for _, keys in modules_with_keys() for use in keys if use.table in ("", table)]
+
+
 def similar(table: str) -> str:
     """The existing table that an absent one probably stands for. Names at AWS often have a stage or a random ending."""
     def folded(name: str) -> str:
         return name.lower().replace("-", "").replace("_", "")
 
     names: list[str] = [name for name in dynamodb._tables.keys() if folded(name) == folded(table)]
-    names = names or [name for name in dynamodb._tables.keys() if table.startswith(name + "-") or name.startswith(table + "-")]
+    names = names or [name for name in dynamodb._tables.keys()
+                      if table.startswith(name + "-") or name.startswith((table + "-", table + "_"))]
     return names[0] if len(names) == 1 else ""
 
 
@@ -152,7 +162,7 @@ def key_options(table: str) -> str:
 
 def keys_in_code(table: str) -> list[list[str]]:
     """The distinct keys that the table may have. The partition key comes first, as a model or query shows it, or else as written."""
-    uses = [use for _, keys in modules_with_keys() for use in keys if use.table in ("", table)]
+    uses = key_uses(table)
     if table in called_keys:
         uses.append(KeyUse(table, list(called_keys[table])))
     partition_keys = {use.names[0] for use in uses if use.is_ordered}
