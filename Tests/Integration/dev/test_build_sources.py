@@ -98,10 +98,10 @@ class PythonSources(ProductionCase):
         write(self.folder, {"src/pyproject.toml": manifest + '\nadded = {platform = "linux"}'})
         self.assertIn("poetry.lock has no version of added", self.build(status=1))
 
-    def test_a_malformed_project_file_beside_a_list_stops_build_and_stops_dev_if_it_has_an_index(self) -> None:
+    def test_a_malformed_project_file_beside_a_list_stops_the_installation_only_if_it_has_an_index(self) -> None:
         for text, is_installed in (("[project", True), (self.uv.replace("url", "uri"), False), (self.uv + "[", False)):
             write(self.folder / "src", {"pyproject.toml": text, "requirements.txt": "near", "index.py": versions("near")})
-            self.assertIn("cannot read the dependencies in pyproject.toml", self.build(status=1))
+            self.assertIn("cannot read the dependencies in pyproject.toml", self.build(status=0 if is_installed else 1))
             done = command("invoke", "Hello", folder=self.folder, environment=self.environment)
             self.assertEqual("9.0" in done.stdout, is_installed, done.stderr)
             self.assertIn("without the project's indexes" if is_installed else "cannot read the dependencies", done.stderr)

@@ -112,7 +112,7 @@ struct PythonRequirements {
       if !namesIndex { manifests.append(manifest) }
     } catch {
       let mayBePrivate: Bool = texts.joined().range(of: #"(poetry|uv)\.(source|index)|index(-url)? ?="#, options: .regularExpression) != nil
-      if !namesIndex, mayBePrivate || builder.context.isProduction { throw error }
+      if !namesIndex, mayBePrivate { throw error }
       lockDifference = "is installed without the project's indexes: \(error)"
     }
   }
