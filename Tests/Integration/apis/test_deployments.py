@@ -215,6 +215,7 @@ class ThreeNodes(Deploying):
         self.assertEqual((said["applied"], sorted(r["node"] for r in said["refused"])), (["a"], ["b", "c"]))
         self.assertEqual([version(n) for n in nodes], ["two", "one", "one"])
         self.assertEqual([n.metrics()[("tidegate_deployments_behind", ())] for n in nodes], [0, 1, 1])
+        self.assertEqual(["is not served as it is deployed" in n.admin("/overview").text for n in nodes], [False, True, True])
         self.await_states(nodes[0], a="applied", b="refused", c="refused")
         nodes[2].process.kill()
         nodes[2].start()

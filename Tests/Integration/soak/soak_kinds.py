@@ -317,6 +317,21 @@ def reload(site, _):
         site.on_all_nodes(deployments.version, name)
 
 
+@kind(1)
+def refused_reload(site, node):
+    """A route calls a function that cannot run, which the node considers for a retry."""
+    name = site.name()
+    served = node.path.read_text()
+    first, *others = node.config["apis"]
+    broken = {"command": ["an-absent-program"]}
+    node.write({**node.config, "functions": {**node.config["functions"], name: broken},
+                "apis": [{**first, "routes": {**first["routes"], f"GET /{name}": {"function": name}}}, *others]})
+    try:
+        check(f"{name} cannot run" in node.admin("/reload", "POST", AUTHORIZED).text, True)
+    finally:
+        node.write(served)
+
+
 @kind(3)
 def admin_key(site, node):
     """The name recurs, because the cluster remembers each deleted name for at least a week."""

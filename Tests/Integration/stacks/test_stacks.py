@@ -76,14 +76,13 @@ class Cluster(unittest.TestCase):
         self.assertEqual((body(first), body(second)), ("hi", 404))
 
     def test_a_node_that_joins_while_the_package_index_fails_serves_when_it_is_back(self):
-        code = {"app/src/index.py": "def handler(*_): return {'statusCode': 200, 'body': 'hi'}"}
+        code = {"app/src/index.py": "import boto3\ndef handler(*_): return {'statusCode': 200, 'body': 'hi'}"}
         functions = {"own": {"runtime": PYTHON, "handler": "index.handler", "code": "app/src", "timeout": "20s"}}
         files = code | {"app/template.yaml": template(Hello=function("/prod/own", Runtime=PYTHON)), "own.json": proxy_document("own")}
         config, _ = self.member("a", [], functions=functions, apis=[{"openapi": "own.json", "hosts": ["own.test"], "stages": {"prod": {}}}],
                                 stacks=[STACK[0] | {"apis": {"ServerlessHttpApi": {"hosts": ["stack.test"]}}}])
         self.start((config, files, {"PATH": f"{FRAMEWORKS}/bin:/usr/bin"}))
         index = self.enterContext(Project({}))
-        wheel(index, "boto3", "1.30")
         second = self.start((*self.member("b", [config["cluster"]["listen"]], code, functions=functions),
                              {"PATH": "/usr/bin", "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(index)}))
         wait_until(lambda: second.process.output.count("cannot apply a deployment") >= 2, "the second node refuses both APIs", 120)
@@ -95,6 +94,10 @@ class Cluster(unittest.TestCase):
             for pattern in ("awslambdaric/*.py", "simplejson/*.py", "runtime_client*.so", "snapshot_restore_py.py"):
                 for path in set(installed.glob(pattern)) - {installed / "awslambdaric/__init__.py"}:
                     out.write(path, path.relative_to(installed))
+        wait_until(lambda: "is not served" not in second.admin("/overview", fields=AUTHORIZED).text, "the node applies both APIs", 150)
+        wait_until(lambda: "could not install boto3" in second.process.output, "the node reports that boto3 is still absent")
+        self.assertEqual(get(second.port(), "/prod/own", host="stack.test").status, 500)
+        wheel(index, "boto3", "1.30")
         wait_until(lambda: all(get(second.port(), "/prod/own", host=host).body == b"hi" for host in ("stack.test", "own.test")),
                    "the second node serves both APIs", 150)
 

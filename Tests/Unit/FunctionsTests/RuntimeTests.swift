@@ -174,7 +174,7 @@ import Testing
     let test = try TestHost()
     var python = Interpreter(program: try test.write(["python3": "#!/bin/sh\nexit 1"]) + "/python3")
     python.abi = "test"
-    var packages = PythonPackages(toolsFolder: test.folder + "/tools") { _ in }
+    let packages = PythonPackages(toolsFolder: test.folder + "/tools") { _ in }
     let error = #expect(throws: FunctionError.self) { try packages.folders(for: python) }
     #expect(error?.description.contains("apt-get install python3-pip") == true)
     #expect(Files.names(in: test.folder + "/tools").isEmpty)

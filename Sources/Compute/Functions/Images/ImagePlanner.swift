@@ -51,32 +51,28 @@ struct ImagePlanner: Sendable {
   mutating func plan(_ deployment: FunctionDeployment) throws(FunctionError) -> LaunchPlan? {
     let definition: FunctionDefinition = deployment.definition
     guard let image = deployment.image, let settings = definition.image else { return nil }
-    do throws(FunctionError) {
-      let sandbox: ImageSandbox = if let known = self.sandbox { known } else { try ImageSandbox(options, folder: folder) }
-      self.sandbox = sandbox
-      var draft: Draft = Draft(definition: definition, root: ImageRoot(folder: image.root))
-      let own: ImageConfiguration = image.configuration
-      let user: ImageUser = try ImageUser(own.user, in: draft.root)
-      try setVariables(of: deployment, over: own.environment, home: user.home, &draft)
-      let entryPoint: [String] = settings.entryPoint.isEmpty ? own.entryPoint : settings.entryPoint
-      let command: [String] = entryPoint + (settings.command.isEmpty ? own.command : settings.command)
-      let workingFolder: String = [settings.workingFolder, own.workingFolder].first { !$0.isEmpty } ?? "/"
-      try check(command, in: workingFolder, draft)
-      if let debugger = options.debugger(for: definition) { try openPort(of: debugger, command: command, &draft) }
-      let names: [String] = draft.root.resolve("/opt/extensions").map(Files.names(in:)) ?? []
-      let web: WebSettings? = definition.isWebServer || names.contains(WebSettings.adapterName) ? try WebSettings(draft.variables) : nil
-      draft.warnings += (web?.ignoredNames ?? []).map { "the Lambda Web Adapter's setting \($0) is not supported and is ignored" }
-      var plan: LaunchPlan = LaunchPlan(
-        sandbox: sandbox.command(root: image.root, user: user, mounts: draft.mounts, scratchBytes: definition.scratchBytes),
-        command: command, workingFolder: workingFolder, environment: draft.variables,
-        cgroupBytes: definition.memoryBytes + definition.scratchBytes, web: web, callsPerProcess: definition.callsPerProcess)
-      plan.shell = sandbox.shell
-      plan.extensions = try extensions(among: names, &draft)
-      for text in draft.warnings.map({ "function \(definition.name): \($0)" }) where warnings.insert(text).inserted { options.warn(text) }
-      return plan
-    } catch {
-      throw FunctionError("function \(definition.name) cannot run: \(error)")
-    }
+    let sandbox: ImageSandbox = if let known = self.sandbox { known } else { try ImageSandbox(options, folder: folder) }
+    self.sandbox = sandbox
+    var draft: Draft = Draft(definition: definition, root: ImageRoot(folder: image.root))
+    let own: ImageConfiguration = image.configuration
+    let user: ImageUser = try ImageUser(own.user, in: draft.root)
+    try setVariables(of: deployment, over: own.environment, home: user.home, &draft)
+    let entryPoint: [String] = settings.entryPoint.isEmpty ? own.entryPoint : settings.entryPoint
+    let command: [String] = entryPoint + (settings.command.isEmpty ? own.command : settings.command)
+    let workingFolder: String = [settings.workingFolder, own.workingFolder].first { !$0.isEmpty } ?? "/"
+    try check(command, in: workingFolder, draft)
+    if let debugger = options.debugger(for: definition) { try openPort(of: debugger, command: command, &draft) }
+    let names: [String] = draft.root.resolve("/opt/extensions").map(Files.names(in:)) ?? []
+    let web: WebSettings? = definition.isWebServer || names.contains(WebSettings.adapterName) ? try WebSettings(draft.variables) : nil
+    draft.warnings += (web?.ignoredNames ?? []).map { "the Lambda Web Adapter's setting \($0) is not supported and is ignored" }
+    var plan: LaunchPlan = LaunchPlan(
+      sandbox: sandbox.command(root: image.root, user: user, mounts: draft.mounts, scratchBytes: definition.scratchBytes),
+      command: command, workingFolder: workingFolder, environment: draft.variables,
+      cgroupBytes: definition.memoryBytes + definition.scratchBytes, web: web, callsPerProcess: definition.callsPerProcess)
+    plan.shell = sandbox.shell
+    plan.extensions = try extensions(among: names, &draft)
+    for text in draft.warnings.map({ "function \(definition.name): \($0)" }) where warnings.insert(text).inserted { options.warn(text) }
+    return plan
   }
 
   private func check(_ command: [String], in workingFolder: String, _ draft: Draft) throws(FunctionError) {

@@ -41,8 +41,10 @@ struct FunctionLayout {
 
   /// Shows a file or folder of the node below /var/runtime, and returns the path that the function must use.
   mutating func showInRuntime(_ path: String) -> String {
-    mounts.append(Sandbox.Mount(path, at: "/var/runtime/\(Files.name(path))"))
-    return isSandboxed ? "/var/runtime/\(Files.name(path))" : path
+    var mount: Sandbox.Mount = Sandbox.Mount(path, at: "/var/runtime/\(Files.name(path))")
+    mount.mayAppearLater = true
+    mounts.append(mount)
+    return isSandboxed ? mount.destination : path
   }
 
   mutating func showBootstrap(_ name: String) -> String { showInRuntime("\(hostFolder)/\(name)") }

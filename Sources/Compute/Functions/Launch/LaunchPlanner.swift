@@ -48,66 +48,62 @@ struct LaunchPlanner: Sendable {
 
   mutating func plan(_ deployment: FunctionDeployment) throws(FunctionError) -> LaunchPlan {
     let definition: FunctionDefinition = deployment.definition
-    do {
-      try checkFolders(deployment)
-      let layout: FunctionLayout = FunctionLayout(deployment, hostFolder: folder.path, isSandboxed: sandbox != nil)
-      var draft: Draft = Draft(
-        definition: definition, layout: layout, environment: try FunctionEnvironment(definition, layout: layout, options: options),
-        debugger: options.debugger(for: definition))
-      if let pem = deployment.trustedCertificate {
-        var layout: FunctionLayout = draft.layout
-        // Only `dev` reads a file that a function names.
-        let ownBundle: String? = options.showsLambdaPaths && sandbox == nil ? definition.environment["SSL_CERT_FILE"] : nil
-        try TrustedCertificate(pem: pem, ownBundle: ownBundle).install(in: folder.path, &layout, &draft.environment)
-        draft.layout = layout
-      }
-      let web: WebSettings? = try webSettings(draft)
-      var command: [String] = web != nil && definition.command.isEmpty ? try webCommand(&draft) : try command(&draft)
-      let libraries: [String: String] = SystemLibraries.replacements(for: deployment, interpreter: draft.interpreter)
-      if !libraries.isEmpty { draft.prepend([draft.layout.showInRuntime(try folder.subfolder(links: libraries))], to: "LD_LIBRARY_PATH") }
-      // As at AWS, concurrent calls of a Python or Ruby handler do not share an interpreter.
-      let callsPerProcess: Int = [.python, .ruby].contains(draft.bootstrap) ? 1 : definition.callsPerProcess
-      if callsPerProcess > 1 { draft.environment.reserved["AWS_LAMBDA_MAX_CONCURRENCY"] = String(callsPerProcess) }
-      let variables: [String: String] = draft.environment.variables
-      if let wrapper = variables["AWS_LAMBDA_EXEC_WRAPPER"], !wrapper.isEmpty, definition.runtime?.hasPrefix("provided") == false,
-        web == nil || wrapper != WebSettings.adapterWrapper
-      {
-        let path: String? = layout.locate(wrapper)?.function
-        // Monitoring agents come in layers that are stored at AWS.
-        let isInAbsentLayer: Bool = path == nil && wrapper.hasPrefix("/opt/") && Files.mode(wrapper) == nil
-        if options.showsLambdaPaths, isInAbsentLayer {
-          warn(definition, "no local layer has its wrapper \(wrapper.debugDescription), so it starts without that")
-        } else {
-          command.insert(path ?? wrapper, at: 0)
-        }
-      }
-      if draft.debugger != nil && draft.environment.reserved["_TIDEGATE_DEBUG_PORT"] == nil {
-        warn(definition, "its timeout is suspended, but it gets no debugger port; attach to its process")
-      }
-      if sandbox == nil && options.showsLambdaPaths && lambdaPaths == nil && layout.layers != nil {
-        warn(definition, "its layers are searched but are not in /opt; for that, install bubblewrap and allow it to create namespaces")
-      }
-      guard !(command + variables.values).contains(where: { $0.utf8.contains(0) }) else {
-        throw FunctionError("its command or handler contains a NUL character; remove it")
-      }
-      for name in draft.environment.ignoredNames {
-        warn(definition, "the environment variable \(name) is reserved by Lambda and is ignored")
-      }
-      let extensions: [String] = try extensions(draft)
-      // Wrappers and extensions may put a proxy in front of the Runtime API, which must see the calls.
-      let offersPipe: Bool =
-        [.node, .python, .java].contains(draft.bootstrap) && web == nil && extensions.isEmpty
-        && variables["AWS_LAMBDA_EXEC_WRAPPER", default: ""].isEmpty
-      return LaunchPlan(
-        sandbox: sandbox?.command(mounts: draft.layout.mounts, links: draft.layout.links, scratchBytes: definition.scratchBytes) ?? [],
-        command: command, workingFolder: layout.task, environment: variables,
-        // The sandbox's /tmp is held in memory, and the kernel charges it to the cgroup.
-        cgroupBytes: definition.memoryBytes + (sandbox == nil ? 0 : definition.scratchBytes), substitutePython: draft.substitutePython,
-        lambdaPaths: lambdaPaths?.command(for: deployment, layout: draft.layout) ?? [], extensions: extensions, web: web,
-        usesNodeBootstrap: draft.bootstrap == .node, offersPipe: offersPipe, callsPerProcess: callsPerProcess)
-    } catch {
-      throw FunctionError("function \(definition.name) cannot run: \(error)")
+    try checkFolders(deployment)
+    let layout: FunctionLayout = FunctionLayout(deployment, hostFolder: folder.path, isSandboxed: sandbox != nil)
+    var draft: Draft = Draft(
+      definition: definition, layout: layout, environment: try FunctionEnvironment(definition, layout: layout, options: options),
+      debugger: options.debugger(for: definition))
+    if let pem = deployment.trustedCertificate {
+      var layout: FunctionLayout = draft.layout
+      // Only `dev` reads a file that a function names.
+      let ownBundle: String? = options.showsLambdaPaths && sandbox == nil ? definition.environment["SSL_CERT_FILE"] : nil
+      try TrustedCertificate(pem: pem, ownBundle: ownBundle).install(in: folder.path, &layout, &draft.environment)
+      draft.layout = layout
     }
+    let web: WebSettings? = try webSettings(draft)
+    var command: [String] = web != nil && definition.command.isEmpty ? try webCommand(&draft) : try command(&draft)
+    let libraries: [String: String] = SystemLibraries.replacements(for: deployment, interpreter: draft.interpreter)
+    if !libraries.isEmpty { draft.prepend([draft.layout.showInRuntime(try folder.subfolder(links: libraries))], to: "LD_LIBRARY_PATH") }
+    // As at AWS, concurrent calls of a Python or Ruby handler do not share an interpreter.
+    let callsPerProcess: Int = [.python, .ruby].contains(draft.bootstrap) ? 1 : definition.callsPerProcess
+    if callsPerProcess > 1 { draft.environment.reserved["AWS_LAMBDA_MAX_CONCURRENCY"] = String(callsPerProcess) }
+    let variables: [String: String] = draft.environment.variables
+    if let wrapper = variables["AWS_LAMBDA_EXEC_WRAPPER"], !wrapper.isEmpty, definition.runtime?.hasPrefix("provided") == false,
+      web == nil || wrapper != WebSettings.adapterWrapper
+    {
+      let path: String? = layout.locate(wrapper)?.function
+      // Monitoring agents come in layers that are stored at AWS.
+      let isInAbsentLayer: Bool = path == nil && wrapper.hasPrefix("/opt/") && Files.mode(wrapper) == nil
+      if options.showsLambdaPaths, isInAbsentLayer {
+        warn(definition, "no local layer has its wrapper \(wrapper.debugDescription), so it starts without that")
+      } else {
+        command.insert(path ?? wrapper, at: 0)
+      }
+    }
+    if draft.debugger != nil && draft.environment.reserved["_TIDEGATE_DEBUG_PORT"] == nil {
+      warn(definition, "its timeout is suspended, but it gets no debugger port; attach to its process")
+    }
+    if sandbox == nil && options.showsLambdaPaths && lambdaPaths == nil && layout.layers != nil {
+      warn(definition, "its layers are searched but are not in /opt; for that, install bubblewrap and allow it to create namespaces")
+    }
+    guard !(command + variables.values).contains(where: { $0.utf8.contains(0) }) else {
+      throw FunctionError("its command or handler contains a NUL character; remove it")
+    }
+    for name in draft.environment.ignoredNames {
+      warn(definition, "the environment variable \(name) is reserved by Lambda and is ignored")
+    }
+    let extensions: [String] = try extensions(draft)
+    // Wrappers and extensions may put a proxy in front of the Runtime API, which must see the calls.
+    let offersPipe: Bool =
+      [.node, .python, .java].contains(draft.bootstrap) && web == nil && extensions.isEmpty
+      && variables["AWS_LAMBDA_EXEC_WRAPPER", default: ""].isEmpty
+    return LaunchPlan(
+      sandbox: sandbox?.command(mounts: draft.layout.mounts, links: draft.layout.links, scratchBytes: definition.scratchBytes) ?? [],
+      command: command, workingFolder: layout.task, environment: variables,
+      // The sandbox's /tmp is held in memory, and the kernel charges it to the cgroup.
+      cgroupBytes: definition.memoryBytes + (sandbox == nil ? 0 : definition.scratchBytes), substitutePython: draft.substitutePython,
+      lambdaPaths: lambdaPaths?.command(for: deployment, layout: draft.layout) ?? [], extensions: extensions, web: web,
+      usesNodeBootstrap: draft.bootstrap == .node, offersPipe: offersPipe, callsPerProcess: callsPerProcess)
   }
 
   private func checkFolders(_ deployment: FunctionDeployment) throws(FunctionError) {

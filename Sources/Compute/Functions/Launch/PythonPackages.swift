@@ -1,50 +1,105 @@
 // Installs the packages that Lambda's Python runtime provides, if the interpreter lacks them.
+import Dispatch
 import Glibc
 import Runtime
 
 /// Installs with `pip --target` into a folder of the node, which changes no Python installation and is allowed under PEP 668.
-struct PythonPackages: Sendable {
+final class PythonPackages: Sendable {
+  private struct Failure {
+    let error: FunctionError
+    let time: MonotonicTime
+    var isBeingRetried: Bool = false
+  }
+
   private static let requirements: [String: String] = [
     "awslambdaric": "awslambdaric>=2,<5", "boto3": "boto3>=1.26,<2", "debugpy": "debugpy>=1.6,<2",
   ]
   private static let installSeconds: Int = 300
   /// A failed installation is not repeated for each function of a deployment.
   private static let retryDelay: Duration = .seconds(30)
-
-  let toolsFolder: String
-  let warn: @Sendable (String) -> Void
-  /// The last failure, by folder.
-  private var failures: [String: (error: FunctionError, time: MonotonicTime)] = [:]
+  /// It is shorter, so that a retry in the background starts before a deployment would wait for one.
+  private static let backgroundRetrySeconds: Int = 15
+  private static let backgroundRetrySecondsMax: Int = 300
   /// The Python into which the wheel is installed. It has the packages if the wheel's extra `dev` was chosen.
-  private lazy var wheelPython: Interpreter? = ChildProcess.inheritedEnvironment["TIDEGATE_WHEEL_PYTHON"].flatMap {
+  private static let wheelPython: Interpreter? = ChildProcess.inheritedEnvironment["TIDEGATE_WHEEL_PYTHON"].flatMap {
     Interpreter(probing: $0, .python)
   }
 
-  init(toolsFolder: String, warn: @escaping @Sendable (String) -> Void) { (self.toolsFolder, self.warn) = (toolsFolder, warn) }
+  private let toolsFolder: String
+  private let warn: @Sendable (String) -> Void
+  /// The last failure, by folder. Callers wait on this lock for a first attempt, but not for a retry: a stalled index makes those slow.
+  private let failures: Locked<[String: Failure]> = Locked([:])
 
-  /// The installed folders that `python` needs on its module path. Functions can run without boto3, so that failure is a warning.
-  mutating func folders(for python: Interpreter, packages: [String] = ["awslambdaric", "boto3"]) throws(FunctionError) -> [String] {
+  init(toolsFolder: String, warn: @escaping @Sendable (String) -> Void) {
+    self.toolsFolder = toolsFolder
+    self.warn = warn
+  }
+
+  /// The folders that `python` needs on its module path. Functions can run without boto3, so its folder may appear only later.
+  func folders(
+    for python: Interpreter, packages: [String] = ["awslambdaric", "boto3"], isInBackground: Bool = false
+  ) throws(FunctionError) -> [String] {
     var folders: [String] = []
     for package in packages where python.packageFolders[package] == nil {
-      if wheelPython?.abi == python.abi, let folder = wheelPython?.packageFolders[package] {
+      if let wheel = PythonPackages.wheelPython, wheel.abi == python.abi, let folder = wheel.packageFolders[package] {
         if !folders.contains(folder) { folders.append(folder) }
         continue
       }
       let folder: String = "\(try Files.makeFolder(toolsFolder))/\(package)-\(python.abi)"
-      let mayTry: Bool = failures[folder].map { SystemTime().monotonic() - $0.time >= PythonPackages.retryDelay } ?? true
+      folders.append(folder)
+      guard !Files.isFolder(folder), let failure = installOnce(package, for: python, into: folder), package != "boto3" else { continue }
+      let delay: Duration = isInBackground ? .seconds(PythonPackages.backgroundRetrySeconds) : PythonPackages.retryDelay
+      guard claimRetry(of: folder, after: delay) else { throw failure }
       do {
-        if mayTry && !Files.isFolder(folder) { try install(package, for: python, into: folder) }
+        try install(package, for: python, into: folder)
+        failures.withLock { $0[folder] = nil }
       } catch {
-        failures[folder] = (error, SystemTime().monotonic())
-        if package == "boto3" { warn("\(error), and restart; until then, functions that import boto3 must bring their own copy") }
-      }
-      if Files.isFolder(folder) {
-        folders.append(folder)
-      } else if package != "boto3", let failure = failures[folder] {
-        throw failure.error
+        failures.withLock { $0[folder] = Failure(error: error, time: SystemTime().monotonic()) }
+        throw error
       }
     }
     return folders
+  }
+
+  /// Makes the first attempt. Returns the last failure if the package is still absent.
+  private func installOnce(_ package: String, for python: Interpreter, into folder: String) -> FunctionError? {
+    failures.withLock { failures in
+      if Files.isFolder(folder) { return nil }
+      if let failure = failures[folder] { return failure.error }
+      warn("installing \(package) for Python \(python.version) into \(folder); this happens once")
+      do throws(FunctionError) {
+        try install(package, for: python, into: folder)
+        return nil
+      } catch {
+        failures[folder] = Failure(error: error, time: SystemTime().monotonic())
+        if package == "boto3" {
+          warn("\(error); until a retry succeeds, functions that import boto3 must bring their own copy")
+          retryBoto3(for: python, into: folder, afterSeconds: PythonPackages.backgroundRetrySeconds)
+        }
+        return error
+      }
+    }
+  }
+
+  private func claimRetry(of folder: String, after delay: Duration) -> Bool {
+    failures.withLock { failures in
+      guard let failure = failures[folder], !failure.isBeingRetried, SystemTime().monotonic() - failure.time >= delay else { return false }
+      failures[folder]?.isBeingRetried = true
+      return true
+    }
+  }
+
+  /// No deployment is refused for lack of boto3, so no caller repeats its installation.
+  private func retryBoto3(for python: Interpreter, into folder: String, afterSeconds seconds: Int) {
+    DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(seconds)) { [weak self] in
+      guard let self else { return }
+      if !Files.isFolder(folder) { try? install("boto3", for: python, into: folder) }
+      guard Files.isFolder(folder) else {
+        return retryBoto3(for: python, into: folder, afterSeconds: min(2 * seconds, PythonPackages.backgroundRetrySecondsMax))
+      }
+      failures.withLock { $0[folder] = nil }
+      warn("boto3 is now installed for Python \(python.version); new function processes can import it")
+    }
   }
 
   /// The folder appears by a rename, so it is complete even if another node installs at the same time.
@@ -67,7 +122,6 @@ struct PythonPackages: Sendable {
       }
       installer = "\(work)/venv/bin/python"
     }
-    warn("installing \(package) for Python \(python.version) into \(folder); this happens once")
     let flags: [String] = ["--quiet", "--no-input", "--disable-pip-version-check", "--only-binary", ":all:", "--retries", "2"]
     let requirement: String = PythonPackages.requirements[package] ?? package
     let outcome: ChildProcess.Outcome = run([installer, "-m", "pip", "install"] + flags + ["--target", "\(work)/packages", requirement])

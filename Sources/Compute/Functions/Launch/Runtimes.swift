@@ -5,13 +5,13 @@ import Runtime
 /// Its methods block. They have locks of their own, so that pip holds up only the functions that need Python.
 final class Runtimes: Sendable {
   private let interpreters: Locked<InterpreterFinder>
-  private let packages: Locked<PythonPackages>
+  private let packages: PythonPackages
   private let clients: Locked<InstalledClients>
   private let searchPath: String
 
   init(_ options: FunctionHostOptions) {
     interpreters = Locked(InterpreterFinder(searchPath: options.searchPath))
-    packages = Locked(PythonPackages(toolsFolder: options.toolsFolder ?? options.stateFolder, warn: options.warn))
+    packages = PythonPackages(toolsFolder: options.toolsFolder ?? options.stateFolder, warn: options.warn)
     clients = Locked(InstalledClients(options))
     searchPath = options.searchPath
   }
@@ -19,7 +19,7 @@ final class Runtimes: Sendable {
   func find(_ name: String, _ language: Interpreter.Language) -> Interpreter? { interpreters.withLock { $0.find(name, language) } }
 
   func folders(for python: Interpreter, packages names: [String]) throws(FunctionError) -> [String] {
-    try packages.withLock { (packages) throws(FunctionError) -> [String] in try packages.folders(for: python, packages: names) }
+    try packages.folders(for: python, packages: names)
   }
 
   func folder(of client: RuntimeClient) throws(FunctionError) -> String {
@@ -46,7 +46,8 @@ final class Runtimes: Sendable {
     }
     let needed: [String] = function.isWebServer ? ["boto3"] : ["awslambdaric", "boto3"]
     for name in ["python" + Runtimes.pythonVersion(of: runtime), "python3"] {
-      if let python = find(name, .python), (try? folders(for: python, packages: needed)) != nil { return true }
+      guard let python = find(name, .python) else { continue }
+      if (try? packages.folders(for: python, packages: needed, isInBackground: true)) != nil { return true }
     }
     return false
   }

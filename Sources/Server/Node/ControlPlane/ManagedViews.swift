@@ -58,7 +58,7 @@ extension ControlPlaneNode {
     }
     if let codeProblem { failures.append(NodeProblem(kind: .writeFailed, message: codeProblem)) }
     let stalled: [String] = managed.progress.failure.map { ["changes through the management APIs are not applied: \($0)"] } ?? []
-    let unserved: [String] = stalled + gatewayHost.refusedStages + firewall.problems + (keys.review?.problems ?? [])
+    let unserved: [String] = stalled + gatewayHost.refusedDeployments + firewall.problems + (keys.review?.problems ?? [])
     failures += ControlPlaneNode.shortened(unserved).map { NodeProblem(kind: .notServed, message: $0) }
     let stalledSources: [String] = sources.statuses().values.compactMap(\.stallMessage).sorted()
     failures += ControlPlaneNode.shortened(stalledSources).map { NodeProblem(kind: .stalledSource, message: $0) }

@@ -79,10 +79,13 @@ final class NodeGatewayHost: GatewayHost {
     return secrets.contains { $0.count >= 8 && value.contains($0) }
   }
 
-  /// The stages whose stored state this node does not serve, and why.
-  var refusedStages: [String] {
-    server.deploymentService.state.withLock { $0.refused }.filter { $0.key.contains("/") }
-      .map { "the stage \($0.key) is not served as it is stored: \($0.value.reason)" }.sorted()
+  /// The stages and APIs whose deployed state this node does not serve.
+  var refusedDeployments: [String] {
+    server.deploymentService.state.withLock { $0.refused }.map { id, refusal in
+      id.contains("/")
+        ? "the stage \(id) is not served as it is stored: \(refusal.reason)"
+        : "the API \(id) is not served as it is deployed; `tidegate deployments` shows why"
+    }.sorted()
   }
 
   func hasTrustStore(_ name: String) -> Bool { configuration.withLock { $0 }?.access.trustStores[name] != nil }
