@@ -82,6 +82,18 @@ def database(event):
 def handler(event, context):
     return globals()[event["pathParameters"]["case"]](event)
 """
+WRITER: str = """import boto3
+db = boto3.resource("dynamodb")
+NAME = "paints"
+def create(%s):
+    db.create_table(TableName=NAME, KeySchema=[{"AttributeName": "colour", "KeyType": "HASH"}],
+                    AttributeDefinitions=[{"AttributeName": "colour", "AttributeType": "S"}])
+    db.Table("inks").get_item(Key={"colour": "red"})
+def handler(event, context):
+    for number in (1, 2):
+        db.Table(event["pathParameters"]["table"]).put_item(Item={"id": number, "colour": "red"})
+    return {"statusCode": 200}
+"""
 BODY: bytes = b'{"id": 1}'
 
 
@@ -120,6 +132,16 @@ class ObservedSteps(BuildCase):
             dev.get("/Prod/" + case, [], "POST", BODY)
             dev.wait_for(text)
         self.assertNotIn("KeyError: 'note'", dev.process.output)
+
+    def test_a_definition_counts_only_with_the_name_or_the_key_of_the_table(self) -> None:
+        dev = self.serve({"template.yaml": template(Hello=function("/{table}")), "src/index.py": WRITER % "NAME"})
+        self.assertEqual(dev.get("/Prod/paints", [], "POST", BODY).status, 502)
+        dev.wait_for("create-table --table-name paints")
+        self.assertEqual(dev.get("/Prod/inks", [], "POST", BODY).status, 200)
+        dev.wait_for("inks, so it is created as in src/index.py")
+        dev.wait_for("a write replaced an item of the table inks")
+        (self.folder / "create.py").write_text(WRITER % "")
+        self.assertEqual(dev.get("/Prod/paints", [], "POST", BODY).status, 200)
 
     def test_steps_for_absent_tables_have_the_near_name_or_the_key_of_the_call(self) -> None:
         stack = template(Hello=function("/{case}"), Users={"Type": "AWS::Serverless::SimpleTable"},

@@ -1,5 +1,6 @@
 """Finds the tables that a project creates by hand: in commands of the AWS CLI, their JSON files, and calls of boto3. Nothing is run."""
 import ast
+import collections
 import contextlib
 import itertools
 import json
@@ -51,12 +52,22 @@ def in_commands(text: str) -> Iterator[Request]:
         yield request
 
 
+def constants(module: ast.Module) -> dict[str, ast.expr]:
+    """The module's variables that get one literal value, and that no parameter hides."""
+    bound = collections.Counter(node.id for node in ast.walk(module) if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store))
+    bound.update(node.arg for node in ast.walk(module) if isinstance(node, ast.arg))
+    values = {ast.unparse(node.targets[0]): node.value for node in module.body if isinstance(node, ast.Assign)}
+    return {name: value for name, value in values.items() if bound[name] == 1 and isinstance(value, ast.Constant) and value.value}
+
+
 def in_code(text: str) -> Iterator[Request]:
-    for node in ast.walk(ast.parse(text)):
+    module = ast.parse(text)
+    values = constants(module)
+    for node in ast.walk(module):
         if isinstance(node, ast.Call) and getattr(node.func, "attr", "") == "create_table":
             with contextlib.suppress(*UNREADABLE):
-                known = [each for each in node.keywords if each.arg in SHAPE or isinstance(each.value, ast.Constant)]
-                yield {str(each.arg): ast.literal_eval(each.value) for each in known}
+                given = {str(each.arg): values.get(getattr(each.value, "id", ""), each.value) for each in node.keywords}
+                yield {name: ast.literal_eval(value) for name, value in given.items() if name in SHAPE or isinstance(value, ast.Constant)}
 
 
 def find(project: str) -> Iterator[tuple[str | None, Request, str]]:

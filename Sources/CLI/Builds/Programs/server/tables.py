@@ -34,7 +34,7 @@ called_keys: dict[str, dict[str, str]] = {}
 
 
 def create_as_defined(table: str) -> None:
-    """A definition whose name is a variable counts only if no other definition and no key in the code shows another table."""
+    """A definition whose name is a variable counts only if the code uses its key and no other, and no definition has a name."""
     definitions = list(find(SETTINGS["project"]))
     fitting = [each for each in definitions if each[0] == table]
     roots = [str(folder) for folder in pathlib.Path(SETTINGS["project"], "_").parents if os.path.exists(folder / ".git")]
@@ -42,15 +42,17 @@ def create_as_defined(table: str) -> None:
         fitting = [each for each in find(roots[0]) if each[0] == table]
     if not fitting and not SETTINGS.get("declares_tables") and not len(dynamodb._tables):
         used = {name for use in key_uses(table) for name in use.names} if definitions else set()
+        used.update(called_keys.get(table, {}))
         schemas = [str(shape["KeySchema"]) for _, shape, _ in definitions if isinstance(shape["KeySchema"], list)]
         uses_other_key = any(repr(name) not in schema for name in used for schema in schemas)
-        fitting = [] if uses_other_key or any(name for name, _, _ in definitions) else definitions
+        fitting = [] if not used or uses_other_key or any(name for name, _, _ in definitions) else definitions
     fitting = [each for each in fitting if isinstance(each[1]["KeySchema"], list)] or fitting
     if not fitting or any(shape["KeySchema"] != fitting[0][1]["KeySchema"] for _, shape, _ in fitting):
         return
-    _, shape, file = max(fitting, key=lambda each: len(each[1]))
+    defined_name, shape, file = max(fitting, key=lambda each: len(each[1]))
     with contextlib.suppress(LookupError, *UNREADABLE):
         if dynamodb._create_table({**shape, "TableName": table, "BillingMode": "PAY_PER_REQUEST"})[0] == 200:
+            dynamodb._tables[table][INFERRED] = defined_name is None
             warn(f"no template declares the table {table}, so it is created as in {file}")
             return
     warn(f"the definition of the table {table} in {file} is invalid; correct it, or declare the table in a template for --resources")
@@ -213,11 +215,11 @@ def with_inferred_table(action: Callable[[Request], Any], empty: Request | None)
     """`empty` is the result of a read before the first write."""
     def serve(request: Request) -> Any:
         table = str(request.get("TableName", ":"))
+        if table not in dynamodb._tables:
+            remember_key(table, request.get("Key"))
         for name in request.get("RequestItems") or [table]:
             if ":" not in name and name not in dynamodb._tables:
                 create_as_defined(name)
-        if table not in dynamodb._tables:
-            remember_key(table, request.get("Key"))
         # Beside declared tables, an absent one is probably misspelled.
         is_undeclared = ":" not in table and table not in dynamodb._tables and not SETTINGS.get("declares_tables")
         if is_undeclared and (keys := keys_in_code(table)):
