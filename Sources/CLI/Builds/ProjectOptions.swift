@@ -17,6 +17,8 @@ public struct ProjectOptions: Codable, Equatable, Sendable {
   public var commands: [String: String] = [:]
   /// Set for every function, whatever the template says.
   public var environment: [String: String] = [:]
+  /// From the `.env` files beside a Compose file. Its services read them like the shell's variables.
+  public var composeVariables: [String: String] = [:]
   public var variablesFile: String?
   public var givenRegion: String?
   /// The environment of samconfig.toml.
@@ -115,7 +117,7 @@ extension ProjectOptions {
   public func service(_ document: DefinitionDocument) -> ServerlessSummary? {
     var inputs: TemplateInputs = TemplateInputs(stackName: "service")
     (inputs.region, inputs.parameters, inputs.values) = (region, parameters, values)
-    inputs.environment = ProcessInfo.processInfo.environment.merging(environment) { $1 }
+    inputs.environment = composeVariables.merging(ProcessInfo.processInfo.environment) { $1 }.merging(environment) { $1 }
     return ServerlessSummary(document, inputs: inputs)
   }
 }

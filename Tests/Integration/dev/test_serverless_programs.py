@@ -89,6 +89,14 @@ class Services(BuildCase):
             self.assert_body(dev, "2-output prod a,b root file us-east-1")
             dev.wait_for("--parameter remote=")
 
+    def test_services_read_the_dotenv_file_beside_the_compose_file_first(self) -> None:
+        word = "process.env.CODE + ' ${env:TOP} ${env:BOTH} ${env:OWN} ${env:GIVEN}'"
+        self.environment["GIVEN"] = "shell"
+        dev = self.serve({"serverless-compose.yml": {"services": {"shop": {"path": "shop"}}}, "shop/app.js": CODE,
+                          ".env": "CODE=code\nTOP=top\nBOTH=root\nGIVEN=root", "shop/.env": "BOTH=own\nOWN=own",
+                          "shop/serverless.ts": "export default " + configuration(word)})
+        self.assert_body(dev, "code top root own shell")
+
     def test_dotenv_files_have_references_defaults_and_escapes(self) -> None:
         forms = {"=$LATER/v1": "db/v1", "=${NO:-${NONE:-$LATER}}!": "db!", r"=pa\$word": "pa$word", "='$LATER'": "db", "=5$ ${": "5$ ${",
                  ": plain # note": "plain", '="a # b" # "c"': "a # b", '="{"a":1}"': '{"a":1}', "=${LATER:+on}": "on", "=$LOOP": "x"}

@@ -116,9 +116,14 @@ public struct ServerlessProgram {
 
   private var variables: [String: String] {
     var result: [String: String] = withholdsCredentials ? LocalAWS.testKeys : [:]
+    result.merge(ServerlessProgram.withoutCredentials(options.composeVariables)) { $1 }
     result.merge(options.environment) { $1 }
     for (name, value) in options.values where name.hasPrefix("env:") { result[String(name.trimmingPrefix("env:"))] = value }
     return result
+  }
+
+  fileprivate static func withoutCredentials(_ variables: [String: String]) -> [String: String] {
+    variables.filter { !$0.key.hasPrefix("AWS_") || $0.key.hasSuffix("REGION") }
   }
 }
 
@@ -142,8 +147,7 @@ extension ProjectOptions {
     var options: ProjectOptions = self
     let summary: ServerlessSummary? = self.service(in: service)
     // Credentials in `environment` would count as the user's choice to call AWS.
-    let dotEnv: [String: String] = (summary?.dotEnv ?? [:]).filter { !$0.key.hasPrefix("AWS_") || $0.key.hasSuffix("REGION") }
-    options.environment.merge(dotEnv) { given, _ in given }
+    options.environment.merge(ServerlessProgram.withoutCredentials(summary?.dotEnv ?? [:])) { given, _ in given }
     let settings: [JSONMember] = (summary?.resolved.members ?? []).filter { ["service", "provider", "custom"].contains($0.name) }
     let request: JSONValue = [.string(folder), .string(parts[2]), JSONValue(texts: parameters), .object(settings)]
     let program: ServerlessProgram = ServerlessProgram(file: file, options: options, context: context, request: request.text())

@@ -109,6 +109,7 @@ extension DevOptions {
       do { services = try ComposedService.all(in: main, options: project) { NodeCommands.complain("warning: " + $0) } } catch {
         throw FunctionError("\(error)")
       }
+      project.composeVariables = ComposedService.variables(besides: main, options: project)
       file = services[0].file
       siblings = services.dropFirst().map(\.file) + project.resourceFiles
     }

@@ -53,6 +53,11 @@ struct ComposedService: Codable, Sendable {
     }
   }
 
+  /// Version 4 of the framework loads these into the process that then reads each service.
+  static func variables(besides file: String, options: ProjectOptions) -> [String: String] {
+    options.service(DefinitionDocument(file: file, root: ["service": "compose", "provider": ["name": "aws"]]))?.dotEnv ?? [:]
+  }
+
   /// The entries for the stack's `values`, without those that refer to something unknown.
   /// - Parameter outputs: by `SERVICE.OUTPUT`.
   func values(options: ProjectOptions, outputs: [String: String]) -> [(String, String)] {
