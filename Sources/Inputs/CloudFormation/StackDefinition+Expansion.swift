@@ -86,8 +86,9 @@ extension StackDefinition {
     }
     for (group, resources) in skipped.entries {
       let topic: TemplateFinding.Topic = isDisabled(resources[0]) ? .disabledResources : .unusedResources(resources.map(\.id))
-      expansion.warn(
-        at: resources[0].origin, "skipped \(group): \(resources.map { Shown.text($0.id) }.joined(separator: ", "))", topic: topic)
+      let ids: String = resources.map { Shown.text($0.id) }.joined(separator: ", ")
+      let step: String = PropertyAudit.intendedType(of: resources[0].type).map { "; did you mean \($0)?" } ?? ""
+      expansion.warn(at: resources[0].origin, "skipped \(group): \(ids)\(step)", topic: topic)
     }
     for template in stack.templates { template.checkGivenParameters() }
     for name in expansion.inputs.parameters.keys.sorted() {

@@ -69,6 +69,7 @@ struct DevProject {
       findAPIsWithoutPlan(in: reader.stacks.map(\.definition))
       let served: [String] = (documents + stacks).flatMap(\.apis)
       apis = earlier.filter(served.contains) + served.filter { !earlier.contains($0) }
+      notices += addressWarnings(reader, options)
       configuration = node(options, apis: apis, adminToken: adminToken).setting("functions", functions(options, aws: reader.aws))
         .setting("apis", .array(documents.map(\.entry))).setting("stacks", .array(stacks.map { withLocalURLs($0.entry, options) }))
         .setting("aws", reader.aws?.configuration).setting("issuers", issuers(reader))
@@ -101,6 +102,10 @@ struct DevProject {
   private mutating func stack(_ stack: ProjectStack, isMain: Bool) -> Served? {
     let settings: Configuration.Stack = stack.settings
     serviceResources += stack.definition.serviceResources
+    for entry in stack.inventory.resources {
+      guard let type = entry.intendedType else { continue }
+      notices.append("warning: the resource \(Shown.text(entry.logicalID)) is not created: its Type is unknown; write \(type)")
+    }
     guard isMain || stack.isServed || stack.definition.findings.contains(where: { $0.kind == .error }) else { return nil }
     for function in stack.definition.functions.map(\.definition) {
       for case .path(let path) in (function.code.map { [$0] } ?? []) + function.layers { paths.append(path) }
@@ -144,6 +149,22 @@ struct DevProject {
       return JSONMember(member.name, .string(text))
     }
     return entry.setting("values", .object(values))
+  }
+
+  /// For the variables with a served API's host at AWS, in the functions whose connections `LocalAWS` does not redirect.
+  private func addressWarnings(_ reader: ProjectStacks, _ options: DevOptions) -> [String] {
+    let functions: [FunctionDefinition] = reader.stacks.flatMap(\.definition.functions).map(\.definition).filter {
+      reader.aws == nil || ![.python, .node, .go, .custom].contains(LambdaRuntime($0.runtime)?.family)
+    }
+    // The node replaces the hosts of these.
+    let sockets: [String] = reader.stacks.flatMap(\.definition.apis).filter { $0.kind == .websocket }.map(\.id)
+    return apis.enumerated().filter { !sockets.contains($0.element) }.flatMap { index, api -> [String] in
+      let names: [String] = functions.flatMap(\.environment).filter { $0.value.contains(api + ".execute-api.") }.map { Shown.text($0.key) }
+      return Set(names).sorted().map {
+        "warning: the variable \($0) has the API's address at amazonaws.com, which does not lead here; "
+          + "pass `--env \($0)=http://\(options.localAddress(ofAPI: index))/...` with the path from the list of routes"
+      }
+    }
   }
 
   /// Makes authorizers fetch the keys of local user pools from the local server.

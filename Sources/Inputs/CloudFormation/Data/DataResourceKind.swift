@@ -23,6 +23,8 @@ public struct DataResourceKind: Sendable {
     "Serverless::StateMachine": "StepFunctions::StateMachine",
   ]
 
+  static let writtenTypes: [String] = kinds.keys.sorted() + equivalents.keys.sorted()
+
   /// The plain type that the written one stands for, without `AWS::`.
   public let type: String
   public let label: String

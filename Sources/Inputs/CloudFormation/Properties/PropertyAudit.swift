@@ -63,6 +63,20 @@ final class PropertyAudit {
     return doubts + reject("Type", entry["Type"], "is not an event type, and skipping the event could leave routes open\(hint)")
   }
 
+  /// The type that a misspelled one stands for. Real types can be near too: `MSK::Topic` and `SNS::Topic`, or names that add `V2`.
+  static func intendedType(of written: String) -> String? {
+    let known: [String] = (resourceTypes + DataResourceKind.writtenTypes).map { "AWS::" + $0 }
+    guard written.uppercased().hasPrefix("AWS"), !known.contains(written) else { return nil }
+    let parts: [String] = written.split(separator: ":").map(String.init)
+    if let same = known.first(where: { $0.lowercased() == parts.joined(separator: "::").lowercased() }) { return same }
+    guard parts.count == 3 else { return nil }
+    let services: [String] = PropertyTable.shared.services.sorted()
+    guard let service = services.contains(parts[1]) ? parts[1] : NearMiss.nearest(to: parts[1], among: services) else { return nil }
+    let prefix: String = "AWS::\(service)::"
+    let names: [String] = known.compactMap { $0.after(prefix) }.filter { abs($0.count - parts[2].count) <= 1 }
+    return (names.contains(parts[2]) ? parts[2] : NearMiss.nearest(to: parts[2], among: names)).map { prefix + $0 }
+  }
+
   /// Resources of other services and custom resources are skipped. A type that nearly spells one of ours may carry a protection.
   private func checkUnknownType(of resource: Resource) -> [String] {
     let parts: [String] = resource.type.parts(separatedBy: "::")
@@ -92,7 +106,8 @@ final class PropertyAudit {
     for (name, written) in map.members where !MacroExpander.isMacro(name) && !expansion.isRefused {
       if let earlier = seen.updateValue(written, forKey: name), earlier.json != written.json {
         let isLost: Bool = hidesProtection(Node(.map([(name, earlier)])))
-        doubts += report(name, written, isError: isLost, "appears twice" + (isLost ? ", which could drop a protection; remove one" : ""))
+        let step: String = written.isMap ? "; merge the two into one" : isLost ? "; remove one" : ""
+        doubts += report(name, written, isError: isLost, "appears twice" + (isLost ? ", which could drop a protection" : "") + step)
       }
       guard let property = section.properties[name] ?? section.properties["*"] else {
         doubts += checkUnknown(name, written, in: section, at: path)

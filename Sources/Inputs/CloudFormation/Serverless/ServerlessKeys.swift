@@ -79,7 +79,8 @@ struct ServerlessKeys {
   func duplicates(in map: Node) -> [String] {
     var seen: Set<String> = []
     return map.members.filter { !seen.insert($0.name).inserted }.map {
-      expansion.mistake(at: $0.value.origin, "`\(Shown.text($0.name))` appears twice; remove one")
+      let step: String = $0.value.isMap ? "merge the two into one" : "remove one"
+      return expansion.mistake(at: $0.value.origin, "`\(Shown.text($0.name))` appears twice; \(step)")
     }
   }
 
