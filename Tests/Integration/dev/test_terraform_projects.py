@@ -56,7 +56,10 @@ resource "aws_apigatewayv2_stage" "api" {
 }
 resource "aws_sqs_queue" "jobs" {}
 resource "aws_sns_topic" "news" {}
-resource "aws_s3_bucket" "files" { bucket_prefix = "files-" }
+resource "aws_s3_bucket" "files" {
+  bucket_prefix       = "files-"
+  object_lock_enabled = true
+}
 resource "aws_lambda_event_source_mapping" "jobs" {
   event_source_arn = aws_sqs_queue.jobs.arn
   function_name    = module.worker.function.arn
@@ -122,8 +125,42 @@ def handler(event, context):
     from boto3 import client
     client("sqs").send_message(QueueUrl=environ["QUEUE"], MessageBody="a")
     client("sns").publish(TopicArn=environ["TOPIC"], Message="a")
-    client("s3").put_object(Bucket=environ["BUCKET"], Key="a")
+    client("s3").put_object(Bucket=environ["BUCKET"], Key="a", ObjectLockLegalHoldStatus="ON")
     return {"statusCode": 200, "body": "sent"}
+"""
+UNBUILT = """
+locals {
+  code = {
+    shop = ["build/shop", "app"], cart = ["build/cart", "app"], compiled = ["api.zip", "dist/api"], orders = ["dist/orders", "main"]
+    lost = ["dist/lost", "main"], packed = ["pack/dist", "bundle"], plain = ["dist", "index"], zipped = ["a.zip", "main"]
+  }
+}
+resource "aws_lambda_function" "all" {
+  for_each      = local.code
+  function_name = "shop-${each.key}"
+  runtime       = "nodejs20.x"
+  timeout       = 30
+  filename      = each.value[0]
+  handler       = "${each.value[1]}.handler"
+}
+resource "aws_apigatewayv2_api" "api" {
+  protocol_type = "HTTP"
+  body = jsonencode({ openapi = "3.0.1", info = { title = "a", version = "1" }, paths = {
+    for name, function in aws_lambda_function.all : "/${name}" => { get = { x-amazon-apigateway-integration = {
+      type = "aws_proxy", httpMethod = "POST", payloadFormatVersion = "2.0", uri = function.invoke_arn } } } } })
+}
+resource "aws_apigatewayv2_stage" "api" {
+  api_id      = aws_apigatewayv2_api.api.id
+  name        = "$default"
+  auto_deploy = true
+}
+"""
+ITEMS = """
+resource "aws_dynamodb_table_item" "first" {
+  count      = 26
+  table_name = aws_dynamodb_table.notes.name
+  item       = jsonencode({ id = { S = "n${count.index}" }, text = { S = "declared" } })
+}
 """
 
 
@@ -147,12 +184,29 @@ class TerraformProjects(BuildCase):
 
     def test_the_example_keeps_its_data_and_starts_again_without_terraform(self) -> None:
         shutil.copytree(ROOT / "examples/notes-terraform", self.project({}) / "notes-terraform")
+        write(self.folder, {"notes-terraform/items.tf": ITEMS})
         with Dev(self.folder / "notes-terraform", environment=self.environment) as dev:
             self.assertEqual(dev.get("/notes", method="POST", body=b'{"text": "milk"}').status, 201, dev.process.output)
+            dev.wait_for("Ran the custom resource NotesTableItems1")
+            self.assertEqual(dev.get("/notes").body.count(b"declared"), 26)
         (self.cache / "bin/terraform").unlink()
         (self.cache / "bin/terraform").symlink_to("/bin/false")
         with Dev(self.folder / "notes-terraform", environment=self.environment) as dev:
             self.assertIn(b"milk", dev.get("/notes").body)
+            self.assertNotIn("Ran the custom resource", dev.process.output)
+
+    def test_unbuilt_output_leads_to_its_source_or_its_build_step(self) -> None:
+        sources = {"shop": "services/shop/app.ts", "cart": "services/cart/app.ts", "compiled": "src/api.ts", "orders": "src/orders.ts",
+                   "packed": "pack/start.ts", "plain": "src/index.ts"}
+        files = {file: f"export const handler = async () => ({{statusCode: 200, body: '{name}'}});" for name, file in sources.items()}
+        dev = self.serve({
+            **files, "main.tf": UNBUILT, "package.json": {"scripts": {"build": "tsc"}}, "web/index.js": "render();", "web/lost.js": "",
+            "pack.sh": "zip a.zip main.js", "pack/webpack.config.js": "module.exports = {entry: {bundle: './start.ts'}};"})
+        for name in sources:
+            self.assert_body(dev, name, "/" + name)
+        self.assertEqual(dev.get("/lost").status, 501)
+        self.assertIn("build it with the script `build` of package.json", dev.process.output)
+        self.assertIn("build it (see pack.sh,", dev.process.output)
 
     def test_variables_code_and_edits_without_any_effect_outside(self) -> None:
         files = {
@@ -204,7 +258,7 @@ class TerraformProjects(BuildCase):
             ('resource "aws_api_gateway_rest_api" "api" { polcy = "{}" }', [], "did you mean `policy`?"),
             (api % "var.absent", [], "api.tf:3: Reference to undeclared input variable"),
             (FUNCTION_URL.replace("  handler ", "  handlr "), [], "api.tf:10: aws_lambda_function.hello needs `handler`"),
-            (api % '"open', [], "api.tf:3: this string is not closed"),
+            (api % '"open', [], "api.tf:3: this string is not closed; end it with a quote"),
             (api % "file(terraform.workspace)", ["--value", "terraform:workspace=blue"], '/blue"'),
             (api % '"a"', ["--value", "terraform:var-file=absent.tfvars"], "absent.tfvars must be a file"),
             (api % '"a"', ["--parameter", "typo=1"], "does not use var.typo"),

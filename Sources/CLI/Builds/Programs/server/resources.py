@@ -202,6 +202,11 @@ def apply(request: dict[str, Any]) -> dict[str, Any]:
     for is_lost in (False, True):
         try:
             deploy(request["stack"], {"Type": request["type"], "Properties": properties}, is_lost)
+            # MiniStack's CloudFormation ignores this property, and its S3 then refuses objects with a retention date.
+            if properties.get("ObjectLockEnabled") in (True, "true"):
+                bucket = attributes(request)["Ref"]
+                client("s3").put_bucket_versioning(Bucket=bucket, VersioningConfiguration={"Status": "Enabled"})
+                client("s3").put_object_lock_configuration(Bucket=bucket, ObjectLockConfiguration={"ObjectLockEnabled": "Enabled"})
         except (ClientError, RuntimeError) as error:
             problem = str(error)[:400]
         with contextlib.suppress(ClientError, LookupError, ValueError):

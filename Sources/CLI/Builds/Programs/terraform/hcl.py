@@ -73,7 +73,7 @@ class Parser:
         self.masked = list(self.text)
         end = self.skip_code(0, 0)
         if end < len(self.text):
-            raise self.error(end, "this brace closes nothing")
+            raise self.error(end, "this brace closes nothing; remove it")
         self.code = "".join(self.masked)
 
     def parse(self) -> Block:
@@ -107,10 +107,10 @@ class Parser:
                 if match[0] == "/*":
                     offset = self.text.find("*/", offset) + 2
                 if offset < match.end():
-                    raise self.error(match.start(), "this comment is not closed")
+                    raise self.error(match.start(), "this comment is not closed; end it with `*/`")
                 self.mask(match.start(), offset, " ")
         if depth > 0:
-            raise self.error(start, "this brace is not closed")
+            raise self.error(start, "this brace is not closed; add the `}` that is missing from this block or one inside it")
         return len(self.text)
 
     def skip_string(self, start: int, heredoc: str | None, depth: int) -> int:
@@ -121,7 +121,7 @@ class Parser:
             offset = self.skip_code(match.end(), depth + 1) if is_interpolation else match.end()
             if match[0] == '"' or (heredoc and match[1] == heredoc):
                 return offset
-        raise self.error(start, "this string is not closed")
+        raise self.error(start, "this string is not closed; end it with " + (f"a line `{heredoc}`" if heredoc else "a quote"))
 
     def read_body(self, block: Block, offset: int) -> int:
         while (content := CONTENT.search(self.code, offset)) and content[0] not in ("", "}"):
@@ -137,8 +137,8 @@ class Parser:
             offset = expression_end(self.code, item.end(), "\n")
             code = self.code[item.end():offset].rstrip()
             if not code or any(code.count(pair[0]) != code.count(pair[1]) for pair in ("()", "[]", "{}")):
-                raise self.error(item.start(), f"the value of {item[1]} is incomplete")
+                raise self.error(item.start(), f"the value of {item[1]} is incomplete; start it on this line, and close its brackets")
             if item[1] in block.attributes:
-                raise self.error(item.start(), f"{item[1]} is set twice")
+                raise self.error(item.start(), f"{item[1]} is set twice; remove one")
             block.attributes[item[1]] = Expression(self.text[item.end():item.end() + len(code)], code, place)
         return content.end() if content else offset

@@ -129,7 +129,7 @@ MAPPINGS: dict[str, Mapping] = {
     "aws_dynamodb_table": Mapping(
         "DynamoDB::Table", "name:TableName hash_key: range_key: attribute: global_secondary_index: local_secondary_index: stream_enabled: "
         "stream_view_type: ttl:TimeToLiveSpecification", ARN | {"stream_arn": "StreamArn"}, {"BillingMode": "PAY_PER_REQUEST"}),
-    "aws_s3_bucket": Mapping("S3::Bucket", "bucket:BucketName"),
+    "aws_s3_bucket": Mapping("S3::Bucket", "bucket:BucketName object_lock_enabled"),
     "aws_s3_bucket_versioning": Mapping("", "bucket: versioning_configuration"),
     "aws_s3_bucket_notification": Mapping("", "bucket: lambda_function: queue: topic: eventbridge:"),
     "aws_sqs_queue": Mapping(

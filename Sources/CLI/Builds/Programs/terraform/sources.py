@@ -1,18 +1,31 @@
 """Finds the source folder behind the zip file of a function or a layer."""
 import json
+import os
 import re
 import zipfile
 from pathlib import Path
 
 from hcl import ProjectError
-from project import Project, shown
-from properties import Resource
+from project import FILE_BYTES_MAX, Project, shown
+from properties import Resource, Values
 
 SUFFIXES: dict[str, tuple[str, ...]] = {"python": (".py",), "nodejs": (".js", ".mjs", ".cjs", ".ts", ".mts")}
 
 
 def words(text: str) -> set[str]:
     return {word.lower() for word in re.findall(r"[A-Z]?[a-z]+|[A-Z]+|\d+", text)} - {"zip", "lambda", "function", "aws", "module", "src"}
+
+
+def zip_name(function: Resource) -> str:
+    return str(function.arguments.get("filename") or function.arguments.get("s3_key"))
+
+
+def export(function: Resource) -> str:
+    return str(function["handler"]).rpartition(".")[2]
+
+
+def mentions(file: Path, pattern: str) -> bool:
+    return file.is_file() and file.stat().st_size <= FILE_BYTES_MAX and bool(re.search(pattern, file.read_text(errors="replace")))
 
 
 class Sources:
@@ -44,16 +57,58 @@ class Sources:
             return source
         return path
 
-    def code(self, function: Resource) -> str | dict[str, str]:
+    def code(self, function: Resource) -> Values:
+        """The property Code, and Handler if the source has another name than the module that is built from it."""
         if "image_uri" in function.arguments:
-            return {"ImageUri": function["image_uri"]}
+            return {"Code": {"ImageUri": function["image_uri"]}}
         path = self.locate(function)
-        if path.exists() or not self.handler_files(function):
-            return str(path)
+        names = self.handler_files(function)
+        if not names or path.is_file() or any((path / name).is_file() for name in names):
+            return {"Code": str(path)}
+        self.project.inputs.add(str(path / names[0] if path.exists() else path))
+        is_node = function["runtime"].startswith("nodejs")
+        if is_node and (entry := self.entry(function, path)):
+            self.project.notices.append(
+                f"warning: {shown(path / names[0])} has not been built, so {function.address} runs from {shown(entry)}")
+            folder = next(each for each in entry.parents if each == self.project.repository or (each / "package.json").exists())
+            return {"Code": str(folder), "Handler": f"{entry.relative_to(folder).with_suffix('')}.{export(function)}"}
+        has_webpack = is_node and any(file.stem == "webpack.config" and file.parent in path.parents for file in self.project.files)
+        if path.exists() or (has_webpack and not self.folders_with(names)):
+            return {"Code": str(path)}
         # Without a path, the builder does not guess a source that `search` has rejected.
-        self.project.inputs.add(str(path))
-        self.project.notices.append(f"warning: {function.place}: {shown(path)} does not exist, and its source is not certain; build it")
-        return {"S3Bucket": "absent", "S3Key": "absent"}
+        self.project.notices.append(
+            f"warning: {function.place}: {shown(path)} does not exist, and its source is not certain; {self.build_step(path, is_node)}")
+        return {"Code": {"S3Bucket": "absent", "S3Key": "absent"}}
+
+    def entry(self, function: Resource, package: Path) -> Path | None:
+        """The only source that exports the handler and is named like the build's output."""
+        module = function["handler"].rpartition(".")[0]
+        if compiled := re.fullmatch(r"(?:\./)?(?:dist|build|out|lib)/(.+)", module):
+            # `dist/api.handler` comes from `src/api.ts`.
+            stems = [compiled[1]]
+        else:
+            # `dist/orders.zip` comes from `orders.ts` or `orders/index.ts`, unless it has several handler modules.
+            modules = {tuple(self.handler_files(each)) for each in self.functions if zip_name(each) == zip_name(function)}
+            stems = [] if package.exists() or len(modules) > 1 else [package.stem, package.stem + "/index"]
+        # Functions with different packages must not get the same source.
+        rivals = self.rivals(function)
+        is_ambiguous = len(rivals) > 1 and (bool(compiled) or sum(Path(each).stem == package.stem for each in rivals) > 1)
+        scope = package if package.exists() or is_ambiguous else self.project.repository
+        endings = tuple(f"/{stem}{suffix}" for stem in stems for suffix in SUFFIXES["nodejs"])
+        exported = rf"\bexports?\b[^;(]{{0,200}}\b{re.escape(export(function))}\b"
+        found = [file for file in self.project.files if str(file).endswith(endings) and scope in file.parents and mentions(file, exported)]
+        return found[0] if len(found) == 1 else None
+
+    def build_step(self, package: Path, is_node: bool) -> str:
+        """Scripts are only pointed to, because they often deploy too."""
+        for file in (each for each in self.project.files if each.suffix == ".sh" or each.name == "Makefile"):
+            name = package.name if package.suffix == ".zip" else os.path.relpath(package, file.parent)
+            if mentions(file, rf"(?<![\w-]){re.escape(name)}(?![\w-])"):
+                return f"build it (see {shown(file)}, which mentions it)"
+        for folder in package.parents if is_node and package.suffix != ".zip" else []:
+            if folder.is_relative_to(self.project.repository) and mentions(folder / "package.json", r'"build": ?"'):
+                return f"build it with the script `build` of {shown(folder / 'package.json')}"
+        return "build it"
 
     def layer(self, layer: Resource) -> Path:
         """An absent layer usually holds only dependencies. The builder of Python functions has its own replacement for one."""
@@ -121,15 +176,28 @@ class Sources:
         module = function.arguments.get("handler", "").rpartition(".")[0]
         return [(module.replace(".", "/") if language == "python" else module) + suffix for suffix in SUFFIXES.get(language, ())]
 
+    def folders_with(self, names: list[str]) -> set[Path]:
+        return {Path(str(file).removesuffix(name)) for name in names for file in self.project.files if str(file).endswith("/" + name)}
+
+    def rivals(self, function: Resource) -> dict[str, Resource]:
+        """By package: the functions whose handler is in a module of the same name, including this one."""
+        return {zip_name(each): each for each in self.functions if self.handler_files(each) == self.handler_files(function)}
+
     def search(self, function: Resource, package: Path) -> Path | None:
         """The folder with the handler's module. It replaces an existing zip file only if it has all the files of that."""
         names = self.handler_files(function)
-        folders = {Path(str(file).removesuffix(name)) for name in names for file in self.project.files if str(file).endswith("/" + name)}
+        folders = self.folders_with(names)
+        # A front end has an `index.js` too, but without the handler. `export *` and `import *` can supply any name.
+        sign = rf"\b{re.escape(export(function))}\b|port \*|module\.exports" if names else ""
+        folders = {folder for folder in folders if any(mentions(folder / name, sign) for name in names)} or folders
         if folders and zipfile.is_zipfile(package):
             with zipfile.ZipFile(package) as archive:
                 packed = [name for name in archive.namelist() if not re.search(r"__MACOSX|__pycache__|\.DS_Store", name)]
             folders = {folder for folder in folders if all((folder / name).exists() for name in packed)}
-        wanted = words(f"{package.name} {package.parent.name} {function.address} {function['name']}")
+        rivals = self.rivals(function)
+        # The project's name, which all functions have in theirs, may also be the name of one folder.
+        shared = set.intersection(*(words(each["name"]) for each in rivals.values())) if len(rivals) > 1 else set()
+        wanted = words(f"{package.name} {package.parent.name} {function.address}") | (words(function["name"]) - shared)
 
         def likeness(folder: Path) -> float:
             own = words(" ".join(folder.parts[len(self.project.repository.parts):]))
@@ -137,8 +205,6 @@ class Sources:
 
         best = max(map(likeness, folders), default=0)
         chosen = [folder for folder in folders if likeness(folder) == best]
-        rivals = {each.arguments.get("filename") or each.arguments.get("s3_key") for each in self.functions
-                  if self.handler_files(each) == names}
         # A function must not get the code of another one whose handler has the same name.
         is_certain = len(rivals) == 1 or (best > 0 and len(folders) >= len(rivals))
         return chosen[0] if len(chosen) == 1 and (is_certain or chosen[0].name == package.stem) else None

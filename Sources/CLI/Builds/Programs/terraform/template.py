@@ -9,6 +9,7 @@ from properties import MAPPINGS, Resource, Values, check_access, converted, is_s
 from sources import Sources
 
 PATH_DEPTH_MAX: int = 64
+BATCH_ITEMS_MAX: int = 25
 # For the parts of a resource: the arguments that identify that resource.
 OWNER_ARGUMENTS: dict[str, tuple[str, ...]] = {
     **dict.fromkeys(("aws_api_gateway_integration", "aws_api_gateway_integration_response", "aws_api_gateway_method_response"),
@@ -68,6 +69,7 @@ def implied(resource: Resource) -> dict[str, tuple[str, Values]]:
 class Template:
     def __init__(self, resources: list[Resource], sources: Sources) -> None:
         self.sources = sources
+        self.items = [each for each in resources if each.kind == "aws_dynamodb_table_item" and "item" in each.arguments]
         self.by_id: dict[str, Resource] = {}
         self.by_owner: dict[tuple[str, ...], list[Resource]] = defaultdict(list)
         # The addresses of the resources that the template includes.
@@ -136,7 +138,29 @@ class Template:
                 raise ProjectError(f"{resource.place}: an argument of {resource.address} is missing or invalid ({error}); "
                                    "check it with `terraform validate`") from None
             self.used.add(resource.address)
+            if resource.kind == "aws_dynamodb_table":
+                resources |= self.loaders(name, resource["name"])
         return {"Resources": resources}
+
+    def loaders(self, table_id: str, table_name: str) -> Values:
+        """The custom resources that write a table's items."""
+        requests = []
+        for item in self.items:
+            # The call would encode binary values a second time, so their items stay among the omissions.
+            if item.arguments.get("table_name") != table_name or re.search(r'"BS?"\s*:\s*["\[]', str(item["item"])):
+                continue
+            try:
+                requests.append({"PutRequest": {"Item": json.loads(item["item"])}})
+            except (TypeError, ValueError) as error:
+                raise ProjectError(f"{item.place}: the `item` of {item.address} is not JSON ({error}); write it with jsonencode") from None
+            self.used.add(item.address)
+        result: Values = {}
+        for number, start in enumerate(range(0, len(requests), BATCH_ITEMS_MAX)):
+            batch = {table_name: requests[start:start + BATCH_ITEMS_MAX]}
+            call = json.dumps({"service": "DynamoDB", "action": "batchWriteItem", "parameters": {"RequestItems": batch}})
+            result[f"{table_id}Items{number or ''}"] = {
+                "Type": "Custom::AWS", "Properties": {"ServiceToken": "terraform", "Create": self.linked(call)}}
+        return result
 
     def special(self, resource: Resource) -> Values:
         """The properties that have another structure than their arguments, or that come from other resources."""
@@ -146,7 +170,7 @@ class Template:
                 is_image = "image_uri" in given or given.get("package_type") == "Image"
                 if not is_image and (absent := {"handler", "runtime"} - given.keys()):
                     raise ProjectError(f"{resource.place}: {resource.address} needs `{min(absent)}`")
-                return {"Code": self.sources.code(resource)}
+                return self.sources.code(resource)
             case "lambda_layer_version":
                 return {"Content": str(self.sources.layer(resource))}
             case "lambda_permission" if "qualifier" in given:
