@@ -2,7 +2,7 @@
 import json
 import unittest
 
-from support.serverless import Project, function
+from support.serverless import Project, function, write
 from test_dev_obstacles import service
 from test_dev_resources import IDS, PROBE, TABLE, Case, project, resource, sub
 
@@ -20,10 +20,15 @@ def provided(**properties: object) -> object:
     return {"Type": "Custom::Seed", "Properties": {"ServiceToken": sub("${Loader.Arn}"), **properties}}
 
 
+def upload(folder: object) -> object:
+    properties = {"ServiceToken": "absent", "SourceObjectKeys": [str(folder)], "DestinationBucketName": {"Ref": "Bucket"}}
+    return {"Type": "Custom::CDKBucketDeployment", "Properties": properties}
+
+
 class CustomResources(Case):
     def test_those_that_name_local_data_run_once(self) -> None:
         call = {"service": "DynamoDB", "action": "putItem", "parameters": {"TableName": "${Table}", "Item": {"id": {"S": "call"}}}}
-        upload = {"SourceObjectKeys": [str(self.enterContext(Project({"a/b.txt": "text"})))], "DestinationBucketName": {"Ref": "Bucket"}}
+        self.folder = self.enterContext(Project({"data/a/b.txt": "text"}))
         files = project(Table=TABLE, Bucket=resource("S3::Bucket"))
         table = {"Ref": "Table"}
         files["template.yaml"]["Resources"] |= {
@@ -31,12 +36,13 @@ class CustomResources(Case):
             "Good": provided(Table=table, Id=1), "Bad": provided(Table=table, Id="bad"), "Outside": provided(Id="hook"),
             "Waived": provided(Table=table, Id=2), "Hook": provided(Table=table, Id=3, Url="https://hooks.invalid/a"),
             "Call": {"Type": "Custom::AWS", "Properties": {"ServiceToken": "absent", "Create": sub(json.dumps(call))}},
-            "Upload": {"Type": "Custom::CDKBucketDeployment", "Properties": {"ServiceToken": "absent", **upload}}}
-        self.folder = self.enterContext(Project(files))
+            "Upload": upload(self.folder / "data"), "Foreign": upload(self.enterContext(Project({"other.txt": ""})))}
+        write(self.folder, files)
         with self.start("--value", "Waived=ignore", "--value", "God=ignore") as dev:
             self.assertRegex(dev.process.output, "God=ignore names no resource.*Good")
             self.assertEqual(self.probe(IDS), ["Create1", "call"], dev.process.output)
             self.assertEqual(self.probe("aws('s3').head_object(Bucket=env['Bucket'], Key='a/b.txt')['ContentType']"), "text/plain")
+            self.assertRegex(dev.process.output, "Foreign failed: .*outside the project")
             self.assertIn("Bad failed: a bad id;", dev.process.output)
             self.assertIn("Outside does not run;", dev.process.output)
             self.probe("table().delete_item(Key={'id': 'Create1'})")

@@ -34,6 +34,12 @@ public enum BuildFiles {
     Array(sequence(first: folder) { $0.hasPrefix(top + "/") ? parent($0) : nil })
   }
 
+  /// Whether a build or a framework's tool has written this file into the cache.
+  public static func isGenerated(_ path: String) -> Bool {
+    let real: [String] = [path, BuildCache().folder].map { URL(fileURLWithPath: $0).resolvingSymlinksInPath().path }
+    return real[0].hasPrefix(real[1] + "/")
+  }
+
   /// The root of the Git repository that has this folder.
   public static func repository(of folder: String) -> String? {
     sequence(first: folder) { $0 == "/" ? nil : parent($0) }.first { exists($0 + "/.git") }

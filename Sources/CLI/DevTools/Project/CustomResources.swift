@@ -110,8 +110,6 @@ struct CustomResources: Sendable {
     } else if !sources.isEmpty, sources.allSatisfy(BuildFiles.exists) {
       kind = .upload
     } else if given[at: "ServiceToken"] == "s3-sync", let folder = properties[text: "Folder"], given[at: "DestinationBucketName"] != .null {
-      let service: String = BuildFiles.parent(BuildFiles.absolute(stack.settings.template))
-      request[at: "root"] = .string(BuildFiles.folders(from: service, upTo: BuildFiles.absolute(".")).last ?? service)
       request[at: "properties"][at: "SourceObjectKeys"] = [.string(BuildFiles.absolute(folder))]
       kind = .upload
     } else {
@@ -120,6 +118,10 @@ struct CustomResources: Sendable {
     // The paths of the sources change with each synthesis.
     let identity: String = request.setting("properties", properties.setting("SourceObjectKeys", .none)).text()
     request[at: "record"] = .string("tidegate-" + String(StableHash.hash(identity), radix: 36))
+    // A CDK application has run as the user and may name any folder, such as `../web/dist`. A plain template is only data.
+    let home: String = BuildFiles.parent(BuildFiles.absolute(stack.settings.template))
+    let project: String = BuildFiles.folders(from: home, upTo: BuildFiles.absolute(".")).last ?? home
+    request[at: "root"] = .string(BuildFiles.isGenerated(home) ? "/" : project)
     return Loader(id: entry.logicalID, kind: kind, request: request)
   }
 

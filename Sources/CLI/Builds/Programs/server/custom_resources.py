@@ -103,6 +103,6 @@ def load(request: Message) -> dict[str, bool]:
     elif request.get("function"):
         call_provider(request)
     else:
-        upload(request["properties"], pathlib.Path(request.get("root", "/")).resolve())
+        upload(request["properties"], pathlib.Path(request["root"]).resolve())
     deploy(request["record"], {"Type": "AWS::CloudFormation::WaitConditionHandle"}, False)
     return {"ran": True}
