@@ -55,6 +55,12 @@ class PythonSources(ProductionCase):
     def test_each_package_comes_from_its_own_index(self) -> None:
         self.assert_ships({}, "1.1", "2.0")
 
+    def test_another_default_index_gets_a_warning_if_nothing_says_which_packages_are_private(self) -> None:
+        write(self.folder, {"src/pyproject.toml": pyproject("api", "near") + "[[tool.uv.index]]\n" + self.index})
+        self.assertRegex(self.build(), "warning: .*index ours, so your default index")
+        self.environment["PIP_INDEX_URL"] = f"http://me:a%2Fb@{self.host}/private"
+        self.assertNotIn("index ours", self.build())
+
     def test_an_exported_list_keeps_the_projects_indexes(self) -> None:
         self.assert_ships({"requirements.txt": "near\ntop"}, "1.1", "2.0")
 

@@ -264,9 +264,12 @@ def choose_indexes(indexes: "list[Any]", remote: "dict[str, Any]", needed: "dict
     has_all = [index for index in searched if locked and not given and all(index == origin for origin in origins.values())]
     default: "Any" = next(iter(has_all + [index for index in searched if index.get("default")]), {})
     unclear = [index for index in searched if is_private(index) and index != default]
-    if unclear and mode != "compare" and not given and not all(index or name in locked for name, index in origins.items()):
-        sys.exit("it does not say which packages come from the package index %s; lock the project, or set PIP_INDEX_URL"
-                 % unclear[0].get("name", ""))
+    unclear = [index for index in unclear if not given or address(given) != address(index["url"])]
+    if unclear and mode != "compare" and not all(index or name in locked for name, index in origins.items()):
+        problem = "it does not say which packages come from the package index %s" % unclear[0].get("name", "")
+        if not given:
+            sys.exit(problem + "; lock the project, or set PIP_INDEX_URL to that index")
+        result["warnings"].append(problem + ", so your default index may supply others of the same names; lock the project")
     if is_private(default) and not given:
         result["index"] = default
     for name, index in sorted(origins.items()):
