@@ -184,6 +184,26 @@ class Node(ProductionCase):
             self.build()
             self.assertEqual(self.shipped("c/index.js"), [text])
 
+    def test_an_unbuilt_local_package_fails_the_build_only_if_the_handler_cannot_load(self) -> None:
+        optional = "require('words/part'); require('from-layer'); /* require('words') */\ntry {\nrequire('words');\n} catch {}"
+        self.project({"template.yaml": template(Hello=function()), "src/index.js": "require('./lib');", "src/lib.js": optional,
+                      "src/package.json": {"dependencies": {"words": "file:../words"}}, "words/part.js": "",
+                      "words/package.json": {"name": "words", "version": "1.0.0", "main": "dist/index.js"}})
+        self.assertIn("warning: words has no dist/index.js", self.build())
+        write(self.folder, {"src/lib.js": "require('./index');\nconst {id} = require('words');"})
+        self.assertIn("src/lib.js imports words, which has no dist/index.js", self.build(status=1))
+        write(self.folder, {"words/dist/index.js": ""})
+        self.build()
+
+    def test_no_part_of_a_token_that_pnpm_reports_is_shown(self) -> None:
+        write(self.wheels, {"pnpm": "#!/bin/sh\n[ $1 != install ] && exit\necho 'Bearer QZQZ[hidden] :_authToken=QZQZ[hidden]'; exit 1"})
+        (self.wheels / "pnpm").chmod(0o755)
+        self.environment["PATH"] = f"{self.wheels}:{self.environment['PATH']}"
+        self.workspace("*", {"pnpm-workspace.yaml": {"packages": ["*"]}})
+        output = self.build("api/template.yaml", status=1)
+        self.assertIn("_authToken=[hidden]", output)
+        self.assertNotIn("QZ", output)
+
     def test_a_local_package_is_shipped_without_its_secrets(self) -> None:
         self.check_local_package("npm@10.0.0", {})
 

@@ -26,7 +26,10 @@ struct NodeBuilder {
     let handler: NodeHandler = NodeHandler(recipe.handler)
     let hasUnbuiltLayer: Bool = recipe.layers.contains(where: isUnbuilt)
     guard !recipe.hasCommand, var bundler = try Bundler(source: source, handler: handler, context: context) else {
-      return BuildProduct(packages: try packages(in: folders(above: BuildFiles.absolute(handler.module, in: source.path), of: source)))
+      let module: String = BuildFiles.absolute(handler.module, in: source.path)
+      let modules: [String] = try packages(in: folders(above: module, of: source))
+      if context.isProduction, !recipe.hasCommand { try NodeImports.checkBuilt(for: module, in: modules) }
+      return BuildProduct(packages: modules)
     }
     var folders: [String] = folders(above: bundler.entry, of: source)
     // A service of a monorepo may have no manifest of its own.

@@ -37,7 +37,7 @@ struct NodeWorkspace {
 
   static func absentMain(of manifest: JSONValue?, in folder: String) -> String? {
     guard let main = manifest?["main"]?.stringValue, main != "index.js" else { return nil }
-    return ["", ".js", ".ts"].contains { BuildFiles.exists("\(folder)/\(main)\($0)") } ? nil : main
+    return ["", ".js", ".json", ".node", ".ts"].contains { BuildFiles.exists("\(folder)/\(main)\($0)") } ? nil : main
   }
 
   func contains(_ folder: String) -> Bool { folder == root || manifests[String(folder.dropFirst(root.count))] != .none }
