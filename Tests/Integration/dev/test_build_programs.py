@@ -72,6 +72,19 @@ class Search(BuildCase):
             self.assertIn(words, done.stderr)
         self.assertEqual(command("build", "--skip", "Hello", folder=folder, environment=self.environment).returncode, 0)
 
+    def test_a_go_program_gets_the_files_of_its_patterns_without_earlier_builds(self) -> None:
+        self.install("go", 'install -D "$0" "$3"')
+        functions = {"a": {"handler": "bin/a", "package": {"include": ["mails/**", "!mails/draft"]}}, "b": {"handler": "bin/b"}}
+        service = {"service": "shop", "provider": {"name": "aws", "runtime": "go1.x"}, "functions": functions,
+                   "package": {"patterns": ["!./**", "./bin/**"]}}
+        folder = self.project({"serverless.yml": service, "go.mod": "module shop", "a/main.go": MAIN, "b/main.go": MAIN,
+                               "bin/a": FOREIGN, "bin/b": FOREIGN, "bin/rates": "", "mails/hello": "", "mails/draft": ""})
+        done = command("build", folder=folder, environment=self.environment)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        output = folder / ".tidegate/build"
+        code = output / json.loads((output / "build.json").read_text())["functions"]["ALambdaFunction"]["code"]
+        self.assertEqual({str(path.relative_to(code)) for path in code.glob("*/*")}, {"bin/a", "bin/rates", "mails/hello"})
+
     def test_the_projects_own_imports_name_its_module(self) -> None:
         self.install("go", "exit 1")
         shop = "example.test/shop"

@@ -194,7 +194,7 @@ struct Bundler {
 
   private static func stem(_ path: String) -> String { String(BuildFiles.name(path).prefix { $0 != "." }) }
 
-  private static func texts(_ value: JSONValue?) -> [String] {
+  static func texts(_ value: JSONValue?) -> [String] {
     guard let value else { return [] }
     switch value {
     case .null: return []

@@ -32,16 +32,18 @@ struct GoModule {
     if folder != project, imports.moduleNames.isEmpty { folder = project }
   }
 
-  /// - Returns: a folder with the program as `bootstrap`.
-  func compile(_ program: ProgramSource, files: [String], tags: String?) throws -> String {
+  /// - Returns: a folder with the program at the path `name`.
+  func compile(_ program: ProgramSource, files: [String], tags: String?, to name: String, adding extras: PackagePatterns) throws -> String {
     let replaced: [String] = manifest.components(separatedBy: "=> ").dropFirst()
       .filter { $0.hasPrefix("../") }.map { BuildFiles.absolute(String($0.prefix { !$0.isWhitespace }), in: folder) }
     let repaired: String? = workspace == nil ? try repairedManifest() : nil
     let targets: [String] = (tags.map { ["-tags=" + $0] } ?? []) + (files.isEmpty ? ["."] : files.map { "./" + $0 })
-    return try context.result(of: ["go", program.folder] + targets, inputs: [workspace ?? folder] + replaced) { output in
+    let identity: [String] = ["go", program.folder, name, "\(extras.rules)"] + targets + extras.inputs
+    return try context.result(of: identity, inputs: [workspace ?? folder] + replaced + extras.inputs) { output in
       context.progress("Compiling \(BuildFiles.shown(program.path))")
-      try build(targets, in: program.folder, to: output + "/bootstrap", repaired: repaired)
-      if let obstacle = ProgramFile.obstacle(of: output + "/bootstrap") { throw FunctionError("its program \(obstacle)") }
+      try build(targets, in: program.folder, to: "\(output)/\(name)", repaired: repaired)
+      if let obstacle = ProgramFile.obstacle(of: "\(output)/\(name)") { throw FunctionError("its program \(obstacle)") }
+      try extras.copy(to: output, modules: [])
       return []
     }
   }

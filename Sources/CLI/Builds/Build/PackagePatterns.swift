@@ -1,4 +1,4 @@
-// Adds the files that `package.patterns` of a Serverless service selects to a bundle.
+// Adds the files that `package.patterns` of a Serverless service selects to a bundle or a Go program.
 import Foundation
 import Functions
 

@@ -72,8 +72,14 @@ struct ProgramBuilder {
     }
     switch program.kind {
     case .go(let files, let tags):
-      return BuildProduct(
-        folder: try GoModule(of: program, context: context).compile(program, files: files, tags: tags), handler: "bootstrap")
+      // Most services include `bin/**`, which may hold an earlier build of every function.
+      let outdated: [String] = Bundler.texts(source.property("ServiceHandlers")).filter { BuildFiles.isFile("\(source.path)/\($0)") }
+      let extras = try PackagePatterns(Bundler.texts(source.property("PackagePatterns")) + outdated.map { "!" + $0 }, in: source.path)
+      // Code may look for those files beside its program.
+      let keepsPath: Bool = !extras.inputs.isEmpty && !fileName.contains("..") && !BuildFiles.isFolder("\(source.path)/\(fileName)")
+      let name: String = keepsPath ? fileName : "bootstrap"
+      let module: GoModule = GoModule(of: program, context: context)
+      return BuildProduct(folder: try module.compile(program, files: files, tags: tags, to: name, adding: extras), handler: name)
     case .rust(let binary): return BuildProduct(folder: try rust(program, binary), handler: "bootstrap")
     }
   }

@@ -33,12 +33,13 @@ struct ServerlessFunctions {
     let bundlesAll: Bool = service.functions.entries.allSatisfy { isBundled($0.value) }
     let packages: [Node] = [service.root["package"]] + service.functions.entries.map { $0.value["package"] }
     if let patterns = packages.map({ $0["patterns"].or($0["exclude"]).or($0["include"]) }).first(where: { !$0.isNull }), !bundlesAll {
-      expansion.warn(at: patterns.origin, "the patterns of `package` apply only to Node.js bundles")
+      expansion.warn(at: patterns.origin, "the patterns of `package` apply only to Node.js bundles and Go programs")
     }
   }
 
   private func isBundled(_ function: Node) -> Bool {
-    guard function["runtime"].or(provider["runtime"]).text?.hasPrefix("nodejs") != false else { return false }
+    let runtime: String = function["runtime"].or(provider["runtime"]).text ?? "nodejs"
+    guard runtime.hasPrefix("nodejs") else { return runtime.hasPrefix("go") }
     if service.plugins.bundles || service.root["build"]["esbuild"].isMap { return true }
     let module: String = (function["handler"].text ?? "").parts(separatedBy: ".").dropLast().joined(separator: ".")
     func exists(_ suffix: String) -> Bool { expansion.inputs.exists(Expansion.path(module + suffix, besides: expansion.source.file)) }
@@ -118,8 +119,12 @@ struct ServerlessFunctions {
       return ["BuildMethod": isWSGI || service.plugins.has("python-requirements") ? Node(runtime) : .null, "BuildProperties": properties]
     }
     let options: Node = service.root["build"]["esbuild"].isMap ? service.root["build"]["esbuild"] : custom["esbuild"]
-    guard runtime.hasPrefix("nodejs") else { return .null }
     let patterns: [Node] = [service.root["package"], function["package"]].flatMap { $0["include"].items + $0["patterns"].items }
+    if runtime == "go1.x" || runtime.hasPrefix("provided"), !patterns.isEmpty {
+      let handlers: [Node] = service.functions.entries.map { $0.value["handler"] }
+      return ["BuildProperties": ["PackagePatterns": Node(patterns), "ServiceHandlers": Node(handlers)]]
+    }
+    guard runtime.hasPrefix("nodejs") else { return .null }
     // A TypeScript handler is bundled without a plug-in too.
     guard service.plugins.bundles || service.root["build"]["esbuild"].isMap else {
       return patterns.isEmpty ? .null : ["BuildProperties": ["PackagePatterns": Node(patterns)]]
