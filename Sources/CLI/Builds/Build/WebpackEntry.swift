@@ -32,7 +32,7 @@ enum WebpackEntry {
   }
 
   /// The files of one bundle, of which the last gives the exports.
-  private static func entries(in file: String, making module: String) -> [String] {
+  static func entries(in file: String, making module: String) -> [String] {
     let settings: String = text(of: file) ?? ""
     let pattern: Substring = settings.firstMatch(of: #/[{,]filename:([^,}]{1,200})/#)?.1 ?? "[name].js"
     let entry: Substring = settings.firstMatch(of: #/[{,]entry:(\{[^}]{1,9999}|[^:;}]{1,999})/#)?.1 ?? ""
