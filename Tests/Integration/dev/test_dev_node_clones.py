@@ -104,6 +104,21 @@ class NodeClones(BuildCase):
         dev.wait_for("the layer Source has only TypeScript")
         self.assertIn("layer/dist does not exist", command("build", folder=self.folder, environment=self.environment).stderr)
 
+    def test_a_layer_of_another_service_may_be_unbuilt(self) -> None:
+        provider = {"name": "aws", "runtime": "nodejs20.x", "timeout": 29}
+        functions = {name: {"handler": name + ".handler", "layers": ["${cf:base-dev.Layer}"], "events": [{"httpApi": "GET /" + name}]}
+                     for name in ("hello", "mapped")}
+        dev = self.serve({
+            "serverless.yml": {"service": "shop", "provider": provider, "functions": functions},
+            "base/serverless.yml": {"service": "base", "provider": provider, "layers": {"Words": {"path": ".webpack"}},
+                                    "resources": {"Outputs": {"Layer": {"Value": {"Ref": "WordsLambdaLayer"}}}}},
+            "tsconfig.json": {"compilerOptions": {"paths": {"words": ["./base/words"], "own/left": ["./base/node_modules/left"]}}},
+            "base/words.ts": "export const id = 'tea';", "hello.ts": importing("words"), "mapped.ts": importing("own/left")})
+        self.assert_body(dev, "tea")
+        dev.wait_for("base/.webpack has not been built")
+        self.assertIn("run `npm install` in ./base", dev.process.output)
+        self.assertNotIn("does not exist", dev.process.output)
+
     def test_a_build_refuses_to_bundle_an_unbuilt_local_package(self) -> None:
         self.project({"template.yaml": template(Hello=function()), "src/index.ts": importing("words"), "words/src/index.ts": WORD,
                       "package.json": {"dependencies": {"words": "file:words"}},

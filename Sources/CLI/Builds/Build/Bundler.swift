@@ -108,7 +108,8 @@ struct Bundler {
           let own: [UnresolvedImport] = absent.filter { !$0.name.hasPrefix("/opt/") }
           if let needed = own.first(where: { leavesAllPackagesOut ? $0.isPath : context.isProduction || !$0.isBetweenPackages }) {
             messages = []
-            throw FunctionError(needed.problem(listed: listed, installed: installed))
+            let texts: [String] = settings.filter { $0.hasSuffix("/tsconfig.json") }.compactMap(BuildFiles.text)
+            throw FunctionError(needed.problem(listed: listed, installed: installed, settings: texts.joined()))
           }
           try run(options + Set(absent.map { "--external:" + $0.name }))
           let list: String = Shown.text(Set(own.map(\.package)).subtracting(listed).sorted().joined(separator: ", "))

@@ -87,7 +87,7 @@ struct UnpackagedSource {
   static func isOutput(_ path: String, in root: String) -> Bool {
     let signs: Set<Substring> = [
       "zip", "build", "dist", "out", "output", "target", "package", "pkg", "bundle", "artifacts", "deploy", "bin", "builds", "packaged",
-      "deployment", "bundled",
+      "deployment", "bundled", "webpack", "esbuild",
     ]
     return !signs.isDisjoint(with: path.trimmingPrefix(root).lowercased().split { !$0.isLetter })
   }

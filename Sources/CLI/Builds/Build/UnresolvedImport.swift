@@ -19,13 +19,25 @@ struct UnresolvedImport {
   var isPath: Bool { name.hasPrefix(".") || name.hasPrefix("/") }
   var isBetweenPackages: Bool { !isPath && location.contains("node_modules/") }
 
+  private func mappedPath(in settings: String) -> String? {
+    let pattern: String = #""\#(NSRegularExpression.escapedPattern(for: name))"\s*:\s*\[\s*""#
+    guard let paths = settings.components(separatedBy: "\"paths\"").dropFirst().first?.prefix(while: { $0 != "}" }) else { return nil }
+    return paths.range(of: pattern, options: .regularExpression).map { String(paths[$0.upperBound...].prefix { $0 != "\"" }) }
+  }
+
   /// - Parameter listed: the packages in `package.json`.
   /// - Parameter installed: those in `node_modules`.
-  func problem(listed: [String], installed: [String]) -> String {
+  /// - Parameter settings: the text of the `tsconfig.json` files, which may have comments.
+  func problem(listed: [String], installed: [String], settings: String) -> String {
     let start: String = "\(Shown.text(location)) cannot find \(Shown.text(name)); "
     if isPath { return start + "create or generate that file, or correct its path, including the case" }
     if installed.contains(package) { return start + "the package lacks that file, so build it or list a version that has it" }
     if listed.contains(package) { return start + "package.json lists it, so correct the failed installation above and start again" }
+    if let target = mappedPath(in: settings) {
+      let parts: [String] = target.components(separatedBy: "/node_modules/")
+      let step: String = parts.count > 1 ? "run `npm install` in \(Shown.text(parts[0]))" : "create or build that"
+      return start + "tsconfig.json maps it to \(Shown.text(target)), so \(step)"
+    }
     return start + "add \(Shown.text(package)) to package.json, or to `paths` in tsconfig.json if it stands for your own code"
   }
 }

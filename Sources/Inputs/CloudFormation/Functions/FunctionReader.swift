@@ -256,7 +256,9 @@ struct FunctionReader {
       } else if let given = expansion.inputs.values[arn] ?? (arn.hasPrefix("arn:") || arn.isEmpty ? nil : arn) {
         let path: String = buildOutput(forLayer: arn, at: Expansion.path(given, besides: expansion.source.file))
         definition.layers.append(.path(path))
-        if !expansion.exists(path) {
+        // A build that succeeds may replace another template's unbuilt layer, so the failure is the first obstacle.
+        let awaitsBuild: Bool = built?.failure != nil && expansion.inputs.values[arn + ".LogicalId"] != nil
+        if !expansion.exists(path), !awaitsBuild {
           unresolved.append(expansion.missing(arn, example: .path, at: item.origin, "the layer \(Shown.text(path)) does not exist"))
         }
       } else {
