@@ -75,7 +75,7 @@ class NearMisses(BuildCase):
         settings = service() | {"plugins": ["serverless-wsgi"], "custom": {"wsgi": {"app": "app.app"}}, "functions": functions}
         dev = self.serve({"serverless.yml": settings, "app.py": "", "lib/main.py": "import prices", "lib/requirements.txt": "prices"},
                          "--code", "GivenLambdaFunction=lib")
-        for path, step in (("/web", "set the handler to wsgi_handler.handler"), ("/given", "run `pip install -r requirements.txt -t .`")):
+        for path, step in (("/web", "set the handler to wsgi_handler.handler"), ("/given", "run `uv pip install --python 3.")):
             dev.get(path)
             dev.wait_for(step)
 

@@ -79,7 +79,9 @@ def module_advice(name: str, code: str) -> str:
     lines = linecache.getlines(ROOT + "requirements.txt")
     listed = re.findall(r"(?m)^(\w[\w-]*) *(?:[=<>~\[][^;\n]*)?$", "".join(lines).lower())
     if name.lower() in [each.replace("-", "_") for each in listed]:
-        step = "with --code, run `pip install -r requirements.txt -t .` in that folder; otherwise resolve the warning about that file above"
+        # The shell's own pip would install for another version of Python.
+        command = f"uv pip install --python {sys.version_info[0]}.{sys.version_info[1]} -r requirements.txt --target ."
+        step = f"with --code, run `{command}` in that folder; otherwise resolve the warning about that file above"
         return "requirements.txt lists it, but it was not installed; " + step
     for folder in holders(name, ROOT):
         if folder != ROOT:
