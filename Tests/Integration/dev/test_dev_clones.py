@@ -36,18 +36,17 @@ class Packaging(BuildCase):
 
     def test_requirements_that_no_longer_work_are_repaired_but_not_for_production(self):
         wheel(self.wheels, "pandas", "1.5", requires="numpy")
-        for name, version in (("numpy", "1.26"), ("numpy", "2.0"), ("pandas", "2.2"), ("top", "0.1.1")):
+        for name, version in (("numpy", "1.26"), ("numpy", "2.0"), ("pandas", "2.2"), ("top", "2.0")):
             wheel(self.wheels, name, version)
         dev = self.serve({"template.yaml": template(Hello=python()), "src/index.py": versions("pandas", "numpy", "top"),
                           "src/requirements.txt": "json\ntop==0.1\npandas==1.5"})
-        self.assert_body(dev, "1.5 1.26 0.1.1")
+        self.assert_body(dev, "1.5 1.26 2.0")
         self.assertRegex(dev.process.output, "need numpy<2.*\n.*with another version of top.*is the one you mean.*\n.*without json")
         self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
 
     def test_a_frozen_list_keeps_major_versions_and_loses_the_paths_of_conda(self) -> None:
         for name, version in (("top", "1.1"), ("top", "2.0"), ("near", "1.0")):
             wheel(self.wheels, name, version)
-        (self.wheels / "top-1.0-py2-none-any.whl").touch()
         dev = self.serve({"template.yaml": template(Hello=python()), "src/index.py": versions("top", "near"),
                           "src/requirements.txt": "top==1.0\nnear @ file:///croot/near_1671487769961/work"})
         self.assert_body(dev, "1.1 1.0")
@@ -94,17 +93,14 @@ class Packaging(BuildCase):
     @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
     def test_a_withdrawn_package_is_not_replaced_by_a_later_one_of_its_name(self) -> None:
         self.use_uv()
-        self.publish("top", ("1.0.1", 2020, ""))
-        self.publish("taken", ("0.26.1", 2023, ""))
+        self.publish("top", ("1.1", 2020, ""))
+        self.publish("taken", ("0.1", 2023, ""))
         folder = self.project({"template.yaml": template(Hello=python()), "src/index.py": versions("top"),
                                "src/requirements.txt": "top==1.0\ntaken==0.26"})
         self.commit(GIT_COMMITTER_DATE="2021-01-01T12:00:00Z")
         with Dev(folder, environment=self.environment) as dev:
-            self.assert_body(dev, "1.0.1")
+            self.assert_body(dev, "1.1")
             self.assertIn("is installed without taken", dev.process.output)
-        self.publish("taken", ("0.1", 2019, ""), ("0.26.1", 2023, ""))
-        with Dev(folder, environment=self.environment) as dev:
-            self.assertIn("is installed with another version of taken", dev.process.output)
 
     @unittest.skipUnless(UV.exists(), "needs uv; run `ops/setup test`")
     def test_later_releases_after_a_failed_download_are_reported(self) -> None:

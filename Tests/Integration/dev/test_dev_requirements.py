@@ -41,22 +41,6 @@ class BrokenEntries(BuildCase):
             self.assertRegex(dev.process.output, warning)
         self.assertEqual(command("build", folder=self.folder, environment=self.environment).returncode, 1)
 
-    def check_absent_versions(self) -> None:
-        for release in ("own 0.0.1", "own 4.2.0", "own 4.3", "ranged 0.1", "ranged 5.0", "patched 8.0.3", "patched 8.1"):
-            wheel(self.wheels, *release.split())
-        (self.wheels / "top-0.5-cp27-cp27m-win32.whl").touch()
-        dev = self.serve_list("own==4.2.1", "ranged~=4.2", "patched==8.0.2", "top==0.5.0")
-        installed = {path.stem for path in self.cache.glob("tidegate/**/*.dist-info")}
-        self.assertEqual(installed, {"top-1.0", "patched-8.0.3"}, dev.process.output)
-        self.assertRegex(dev.process.output, "without own: .*add the index that has that version")
-
-    def test_uv_replaces_a_version_that_the_index_lacks_only_with_a_later_patch(self) -> None:
-        self.check_absent_versions()
-
-    def test_pip_replaces_a_version_that_the_index_lacks_only_with_a_later_patch(self) -> None:
-        self.environment["PIP_NO_INDEX"] = "1"
-        self.check_absent_versions()
-
     def test_a_path_stays_if_a_package_from_another_source_could_require_its_name(self) -> None:
         dev = self.serve_list(f"-f {self.wheels}", "top", "../absent")
         self.assertRegex(dev.process.output, "cannot install src/requirements.txt.*absent")

@@ -5,7 +5,6 @@ import Runtime
 /// An installer's error is stored as text for the rest of the session, so the cause is part of that text.
 struct InstallationFailure {
   static let projectIndexNote: String = " (the project's manifest or lock file names the index)"
-  static let absentVersionNote: String = " (the index has no such version)"
   private static let causeLabel: String = "; the cause: "
   private static let invalidLabel: String = "Invalid requirement: "
   private static let unpublishedSign: String = " was not found in the package registry"
@@ -42,31 +41,21 @@ struct InstallationFailure {
     if cause.contains(InstallationFailure.unpublishedSign) { return "correct its name, or add the index that has it" }
     // pip reports an index that refuses the user as an empty one.
     let mayBeRefused: Bool = text.contains("Looking in indexes: http") && text.contains("(from versions: none)")
-    let usual: String = "list a version or a replacement of that package that supports this Python"
-    let absent: String = "add the index that has that version with --index-url or, if the package is public, list a version that exists"
-    return (mayBeRefused ? login + ", or " : "") + (lacksVersion ? absent : usual)
+    return (mayBeRefused ? login + ", or " : "") + "list a version or a replacement of that package that supports this Python"
   }
 
-  /// Whether the index has the required version for no Python and no platform. Its package may then only share the name.
-  var lacksVersion: Bool {
-    let fromUV: String =
-      #"(no version of [^,]{1,200}|Because only [^,]{1,200} is available|are available:( [^<>,]{1,99}[<>]\S{1,40}){2}) and you require "#
-    return text.contains(InstallationFailure.absentVersionNote)
-      || text.range(of: fromUV, options: .regularExpression) != nil && !text.contains("exclude-newer")
-  }
-
-  /// The step after another version was installed.
+  /// The step after another version was installed. If the index lacks the listed release, its package may only share the name.
   var stepAfterLoosening: String {
-    (lacksVersion ? "check that the index's package of that name is the one you mean, and " : "") + "update that entry before you deploy"
+    let isAbsent: Bool = ["no version of ", "No matching distribution"].contains { cause?.contains($0) == true }
+    return (isAbsent ? "check that the index's package of that name is the one you mean, and " : "") + "update that entry before you deploy"
   }
-
-  var namesOtherReleases: Bool { text.contains("Because only ") }
 
   func lacksPackage(_ name: String) -> Bool { text.contains(" " + name + InstallationFailure.unpublishedSign) }
 
   /// Whether the index has no release for this entry at any date.
   func lacksRelease(of line: String) -> Bool {
-    PythonRequirements.isPinned(line) && lacksVersion || lacksPackage(PythonRequirements.name(in: line))
+    let lacksVersion: Bool = PythonRequirements.isPinned(line) && text.contains("no version of \(line.lowercased()) ")
+    return lacksVersion && !text.contains("exclude-newer") || lacksPackage(PythonRequirements.name(in: line))
   }
 
   /// What to append to the installer's error: the line of its output that names the package at fault.

@@ -126,27 +126,7 @@ struct PythonInstaller {
         }
       }
     } catch {
-      let cause: String = InstallationFailure.suffix(for: output)
-      throw FunctionError(error.description + cause + (lacksVersion(in: cause, of: command) ? InstallationFailure.absentVersionNote : ""))
+      throw FunctionError(error.description + InstallationFailure.suffix(for: output))
     }
-  }
-
-  /// pip reports a release for another Python like one that does not exist. Only its verbose output lists the files that it skips.
-  /// A range is checked by its lower bound.
-  private func lacksVersion(in cause: String, of failed: ExternalCommand) -> Bool {
-    guard let entry = cause.firstMatch(of: #/No matching distribution found for (\w[^ ;]*)/#).map({ String($0.1) }),
-      let version = entry.firstMatch(of: #/(?:[=~>]=|>)(\d[\d.]*)/#)?.1
-    else { return false }
-    var numbers: [Int] = version.split(separator: ".").compactMap { Int($0) }
-    while numbers.count > 1, numbers.last == 0 { numbers.removeLast() }
-    let name: String = PythonRequirements.name(in: entry).replacing("-", with: "[-_.]")
-    let end: String = PythonRequirements.isPinned(entry) ? #"(\.0)*(?!\.?\d)"# : #"\D"#
-    let file: String = "(?i)/\(name)-" + numbers.map { "0?\($0)" }.joined(separator: #"\."#) + end
-    var command: ExternalCommand = failed
-    // pip starts with this entry, so it fails at once.
-    command.arguments += ["-vv", entry]
-    var isListed: Bool = false
-    _ = try? command.run { if $0.range(of: file, options: .regularExpression) != nil { isListed = true } }
-    return !isListed
   }
 }

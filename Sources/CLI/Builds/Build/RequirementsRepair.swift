@@ -49,7 +49,7 @@ struct RequirementsRepair {
   }
 
   /// - Parameter withdrawn: the packages whose listed release the index no longer has. A later date is no remedy for them, because a
-  ///   stranger may have taken the name since. One that still has releases from that date has kept its name.
+  ///   stranger may have taken the name since.
   private func choose(
     among dates: [ManifestDate?], for list: PythonRequirements, withdrawn: inout Set<String>, attempt: (PythonRequirements) throws -> String
   ) throws
@@ -76,7 +76,7 @@ struct RequirementsRepair {
         if found.isFromNetwork { hasMissedDate = true }
         guard let index = found.culprit(among: list.names) else { continue }
         if found.lacksRelease(of: list.lines[index]) { withdrawn.insert(list.names[index]) }
-        if installed == nil, withdrawn.contains(list.names[index]), !found.namesOtherReleases { throw error }
+        if installed == nil, withdrawn.contains(list.names[index]) { throw error }
       }
     }
     guard let installed else { throw failure ?? FunctionError("cannot install \(BuildFiles.shown(list.file))") }
@@ -105,13 +105,11 @@ struct RequirementsRepair {
           warnings[""] = "\(change): \(name) cannot be fetched or built; if the code needs them, make it reachable or correct its entry"
         } else if let index = failure.culprit(among: list.names), !PythonRequirements.namesSource(list.lines[index]) {
           let name: String = list.names[index]
-          let first: InstallationFailure = failures[name] ?? failure
-          failures[name] = first
-          let line: String = list.lines[index]
-          let wider: String? = first.lacksVersion ? RequirementsRepair.laterPatch(line) : RequirementsRepair.relaxed(line)
-          let relaxed: String? = failure.lacksPackage(name) ? nil : wider
+          let relaxed: String? = failure.lacksPackage(name) ? nil : RequirementsRepair.relaxed(list.lines[index])
           list.lines[index...index] = relaxed.map { [$0] } ?? []
           change = (relaxed == nil ? "without " : "with another version of ") + Shown.text(name)
+          let first: InstallationFailure = failures[name] ?? failure
+          failures[name] = first
           let step: String = relaxed == nil ? "if the code needs it, " + first.step : first.stepAfterLoosening
           warnings[name] = "\(change): \(TerminalText.singleLine(first.cause ?? "")); \(step)"
         } else {
@@ -123,11 +121,6 @@ struct RequirementsRepair {
       }
     }
     throw firstError ?? FunctionError("cannot install \(BuildFiles.shown(list.file))")
-  }
-
-  /// For a version that the index lacks. Authors delete releases that a patch has replaced; any other release may be a stranger's.
-  private static func laterPatch(_ line: String) -> String? {
-    line.prefixMatch(of: #/([^=<>~!;]+)== ?(?!0\.0\.)(\d+\.\d+)(\.\d+)?(?:$|[ ;])/#).map { "\($0.1)~=\($0.2)\($0.3 ?? ".0")" }
   }
 
   /// `a==1.2` becomes `a==1.*`, which its dependents are most likely to accept, then `a`, and then nothing.
