@@ -14,9 +14,6 @@ public struct StackInventory: Sendable {
     /// Set for a function.
     public let functionName: String?
     public let runtime: String?
-
-    /// Nil unless `type` is misspelled.
-    public var intendedType: String? { PropertyAudit.intendedType(of: type) }
   }
 
   /// Code that the template expects in a bucket. The value `ID.Source` replaces it with a folder, a zip file or a Python module.

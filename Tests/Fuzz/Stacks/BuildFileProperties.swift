@@ -24,6 +24,7 @@ enum BuildFileProperties {
     case "webpack.config.js": withFile(named: kind, holding: body, SourceProperties.checkWebpack)
     case "main.go": withFile(named: kind, holding: body, SourceProperties.checkGo)
     case "setup.py": withFile(named: kind, holding: body, SourceProperties.checkPython)
+    case "requirements.txt": withFile(named: kind, holding: body, SourceProperties.checkRequirements)
     case "index.js": SourceProperties.checkNode(String(decoding: body, as: UTF8.self))
     case "output": SourceProperties.checkOutput(body.split(separator: 0x0A).map { String(decoding: $0, as: UTF8.self) })
     default: break

@@ -31,6 +31,16 @@ enum SourceProperties {
     _ = PythonRequirements.literalRequirements(of: path)
   }
 
+  /// A list with paths outside its folder is skipped, because the reader would open them.
+  static func checkRequirements(_ path: String) {
+    let text: String = BuildFiles.text(path) ?? ""
+    guard !text.utf8.contains(UInt8(ascii: "/")), !text.contains("..") else { return }
+    let context: BuildContext = BuildContext(root: BuildFiles.parent(path), sessionFolder: nil, progress: { _ in })
+    let builder: PythonBuilder = PythonBuilder(runtime: "python3", context: context)
+    guard let list = try? PythonRequirements([text, "# end", "top==1"], namedIn: path, builder: builder) else { return }
+    require(list.names.last == "top", "earlier text hides a requirement")
+  }
+
   static func checkNode(_ code: String) {
     require(NodeImports.unconditional(in: "require('top');\n" + code).first == "top", "later text hides an import")
     require(NodeImports.unconditional(in: "try {\n" + code).isEmpty, "an optional import counts as needed")

@@ -52,15 +52,14 @@ class NearMisses(BuildCase):
         self.assertRegex(dev.process.output, "501: .*write ShopAPI if that is meant")
         self.assertNotIn("--value ShopApi", dev.process.output)
 
-    def test_a_misspelled_type_gets_its_spelling_and_no_placeholder(self) -> None:
+    def test_a_misspelled_type_gets_its_spelling_and_stops_no_route(self) -> None:
         slips = {"Serverless:SimpleTable": "Serverless::SimpleTable", "DynamoDb::Table": "DynamoDB::Table", "S3::Buckte": "S3::Bucket"}
         others = {f"R{index}": {"Type": "AWS::" + name} for index, name in enumerate([*slips, "MSK::Topic", "PCS::Queue"])}
         stack = template(Hello=python(Environment={"Variables": {"TABLE": {"Ref": "R0"}}}), **others)
         output = self.serve({"template.yaml": stack, "src/index.py": CODE}).process.output
-        self.assertRegex(output, "501: .*write AWS::Serverless::SimpleTable")
         for name in slips.values():
             self.assertIn(f"did you mean AWS::{name}?", output)
-        self.assertNotRegex(output, "AWS::SNS|AWS::SQS|placeholder")
+        self.assertNotRegex(output, "AWS::SNS|AWS::SQS| 501: ")
 
     def test_repeated_sections_are_to_be_merged(self) -> None:
         texts = {"template.yaml": json.dumps(template(Hello=python()))[:-1] + ', "Resources": {"A": {"Type": "AWS::SQS::Queue"}}}',

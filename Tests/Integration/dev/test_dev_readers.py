@@ -41,6 +41,18 @@ class TableDefinitions(unittest.TestCase):
             self.assertIn(("notes", {"KeySchema": KEYS}, "valid.json"), list(self.find(self.folder)))
 
 
+class PoetryRanges(unittest.TestCase):
+    def test_fuzzed_ranges_become_clauses_that_need_no_second_translation(self) -> None:
+        translate = runpy.run_path(str(PROGRAMS / "python_notation.py"))["version_range"]
+        generator = random.Random(1)
+        pieces = [*"^~<>=*,| .019é\n", "!=", "~=", "1.2", "0.0.3", "rc1"]
+        for _ in range(200_000 if FULL else 5_000):
+            text = "".join(generator.choices(pieces, k=generator.randrange(10)))
+            clauses = translate(text)
+            self.assertEqual(translate(clauses), clauses, text)
+            self.assertEqual(translate(text + ", ^1.2").split(",")[-2:], [">=1.2", "<2"], text)
+
+
 class AdviceRules(unittest.TestCase):
     def test_general_rules_do_not_hide_specific_ones(self) -> None:
         rules = re.findall(r"(?m)^(.+)\n  (.+)$", (PROGRAMS / "redirect/advice.txt").read_text())

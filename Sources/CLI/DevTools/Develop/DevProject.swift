@@ -102,10 +102,6 @@ struct DevProject {
   private mutating func stack(_ stack: ProjectStack, isMain: Bool) -> Served? {
     let settings: Configuration.Stack = stack.settings
     serviceResources += stack.definition.serviceResources
-    for entry in stack.inventory.resources {
-      guard let type = entry.intendedType else { continue }
-      notices.append("warning: the resource \(Shown.text(entry.logicalID)) is not created: its Type is unknown; write \(type)")
-    }
     guard isMain || stack.isServed || stack.definition.findings.contains(where: { $0.kind == .error }) else { return nil }
     for function in stack.definition.functions.map(\.definition) {
       for case .path(let path) in (function.code.map { [$0] } ?? []) + function.layers { paths.append(path) }

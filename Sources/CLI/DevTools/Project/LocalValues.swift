@@ -189,9 +189,7 @@ struct LocalValues {
     let isParameter: Bool = inventory.parameters.contains { $0.name == name && $0.value["Type"] == "String" }
     let isDomain: Bool = isParameter && name.lowercased().contains("domain") && !inventory.plainParameters.contains(name)
     let owners: [String] = inventory.resources.map(\.logicalID).filter { name == $0 || name.hasPrefix($0 + ".") }
-    let owner: String = owners.max { $0.count < $1.count } ?? ""
-    let isMisspelled: Bool = inventory.resources.contains { $0.logicalID == owner && $0.intendedType != nil }
-    guard isDomain || foreign.contains(owner), !isMisspelled else { return nil }
+    guard isDomain || foreign.contains(owners.max { $0.count < $1.count } ?? "") else { return nil }
     replaced.insert(name)
     if name.hasSuffix(".Port") { return LocalValues.text(for: name) }
     // RFC 6761 §6.4: if it is used as a host name, it never resolves.
