@@ -20,8 +20,8 @@ def provided(**properties: object) -> object:
     return {"Type": "Custom::Seed", "Properties": {"ServiceToken": sub("${Loader.Arn}"), **properties}}
 
 
-def upload(folder: object) -> object:
-    properties = {"ServiceToken": "absent", "SourceObjectKeys": [str(folder)], "DestinationBucketName": {"Ref": "Bucket"}}
+def upload(folder: object, token: object = "absent") -> object:
+    properties = {"ServiceToken": token, "SourceObjectKeys": [str(folder)], "DestinationBucketName": {"Ref": "Bucket"}}
     return {"Type": "Custom::CDKBucketDeployment", "Properties": properties}
 
 
@@ -52,6 +52,18 @@ class CustomResources(Case):
             self.assertEqual(self.probe(IDS), ["call"])
         with self.start():
             self.assertEqual(self.probe(IDS), ["Create2", "call"])
+
+    def test_the_assets_of_an_existing_cdk_out_are_uploaded_without_their_function(self) -> None:
+        files = project(Bucket=resource("S3::Bucket"))
+        stack = files.pop("template.yaml")
+        stack["Resources"]["Loader"] = function(Runtime="python3.11", InlineCode=LOADER, Events={})
+        for name, key in (("Upload", "12ab.zip"), ("Lost", "34cd.zip")):
+            stack["Resources"][name] = upload(key, sub("${Loader.Arn}"))
+        files |= {"shop.template.json": stack, "asset.12ab/a.txt": "text"}
+        self.folder = self.enterContext(Project({"cdk.out/" + name: content for name, content in files.items()}))
+        with self.start() as dev:
+            self.assertEqual(self.probe("aws('s3').head_object(Bucket=env['Bucket'], Key='a.txt')['ContentLength']"), 4, dev.process.output)
+            self.assertIn("Lost does not run;", dev.process.output)
 
     def test_the_folders_of_s3_sync_are_uploaded_if_they_are_in_the_project(self) -> None:
         outside = self.enterContext(Project({"other.txt": ""}))

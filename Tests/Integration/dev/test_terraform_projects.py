@@ -187,8 +187,19 @@ class TerraformProjects(BuildCase):
         write(self.folder, {"notes-terraform/items.tf": ITEMS})
         with Dev(self.folder / "notes-terraform", environment=self.environment) as dev:
             self.assertEqual(dev.get("/notes", method="POST", body=b'{"text": "milk"}').status, 201, dev.process.output)
-            dev.wait_for("Ran the custom resource NotesTableItems1")
+            dev.wait_for("Ran the custom resource NotesTableItems")
             self.assertEqual(dev.get("/notes").body.count(b"declared"), 26)
+            for name in ("n0", "n25"):
+                dev.get("/notes/" + name, method="PUT", body=b'{"text": "changed"}')
+        edited = ITEMS.replace('{ S = "declared" }', '[{ S = "declared" }, { S = "edited" }, 1][lookup({1 = 1, 26 = 2}, count.index, 0)]')
+        write(self.folder, {"notes-terraform/items.tf": edited.replace("= 26", "= 28")})
+        with Dev(self.folder / "notes-terraform", environment=self.environment) as dev:
+            dev.wait_for("aws_dynamodb_table_item.first[26] is invalid")
+            self.assertEqual([dev.get("/notes").body.count(text) for text in (b"changed", b"edited", b"declared")], [2, 1, 24])
+        write(self.folder, {"notes-terraform/items.tf": ITEMS})
+        with Dev(self.folder / "notes-terraform", environment=self.environment) as dev:
+            dev.wait_for("Ran the custom resource NotesTableItems")
+            self.assertIn(b"declared", dev.get("/notes/n1").body)
         (self.cache / "bin/terraform").unlink()
         (self.cache / "bin/terraform").symlink_to("/bin/false")
         with Dev(self.folder / "notes-terraform", environment=self.environment) as dev:
@@ -258,6 +269,7 @@ class TerraformProjects(BuildCase):
             ('resource "aws_api_gateway_rest_api" "api" { polcy = "{}" }', [], "did you mean `policy`?"),
             (api % "var.absent", [], "api.tf:3: Reference to undeclared input variable"),
             (FUNCTION_URL.replace("  handler ", "  handlr "), [], "api.tf:10: aws_lambda_function.hello needs `handler`"),
+            (FUNCTION_URL.replace("  handler ", "  memory_size = 1\n  handler "), [], "api.tf:10: Hello: MemorySize"),
             (api % '"open', [], "api.tf:3: this string is not closed; end it with a quote"),
             (api % "file(terraform.workspace)", ["--value", "terraform:workspace=blue"], '/blue"'),
             (api % '"a"', ["--value", "terraform:var-file=absent.tfvars"], "absent.tfvars must be a file"),

@@ -93,13 +93,16 @@ struct CustomResources: Sendable {
     let invoked: JSONValue = action.lowercased().hasPrefix("invoke") ? call[at: "parameters"][at: "FunctionName"] : .null
     let target: String = invoked.stringValue ?? given[at: entry.type == "Custom::Trigger" ? "HandlerArn" : "ServiceToken"].stringValue ?? ""
     let name: String = String(target.components(separatedBy: ":function:").last?.prefix { $0 != ":" } ?? "")
-    let sources: [String] = properties[at: "SourceObjectKeys"].arrayValue?.compactMap(\.stringValue) ?? []
+    let home: String = BuildFiles.parent(BuildFiles.absolute(stack.settings.template))
+    let sources: [String] = properties[at: "SourceObjectKeys"].arrayValue?.compactMap(\.stringValue).map { asset($0, near: home) } ?? []
     var request: JSONValue = [
       "id": .string(entry.logicalID), "type": .string(entry.type), "stack": .string(stack.settings.name), "properties": properties,
       "call": action.isEmpty ? .null : call,
     ]
     let kind: Loader.Kind
-    if let function = stacks.flatMap(\.inventory.resources).first(where: { $0.functionName == name }) {
+    // The CDK's own function for uploads needs the bucket of its assets at AWS.
+    let isUpload: Bool = entry.type == "Custom::CDKBucketDeployment"
+    if !isUpload, let function = stacks.flatMap(\.inventory.resources).first(where: { $0.functionName == name }) {
       guard namesStore(properties.text() + function.properties.text(), of: stacks) else { return nil }
       let overrides: [JSONValue] = stacks.compactMap { try? JSONValue.parse($0.settings.values[function.logicalID + ".Environment"] ?? "") }
       guard !hasOwnEndpoints, !([properties, function.properties] + overrides).contains(where: namesOtherServer) else { return nil }
@@ -108,6 +111,7 @@ struct CustomResources: Sendable {
     } else if action.range(of: CustomResources.writingActions, options: .regularExpression) != nil {
       kind = .call
     } else if !sources.isEmpty, sources.allSatisfy(BuildFiles.exists) {
+      request[at: "properties"][at: "SourceObjectKeys"] = .array(sources.map(JSONValue.string))
       kind = .upload
     } else if given[at: "ServiceToken"] == "s3-sync", let folder = properties[text: "Folder"], given[at: "DestinationBucketName"] != .null {
       request[at: "properties"][at: "SourceObjectKeys"] = [.string(BuildFiles.absolute(folder))]
@@ -119,10 +123,15 @@ struct CustomResources: Sendable {
     let identity: String = request.setting("properties", properties.setting("SourceObjectKeys", .none)).text()
     request[at: "record"] = .string("tidegate-" + String(StableHash.hash(identity), radix: 36))
     // A CDK application has run as the user and may name any folder, such as `../web/dist`. A plain template is only data.
-    let home: String = BuildFiles.parent(BuildFiles.absolute(stack.settings.template))
     let project: String = BuildFiles.folders(from: home, upTo: BuildFiles.absolute(".")).last ?? home
     request[at: "root"] = .string(BuildFiles.isGenerated(home) ? "/" : project)
     return Loader(id: entry.logicalID, kind: kind, request: request)
+  }
+
+  /// The path of the object `HASH.zip` in an existing `cdk.out`, or else the key. The templates of a stage are in a subfolder.
+  private func asset(_ key: String, near folder: String) -> String {
+    let archives: [String] = [folder, BuildFiles.parent(folder)].map { "\($0)/asset.\(BuildFiles.name(key))" }
+    return archives.flatMap { [String($0.dropLast(".zip".count)), $0] }.first { key.hasSuffix(".zip") && BuildFiles.exists($0) } ?? key
   }
 
   /// SAM's `Globals` give a table's name to every function, also to one that registers a webhook or migrates a database.

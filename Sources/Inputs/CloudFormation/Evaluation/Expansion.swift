@@ -238,10 +238,21 @@ final class Expansion {
     let located: [(index: Int, origin: Origin)] = all.enumerated().compactMap { index, report in report.origin.map { (index, $0) } }
     for group in Dictionary(grouping: located, by: \.origin.document.file).values {
       for (entry, position) in zip(group, group[0].origin.document.positions(group.map(\.origin.pointer))) {
-        findings[entry.index].position = position
+        if let original = original(of: entry.origin) {
+          findings[entry.index].file = original
+        } else {
+          findings[entry.index].position = position
+        }
       }
     }
     return findings.distinct
+  }
+
+  /// The file and line from which a resource was generated, such as `main.tf:12`.
+  private func original(of origin: Origin) -> String? {
+    let tokens: [String] = origin.pointer.tokens
+    guard !inputs.isUploaded, tokens.count > 1, tokens[0] == "Resources" else { return nil }
+    return origin.document.root["Resources"]?[tokens[1]]?["Metadata"]?["tidegate:origin"]?.stringValue.map { TerminalText.singleLine($0) }
   }
 
   // MARK: Files

@@ -1,4 +1,5 @@
 """Runs the custom resources that load data into the local server."""
+import hashlib
 import itertools
 import json
 import mimetypes
@@ -8,11 +9,13 @@ import uuid
 import zipfile
 from typing import Any
 
+from botocore.exceptions import ClientError, ParamValidationError
 from resources import REGION, client, deploy, settled_status, typed
 from settings import SETTINGS
 
 Message = dict[str, Any]
 FILES_MAX: int = 300
+RECORD: Message = {"Type": "AWS::CloudFormation::WaitConditionHandle"}
 # The usual libraries insist on HTTPS at port 443. The hooks lead this host to `respond`.
 RESPONSE_URL: str = "https://cloudformation.us-east-1.amazonaws.com/_tidegate/respond"
 responses: dict[str, Message] = {}
@@ -65,7 +68,7 @@ def call_service(call: Message) -> None:
 
 
 def upload(properties: Message, root: pathlib.Path) -> None:
-    """CDKAssembly.swift has replaced the keys of the sources with their paths. The files must be below `root`."""
+    """The keys of the sources have been replaced with their paths. The files must be below `root`."""
     prefix = str(properties.get("DestinationBucketKeyPrefix") or "").strip("/")
     markers = dict(enumerate(properties.get("SourceMarkers", [])))
     for index, source in enumerate(map(pathlib.Path, properties["SourceObjectKeys"])):
@@ -89,11 +92,42 @@ def upload(properties: Message, root: pathlib.Path) -> None:
                 ContentType=mimetypes.guess_type(name)[0] or "binary/octet-stream")
 
 
+def digest(value: object) -> str:
+    return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:12]
+
+
+def write_items(table: str, items: dict[str, str]) -> bool:
+    """Writes only Terraform's new and edited items, because the application may have changed the others. Returns whether there were any."""
+    record = "tidegate-items-" + digest(table)
+    earlier: set[str] = set()
+    if settled_status(record):
+        template = client("cloudformation").get_template(StackName=record)["TemplateBody"]
+        earlier.update(template["Resources"]["Resource"]["Metadata"]["Items"])
+    written: set[str] = set()
+    problems: list[str] = []
+    for address, text in items.items():
+        try:
+            item = json.loads(text)
+            if digest(item) not in earlier:
+                client("dynamodb").put_item(TableName=table, Item=item)
+            written.add(digest(item))
+        except (ValueError, ClientError, ParamValidationError) as error:
+            problems.append(f"the `item` of {address} is invalid ({error})")
+    if written != earlier:
+        deploy(record, RECORD | {"Metadata": {"Items": sorted(written)}}, True)
+    if problems:
+        raise RuntimeError(problems[0])
+    return bool(written - earlier)
+
+
 def load(request: Message) -> dict[str, bool]:
     """Runs a custom resource. A stack records the success, because it is saved and reset together with the data."""
+    call = request.get("call") or {}
+    if "items" in call:
+        return {"ran": write_items(call["table"], call["items"])}
     if settled_status(request["record"]):
         return {"ran": False}
-    if call := request.get("call"):
+    if call:
         if request.get("function"):
             invoke(request["function"], call["parameters"].get("Payload", "{}"))
         else:
@@ -104,5 +138,5 @@ def load(request: Message) -> dict[str, bool]:
         call_provider(request)
     else:
         upload(request["properties"], pathlib.Path(request["root"]).resolve())
-    deploy(request["record"], {"Type": "AWS::CloudFormation::WaitConditionHandle"}, False)
+    deploy(request["record"], RECORD, False)
     return {"ran": True}

@@ -9,7 +9,6 @@ from properties import MAPPINGS, Resource, Values, check_access, converted, is_s
 from sources import Sources
 
 PATH_DEPTH_MAX: int = 64
-BATCH_ITEMS_MAX: int = 25
 # For the parts of a resource: the arguments that identify that resource.
 OWNER_ARGUMENTS: dict[str, tuple[str, ...]] = {
     **dict.fromkeys(("aws_api_gateway_integration", "aws_api_gateway_integration_response", "aws_api_gateway_method_response"),
@@ -132,35 +131,25 @@ class Template:
                 own = (MAPPINGS[resource.kind].type, properties(resource) | self.special(resource))
                 for suffix, (kind, values) in {"": own, **implied(resource)}.items():
                     present = {key: value for key, value in values.items() if is_set(value)}
-                    resources[name + suffix] = {"Type": "AWS::" + kind, "Properties": self.linked(present)}
+                    resources[name + suffix] = {
+                        "Type": "AWS::" + kind, "Properties": self.linked(present), "Metadata": {"tidegate:origin": resource.place}}
             except (LookupError, TypeError, AttributeError, ValueError) as error:
                 # No provider has checked the arguments against its schema.
                 raise ProjectError(f"{resource.place}: an argument of {resource.address} is missing or invalid ({error}); "
                                    "check it with `terraform validate`") from None
             self.used.add(resource.address)
             if resource.kind == "aws_dynamodb_table":
-                resources |= self.loaders(name, resource["name"])
+                resources |= self.loader(name, resource["name"])
         return {"Resources": resources}
 
-    def loaders(self, table_id: str, table_name: str) -> Values:
-        """The custom resources that write a table's items."""
-        requests = []
-        for item in self.items:
-            # The call would encode binary values a second time, so their items stay among the omissions.
-            if item.arguments.get("table_name") != table_name or re.search(r'"BS?"\s*:\s*["\[]', str(item["item"])):
-                continue
-            try:
-                requests.append({"PutRequest": {"Item": json.loads(item["item"])}})
-            except (TypeError, ValueError) as error:
-                raise ProjectError(f"{item.place}: the `item` of {item.address} is not JSON ({error}); write it with jsonencode") from None
-            self.used.add(item.address)
-        result: Values = {}
-        for number, start in enumerate(range(0, len(requests), BATCH_ITEMS_MAX)):
-            batch = {table_name: requests[start:start + BATCH_ITEMS_MAX]}
-            call = json.dumps({"service": "DynamoDB", "action": "batchWriteItem", "parameters": {"RequestItems": batch}})
-            result[f"{table_id}Items{number or ''}"] = {
-                "Type": "Custom::AWS", "Properties": {"ServiceToken": "terraform", "Create": self.linked(call)}}
-        return result
+    def loader(self, table_id: str, table_name: str) -> Values:
+        """The custom resource that writes a table's items, through `write_items` in server/custom_resources.py."""
+        # The call would encode binary values a second time, so their items stay among the omissions.
+        items = {each.address: str(each["item"]) for each in self.items
+                 if each.arguments.get("table_name") == table_name and not re.search(r'"BS?"\s*:\s*["\[]', str(each["item"]))}
+        self.used.update(items)
+        settings = {"ServiceToken": "terraform", "Create": self.linked({"action": "putItem", "table": table_name, "items": items})}
+        return {table_id + "Items": {"Type": "Custom::AWS", "Properties": settings}} if items else {}
 
     def special(self, resource: Resource) -> Values:
         """The properties that have another structure than their arguments, or that come from other resources."""
