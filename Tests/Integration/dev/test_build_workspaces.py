@@ -185,13 +185,17 @@ class Node(ProductionCase):
             self.assertEqual(self.shipped("c/index.js"), [text])
 
     def test_an_unbuilt_local_package_fails_the_build_only_if_the_handler_cannot_load(self) -> None:
-        optional = "require('words/part'); require('from-layer'); /* require('words') */\ntry {\nrequire('words');\n} catch {}"
+        optional = "require('words/part'); require('from-layer'); /* require('words') */\n"
+        optional += """const texts = ["taken from 'words'", 'http://a']; try {\nrequire('words');\n} catch {}"""
         self.project({"template.yaml": template(Hello=function()), "src/index.js": "require('./lib');", "src/lib.js": optional,
                       "src/package.json": {"dependencies": {"words": "file:../words"}}, "words/part.js": "",
                       "words/package.json": {"name": "words", "version": "1.0.0", "main": "dist/index.js"}})
         self.assertIn("warning: words has no dist/index.js", self.build())
         write(self.folder, {"src/lib.js": "require('./index');\nconst {id} = require('words');"})
         self.assertIn("src/lib.js imports words, which has no dist/index.js", self.build(status=1))
+        exports = {".": {"import": "./dist/index.mjs", "require": "./dist/index.js"}, "./part": "./part.js"}
+        write(self.folder, {"words/package.json": {"name": "words", "version": "1.0.0", "exports": exports}})
+        self.assertIn("imports words, which has no ./dist/index.js", self.build(status=1))
         write(self.folder, {"words/dist/index.js": ""})
         self.build()
 

@@ -26,16 +26,26 @@ enum NodeImports {
 
   /// The imports before the first construct that can skip or defer code.
   static func unconditional(in source: String) -> [String] {
-    let comments: String = #"//.*|/\*[\s\S]*?(\*/|\z)"#
-    let code: String = String(source.prefix(20_000)).replacingOccurrences(of: comments, with: "", options: .regularExpression)
-    let end = code.range(of: #"\b(try|if|for|while|class)\b|\)\s*\{|=>|[?&|`]"#, options: .regularExpression)?.lowerBound
+    // Comments and strings with spaces are dropped. Other strings are kept whole, because URLs and globs look like comments.
+    let skipped: String = #"("[^"\s]*"|'[^'\s]*')|"[^"\n]*"|'[^'\n]*'|//.*|/\*[\s\S]*?(?:\*/|\z)"#
+    let code: String = String(source.prefix(20_000)).replacingOccurrences(of: skipped, with: "$1", options: .regularExpression)
+    let end = code.range(of: #"\b(try|if|for|while|class|function)\b|\)\s*\{|=>|[?&|`]"#, options: .regularExpression)?.lowerBound
     return code[..<(end ?? code.endIndex)].matches(of: #/(?:^|[\s=(;}])(?:require\(|from |import )["']([^"'\s]{1,200})["']/#)
       .map { String($0.1) }
   }
 
+  /// The files of an entry of `exports`, under any condition.
+  private static func targets(of entry: JSONValue) -> [String] {
+    entry.stringValue.map { [$0] } ?? (entry.arrayValue ?? entry.members.map(\.value)).flatMap(targets)
+  }
+
   /// `exports` overrides `main`, and Node.js falls back to `index.js`.
   private static func absentMain(in folder: String) -> String? {
-    guard let manifest = try? BuildFiles.document(folder + "/package.json"), manifest[at: "exports"] == .null else { return nil }
+    guard let manifest = try? BuildFiles.document(folder + "/package.json") else { return nil }
+    if let exports = manifest["exports"], exports != .null {
+      let files: [String] = targets(of: exports["."] ?? exports)
+      return files.contains { BuildFiles.exists("\(folder)/\($0)") } ? nil : files.last
+    }
     return BuildFiles.exists(folder + "/index.js") ? nil : NodeWorkspace.absentMain(of: manifest, in: folder)
   }
 }
