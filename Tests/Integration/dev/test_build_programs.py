@@ -85,6 +85,16 @@ class Search(BuildCase):
         code = output / json.loads((output / "build.json").read_text())["functions"]["ALambdaFunction"]["code"]
         self.assertEqual({str(path.relative_to(code)) for path in code.glob("*/*")}, {"bin/a", "bin/rates", "mails/hello"})
 
+    def test_a_wildcard_does_not_ship_the_dotenv_files_of_a_service(self) -> None:
+        self.install("go", 'install -D "$0" "$3"')
+        service = {"service": "shop", "useDotenv": True, "provider": {"name": "aws", "runtime": "provided.al2"},
+                   "functions": {"a": {"handler": "bootstrap"}}, "package": {"patterns": [".env.public", "**"]}}
+        secrets = dict.fromkeys((".env", ".env.prod", ".env.public"), "A=1")
+        folder = self.project({"serverless.yml": service, "go.mod": "module shop", "main.go": MAIN, **secrets})
+        done = command("build", folder=folder, environment=self.environment)
+        self.assertEqual([path.name for path in folder.glob(".tidegate/build/**/.env*")], [".env.public"], done.stderr)
+        self.assertNotIn("apply only to", command("import", "serverless.yml", folder=folder, environment=self.environment).stdout)
+
     def test_the_projects_own_imports_name_its_module(self) -> None:
         self.install("go", "exit 1")
         shop = "example.test/shop"

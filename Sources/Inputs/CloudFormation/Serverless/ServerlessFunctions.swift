@@ -39,6 +39,7 @@ struct ServerlessFunctions {
 
   private func isBundled(_ function: Node) -> Bool {
     let runtime: String = function["runtime"].or(provider["runtime"]).text ?? "nodejs"
+    if runtime.hasPrefix("provided") { return expansion.inputs.exists(Expansion.path("go.mod", besides: expansion.source.file)) }
     guard runtime.hasPrefix("nodejs") else { return runtime.hasPrefix("go") }
     if service.plugins.bundles || service.root["build"]["esbuild"].isMap { return true }
     let module: String = (function["handler"].text ?? "").parts(separatedBy: ".").dropLast().joined(separator: ".")
@@ -119,7 +120,11 @@ struct ServerlessFunctions {
       return ["BuildMethod": isWSGI || service.plugins.has("python-requirements") ? Node(runtime) : .null, "BuildProperties": properties]
     }
     let options: Node = service.root["build"]["esbuild"].isMap ? service.root["build"]["esbuild"] : custom["esbuild"]
-    let patterns: [Node] = [service.root["package"], function["package"]].flatMap { $0["include"].items + $0["patterns"].items }
+    var patterns: [Node] = [service.root["package"], function["package"]].flatMap { $0["include"].items + $0["patterns"].items }
+    if service.root["useDotenv"].flag == true, !patterns.isEmpty {
+      // These files hold the secrets of every stage, so only a pattern that names them selects them.
+      patterns += [Node("!.env*")] + patterns.filter { $0.text?.includes(".env") == true }
+    }
     if runtime == "go1.x" || runtime.hasPrefix("provided"), !patterns.isEmpty {
       let handlers: [Node] = service.functions.entries.map { $0.value["handler"] }
       return ["BuildProperties": ["PackagePatterns": Node(patterns), "ServiceHandlers": Node(handlers)]]
