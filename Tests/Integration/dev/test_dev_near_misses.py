@@ -54,12 +54,13 @@ class NearMisses(BuildCase):
 
     def test_a_misspelled_type_gets_its_spelling_and_stops_no_route(self) -> None:
         slips = {"Serverless:SimpleTable": "Serverless::SimpleTable", "DynamoDb::Table": "DynamoDB::Table", "S3::Buckte": "S3::Bucket"}
-        others = {f"R{index}": {"Type": "AWS::" + name} for index, name in enumerate([*slips, "MSK::Topic", "PCS::Queue"])}
+        types = [*slips, "MSK::Topic", "PCS::Queue", "Lambda::Session"]
+        others = {f"R{index}": {"Type": "AWS::" + name} for index, name in enumerate(types)}
         stack = template(Hello=python(Environment={"Variables": {"TABLE": {"Ref": "R0"}}}), **others)
         output = self.serve({"template.yaml": stack, "src/index.py": CODE}).process.output
         for name in slips.values():
             self.assertIn(f"did you mean AWS::{name}?", output)
-        self.assertNotRegex(output, "AWS::SNS|AWS::SQS| 501: ")
+        self.assertNotRegex(output, "AWS::SNS|AWS::SQS|Lambda::Version| 501: ")
 
     def test_repeated_sections_are_to_be_merged(self) -> None:
         texts = {"template.yaml": json.dumps(template(Hello=python()))[:-1] + ', "Resources": {"A": {"Type": "AWS::SQS::Queue"}}}',

@@ -73,7 +73,9 @@ final class PropertyAudit {
     let services: [String] = PropertyTable.shared.services.sorted()
     guard let service = services.contains(parts[1]) ? parts[1] : NearMiss.nearest(to: parts[1], among: services) else { return nil }
     let prefix: String = "AWS::\(service)::"
-    let names: [String] = known.compactMap { $0.after(prefix) }.filter { abs($0.count - parts[2].count) <= 1 }
+    // One slip removes and inserts at most a letter each. With more, it may be a type that AWS has added since.
+    let names: [String] = known.compactMap { $0.after(prefix) }
+      .filter { abs($0.count - parts[2].count) <= 1 && $0.lowercased().difference(from: parts[2].lowercased()).count <= 2 }
     return (names.contains(parts[2]) ? parts[2] : NearMiss.nearest(to: parts[2], among: names)).map { prefix + $0 }
   }
 
