@@ -99,7 +99,11 @@ enum DeploymentViews {
         api.nodes.map { "\($0.node): \($0.state.rawValue)" }.joined(separator: ", "), api.urls.joined(separator: " "),
       ]
     }
-    return LocalResponse(text: ClusterViews.table([["API", "ID", "REVISION", "SINCE", "BY", "STAGES", "NODES", "URL"]] + rows))
+    let reasons: [String] = view.apis.flatMap { api in
+      api.nodes.filter { $0.state == .refused }.map { TerminalText.singleLine("\($0.node) refuses \(api.name): \($0.reason ?? "")") + "\n" }
+    }
+    let table: String = ClusterViews.table([["API", "ID", "REVISION", "SINCE", "BY", "STAGES", "NODES", "URL"]] + rows)
+    return LocalResponse(text: table + (reasons.isEmpty ? "" : "\n" + reasons.joined()))
   }
 
   static func json(_ view: DeploymentView) -> JSONValue {

@@ -76,7 +76,7 @@ class Cluster(unittest.TestCase):
         self.assertEqual((body(first), body(second)), ("hi", 404))
 
     def test_a_node_that_joins_while_the_package_index_fails_serves_when_it_is_back(self):
-        code = {"app/src/index.py": "import boto3\ndef handler(*_): return {'statusCode': 200, 'body': 'hi'}"}
+        code = {"app/src/index.py": "def handler(*_):\n    import boto3\n    return {'statusCode': 200, 'body': 'hi'}"}
         functions = {"own": {"runtime": PYTHON, "handler": "index.handler", "code": "app/src", "timeout": "20s"}}
         files = code | {"app/template.yaml": template(Hello=function("/prod/own", Runtime=PYTHON)), "own.json": proxy_document("own")}
         config, _ = self.member("a", [], functions=functions, apis=[{"openapi": "own.json", "hosts": ["own.test"], "stages": {"prod": {}}}],
@@ -84,9 +84,12 @@ class Cluster(unittest.TestCase):
         self.start((config, files, {"PATH": f"{FRAMEWORKS}/bin:/usr/bin"}))
         index = self.enterContext(Project({}))
         second = self.start((*self.member("b", [config["cluster"]["listen"]], code, functions=functions),
-                             {"PATH": "/usr/bin", "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": str(index)}))
+                             {"PATH": "/usr/bin", "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": f"{index} ada:hunter2@localhost/wheels"}))
         wait_until(lambda: second.process.output.count("cannot apply a deployment") >= 2, "the second node refuses both APIs", 120)
-        self.assertIn("pip could not install awslambdaric", second.admin("/deployments", fields=AUTHORIZED).text)
+        shown = second.admin("/deployments?format=text", fields=AUTHORIZED).text
+        self.assertRegex(shown, "b refuses .*pip could not install awslambdaric")
+        self.assertIn("ada:***@", second.process.output)
+        self.assertNotIn("hunter2", shown + second.process.output)
         # The wheel gets the files of the real runtime client.
         wheel(index, "awslambdaric", "3.0", code="__version__ = VERSION")
         installed = FRAMEWORKS / f"lib/{PYTHON}/site-packages"

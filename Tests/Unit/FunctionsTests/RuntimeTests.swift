@@ -174,6 +174,8 @@ import Testing
     let test = try TestHost()
     var python = Interpreter(program: try test.write(["python3": "#!/bin/sh\nexit 1"]) + "/python3")
     python.abi = "test"
+    let abandoned = try Files.makeFolder(test.folder + "/tools/installing-old")
+    utimes(abandoned, [timeval(), timeval()])
     let packages = PythonPackages(toolsFolder: test.folder + "/tools") { _ in }
     let error = #expect(throws: FunctionError.self) { try packages.folders(for: python) }
     #expect(error?.description.contains("apt-get install python3-pip") == true)

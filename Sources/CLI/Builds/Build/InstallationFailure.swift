@@ -28,12 +28,13 @@ struct InstallationFailure {
   var isFromNetwork: Bool { InstallationFailure.networkErrors.contains { text.contains($0) } }
 
   var step: String {
-    let login: String = "check the index's credentials in its URL, in ~/.netrc, or in UV_INDEX_<NAME>_USERNAME and _PASSWORD"
+    let login: String =
+      "check the index's credentials in its URL, in ~/.netrc, or in UV_INDEX_<NAME>_USERNAME and _PASSWORD, and start again"
     if text.contains(InstallationFailure.refusal) { return login }
     if text.contains(InstallationFailure.projectIndexNote) {
       return "check that it can be reached, or set PIP_INDEX_URL to another (https://pypi.org/simple only if no package is private)"
     }
-    guard let cause else { return "correct that list, or check that its index can be reached" }
+    guard let cause else { return "correct that list, or check that its index can be reached and start again" }
     if cause.range(of: InstallationFailure.absentTool, options: .regularExpression) != nil {
       return "install a compiler, pkg-config and the development files of the system library that it wraps, and start again"
     }

@@ -104,7 +104,7 @@ struct InstalledClients: Sendable {
     let folder: String = "\(tools)/\(client.key)"
     if Files.isFolder(folder) { return folder }
     if let last = failures[folder], SystemTime().monotonic() - last.time < InstalledClients.retryDelay { throw last.error }
-    let work: String = try Files.makeUniqueFolder(prefix: tools + "/installing-")
+    let work: String = try Files.makeWorkFolder(in: tools)
     defer { Files.remove(work) }
     options.warn("installing \(client.title) into \(folder); this happens once")
     do throws(FunctionError) {

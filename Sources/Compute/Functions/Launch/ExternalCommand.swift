@@ -50,9 +50,10 @@ public struct ExternalCommand: Sendable, CustomStringConvertible {
     throw FunctionError("exit code \(status)" + (last.isEmpty ? "" : ": " + TerminalText.singleLine(String(last.suffix(600)))))
   }
 
-  /// Installers quote a URL that they cannot parse, with its password. pnpm shows the start of a refused token.
+  /// Installers quote a URL that they cannot parse, with its password and maybe no scheme. pnpm shows the start of a refused token.
   private static func hidingCredentials(in text: String) -> String {
     text.replacingOccurrences(of: #"://[^/\s]*@"#, with: "://***@", options: .regularExpression)
+      .replacingOccurrences(of: #":[^\s/:@]+@(?=[\w.-]+(:\d+)?/)"#, with: ":***@", options: .regularExpression)
       .replacingOccurrences(of: #"[^\s=]{1,4}\[hidden\]"#, with: "[hidden]", options: .regularExpression)
   }
 

@@ -77,5 +77,15 @@ enum Files {
     return path
   }
 
+  /// Creates a temporary folder for an installation, and deletes those that stopped processes left more than a day ago.
+  static func makeWorkFolder(in parent: String) throws(FunctionError) -> String {
+    let prefix: String = "installing-"
+    for name in names(in: parent) where name.hasPrefix(prefix) {
+      var status: stat = stat()
+      if stat("\(parent)/\(name)", &status) == 0, time(nil) - status.st_mtim.tv_sec > 86_400 { remove("\(parent)/\(name)") }
+    }
+    return try makeUniqueFolder(prefix: "\(parent)/\(prefix)")
+  }
+
   static func remove(_ path: String) { try? FileManager.default.removeItem(atPath: path) }
 }

@@ -41,10 +41,8 @@ struct FunctionLayout {
 
   /// Shows a file or folder of the node below /var/runtime, and returns the path that the function must use.
   mutating func showInRuntime(_ path: String) -> String {
-    var mount: Sandbox.Mount = Sandbox.Mount(path, at: "/var/runtime/\(Files.name(path))")
-    mount.mayAppearLater = true
-    mounts.append(mount)
-    return isSandboxed ? mount.destination : path
+    mounts.append(Sandbox.Mount(path, at: "/var/runtime/\(Files.name(path))"))
+    return isSandboxed ? "/var/runtime/\(Files.name(path))" : path
   }
 
   mutating func showBootstrap(_ name: String) -> String { showInRuntime("\(hostFolder)/\(name)") }

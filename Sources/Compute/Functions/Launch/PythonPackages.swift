@@ -20,6 +20,7 @@ final class PythonPackages: Sendable {
   /// It is shorter, so that a retry in the background starts before a deployment would wait for one.
   private static let backgroundRetrySeconds: Int = 15
   private static let backgroundRetrySecondsMax: Int = 300
+  private static let lateSuffix: String = "-late"
   /// The Python into which the wheel is installed. It has the packages if the wheel's extra `dev` was chosen.
   private static let wheelPython: Interpreter? = ChildProcess.inheritedEnvironment["TIDEGATE_WHEEL_PYTHON"].flatMap {
     Interpreter(probing: $0, .python)
@@ -35,7 +36,7 @@ final class PythonPackages: Sendable {
     self.warn = warn
   }
 
-  /// The folders that `python` needs on its module path. Functions can run without boto3, so its folder may appear only later.
+  /// The folders that `python` needs on its module path. Functions can run without boto3, so its folder may be empty at first.
   func folders(
     for python: Interpreter, packages: [String] = ["awslambdaric", "boto3"], isInBackground: Bool = false
   ) throws(FunctionError) -> [String] {
@@ -46,8 +47,16 @@ final class PythonPackages: Sendable {
         continue
       }
       let folder: String = "\(try Files.makeFolder(toolsFolder))/\(package)-\(python.abi)"
+      let failure: FunctionError? = Files.isFolder(folder) ? nil : installOnce(package, for: python, into: folder)
+      if failure != nil, package == "boto3" {
+        guard let late = try? Files.makeFolder(folder + PythonPackages.lateSuffix) else { continue }
+        // Functions may run as another user.
+        chmod(late, 0o755)
+        folders.append(late)
+        continue
+      }
       folders.append(folder)
-      guard !Files.isFolder(folder), let failure = installOnce(package, for: python, into: folder), package != "boto3" else { continue }
+      guard let failure else { continue }
       let delay: Duration = isInBackground ? .seconds(PythonPackages.backgroundRetrySeconds) : PythonPackages.retryDelay
       guard claimRetry(of: folder, after: delay) else { throw failure }
       do {
@@ -93,29 +102,43 @@ final class PythonPackages: Sendable {
   private func retryBoto3(for python: Interpreter, into folder: String, afterSeconds seconds: Int) {
     DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(seconds)) { [weak self] in
       guard let self else { return }
-      if !Files.isFolder(folder) { try? install("boto3", for: python, into: folder) }
-      guard Files.isFolder(folder) else {
+      let late: String = folder + PythonPackages.lateSuffix
+      // Running processes have that folder mounted, so it is filled and not replaced. In this order, boto3 follows its dependencies.
+      try? download("boto3", for: python) { packages in
+        for name in Files.names(in: packages).sorted(by: >) { rename("\(packages)/\(name)", "\(late)/\(name)") }
+        return true
+      }
+      guard Files.isFolder(late + "/boto3") else {
         return retryBoto3(for: python, into: folder, afterSeconds: min(2 * seconds, PythonPackages.backgroundRetrySecondsMax))
       }
-      failures.withLock { $0[folder] = nil }
-      warn("boto3 is now installed for Python \(python.version); new function processes can import it")
+      symlink(Files.name(late), folder)
+      warn("boto3 is now installed for Python \(python.version)")
     }
   }
 
   /// The folder appears by a rename, so it is complete even if another node installs at the same time.
   private func install(_ package: String, for python: Interpreter, into folder: String) throws(FunctionError) {
-    let work: String = try Files.makeUniqueFolder(prefix: "\(Files.parent(folder))/installing-")
+    try download(package, for: python) { rename($0, folder) == 0 || Files.isFolder(folder) }
+  }
+
+  /// - Parameter move: gets the temporary folder with the packages, and returns whether they are in place.
+  private func download(_ package: String, for python: Interpreter, move: (String) -> Bool) throws(FunctionError) {
+    let work: String = try Files.makeWorkFolder(in: Files.makeFolder(toolsFolder))
     defer { Files.remove(work) }
     var environment: [String: String] = ChildProcess.inheritedEnvironment
     for name in ["PYTHONHOME", "PYTHONPATH", "PIP_PREFIX"] { environment[name] = nil }
     (environment["PIP_USER"], environment["PIP_REQUIRE_VIRTUALENV"]) = ("0", "0")
-    func run(_ arguments: [String]) -> ChildProcess.Outcome {
-      ChildProcess.run(arguments, environment: environment, seconds: PythonPackages.installSeconds)
+    environment["TMPDIR"] = work
+    func run(_ arguments: [String]) throws(FunctionError) {
+      var command: ExternalCommand = ExternalCommand(arguments, in: "/")
+      command.environment = environment
+      command.timeoutSeconds = PythonPackages.installSeconds
+      try command.run()
     }
     var installer: String = python.executable
-    if !run([installer, "-c", "import pip"]).succeeded {
+    if (try? run([installer, "-c", "import pip"])) == nil {
       // A new virtual environment brings its own pip.
-      guard run([installer, "-m", "venv", "\(work)/venv"]).succeeded else {
+      do { try run([installer, "-m", "venv", "\(work)/venv"]) } catch {
         throw FunctionError(
           "cannot install \(package), because \(python.executable) has no pip; install it (apt-get install python3-pip), "
             + "or put a Python that has awslambdaric and boto3 first on PATH")
@@ -124,11 +147,11 @@ final class PythonPackages: Sendable {
     }
     let flags: [String] = ["--quiet", "--no-input", "--disable-pip-version-check", "--only-binary", ":all:", "--retries", "2"]
     let requirement: String = PythonPackages.requirements[package] ?? package
-    let outcome: ChildProcess.Outcome = run([installer, "-m", "pip", "install"] + flags + ["--target", "\(work)/packages", requirement])
-    guard outcome.succeeded, rename("\(work)/packages", folder) == 0 || Files.isFolder(folder) else {
+    do { try run([installer, "-m", "pip", "install"] + flags + ["--target", "\(work)/packages", requirement]) } catch {
       throw FunctionError(
-        "pip could not install \(package) for \(python.executable) (\(outcome.lastLines)); give the node access to PyPI, "
+        "pip could not install \(package) for \(python.executable) (\(error)); give the node access to PyPI, "
           + "or put a Python that has \(package == "debugpy" ? "debugpy, " : "")awslambdaric and boto3 first on PATH")
     }
+    guard move("\(work)/packages") else { throw FunctionError("cannot store \(package) in \(toolsFolder); check its free space") }
   }
 }

@@ -7,8 +7,6 @@ struct Sandbox: Sendable {
   struct Mount: Sendable, Hashable {
     var source: String
     var destination: String
-    /// Whether processes get the source if it appears after the command is built.
-    var mayAppearLater: Bool = false
 
     init(_ source: String, at destination: String? = nil) { (self.source, self.destination) = (source, destination ?? source) }
   }
@@ -74,9 +72,6 @@ struct Sandbox: Sendable {
     var steps: [(path: String, rank: Int, arguments: [String])] = []
     for mount in resolved where !isVisible(mount, through: resolved, masks: masks) {
       steps.append((mount.destination, 0, ["--ro-bind", mount.source, mount.destination]))
-    }
-    for mount in mounts where mount.mayAppearLater && !resolved.contains(where: { $0.destination == mount.destination }) {
-      steps.append((mount.destination, 0, ["--ro-bind-try", mount.source, mount.destination]))
     }
     for (path, target) in links where !resolved.contains(where: { Files.isWithin(path, $0.destination) }) {
       steps.append((path, 0, ["--symlink", target, path]))
