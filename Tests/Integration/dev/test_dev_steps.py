@@ -143,6 +143,14 @@ class ObservedSteps(BuildCase):
         (self.folder / "create.py").write_text(WRITER % "")
         self.assertEqual(dev.get("/Prod/paints", [], "POST", BODY).status, 200)
 
+    def test_a_key_belongs_to_the_table_that_its_variable_names(self) -> None:
+        stack = template(Hello=function("/{table}", Environment={"Variables": {"INK_TABLE": "paints"}}))
+        code = "import os\n" + (WRITER % "NAME").replace('"inks"', 'os.environ["INK_TABLE"]')
+        dev = self.serve({"template.yaml": stack, "src/index.py": code}, "--env", "INK_TABLE=inks")
+        self.assertEqual(dev.get("/Prod/paints", [], "POST", BODY).status, 502)
+        dev.wait_for("create-table --table-name paints")
+        self.assertEqual(dev.get("/Prod/inks", [], "POST", BODY).status, 200)
+
     def test_steps_for_absent_tables_have_the_near_name_or_the_key_of_the_call(self) -> None:
         stack = template(Hello=function("/{case}"), Users={"Type": "AWS::Serverless::SimpleTable"},
                          Other=function("/other", Environment={"Variables": {"A": {"Ref": "Usres"}}}))

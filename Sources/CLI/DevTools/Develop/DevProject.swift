@@ -70,6 +70,7 @@ struct DevProject {
       let served: [String] = (documents + stacks).flatMap(\.apis)
       apis = earlier.filter(served.contains) + served.filter { !earlier.contains($0) }
       notices += addressWarnings(reader, options)
+      reader.aws?.server.set("table_variables", tableVariables(reader))
       configuration = node(options, apis: apis, adminToken: adminToken).setting("functions", functions(options, aws: reader.aws))
         .setting("apis", .array(documents.map(\.entry))).setting("stacks", .array(stacks.map { withLocalURLs($0.entry, options) }))
         .setting("aws", reader.aws?.configuration).setting("issuers", issuers(reader))
@@ -145,6 +146,13 @@ struct DevProject {
       return JSONMember(member.name, .string(text))
     }
     return entry.setting("values", .object(values))
+  }
+
+  /// The values of each variable such as `USERS_TABLE`, which show the table that a key in the code belongs to. Others may be secrets.
+  private func tableVariables(_ reader: ProjectStacks) -> JSONValue {
+    let variables = reader.stacks.flatMap(\.definition.functions).flatMap(\.definition.environment)
+      .filter { $0.key.range(of: "(?i)table(_?name)?$", options: .regularExpression) != nil }
+    return .object(Dictionary(grouping: variables) { $0.key }.map { JSONMember($0.key, .array($0.value.map { .string($0.value) })) })
   }
 
   /// For the variables with a served API's host at AWS, in the functions whose connections `LocalAWS` does not redirect.

@@ -11,15 +11,16 @@ from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from ministack.services import dynamodb
-from settings import SETTINGS, warn
+from settings import SETTINGS, current, warn
 from table_definitions import FILES_MAX, UNREADABLE, Request, find, sources
 
 # Marks a table's record in the server's state, so that it survives a restart.
 INFERRED: str = "_has_inferred_key"
+ENVIRONMENT_READ: re.Pattern[str] = re.compile(r"(?:os\.)?(?:environ\[|environ\.get\(|getenv\()'(\w+)'(?:, '[^']*')?[\])]")
 
 
 class KeyUse(NamedTuple):
-    """The key attributes in one call or model. `table` is empty unless the code spells out the name."""
+    """The key attributes in one call or model. `table` is a name, `$NAME` for an environment variable, or empty if unknown."""
     table: str
     names: list[str]
     is_ordered: bool = False
@@ -73,6 +74,8 @@ def key_use(node: ast.AST, variables: dict[str, ast.expr]) -> KeyUse:
         case ast.Call(func=ast.Attribute(attr="Table"), args=[argument]):
             name = resolved(argument)
     table = str(name.value or "") if isinstance(name, ast.Constant) else ""
+    if name and (variable := ENVIRONMENT_READ.fullmatch(ast.unparse(name))):
+        table = "$" + variable[1]
     if isinstance(key := options.get("Key"), ast.Dict):
         names = [str(each.value) for each in map(resolved, key.keys) if isinstance(each, ast.Constant)]
         return KeyUse(table, names if len(names) == len(key.keys) else [])
@@ -123,7 +126,12 @@ def modules_with_keys() -> Iterator[Keys]:
 
 
 def key_uses(table: str) -> list[KeyUse]:
-    return [use for _, keys in modules_with_keys() for use in keys if use.table in ("", table)]
+    variables: dict[str, list[str]] = current().get("table_variables", {})
+
+    def may_apply(use: KeyUse) -> bool:
+        return table in variables.get(use.table[1:], [table]) if use.table.startswith("$") else use.table in ("", table)
+
+    return [use for _, keys in modules_with_keys() for use in keys if may_apply(use)]
 
 
 def similar(table: str) -> str:
