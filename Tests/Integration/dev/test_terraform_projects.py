@@ -133,6 +133,7 @@ locals {
   code = {
     shop = ["build/shop", "app"], cart = ["build/cart", "app"], compiled = ["api.zip", "dist/api"], orders = ["dist/orders", "main"]
     lost = ["dist/lost", "main"], packed = ["pack/dist", "bundle"], plain = ["dist", "index"], zipped = ["a.zip", "main"]
+    staged = ["stage", "dist/staged"]
   }
 }
 resource "aws_lambda_function" "all" {
@@ -208,10 +209,11 @@ class TerraformProjects(BuildCase):
 
     def test_unbuilt_output_leads_to_its_source_or_its_build_step(self) -> None:
         sources = {"shop": "services/shop/app.ts", "cart": "services/cart/app.ts", "compiled": "src/api.ts", "orders": "src/orders.ts",
-                   "packed": "pack/start.ts", "plain": "src/index.ts"}
+                   "packed": "pack/start.ts", "plain": "src/index.ts", "staged": "src/staged.ts"}
         files = {file: f"export const handler = async () => ({{statusCode: 200, body: '{name}'}});" for name, file in sources.items()}
         dev = self.serve({
             **files, "main.tf": UNBUILT, "package.json": {"scripts": {"build": "tsc"}}, "web/index.js": "render();", "web/lost.js": "",
+            "stage/package.json": {},
             "pack.sh": "zip a.zip main.js", "pack/webpack.config.js": "module.exports = {entry: {bundle: './start.ts'}};"})
         for name in sources:
             self.assert_body(dev, name, "/" + name)

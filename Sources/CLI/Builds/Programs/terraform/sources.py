@@ -93,7 +93,9 @@ class Sources:
         # Functions with different packages must not get the same source.
         rivals = self.rivals(function)
         is_ambiguous = len(rivals) > 1 and (bool(compiled) or sum(Path(each).stem == package.stem for each in rivals) > 1)
-        scope = package if package.exists() or is_ambiguous else self.project.repository
+        # A folder in which a script assembles the package may hold only its manifest.
+        has_code = any(file.suffix in SUFFIXES["nodejs"] and package in file.parents for file in self.project.files)
+        scope = package if has_code or is_ambiguous else self.project.repository
         endings = tuple(f"/{stem}{suffix}" for stem in stems for suffix in SUFFIXES["nodejs"])
         exported = rf"\bexports?\b[^;(]{{0,200}}\b{re.escape(export(function))}\b"
         found = [file for file in self.project.files if str(file).endswith(endings) and scope in file.parents and mentions(file, exported)]
