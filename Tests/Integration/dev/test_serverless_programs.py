@@ -1,9 +1,10 @@
 """`serverless.ts`, `serverless.js`, Compose and `.env` files."""
 import json
+import shutil
 import unittest
 from typing import Any
 
-from support.harness import ROOT
+from support.harness import ROOT, free_port
 from support.registries import BuildCase
 from support.serverless import Dev, command, get, node_settings, node_with, write
 
@@ -75,8 +76,44 @@ class Programs(BuildCase):
             self.project({"serverless.ts": f"import '{name}';", "tsconfig.json": settings})
             self.assertIn(step, command("dev", "serverless.ts", folder=self.folder, environment=self.environment).stderr)
 
+    def test_absent_settings_are_named_with_their_exports_and_their_sample(self) -> None:
+        source = "import 'dotenv/config'; import {word} from './own'; if (!process.env.NEEDED) throw 'no'; export default "
+        self.project({"api/serverless.ts": source + configuration("word"), "api/app.js": CODE,
+                      "api/own.sample.ts": "export const word = 'sampled';", "api/.env.example": "NEEDED="})
+
+        def output(*options: str) -> str:
+            done = command("invoke", "app", *options, folder=self.folder, environment=self.environment)
+            return done.stdout + done.stderr
+
+        self.assertRegex(output(), "api/own.ts with the exports {word}.*`cp api/own.sample.ts api/own.ts`")
+        shutil.copy(self.folder / "api/own.sample.ts", self.folder / "api/own.ts")
+        self.assertIn("`cp api/.env.example api/.env`", output())
+        shutil.copy(self.folder / "api/.env.example", self.folder / "api/.env")
+        self.assertIn("not set: NEEDED", output())
+        self.assertIn("sampled", output("--value", "env:NEEDED=1"))
+
+    def test_a_failed_installation_is_named_instead_of_variables(self) -> None:
+        source = "import merge from 'absent'; export default merge(process.env.OPTIONAL);"
+        self.project({"serverless.ts": source, "package.json": {"devDependencies": {"absent": "1"}}})
+        done = command("dev", "serverless.ts", folder=self.folder, environment=self.environment)
+        self.assertRegex(done.stderr, "(?s)cannot install.*'absent'; correct the failed installation above and start again\n")
+
 
 class Services(BuildCase):
+    def test_programs_are_served_together_once_chosen_and_without_compiled_copies(self) -> None:
+        self.project({"a/serverless.ts": "export default " + configuration("'first'"), "a/app.js": CODE,
+                      "a/tsconfig.json": {"compilerOptions": {"outDir": "./out/"}},
+                      "a/out/serverless.js": "module.exports = " + configuration("'stale'"),
+                      "b/serverless.js": "module.exports = " + configuration("'second'").replace("shop", "till"), "b/app.js": CODE})
+        done = command("dev", folder=self.folder, environment=self.environment)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("add --all", done.stderr)
+        self.assertNotRegex(done.stderr, "Evaluating|a/out")
+        with Dev(self.folder, "--all", environment=self.environment, port=free_port(2)) as dev:
+            self.assert_body(dev, "first")
+            dev.port += 1
+            self.assert_body(dev, "second")
+
     def test_compose_passes_outputs_as_parameters(self) -> None:
         base = {"service": "base", "provider": {"name": "aws"}, "resources": {"Outputs": {"Word": {"Value": "${param:size}-output"}}}}
         services = {"shop": {"path": "shop", "params": {"word": "${ base.Word } ${param:word} ${env:TOP} ${file(a.json):b} ${aws:region}"}},

@@ -26,6 +26,18 @@ public struct ServerlessProgram {
       let names: String = unset.prefix(20).map { Shown.text($0) }.joined(separator: ", ")
       return unset.isEmpty ? nil : "reads variables that are not set: \(names); set one with --value env:NAME=VALUE"
     }
+
+    /// The step for a file that the program looked for, and of which the project has only a sample.
+    var sampleAdvice: String? {
+      for file in files.reversed() {
+        let mayBeCause: Bool = failure?.contains(file) == true || !unset.isEmpty && BuildFiles.name(file).contains(".env")
+        guard mayBeCause else { continue }
+        guard let sample = SampleFiles.sample(of: file), BuildFiles.parent(sample) == BuildFiles.parent(file) else { continue }
+        if BuildFiles.isFolder(sample) { continue }
+        return "to start from the project's sample, run `\(ExternalCommand(["cp", BuildFiles.shown(sample), BuildFiles.shown(file)]))`"
+      }
+      return nil
+    }
   }
 
   private static let loader: String = String(cString: tg_program_serverless_loader)
@@ -72,7 +84,10 @@ public struct ServerlessProgram {
     if let failure = report.failure {
       // The fix may be a file that does not exist yet.
       context.inputs.insert(folder)
-      throw FunctionError(TerminalText.singleLine(String(failure.prefix(1_000))) + (report.advice.map { "; it " + $0 } ?? ""))
+      if report.needsPackages { context.notices.forEach(context.progress) }
+      let steps: [String?] = report.needsPackages ? [] : [report.advice.map { "it " + $0 }, report.sampleAdvice]
+      let parts: [String] = [String(failure.prefix(1_000))] + steps.compactMap { $0 }
+      throw FunctionError(TerminalText.singleLine(parts.joined(separator: "; ")))
     }
     if let advice = report.advice { context.progress("  It " + advice) }
     try BuildFiles.write(BuildManifest().text, to: output + "/" + BuildManifest.fileName)

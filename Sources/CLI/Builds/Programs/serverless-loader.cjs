@@ -80,6 +80,18 @@ function aliasTargets(name, { base, paths = {}, folder }) {
   return [...targets, ...(base ? [name] : [])].map((target) => path.resolve(base ?? folder, target));
 }
 
+// Projects often keep a module with their settings out of Git. Returns the step that supplies it.
+function recordAbsentFile(name, importer) {
+  const suffix = /\.(json|[cm]?[jt]s)$/.test(name) ? '' : path.extname(importer);
+  const file = path.resolve(path.dirname(importer), name + suffix);
+  files.add(file);
+  const source = existsSync(importer) ? readFileSync(importer, 'utf8') : '';
+  const imports = [...source.matchAll(/\bimport ([\w\s{},$]{1,300}) from ['"]([^'"]{1,300})/g)];
+  const clause = imports.find((match) => match[2] === name)?.[1].replace(/ as \w+/g, '').replace(/\s+/g, ' ');
+  if (!clause || file.endsWith('.json')) return `create ${file}`;
+  return `create ${file} with ${clause.startsWith('{') ? `the exports ${clause}` : `a default export for \`${clause}\``}`;
+}
+
 function resolveWith(aliases) {
   const resolve = Module._resolveFilename;
   Module._resolveFilename = (name, parent, ...rest) => {
@@ -97,10 +109,13 @@ function resolveWith(aliases) {
     // `baseUrl` and the pattern `*` match the name of every package too.
     const paths = Object.fromEntries(Object.entries(aliases.paths ?? {}).filter(([pattern]) => pattern !== '*'));
     const [aliased] = aliasTargets(name, { paths, folder: aliases.base ?? aliases.folder }).filter(isOwn);
+    const installation = environment.TIDEGATE_PACKAGES_FAILED
+      ? 'correct the failed installation above and start again'
+      : "list it in package.json, or install the project's packages";
     const step = aliased
       ? `tsconfig.json maps it to ${path.relative('.', aliased)}; correct the import, or create that file`
-      : "install the project's packages";
-    const error = new Error(`cannot find '${name}'; ${isPath ? 'create that file' : step}`);
+      : installation;
+    const error = new Error(`cannot find '${name}'; ${isPath ? recordAbsentFile(name, parent.filename) : step}`);
     throw Object.assign(error, { code: 'MODULE_NOT_FOUND', needsPackages: !isPath, absentPackage: !isPath && name });
   };
 }
@@ -228,7 +243,9 @@ function describe(error) {
 // It exits, because the project's modules may have left timers or connections open.
 function finish(failure, needsPackages = false) {
   const words = new Set(sources.join('\n').split(/\W+/));
-  const unset = [...variables].filter((name) => environment[name] === undefined && words.has(name));
+  // A copied sample of `.env` often has empty values.
+  const lacksValue = (name) => (failure ? !environment[name] : environment[name] === undefined);
+  const unset = [...variables].filter((name) => lacksValue(name) && words.has(name));
   const report = { files: [...files], variables: [...variables], unset, absent: [...absent], failure, needsPackages };
   fs.writeFileSync(path.join(output, 'report.json'), JSON.stringify(report));
   process.removeAllListeners('exit');

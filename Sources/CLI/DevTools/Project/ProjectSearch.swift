@@ -130,7 +130,7 @@ struct ProjectSearch {
     let (files, folders, isComplete) = ProjectSearch.templates(below: folder)
     let wrapsChalice: Bool = files.contains { FrameworkProject(marker: $0, options: options)?.wrapsChalice == true }
     let own: [String] = files.filter { !wrapsChalice || !$0.hasSuffix(".chalice/config.json") }
-    let all: [Candidate] = candidates(own.filter { !ProjectSearch.isSynthesized($0) })
+    let all: [Candidate] = candidates(own.filter { !ProjectSearch.isSynthesized($0) && !ProjectSearch.isCompiled($0, from: files) })
     let rank: Int = max(all.map(\.rank).max() ?? 0, 1)
     var groups: [[String]] = []
     let applications: [Candidate] = all.filter { $0.rank == rank }
@@ -196,7 +196,8 @@ struct ProjectSearch {
     if Set(names).count == files.count { return nil }
     if names.count == files.count { return "two projects have the same name" }
     var seen: Set<String> = []
-    for file in files {
+    // A program runs only after the user has chosen it, so its functions are not known yet.
+    for file in files where !TemplateFile.isProgram(file) || ProjectOptions.composeFiles.contains(BuildFiles.name(file)) {
       let found: Candidate? = all.first { $0.file == file }
       if found?.hasErrors == true { return "\(Shown.text(file)) has errors" }
       guard let functions = found?.functionNames else { return "\(Shown.text(file)) cannot be served with the others" }
@@ -290,6 +291,18 @@ struct ProjectSearch {
     return FrameworkProject.markers.contains { marker in
       guard let sign = signs[marker.kind], !file.hasSuffix(marker.name), BuildFiles.exists("\(folder)/\(marker.name)") else { return false }
       return BuildFiles.text(file)?.contains(sign) == true
+    }
+  }
+
+  /// Whether it is the `serverless.js` that TypeScript wrote to the `outDir` of a `serverless.ts` among `sources`.
+  private static func isCompiled(_ file: String, from sources: [String]) -> Bool {
+    guard BuildFiles.name(file) == "serverless.js" else { return false }
+    return sources.filter { BuildFiles.name($0) == "serverless.ts" }.contains { source in
+      let folder: String = BuildFiles.parent(BuildFiles.absolute(source))
+      // The file may have comments, so it is not JSON.
+      let words: [String] = BuildFiles.text(folder + "/tsconfig.json")?.components(separatedBy: "\"") ?? []
+      guard let output = words.drop(while: { $0 != "outDir" }).dropFirst(2).first else { return false }
+      return BuildFiles.absolute(output + "/serverless.js", in: folder) == BuildFiles.absolute(file)
     }
   }
 

@@ -1,23 +1,22 @@
 // Finds the samples that a project commits in place of its settings, such as `config.example.yml` and `.env.sample`.
-import Builds
 import Foundation
 
-enum SampleFiles {
+public enum SampleFiles {
   /// The path to which the user would copy a sample.
-  static func target(of path: String) -> String {
+  public static func target(of path: String) -> String {
     let word: String = "(example|sample|template|dist|tpl)"
     return path.replacingOccurrences(of: "(?i)[._-]\(word)(?=[./]|$)|(?<=/)\(word)[._-]", with: "", options: .regularExpression)
   }
 
   /// The sample of an absent file, beside it or in a sample of its folder.
-  static func sample(of file: String) -> String? {
+  public static func sample(of file: String) -> String? {
     guard case let path = BuildFiles.absolute(file), !BuildFiles.exists(path) else { return nil }
     let folder: String = sample(of: BuildFiles.parent(path)) ?? BuildFiles.parent(path)
     return BuildFiles.names(in: folder).first { target(of: "/" + $0) == "/" + BuildFiles.name(path) }.map { "\(folder)/\($0)" }
   }
 
   /// What Windows or macOS would find at an absent path. They ignore case, and Windows accepts backslashes.
-  static func respelled(_ file: String) -> String? {
+  public static func respelled(_ file: String) -> String? {
     guard !BuildFiles.exists(file) else { return nil }
     let path: String = BuildFiles.absolute(file.replacing("\\", with: "/"))
     let folder: String = respelled(BuildFiles.parent(path)) ?? BuildFiles.parent(path)
@@ -26,7 +25,7 @@ enum SampleFiles {
   }
 
   /// The variable's value in the sample of the `.env` beside a template, unless it only asks for one.
-  static func value(ofVariable name: Substring, besides template: String) -> String? {
+  public static func value(ofVariable name: Substring, besides template: String) -> String? {
     let text: String = sample(of: BuildFiles.parent(BuildFiles.absolute(template)) + "/.env").flatMap { BuildFiles.text($0) } ?? ""
     let line: Substring = text.split(whereSeparator: \.isNewline).first { $0.hasPrefix(name + "=") } ?? ""
     let value: String = line.dropFirst(name.count + 1).trimmingCharacters(in: ["\"", "'", " "])
