@@ -100,6 +100,21 @@ class Programs(BuildCase):
 
 
 class Services(BuildCase):
+    def test_a_workspace_serves_its_programs_and_names_the_one_that_fails(self) -> None:
+        for marker in ({"nx.json": {}}, {"package.json": {"workspaces": ["apps/*"]}}):
+            self.project(marker | {"apps/a/serverless.ts": "export default " + configuration("unfinished"), "apps/b/app.js": CODE,
+                                   "apps/b/serverless.ts": "export default " + configuration("'second'")})
+            with Dev(self.folder, environment=self.environment) as dev:
+                self.assert_body(dev, "second")
+                self.assertRegex(dev.process.output, "not served until you start again: .*apps/a/serverless.ts.*unfinished")
+
+    def test_a_program_does_not_stop_the_only_other_application(self) -> None:
+        self.project({"a/serverless.ts": "export default " + configuration("'first'"), "b/app.js": CODE,
+                      "b/serverless.yml": configuration("'second'")})
+        with Dev(self.folder, environment=self.environment) as dev:
+            self.assert_body(dev, "second")
+            self.assertIn("`tidegate dev a/serverless.ts` serves it", dev.process.output)
+
     def test_programs_are_served_together_once_chosen_and_without_compiled_copies(self) -> None:
         self.project({"a/serverless.ts": "export default " + configuration("'first'"), "a/app.js": CODE,
                       "a/tsconfig.json": {"compilerOptions": {"outDir": "./out/"}},

@@ -29,7 +29,7 @@ struct InstallationFailure {
 
   var step: String {
     let login: String =
-      "check the index's credentials in its URL, in ~/.netrc, or in UV_INDEX_<NAME>_USERNAME and _PASSWORD, and start again"
+      "check the index's credentials in its URL, in ~/.netrc, or in UV_INDEX_<NAME>_USERNAME and _PASSWORD, and restart"
     if text.contains(InstallationFailure.refusal) { return login }
     if text.contains(InstallationFailure.projectIndexNote) {
       return "check that it can be reached, or set PIP_INDEX_URL to another (https://pypi.org/simple only if no package is private)"

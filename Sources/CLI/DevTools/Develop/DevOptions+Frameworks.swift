@@ -113,7 +113,22 @@ extension DevOptions {
       file = services[0].file
       siblings = services.dropFirst().map(\.file) + project.resourceFiles
     }
-    try project.evaluatePrograms([file ?? ""] + siblings, in: context)
+    var usable: [String] = []
+    var failures: [String] = []
+    for each in [file ?? ""] + siblings {
+      do {
+        try project.evaluatePrograms([each], in: context)
+        usable.append(each)
+      } catch {
+        if isCompose || project.resourceFiles.contains(each) { throw error }
+        failures.append(error.description)
+      }
+    }
+    guard !failures.isEmpty else { return }
+    guard !usable.allSatisfy(project.resourceFiles.contains) else { throw FunctionError(failures.joined(separator: "\n")) }
+    for failure in failures { NodeCommands.complain("warning: one application is not served until you start again: \(failure)") }
+    file = usable.first
+    siblings = Array(usable.dropFirst())
   }
 
   /// Takes the region of a `serverless.yml`, and lets `--stage` choose its stage as the framework's option does.

@@ -175,6 +175,15 @@ struct ProjectSearch {
       if let together { return together }
       throw FunctionError("--all: \(obstacle ?? "only `dev` takes it"); \(listing)")
     }
+    // The services of a workspace are one application. Scripts may rely on the error for YAML files, which 0.3.0 documents.
+    if let together, together.allSatisfy(TemplateFile.isProgram), ServerlessProgram.isWorkspace(folder) { return together }
+    // Release 0.3.0 skips programs, and serves the only other application.
+    if isComplete, case let others = groups.filter({ !TemplateFile.isProgram($0[0]) }), others.count == 1 {
+      for group in groups where group != others[0] {
+        NodeCommands.complain("warning: another application is skipped; `\(command) \(ExternalCommand([group[0]]))` serves it")
+      }
+      return others[0]
+    }
     guard isatty(STDIN_FILENO) == 1, isatty(STDERR_FILENO) == 1 else {
       throw FunctionError(listing + (together == nil ? "" : "\nTo serve them together, add --all."))
     }
