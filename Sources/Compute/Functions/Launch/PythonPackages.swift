@@ -1,6 +1,5 @@
 // Installs the packages that Lambda's Python runtime provides, if the interpreter lacks them.
-import Dispatch
-import Glibc
+import Foundation
 import Runtime
 
 /// Installs with `pip --target` into a folder of the node, which changes no Python installation and is allowed under PEP 668.
