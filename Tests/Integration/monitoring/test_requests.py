@@ -1,4 +1,5 @@
 """Captures, `tidegate tail` and `tidegate explain` on a running cluster, and the web page's views of uploaded and WebSocket APIs."""
+import concurrent.futures
 import json
 import os
 import shlex
@@ -42,6 +43,17 @@ class Cluster(unittest.TestCase):
         self.assertEqual([(each["node"], each["path"]) for each in found], [(name, "/items/1") for name in "abc"])
         self.assertEqual(found[0]["response"]["body"], {"bytes": 4, "truncated": False})
         self.assertNotIn("of-ann", json.dumps(found))
+
+    def test_a_capture_that_is_reported_as_ended_has_its_last_record(self):
+        count = 30
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            for _ in range(40):
+                post(self.a, "/requests/capture", count=count, seconds=60)
+                sent = pool.submit(lambda: [self.a.get("/items/1") for _ in range(count)])
+                while (listing := admin(self.a, f"/requests?limit={count}"))["recording"]["mode"] != "off":
+                    pass
+                sent.result()
+                self.assertEqual(len(listing["requests"]), count)
 
     def test_bodies_are_recorded_on_request_and_cut_at_the_limit(self):
         post(self.a, "/requests/capture", bodies=True)

@@ -75,6 +75,8 @@ struct InspectionAPI: Sendable {
     let (filter, limit): (Capture, Int)
     do { (filter, limit) = try InspectionAPI.selection(parameter) } catch { return .message(400, error.reason) }
     let (id, function): (String?, String?) = (parameter("id"), parameter("function"))
+    // The status is read first, so that a capture that is reported as ended comes with its last record.
+    let status: JSONValue = inspector.recorder.status
     let records: [RecordedRequest] = inspector.recorder.records.filter { record in
       filter.selects(record.subject) && filter.selects(outcomeOf: record) && [nil, record.id, record.requestID].contains(id)
         && function.map(record.hasCall) ?? true
@@ -82,7 +84,7 @@ struct InspectionAPI: Sendable {
     let mask: DataMask? = records.isEmpty ? nil : inspector.mask
     let views: [RecordView] = records.prefix(id == nil ? limit : 1).map { RecordView($0, mask: mask) }
     return AdminViews.response(
-      ["recording": inspector.recorder.status, "requests": .array(views.map { id == nil ? $0.summary : $0.detail })], format)
+      ["recording": status, "requests": .array(views.map { id == nil ? $0.summary : $0.detail })], format)
   }
 
   private func changeCapture(_ path: AdminPath, _ body: JSONValue, _ send: @escaping @Sendable (LocalResponse) -> Void) {
