@@ -95,6 +95,13 @@ class Search(BuildCase):
         self.assertEqual([path.name for path in folder.glob(".tidegate/build/**/.env*")], [".env.public"], done.stderr)
         self.assertNotIn("apply only to", command("import", "serverless.yml", folder=folder, environment=self.environment).stdout)
 
+    def test_patterns_that_a_go_function_does_not_follow_get_a_warning(self) -> None:
+        for patterns, files in ((["!**", "bin/**"], {"bin/a": FOREIGN}), (["!secrets/**"], {"a/main.go": MAIN})):
+            service = {"service": "shop", "provider": {"name": "aws", "runtime": "go1.x"}, "package": {"patterns": patterns},
+                       "functions": {"a": {"handler": "bin/a"}}}
+            folder = self.project({"serverless.yml": service, **files})
+            self.assertIn("apply only to", command("import", "serverless.yml", folder=folder, environment=self.environment).stdout)
+
     def test_the_projects_own_imports_name_its_module(self) -> None:
         self.install("go", "exit 1")
         shop = "example.test/shop"

@@ -33,18 +33,27 @@ struct ServerlessFunctions {
     let bundlesAll: Bool = service.functions.entries.allSatisfy { isBundled($0.value) }
     let packages: [Node] = [service.root["package"]] + service.functions.entries.map { $0.value["package"] }
     if let patterns = packages.map({ $0["patterns"].or($0["exclude"]).or($0["include"]) }).first(where: { !$0.isNull }), !bundlesAll {
-      expansion.warn(at: patterns.origin, "the patterns of `package` apply only to Node.js bundles and Go programs")
+      expansion.warn(
+        at: patterns.origin, "the patterns of `package` apply only to Node.js bundles, and add files to Go programs that Tidegate compiles")
     }
   }
 
   private func isBundled(_ function: Node) -> Bool {
     let runtime: String = function["runtime"].or(provider["runtime"]).text ?? "nodejs"
-    if runtime.hasPrefix("provided") { return expansion.inputs.exists(Expansion.path("go.mod", besides: expansion.source.file)) }
-    guard runtime.hasPrefix("nodejs") else { return runtime.hasPrefix("go") }
+    guard runtime.hasPrefix("nodejs") else { return patternsApplyToGo(function, runtime: runtime) }
     if service.plugins.bundles || service.root["build"]["esbuild"].isMap { return true }
     let module: String = (function["handler"].text ?? "").parts(separatedBy: ".").dropLast().joined(separator: ".")
     func exists(_ suffix: String) -> Bool { expansion.inputs.exists(Expansion.path(module + suffix, besides: expansion.source.file)) }
     return [".ts", ".mts", ".cts", ".tsx"].contains(where: exists) && ![".js", ".mjs", ".cjs"].contains(where: exists)
+  }
+
+  /// A prebuilt program may run from the whole folder, and a list that only excludes adds no file to a compiled one.
+  private func patternsApplyToGo(_ function: Node, runtime: String) -> Bool {
+    func exists(_ name: String) -> Bool { expansion.inputs.exists(Expansion.path(name, besides: expansion.source.file)) }
+    let isGo: Bool = runtime == "go1.x" || runtime.hasPrefix("provided") && exists("go.mod")
+    let isPrebuilt: Bool = exists("bootstrap") || function["handler"].text.map(exists) == true
+    let patterns: [Node] = [service.root["package"], function["package"]].flatMap { $0["include"].items + $0["patterns"].items }
+    return isGo && !isPrebuilt && patterns.contains { $0.text?.hasPrefix("!") == false }
   }
 
   private func add(_ name: String, _ function: Node, role: Node) {
