@@ -89,7 +89,7 @@ public struct ClusterLogs: Sendable {
     return [own] + responses.withLock { $0 }.compactMap { try? JSONValue.parse($0, limits: JSONLimits(bytesMax: Self.responseBytesMax)) }
   }
 
-  /// Requests to a node fail as soon as it is suspected. Without retries, a page's token would skip the events of a node that only stalled.
+  /// Without retries, a page's token would skip the events of a live node whose connection broke.
   private func ask(
     _ peer: CacheMember, _ body: [UInt8], retryingUntil end: MonotonicTime, _ completion: @escaping @Sendable ([UInt8]?) -> Void
   ) {

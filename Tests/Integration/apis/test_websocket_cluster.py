@@ -1,6 +1,7 @@
 """WebSocket APIs on three nodes: calls across nodes, and what happens when a node is killed, crashes or stalls."""
 import collections
 import concurrent.futures
+import functools
 import itertools
 import json
 import os
@@ -13,6 +14,7 @@ from support.cluster_nodes import LONG_TIMEOUTS
 from support.harness import Gateway, free_port, full_only, loopback, suspend, wait_until
 from support.serverless import AUTHORIZED
 from support.sockets import Socket, manage, settings
+from support.stalls import during_pause
 from support.upstream import Upstream
 
 CLUSTER_KEY = "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
@@ -34,11 +36,11 @@ def start_cluster(test, configure, names="abc", environment=None):
 
 
 class Cluster(unittest.TestCase):
-    def start(self, environment=None):
+    def start(self, environment=None, names="abc"):
         self.upstream = self.enterContext(Upstream())
         url = f"http://{loopback(self.upstream.port)}"
         routes = {"$connect": {"url": f"{url}/connect"}, "$disconnect": {"url": f"{url}/disconnect"}}
-        self.nodes = start_cluster(self, lambda: settings(routes), environment=environment)
+        self.nodes = start_cluster(self, lambda: settings(routes), names, environment)
         # A post crosses the peer link only once placement has followed the members.
         for owner, other in itertools.permutations(self.nodes, 2):
             with Socket(owner.port()) as socket:
@@ -75,6 +77,18 @@ class Cluster(unittest.TestCase):
         seed.start()
         self.assertEqual(manage(seed, "GET", "/" + "A" * 32).status, 503)
         self.assertEqual(wait_until(lambda: {manage(seed, "GET", rest).status} - {503}, "the seed knows the owner", 60), {200})
+
+    def test_a_post_waits_for_a_suspected_node(self):
+        self.start(names="ab")
+        asked, stalled = self.nodes
+        # On a busy machine, the node can be declared dead before it resumes.
+        for _ in range(10):
+            (connection, socket), = self.connect(stalled, 1).items()
+            wait_until(lambda rest=f"/{connection}": manage(asked, "GET", rest).status == 200, "the peer link works", 60)
+            response, has_died = during_pause(asked, stalled, functools.partial(manage, asked, "POST", f"/{connection}", "late"))
+            if not has_died:
+                break
+        self.assertEqual((response.status, socket.receive()), (200, "late"))
 
     def test_a_node_is_killed_under_load(self):
         self.start()

@@ -11,6 +11,7 @@ from support.captures import post
 from support.certificates import Authority
 from support.harness import Gateway, Nginx, alone, free_port, loopback, wait_until
 from support.logins import PAGE, User, query
+from support.stalls import during_pause
 from support.wire import head
 from test_login import LoginTestCase
 
@@ -133,16 +134,45 @@ class BehindNginx(LoginTestCase):
 
 
 class PausedNode(LoginTestCase):
+    def start_nodes(self, names):
+        addresses = [loopback(free_port()) for _ in names]
+        self.nodes = [
+            self.enterContext(Gateway(self.settings(node={"name": name}, cluster={"listen": own, "seeds": addresses[:1], "keys": [KEY]}),
+                                      self.clock.environment)) for name, own in zip(names, addresses)]
+        self.gateway = self.nodes[0]
+        wait_until(self.connected, "the nodes reach each other", 60)
+        return self.nodes
+
+    def connected(self):
+        return all(len(post(node, "/authorizers/flush")[1]["applied"]) == len(self.nodes) for node in self.nodes)
+
+    def refresh_during_a_pause(self):
+        """The second node owns about half of the sessions. It stalls after it has sent their refresh tokens to the provider."""
+        users = [self.user() for _ in range(12)]
+        wires = [self.enterContext(self.gateway.wire(timeout=60)) for _ in users]
+        self.provider.refreshes.clear()
+        self.provider.responds.clear()
+        self.clock.advance(600)
+        for user, wire in zip(users, wires):
+            wire.send(head("GET", "/", user.header))
+        wait_until(lambda: len(self.provider.refreshes) >= len(users), "the provider has every refresh token")
+        _, has_died = during_pause(*self.nodes, self.provider.responds.set)
+        return {wire.read().status for wire in wires}, has_died
+
+    @alone
+    def test_a_refresh_waits_for_a_suspected_node(self):
+        self.start_nodes("ab")
+        # On a busy machine, the node can be declared dead before it resumes.
+        for _ in range(10):
+            statuses, has_died = self.refresh_during_a_pause()
+            if not has_died:
+                break
+        self.assertEqual((statuses, len(self.provider.refreshes)), ({200}, 12))
+
     @alone
     def test_a_node_that_resumes_does_not_reuse_refresh_tokens(self):
-        addresses = [loopback(free_port()) for _ in "abc"]
-        self.gateway, _, paused = nodes = [
-            self.enterContext(Gateway(self.settings(node={"name": name}, cluster={"listen": own, "seeds": addresses[:1], "keys": [KEY]}),
-                                      self.clock.environment)) for name, own in zip("abc", addresses)]
-
-        def connected():
-            return all(post(node, "/authorizers/flush")[1]["applied"] == list("abc") for node in nodes)
-        wait_until(connected, "the nodes reach each other", 60)
+        nodes = self.start_nodes("abc")
+        paused = nodes[-1]
         users, pid = [self.user() for _ in range(16)], paused.serving_pid
         self.clock.advance(600)
         self.assertEqual({user.get("/").status for user in users}, {200})
@@ -156,7 +186,7 @@ class PausedNode(LoginTestCase):
                 response = wire.read()
                 self.assertEqual(response.status, 200)
                 user.cookies.update([response.get("set-cookie").split(";")[0].split("=")])
-        wait_until(connected, "the node is back", 60)
+        wait_until(self.connected, "the node is back", 60)
         self.clock.advance(600)
         self.assertEqual({user.copy(paused).get("/").status for user in users}, {200})
         self.assertEqual((len(self.provider.refreshes), len(set(self.provider.refreshes))), (48, 48))

@@ -91,6 +91,7 @@ class PluginStateMachines(Case):
         for path in [*slips, "empty"]:
             self.post(path, status=501)
         self.assertRegex(dev.process.output, "warning: .*POST /twice is defined twice")
+        self.assertIn(b"correct the mistake in the template", dev.get("/dev/action", method="POST").body)
         self.assertNotIn("invalid-", dev.process.output)
 
     def test_no_wider_route_answers_for_a_protected_route_that_is_left_out(self) -> None:

@@ -1,14 +1,12 @@
 """The CloudWatch Logs API, called by boto3: log groups, the logs of stages and functions across a cluster, limits, and the export."""
-import concurrent.futures
 import json
-import os
-import signal
 import time
 import unittest
 
-from support.deployers import KEY, SECRET, ClientError, alive, call, client, cluster, endpoint, mock_api, replace, settings
-from support.harness import Gateway, suspend, wait_until
+from support.deployers import KEY, SECRET, ClientError, call, client, cluster, endpoint, mock_api, replace, settings
+from support.harness import Gateway, wait_until
 from support.serverless import node_with
+from support.stalls import during_pause
 
 PRINTING = "exports.handler = async (event) => { console.log(JSON.stringify({path: event.rawPath, n: +event.rawQueryString})); return 1; };"
 WITH_FUNCTION = {
@@ -123,30 +121,19 @@ class WithAStalledNode(unittest.TestCase):
         put(client(self.stalled, "logs"), "group", "s", (1, "remote"))
         put(self.logs, "group", "s", (2, "local"))
 
-    def search_with_a_pause_until(self, event):
-        """The messages found, and whether the paused node was declared dead."""
-        wait_until(lambda: len(alive(self.asked)) == 2, "both nodes are alive")
-        pid, start = self.stalled.serving_pid, len(self.asked.process.output)
-        with concurrent.futures.ThreadPoolExecutor(1) as pool:
-            suspend(pid)
-            try:
-                found = pool.submit(messages, self.logs, "group")
-                wait_until(lambda: event(self.asked.process.output[start:], found), "the pause has had its effect")
-            finally:
-                os.kill(pid, signal.SIGCONT)
-        wait_until(lambda: "member alive again" in self.asked.process.output[start:], "the node is back")
-        return found.result(), "member died" in self.asked.process.output[start:]
+    def search(self):
+        return messages(self.logs, "group")
 
     def test_a_search_waits_for_a_suspected_node(self):
         # On a busy machine, the node can be declared dead before it resumes.
         for _ in range(10):
-            found, has_died = self.search_with_a_pause_until(lambda log, _: "member suspected" in log or "member died" in log)
+            found, has_died = during_pause(self.asked, self.stalled, self.search)
             if not has_died:
                 break
         self.assertEqual(found, ["remote", "local"])
 
     def test_a_search_ends_without_a_dead_node(self):
-        self.assertEqual(self.search_with_a_pause_until(lambda _, search: search.done())[0], ["local"])
+        self.assertEqual(during_pause(self.asked, self.stalled, self.search, lambda _, search: search.done())[0], ["local"])
 
 
 class OnOneNode(unittest.TestCase):

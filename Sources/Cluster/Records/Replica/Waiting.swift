@@ -59,7 +59,7 @@ extension RecordLink {
     ask([node], request, body, timeout: timeout)[node]?.body
   }
 
-  /// The link to a node that has just joined takes a moment to exist, and requests to a node end when it is suspected.
+  /// The link to a node that has just joined takes a moment to exist.
   private func send(
     _ request: RecordRequest, _ body: [UInt8], to node: UInt64, until end: MonotonicTime, attempts: Int,
     completion: @escaping @Sendable (RecordResponse) -> Void

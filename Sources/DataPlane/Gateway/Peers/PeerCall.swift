@@ -13,10 +13,11 @@ extension CacheService {
   ///   - bytesMax: of the answer's body; a longer one is no answer.
   ///   - nanoseconds: how long the answer may take.
   ///   - current: the caller's own worker, if it is one. The request is then sent, and the completion called, on that thread.
+  ///   - hasSubstitute: whether another node can do the job, so that the request should fail as soon as this one is suspected.
   ///   - completion: called once, on any thread, with status and body; with nil where no whole answer came.
   public func ask(
     _ node: CacheMember, _ message: NodeMessage, about: String, body: [UInt8] = [], bytesMax: Int, within nanoseconds: UInt64,
-    on current: Worker? = nil,
+    on current: Worker? = nil, hasSubstitute: Bool = false,
     _ completion: @escaping @Sendable (_ answer: (status: Int, body: [UInt8])?) -> Void
   ) {
     let question = PeerQuestion(
@@ -27,6 +28,7 @@ extension CacheService {
     let text = head
     let send: @Sendable (Worker) -> Void = { [self] worker in
       let call = WholeAnswer(bytesMax: bytesMax, completion)
+      call.waitsForSuspect = !hasSubstitute
       let fetch = node.endpoint.flatMap { endpoint in
         body.withUnsafeBytes { worker.fetchAlone(text, body: $0, by: peers, pinned: endpoint, call) }
       }

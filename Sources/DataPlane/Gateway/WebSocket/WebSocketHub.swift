@@ -128,9 +128,11 @@ public final class WebSocketHub: @unchecked Sendable {
   ) {
     // SAFETY: the response arrives on the thread of the worker that sent the request.
     nonisolated(unsafe) let completion = completion
-    cache.ask(peer, .webSocket, about: "", body: message.bytes, bytesMax: WebSocketHub.responseBytesMax, within: nanoseconds, on: worker) {
-      completion($0)
-    }
+    let isBackup: Bool = if case .backup = message { true } else { false }
+    cache.ask(
+      peer, .webSocket, about: "", body: message.bytes, bytesMax: WebSocketHub.responseBytesMax, within: nanoseconds, on: worker,
+      hasSubstitute: isBackup
+    ) { completion($0) }
   }
 
   /// Handles a peer's request. The completion runs on `worker`.

@@ -19,6 +19,8 @@ open class ResponseSink {
 
   /// Supplies the request's body, if that is streamed.
   final var relay: BodyRelay?
+  /// Whether a request to another node continues while that node is only suspected. It still fails when the node is declared dead.
+  public final var waitsForSuspect: Bool = false
 
   public init() {}
 

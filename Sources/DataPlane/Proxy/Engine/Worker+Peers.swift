@@ -4,12 +4,13 @@ import Runtime
 
 extension Worker {
   /// Fails the exchanges that are for one endpoint alone and wait for it.
-  /// - Parameter begun: also those whose response has begun, which their clients then see break off.
-  public func lose(endpoint id: UInt64, begun: Bool) {
+  /// - Parameter isDead: false for a suspected node, which spares responses that have begun and requests that wait for a suspect.
+  public func lose(endpoint id: UInt64, isDead: Bool) {
     var lost: [(ExchangeRef, UInt64)] = []
     exchanges.forEach { x in
       guard x.pointee.pinned == id, x.pointee.upstream != nil || x.pointee.isWaiting else { return }
-      if begun || !x.pointee.responseHeadSent { lost.append((x, x.pointee.serial)) }
+      let waits: Bool = x.pointee.responseHeadSent || x.pointee.downstream?.pointee.sink?.takeUnretainedValue().waitsForSuspect == true
+      if isDead || !waits { lost.append((x, x.pointee.serial)) }
     }
     // Each may answer others, and so end some of them.
     for (x, serial) in lost where x.pointee.serial == serial { fail(x, .upstreamReset) }

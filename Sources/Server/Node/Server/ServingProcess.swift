@@ -314,7 +314,7 @@ final class ServingProcess {
       }
       peers?.value.onLoss = { lost in
         for worker in workers {
-          worker.worker.post { worker in for peer in lost { worker.lose(endpoint: peer.endpoint, begun: peer.isDead) } }
+          worker.worker.post { worker in for peer in lost { worker.lose(endpoint: peer.endpoint, isDead: peer.isDead) } }
         }
       }
       for worker in workers { worker.worker.post { $0.adopt(snapshot, listings: listings) } }

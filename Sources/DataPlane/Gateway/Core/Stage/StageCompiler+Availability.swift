@@ -50,8 +50,11 @@ extension StageCompiler {
 
   /// Skips a value that the shared settings lack too, because every route already reports it.
   mutating func report(missing names: [String], in user: String, at pointer: DocumentPointer) {
-    let step: String = environment.isTolerant ? "supply it with the option that `tidegate dev` prints" : "supply it under `values`"
+    let supply: String = environment.isTolerant ? "supply it with the option that `tidegate dev` prints" : "supply it under `values`"
     for name in names {
+      // The template reader gives such names to the values that a mistake leaves undefined.
+      let isMistake: Bool = environment.isTolerant && name.hasPrefix("invalid-")
+      let step: String = isMistake ? "correct the mistake in the template that `tidegate dev` prints" : supply
       let problem: String = "the value \"\(Shown.text(name))\" is missing for "
       if !sharedReasons.contains(where: { $0.hasPrefix(problem) }) { fail(pointer, "\(problem)\(user); \(step)") }
     }
