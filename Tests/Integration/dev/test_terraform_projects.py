@@ -163,6 +163,13 @@ resource "aws_dynamodb_table_item" "first" {
   item       = jsonencode({ id = { S = "n${count.index}" }, text = { S = "declared" } })
 }
 """
+READER = """
+import os, boto3
+def read():
+    texts = [boto3.client("s3").get_object(Bucket="store", Key=key)["Body"].read().decode() for key in "abc"]
+    user = boto3.client("cognito-idp").admin_get_user(UserPoolId=os.environ["POOL"], Username="ada")
+    return " ".join(texts + [each["Value"] for each in user["UserAttributes"] if each["Name"] == "custom:team"])
+"""
 
 
 def handler(body: str, imports: str = "os") -> str:
@@ -188,7 +195,7 @@ class TerraformProjects(BuildCase):
         write(self.folder, {"notes-terraform/items.tf": ITEMS})
         with Dev(self.folder / "notes-terraform", environment=self.environment) as dev:
             self.assertEqual(dev.get("/notes", method="POST", body=b'{"text": "milk"}').status, 201, dev.process.output)
-            dev.wait_for("Ran the custom resource NotesTableItems")
+            dev.wait_for("Ran the loader of aws_dynamodb_table.notes")
             self.assertEqual(dev.get("/notes").body.count(b"declared"), 26)
             for name in ("n0", "n25"):
                 dev.get("/notes/" + name, method="PUT", body=b'{"text": "changed"}')
@@ -199,13 +206,13 @@ class TerraformProjects(BuildCase):
             self.assertEqual([dev.get("/notes").body.count(text) for text in (b"changed", b"edited", b"declared")], [2, 1, 24])
         write(self.folder, {"notes-terraform/items.tf": ITEMS})
         with Dev(self.folder / "notes-terraform", environment=self.environment) as dev:
-            dev.wait_for("Ran the custom resource NotesTableItems")
+            dev.wait_for("Ran the loader of aws_dynamodb_table.notes")
             self.assertIn(b"declared", dev.get("/notes/n1").body)
         (self.cache / "bin/terraform").unlink()
         (self.cache / "bin/terraform").symlink_to("/bin/false")
         with Dev(self.folder / "notes-terraform", environment=self.environment) as dev:
             self.assertIn(b"milk", dev.get("/notes").body)
-            self.assertNotIn("Ran the custom resource", dev.process.output)
+            self.assertNotIn("Ran the loader", dev.process.output)
 
     def test_unbuilt_output_leads_to_its_source_or_its_build_step(self) -> None:
         sources = {"shop": "services/shop/app.ts", "cart": "services/cart/app.ts", "compiled": "src/api.ts", "orders": "src/orders.ts",
@@ -262,6 +269,24 @@ class TerraformProjects(BuildCase):
     def test_a_public_function_url_with_inline_code_and_an_unbuilt_layer(self) -> None:
         self.assert_body(self.serve({"main.tofu": FUNCTION_URL}, "--value", f"terraform:program={TOFU}"), "inline")
 
+    def test_declared_data_and_the_steps_for_a_function_without_code_or_route(self) -> None:
+        shutil.copytree(VECTORS / "data", self.project({}), dirs_exist_ok=True)
+        write(self.folder, {"word.txt": "file"})
+        with Dev(self.folder, environment=self.environment) as dev:
+            for text in ("aws_lambda_function.reader: its code", "`--code Reader=...`", "Call one: tidegate invoke reader",
+                         "skipped aws_iam_role, because it is not part of an API here: aws_iam_role.ci", "add an aws_lambda_function_url",
+                         "locally: aws_s3_object.unbuilt\n", "[1] is invalid (it has the same key as aws_dynamodb_table_item.twice[0])"):
+                self.assertIn(text, dev.process.output)
+        write(self.folder, {
+            "services/one/app.py": handler("common.data.read()", "common.data"), "services/two/app.py": handler("'wrong'"),
+            "services/common/data.py": READER, "word.txt": "edited",
+            "url.tf": 'resource "aws_lambda_function_url" "a" {\nfunction_name = "reader"\nauthorization_type = "NONE"\n}'})
+        with Dev(self.folder, "--code", "Reader=services/one", environment=self.environment) as dev:
+            self.assert_body(dev, "edited text binary blue")
+            self.assertIn("edited text", command("invoke", "reader", folder=self.folder, environment=self.environment).stdout)
+            done = command("token", "--user", "ada", "--password", "Declared-1", folder=self.folder, environment=self.environment)
+            self.assertEqual(done.returncode, 0, done.stderr)
+
     def test_errors_name_their_place_in_the_project(self) -> None:
         api = 'resource "aws_apigatewayv2_api" "api" {\n  protocol_type = "HTTP"\n  name = %s\n}\n'
         route = api % '"a"' + 'resource "aws_apigatewayv2_route" "all" { %s }'
@@ -271,7 +296,11 @@ class TerraformProjects(BuildCase):
             ('resource "aws_api_gateway_rest_api" "api" { polcy = "{}" }', [], "did you mean `policy`?"),
             (api % "var.absent", [], "api.tf:3: Reference to undeclared input variable"),
             (FUNCTION_URL.replace("  handler ", "  handlr "), [], "api.tf:10: aws_lambda_function.hello needs `handler`"),
-            (FUNCTION_URL.replace("  handler ", "  memory_size = 1\n  handler "), [], "api.tf:10: Hello: MemorySize"),
+            (FUNCTION_URL.replace("  handler ", "  memory_size = 1\n  handler "), [],
+             "api.tf:10: aws_lambda_function.hello: `memory_size`"),
+            ((ROOT / "examples/notes-terraform/main.tf").read_text().replace('"2.0"', '"3.0"'), [],
+             ": aws_apigatewayv2_integration.notes: payloadFormatVersion is"),
+            (FUNCTION_URL, ["--code", "Typo=inner"], "--code and --command take `Hello`"),
             (api % '"open', [], "api.tf:3: this string is not closed; end it with a quote"),
             (api % "file(terraform.workspace)", ["--value", "terraform:workspace=blue"], '/blue"'),
             (api % '"a"', ["--value", "terraform:var-file=absent.tfvars"], "absent.tfvars must be a file"),
@@ -297,6 +326,8 @@ class TerraformProjects(BuildCase):
                 done = command(*arguments, folder=folder, environment=self.environment)
                 self.assertEqual(done.returncode, 1)
                 self.assertIn(message, done.stderr)
+        done = command("invoke", "hello", "--template", "b/main.tf", folder=folder, environment=self.environment)
+        self.assertIn("inline", done.stdout, done.stderr)
 
 
 class TerraformSyntax(unittest.TestCase):

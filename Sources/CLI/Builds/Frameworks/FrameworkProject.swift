@@ -6,13 +6,25 @@ import Functions
 import Runtime
 
 /// What a framework's tool has generated.
-public struct GeneratedProject: Codable {
+public struct GeneratedProject: Codable, Sendable {
   /// The first has the API.
   public var templates: [String]
   public var region: String?
   public var notices: [String] = []
   /// The files and variables that the templates depend on.
   var inputs: [String] = []
+  /// The names of `--code` that the templates already reflect.
+  public var appliedCode: [String]?
+  /// See `wording` in Programs/terraform/main.py.
+  var wording: [[String]]?
+
+  /// A message about the template, in the terms of the project's own files.
+  public func reworded(_ message: String) -> String {
+    wording?.reduce(message.replacingOccurrences(of: templates[0], with: BuildFiles.name(templates[0]))) { text, rule in
+      guard text.contains(rule[0]) else { return text }
+      return text.replacingOccurrences(of: rule[1], with: NSRegularExpression.escapedTemplate(for: rule[2]), options: .regularExpression)
+    } ?? message
+  }
 }
 
 public struct FrameworkProject: Codable, Sendable {
@@ -52,6 +64,7 @@ public struct FrameworkProject: Codable, Sendable {
     var values: [String: String] = options.values
     if marker.kind == .terraform { values["terraform:region"] = options.givenRegion }
     for (name, value) in options.parameters where marker.kind == .terraform { values["terraform:var." + name] = value }
+    for (name, path) in options.code where marker.kind == .terraform { values["terraform:code." + name] = BuildFiles.absolute(path) }
     settings = values.filter { ["context:", "terraform:", marker.kind.rawValue + ":"].contains(where: $0.key.hasPrefix) }
   }
 

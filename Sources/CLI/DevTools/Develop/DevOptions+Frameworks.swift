@@ -39,6 +39,7 @@ extension DevOptions {
         for file in project.resourceFiles { NodeCommands.complain("Creating the resources of \(ExternalCommand([file]))") }
       }
       use(generated)
+      project.code = project.code.filter { generated[0].appliedCode?.contains($0.key) != true }.mapValues { BuildFiles.absolute($0) }
       project.givenRegion = project.givenRegion ?? generated[0].region
     }
   }
@@ -87,6 +88,12 @@ extension DevOptions {
     let templates: [String] = generated.flatMap(\.templates)
     file = templates.first
     siblings = templates.dropFirst() + project.resourceFiles
+  }
+
+  /// Rewords messages for the template that was generated last.
+  var rewording: @Sendable (String) -> String {
+    let generated: GeneratedProject? = try? frameworks.first?.lastResult()
+    return { generated?.reworded($0) ?? $0 }
   }
 
   var frameworkContext: BuildContext {

@@ -87,7 +87,8 @@ final class DevSession: DevelopmentSession {
       region: options.project.region, operations: stages.flatMap(\.operations),
       stages: stages.filter { $0.kind == .rest }.map(\.identity.stage).filter { $0 != options.stage }, notices: project?.notices ?? [],
       mistakes: project?.mistakes ?? [:],
-      basePaths: basePaths.count == 1 ? basePaths[0] : [:], addressParameters: reader.stacks.flatMap(\.addressParameters))
+      basePaths: basePaths.count == 1 ? basePaths[0] : [:], addressParameters: reader.stacks.flatMap(\.addressParameters),
+      reworded: options.rewording)
     return Snapshot(
       application: DevApplication(
         snapshot.application, gate: gate, watcher: watcher, log: output, tokens: tokens, lambda: lambda, advice: advice),
@@ -110,7 +111,7 @@ final class DevSession: DevelopmentSession {
       services.lines(compiled.deployments.apis, local: reader),
       poolUsers,
     ]
-    let lines: [String] = sections.flatMap { $0 }
+    let lines: [String] = sections.joined().map(options.rewording)
     defer { (summary, lastFaults) = (lines, []) }
     if lines == summary {
       if !lastFaults.isEmpty { output.write("The errors are fixed; serving the current files.") }
@@ -128,8 +129,8 @@ final class DevSession: DevelopmentSession {
   private func load(_ custom: CustomResources, isStart: Bool) {
     guard isStart || custom.requests != loaded else { return }
     loaded = custom.requests
-    loading.async { [output] in
-      custom.run { output.write($0) }
+    loading.async { [output, reworded = options.rewording] in
+      custom.run { output.write(reworded($0)) }
       if isStart { output.write("Ready. Edits apply to the next request. Press Ctrl-C to stop.") }
     }
   }
@@ -145,7 +146,7 @@ final class DevSession: DevelopmentSession {
     RefusalAdvice.usingOptions(faults).components(separatedBy: "\n").map { line in
       let lacksStep: Bool = line.range(of: #"^[^;]+?:\d+:\d+: (?!skipped )[^;]*[^;?.]$"#, options: .regularExpression) != nil
       return lacksStep ? "\(line); \(inputStep(for: line) ?? "correct or remove that entry")" : line
-    }.joined(separator: "\n")
+    }.map(options.rewording).joined(separator: "\n")
   }
 
   /// The entry that an error points to may be right, and only have got the wrong input.

@@ -125,12 +125,12 @@ public struct InvokeCommand {
       let reader: ProjectStacks = ProjectStacks(options, aws: aws) { NodeCommands.complain($0) }
       try reader.read([try TemplateFile.locate(options.file ?? "")] + options.siblings)
       for notice in reader.builds.flatMap(\.notices) { NodeCommands.complain(notice) }
-      for warning in reader.warnings { NodeCommands.complain("warning: \(warning)") }
+      for warning in reader.warnings { NodeCommands.complain(options.rewording("warning: \(warning)")) }
       var catalog: Catalog = Catalog(region: options.project.region, account: ExecuteAPISettings().account, aws: aws)
       for stack in reader.stacks { try catalog.add(stack.expanded, named: stack.settings.name) }
       return catalog
     } catch {
-      throw error as? CompileFault ?? CompileFault(faults: ["\(error)"])
+      throw CompileFault(faults: ((error as? CompileFault)?.faults ?? ["\(error)"]).map(options.rewording))
     }
   }
 

@@ -20,6 +20,7 @@ struct RefusalAdvice: Sendable {
   /// By stage: the base path at which its custom domain has it.
   let basePaths: [String: String]
   let addressParameters: [String]
+  let reworded: @Sendable (String) -> String
 
   /// The arguments of `tidegate token` for each token that these routes need.
   static func tokenArguments(for operations: [OperationPlan]) -> [String] {
@@ -46,7 +47,7 @@ struct RefusalAdvice: Sendable {
   private static func step(after type: GatewayResponseType) -> String {
     switch type {
     case .accessDenied, .unauthorized, .expiredToken, .invalidSignature: "send credentials that the route's authorizer and policy accept"
-    case .apiConfigurationError: "correct the route's integration in the template"
+    case .apiConfigurationError: "correct the route's integration"
     case .authorizerConfigurationError, .authorizerFailure: "correct any error above, and return a policyDocument or isAuthorized"
     case .badRequestParameters: "send the parameters that the route requires"
     case .badRequestBody: "send a body that fits the route's model"
@@ -149,7 +150,7 @@ struct RefusalAdvice: Sendable {
         exchange.pointee.route < 0 && !stages.isEmpty && !(stages + [".tidegate"] + Array(basePaths.values)).contains(first)
       return isUnrouted ? "a path of a REST API begins with its stage, such as /\(stages[0])/, unless you pass --stage" : nil
     }
-    if exchange.pointee.status == 501 { return RefusalAdvice.usingOptions(reason, notices: notices, mistakes: mistakes) }
+    if exchange.pointee.status == 501 { return reworded(RefusalAdvice.usingOptions(reason, notices: notices, mistakes: mistakes)) }
     let lacksRoute: Bool = exchange.pointee.route < 0 && [.missingAuthenticationToken, .resourceNotFound].contains(error.type)
     if lacksRoute, let step = greedyRouteStep(path: exchange.path.text, firstSegment: first) { return step }
     let general: String =

@@ -342,7 +342,7 @@ def deadline(seconds: float) -> "Iterator[None]":
             elif calls_aws and "TIDEGATE_AWS_REDIRECT" in os.environ:
                 step = "call again, because the local AWS server starts at its first use"
             if where and not unreachable:
-                hint(f"{where}: still running after {seconds:.0f} s; if it times out, {step}, or raise Timeout")
+                hint(f"{where}: still running after {seconds:.0f} s; if it times out, {step}, or raise its timeout")
             report(has_failed=False)
 
     with running:

@@ -1,4 +1,5 @@
 """Runs the custom resources that load data into the local server."""
+import base64
 import hashlib
 import itertools
 import json
@@ -15,6 +16,7 @@ from settings import SETTINGS
 
 Message = dict[str, Any]
 FILES_MAX: int = 300
+OBJECT_HEADERS: set[str] = {"content_type", "content_encoding", "content_disposition", "content_language", "cache_control", "metadata"}
 RECORD: Message = {"Type": "AWS::CloudFormation::WaitConditionHandle"}
 # The usual libraries insist on HTTPS at port 443. The hooks lead this host to `respond`.
 RESPONSE_URL: str = "https://cloudformation.us-east-1.amazonaws.com/_tidegate/respond"
@@ -96,23 +98,52 @@ def digest(value: object) -> str:
     return hashlib.sha256(json.dumps(value, sort_keys=True).encode()).hexdigest()[:12]
 
 
-def write_items(table: str, items: dict[str, str]) -> bool:
+def write_item(action: str, store: str, item: Message, root: pathlib.Path) -> None:
+    """For an object or a user, `item` has the arguments of Terraform's resource. A source file must be below `root`."""
+    if action == "putItem":
+        client("dynamodb").put_item(TableName=store, Item=item)
+    elif action == "putObject":
+        body = as_text(item["content"]) if "content" in item else base64.b64decode(item.get("content_base64", ""))
+        if "source" in item:
+            body = (root / pathlib.Path(item["source"]).resolve().relative_to(root)).read_bytes()
+        headers = {name.title().replace("_", ""): as_text(item[name]) for name in OBJECT_HEADERS & item.keys()}
+        client("s3").put_object(Bucket=store, Key=re.sub("/+", "/", str(item["key"])).lstrip("/"), Body=body, **headers)
+    else:
+        cognito = client("cognito-idp")
+        user = {"UserPoolId": store, "Username": item["username"]}
+        schema = {each["Name"] for each in cognito.describe_user_pool(UserPoolId=store)["UserPool"].get("SchemaAttributes", [])}
+        attributes = [{"Name": f"custom:{name}" if f"custom:{name}" in schema else name, "Value": value}
+                      for name, value in as_text(item.get("attributes", {})).items()]
+        try:
+            cognito.admin_create_user(**user, UserAttributes=attributes, MessageAction="SUPPRESS")
+        except cognito.exceptions.UsernameExistsException:
+            cognito.admin_update_user_attributes(**user, UserAttributes=attributes)
+        if password := item.get("password") or item.get("temporary_password"):
+            cognito.admin_set_user_password(**user, Password=str(password), Permanent="password" in item)
+        (cognito.admin_disable_user if item.get("enabled") in (False, "false") else cognito.admin_enable_user)(**user)
+
+
+def write_items(action: str, store: str, items: dict[str, str], root: pathlib.Path) -> bool:
     """Writes only Terraform's new and edited items, because the application may have changed the others. Returns whether there were any."""
-    record = "tidegate-items-" + digest(table)
+    record = "tidegate-items-" + digest([action, store])
     earlier: set[str] = set()
     if settled_status(record):
         template = client("cloudformation").get_template(StackName=record)["TemplateBody"]
         earlier.update(template["Resources"]["Resource"]["Metadata"]["Items"])
     written: set[str] = set()
     problems: list[str] = []
+    keys = client("dynamodb").describe_table(TableName=store)["Table"]["KeySchema"] if action == "putItem" else []
+    owners: dict[str, str] = {}
     for address, text in items.items():
         try:
             item = json.loads(text)
+            if keys and (owner := owners.setdefault(digest([item[key["AttributeName"]] for key in keys]), address)) != address:
+                raise ValueError(f"it has the same key as {owner}")
             if digest(item) not in earlier:
-                client("dynamodb").put_item(TableName=table, Item=item)
+                write_item(action, store, item, root)
             written.add(digest(item))
-        except (ValueError, ClientError, ParamValidationError) as error:
-            problems.append(f"the `item` of {address} is invalid ({error})")
+        except (ValueError, KeyError, TypeError, OSError, ClientError, ParamValidationError) as error:
+            problems.append(f"{address} is invalid ({'it lacks ' if isinstance(error, KeyError) else ''}{error})")
     if written != earlier:
         deploy(record, RECORD | {"Metadata": {"Items": sorted(written)}}, True)
     if problems:
@@ -124,7 +155,7 @@ def load(request: Message) -> dict[str, bool]:
     """Runs a custom resource. A stack records the success, because it is saved and reset together with the data."""
     call = request.get("call") or {}
     if "items" in call:
-        return {"ran": write_items(call["table"], call["items"])}
+        return {"ran": write_items(call["action"], call["store"], call["items"], pathlib.Path(request["root"]).resolve())}
     if settled_status(request["record"]):
         return {"ran": False}
     if call:

@@ -19,6 +19,10 @@ from template import Template
 
 ERRORS_MAX: int = 5
 DATA_SUFFIXES: set[str] = {".json", ".yaml", ".yml", ".tpl", ".tftpl", ".tmpl", ".vtl"}
+PHRASES: dict[str, str] = {
+    "give a function an `Api` event in SAM, or an `httpApi` event in serverless.yml": "add an aws_lambda_function_url or an API",
+    "a method or a function's HTTP event": "an aws_api_gateway_method or aws_apigatewayv2_route",
+    "the template has no ": "the project has no ", "the template gives ": "the project gives "}
 
 
 def explain(copy: Copy, error: str) -> str:
@@ -58,7 +62,7 @@ def evaluate(project: Project) -> tuple[list[Resource], str]:
     options = variables.supply(project, root)
     copy = Copy(project)
     copy.write("root", ModuleWriter(copy, project.folder, root, []).text())
-    for name in sorted(project.settings.keys() - project.used_settings):
+    for name in sorted(each for each in project.settings.keys() - project.used_settings if not each.startswith("code.")):
         raise ProjectError(f"{shown(project.folder)} does not use {name}; check the names given with --parameter and --value")
     print("Applying a private copy without providers, provisioners or the backend; nothing outside is changed", flush=True)
     if copy.modules:
@@ -98,6 +102,24 @@ def omissions(resources: list[Resource], used: set[str], template: str) -> list[
     return [f"{title}: {', '.join(sorted(set(names)))}" for title, names in lists.items() if names]
 
 
+def wording(template: Template, text: str) -> list[tuple[str, str, str]]:
+    """Puts messages into Terraform's terms. Each rule has a text that the message must contain, a pattern and its replacement."""
+    phrases = PHRASES | {f"AWS::{each.type}{end}": kind + end for kind, each in MAPPINGS.items() for end in " ,"}
+    functions = ", ".join(f"`{name}`" for name, each in template.by_id.items() if each.kind == "aws_lambda_function")
+    phrases |= {"terraform.template.json: ": "", "remove it from `functions`": f"--code and --command take {functions}"}
+    rules = [(phrase, re.escape(phrase), own) for phrase, own in phrases.items()]
+    starts = [(number, line.split('"')[1]) for number, line in enumerate(text.split("\n") + ['  "'], 1) if line.startswith('  "')]
+    for (start, name), (end, _) in zip(starts, starts[1:]):
+        if resource := template.by_id.get(name):
+            position = rf"terraform\.template\.json:({'|'.join(map(str, range(start, end)))}):\d+:( /paths/\S*:)?"
+            rules.append((".json:", position, f"{resource.place}: {name}:"))
+            rules += [(f": {name}: ", rf"(?<= ){old}(?= )", f"`{own}`") for own, old in MAPPINGS[resource.kind].names.items() if old]
+            rules.append((name, rf"the custom resource {name}Items\b", f"the loader of {resource.address}"))
+            # Options take the logical id, which may also be a plain word such as `Lambda`.
+            rules.append((name, rf"(?<=[:,] ){name}(?=[,;]|$| needs )|(?<= ){name}(?=: | is not created)", resource.address))
+    return rules
+
+
 def generate(project: Project) -> dict[str, object]:
     if any(file.name == "terragrunt.hcl" for file in project.files):
         print("warning: Terragrunt's files are not read; pass their inputs with --parameter, or call the modules from one root module")
@@ -115,7 +137,8 @@ def generate(project: Project) -> dict[str, object]:
     text = json.dumps(template.document(), indent=1, ensure_ascii=False)
     (project.output / "terraform.template.json").write_text(text, encoding="utf-8")
     notices = project.notices + omissions(resources, template.used | sources.used, text)
-    return {"templates": ["terraform.template.json"], "region": region, "notices": notices, "inputs": sorted(project.inputs)}
+    return {"templates": ["terraform.template.json"], "region": region, "notices": notices, "inputs": sorted(project.inputs),
+            "wording": wording(template, text), "appliedCode": [name for name in template.by_id if "code." + name in project.used_settings]}
 
 
 def main(output: Path) -> None:

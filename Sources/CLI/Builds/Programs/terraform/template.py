@@ -9,6 +9,7 @@ from properties import MAPPINGS, Resource, Values, check_access, converted, is_s
 from sources import Sources
 
 PATH_DEPTH_MAX: int = 64
+OBJECTS_MAX: int = 300
 # For the parts of a resource: the arguments that identify that resource.
 OWNER_ARGUMENTS: dict[str, tuple[str, ...]] = {
     **dict.fromkeys(("aws_api_gateway_integration", "aws_api_gateway_integration_response", "aws_api_gateway_method_response"),
@@ -18,6 +19,11 @@ OWNER_ARGUMENTS: dict[str, tuple[str, ...]] = {
     "aws_iam_policy": ("arn",), "aws_s3_bucket_notification": ("bucket",), "aws_s3_bucket_versioning": ("bucket",),
     "aws_sqs_queue_redrive_policy": ("queue_url",), "aws_cloudwatch_event_target": ("rule",),
     "aws_secretsmanager_secret_version": ("secret_id",), "aws_api_gateway_resource": ("id",)}
+# For what holds data: the kinds of that data, their argument that names it, and the action that writes them.
+STORES: dict[str, tuple[set[str], str, str]] = {
+    "aws_dynamodb_table": ({"aws_dynamodb_table_item"}, "table_name", "putItem"),
+    "aws_s3_bucket": ({"aws_s3_object", "aws_s3_bucket_object"}, "bucket", "putObject"),
+    "aws_cognito_user_pool": ({"aws_cognito_user"}, "user_pool_id", "adminCreateUser")}
 
 
 def key_schema(index: Values) -> list[Values]:
@@ -68,7 +74,7 @@ def implied(resource: Resource) -> dict[str, tuple[str, Values]]:
 class Template:
     def __init__(self, resources: list[Resource], sources: Sources) -> None:
         self.sources = sources
-        self.items = [each for each in resources if each.kind == "aws_dynamodb_table_item" and "item" in each.arguments]
+        self.resources = resources
         self.by_id: dict[str, Resource] = {}
         self.by_owner: dict[tuple[str, ...], list[Resource]] = defaultdict(list)
         # The addresses of the resources that the template includes.
@@ -128,7 +134,7 @@ class Template:
         resources: Values = {}
         for name, resource in self.by_id.items():
             try:
-                own = (MAPPINGS[resource.kind].type, properties(resource) | self.special(resource))
+                own = (MAPPINGS[resource.kind].type, properties(resource) | self.special(name, resource))
                 for suffix, (kind, values) in {"": own, **implied(resource)}.items():
                     present = {key: value for key, value in values.items() if is_set(value)}
                     resources[name + suffix] = {
@@ -138,20 +144,31 @@ class Template:
                 raise ProjectError(f"{resource.place}: an argument of {resource.address} is missing or invalid ({error}); "
                                    "check it with `terraform validate`") from None
             self.used.add(resource.address)
-            if resource.kind == "aws_dynamodb_table":
-                resources |= self.loader(name, resource["name"])
+        for name, resource in self.by_id.items():
+            resources |= self.loader(name, resource) if resource.kind in STORES else {}
         return {"Resources": resources}
 
-    def loader(self, table_id: str, table_name: str) -> Values:
-        """The custom resource that writes a table's items, through `write_items` in server/custom_resources.py."""
-        # The call would encode binary values a second time, so their items stay among the omissions.
-        items = {each.address: str(each["item"]) for each in self.items
-                 if each.arguments.get("table_name") == table_name and not re.search(r'"BS?"\s*:\s*["\[]', str(each["item"]))}
+    def loader(self, name: str, store: Resource) -> Values:
+        """The custom resource that writes items, objects or users, through `write_items` in server/custom_resources.py."""
+        kinds, argument, action = STORES[store.kind]
+        data = [each for each in self.resources if each.kind in kinds and each.arguments.get(argument) == store["id"]]
+        items = {each.address: text for each in data[:OBJECTS_MAX if action == "putObject" else None] if (text := self.item(each))}
         self.used.update(items)
-        settings = {"ServiceToken": "terraform", "Create": self.linked({"action": "putItem", "table": table_name, "items": items})}
-        return {table_id + "Items": {"Type": "Custom::AWS", "Properties": settings}} if items else {}
+        settings = {"ServiceToken": "terraform", "Create": self.linked({"action": action, "store": store["id"], "items": items})}
+        return {name + "Items": {"Type": "Custom::AWS", "Properties": settings}} if items else {}
 
-    def special(self, resource: Resource) -> Values:
+    def item(self, resource: Resource) -> str | None:
+        """None for packaged code, for content that is not known, and for binary attributes, which would be encoded twice."""
+        given = resource.arguments
+        if "source" in given and resource.address not in self.sources.used:
+            file = self.sources.project.path(given["source"])
+            self.sources.project.inputs.add(str(file))
+            return json.dumps(given | {"source": str(file), "modified": file.stat().st_mtime}) if file.is_file() else None
+        if "item" in given:
+            return None if re.search(r'"BS?"\s*:\s*["\[]', str(given["item"])) else str(given["item"])
+        return json.dumps(given) if given.keys() & {"content", "content_base64", "username"} else None
+
+    def special(self, name: str, resource: Resource) -> Values:
         """The properties that have another structure than their arguments, or that come from other resources."""
         given = resource.arguments
         match resource.kind.removeprefix("aws_"):
@@ -159,7 +176,8 @@ class Template:
                 is_image = "image_uri" in given or given.get("package_type") == "Image"
                 if not is_image and (absent := {"handler", "runtime"} - given.keys()):
                     raise ProjectError(f"{resource.place}: {resource.address} needs `{min(absent)}`")
-                return self.sources.code(resource)
+                folder = None if is_image else self.sources.project.setting("code." + name)
+                return {"Code": folder} if folder else self.sources.code(resource)
             case "lambda_layer_version":
                 return {"Content": str(self.sources.layer(resource))}
             case "lambda_permission" if "qualifier" in given:
