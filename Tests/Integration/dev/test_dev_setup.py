@@ -43,7 +43,12 @@ class InferredKeys(Case):
         self.assertEqual(self.probe("table('orders').scan()['Count']"), 2)
         dev.wait_for("the key in the code (user, time)")
         self.assertIn("ResourceNotFound", self.probe("table('notes').put_item(Item={'user': 'a', 'time': 1})", 500))
-        self.probe("table('visits').put_item(Item={'day': 1, 'page': 'a'})")
+        # The only spare key could be that of `notes`.
+        visit = "table('visits').put_item(Item={'day': 1, 'page': 'a'})"
+        self.probe(visit, 500)
+        dev.wait_for("create-table --table-name visits")
+        (self.folder / "calls.py").write_text(CALLS.replace("notes", "orders"))
+        self.probe(visit)
         dev.wait_for("the key in the code (page, day)")
         self.probe("[table('users').put_item(Item={'user': 'a', 'time': time}) for time in (1, 2)]")
         dev.wait_for("a write replaced an item of the table users")

@@ -144,12 +144,15 @@ class ObservedSteps(BuildCase):
         self.assertEqual(dev.get("/Prod/paints", [], "POST", BODY).status, 200)
 
     def test_a_key_belongs_to_the_table_that_its_variable_names(self) -> None:
-        stack = template(Hello=function("/{table}", Environment={"Variables": {"INK_TABLE": "paints"}}))
-        code = "import os\n" + (WRITER % "NAME").replace('"inks"', 'os.environ["INK_TABLE"]')
-        dev = self.serve({"template.yaml": stack, "src/index.py": code}, "--env", "INK_TABLE=inks")
+        stack = template(Hello=function("/{table}", Environment={"Variables": {"INKS": "paints"}}))
+        code = "import os\n" + (WRITER % "NAME").replace('"inks"', 'os.environ["INKS"]')
+        dev = self.serve({"template.yaml": stack, "src/index.py": code}, "--env", "INKS=inks")
         self.assertEqual(dev.get("/Prod/paints", [], "POST", BODY).status, 502)
         dev.wait_for("create-table --table-name paints")
         self.assertEqual(dev.get("/Prod/inks", [], "POST", BODY).status, 200)
+        for name, status in (('setting("INKS")', 502), ('os.getenv("UNSET", "inks")', 502), ('os.getenv("UNSET", "paints")', 200)):
+            (self.folder / "other.py").write_text(f"db.Table({name}).get_item(Key={{'id': 1}})")
+            self.assertEqual(dev.get("/Prod/paints", [], "POST", BODY).status, status, name)
 
     def test_steps_for_absent_tables_have_the_near_name_or_the_key_of_the_call(self) -> None:
         stack = template(Hello=function("/{case}"), Users={"Type": "AWS::Serverless::SimpleTable"},

@@ -6,6 +6,7 @@ import Config
 import Foundation
 import Gateway
 import Node
+import Proxy
 import Runtime
 
 /// One reading of the user's template or document.
@@ -70,7 +71,7 @@ struct DevProject {
       let served: [String] = (documents + stacks).flatMap(\.apis)
       apis = earlier.filter(served.contains) + served.filter { !earlier.contains($0) }
       notices += addressWarnings(reader, options)
-      reader.aws?.server.set("table_variables", tableVariables(reader))
+      reader.aws?.server.set("variable_digests", variableDigests(reader))
       configuration = node(options, apis: apis, adminToken: adminToken).setting("functions", functions(options, aws: reader.aws))
         .setting("apis", .array(documents.map(\.entry))).setting("stacks", .array(stacks.map { withLocalURLs($0.entry, options) }))
         .setting("aws", reader.aws?.configuration).setting("issuers", issuers(reader))
@@ -148,11 +149,11 @@ struct DevProject {
     return entry.setting("values", .object(values))
   }
 
-  /// The values of each variable such as `USERS_TABLE`, which show the table that a key in the code belongs to. Others may be secrets.
-  private func tableVariables(_ reader: ProjectStacks) -> JSONValue {
+  /// These show the table that a key in the code belongs to. The values themselves may be secrets.
+  private func variableDigests(_ reader: ProjectStacks) -> JSONValue {
     let variables = reader.stacks.flatMap(\.definition.functions).flatMap(\.definition.environment)
-      .filter { $0.key.range(of: "(?i)table(_?name)?$", options: .regularExpression) != nil }
-    return .object(Dictionary(grouping: variables) { $0.key }.map { JSONMember($0.key, .array($0.value.map { .string($0.value) })) })
+    let digests: [(String, Set<String>)] = variables.map { ($0.key, [SHA256Hasher().digest($0.value).description]) }
+    return .object(Dictionary(digests) { $0.union($1) }.map { JSONMember($0.key, .array($0.value.map { .string($0) })) })
   }
 
   /// For the variables with a served API's host at AWS, in the functions whose connections `LocalAWS` does not redirect.

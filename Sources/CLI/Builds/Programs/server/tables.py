@@ -3,6 +3,7 @@ import ast
 import collections
 import contextlib
 import functools
+import hashlib
 import itertools
 import os
 import pathlib
@@ -16,11 +17,12 @@ from table_definitions import FILES_MAX, UNREADABLE, Request, find, sources
 
 # Marks a table's record in the server's state, so that it survives a restart.
 INFERRED: str = "_has_inferred_key"
-ENVIRONMENT_READ: re.Pattern[str] = re.compile(r"(?:os\.)?(?:environ\[|environ\.get\(|getenv\()'(\w+)'(?:, '[^']*')?[\])]")
+ENVIRONMENT_READ: re.Pattern[str] = re.compile(r"(?:os\.)?(?:environ\[|environ\.get\(|getenv\()'(\w+)'(?:, '([^']*)')?[\])]")
 
 
 class KeyUse(NamedTuple):
-    """The key attributes in one call or model. `table` is a name, `$NAME` for an environment variable, or empty if unknown."""
+    """The key attributes in one call or model. There are none if the call only opens or writes a table."""
+    # A name, `$NAME=DEFAULT` for an environment variable, `?CODE` for another expression, or empty if the call does not show it.
     table: str
     names: list[str]
     is_ordered: bool = False
@@ -59,23 +61,29 @@ def create_as_defined(table: str) -> None:
     warn(f"the definition of the table {table} in {file} is invalid; correct it, or declare the table in a template for --resources")
 
 
+def table_reference(name: ast.expr) -> str:
+    if variable := ENVIRONMENT_READ.fullmatch(ast.unparse(name)):
+        return f"${variable[1]}={variable[2] or ''}"
+    return str(name.value or "") if isinstance(name, ast.Constant) else "?" + ast.unparse(name)
+
+
 def key_use(node: ast.AST, variables: dict[str, ast.expr]) -> KeyUse:
     """Reads a `Key={...}` argument, a query of the table itself, or a model class that marks its key."""
     def resolved(value: ast.expr | None) -> ast.expr | None:
         return variables.get(ast.unparse(value)) if isinstance(value, (ast.Name, ast.Attribute)) else value
 
     if isinstance(node, ast.ClassDef) and not any("Index" in ast.unparse(base) for base in node.bases):
-        return KeyUse("", list(model_key(node)), is_ordered=True)
-    if not isinstance(node, ast.Call) or not any(each.arg in ("Key", "KeyConditionExpression") for each in node.keywords):
-        return KeyUse("", [])
-    options = {each.arg: resolved(each.value) for each in node.keywords}
-    name = options.get("TableName")
-    match resolved(getattr(node.func, "value", None)):
+        return KeyUse("?" + node.name if model_key(node) else "", list(model_key(node)), is_ordered=True)
+    match node:
         case ast.Call(func=ast.Attribute(attr="Table"), args=[argument]):
-            name = resolved(argument)
-    table = str(name.value or "") if isinstance(name, ast.Constant) else ""
-    if name and (variable := ENVIRONMENT_READ.fullmatch(ast.unparse(name))):
-        table = "$" + variable[1]
+            return KeyUse(table_reference(resolved(argument) or argument), [])
+    if not isinstance(node, ast.Call) or not any(each.arg in ("Item", "Key", "KeyConditionExpression") for each in node.keywords):
+        return KeyUse("", [])
+    options = {each.arg: resolved(each.value) or each.value for each in node.keywords}
+    table = table_reference(options["TableName"]) if "TableName" in options else ""
+    match resolved(getattr(node.func, "value", None)):
+        case ast.Call(func=ast.Attribute(attr="Table")) as opening:
+            table = key_use(opening, variables).table
     if isinstance(key := options.get("Key"), ast.Dict):
         names = [str(each.value) for each in map(resolved, key.keys) if isinstance(each, ast.Constant)]
         return KeyUse(table, names if len(names) == len(key.keys) else [])
@@ -108,12 +116,12 @@ def read_module(file: pathlib.Path, version: tuple[int, int]) -> Keys:
     """`version` makes an edited file miss the cache."""
     with contextlib.suppress(*UNREADABLE):
         text = file.read_bytes()
-        nodes = list(ast.walk(ast.parse(text if re.search(b"_item|hash_key|KeyCondition", text) else "")))
+        nodes = list(ast.walk(ast.parse(text if re.search(rb"_item|hash_key|KeyCondition|\.Table\(", text) else "")))
         # A variable counts only if it gets one value, and no further item.
         targets = [(ast.unparse(node.targets[0]), node.value) for node in nodes if isinstance(node, ast.Assign)]
         counts = collections.Counter(target.partition("[")[0] for target, _ in {(name, ast.dump(value)) for name, value in targets})
         variables = {target: value for target, value in targets if counts[target] == 1}
-        keys = [use for node in nodes if 0 < len((use := key_use(node, variables)).names) <= 2]
+        keys = [use for node in nodes if len((use := key_use(node, variables)).names) <= 2 and (use.table or use.names)]
         return [node for node in nodes if isinstance(node, ast.ClassDef) and model_key(node)], keys
     return [], []
 
@@ -126,12 +134,25 @@ def modules_with_keys() -> Iterator[Keys]:
 
 
 def key_uses(table: str) -> list[KeyUse]:
-    variables: dict[str, list[str]] = current().get("table_variables", {})
+    """Those that name this table. Those of an unknown table count too, unless they may stand in for a key that the code lacks."""
+    variables: dict[str, list[str]] = current().get("variable_digests", {})
+    own = hashlib.sha256(table.encode()).hexdigest()
 
-    def may_apply(use: KeyUse) -> bool:
-        return table in variables.get(use.table[1:], [table]) if use.table.startswith("$") else use.table in ("", table)
+    def targets(reference: str) -> set[str]:
+        """The digest of each name, or else `?CODE`. A variable can differ between functions."""
+        if reference.startswith("$"):
+            name, _, default = reference[1:].partition("=")
+            return set(variables.get(name, [own if default == table else "?" + name]))
+        return {reference if reference.startswith("?") else hashlib.sha256(reference.encode()).hexdigest()} if reference else set()
 
-    return [use for _, keys in modules_with_keys() for use in keys if may_apply(use)]
+    uses = [(use, targets(use.table)) for _, keys in modules_with_keys() for use in keys]
+    whole_keys = [(frozenset(use.names), found) for use, found in uses if use.names and not use.may_lack_sort_key]
+    assigned = {min(found): key for key, found in whole_keys if len(found) == 1}
+    spare_keys = {key for key, _ in whole_keys} - set(assigned.values())
+    tables = {each for _, found in uses for each in found}
+    lacks_keys = len(tables) > 1 and len(tables - set(assigned)) > len(spare_keys)
+    possible = [(use, found) for use, found in uses if use.names and (own in found or all(each.startswith("?") for each in found))]
+    return [use for use, found in possible if found == {own} or not lacks_keys]
 
 
 def similar(table: str) -> str:
