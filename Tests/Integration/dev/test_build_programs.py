@@ -95,6 +95,17 @@ class Search(BuildCase):
         self.assertEqual([path.name for path in folder.glob(".tidegate/build/**/.env*")], [".env.public"], done.stderr)
         self.assertNotIn("apply only to", command("import", "serverless.yml", folder=folder, environment=self.environment).stdout)
 
+    def test_a_wildcard_does_not_ship_registry_settings_and_slips_get_warnings(self) -> None:
+        self.install("go", 'install -D "$0" "$3"')
+        service = {"service": "shop", "provider": {"name": "aws", "runtime": "provided.al2"}, "functions": {"a": {"handler": "bootstrap"}},
+                   "package": {"patterns": [".yarnrc", "**", "!*.(pem|key)"], "exlude": []}}
+        settings = dict.fromkeys((".npmrc", "web/.npmrc", ".yarnrc"), "")
+        folder = self.project({"serverless.yml": service, "go.mod": "module shop", "main.go": MAIN, **settings})
+        done = command("build", folder=folder, environment=self.environment)
+        self.assertEqual([path.name for path in folder.glob(".tidegate/build/**/.*rc")], [".yarnrc"], done.stderr)
+        self.assertRegex(done.stderr, r"(?s)write alternatives as.*\.npmrc can hold tokens")
+        self.assertIn("did you mean `exclude`", command("import", "serverless.yml", folder=folder, environment=self.environment).stdout)
+
     def test_patterns_that_a_go_function_does_not_follow_get_a_warning(self) -> None:
         for patterns, files in ((["!**", "bin/**"], {"bin/a": FOREIGN}), (["!secrets/**"], {"a/main.go": MAIN})):
             service = {"service": "shop", "provider": {"name": "aws", "runtime": "go1.x"}, "package": {"patterns": patterns},

@@ -141,6 +141,23 @@ class Services(BuildCase):
             self.assert_body(dev, "2-output prod a,b root file us-east-1")
             dev.wait_for("--parameter remote=")
 
+    def test_the_version_decides_whether_compose_overrides_a_parameter(self) -> None:
+        compose = {"services": {"shop": {"path": "shop", "params": {"a": "compose", "b": "compose"}}}}
+        shop = service("${param:a} ${param:b}") | {"params": {"dev": {"a": "own"}, "prod": {"b": "own"}}}
+        dev = self.serve({"serverless-compose.yml": compose, "shop/serverless.yml": shop, "shop/app.js": CODE})
+        self.assert_body(dev, "own compose")
+        self.assertNotIn("cannot resolve", dev.process.output)
+        write(self.folder, {"shop/serverless.yml": shop | {"frameworkVersion": "^3.15"}})
+        self.assert_body(dev, "compose compose")
+
+    def test_mistakes_in_a_workspace_name_their_files(self) -> None:
+        program = "export default " + configuration("'word'")
+        self.project({"nx.json": {}, "a/app.js": CODE, "b/app.js": CODE, "c/tsconfig.json": "{",
+                      **{f"{name}/serverless.ts": program for name in "abc"}})
+        with Dev(self.folder, environment=self.environment, port=free_port(2)) as dev:
+            dev.wait_for("a/serverless.ts and b/serverless.ts share the function name shop-dev-app")
+            self.assertRegex(dev.process.output, r"c/tsconfig.json:\d+: invalid JSON")
+
     def test_services_read_the_dotenv_file_beside_the_compose_file_first(self) -> None:
         word = "process.env.CODE + ' ${env:TOP} ${env:BOTH} ${env:OWN} ${env:GIVEN}'"
         self.environment["GIVEN"] = "shell"

@@ -123,7 +123,7 @@ struct Bundler {
       }
       // A pattern may select the handler's source, which the runtime would load instead of a bundle with a later suffix.
       let rivals: [String] = Bundler.javaScript.map { "\(output)/\(name)\($0)" }.prefix { !BuildFiles.exists($0) }
-      try extras.copy(to: output, modules: modules)
+      try extras.copy(to: output, modules: modules, report: context.noteAtOnce)
       rivals.forEach(BuildFiles.remove)
       let parsed: JSONValue = try JSONValue.parse(
         Array((BuildFiles.text(report) ?? "").utf8), limits: JSONLimits(bytesMax: 64 << 20, valuesMax: 16 << 20))

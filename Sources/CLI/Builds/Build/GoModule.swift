@@ -43,7 +43,7 @@ struct GoModule {
       context.progress("Compiling \(BuildFiles.shown(program.path))")
       try build(targets, in: program.folder, to: "\(output)/\(name)", repaired: repaired)
       if let obstacle = ProgramFile.obstacle(of: "\(output)/\(name)") { throw FunctionError("its program \(obstacle)") }
-      try extras.copy(to: output, modules: [])
+      try extras.copy(to: output, modules: [], report: context.noteAtOnce)
       return []
     }
   }

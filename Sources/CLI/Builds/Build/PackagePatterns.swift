@@ -1,6 +1,7 @@
 // Adds the files that `package.patterns` of a Serverless service selects to a bundle or a Go program.
 import Foundation
 import Functions
+import Runtime
 
 /// The last pattern that matches a file or one of its folders decides. One that starts with `!` excludes.
 struct PackagePatterns {
@@ -31,7 +32,11 @@ struct PackagePatterns {
   private var bases: [[String]] { rules.filter(\.includes).map { Array($0.parts.prefix { !$0.contains { "*?[".contains($0) } }) } }
 
   /// - Parameter modules: stand in for the project's `node_modules`.
-  func copy(to output: String, modules: [String]) throws {
+  func copy(to output: String, modules: [String], report: (String) -> Void) throws {
+    for part in rules.flatMap(\.parts) where ["|", "!(", "@(", "+(", "?(", "*("].contains(where: { part.contains($0) }) {
+      report("warning: the group in the package pattern \(Shown.text(part)) matches nothing here; write alternatives as {a,b}")
+    }
+    let secrets: [String] = NodeInstaller.settingsNames.filter { name in !rules.contains { $0.includes && $0.parts.last == name } }
     for base in Set(bases) {
       let homes: [String] = [folder] + (base.first == "node_modules" ? modules.map(BuildFiles.parent) : [])
       guard let start = homes.map({ ([$0] + base).joined(separator: "/") }).first(where: BuildFiles.exists) else { continue }
@@ -42,6 +47,10 @@ struct PackagePatterns {
         // As in the framework's archives, a file from above the service loses its `../`.
         let target: String = ([output] + parts.filter { $0 != ".." }).joined(separator: "/")
         guard includes(parts), !BuildFiles.exists(target) else { continue }
+        if let name = parts.last, secrets.contains(name) {
+          report("warning: \(name) can hold tokens, so it is left out; `serverless deploy` may ship it unless you add '!**/\(name)'")
+          continue
+        }
         try BuildFiles.copy(URL(fileURLWithPath: start + path).resolvingSymlinksInPath().path, to: target)
       }
     }

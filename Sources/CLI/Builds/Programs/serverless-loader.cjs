@@ -48,7 +48,12 @@ process.env = new Proxy(environment, {
 
 // `baseUrl` and `paths` of a tsconfig.json, which may have comments and trailing commas.
 function readAliases(file) {
-  const settings = vm.runInNewContext(`[${fs.readFileSync(file, 'utf8')}\n]`, {}, file)[0] ?? {};
+  let settings;
+  try {
+    settings = vm.runInNewContext(`[${fs.readFileSync(file, 'utf8')}\n]`, {}, file)[0] ?? {};
+  } catch (error) {
+    throw error.name === 'SyntaxError' ? new Error(`${error.stack.split('\n')[0]}: invalid JSON; check its commas and brackets`) : error;
+  }
   const folder = path.dirname(file);
   const result = {};
   for (const parent of [settings.extends ?? []].flat()) {

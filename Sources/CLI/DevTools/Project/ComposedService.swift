@@ -58,6 +58,17 @@ struct ComposedService: Codable, Sendable {
     options.service(DefinitionDocument(file: file, root: ["service": "compose", "provider": ["name": "aws"]]))?.dotEnv ?? [:]
   }
 
+  /// In version 4, a service's own parameters win. Version 3 uses the package `@serverless/compose`, which overrides them.
+  func effectiveParameters(_ options: ProjectOptions) -> [String: String] {
+    guard !parameters.isEmpty, let root = options.service(in: file)?.resolved else { return parameters }
+    let manifest: String = BuildFiles.text(BuildFiles.parent(BuildFiles.absolute(composeFile)) + "/package.json") ?? ""
+    let major: Character? = root[at: "frameworkVersion"].text().first(where: \.isNumber)
+    if major.map({ $0 < "4" }) ?? manifest.contains("@serverless/compose") { return parameters }
+    let stages: [String] = ["default", root[at: "provider"][text: "stage"] ?? "dev"]
+    let own: [JSONValue] = stages.flatMap { [root[at: "params"][at: $0], root[at: "stages"][at: $0][at: "params"]] }
+    return parameters.filter { name, _ in own.allSatisfy { $0[at: name] == .null } }
+  }
+
   /// The entries for the stack's `values`, without those that refer to something unknown.
   /// - Parameter outputs: by `SERVICE.OUTPUT`.
   func values(options: ProjectOptions, outputs: [String: String]) -> [(String, String)] {
@@ -69,11 +80,12 @@ struct ComposedService: Codable, Sendable {
       }
       return .object(members)
     }
+    let passed: JSONValue = section(effectiveParameters(options))
     var options: ProjectOptions = options
     options.parameters["stage"] = options.parameters["stage"] ?? "dev"
     for (name, value) in outputs { for key in [name, "output:" + name] { options.values[key] = value } }
     let known: JSONValue = section(parameters.merging(shared) { $1 })
-    let root: JSONValue = ["service": "compose", "provider": ["name": "aws"], "params": ["default": known], "custom": section(parameters)]
+    let root: JSONValue = ["service": "compose", "provider": ["name": "aws"], "params": ["default": known], "custom": passed]
     let resolved: [JSONMember] = options.service(DefinitionDocument(file: composeFile, root: root))?.resolved[at: "custom"].members ?? []
     return resolved.filter { $0.value != .null }.map { ("param:" + $0.name, $0.value.stringValue ?? $0.value.text()) }
       .filter { !MissingValue.occurs(in: $0.1) }

@@ -224,7 +224,7 @@ final class ProjectStacks {
 
   private var unresolvedComposeParameters: [String] {
     zip(options.services, stacks).flatMap { service, stack in
-      service.parameters.sorted(by: <).filter { stack.settings.values["param:" + $0.key] == nil }.map {
+      service.effectiveParameters(options.project).sorted(by: <).filter { stack.settings.values["param:" + $0.key] == nil }.map {
         "\(Shown.text(service.name)): cannot resolve \(Shown.text($0.value)); pass `--parameter \(Shown.text($0.key))=...`"
       }
     }

@@ -40,6 +40,11 @@ struct StackLinks {
       warnings.append("\(file) is served as the stack \(trial.settings.name), as another template expects")
       result[index] = trial
     }
+    for name in Set(result.flatMap(\.functionNames)).sorted() {
+      let files: [String] = result.filter { $0.functionNames.contains(name) }.map { Shown.text($0.settings.template) }
+      guard files.count > 1 else { continue }
+      warnings.append("\(files.joined(separator: " and ")) share the function name \(Shown.text(name)); rename a function or its service")
+    }
     return result
   }
 

@@ -32,6 +32,7 @@ struct ServerlessFunctions {
     for event in events where !["http", "httpApi", "websocket"].contains(event.type) { addSource(of: event) }
     let bundlesAll: Bool = service.functions.entries.allSatisfy { isBundled($0.value) }
     let packages: [Node] = [service.root["package"]] + service.functions.entries.map { $0.value["package"] }
+    for settings in packages where settings.isMap { _ = service.keys.check(settings, as: .packaging) }
     if let patterns = packages.map({ $0["patterns"].or($0["exclude"]).or($0["include"]) }).first(where: { !$0.isNull }), !bundlesAll {
       expansion.warn(
         at: patterns.origin, "the patterns of `package` apply only to Node.js bundles, and add files to Go programs that Tidegate compiles")

@@ -11,6 +11,7 @@ struct ServerlessKeys {
     init(_ names: String, isClosed: Bool = false) { (self.names, self.isClosed) = (names.words(), isClosed) }
 
     static let empty: Section = Section("")
+    static let packaging: Section = Section("patterns include exclude individually artifact excludeDevDependencies path disable")
     static let service: Section = Section(
       """
       service provider functions layers resources plugins custom package params stages build useDotenv frameworkVersion org app tenant
