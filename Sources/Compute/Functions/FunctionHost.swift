@@ -121,5 +121,6 @@ public final class FunctionHost: Sendable {
     supervisor.waitUntilStopped()
     registry.withLock { $0.active = [] }
     folder.remove()
+    if options.isStopping() { runtimes.waitForCleanup() }
   }
 }

@@ -25,6 +25,10 @@ public struct FunctionHostOptions: Sendable {
   /// Receives log lines without a line feed. It must not block. A carriage return stands for a line break within one message.
   public var log: @Sendable (_ function: String, _ line: String) -> Void = { _, _ in }
   public var warn: @Sendable (String) -> Void = { _ in }
+  /// It must not block.
+  public var retryLater: @Sendable (FailedInstallation) -> Void = { _ in }
+  /// Installers are killed when it returns true.
+  public var isStopping: @Sendable () -> Bool = { false }
   public var observer: (any FunctionObserver)?
   let versionCalls: VersionCalls = VersionCalls()
   public var tracer: (any CallTracer)?

@@ -88,6 +88,17 @@ struct ControlSocket {
     return .gone
   }
 
+  /// Searches the unread messages, and leaves them queued. With SO_PEEK_OFF, each peek returns the next one (socket(7)).
+  func hasQueued(_ message: [UInt8]) -> Bool {
+    var offset: Int32 = 0
+    guard setsockopt(descriptor, SOL_SOCKET, SO_PEEK_OFF, &offset, socklen_t(MemoryLayout<Int32>.size)) == 0 else { return false }
+    var bytes = [UInt8](repeating: 0, count: ControlLimits.messageBytesMax)
+    while case let count = recv(descriptor, &bytes, ControlLimits.messageBytesMax, Int32(MSG_PEEK) | Int32(MSG_DONTWAIT)), count > 0 {
+      if bytes[..<count].elementsEqual(message) { return true }
+    }
+    return false
+  }
+
   /// The descriptors of every SCM_RIGHTS record in a control area.
   private static func rights(_ room: UnsafeRawBufferPointer) -> [Int32] {
     var descriptors: [Int32] = []

@@ -2,6 +2,7 @@
 // commands. Use it only on the main thread.
 import CEpoll
 import Glibc
+import Runtime
 
 /// The serving process's link to its master.
 ///
@@ -17,6 +18,7 @@ public final class MasterLink {
   /// Commands that came while an answer was awaited.
   private var waiting: [MasterCommand] = []
   private var gone = false
+  private static let hasReceivedDrain: Locked<Bool> = Locked(false)
 
   /// For poll(2) beside other descriptors. Readable does not mean that a command is there; ask `nextCommand`.
   public var descriptor: Int32 { socket.descriptor }
@@ -131,6 +133,11 @@ public final class MasterLink {
     return !stops.isEmpty
   }
 
+  /// Returns whether the master has sent `drain`, even if the main thread is too busy to read it. Any thread may call the result.
+  public var stopCheck: @Sendable () -> Bool {
+    { [socket] in MasterLink.hasReceivedDrain.withLock { $0 || socket.hasQueued(ControlReply.command(.drain).encoded) } }
+  }
+
   /// Waits for the master's next command.
   /// - Parameters:
   ///   - other: a descriptor whose readability ends the wait too; -1 for none.
@@ -187,6 +194,7 @@ public final class MasterLink {
     switch socket.receive() {
     case .message(let bytes, let received):
       descriptors = received
+      if ControlReply(bytes) == .command(.drain) { MasterLink.hasReceivedDrain.withLock { $0 = true } }
       if let reply = ControlReply(bytes) { return reply }
     case .nothing, .gone: break
     }

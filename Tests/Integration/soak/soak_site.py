@@ -3,6 +3,7 @@ import collections
 import contextlib
 import itertools
 import json
+import os
 import tempfile
 import time
 from pathlib import Path
@@ -78,6 +79,9 @@ class Site(contextlib.ExitStack):
                        "AWS_SECRET_ACCESS_KEY": "test", "AWS_ENDPOINT_URL": f"http://{loopback(self.backend.port)}"}
         # A node looks up the host of a tagged fallback.
         environment["LD_PRELOAD"] += " " + preloading("no_dns", self.folder)["LD_PRELOAD"]
+        # The system's Python lacks awslambdaric, so each node keeps retrying its installation.
+        Path(self.folder, "python3").symlink_to("/usr/bin/python3")
+        environment |= {"PATH": f"{self.folder}:{os.environ['PATH']}", "PIP_NO_INDEX": "1", "PIP_FIND_LINKS": os.devnull}
         if self.clock:
             environment |= {**self.clock.environment, "LD_PRELOAD": f"{environment['LD_PRELOAD']} {self.clock.environment['LD_PRELOAD']}"}
         for index in range(self.size):
@@ -115,6 +119,7 @@ class Site(contextlib.ExitStack):
             cache={"ram": "2MiB"}, log={"access": "/dev/null", "functions": "off", "store": "1MiB"},
             kubernetes={"kubeconfig": "kubeconfig", "bind": f"127.0.0.{index + 1}", "addresses": ["127.0.0.1"],
                         "ingress": {"http_port": self.ingress_port, "https_port": free_port(), "without_class": True}})
+        config["functions"]["uninstalled"] = {"runtime": "python3", "handler": "index.handler", "inline": "handler = print"}
         config["node"]["workers"] = 2
         config["function_host"] = {"registries": [{"name": loopback(self.registry.port)}]}
         config["listeners"].append({"address": loopback(free_port()), "private": True, "vpc_endpoint": "vpce-soak"})

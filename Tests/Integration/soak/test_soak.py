@@ -8,6 +8,7 @@ from soak_services import DEADLINE
 from soak_site import TEMPORARY, Site
 from support import deployments
 from support.clock import Clock
+from support.deployers import admin
 from support.harness import wait_until
 
 # For each node. Pools of threads and connections grow when the machine is busy.
@@ -40,6 +41,7 @@ class Soak(unittest.TestCase):
         for _ in range(10 - warm_up):
             self.batch("reload")
         early = [{name: self.batch(name, turn) for name in KINDS} for turn in range(warm_up)]
+        self.site.on_all_nodes(lambda node: "could not install awslambdaric" in str(admin(node, "/overview")), True)
         limits = {name: count + SPARE.get(name, 0) * nodes for name, count in self.counts().items()}
         for turn in range(rounds - 1):
             for name in KINDS:

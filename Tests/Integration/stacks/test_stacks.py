@@ -13,7 +13,7 @@ import zipfile
 from support.cluster_nodes import KEY
 from support.harness import free_port, loopback, wait_until
 from support.machines import Machine, Node
-from support.registries import PYTHON, wheel
+from support.registries import PYTHON, runtime_client_wheel, wheel
 from support.serverless import (AUTHORIZED, FRAMEWORKS, Project, command, function, get, node_settings, node_with, proxy_document, reload,
                                 returning, template, write)
 
@@ -90,19 +90,15 @@ class Cluster(unittest.TestCase):
         self.assertRegex(shown, "b refuses .*pip could not install awslambdaric")
         self.assertIn("ada:***@", second.process.output)
         self.assertNotIn("hunter2", shown + second.process.output)
-        # The wheel gets the files of the real runtime client.
-        wheel(index, "awslambdaric", "3.0", code="__version__ = VERSION")
-        installed = FRAMEWORKS / f"lib/{PYTHON}/site-packages"
-        with zipfile.ZipFile(next(index.glob("awslambdaric-*")), "a") as out:
-            for pattern in ("awslambdaric/*.py", "simplejson/*.py", "runtime_client*.so", "snapshot_restore_py.py"):
-                for path in set(installed.glob(pattern)) - {installed / "awslambdaric/__init__.py"}:
-                    out.write(path, path.relative_to(installed))
+        self.assertIn("functions cannot run on Python", second.admin("/overview", fields=AUTHORIZED).text)
+        runtime_client_wheel(index)
         wait_until(lambda: "is not served" not in second.admin("/overview", fields=AUTHORIZED).text, "the node applies both APIs", 150)
         wait_until(lambda: "could not install boto3" in second.process.output, "the node reports that boto3 is still absent")
         self.assertEqual(get(second.port(), "/prod/own", host="stack.test").status, 500)
         wheel(index, "boto3", "1.30")
         wait_until(lambda: all(get(second.port(), "/prod/own", host=host).body == b"hi" for host in ("stack.test", "own.test")),
                    "the second node serves both APIs", 150)
+        wait_until(lambda: "could not install" not in second.admin("/overview", fields=AUTHORIZED).text, "the warnings end", 60)
 
     def test_a_node_with_a_full_disk_serves_a_stack_when_it_has_space_again(self):
         machine, host = Machine(self), {"isolation": "none"}

@@ -29,6 +29,19 @@ def wheel(folder: pathlib.Path, name: str, version: str, requires: str = "", cod
         archive.writestr(information + "RECORD", "")
 
 
+def runtime_client_wheel(folder: pathlib.Path) -> None:
+    """It has the files of the real awslambdaric, and appears in one step."""
+    installed = FRAMEWORKS / f"lib/{PYTHON}/site-packages"
+    with tempfile.TemporaryDirectory(dir=folder) as work:
+        wheel(pathlib.Path(work), "awslambdaric", "3.0", code="__version__ = VERSION")
+        file = next(pathlib.Path(work).iterdir())
+        with zipfile.ZipFile(file, "a") as archive:
+            for pattern in ("awslambdaric/*.py", "simplejson/*.py", "runtime_client*.so", "snapshot_restore_py.py"):
+                for path in set(installed.glob(pattern)) - {installed / "awslambdaric/__init__.py"}:
+                    archive.write(path, path.relative_to(installed))
+        file.rename(folder / file.name)
+
+
 class NpmRegistry(http.server.ThreadingHTTPServer):
     """Each package exports its name and version as `id`."""
 

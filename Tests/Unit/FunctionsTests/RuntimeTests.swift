@@ -176,7 +176,7 @@ import Testing
     python.abi = "test"
     let abandoned = try Files.makeFolder(test.folder + "/tools/installing-old")
     utimes(abandoned, [timeval(), timeval()])
-    let packages = PythonPackages(toolsFolder: test.folder + "/tools") { _ in }
+    let packages = PythonPackages(FunctionHostOptions(isolation: .none, stateFolder: test.folder + "/tools"))
     let error = #expect(throws: FunctionError.self) { try packages.folders(for: python) }
     #expect(error?.description.contains("apt-get install python3-pip") == true)
     #expect(Files.names(in: test.folder + "/tools").isEmpty)

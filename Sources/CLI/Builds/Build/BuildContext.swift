@@ -87,6 +87,8 @@ public final class BuildContext {
     }
   }
 
+  public static func forgetFailures(ofSession folder: String) { try? FileManager.default.removeItem(atPath: folder + "/failures") }
+
   // MARK: Build results
 
   private struct Record: Codable {

@@ -87,6 +87,7 @@ public enum DevCommand {
     functions.firesSchedules = options.firesSchedules
     if options.servesMCP { functions.mcp = ["public_list": true] }
     functions.localDataFolder = { aws?.server.lockedFolder }
+    functions.forgetFailedBuilds = { [folder = options.dataFolder] in BuildContext.forgetFailures(ofSession: folder) }
     let mode = DevelopmentMode(file: options.file, rootStage: options.stage, functions: functions) {
       DevSession(options, aws: aws, debugger: debugger, output: $0, authorizers: $1, reload: $2)
     }

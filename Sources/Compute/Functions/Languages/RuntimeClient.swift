@@ -41,8 +41,8 @@ public struct RuntimeClient: Sendable {
   static func dotnetFileName(major: Int) -> String { "tidegate-bootstrap-net\(major).dll" }
 
   /// - Parameter maven: the command that runs Maven. Nil means the one on PATH.
-  public func build(into folder: String, maven: [String]? = nil, searchPath: String? = nil) throws(FunctionError) {
-    let tools: Toolchain = try Toolchain.find(runtime, compiles: true, searchPath: searchPath)
+  public func build(into folder: String, maven: [String]? = nil, host: FunctionHostOptions? = nil) throws(FunctionError) {
+    let tools: Toolchain = try Toolchain.find(runtime, compiles: true, searchPath: host?.searchPath)
     let work: String = try Files.makeUniqueFolder(prefix: folder + "/work-")
     defer { Files.remove(work) }
     Files.write(source, to: work + (isJava ? "/LambdaBootstrap.java" : "/LambdaBootstrap.cs"), mode: 0o644)
@@ -52,6 +52,7 @@ public struct RuntimeClient: Sendable {
       let wrapper: String? = arguments.first { $0.hasSuffix("/mvnw") }
       var command: ExternalCommand = tools.command(arguments, in: wrapper.map(Files.parent) ?? work)
       command.timeoutSeconds = 300
+      if let host { command.isStopping = host.isStopping }
       try command.runReportingErrors()
     }
     for name in Files.names(in: folder) where !Files.isFolder("\(folder)/\(name)") { chmod("\(folder)/\(name)", 0o644) }
@@ -99,21 +100,22 @@ struct InstalledClients: Sendable {
   init(_ options: FunctionHostOptions) { self.options = options }
 
   /// The folder appears by a rename, so it is complete even if another node builds it at the same time.
-  mutating func folder(of client: RuntimeClient) throws(FunctionError) -> String {
+  mutating func folder(of client: RuntimeClient, retry: @escaping @Sendable () -> Void) throws(FunctionError) -> String {
     let tools: String = try Files.makeFolder(options.toolsFolder ?? options.stateFolder)
     let folder: String = "\(tools)/\(client.key)"
     if Files.isFolder(folder) { return folder }
     if let last = failures[folder], SystemTime().monotonic() - last.time < InstalledClients.retryDelay { throw last.error }
     let work: String = try Files.makeWorkFolder(in: tools)
     defer { Files.remove(work) }
-    options.warn("installing \(client.title) into \(folder); this happens once")
+    if failures[folder] == nil { options.warn("installing \(client.title) into \(folder); this happens once") }
     do throws(FunctionError) {
-      try client.build(into: work, searchPath: options.searchPath)
+      try client.build(into: work, host: options)
       guard rename(work, folder) == 0 || Files.isFolder(folder) else { throw FunctionError("cannot create \(folder)") }
       return folder
     } catch {
       let failure = FunctionError("cannot install \(client.title): \(error); the output of `tidegate build` needs no installation")
       failures[folder] = (failure, SystemTime().monotonic())
+      options.retryLater(FailedInstallation(folder: folder, problem: "some functions cannot run: \(failure)", retry: retry))
       throw failure
     }
   }

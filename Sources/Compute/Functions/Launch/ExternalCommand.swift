@@ -13,6 +13,8 @@ public struct ExternalCommand: Sendable, CustomStringConvertible {
   public var folder: String
   public var environment: [String: String] = ProcessInfo.processInfo.environment
   public var timeoutSeconds: Int = 1_800
+  /// Checked at least once a second. The command is killed when it returns true.
+  var isStopping: @Sendable () -> Bool = { false }
 
   /// - Parameter arguments: the first is a path, or a name on PATH.
   public init(_ arguments: [String], in folder: String = ".", adding variables: [String: String] = [:]) {
@@ -43,6 +45,7 @@ public struct ExternalCommand: Sendable, CustomStringConvertible {
   public func run(progress: (String) -> Void = { _ in }) throws(FunctionError) -> String {
     let result: (status: Int?, output: String)
     do throws(SystemFault) { result = try execute(progress) } catch { throw FunctionError(error.description) }
+    if result.status == nil, isStopping() { throw FunctionError("the node is stopping") }
     guard let status = result.status else { throw FunctionError("it did not finish within \(timeoutSeconds) seconds") }
     if status == 0 { return result.output }
     let lines: [String] = result.output.split(whereSeparator: \.isNewline).map { $0.trimmingCharacters(in: .whitespaces) }
@@ -70,7 +73,7 @@ public struct ExternalCommand: Sendable, CustomStringConvertible {
       if !line.isEmpty { progress(TerminalText.singleLine(ExternalCommand.hidingCredentials(in: String(decoding: line, as: UTF8.self)))) }
       line = []
     }
-    while SystemTime().monotonic() - start < Duration.seconds(timeoutSeconds) {
+    while SystemTime().monotonic() - start < Duration.seconds(timeoutSeconds), !isStopping() {
       var events: [pollfd] = [pipe.reader.number, exitNotice].map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
       poll(&events, 2, 1000)
       if events[0].revents != 0 {

@@ -16,29 +16,22 @@ final class PythonPackages: Sendable {
   private static let installSeconds: Int = 300
   /// A failed installation is not repeated for each function of a deployment.
   private static let retryDelay: Duration = .seconds(30)
-  /// It is shorter, so that a retry in the background starts before a deployment would wait for one.
-  private static let backgroundRetrySeconds: Int = 15
-  private static let backgroundRetrySecondsMax: Int = 300
   private static let lateSuffix: String = "-late"
   /// The Python into which the wheel is installed. It has the packages if the wheel's extra `dev` was chosen.
   private static let wheelPython: Interpreter? = ChildProcess.inheritedEnvironment["TIDEGATE_WHEEL_PYTHON"].flatMap {
     Interpreter(probing: $0, .python)
   }
 
-  private let toolsFolder: String
-  private let warn: @Sendable (String) -> Void
+  let downloads: DispatchGroup = DispatchGroup()
+  private let options: FunctionHostOptions
+  private var toolsFolder: String { options.toolsFolder ?? options.stateFolder }
   /// The last failure, by folder. Callers wait on this lock for a first attempt, but not for a retry: a stalled index makes those slow.
   private let failures: Locked<[String: Failure]> = Locked([:])
 
-  init(toolsFolder: String, warn: @escaping @Sendable (String) -> Void) {
-    self.toolsFolder = toolsFolder
-    self.warn = warn
-  }
+  init(_ options: FunctionHostOptions) { self.options = options }
 
   /// The folders that `python` needs on its module path. Functions can run without boto3, so its folder may be empty at first.
-  func folders(
-    for python: Interpreter, packages: [String] = ["awslambdaric", "boto3"], isInBackground: Bool = false
-  ) throws(FunctionError) -> [String] {
+  func folders(for python: Interpreter, packages: [String] = ["awslambdaric", "boto3"]) throws(FunctionError) -> [String] {
     var folders: [String] = []
     for package in packages where python.packageFolders[package] == nil {
       if let wheel = PythonPackages.wheelPython, wheel.abi == python.abi, let folder = wheel.packageFolders[package] {
@@ -47,7 +40,7 @@ final class PythonPackages: Sendable {
       }
       let folder: String = "\(try Files.makeFolder(toolsFolder))/\(package)-\(python.abi)"
       let failure: FunctionError? = Files.isFolder(folder) ? nil : installOnce(package, for: python, into: folder)
-      if failure != nil, package == "boto3" {
+      if package == "boto3", !Files.isFolder(folder) {
         guard let late = try? Files.makeFolder(folder + PythonPackages.lateSuffix) else { continue }
         // Functions may run as another user.
         chmod(late, 0o755)
@@ -56,15 +49,8 @@ final class PythonPackages: Sendable {
       }
       folders.append(folder)
       guard let failure else { continue }
-      let delay: Duration = isInBackground ? .seconds(PythonPackages.backgroundRetrySeconds) : PythonPackages.retryDelay
-      guard claimRetry(of: folder, after: delay) else { throw failure }
-      do {
-        try install(package, for: python, into: folder)
-        failures.withLock { $0[folder] = nil }
-      } catch {
-        failures.withLock { $0[folder] = Failure(error: error, time: SystemTime().monotonic()) }
-        throw error
-      }
+      try retry(package, for: python, into: folder, after: PythonPackages.retryDelay)
+      guard Files.isFolder(folder) else { throw failure }
     }
     return folders
   }
@@ -74,19 +60,39 @@ final class PythonPackages: Sendable {
     failures.withLock { failures in
       if Files.isFolder(folder) { return nil }
       if let failure = failures[folder] { return failure.error }
-      warn("installing \(package) for Python \(python.version) into \(folder); this happens once")
+      options.warn("installing \(package) for Python \(python.version) into \(folder); this happens once")
       do throws(FunctionError) {
         try install(package, for: python, into: folder)
         return nil
       } catch {
-        failures[folder] = Failure(error: error, time: SystemTime().monotonic())
-        if package == "boto3" {
-          warn("\(error); until a retry succeeds, functions that import boto3 must bring their own copy")
-          retryBoto3(for: python, into: folder, afterSeconds: PythonPackages.backgroundRetrySeconds)
-        }
+        failures[folder] = report(error, of: package, for: python, into: folder)
+        if package == "boto3" { options.warn("\(error); until a retry succeeds, functions that import boto3 must bring their own copy") }
         return error
       }
     }
+  }
+
+  private func report(_ error: FunctionError, of package: String, for python: Interpreter, into folder: String) -> Failure {
+    let consequence: String = package == "boto3" ? "lack boto3" : "cannot run"
+    let installation = FailedInstallation(folder: folder, problem: "functions \(consequence) on Python \(python.version): \(error)") {
+      [weak self] in
+      try? self?.retry(package, for: python, into: folder, after: .zero)
+      // Otherwise the main thread would wait for the first attempt at boto3.
+      if Files.isFolder(folder) { _ = try? self?.folders(for: python, packages: ["boto3"]) }
+    }
+    options.retryLater(installation)
+    return Failure(error: error, time: SystemTime().monotonic())
+  }
+
+  /// Does nothing if the last failure is more recent than `delay`, or if another thread is retrying.
+  private func retry(_ package: String, for python: Interpreter, into folder: String, after delay: Duration) throws(FunctionError) {
+    guard claimRetry(of: folder, after: delay) else { return }
+    do { try install(package, for: python, into: folder) } catch {
+      failures.withLock { $0[folder] = report(error, of: package, for: python, into: folder) }
+      throw error
+    }
+    failures.withLock { $0[folder] = nil }
+    options.warn("\(package) is now installed for Python \(python.version)")
   }
 
   private func claimRetry(of folder: String, after delay: Duration) -> Bool {
@@ -97,31 +103,19 @@ final class PythonPackages: Sendable {
     }
   }
 
-  /// No deployment is refused for lack of boto3, so no caller repeats its installation.
-  private func retryBoto3(for python: Interpreter, into folder: String, afterSeconds seconds: Int) {
-    DispatchQueue.global().asyncAfter(deadline: .now() + .seconds(seconds)) { [weak self] in
-      guard let self else { return }
-      let late: String = folder + PythonPackages.lateSuffix
-      // Running processes have that folder mounted, so it is filled and not replaced. In this order, boto3 follows its dependencies.
-      try? download("boto3", for: python) { packages in
-        for name in Files.names(in: packages).sorted(by: >) { rename("\(packages)/\(name)", "\(late)/\(name)") }
-        return true
-      }
-      guard Files.isFolder(late + "/boto3") else {
-        return retryBoto3(for: python, into: folder, afterSeconds: min(2 * seconds, PythonPackages.backgroundRetrySecondsMax))
-      }
-      symlink(Files.name(late), folder)
-      warn("boto3 is now installed for Python \(python.version)")
-    }
+  /// The folder appears in one step, so it is complete even if another node installs at the same time.
+  private func move(_ packages: String, to folder: String) -> Bool {
+    let late: String = folder + PythonPackages.lateSuffix
+    guard Files.isFolder(late) else { return rename(packages, folder) == 0 || Files.isFolder(folder) }
+    // Running processes have that folder mounted, so it is filled and not replaced. In this order, boto3 follows its dependencies.
+    for name in Files.names(in: packages).sorted(by: >) { rename("\(packages)/\(name)", "\(late)/\(name)") }
+    if Files.isFolder(late + "/boto3") { symlink(Files.name(late), folder) }
+    return Files.isFolder(folder)
   }
 
-  /// The folder appears by a rename, so it is complete even if another node installs at the same time.
   private func install(_ package: String, for python: Interpreter, into folder: String) throws(FunctionError) {
-    try download(package, for: python) { rename($0, folder) == 0 || Files.isFolder(folder) }
-  }
-
-  /// - Parameter move: gets the temporary folder with the packages, and returns whether they are in place.
-  private func download(_ package: String, for python: Interpreter, move: (String) -> Bool) throws(FunctionError) {
+    downloads.enter()
+    defer { downloads.leave() }
     let work: String = try Files.makeWorkFolder(in: Files.makeFolder(toolsFolder))
     defer { Files.remove(work) }
     var environment: [String: String] = ChildProcess.inheritedEnvironment
@@ -132,10 +126,11 @@ final class PythonPackages: Sendable {
       var command: ExternalCommand = ExternalCommand(arguments, in: "/")
       command.environment = environment
       command.timeoutSeconds = PythonPackages.installSeconds
+      command.isStopping = options.isStopping
       try command.run()
     }
     var installer: String = python.executable
-    if (try? run([installer, "-c", "import pip"])) == nil {
+    if (try? run([installer, "-c", "import pip"])) == nil, !options.isStopping() {
       // A new virtual environment brings its own pip.
       do { try run([installer, "-m", "venv", "\(work)/venv"]) } catch {
         throw FunctionError(
@@ -151,6 +146,8 @@ final class PythonPackages: Sendable {
         "pip could not install \(package) for \(python.executable) (\(error)); give the node access to PyPI, "
           + "or put a Python that has \(package == "debugpy" ? "debugpy, " : "")awslambdaric and boto3 first on PATH")
     }
-    guard move("\(work)/packages") else { throw FunctionError("cannot store \(package) in \(toolsFolder); check its free space") }
+    guard move("\(work)/packages", to: folder) else {
+      throw FunctionError("cannot store \(package) in \(toolsFolder); check its free space")
+    }
   }
 }

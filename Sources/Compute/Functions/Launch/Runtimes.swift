@@ -1,6 +1,17 @@
 // The interpreters of this machine, and the packages that the node has installed for them.
 import APIModel
+import Foundation
 import Runtime
+
+/// A part of a runtime that could not be installed, for example during an outage of PyPI.
+public struct FailedInstallation: Sendable {
+  public let folder: String
+  public let problem: String
+  /// Blocks until the installer has ended.
+  public let retry: @Sendable () -> Void
+
+  public var isResolved: Bool { Files.isFolder(folder) }
+}
 
 /// Its methods block. They have locks of their own, so that pip holds up only the functions that need Python.
 final class Runtimes: Sendable {
@@ -11,7 +22,7 @@ final class Runtimes: Sendable {
 
   init(_ options: FunctionHostOptions) {
     interpreters = Locked(InterpreterFinder(searchPath: options.searchPath))
-    packages = PythonPackages(toolsFolder: options.toolsFolder ?? options.stateFolder, warn: options.warn)
+    packages = PythonPackages(options)
     clients = Locked(InstalledClients(options))
     searchPath = options.searchPath
   }
@@ -23,8 +34,13 @@ final class Runtimes: Sendable {
   }
 
   func folder(of client: RuntimeClient) throws(FunctionError) -> String {
-    try clients.withLock { (clients) throws(FunctionError) -> String in try clients.folder(of: client) }
+    try clients.withLock { (clients) throws(FunctionError) -> String in
+      try clients.folder(of: client) { [weak self] in _ = try? self?.folder(of: client) }
+    }
   }
+
+  /// Gives the threads whose pip is being killed the time to delete its files.
+  func waitForCleanup() { _ = packages.downloads.wait(timeout: .now() + .seconds(3)) }
 
   static func pythonVersion(of runtime: String) -> String {
     String(runtime.dropFirst("python".count).prefix { $0.isASCII && ($0.isNumber || $0 == ".") })
@@ -37,22 +53,16 @@ final class Runtimes: Sendable {
   }
 
   /// Does the slow part of a function's plan ahead of it. A failure is remembered, and the plan reports it.
-  /// - Returns: whether the function has what it needs to start.
-  @discardableResult
-  func install(for function: FunctionDefinition) -> Bool {
-    guard Runtimes.mayNeedInstallation(function), let runtime = function.runtime else { return true }
+  func install(for function: FunctionDefinition) {
+    guard Runtimes.mayNeedInstallation(function), let runtime = function.runtime else { return }
     if let known = LambdaRuntime(runtime), known.row.isCompiled {
-      return (try? folder(of: RuntimeClient(known, toolchain: Toolchain.find(known, compiles: false, searchPath: searchPath)))) != nil
+      _ = try? folder(of: RuntimeClient(known, toolchain: Toolchain.find(known, compiles: false, searchPath: searchPath)))
+      return
     }
     let needed: [String] = function.isWebServer ? ["boto3"] : ["awslambdaric", "boto3"]
     for name in ["python" + Runtimes.pythonVersion(of: runtime), "python3"] {
       guard let python = find(name, .python) else { continue }
-      if (try? packages.folders(for: python, packages: needed, isInBackground: true)) != nil { return true }
+      if (try? packages.folders(for: python, packages: needed)) != nil { return }
     }
-    return false
   }
-}
-
-extension PackagedFunction {
-  public var mayNeedInstallation: Bool { blockers.isEmpty && Runtimes.mayNeedInstallation(definition) }
 }

@@ -93,7 +93,7 @@ public final class FunctionHandle: FunctionInvoker {
   private func prepare(_ version: String, completion: @escaping @Sendable (Result<LocalFunction, UnavailableFunction>) -> Void) {
     // A recent failure is returned without another attempt.
     let function: PackagedFunction? = target.ready(version) == nil ? target.state.withLock { $0.function?.version(version) } : nil
-    registry.installRuntime(of: function) { [self] _ in
+    registry.installRuntime(of: function) { [self] in
       registry.preparer(of: target.id.origin).queue.async { [self] in
         let result: Result<LocalFunction, UnavailableFunction> = registry.prepareForCall(target, version)
         if case .failure = result { countFailure(of: version) }

@@ -219,9 +219,12 @@ public final class FunctionRegistry: Sendable {
   }
 
   /// Installs a function's runtime in the background. That can take many seconds, which the preparer's queue must not spend waiting.
-  public func installRuntime(of function: PackagedFunction?, then next: @escaping @Sendable (_ isInstalled: Bool) -> Void = { _ in }) {
-    guard let function, function.mayNeedInstallation else { return next(true) }
-    installer.async { [host] in next((try? host.start())?.runtimes.install(for: function.definition) ?? false) }
+  public func installRuntime(of function: PackagedFunction?, then next: @escaping @Sendable () -> Void = {}) {
+    guard let function, function.blockers.isEmpty, Runtimes.mayNeedInstallation(function.definition) else { return next() }
+    installer.async { [host] in
+      try? host.start().runtimes.install(for: function.definition)
+      next()
+    }
   }
 
   /// Call it on the preparer's queue.

@@ -25,6 +25,7 @@ final class ControlPlaneNode: Sendable {
   let testInvoker: TestInvoker = TestInvoker()
   let stackOperations: DispatchGroup = DispatchGroup()
   let rollouts: Locked<NodeRolloutHost?> = Locked(nil)
+  let deploymentRetries: Locked<DeploymentRetries?> = Locked(nil)
   private let retries: Locked<UnpackRetries?> = Locked(nil)
   let link: ControlPlaneLink
   private let disks: [ReplicaDatabase]

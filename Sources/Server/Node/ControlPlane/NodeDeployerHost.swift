@@ -52,7 +52,8 @@ final class NodeDeployerHost: DeployerHost {
 
   var warnings: [String] {
     let uploaded: UploadedRoles? = roles.withLock { $0 }
-    return ControlPlaneNode.shortened(server.controlPlane.keys.review?.warnings ?? [])
+    let installations: [String] = server.controlPlane.deploymentRetries.withLock { $0 }?.warnings ?? []
+    return installations + ControlPlaneNode.shortened(server.controlPlane.keys.review?.warnings ?? [])
       + ControlPlaneNode.shortened(uploaded?.warnings ?? []) + ControlPlaneNode.shortened(server.catalog.read { $0 }.conflicts)
   }
 

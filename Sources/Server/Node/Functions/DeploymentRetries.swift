@@ -1,44 +1,49 @@
-// Applies a refused deployment once its functions can run, for example after an outage of PyPI or a full disk.
-import APIModel
+// Repeats failed installations of runtimes, and deploys again once functions can run, as after an outage of PyPI or a full disk.
 import Dispatch
 import Functions
 import Runtime
 
 /// Installs in the background, because a stalled package index would hold up the main thread for most of a minute.
 final class DeploymentRetries: Sendable {
-  private struct Need: Hashable {
-    let runtime: String?
-    let isWebServer: Bool
-  }
+  /// Shorter than the installers' own delay, so that a retry starts here before a deployment would wait for one.
+  private static let interval: DispatchTimeInterval = .seconds(15)
+  /// A node may have no access to an index at all. So after this many rounds it retries only once in this many, unless it is urgent.
+  private static let slowRounds: Int = 20
 
-  /// The installers have a longer delay of their own after a failure.
-  private static let interval: DispatchTimeInterval = .seconds(5)
-
-  /// Entries stay after an installation, so that a function that fails for another reason causes only one more compilation.
-  private let needs: Locked<Set<Need>> = Locked([])
+  /// When it changes, a reload also compiles unchanged APIs, whose routes may respond with 501.
+  let resolvedCount: Locked<Int> = Locked(0)
+  /// By folder. Each entry has one timer.
+  private let failed: Locked<[String: FailedInstallation]> = Locked([:])
   private let unpacking: UnpackRetries = UnpackRetries()
-  private let hasRefusals: @Sendable () -> Bool
+  private let isUrgent: @Sendable () -> Bool
   private let deployAgain: @Sendable () -> Void
 
-  init(_ deployments: DeploymentService, _ server: ServerState) {
-    hasRefusals = { [weak deployments] in deployments?.state.withLock { !$0.refused.isEmpty && !$0.isEnding } ?? false }
-    deployAgain = { [weak server] in server?.wish(.deployments) }
+  init(_ deployments: DeploymentService, _ server: ServerState, development: FunctionService.Development?) {
+    let isDevelopment: Bool = development != nil
+    isUrgent = { [weak deployments] in isDevelopment || deployments?.state.withLock { !$0.refused.isEmpty } == true }
+    deployAgain = { [weak server, forgetFailedBuilds = development?.forgetFailedBuilds] in
+      forgetFailedBuilds?()
+      server?.wish(isDevelopment ? .reload : .deployments)
+    }
   }
 
-  func note(_ error: UnavailableFunction, of function: PackagedFunction, in registry: FunctionRegistry) {
-    unpacking.note(error, of: function.definition.name, on: .global(), prepare: deployAgain)
-    let need: Need = Need(runtime: function.definition.runtime, isWebServer: function.definition.isWebServer)
-    guard function.mayNeedInstallation, needs.withLock({ $0.insert(need).inserted }) else { return }
-    schedule(function, in: registry)
+  var warnings: [String] { failed.withLock { $0.values.map(\.problem) }.sorted() }
+
+  func note(_ error: UnavailableFunction, of name: String) { unpacking.note(error, of: name, on: .global(), prepare: deployAgain) }
+
+  func note(_ installation: FailedInstallation) {
+    if failed.withLock({ $0.updateValue(installation, forKey: installation.folder) }) == nil { schedule(installation, round: 1) }
   }
 
-  private func schedule(_ function: PackagedFunction, in registry: FunctionRegistry) {
-    DispatchQueue.global().asyncAfter(deadline: .now() + DeploymentRetries.interval) { [weak self, weak registry] in
-      guard let self, let registry else { return }
-      guard hasRefusals() else { return schedule(function, in: registry) }
-      registry.installRuntime(of: function) { isInstalled in
-        if isInstalled { self.deployAgain() } else { self.schedule(function, in: registry) }
-      }
+  private func schedule(_ installation: FailedInstallation, round: Int) {
+    DispatchQueue.global().asyncAfter(deadline: .now() + DeploymentRetries.interval) { [weak self] in
+      guard let self else { return }
+      let isDue: Bool = round < DeploymentRetries.slowRounds || round.isMultiple(of: DeploymentRetries.slowRounds) || isUrgent()
+      if isDue, !installation.isResolved { installation.retry() }
+      guard installation.isResolved else { return schedule(installation, round: round + 1) }
+      failed.withLock { $0[installation.folder] = nil }
+      resolvedCount.withLock { $0 += 1 }
+      deployAgain()
     }
   }
 }

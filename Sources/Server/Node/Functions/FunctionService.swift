@@ -9,6 +9,7 @@ import Functions
 import Gateway
 import Instrumentation
 import Logs
+import MasterProcess
 import Observability
 import Proxy
 import Runtime
@@ -30,6 +31,8 @@ public final class FunctionService {
     public var mcp: JSONValue = .null
     /// Returns where the local AWS server stores its data.
     public var localDataFolder: @Sendable () -> String? = { nil }
+    /// Called from any thread when a package index works again.
+    public var forgetFailedBuilds: @Sendable () -> Void = {}
 
     public init(environment: [String: String] = [:], callsAWS: Bool = false, debugger: FunctionDebugger? = nil) {
       (self.environment, self.callsAWS, self.debugger) = (environment, callsAWS, debugger)
@@ -91,11 +94,10 @@ public final class FunctionService {
   var callsUndeclaredFunctions: Bool { development?.callsAWS ?? true }
 
   /// Makes the service run functions. The isolation, the region and the data folder of this configuration hold until a restart.
-  func start(
-    _ configuration: Configuration, store: CodeStore, retries: DeploymentRetries, log nodeLog: NodeLog,
-    warn: @escaping @Sendable (String) -> Void
-  ) {
-    deploymentRetries = isDevelopment ? nil : retries
+  func start(_ configuration: Configuration, in process: ServingProcess, warn: @escaping @Sendable (String) -> Void) {
+    let retries: DeploymentRetries = DeploymentRetries(process.deployments, process.state, development: development)
+    process.state.controlPlane.deploymentRetries.withLock { $0 = retries }
+    deploymentRetries = retries
     endpoints = configuration.executeAPI.endpoints
     // `tidegate dev` prints warnings through this log, and the first ones precede `activate`.
     if isDevelopment { openLog(configuration.functions.log) }
@@ -107,12 +109,15 @@ public final class FunctionService {
     (options.region, options.account) = (configuration.executeAPI.region, configuration.executeAPI.account)
     options.hiddenPaths = [data, URL(fileURLWithPath: configuration.file).standardizedFileURL.deletingLastPathComponent().path]
     options.startsExtensions = configuration.functions.startsExtensions
+    options.retryLater = { retries.note($0) }
+    options.isStopping = process.link.stopCheck
     options.tracer = CallRecording(recorder)
     options.log = { [log, collector] function, line in
       log.write(function: function, line)
       collector?.add(function: function, line)
     }
-    start(options, store: store, uploads: data + "/functions/uploaded", warn: warn) { id, version, error in
+    let nodeLog: NodeLog = process.log
+    start(options, store: process.deployments.code, uploads: data + "/functions/uploaded", warn: warn) { id, version, error in
       nodeLog.error(
         "a function cannot run on this node; its calls fail",
         ["function": .string("\(id.name):\(version)"), "origin": .string(id.origin.label), "reason": .string(error.description)])
@@ -180,14 +185,14 @@ public final class FunctionService {
       if check(function, in: configuration) != before.failure { availability += 1 }
     }
     handles = handles.filter { functions.local[$0.key] != nil }
-    functions.names.availability = availability
+    functions.names.availability = availability + (deploymentRetries?.resolvedCount.withLock { $0 } ?? 0)
     return functions
   }
 
   /// - Returns: why a function of the file cannot run.
   private func check(_ function: PackagedFunction, in configuration: Configuration?) -> UnavailableFunction? {
     if let known = checked[function.definition.name], known.function == function {
-      let mayHaveRecovered: Bool = known.failure != nil && deploymentRetries != nil
+      let mayHaveRecovered: Bool = known.failure != nil && deploymentRetries != nil && !isDevelopment
       if !mayHaveRecovered { return known.failure }
     }
     guard let registry else { return nil }
@@ -227,7 +232,7 @@ public final class FunctionService {
       guard origin == .file else { return try registry.handle(pinning: function, from: origin, in: context(compiling)) }
       if let failure = check(function, in: compiling) { throw failure }
     } catch {
-      deploymentRetries?.note(error, of: function, in: registry)
+      if !isDevelopment { deploymentRetries?.note(error, of: function.definition.name) }
       throw error
     }
     let name: String = function.definition.name

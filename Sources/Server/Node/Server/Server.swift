@@ -19,7 +19,8 @@ public enum Server {
     }
     if development == nil { SecretsFile(besides: path).applyToProcess() }
     let process = ServingProcess(link: link, path: path, development: development)
-    guard process.start() else { return MasterExit.badStart }
+    // A stop kills installers, which makes a start fail.
+    guard process.start() else { return link.stopCheck() ? MasterExit.ok : MasterExit.badStart }
     return process.serve()
   }
 }

@@ -13,7 +13,7 @@ extension ServingProcess {
     let (log, output, isDevelopment): (NodeLog, FunctionLog, Bool) = (log, compiler.functions.log, dev != nil)
     state.authorizers.start(host: NodeAuthorizerHost(folder: configuration.node.data, log: log, console: isDevelopment ? output : nil))
     compiler.functions.collector = state.controlPlane.logs
-    compiler.functions.start(configuration, store: deployments.code, retries: DeploymentRetries(deployments, state), log: log) { warning in
+    compiler.functions.start(configuration, in: self) { warning in
       if isDevelopment { output.write("warning: \(warning)") } else { log.warning("functions", ["warning": .string(warning)]) }
     }
   }

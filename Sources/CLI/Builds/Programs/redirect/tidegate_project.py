@@ -73,6 +73,9 @@ def holders(module: str, root: str) -> "list[str]":
 
 def module_advice(name: str, code: str) -> str:
     """For a module that the project has or lists, but that Python does not find."""
+    # PythonPackages.swift puts this folder on the path after a failed installation.
+    if name in ("boto3", "botocore") and any(each.endswith("-late") and "/boto3-" in each for each in sys.path):
+        return "Lambda provides it, but pip could not install it (see the warning above); restore access to PyPI, and dev retries by itself"
     step = uncommitted(name.replace(".", "/") + ".py")
     if step or "." in name:
         return step
