@@ -157,6 +157,8 @@ class Services(BuildCase):
         with Dev(self.folder, environment=self.environment, port=free_port(2)) as dev:
             dev.wait_for("a/serverless.ts and b/serverless.ts share the function name shop-dev-app")
             self.assertRegex(dev.process.output, r"c/tsconfig.json:\d+: invalid JSON")
+        write(self.folder, {"b/serverless.ts": program.replace("GET /", "GTE ")})
+        self.assertIn("1 error in the project", command("dev", folder=self.folder, environment=self.environment).stderr)
 
     def test_services_read_the_dotenv_file_beside_the_compose_file_first(self) -> None:
         word = "process.env.CODE + ' ${env:TOP} ${env:BOTH} ${env:OWN} ${env:GIVEN}'"

@@ -88,7 +88,9 @@ public enum DevCommand {
     if options.servesMCP { functions.mcp = ["public_list": true] }
     functions.localDataFolder = { aws?.server.lockedFolder }
     functions.forgetFailedBuilds = { [folder = options.dataFolder] in BuildContext.forgetFailures(ofSession: folder) }
-    let mode = DevelopmentMode(file: options.file, rootStage: options.stage, functions: functions) {
+    let mode = DevelopmentMode(
+      file: options.siblings.isEmpty ? options.file : "the project", rootStage: options.stage, functions: functions
+    ) {
       DevSession(options, aws: aws, debugger: debugger, output: $0, authorizers: $1, reload: $2)
     }
     return Server.run(configuration: DevProject.configurationName, development: mode)
