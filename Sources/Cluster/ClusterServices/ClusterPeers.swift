@@ -50,7 +50,7 @@ public final class ClusterPeers: @unchecked Sendable {
       let node = StableHash.avalanche(member.id.value)
       if member.isSelf { me = node }
       let endpoint = member.isSelf ? nil : PeerEndpoint(member: member.id.value, address: member.record.peer, name: member.record.name)
-      if let endpoint, let loss = loss(member, endpoint.id) { lost.append(loss) }
+      if let endpoint, let loss = loss(member, node: node, endpoint.id) { lost.append(loss) }
       guard member.state == .alive || member.state == .suspect else {
         let version = member.version
         away.append(CacheAbsence(node: node, generation: version.generation, incarnation: UInt64(version.incarnation)))
@@ -74,10 +74,10 @@ public final class ClusterPeers: @unchecked Sendable {
 
   /// One that falls silent is not waited for where somebody else can still be asked; when it is taken for dead, what it was sending has
   /// broken off. Who says goodbye has answered before.
-  private func loss(_ member: MemberStatus, _ endpoint: UInt64) -> LostPeer? {
+  private func loss(_ member: MemberStatus, node: UInt64, _ endpoint: UInt64) -> LostPeer? {
     switch (states[member.id.value], member.state) {
-    case (.alive?, .suspect): LostPeer(endpoint: endpoint, isDead: false)
-    case (.alive?, .dead), (.suspect?, .dead): LostPeer(endpoint: endpoint, isDead: true)
+    case (.alive?, .suspect): LostPeer(node: node, endpoint: endpoint, isDead: false)
+    case (.alive?, .dead), (.suspect?, .dead): LostPeer(node: node, endpoint: endpoint, isDead: true)
     case _: nil
     }
   }
@@ -85,6 +85,7 @@ public final class ClusterPeers: @unchecked Sendable {
 
 /// A node that does not answer any more.
 public struct LostPeer: Sendable, Equatable {
+  public var node: UInt64
   public var endpoint: UInt64
   public var isDead: Bool
 }

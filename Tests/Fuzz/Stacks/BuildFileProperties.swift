@@ -23,6 +23,7 @@ enum BuildFileProperties {
     case "Gemfile": checkGems(String(decoding: body, as: UTF8.self))
     case "webpack.config.js": withFile(named: kind, holding: body, SourceProperties.checkWebpack)
     case "main.go": withFile(named: kind, holding: body, SourceProperties.checkGo)
+    case "go.mod": withFile(named: kind, holding: body, checkGoModule)
     case "setup.py": withFile(named: kind, holding: body, SourceProperties.checkPython)
     case "requirements.txt": withFile(named: kind, holding: body, SourceProperties.checkRequirements)
     case "index.js": SourceProperties.checkNode(String(decoding: body, as: UTF8.self))
@@ -60,6 +61,17 @@ enum BuildFileProperties {
     // A byte order mark changes what the added bytes mean.
     guard BuildFiles.text(path)?.hasSuffix("top\n") == true else { return }
     require(calls.last?.arguments == ["top"], "earlier text hides a command")
+  }
+
+  private static func checkGoModule(_ path: String) {
+    let home: String = BuildFiles.parent(path)
+    let context: BuildContext = BuildContext(root: home, sessionFolder: nil, progress: { _ in })
+    let program: ProgramSource = ProgramSource(path: home + "/main.go", folder: home, kind: .go(files: [], tags: nil), usesLambda: true)
+    context.allowsUnlocked = true
+    guard let repaired = try? GoModule(of: program, context: context).repairedManifest() else { return }
+    try? BuildFiles.write(repaired, to: path)
+    let again: String? = try? GoModule(of: program, context: context).repairedManifest()
+    require(again == nil || again == BuildFiles.text(path), "a repaired go.mod needs another repair")
   }
 
   private static func checkModules(_ pom: String) {

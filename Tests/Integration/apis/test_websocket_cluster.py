@@ -90,6 +90,22 @@ class Cluster(unittest.TestCase):
                 break
         self.assertEqual((response.status, socket.receive()), (200, "late"))
 
+    def test_a_connection_that_survives_a_stall_is_not_reported_as_gone(self):
+        self.start(names="ab")
+        asked, stalled = self.nodes
+        (connection, socket), = self.connect(stalled, 1).items()
+        start = len(asked.process.output)
+        sent = threading.Event()
+
+        def post_after_the_death():
+            wait_until(lambda: "member died" in asked.process.output[start:], "the node is declared dead")
+            threading.Timer(0.2, sent.set).start()
+            return wait_until(lambda: {manage(asked, "POST", f"/{connection}", "late").status} - {503}, "the post is decided")
+
+        statuses, _ = during_pause(asked, stalled, post_after_the_death, lambda *_: sent.is_set())
+        # On a busy machine, the stall can last long enough to close the connection.
+        self.assertIn((statuses, socket.receive()), [({200}, "late"), ({410}, 1001)])
+
     def test_a_node_is_killed_under_load(self):
         self.start()
         *survivors, victim = self.nodes

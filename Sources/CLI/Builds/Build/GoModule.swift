@@ -81,7 +81,7 @@ struct GoModule {
   }
 
   /// The text of the private go.mod, if the need for one is known before the build.
-  private func repairedManifest() throws -> String? {
+  func repairedManifest() throws -> String? {
     if manifest.isEmpty, !context.isProduction, ProcessInfo.processInfo.environment["GO111MODULE"] != "off" {
       try context.departFromLock(absence)
       return "module \(inferredName)\n"

@@ -12,11 +12,16 @@ public final class WebSocketHub: @unchecked Sendable {
   private static let responseBytesMax: Int = 64 << 20
   /// How long after its start a node may still not have heard of all its peers.
   private static let joinNanoseconds: UInt64 = 10_000_000_000
+  /// A node that returns within this time of being declared dead may keep its connections. Later, their backups' holder closes them.
+  private static let returnNanoseconds: UInt64 = BackupLedger.silenceNanoseconds + 500_000_000
+  private static let pollNanoseconds: UInt64 = 100_000_000
 
   public let metrics: WebSocketMetrics
   private let cache: CacheService
   private let epoch: UInt64
   let ledger: Locked<BackupLedger> = Locked(BackupLedger())
+  /// By node: until when commands wait for its return.
+  private let awaited: Locked<[UInt64: UInt64]> = Locked([:])
   private let closing: Atomic<Bool> = Atomic(false)
   private let joining: Atomic<Bool> = Atomic(false)
   private(set) var tables: [SessionTable] = []
@@ -65,6 +70,15 @@ public final class WebSocketHub: @unchecked Sendable {
   /// Those of them that are neither suspected nor draining.
   var readyPeers: [CacheMember] { cache.placement?.members.filter { $0.endpoint != nil } ?? [] }
 
+  /// Call it when a node is suspected, and again when it is declared dead.
+  public func noteSilence(of peer: UInt64) {
+    let now: UInt64 = SystemTime().monotonic().nanoseconds
+    awaited.withLock { deadlines in
+      deadlines = deadlines.filter { $0.value > now }
+      deadlines[peer] = now + WebSocketHub.returnNanoseconds
+    }
+  }
+
   // MARK: Commands
 
   /// Runs a command wherever it applies in the cluster. The completion runs on `worker`, possibly before this returns.
@@ -72,6 +86,10 @@ public final class WebSocketHub: @unchecked Sendable {
     guard command.action.isClusterWide else {
       if command.connection?.node == node { return executeHere(command, on: worker, completion) }
       guard let peer = livePeers.first(where: { $0.node == command.connection?.node }) else {
+        if let owner = command.connection?.node, let deadline = awaited.withLock({ $0[owner] }), worker.now < deadline {
+          worker.after(WebSocketHub.pollNanoseconds) { [self] in execute(command, on: worker, completion) }
+          return
+        }
         return completion(CommandResult(status: mayBeAlive(command.connection?.node) ? .unreachable : .gone))
       }
       return forward(command, to: peer, on: worker, completion)

@@ -210,7 +210,7 @@ extension Worker {
     x.pointee.waitPrevious = pool.pointee.waitTail
     if let tail = pool.pointee.waitTail { tail.pointee.waitNext = x } else { pool.pointee.waitHead = x }
     pool.pointee.waitTail = x
-    let bound = pool.pointee.options.timeouts.connect
+    let bound = x.connectTimeout(of: pool)
     if timer(of: x).pointee.deadline == 0 && bound != 0 {
       if x.pointee.waitUntil == 0 { x.pointee.waitUntil = now &+ bound }
       setDeadline(x, x.pointee.waitUntil > now ? x.pointee.waitUntil &- now : 1)

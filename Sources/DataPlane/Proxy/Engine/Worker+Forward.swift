@@ -157,7 +157,7 @@ extension Worker {
       cells.add(metrics.upstreamConnectFailures, 1)
       return attemptFailed(x, .connectFailed)
     }
-    setDeadline(u, x.pointee.attempt.rules?.pointee.connectTimeout ?? pool.pointee.options.timeouts.connect)
+    setDeadline(u, x.pointee.attempt.rules?.pointee.connectTimeout ?? x.connectTimeout(of: pool))
     loop.add(fd, events: EventLoop.stream, token: u.token)
   }
 

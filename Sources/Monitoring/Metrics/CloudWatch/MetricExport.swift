@@ -77,6 +77,7 @@ public final class MetricExport: @unchecked Sendable {
   private var silences = 0
   private var waitsUntil: UInt64 = 0
   private var clock = ClockLeap()
+  private var handover: SenderHandover = SenderHandover()
   /// What was noted as sent behind this minute was noted by a clock that ran ahead.
   private var doubted: UInt32?
 
@@ -155,7 +156,8 @@ public final class MetricExport: @unchecked Sendable {
     // A minute that ended after the recorder read the counters is still incomplete.
     if let sink { write(to: sink, through: max(min(minute, recorder.openMinute), 1) - 1) }
     let (target, entry, hasBegun) = shared.withLock { ($0.target, $0.entry, $0.hasBegun) }
-    guard hasBegun, isEnlisted(canSend: target != nil), let target, isSender else { return }
+    guard hasBegun, isEnlisted(canSend: target != nil), let target else { return }
+    guard cache.placement == nil || handover.maySend(isSender: isSender, now: time.monotonic()) else { return }
     guard now % 60 >= MetricExport.delay, now >= waitsUntil, !isSending else { return }
     // What is kept by the hour alone cannot be sent by the minute.
     let oldest = max(minute - min(minute, MetricExport.minutesMax), recorder.firstMinute)

@@ -64,11 +64,14 @@ final class ControlPlaneLink: RecordLink {
     send(kind: request.rawValue, body, to: node, timeout: timeout, completion: completion)
   }
 
-  func send(kind: String, _ body: [UInt8], to node: UInt64, timeout: Duration, completion: @escaping @Sendable (RecordResponse) -> Void) {
+  func send(
+    kind: String, _ body: [UInt8], to node: UInt64, timeout: Duration, hasSubstitute: Bool = false,
+    completion: @escaping @Sendable (RecordResponse) -> Void
+  ) {
     guard let (peer, cache) = find(node) else { return completion(.failed) }
     cache.ask(
       peer, .records, about: kind, body: body, bytesMax: ControlPlaneLink.responseBytesMax,
-      within: UInt64(timeout.wholeNanoseconds)
+      within: UInt64(timeout.wholeNanoseconds), hasSubstitute: hasSubstitute
     ) { completion($0?.status == 200 ? .done($0?.body ?? []) : $0?.status == 400 ? .unsupported : .failed) }
   }
 

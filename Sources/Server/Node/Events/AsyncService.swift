@@ -23,7 +23,8 @@ final class AsyncService: Sendable {
     var membership: RecordMembership { link.membership }
 
     func send(_ request: EventRequest, _ body: [UInt8], to node: UInt64, completion: @escaping @Sendable (RecordResponse) -> Void) {
-      link.send(kind: request.rawValue, body, to: node, timeout: .seconds(request == .copies ? 3 : 5), completion: completion)
+      link.send(
+        kind: request.rawValue, body, to: node, timeout: .seconds(request == .copies ? 3 : 5), hasSubstitute: true, completion: completion)
     }
 
     func invoke(_ function: FunctionID, _ request: FunctionRequest, completion: @escaping @Sendable (FunctionEvent) -> Void) {

@@ -304,7 +304,7 @@ final class ServingProcess {
     // The other nodes stand in front of what is configured.
     let (peers, offset) = (peers, peers == nil ? 0 : 1)
     // Posted by the control worker, as changes to the listings are: one that came before its snapshot would be lost.
-    control.sync { _ in
+    control.sync { [webSockets = webSockets!] _ in
       let listings = options.map { (peers.map { [$0.value.links.listing] } ?? []) + upstreams.value.update(to: $0) }
       upstreams.value.onChange = { index, listing in
         for worker in workers { worker.worker.post { $0.update(upstream: index + offset, revision: revision, to: listing) } }
@@ -313,8 +313,9 @@ final class ServingProcess {
         for worker in workers { worker.worker.post { $0.update(upstream: 0, revision: revision, to: listing) } }
       }
       peers?.value.onLoss = { lost in
-        for worker in workers {
-          worker.worker.post { worker in for peer in lost { worker.lose(endpoint: peer.endpoint, isDead: peer.isDead) } }
+        for peer in lost {
+          webSockets.noteSilence(of: peer.node)
+          for worker in workers { worker.worker.post { $0.lose(endpoint: peer.endpoint, isDead: peer.isDead) } }
         }
       }
       for worker in workers { worker.worker.post { $0.adopt(snapshot, listings: listings) } }
