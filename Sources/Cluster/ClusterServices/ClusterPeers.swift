@@ -88,6 +88,11 @@ public struct LostPeer: Sendable, Equatable {
   public var node: UInt64
   public var endpoint: UInt64
   public var isDead: Bool
+
+  public func report(to workers: [Worker], and webSockets: WebSocketHub) {
+    webSockets.noteSilence(of: node)
+    for worker in workers { worker.post { $0.lose(endpoint: endpoint, isDead: isDead) } }
+  }
 }
 
 /// Follows the members for the requests' sake. On the control worker's thread.

@@ -313,10 +313,7 @@ final class ServingProcess {
         for worker in workers { worker.worker.post { $0.update(upstream: 0, revision: revision, to: listing) } }
       }
       peers?.value.onLoss = { lost in
-        for peer in lost {
-          webSockets.noteSilence(of: peer.node)
-          for worker in workers { worker.worker.post { $0.lose(endpoint: peer.endpoint, isDead: peer.isDead) } }
-        }
+        for peer in lost { peer.report(to: workers.map(\.worker), and: webSockets) }
       }
       for worker in workers { worker.worker.post { $0.adopt(snapshot, listings: listings) } }
     }
