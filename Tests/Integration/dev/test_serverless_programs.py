@@ -149,6 +149,9 @@ class Services(BuildCase):
         self.assertNotIn("cannot resolve", dev.process.output)
         write(self.folder, {"shop/serverless.yml": shop | {"frameworkVersion": "^3.15"}})
         self.assert_body(dev, "compose compose")
+        write(self.folder, {"package.json": {"devDependencies": {"serverless": "^3.38.0"}}})
+        write(self.folder, {"shop/serverless.yml": shop | service("${param:a}")})
+        self.assert_body(dev, "compose")
 
     def test_mistakes_in_a_workspace_name_their_files(self) -> None:
         program = "export default " + configuration("'word'")

@@ -287,6 +287,16 @@ class TerraformProjects(BuildCase):
             done = command("token", "--user", "ada", "--password", "Declared-1", folder=self.folder, environment=self.environment)
             self.assertEqual(done.returncode, 0, done.stderr)
 
+    def test_a_large_object_is_listed_and_a_misspelled_code_path_is_not_replaced(self) -> None:
+        shutil.copytree(VECTORS / "data", self.project({}), dirs_exist_ok=True)
+        large = 'resource "aws_s3_object" "large" {\nbucket = "store"\nkey = "large"\ncontent = file("large.txt")\n}'
+        url = 'resource "aws_lambda_function_url" "a" {\nfunction_name = "reader"\nauthorization_type = "NONE"\n}'
+        write(self.folder, {"url.tf": url, "large.tf": large, "large.txt": "x" * (6 << 20), "src/app.py": handler("'wrong'")})
+        with Dev(self.folder, "--code", "Reader=scr", environment=self.environment) as dev:
+            self.assertRegex(dev.process.output, "locally: .*aws_s3_object.large")
+            self.assertIn("scr does not exist", dev.process.output)
+            self.assertEqual(dev.get("/").status, 501)
+
     def test_errors_name_their_place_in_the_project(self) -> None:
         api = 'resource "aws_apigatewayv2_api" "api" {\n  protocol_type = "HTTP"\n  name = %s\n}\n'
         route = api % '"a"' + 'resource "aws_apigatewayv2_route" "all" { %s }'

@@ -100,6 +100,17 @@ class Cluster(unittest.TestCase):
                    "the second node serves both APIs", 150)
         wait_until(lambda: "could not install" not in second.admin("/overview", fields=AUTHORIZED).text, "the warnings end", 60)
 
+    def test_a_node_without_python_serves_a_stack_when_python_is_installed(self):
+        files = {"app/template.yaml": template(Hello=function(Runtime=PYTHON)), "app/src/index.py": "def handler(*_): return 'hi'"}
+        host = {"isolation": "none"}
+        config, _ = self.member("a", [], stacks=STACK, function_host=host)
+        first = self.start((config, files, {"PATH": f"{FRAMEWORKS}/bin:/usr/bin"}))
+        python = self.enterContext(Project({})) / "python"
+        second = self.start((*self.member("b", [config["cluster"]["listen"]], function_host=host), {"PATH": f"{python}/bin"}))
+        wait_until(lambda: "`python3` is not on PATH" in second.process.output, "the second node refuses the stack", 120)
+        python.symlink_to(FRAMEWORKS)
+        wait_until(lambda: body(first) == body(second) == "hi", "both nodes serve the stack", 150)
+
     def test_a_node_with_a_full_disk_serves_a_stack_when_it_has_space_again(self):
         machine, host = Machine(self), {"isolation": "none"}
         first = Node(self, self.member("a", [], stacks=STACK, function_host=host)[0], machine)

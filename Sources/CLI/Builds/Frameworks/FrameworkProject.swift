@@ -21,7 +21,8 @@ public struct GeneratedProject: Codable, Sendable {
   /// A message about the template, in the terms of the project's own files.
   public func reworded(_ message: String) -> String {
     wording?.reduce(message.replacingOccurrences(of: templates[0], with: BuildFiles.name(templates[0]))) { text, rule in
-      guard text.contains(rule[0]) else { return text }
+      // There can be thousands of rules, and `contains` is much slower.
+      guard strstr(text, rule[0]) != nil else { return text }
       return text.replacingOccurrences(of: rule[1], with: NSRegularExpression.escapedTemplate(for: rule[2]), options: .regularExpression)
     } ?? message
   }

@@ -63,7 +63,8 @@ struct ComposedService: Codable, Sendable {
     guard !parameters.isEmpty, let root = options.service(in: file)?.resolved else { return parameters }
     let manifest: String = BuildFiles.text(BuildFiles.parent(BuildFiles.absolute(composeFile)) + "/package.json") ?? ""
     let major: Character? = root[at: "frameworkVersion"].text().first(where: \.isNumber)
-    if major.map({ $0 < "4" }) ?? manifest.contains("@serverless/compose") { return parameters }
+    let listsVersion3: Bool = manifest.range(of: #"@serverless/compose|"serverless": ?"[~^]?3"#, options: .regularExpression) != nil
+    if major.map({ $0 < "4" }) ?? listsVersion3 { return parameters }
     let stages: [String] = ["default", root[at: "provider"][text: "stage"] ?? "dev"]
     let own: [JSONValue] = stages.flatMap { [root[at: "params"][at: $0], root[at: "stages"][at: $0][at: "params"]] }
     return parameters.filter { name, _ in own.allSatisfy { $0[at: name] == .null } }

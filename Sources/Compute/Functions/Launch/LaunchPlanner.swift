@@ -203,7 +203,13 @@ struct LaunchPlanner: Sendable {
   }
 
   private mutating func useToolchain(_ runtime: LambdaRuntime, _ draft: inout Draft) throws(FunctionError) -> ToolchainLaunch {
-    let toolchain: Toolchain = try Toolchain.find(runtime, compiles: false, searchPath: options.searchPath)
+    let path: String = options.searchPath
+    @Sendable func find() throws(FunctionError) -> Toolchain { try Toolchain.find(runtime, compiles: false, searchPath: path) }
+    let toolchain: Toolchain
+    do { toolchain = try find() } catch {
+      options.retryLater(runtimes.absentInterpreter(of: draft.definition) { _ in (try? find()) != nil })
+      throw error
+    }
     if !toolchain.matches(runtime) { warnAboutVersion(draft.definition, runtime.row.language, toolchain.interpreter) }
     let launch: ToolchainLaunch = ToolchainLaunch(runtime: runtime, toolchain: toolchain, runtimes: runtimes, sandbox: sandbox)
     launch.prepare(&draft)
@@ -268,7 +274,8 @@ struct LaunchPlanner: Sendable {
     var failure: FunctionError = FunctionError(
       "the runtime \(runtime) needs Python, but `python3` is not on PATH; install it (apt-get install python3 python3-pip)")
     var tried: Set<String> = []
-    for name in ["python" + wanted, "python3"] {
+    let names: [String] = ["python" + wanted, "python3"]
+    for name in names {
       guard let python = runtimes.find(name, .python), tried.insert(python.executable).inserted else { continue }
       do {
         try usePython(python, installing: packages, &draft)
@@ -282,6 +289,8 @@ struct LaunchPlanner: Sendable {
       }
       return python
     }
+    guard tried.isEmpty else { throw failure }
+    options.retryLater(runtimes.absentInterpreter(of: draft.definition) { known in names.contains { known.find($0, .python) != nil } })
     throw failure
   }
 

@@ -5,12 +5,14 @@ import Runtime
 
 /// A part of a runtime that could not be installed, for example during an outage of PyPI.
 public struct FailedInstallation: Sendable {
+  /// For an absent interpreter, this is the runtime's name.
   public let folder: String
-  public let problem: String
+  public let problem: String?
+  var hasInterpreter: (@Sendable () -> Bool)?
   /// Blocks until the installer has ended.
   public let retry: @Sendable () -> Void
 
-  public var isResolved: Bool { Files.isFolder(folder) }
+  public var isResolved: Bool { hasInterpreter?() ?? Files.isFolder(folder) }
 }
 
 /// Its methods block. They have locks of their own, so that pip holds up only the functions that need Python.
@@ -36,6 +38,17 @@ final class Runtimes: Sendable {
   func folder(of client: RuntimeClient) throws(FunctionError) -> String {
     try clients.withLock { (clients) throws(FunctionError) -> String in
       try clients.folder(of: client) { [weak self] in _ = try? self?.folder(of: client) }
+    }
+  }
+
+  /// Only the operator can install an interpreter, so a retry looks for it. The function's own error reports the problem.
+  func absentInterpreter(of function: FunctionDefinition, isFound: @escaping @Sendable (Runtimes) -> Bool) -> FailedInstallation {
+    let isReady: Locked<Bool> = Locked(false)
+    let check: @Sendable () -> Bool = { isReady.withLock { $0 } }
+    return FailedInstallation(folder: function.runtime ?? "", problem: nil, hasInterpreter: check) { [weak self] in
+      guard let self, isFound(self) else { return }
+      install(for: function)
+      isReady.withLock { $0 = true }
     }
   }
 

@@ -27,7 +27,7 @@ final class DeploymentRetries: Sendable {
     }
   }
 
-  var warnings: [String] { failed.withLock { $0.values.map(\.problem) }.sorted() }
+  var warnings: [String] { failed.withLock { $0.values.compactMap(\.problem) }.sorted() }
 
   func note(_ error: UnavailableFunction, of name: String) { unpacking.note(error, of: name, on: .global(), prepare: deployAgain) }
 

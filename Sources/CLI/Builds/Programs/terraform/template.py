@@ -10,6 +10,7 @@ from sources import Sources
 
 PATH_DEPTH_MAX: int = 64
 OBJECTS_MAX: int = 300
+INLINE_BYTES_MAX: int = 2 << 20
 # For the parts of a resource: the arguments that identify that resource.
 OWNER_ARGUMENTS: dict[str, tuple[str, ...]] = {
     **dict.fromkeys(("aws_api_gateway_integration", "aws_api_gateway_integration_response", "aws_api_gateway_method_response"),
@@ -75,6 +76,7 @@ class Template:
     def __init__(self, resources: list[Resource], sources: Sources) -> None:
         self.sources = sources
         self.resources = resources
+        self.inline_bytes: int = 0
         self.by_id: dict[str, Resource] = {}
         self.by_owner: dict[tuple[str, ...], list[Resource]] = defaultdict(list)
         # The addresses of the resources that the template includes.
@@ -158,7 +160,7 @@ class Template:
         return {name + "Items": {"Type": "Custom::AWS", "Properties": settings}} if items else {}
 
     def item(self, resource: Resource) -> str | None:
-        """None for packaged code, for content that is not known, and for binary attributes, which would be encoded twice."""
+        """None for packaged code, for unknown or too much content, and for binary attributes, which would be encoded twice."""
         given = resource.arguments
         if "source" in given and resource.address not in self.sources.used:
             file = self.sources.project.path(given["source"])
@@ -166,7 +168,11 @@ class Template:
             return json.dumps(given | {"source": str(file), "modified": file.stat().st_mtime}) if file.is_file() else None
         if "item" in given:
             return None if re.search(r'"BS?"\s*:\s*["\[]', str(given["item"])) else str(given["item"])
-        return json.dumps(given) if given.keys() & {"content", "content_base64", "username"} else None
+        text = json.dumps(given)
+        if given.keys() & {"content", "content_base64"} and self.inline_bytes + len(text) <= INLINE_BYTES_MAX:
+            self.inline_bytes += len(text)
+            return text
+        return text if "username" in given else None
 
     def special(self, name: str, resource: Resource) -> Values:
         """The properties that have another structure than their arguments, or that come from other resources."""
