@@ -15,6 +15,7 @@ public final class WebSocketHub: @unchecked Sendable {
   /// A node that returns within this time of being declared dead may keep its connections. Later, their backups' holder closes them.
   private static let returnNanoseconds: UInt64 = BackupLedger.silenceNanoseconds + 500_000_000
   private static let pollNanoseconds: UInt64 = 100_000_000
+  private static let postponedBytesMax: Int = 32 << 20
 
   public let metrics: WebSocketMetrics
   private let cache: CacheService
@@ -22,6 +23,7 @@ public final class WebSocketHub: @unchecked Sendable {
   let ledger: Locked<BackupLedger> = Locked(BackupLedger())
   /// By node: until when commands wait for its return.
   private let awaited: Locked<[UInt64: UInt64]> = Locked([:])
+  private let postponedBytes: Atomic<Int> = Atomic(0)
   private let closing: Atomic<Bool> = Atomic(false)
   private let joining: Atomic<Bool> = Atomic(false)
   private(set) var tables: [SessionTable] = []
@@ -87,8 +89,7 @@ public final class WebSocketHub: @unchecked Sendable {
       if command.connection?.node == node { return executeHere(command, on: worker, completion) }
       guard let peer = livePeers.first(where: { $0.node == command.connection?.node }) else {
         if let owner = command.connection?.node, let deadline = awaited.withLock({ $0[owner] }), worker.now < deadline {
-          worker.after(WebSocketHub.pollNanoseconds) { [self] in execute(command, on: worker, completion) }
-          return
+          return postpone(command, on: worker, completion)
         }
         return completion(CommandResult(status: mayBeAlive(command.connection?.node) ? .unreachable : .gone))
       }
@@ -98,6 +99,18 @@ public final class WebSocketHub: @unchecked Sendable {
     let merge: (CommandResult) -> Void = WebSocketHub.merging(peers.count + 1, limit: command.limit, completion)
     for peer in peers { forward(command, to: peer, on: worker, merge) }
     executeHere(command, on: worker, merge)
+  }
+
+  /// The limit is needed because a command stays here although its caller has hung up.
+  private func postpone(_ command: ConnectionCommand, on worker: Worker, _ completion: @escaping (CommandResult) -> Void) {
+    let isFull: Bool = postponedBytes.load(ordering: .relaxed) >= WebSocketHub.postponedBytesMax
+    if isFull { return completion(CommandResult(status: .unreachable)) }
+    let bytes: Int = max(command.message.payload.count, 1 << 10)
+    postponedBytes.add(bytes, ordering: .relaxed)
+    worker.after(WebSocketHub.pollNanoseconds) { [self] in
+      postponedBytes.subtract(bytes, ordering: .relaxed)
+      execute(command, on: worker, completion)
+    }
   }
 
   /// Whether a node that is not among the live peers may only be unknown so far. Backends forget a connection that is reported gone.

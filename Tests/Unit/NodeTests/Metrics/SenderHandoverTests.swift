@@ -16,9 +16,10 @@ import Testing
 
   @Test func aSenderWaitsAfterItsOwnStall() {
     #expect(allowed(among: [0, 2, 4, 7, 12, 14, 16]) == [4, 7, 16])
+    #expect(allowed(among: [0, 2, 4, 9, 19, 21, 23]) == [4, 23])
   }
 
   @Test func aSenderThatIsAlwaysLateStillSends() {
-    #expect(allowed(among: [0, 10, 20, 30]) == [10, 30])
+    #expect(allowed(among: [0, 10, 20, 30, 40, 50, 60, 70]) == [60, 70])
   }
 }
