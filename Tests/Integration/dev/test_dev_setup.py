@@ -53,6 +53,11 @@ class InferredKeys(Case):
         self.probe("[table('users').put_item(Item={'user': 'a', 'time': time}) for time in (1, 2)]")
         dev.wait_for("a write replaced an item of the table users")
         self.assertEqual(dev.process.output.count("a write replaced"), 1)
+        # The last key stands for the table that the probe opens.
+        calls = ["db.Table(config.NAME).put_item(Item=cart)", "db.Table(NAME).get_item(Key={'cart': 1})", "any.get_item(Key={'id': 1})"]
+        (self.folder / "calls.py").write_text("\n".join(calls))
+        self.probe("table('carts').put_item(Item={'cart': 1})")
+        dev.wait_for("the key in the code (cart)")
 
 
 class Advice(Case):

@@ -145,7 +145,10 @@ def key_uses(table: str) -> list[KeyUse]:
             return set(variables.get(name, [own if default == table else "?" + name]))
         return {reference if reference.startswith("?") else hashlib.sha256(reference.encode()).hexdigest()} if reference else set()
 
-    uses = [(use, targets(use.table)) for _, keys in modules_with_keys() for use in keys]
+    written = [use for _, keys in modules_with_keys() for use in keys]
+    # An imported `NAME` is the same table as `config.NAME`.
+    qualified = {"?" + use.table.rpartition(".")[2]: use.table for use in written if re.fullmatch(r"\?\w+\.[A-Z_]+", use.table)}
+    uses = [(use, targets(qualified.get(use.table, use.table))) for use in written]
     whole_keys = [(frozenset(use.names), found) for use, found in uses if use.names and not use.may_lack_sort_key]
     assigned = {min(found): key for key, found in whole_keys if len(found) == 1}
     spare_keys = {key for key, _ in whole_keys} - set(assigned.values())
