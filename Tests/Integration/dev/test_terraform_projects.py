@@ -166,7 +166,7 @@ resource "aws_dynamodb_table_item" "first" {
 READER = """
 import os, boto3
 def read():
-    texts = [boto3.client("s3").get_object(Bucket="store", Key=key)["Body"].read().decode() for key in "abc"]
+    texts = [boto3.client("s3").get_object(Bucket="store", Key=key)["Body"].read().decode() for key in "abcde"]
     user = boto3.client("cognito-idp").admin_get_user(UserPoolId=os.environ["POOL"], Username="ada")
     return " ".join(texts + [each["Value"] for each in user["UserAttributes"] if each["Name"] == "custom:team"])
 """
@@ -282,7 +282,7 @@ class TerraformProjects(BuildCase):
             "services/common/data.py": READER, "word.txt": "edited",
             "url.tf": 'resource "aws_lambda_function_url" "a" {\nfunction_name = "reader"\nauthorization_type = "NONE"\n}'})
         with Dev(self.folder, "--code", "Reader=services/one", environment=self.environment) as dev:
-            self.assert_body(dev, "edited text binary blue")
+            self.assert_body(dev, "edited text binary   blue")
             self.assertIn("edited text", command("invoke", "reader", folder=self.folder, environment=self.environment).stdout)
             done = command("token", "--user", "ada", "--password", "Declared-1", folder=self.folder, environment=self.environment)
             self.assertEqual(done.returncode, 0, done.stderr)
@@ -324,6 +324,7 @@ class TerraformProjects(BuildCase):
                 done = command("dev", *options, folder=folder, environment=self.environment)
                 self.assertNotEqual(done.returncode, 0)
                 self.assertIn(message, done.stderr)
+                self.assertNotIn("terraform.template.json", done.stderr)
 
     def test_build_and_invoke_name_the_next_step(self) -> None:
         folder = self.project({"a/main.tf": FUNCTION_URL, "b/main.tf": FUNCTION_URL})

@@ -89,7 +89,8 @@ public enum DevCommand {
     functions.localDataFolder = { aws?.server.lockedFolder }
     functions.forgetFailedBuilds = { [folder = options.dataFolder] in BuildContext.forgetFailures(ofSession: folder) }
     let mode = DevelopmentMode(
-      file: options.siblings.isEmpty ? options.file : "the project", rootStage: options.stage, functions: functions
+      file: options.siblings.isEmpty && options.frameworks.isEmpty ? options.file : "the project", rootStage: options.stage,
+      functions: functions
     ) {
       DevSession(options, aws: aws, debugger: debugger, output: $0, authorizers: $1, reload: $2)
     }

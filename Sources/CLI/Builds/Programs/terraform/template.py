@@ -169,7 +169,7 @@ class Template:
         if "item" in given:
             return None if re.search(r'"BS?"\s*:\s*["\[]', str(given["item"])) else str(given["item"])
         text = json.dumps(given)
-        if given.keys() & {"content", "content_base64"} and self.inline_bytes + len(text) <= INLINE_BYTES_MAX:
+        if "key" in given and "source" not in given and self.inline_bytes + len(text) <= INLINE_BYTES_MAX:
             self.inline_bytes += len(text)
             return text
         return text if "username" in given else None
