@@ -1,5 +1,6 @@
 """Finding the Go and Rust source of a function, and compiling it for this machine."""
 import json
+import re
 import unittest
 import zipfile
 from typing import Any
@@ -84,6 +85,16 @@ class Search(BuildCase):
         output = folder / ".tidegate/build"
         code = output / json.loads((output / "build.json").read_text())["functions"]["ALambdaFunction"]["code"]
         self.assertEqual({str(path.relative_to(code)) for path in code.glob("*/*")}, {"bin/a", "bin/rates", "mails/hello"})
+
+    def test_a_pattern_without_files_gets_a_warning_unless_it_selects_a_program(self) -> None:
+        self.install("go", 'install -D "$0" "$3"')
+        patterns = ["!absent", "./bin/**", "bootstrap", "go.mod", "mails", "mails/*.{txt,html}", "mials/**", "mails/*.md"]
+        service = {"service": "shop", "provider": {"name": "aws", "runtime": "go1.x"}, "functions": {"a": {"handler": "./bin/a"}},
+                   "package": {"patterns": patterns}}
+        folder = self.project({"serverless.yml": service, "go.mod": "module shop", "a/main.go": MAIN, "mails/hello.txt": ""})
+        done = command("build", folder=folder, environment=self.environment)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(re.findall(r"pattern (\S+) matches no file", done.stderr), patterns[-2:])
 
     def test_a_wildcard_does_not_ship_the_dotenv_files_of_a_service(self) -> None:
         self.install("go", 'install -D "$0" "$3"')

@@ -163,6 +163,12 @@ class Services(BuildCase):
         write(self.folder, {"b/serverless.ts": program.replace("GET /", "GTE ")})
         self.assertIn("1 error in the project", command("dev", folder=self.folder, environment=self.environment).stderr)
 
+    def test_a_malformed_workspace_is_named_as_the_reason_to_choose_a_service(self) -> None:
+        services = {f"{name}/serverless.ts": "export default " + configuration("'word'") for name in "ab"}
+        done = command("dev", folder=self.project({"package.json": '{"workspaces": ["*"]', **services}), environment=self.environment)
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stderr, r"(?s)package.json:\d+.*name one")
+
     def test_services_read_the_dotenv_file_beside_the_compose_file_first(self) -> None:
         word = "process.env.CODE + ' ${env:TOP} ${env:BOTH} ${env:OWN} ${env:GIVEN}'"
         self.environment["GIVEN"] = "shell"

@@ -56,6 +56,14 @@ struct PackagePatterns {
     }
   }
 
+  var selectsNothing: Bool {
+    zip(bases, inputs).allSatisfy { base, start in
+      guard BuildFiles.isFolder(start) else { return !BuildFiles.exists(start) }
+      let entries = try? BuildFiles.list(start, skipping: BuildContext.generatedNames).entries
+      return entries?.contains { includes(base + $0.path.split(separator: "/").map(String.init)) } == false
+    }
+  }
+
   func includes(_ path: [String]) -> Bool {
     bases.contains { path.starts(with: $0) && !path.dropFirst($0.count).contains("..") }
       && rules.last { PackagePatterns.matches($0.parts, path) }?.includes == true

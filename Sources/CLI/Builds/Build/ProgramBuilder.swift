@@ -72,6 +72,7 @@ struct ProgramBuilder {
     }
     switch program.kind {
     case .go(let files, let tags):
+      try reportUnmatchedPatterns()
       // Most services include `bin/**`, which may hold an earlier build of every function.
       let outdated: [String] = Bundler.texts(source.property("ServiceHandlers")).filter { BuildFiles.isFile("\(source.path)/\($0)") }
       let extras = try PackagePatterns(Bundler.texts(source.property("PackagePatterns")) + outdated.map { "!" + $0 }, in: source.path)
@@ -81,6 +82,20 @@ struct ProgramBuilder {
       let module: GoModule = GoModule(of: program, context: context)
       return BuildProduct(folder: try module.compile(program, files: files, tags: tags, to: name, adding: extras), handler: name)
     case .rust(let binary): return BuildProduct(folder: try rust(program, binary), handler: "bootstrap")
+    }
+  }
+
+  /// A pattern for the programs themselves is no mistake, although only the project's own build creates them.
+  private func reportUnmatchedPatterns() throws {
+    let programs: [[String]] = Bundler.texts(source.property("ServiceHandlers")).map {
+      $0.components(separatedBy: "/").filter { $0 != "." }
+    }
+    for text in Bundler.texts(source.property("PackagePatterns")) where !text.hasPrefix("!") && !text.hasSuffix("bootstrap") {
+      let pattern: PackagePatterns = try PackagePatterns([text], in: source.path)
+      guard !programs.contains(where: pattern.includes), context.once(["pattern", source.path, text], { pattern.selectsNothing }) else {
+        continue
+      }
+      context.note("warning: the package pattern \(Shown.text(text)) matches no file; correct it, or create its files")
     }
   }
 

@@ -41,8 +41,8 @@ public struct ServerlessProgram {
   }
 
   /// Whether the folder is the root of a workspace of Nx, Lerna or a Node.js package manager.
-  public static func isWorkspace(_ folder: String) -> Bool {
-    BuildFiles.exists(folder + "/nx.json") || (try? NodeWorkspace(root: BuildFiles.absolute(folder))) != nil
+  public static func isWorkspace(_ folder: String) throws -> Bool {
+    try BuildFiles.exists(folder + "/nx.json") || NodeWorkspace(root: BuildFiles.absolute(folder)) != nil
   }
 
   private static let loader: String = String(cString: tg_program_serverless_loader)

@@ -176,7 +176,11 @@ struct ProjectSearch {
       throw FunctionError("--all: \(obstacle ?? "only `dev` takes it"); \(listing)")
     }
     // The services of a workspace are one application. Scripts may rely on the error for YAML files, which 0.3.0 documents.
-    if let together, together.allSatisfy(TemplateFile.isProgram), ServerlessProgram.isWorkspace(folder) { return together }
+    if let together, together.allSatisfy(TemplateFile.isProgram) {
+      do { if try ServerlessProgram.isWorkspace(folder) { return together } } catch {
+        NodeCommands.complain("warning: the workspace cannot be read, so its services are not served together: \(error)")
+      }
+    }
     // Release 0.3.0 skips programs, and serves the only other application.
     if isComplete, case let others = groups.filter({ !TemplateFile.isProgram($0[0]) }), others.count == 1 {
       for group in groups where group != others[0] {
