@@ -6,7 +6,7 @@ import unittest
 
 from support.harness import Process, binary, loopback, wait_until
 from support.registries import PYTHON, runtime_client_wheel, wheel
-from support.serverless import Dev, Project, command, function, node_settings, node_with, template
+from support.serverless import WITH_FRAMEWORKS, Dev, Project, command, function, node_settings, node_with, template
 
 CODE = "import greeting\ndef handler(*_): return 'hi'"
 JOB = {"runtime": PYTHON, "handler": "index.handler", "inline": CODE, "schedules": {"rare": {"expression": "cron(0 0 1 1 ? 2199)"}}}
@@ -33,6 +33,13 @@ class IndexOutage(unittest.TestCase):
             wait_until(lambda: listed.get("/hello").status == 200, "the function has its requirements", 120)
             self.assertEqual(dev.get("/hello").status, 500)
             dev.wait_for("No module named 'boto3'; Lambda provides it, but pip could not install it")
+
+    def test_dev_recovers_if_only_the_requirements_of_the_project_are_missing(self):
+        files = {"template.yaml": template(Hello=function(Runtime=PYTHON)), "src/index.py": CODE, "src/requirements.txt": "greeting"}
+        with Project(files) as folder, Dev(folder, environment=self.environment | WITH_FRAMEWORKS) as dev:
+            self.assertEqual(dev.get("/hello").status, 500)
+            wheel(self.wheels, "greeting", "1.0")
+            wait_until(lambda: dev.get("/hello").status == 200, "the function has its requirements", 120)
 
     def test_status_warns_about_a_missing_boto3_and_exits_with_0(self):
         runtime_client_wheel(self.wheels)

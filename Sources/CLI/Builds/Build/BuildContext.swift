@@ -16,6 +16,9 @@ public final class BuildContext {
   let progress: (String) -> Void
   /// Lets a production build use other versions than a lock file names.
   var allowsUnlocked: Bool = false
+  var remembersFailures: Bool = true
+  /// Each repeats an installation on another thread, and returns whether its index works again.
+  var retries: [@Sendable () -> Bool] = []
   public private(set) var notices: [String] = []
   /// The files and folders whose edits call for another pass.
   var inputs: Set<String> = []
@@ -73,7 +76,7 @@ public final class BuildContext {
   /// An entry of the cache that needs the network. A failure is not repeated at each edit.
   /// - Parameter title: completes "cannot install".
   func install(_ title: String, kind: String, key: [String], fill: (String) throws -> Void) throws -> String {
-    let failure: String? = sessionFolder.map { "\($0)/failures/\(cache.digest(key))" }
+    let failure: String? = remembersFailures ? sessionFolder.map { "\($0)/failures/\(cache.digest(key))" } : nil
     if let message = failure.flatMap(BuildFiles.text) { throw FunctionError(message) }
     do {
       return try cache.entry(kind, key: key) {

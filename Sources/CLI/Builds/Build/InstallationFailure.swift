@@ -27,6 +27,9 @@ struct InstallationFailure {
 
   var isFromNetwork: Bool { InstallationFailure.networkErrors.contains { text.contains($0) } }
 
+  /// pip reports an index that responds with 503 as an empty one.
+  var mayBeOutage: Bool { (isFromNetwork || text.contains("(from versions: none)")) && !text.contains(InstallationFailure.refusal) }
+
   var step: String {
     let login: String =
       "check the index's credentials in its URL, in ~/.netrc, or in UV_INDEX_<NAME>_USERNAME and _PASSWORD, and restart"
@@ -34,7 +37,7 @@ struct InstallationFailure {
     if text.contains(InstallationFailure.projectIndexNote) {
       return "check that it can be reached, or set PIP_INDEX_URL to another (https://pypi.org/simple only if no package is private)"
     }
-    guard let cause else { return "correct that list, or check that its index can be reached and start again" }
+    guard let cause else { return "correct that list, or check that its index can be reached" }
     if cause.range(of: InstallationFailure.absentTool, options: .regularExpression) != nil {
       return "install a compiler, pkg-config and the development files of the system library that it wraps, and start again"
     }

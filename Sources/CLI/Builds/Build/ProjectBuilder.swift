@@ -12,6 +12,7 @@ public struct ProjectBuilder {
     public var notices: [String]
     /// Files and folders to watch.
     public var inputs: [String]
+    public var failedInstallation: FailedInstallation?
   }
 
   /// Lasts as long as the command runs.
@@ -45,7 +46,9 @@ public struct ProjectBuilder {
       try BuildFiles.write(manifest.text, to: "\(sessionFolder)/builds/\(stack)/\(BuildManifest.fileName)")
       return "\(sessionFolder)/builds/\(stack)"
     }
-    return Outcome(folder: folder, notices: context.notices, inputs: context.watchedPaths)
+    let retries: [@Sendable () -> Bool] = context.retries
+    let failed: FailedInstallation? = retries.isEmpty ? nil : FailedInstallation(name: "stack " + stack) { retries.contains { $0() } }
+    return Outcome(folder: folder, notices: context.notices, inputs: context.watchedPaths, failedInstallation: failed)
   }
 
   /// The current folder if the template is inside it or was generated, and otherwise the template's folder.

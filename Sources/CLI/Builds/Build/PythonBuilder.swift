@@ -106,9 +106,20 @@ struct PythonBuilder {
     try context.once(["python", runtime, fileName ?? ""] + folders + skippedPackages) {
       try context.tolerating {
         do { return try find(in: folders, fileName) } catch  where "\(error)".hasPrefix("cannot install") {
+          if InstallationFailure(error).mayBeOutage { retryLater(folders, fileName) }
           throw FunctionError("\(error); \(InstallationFailure(error).step)")
         }
       } ?? []
+    }
+  }
+
+  /// A retry fills the cache for the next pass. It reads the manifest again, because the user may have corrected it.
+  private func retryLater(_ folders: [String], _ fileName: String?) {
+    context.retries.append { [runtime, skippedPackages, root = context.root, session = context.sessionFolder] in
+      let silent: BuildContext = BuildContext(root: root, sessionFolder: session) { _ in }
+      silent.remembersFailures = false
+      _ = try? PythonBuilder(runtime: runtime, context: silent, skippedPackages: skippedPackages).packages(in: folders, fileName: fileName)
+      return silent.retries.isEmpty
     }
   }
 

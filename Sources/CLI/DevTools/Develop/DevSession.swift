@@ -22,6 +22,7 @@ final class DevSession: DevelopmentSession {
   private let reader: ProjectStacks
   private let resources: DevData
   var data: any DevelopmentData { resources }
+  var failedInstallations: [FailedInstallation] { reader.builds.compactMap(\.failedInstallation) }
   private let lambda: LambdaRelay
   private let debugger: FunctionDebugger
   /// The last reading without errors.

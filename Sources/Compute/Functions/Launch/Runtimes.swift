@@ -5,14 +5,23 @@ import Runtime
 
 /// A part of a runtime that could not be installed, for example during an outage of PyPI.
 public struct FailedInstallation: Sendable {
-  /// For an absent interpreter, this is the runtime's name.
+  /// If no folder shows the success, this is any name that identifies the installation.
   public let folder: String
   public let problem: String?
-  var hasInterpreter: (@Sendable () -> Bool)?
+  var hasSucceeded: (@Sendable () -> Bool)?
   /// Blocks until the installer has ended.
   public let retry: @Sendable () -> Void
 
-  public var isResolved: Bool { hasInterpreter?() ?? Files.isFolder(folder) }
+  public var isResolved: Bool { hasSucceeded?() ?? Files.isFolder(folder) }
+}
+
+extension FailedInstallation {
+  /// One that is resolved when `attempt` returns true.
+  public init(name: String, attempt: @escaping @Sendable () -> Bool) {
+    let isReady: Locked<Bool> = Locked(false)
+    let check: @Sendable () -> Bool = { isReady.withLock { $0 } }
+    self.init(folder: name, problem: nil, hasSucceeded: check) { if attempt() { isReady.withLock { $0 = true } } }
+  }
 }
 
 /// Its methods block. They have locks of their own, so that pip holds up only the functions that need Python.
@@ -43,12 +52,10 @@ final class Runtimes: Sendable {
 
   /// Only the operator can install an interpreter, so a retry looks for it. The function's own error reports the problem.
   func absentInterpreter(of function: FunctionDefinition, isFound: @escaping @Sendable (Runtimes) -> Bool) -> FailedInstallation {
-    let isReady: Locked<Bool> = Locked(false)
-    let check: @Sendable () -> Bool = { isReady.withLock { $0 } }
-    return FailedInstallation(folder: function.runtime ?? "", problem: nil, hasInterpreter: check) { [weak self] in
-      guard let self, isFound(self) else { return }
+    FailedInstallation(name: function.runtime ?? "") { [weak self] in
+      guard let self, isFound(self) else { return false }
       install(for: function)
-      isReady.withLock { $0 = true }
+      return true
     }
   }
 

@@ -2,6 +2,7 @@
 import Admin
 import CloudFormation
 import Config
+import Functions
 import Gateway
 import Logs
 import Proxy
@@ -43,6 +44,8 @@ public protocol DevelopmentData: Sendable {
 /// Supplies the configuration and reports on the console. The serving process calls it on the main thread.
 public protocol DevelopmentSession: AnyObject {
   var data: any DevelopmentData { get }
+  /// What the last call of `configuration` could not install, but a retry may.
+  var failedInstallations: [FailedInstallation] { get }
 
   func configuration() throws(CompileFault) -> [UInt8]
   /// Call it before a reload, and call the result when the reload has ended.

@@ -250,7 +250,7 @@ extension ServingProcess {
       }
     }
     pruneFunctionCode()
-    dev?.reportServing(compiled)
+    continueDevelopment(serving: compiled)
     mainCells.add(lifecycle.reloads)
     link.status("serving, revision \(revision)")
     log.info("reloaded", ["revision": JSONValue(revision)])

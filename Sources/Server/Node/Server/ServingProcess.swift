@@ -143,7 +143,7 @@ final class ServingProcess {
     }
     state.controlPlane.events.run(self)
     pruneFunctionCode()
-    dev?.reportServing(current)
+    continueDevelopment(serving: current)
     link.status("serving, revision \(revision)")
     log.info(
       "serving",
