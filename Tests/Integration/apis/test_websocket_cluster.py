@@ -106,6 +106,29 @@ class Cluster(unittest.TestCase):
         # On a busy machine, the stall can last long enough to close the connection.
         self.assertIn((statuses, socket.receive()), [({200}, "late"), ({410}, 1001)])
 
+    def test_a_node_that_loses_most_of_its_cluster_does_not_end_their_connections(self):
+        self.start()
+        alone, owner, other = self.nodes
+        sockets = self.connect(owner, 8)
+        pid = owner.serving_pid
+        other.process.kill()
+        # These handshakes move the records to the remaining node.
+        sockets |= self.connect(owner, 8)
+        rest = "/" + next(iter(sockets))
+
+        def are_both_dead():
+            return sum(member["state"] == "dead" for member in json.loads(alone.admin("/members", fields=AUTHORIZED).text)["members"]) == 2
+
+        suspend(pid)
+        try:
+            wait_until(are_both_dead, "the node is alone", 60)
+            self.assertEqual([manage(alone, "GET", rest).status for _ in range(2)], [503, 503])
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        self.assertEqual(wait_until(lambda: {manage(alone, "POST", rest, "back").status} - {503}, "the owner is back", 60), {200})
+        self.assertEqual(sockets[rest[1:]].receive(), "back")
+        self.assertEqual(self.events("/disconnect") & set(sockets), set())
+
     def test_a_node_is_killed_under_load(self):
         self.start()
         *survivors, victim = self.nodes

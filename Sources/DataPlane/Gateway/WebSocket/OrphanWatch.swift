@@ -10,6 +10,13 @@ struct OrphanWatch {
   func run() {
     let (hub, worker): (WebSocketHub, Worker) = (table.hub, table.worker)
     let (peers, now): ([CacheMember], UInt64) = (hub.livePeers, worker.now)
+    worker.after(OrphanWatch.intervalNanoseconds, run)
+    let ready: Set<UInt64> = Set(hub.readyPeers.map(\.node))
+    let isCutOff: Bool = hub.silentPeers.withLock { silent in
+      silent.update(readyPeers: ready, now: now)
+      return silent.isCutOff(now: now)
+    }
+    if isCutOff { return }
     let actions: BackupLedger.Actions = hub.ledger.withLock { $0.check(liveNodes: Set(peers.map(\.node)), now: now) }
     report(actions.lost)
     for peer in peers {
@@ -22,7 +29,6 @@ struct OrphanWatch {
       }
       for eviction in actions.evictions where eviction.owner.node == peer.node { evict(eviction, on: peer, attemptsLeft: 10) }
     }
-    worker.after(OrphanWatch.intervalNanoseconds, run)
   }
 
   /// The link to a node that has just come back may not work at once.

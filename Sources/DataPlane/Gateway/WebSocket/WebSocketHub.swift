@@ -12,8 +12,6 @@ public final class WebSocketHub: @unchecked Sendable {
   private static let responseBytesMax: Int = 64 << 20
   /// How long after its start a node may still not have heard of all its peers.
   private static let joinNanoseconds: UInt64 = 10_000_000_000
-  /// A node that returns within this time of being declared dead may keep its connections. Later, their backups' holder closes them.
-  private static let returnNanoseconds: UInt64 = BackupLedger.silenceNanoseconds + 500_000_000
   private static let pollNanoseconds: UInt64 = 100_000_000
   private static let postponedBytesMax: Int = 32 << 20
 
@@ -21,8 +19,7 @@ public final class WebSocketHub: @unchecked Sendable {
   private let cache: CacheService
   private let epoch: UInt64
   let ledger: Locked<BackupLedger> = Locked(BackupLedger())
-  /// By node: until when commands wait for its return.
-  private let awaited: Locked<[UInt64: UInt64]> = Locked([:])
+  let silentPeers: Locked<SilentPeers> = Locked(SilentPeers())
   private let postponedBytes: Atomic<Int> = Atomic(0)
   private let closing: Atomic<Bool> = Atomic(false)
   private let joining: Atomic<Bool> = Atomic(false)
@@ -75,10 +72,7 @@ public final class WebSocketHub: @unchecked Sendable {
   /// Call it when a node is suspected, and again when it is declared dead.
   public func noteSilence(of peer: UInt64) {
     let now: UInt64 = SystemTime().monotonic().nanoseconds
-    awaited.withLock { deadlines in
-      deadlines = deadlines.filter { $0.value > now }
-      deadlines[peer] = now + WebSocketHub.returnNanoseconds
-    }
+    silentPeers.withLock { $0.note(peer, now: now) }
   }
 
   // MARK: Commands
@@ -88,10 +82,12 @@ public final class WebSocketHub: @unchecked Sendable {
     guard command.action.isClusterWide else {
       if command.connection?.node == node { return executeHere(command, on: worker, completion) }
       guard let peer = livePeers.first(where: { $0.node == command.connection?.node }) else {
-        if let owner = command.connection?.node, let deadline = awaited.withLock({ $0[owner] }), worker.now < deadline {
+        let silent: SilentPeers = silentPeers.withLock { $0 }
+        if let owner = command.connection?.node, silent.isExpectedBack(owner, now: worker.now) {
           return postpone(command, on: worker, completion)
         }
-        return completion(CommandResult(status: mayBeAlive(command.connection?.node) ? .unreachable : .gone))
+        let mayBeOpen: Bool = silent.isCutOff(now: worker.now) || mayBeAlive(command.connection?.node)
+        return completion(CommandResult(status: mayBeOpen ? .unreachable : .gone))
       }
       return forward(command, to: peer, on: worker, completion)
     }

@@ -56,6 +56,18 @@ import Testing
     #expect(ledger.check(liveNodes: [7], now: 7 * Self.second).evictions.map(\.ids) == [[record(1).id]])
   }
 
+  /// The peers are numbered from 0, and the first ones go silent.
+  @Test(arguments: [(1, 1, false), (2, 1, false), (2, 2, true), (3, 2, false), (4, 2, false), (4, 3, true)] as [(UInt64, UInt64, Bool)])
+  func onlyAMinorityIsCutOffAndOnlyForAMinute(peers: UInt64, lost: UInt64, isCutOff: Bool) {
+    var silent = SilentPeers()
+    for peer in 0..<lost { silent.note(peer, now: 0) }
+    let found: [Bool] = [1, 59, 62, 65].map { (seconds: UInt64) in
+      silent.update(readyPeers: Set(lost..<peers), now: seconds * Self.second)
+      return silent.isCutOff(now: seconds * Self.second)
+    }
+    #expect(found == [isCutOff, isCutOff, isCutOff, false])
+  }
+
   @Test(arguments: [(SocketPeerMessage.ProbeResult.current, 0, 1), (.moved, 0, 0), (.restarted, 1, 0)])
   func aProbeDecidesAboutASilentOwner(result: SocketPeerMessage.ProbeResult, lost: Int, held: Int) {
     var ledger: BackupLedger = ledger()
