@@ -15,6 +15,17 @@ public enum SampleFiles {
     return BuildFiles.names(in: folder).first { target(of: "/" + $0) == "/" + BuildFiles.name(path) }.map { "\(folder)/\($0)" }
   }
 
+  /// The absent settings file for each Chalice or Zappa sample.
+  /// - Parameter prefix: a folder with its final slash, or empty.
+  public static func absentMarkers(in prefix: String) -> [String] {
+    // Through a link, the private copy of Chalice's settings would be written to the user's folder.
+    let isLinked: Bool = (try? FileManager.default.destinationOfSymbolicLink(atPath: prefix + ".chalice")) != nil
+    let inner: [String] = isLinked ? [] : BuildFiles.names(in: prefix + ".chalice").map { ".chalice/" + $0 }
+    let names: [String] = BuildFiles.names(in: prefix + ".").filter { $0.contains("zappa_settings") } + inner
+    return names.map { String(target(of: "/" + $0).dropFirst()) }.filter(FrameworkProject.markers.map(\.name).contains)
+      .map { prefix + $0 }.filter { !BuildFiles.exists($0) }
+  }
+
   /// What Windows or macOS would find at an absent path. They ignore case, and Windows accepts backslashes.
   public static func respelled(_ file: String) -> String? {
     guard !BuildFiles.exists(file) else { return nil }

@@ -146,8 +146,9 @@ class Frameworks(BuildCase):
         self.assert_body(self.serve(files | {"src/own.py": "VERSION = 'served'"}), "served")
 
     def test_a_sample_of_the_settings_is_named(self) -> None:
-        self.assertIn("cp ./zappa_settings_example.yml ./zappa_settings.yml", self.failure({"zappa_settings_example.yml": ""}))
-        self.assertIn(" ./api/.chalice/config.json`", self.failure({"api/.chalice/config.json.template": ""}))
+        several = self.failure({"zappa_settings_example.yml": "", "zappa_settings_sample.yml": ""})
+        self.assertIn("cp ./zappa_settings_example.yml ./zappa_settings.yml", several)
+        self.assertIn(" api/.chalice/config.json`", self.failure({"api/.chalice/config.json.template": ""}))
 
     def test_saved_output_without_its_assets_does_not_hide_the_cdk(self) -> None:
         saved = template(Hello={"Type": "AWS::Lambda::Function", "Metadata": {"aws:asset:path": "asset.1"}})

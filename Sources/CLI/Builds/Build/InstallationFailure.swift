@@ -82,7 +82,8 @@ struct InstallationFailure {
     let origin: String = chain.map { text in " for " + String(text.prefix { $0 != "`" }) } ?? ""
     let premise: String? =
       line.hasPrefix("And ") ? output.lazy.compactMap { $0.components(separatedBy: "Because ").dropFirst().first }.first : nil
-    let detail: String? = output.first { $0.range(of: absentTool, options: .regularExpression) != nil } ?? premise
+    let detail: String? =
+      output.first { $0.range(of: absentTool, options: .regularExpression) != nil } ?? premise.flatMap { $0.hasSuffix(":") ? nil : $0 }
     return causeLabel + shortened(line) + origin + (detail.map { " (\(shortened($0[...])))" } ?? "")
   }
 

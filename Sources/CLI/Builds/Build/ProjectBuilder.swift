@@ -2,6 +2,7 @@
 import CloudFormation
 import Foundation
 import Functions
+import Runtime
 import Node
 
 /// Holds no state but its folder, so the master process and the serving process can each have one.
@@ -47,8 +48,21 @@ public struct ProjectBuilder {
       return "\(sessionFolder)/builds/\(stack)"
     }
     let retries: [@Sendable () -> Bool] = context.retries
-    let failed: FailedInstallation? = retries.isEmpty ? nil : FailedInstallation(name: "stack " + stack) { retries.contains { $0() } }
+    let failed: FailedInstallation? =
+      retries.isEmpty ? nil : FailedInstallation(name: "stack " + stack, attempt: ProjectBuilder.backingOff(retries))
     return Outcome(folder: folder, notices: context.notices, inputs: context.watchedPaths, failedInstallation: failed)
+  }
+
+  /// pip reports a misspelled name like an outage. So the pause between attempts doubles, from 15 seconds to 16 minutes.
+  static func backingOff(_ retries: [@Sendable () -> Bool]) -> @Sendable () -> Bool {
+    let rounds: Locked<Int> = Locked(0)
+    return {
+      let isDue: Bool = rounds.withLock { round in
+        round += 1
+        return round.nonzeroBitCount == 1 || round.isMultiple(of: 64)
+      }
+      return isDue && retries.contains { $0() }
+    }
   }
 
   /// The current folder if the template is inside it or was generated, and otherwise the template's folder.

@@ -141,7 +141,10 @@ struct PythonBuilder {
     }
     return try repair.install(list, dates: dates) { list in
       try context.install(title + list.dateSuffix, kind: "python", key: [installer.python.abi] + list.key + sources) { target in
-        try list.withArguments { try self.installer(date: list.date).install($0, into: target, from: folder) }
+        let dated: PythonInstaller = try self.installer(date: list.date)
+        try list.withArguments {
+          try dated.install($0 + dated.exemptions(for: list, arguments: $0, target: target, from: folder), into: target, from: folder)
+        }
       }
     }
   }

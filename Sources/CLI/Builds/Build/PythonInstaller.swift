@@ -52,6 +52,31 @@ struct PythonInstaller {
     try run(command + ["--target", target] + arguments, in: workingFolder)
   }
 
+  /// uv rejects old wheels whose metadata pip accepted, and then compiles an ancient release from before there were wheels.
+  /// - Returns: the options that allow later releases of such packages. The others keep their date.
+  func exemptions(for list: PythonRequirements, arguments: [String], target: String, from folder: String) -> [String] {
+    let open: [String] = list.lines.filter { !$0.contains("==") && !PythonRequirements.namesSource($0) }
+      .map(PythonRequirements.name).filter { !$0.isEmpty }
+    guard let date, !open.isEmpty, let uv = try? uv() else { return [] }
+    let options: [String] = ["--dry-run", "--no-sources", "--exclude-newer", date.day] + open.map { "--only-binary=" + $0 }
+    let command: [String] = [uv, "pip", "install", "--python", python.executable, "--target", target] + options + arguments
+    var trial: ExternalCommand = ExternalCommand(command, in: folder, adding: ["NO_COLOR": "1", "UV_HTTP_RETRIES": "0"])
+    trial.timeoutSeconds = 30
+    var rejected: Set<String> = []
+    _ = try? trial.run { line in rejected.formUnion(open.filter { line.contains("Metadata for `\($0)`") }) }
+    for name in rejected.sorted() { progress("  the wheels of \(name) from that date are invalid, so it may get a later release") }
+    return rejected.sorted().map { "\(PythonInstaller.exemption)=\($0)=2999-01-01" }
+  }
+
+  /// Lists that are installed together often name the same index, which uv accepts only once in a file.
+  static func requirementsFile(_ lines: [String]) -> String {
+    var seen: Set<String> = []
+    return lines.filter { line in
+      let option: String = line.replacingOccurrences(of: "^(--index-url|-i)[ =]?", with: "-i ", options: .regularExpression)
+      return !option.hasPrefix("-i ") || seen.insert(option.trimmingCharacters(in: ["/"])).inserted
+    }.joined(separator: "\n") + "\n"
+  }
+
   /// Fetches the packages of a requirements file without their dependencies. uv has no such command.
   func download(_ file: String, into target: String) throws(FunctionError) {
     try run(try pip() + ["download", "--no-input", "--disable-pip-version-check", "--no-deps", "--dest", target, "-r", file], in: "/")
@@ -110,18 +135,20 @@ struct PythonInstaller {
     for name in ["PYTHONHOME", "PYTHONPATH", "PIP_PREFIX"] { command.environment[name] = nil }
     if let date { command.environment["UV_EXCLUDE_NEWER"] = date.day }
     var output: [String] = []
-    var lastStep: String = ""
+    var pending: InstallationSteps = InstallationSteps()
     let start: Date = Date()
     do throws(FunctionError) {
       try command.run { written in
         let line: String = written.trimmingCharacters(in: .whitespaces)
         let seconds: Int = Int(Date().timeIntervalSince(start))
-        let advice: String = seconds < 60 ? "" : "; wait, or pin a smaller release or one with a wheel for Python \(python.version)"
-        if written == " ", seconds > 0 { progress("  still installing after \(seconds) s\(lastStep)\(advice)") }
+        pending.read(line)
+        let step: String = pending.current.map { " (\($0.prefix(60)))" } ?? ""
+        let advice: String =
+          seconds < 60 || step.isEmpty ? "" : "; wait, or pin a smaller release or one with a wheel for Python \(python.version)"
+        if written == " ", seconds > 0 { progress("  still installing after \(seconds) s\(step)\(advice)") }
         if output.count < PythonInstaller.outputLinesMax { output.append(written) }
         let steps: [String] = ["Collecting ", "Building ", "Installing collected", "Resolved ", "Downloading ", "Installed "]
         if steps.contains(where: line.hasPrefix), !line.contains("->"), !line.contains(".whl") {
-          lastStep = " (\(line.prefix(60)))"
           progress("  " + line.components(separatedBy: " (from ")[0].prefix(120))
         }
       }

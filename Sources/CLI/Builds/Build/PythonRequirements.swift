@@ -284,7 +284,7 @@ struct PythonRequirements {
       if !BuildFiles.exists(copy) { try BuildFiles.copySource(local.folder, to: copy, skipping: BuildContext.generatedNames) }
       all.append(copy + local.suffix)
     }
-    try BuildFiles.write(all.joined(separator: "\n") + "\n", to: scratch.path + "/requirements.txt")
+    try BuildFiles.write(PythonInstaller.requirementsFile(all), to: scratch.path + "/requirements.txt")
     var arguments: [String] = ["-r", scratch.path + "/requirements.txt"]
     let pins: [String] = lines.filter { $0.range(of: #"^[\w.-]+==[\w.*]+( ?;[^-]*)?$"#, options: .regularExpression) != nil }
     if date?.allowsConflicts == true, !pins.isEmpty {

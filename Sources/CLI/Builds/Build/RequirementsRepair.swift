@@ -28,9 +28,6 @@ struct RequirementsRepair {
     var list: PythonRequirements = written
     let file: String = BuildFiles.shown(list.file)
     let bounds: [String] = RequirementsRepair.bounds(for: list.lines)
-    if !bounds.isEmpty {
-      context.note("warning: the versions in \(file) need \(bounds.joined(separator: " ")); add that before you deploy")
-    }
     if dates[0]?.predatesRuntime == true {
       list.lines = list.lines.map {
         $0.replacingOccurrences(of: #"==(?!0\.0\.)(\d+\.\d+)(\.\d+)*$"#, with: "==$1.*", options: .regularExpression)
@@ -41,8 +38,13 @@ struct RequirementsRepair {
     var withdrawn: Set<String> = []
     return try relaxing(list) { list in
       let (folder, date) = try choose(among: dates, for: list, withdrawn: &withdrawn, attempt: attempt)
+      if case let needed = RequirementsRepair.undeclared(bounds, in: folder + packagesPath), !needed.isEmpty {
+        context.note("warning: the versions in \(file) need \(needed.joined(separator: " ")); add that before you deploy")
+      }
       if let date, reportsOpenVersions, written.leavesDependenciesOpen(in: folder + packagesPath) {
-        context.note("warning: \(file) leaves versions open, so it gets the releases of \(date.day); pin them before you deploy")
+        let isPinned: Bool = written.lines.allSatisfy { $0.hasPrefix("-") || $0.contains("==") }
+        let open: String = isPinned ? "the versions of indirect dependencies" : "versions"
+        context.note("warning: \(file) leaves \(open) open, so it gets the releases of \(date.day); pin them before you deploy")
       }
       return folder
     }
@@ -152,6 +154,17 @@ struct RequirementsRepair {
     guard botocore.lexicographicallyPrecedes([1, 29]), version("urllib3")?.first == 2 else { return folders }
     context.note("warning: a layer's old botocore needs urllib3<2; add that to the requirements of its functions before you deploy")
     return (try context.tolerating { [try install(["urllib3<2"])] } ?? []) + folders
+  }
+
+  /// The last release of a series often declares upper bounds itself.
+  private static func undeclared(_ bounds: [String], in folder: String) -> [String] {
+    let releases: [String] = BuildFiles.names(in: folder).filter { name in
+      missingBounds.contains { name.lowercased().hasPrefix($0.package + "-") }
+    }
+    let metadata: String = releases.compactMap { BuildFiles.text("\(folder)/\($0)/METADATA") }.joined(separator: "\n")
+    return bounds.filter {
+      metadata.range(of: "(?im)^Requires-Dist: \(PythonRequirements.name(in: $0))[ (>=0-9.,]*<[^;\n]*$", options: .regularExpression) == nil
+    }
   }
 
   /// None for a list with a lock file or hashes, which has all versions.

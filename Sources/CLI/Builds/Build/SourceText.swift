@@ -20,9 +20,20 @@ public struct SourceText {
   var isComplete: Bool { (1..<SourceText.filesMax).contains(files.count) }
   var isPython2: Bool { contains(SourceText.python2) }
 
-  /// The top-level names of the modules that are imported unconditionally.
+  /// The name alone does not tell, because a handler may be in `test_api.py`.
+  private static func isTest(_ file: String) -> Bool {
+    guard file.range(of: #"(/test_\w+|[/_]tests?|/conftest|/locustfile)\.py$"#, options: .regularExpression) != nil,
+      let text = BuildFiles.text(file), !text.contains("context):")
+    else { return false }
+    let framework: String = #"(?m)^(import|from) (pytest|unittest|locust|moto)\b"#
+    return text.range(of: framework, options: .regularExpression) != nil || text.contains("def test_") && text.contains(" assert ")
+  }
+
+  /// The top-level names of the modules that are imported unconditionally, except by tests.
   var imports: Set<String> {
-    let lines: [Substring] = files.flatMap { (BuildFiles.text($0) ?? "").split(whereSeparator: \.isNewline) }
+    let lines: [Substring] = files.filter { !SourceText.isTest($0) }.flatMap {
+      (BuildFiles.text($0) ?? "").split(whereSeparator: \.isNewline)
+    }
     let names: [Substring] = lines.flatMap { line -> [Substring] in
       line.hasPrefix("import ") ? line.dropFirst(7).split(separator: ",") : line.hasPrefix("from ") ? [line.dropFirst(5)] : []
     }

@@ -29,6 +29,7 @@ struct ChaliceGenerator {
     defer { BuildFiles.remove(copy) }
     try BuildFiles.copySource(project.folder, to: copy, skipping: BuildContext.generatedNames)
     for name in ["requirements.txt", "vendor", ".chalice/deployments"] { BuildFiles.remove("\(copy)/\(name)") }
+    if project.file != project.marker { try BuildFiles.write(BuildFiles.text(project.file) ?? "", to: copy + "/.chalice/config.json") }
     let isPython2: Bool = tools.isPython2
     if isPython2 { _ = try? ExternalCommand(["python", "-m", "lib2to3", "-wn", "."], in: copy, adding: tools.environment).run() }
     let stage: String = project.settings["chalice:stage"] ?? "dev"

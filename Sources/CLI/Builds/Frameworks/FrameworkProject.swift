@@ -43,7 +43,10 @@ public struct FrameworkProject: Codable, Sendable {
 
   public let kind: Kind
   /// Absolute, like `folder`.
-  public let file: String
+  let marker: String
+  /// Stands in for the marker until the user creates that.
+  public var sample: String?
+  public var file: String { BuildFiles.exists(marker) ? marker : sample ?? marker }
   public let folder: String
   let defaultRegion: String
   /// The user's values whose names start with `cdk:`, `context:`, `chalice:`, `zappa:` or `terraform:`.
@@ -60,7 +63,7 @@ public struct FrameworkProject: Codable, Sendable {
     let file: String = BuildFiles.absolute(path)
     let terraform: [(name: String, kind: Kind)] = TerraformModule.isSource(file) ? [(BuildFiles.name(file), .terraform)] : []
     guard let marker = (FrameworkProject.markers + terraform).first(where: { file.hasSuffix("/" + $0.name) }) else { return nil }
-    (kind, self.file, folder, defaultRegion) = (marker.kind, file, String(file.dropLast(marker.name.count + 1)), options.region)
+    (kind, self.marker, folder, defaultRegion) = (marker.kind, file, String(file.dropLast(marker.name.count + 1)), options.region)
     variables = marker.kind == .terraform ? [:] : options.environment.filter { !["PATH", "HOME"].contains($0.key) }
     var values: [String: String] = options.values
     if marker.kind == .terraform { values["terraform:region"] = options.givenRegion }
@@ -105,14 +108,14 @@ public struct FrameworkProject: Codable, Sendable {
 
   private var identity: [String] {
     [
-      file, defaultRegion, JSONValue(texts: settings).text(), CDKHooks.node, CDKHooks.python, ZappaGenerator.script,
+      sample ?? marker, defaultRegion, JSONValue(texts: settings).text(), CDKHooks.node, CDKHooks.python, ZappaGenerator.script,
       ChaliceGenerator.script,
     ]
       + (kind == .cdk ? [] : TerraformGenerator.files.values.sorted()) + (hasSiblings ? ["siblings"] : [])
       + variables.map { "\($0)=\($1)" }.sorted() + (takesSamples ? ["samples"] : [])
   }
 
-  private var knownInputs: [String] { kind == .terraform ? TerraformModule(folder: folder).inputs : [file] }
+  private var knownInputs: [String] { kind == .terraform ? TerraformModule(folder: folder).inputs : [marker, sample].compactMap { $0 } }
 
   /// A link to the last result, so that the paths of the templates stay the same.
   private var currentFolder: String { BuildCache().path("generated", key: identity) }

@@ -16,11 +16,16 @@ struct ZappaGenerator {
     if tools.attempts != nil { tools.environment["PYTHONDONTWRITEBYTECODE"] = nil }
     let isAlone: Bool = tools.attempts?.first?.ignoresManifest == true
     let packages: String = tools.hasOnlyTool ? "manifest" : "environment"
-    let arguments: [String] = [project.file, project.settings["zappa:stage"] ?? "", output, ExecuteAPISettings().account, packages]
+    // Zappa tells the format by the extension, which a sample may lack.
+    let file: String = project.file == project.marker ? project.file : "\(output)/\(BuildFiles.name(project.marker))"
+    if file != project.marker { try BuildFiles.write(BuildFiles.text(project.file) ?? "", to: file) }
+    let arguments: [String] = [file, project.settings["zappa:stage"] ?? "", output, ExecuteAPISettings().account, packages]
     try tools.run(
       ["python", "-c", ZappaGenerator.script] + arguments + [tools.isPython2 ? "2" : "3"],
       title: "Running Zappa on \(BuildFiles.shown(project.file))")
-    if isAlone { tools.context.note("warning: \(BuildFiles.shown(project.file)) runs with another Zappa; list it before you deploy") }
+    if isAlone {
+      tools.context.note("warning: \(BuildFiles.shown(project.file)) runs with a Zappa that Tidegate chose; test yours before you deploy")
+    }
     return try JSONDecoder().decode(GeneratedProject.self, from: Data((BuildFiles.text(output + "/project.json") ?? "").utf8))
   }
 

@@ -8,14 +8,22 @@ import Functions
 import Node
 
 extension DevOptions {
+  /// A sample's secrets are public, and its resources may be a stranger's.
+  var takesSamples: Bool { isLoopback && AWSTarget(project).createsResources }
+
   /// Replaces the marker of a CDK, Chalice, Zappa or Terraform project with its templates.
   ///
   /// The tool runs in a child process: it needs the local AWS server, which has threads, and the master process must have none.
-  mutating func resolveFramework() throws(FunctionError) {
+  mutating func resolveFramework(sample: String?) throws(FunctionError) {
     guard let found = FrameworkProject(marker: file ?? "", options: project) else { return }
     frameworks = [found] + siblings.compactMap { FrameworkProject(marker: $0, options: project) }.filter { $0.siblingName != nil }
     for index in frameworks.indices where frameworks.count > 1 { frameworks[index].hasSiblings = true }
-    frameworks[0].takesSamples = found.kind == .cdk && isLoopback && AWSTarget(project).createsResources
+    frameworks[0].takesSamples = found.kind == .cdk && takesSamples
+    if let sample {
+      frameworks[0].sample = sample
+      let copy: ExternalCommand = ExternalCommand(["cp", BuildFiles.shown(sample), BuildFiles.shown(found.file)])
+      NodeCommands.complain("warning: the project has only a sample of its settings, so that is used; for your own values, run `\(copy)`")
+    }
     projectFolder = found.folder
     // They are the module's variables, and the template has none.
     if found.kind == .terraform { project.parameters = [:] }

@@ -65,8 +65,9 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
     }
     let search: ProjectSearch = ProjectSearch(
       options: project, command: command, servesSeveral: command == "tidegate dev", choosesAll: servesAll,
-      completesDocument: !functions.isEmpty || !project.values.isEmpty)
+      completesDocument: !functions.isEmpty || !project.values.isEmpty, takesSample: takesSamples)
     var found: [String] = try search.files(named: file)
+    let sample: String? = found[0] == file ? nil : SampleFiles.sample(of: found[0])
     if project.resourceFiles.isEmpty, setupCommands.isEmpty, AWSTarget(project) == .local {
       for file in search.tableTemplates(for: found) {
         NodeCommands.complain("Creating the resources of \(ExternalCommand([file]))")
@@ -77,7 +78,7 @@ public struct DevOptions: Codable, LocalAWSOptions, Sendable {
     (file, siblings) = (found[0], (found + project.resourceFiles).filter { seen.insert(BuildFiles.absolute($0)).inserted })
     let main: String = (try? TemplateFile.locate(found[0])) ?? found[0]
     projectFolder = BuildFiles.parent(BuildFiles.absolute(main))
-    try resolveFramework()
+    try resolveFramework(sample: sample)
     try resolvePrograms()
     resolveService()
     project.givenRegion = project.givenRegion ?? SAMConfiguration(for: main, options: project).region

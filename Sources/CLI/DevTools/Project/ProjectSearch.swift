@@ -28,6 +28,8 @@ struct ProjectSearch {
   var choosesAll: Bool = false
   /// Whether options supply what an OpenAPI document refers to.
   var completesDocument: Bool = false
+  /// Whether the result may be the absent settings of Chalice or Zappa, if nothing but their sample is found.
+  var takesSample: Bool = false
 
   /// The template or document to serve, followed by the templates that exports or SSM parameters join to it.
   /// - Parameter named: the user's choice.
@@ -154,6 +156,9 @@ struct ProjectSearch {
       groups = unread.map { [$0] }
     } else if let file = unread.first {
       NodeCommands.complain("warning: a template that cannot be read is skipped; `\(command) \(ExternalCommand([file]))` shows why")
+    }
+    if groups.isEmpty, isComplete, takesSample, case let absent = folders.flatMap(SampleFiles.absentMarkers), absent.count == 1 {
+      return absent
     }
     if groups.count == 1, isComplete { return groups[0] }
     let limit: String =

@@ -1,0 +1,80 @@
+"""The first `tidegate dev` of a Python project: sample settings, what is installed, and which warnings apply."""
+import json
+import unittest
+
+import test_dev_clones as clones
+from support.harness import ROOT, full_only
+from support.registries import PYTHON, BuildCase, wheel
+from support.serverless import FRAMEWORKS, Dev, command, template, write
+from test_build import python, versions
+from test_generated_projects import FLASK
+
+
+def zappa(word: str) -> str:
+    return json.dumps({"dev": {"app_function": "shop.app", "project_name": "shop", "environment_variables": {"WORD": word}}})
+
+
+class Samples(BuildCase):
+    def test_zappa_uses_the_sample_until_the_settings_exist(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
+        files = {"zappa_settings.json.example": zappa("sample"), "shop.py": FLASK}
+        dev = self.serve(files)
+        self.assert_body(dev, "sample1", "/dev/hello")
+        self.assertIn("cp zappa_settings.json.example zappa_settings.json", dev.process.output)
+        self.assert_only_files(files)
+        self.assertNotEqual(command("build", folder=self.folder, environment=self.environment).returncode, 0)
+        write(self.folder, {"zappa_settings.json": zappa("own")})
+        self.assert_body(dev, "own1", "/dev/hello")
+
+    @full_only
+    def test_chalice_uses_the_sample(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
+        files = {"api/.chalice/config.json.template": json.dumps({"version": "2.0", "app_name": "shop"}),
+                 "api/app.py": "import chalice\napp = chalice.Chalice('shop')\n@app.route('/hello')\ndef hello(): return 'hi'"}
+        self.assert_body(self.serve(files), "hi", "/api/hello")
+        self.assert_only_files(files)
+
+    def test_any_other_application_comes_first(self) -> None:
+        files = {"zappa_settings_example.json": zappa("a"), "api/template.yaml": template(Hello=python()), "api/src/index.py": versions()}
+        self.assertEqual(self.serve(files).get("/hello").status, 200)
+
+
+class Installation(BuildCase):
+    publish, use_uv, commit = clones.Packaging.publish, clones.Packaging.use_uv, clones.Packaging.commit
+
+    @unittest.skipUnless(clones.UV.exists(), "needs uv; run `ops/setup test`")
+    def test_two_lists_may_name_the_same_index(self) -> None:
+        self.use_uv()
+        self.publish("top", ("1.0", 2020, ""))
+        lists = {"src/requirements.txt": f"-i {self.npm.url}\n-r more.txt", "src/more.txt": f"--index-url={self.npm.url}/\ntop"}
+        self.assert_body(self.serve({"template.yaml": template(Hello=python()), "src/index.py": versions("top")} | lists), "1.0")
+
+    @unittest.skipUnless(clones.UV.exists(), "needs uv; run `ops/setup test`")
+    def test_only_a_package_with_invalid_wheels_gets_a_later_release(self) -> None:
+        self.use_uv()
+        for name in ("top", "near"):
+            self.publish(name, ("1.0", 2020, ""), ("2.0", 2022, ""))
+        wheel(self.wheels, "top", "1.0", requires="near (>=2011k)")
+        folder = self.project({"template.yaml": template(Hello=python()), "src/index.py": versions("top", "near"),
+                               "src/requirements.txt": "top\nnear"})
+        self.commit(GIT_COMMITTER_DATE="2021-01-01T12:00:00Z")
+        with Dev(folder, environment=self.environment) as dev:
+            self.assert_body(dev, "2.0 1.0")
+
+    def test_the_imports_of_tests_are_not_installed(self) -> None:
+        for name in ("top", "locust", "faker"):
+            wheel(self.wheels, name, "1.0")
+        dev = self.serve({"template.yaml": template(Hello=python(Handler="test_api.handler")), "requirements-dev.txt": "top\nlocust\nfaker",
+                          "src/test_api.py": "import top\n" + versions("top"), "src/load_test.py": "import locust",
+                          "src/test_names.py": "import faker\ndef test_name(): assert faker"})
+        self.assert_body(dev, "1.0")
+        self.assertEqual({path.name for path in self.cache.rglob("*-1.0.dist-info")}, {"top-1.0.dist-info"})
+
+    def test_declared_bounds_and_package_patterns_get_no_warning(self) -> None:
+        wheel(self.wheels, "pandas", "1.5", requires="numpy (<2,>=1)")
+        wheel(self.wheels, "numpy", "1.26")
+        dev = self.serve({"index.py": versions("numpy"), "requirements.txt": "pandas==1.5", "serverless.yml": {
+            "service": "shop", "provider": {"name": "aws", "runtime": PYTHON, "timeout": 29}, "package": {"exclude": ["venv/**"]},
+            "functions": {"hello": {"handler": "index.handler", "events": [{"httpApi": "GET /hello"}]}}}})
+        self.assert_body(dev, "1.26")
+        self.assertNotRegex(dev.process.output, "need numpy")
