@@ -29,8 +29,8 @@ struct Token: ParsableCommand {
     if user == nil, password != nil || !groups.isEmpty || pool != nil || accessToken {
       throw ValidationError("--password, --group, --pool and --access-token need --user")
     }
-    if user != nil, !scopes.isEmpty || expiresIn != nil {
-      throw ValidationError("the pool decides the scopes and the lifetime of a user's token; leave out --user, or --scope and --expires-in")
+    if user != nil, expiresIn != nil {
+      throw ValidationError("the pool decides the lifetime of a user's token; leave out --user or --expires-in")
     }
   }
 

@@ -2,12 +2,13 @@
 import json
 import re
 import shlex
+import shutil
 import venv
 
 from support.registries import BuildCase, wheel
-from support.serverless import template
+from support.serverless import command, template
 from test_build import python
-from test_dev_resources import IDS, TABLE, Case, project
+from test_dev_resources import IDS, TABLE, Case, project, resource, sub
 
 SEED = """import boto3
 [stack] = boto3.client("cloudformation").describe_stacks(StackName="shop")["Stacks"]
@@ -82,6 +83,54 @@ class Advice(Case):
         dev.wait_for("warning: `dev` answers for checkip.amazonaws.com")
 
 
+class FirstCalls(Case):
+    def test_the_printed_command_for_a_user_has_the_scopes(self):
+        files = project(Pool=resource("Cognito::UserPool"), Client=resource("Cognito::UserPoolClient", UserPoolId={"Ref": "Pool"}))
+        files["template.yaml"]["Globals"] = {"HttpApi": {"Auth": {"DefaultAuthorizer": "Users", "Authorizers": {"Users": {
+            "IdentitySource": "$request.header.Authorization", "AuthorizationScopes": ["shop/read"],
+            "JwtConfiguration": {"issuer": sub("${Pool.ProviderURL}"), "audience": [{"Ref": "Client"}]}}}}}}
+        dev = self.serve(files)
+        [printed] = re.findall("token --user .*", dev.process.output)
+        for text, status in ((printed, 200), ("token --user ada --access-token", 403)):
+            token = command(*text.split(), folder=self.folder).stdout.strip()
+            fields = [("Content-Type", "text/plain"), ("Authorization", "Bearer " + token)]
+            self.assertEqual(dev.get("/probe", fields, "POST", b"1").status, status)
+
+    def test_a_false_condition_is_named_with_its_inputs(self):
+        stack = template(Hello=python(), Present=TABLE, Absent=TABLE | {"Condition": "Both"}, Off=python("/off") | {"Condition": "Europe"})
+        stack["Parameters"] = dict.fromkeys(("Stage", "Other"), {"Type": "String", "Default": "dev"})
+        stack["Conditions"] = {"Europe": {"Fn::Equals": [{"Ref": "AWS::Region"}, "eu-west-1"]},
+                               "Both": {"Fn::And": [{"Condition": "Europe"}, {"Fn::Equals": [{"Ref": "Stage"}, "prod"]}]}}
+        output = self.serve({"template.yaml": stack, "src/index.py": ""}).process.output
+        self.assertIn("the condition Both is false: Absent; change that with --region or --parameter Stage=...\n", output)
+        self.assertIn("the condition Europe is false: Off; change that with --region\n", output)
+        self.assertNotIn("not part of an API", output)
+
+    def test_the_server_starts_with_a_function_that_has_a_client(self):
+        # Without its Python, the server reports each start.
+        for service, starts in (("lambda", False), ("s3", True)):
+            files = project() | {"src/probe.py": f"import boto3\nboto3.client('{service}')\ndef handler(event, context): return 1"}
+            dev = self.serve(files, TIDEGATE_MINISTACK_PYTHON="/bin/false")
+            self.probe("")
+            dev.wait_for("POST /probe 200")
+            self.assertEqual("cannot start the local AWS server" in dev.process.output, starts)
+
+    def test_hints_name_the_script_the_layer_and_the_edit(self):
+        steps = {"boto3.client('dynamodb').scan(TableName=os.environ['Items'])['Items'][0]": "--setup 'python3 scripts/seed.py'\n",
+                 "import plots": "without a layer that may have plots", "import wrapper": "without a layer that may have wrapped",
+                 "from .near import name": "write `from near import` for `from .near import`",
+                 "event['stocks']": """--payload '{"stocks": ...}'"""}
+        cases = "".join(f"    if event['body'] == '{index}':\n        {code}\n" for index, code in enumerate(steps))
+        files = project(Items=TABLE) | {"scripts/seed.py": SEED, "scripts/seed_users.py": "users.put_item()",
+                                        "src/probe.py": "import boto3, os\ndef handler(event, context):\n" + cases}
+        files["src/wrapper.py"] = """exec("try: import wrapped\\nexcept ImportError: raise ImportError('it needs more')")"""
+        files["template.yaml"]["Resources"]["Probe"]["Properties"]["Layers"] = ["arn:aws:lambda:us-east-1:123456789012:layer:plots:1"]
+        dev = self.serve(files)
+        for index, step in enumerate(steps.values()):
+            self.probe(str(index), 500)
+            dev.wait_for(step)
+
+
 class Outputs(Case):
     def test_a_script_finds_its_table_in_the_outputs_of_the_stack(self):
         files = project(Table=TABLE) | {"seed.py": SEED, "samconfig.toml": '[default.global.parameters]\nstack_name = "shop"'}
@@ -95,6 +144,14 @@ class Outputs(Case):
 
 
 class Packages(BuildCase):
+    def test_python_stands_for_python3(self):
+        if shutil.which("python", path="/usr/bin:/bin"):
+            self.skipTest("this system has `python`")
+        wheel(self.wheels, "boto3", "1.99")
+        self.environment["PATH"] = "/usr/bin:/bin"
+        dev = self.serve({"template.yaml": template(Hello=python()), "src/index.py": ""}, "--setup", "python -c 'print(6 * 7, True)'")
+        self.assertIn("42 True", dev.process.output)
+
     def test_a_script_gets_boto3_unless_it_has_its_own(self):
         wheel(self.wheels, "boto3", "1.99")
         venv.create(self.cache / "bare", symlinks=True)

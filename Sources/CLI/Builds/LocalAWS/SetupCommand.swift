@@ -15,7 +15,10 @@ public struct SetupCommand {
   /// A failure is reported as a warning.
   public func run(in context: BuildContext) {
     var command: ExternalCommand = ExternalCommand(["/bin/sh", "-c", text], adding: variables)
-    do { command.environment["TIDEGATE_FALLBACK_PATH"] = try absentSDK(context) } catch { context.progress("warning: \(error)") }
+    do {
+      if let folder = try pythonAlias(context) { command.environment["PATH"]? += ":" + folder }
+      command.environment["TIDEGATE_FALLBACK_PATH"] = try absentSDK(context)
+    } catch { context.progress("warning: \(error)") }
     context.progress("$ \(command)")
     do throws(FunctionError) { try command.run { context.progress("  " + $0) } } catch {
       let step: String? = SetupCommand.step(for: "\(error)")
@@ -31,6 +34,14 @@ public struct SetupCommand {
       return "local data survives a restart, so leave out this --setup if it has run before"
     }
     return FailureAdvice.text(for: error)
+  }
+
+  /// A folder with `python`, for systems that have only `python3`. A link would lose a virtual environment.
+  private func pythonAlias(_ context: BuildContext) throws -> String? {
+    guard let folder = context.sessionFolder.map({ $0 + "/setup" }), ExternalCommand.locate("python").isEmpty else { return nil }
+    try BuildFiles.write("#!/bin/sh\nexec python3 \"$@\"\n", to: folder + "/python")
+    chmod(folder + "/python", 0o700)
+    return folder
   }
 
   /// A folder with boto3, if the command runs Python and `python3` lacks it. The hook searches it after Python's own packages.

@@ -110,7 +110,7 @@ final class DevSession: DevelopmentSession {
       warnings(compiled), custom.warnings, project?.notices ?? [], routes(compiled), functions(compiled), schedules(compiled),
       keys.isEmpty ? [] : [""] + keys,
       services.lines(compiled.deployments.apis, local: reader),
-      poolUsers,
+      poolUsers(compiled.deployments.apis.flatMap(\.stages).map(\.plan)),
     ]
     let lines: [String] = sections.joined().map(options.rewording)
     defer { (summary, lastFaults) = (lines, []) }
@@ -163,10 +163,12 @@ final class DevSession: DevelopmentSession {
 
   /// The node does not know that the local server has the resources which it skips, nor who waived a web ACL.
   private func warnings(_ compiled: CompiledConfiguration) -> [String] {
-    compiled.deployments.typedWarnings.compactMap { warning -> String? in
-      guard case .finding(let finding) = warning else { return "warning: \(warning)" }
-      let text: String = RefusalAdvice.usingOptions(finding.commandLineDescription)
-      return resources.resolves(finding) ? nil : "warning: \(text)" + DevSession.step(after: finding)
+    let conditions = FalseConditions(options: options.project, existing: Set(reader.stacks.flatMap(\.inventory.resources).map(\.logicalID)))
+    return compiled.deployments.typedWarnings.flatMap { warning -> [String] in
+      guard case .finding(let finding) = warning else { return ["warning: \(warning)"] }
+      return conditions.split(finding).filter { !resources.resolves($0) }.map {
+        "warning: \(RefusalAdvice.usingOptions($0.commandLineDescription))" + DevSession.step(after: $0)
+      }
     }
   }
 
@@ -180,7 +182,9 @@ final class DevSession: DevelopmentSession {
     if isAny("::DBInstance", "::DBCluster", "::CacheCluster", "::ReplicationGroup", "OpenSearchService::Domain", "Elasticsearch::Domain") {
       return "; run that server yourself, and pass its address with --env"
     }
-    if finding.message.hasPrefix("skipped Custom::") { return "; if it loads data, do that with --setup" }
+    if finding.message.hasPrefix("skipped Custom::"), !isAny("::S3AutoDeleteObjects", "::LogRetention") {
+      return "; if it loads data, do that with --setup"
+    }
     if isAny("::UserPoolUser") { return "; create a user with `tidegate token --user NAME`" }
     if isAny("::GraphQLApi", "::LoadBalancer") { return "; call the functions behind it with `tidegate invoke`" }
     return isAny("ECS::Service", "EC2::Instance", "AppRunner::Service") ? "; start its program yourself" : ""
@@ -227,11 +231,18 @@ final class DevSession: DevelopmentSession {
     ]
   }
 
-  private var poolUsers: [String] {
-    let pools: [String] = project?.pools.keys.sorted() ?? []
+  private func poolUsers(_ stages: [StagePlan]) -> [String] {
+    let pools: [String: String] = project?.pools ?? [:]
+    let needed: [TestToken] = TestToken.needed(by: stages.flatMap(\.operations))
     let groups: [String] = reader.outcomes.filter { $0.resource.label == "pool group" }.compactMap { $0.attributes["Ref"] }
-    return pools.map {
-      "  Token of a pool's user: tidegate token --user ada" + (pools.count > 1 ? " --pool \(ExternalCommand.quoted($0))" : "")
+    return pools.sorted { $0.key < $1.key }.flatMap { name, id -> [String] in
+      let line: String =
+        "  Token of a pool's user: tidegate token --user ada" + (pools.count > 1 ? " --pool \(ExternalCommand.quoted(name))" : "")
+      let own: [TestToken] = needed.filter {
+        (try? $0.claims(for: stages, now: SystemTime().wall()))?["iss"]?.stringValue?.hasSuffix(id) == true
+      }
+      let scoped: [String] = own.filter { !$0.scopes.isEmpty }.map { "\(line) \(RefusalAdvice.arguments(of: $0))" }
+      return own.isEmpty || scoped.count < own.count ? [line] + scoped : scoped
     }
       + (groups.isEmpty ? [] : ["  Groups for its --group: \(groups.joined(separator: ", "))"])
   }

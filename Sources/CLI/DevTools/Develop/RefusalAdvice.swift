@@ -24,10 +24,12 @@ struct RefusalAdvice: Sendable {
 
   /// The arguments of `tidegate token` for each token that these routes need.
   static func tokenArguments(for operations: [OperationPlan]) -> [String] {
-    TestToken.needed(by: operations).map { token in
-      (["--authorizer", token.authorizer ?? ""] + token.scopes.flatMap { ["--scope", $0] }).map(ExternalCommand.quoted).joined(
-        separator: " ")
-    }
+    TestToken.needed(by: operations).map(arguments)
+  }
+
+  static func arguments(of token: TestToken) -> String {
+    (["--authorizer", token.authorizer ?? ""] + token.scopes.flatMap { ["--scope", $0] }).map(ExternalCommand.quoted).joined(
+      separator: " ")
   }
 
   /// What the validator found, without the body's strings, which may be passwords.

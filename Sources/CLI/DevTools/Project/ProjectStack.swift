@@ -51,6 +51,12 @@ struct ProjectStack {
     inventory.parameters.contains { $0.name == name } || inventory.resources.contains { $0.logicalID == name.prefix { $0 != "." } }
   }
 
+  /// Tells the hints in a function that it runs without one of its layers.
+  func layerVariables(of logicalID: String) -> [String: String] {
+    let warning: String = "\(Shown.text(logicalID)): it runs without a layer"
+    return definition.findings.contains { $0.message.hasPrefix(warning) } ? ["TIDEGATE_LACKS_LAYER": "1"] : [:]
+  }
+
   func isAPIKey(_ name: String) -> Bool {
     guard let entry = inventory.resources.first(where: { $0.logicalID + ".Value" == name }) else {
       return name.hasSuffix("ApiKey.Value")

@@ -126,7 +126,7 @@ def next_step(text: str, code: str) -> str:
         step, assignment, cause = evidence.explain(exceptions[text])
     subject = code + " " + assignment if "None" in text or "parse_qs" in assignment else code
     # A package may wrap the error that says what is wrong.
-    inner = getattr(exceptions.get(text), "__cause__", None)
+    inner = getattr(exceptions.get(text), "__context__" if text.startswith("ImportError") else "__cause__", None)
     rule = advice(text, subject, rules("Guesses")) or cause or advice(f"{type(inner).__name__}: {inner}"[:400], "", rules("Guesses"))
     with contextlib.suppress(Exception):
         rule = rule + evidence.server_origin(exceptions[text]) if kind_of(rule) == "network" else rule
@@ -380,14 +380,14 @@ def observe(seconds: float, action: "Callable[..., Any]", *arguments: object) ->
 def load_handler(load: "Callable[..., Any]", *arguments: object) -> "Callable[..., Any]":
     own_code.install(record_error)
     if importlib.util.find_spec("serverless_sdk"):
-        context = importlib.import_module("awslambdaric.lambda_context").LambdaContext
-        context.serverless_sdk = importlib.import_module("serverless_sdk")
+        importlib.import_module("awslambdaric.lambda_context").LambdaContext.serverless_sdk = importlib.import_module("serverless_sdk")
     if "debugpy" in sys.modules:
         return load(*arguments)  # type: ignore[no-any-return]
     inputs.watch_variables()
     inputs.watch_connections()
     watch_logs()
     handler = observe(START_SECONDS, load, *arguments)
+    project.await_server()
     caught_at_start = inputs.caught.copy()
 
     def call(event: object, context: "Any") -> object:

@@ -95,12 +95,17 @@ def reachable_endpoint(url: "str | None") -> "str | None":
 
 def patch_session(module: "Any") -> None:
     create = module.Session.create_client
+    # For `await_server` in tidegate_project.py.
+    module.tidegate_services = set()
     if "AWS_ENDPOINT_URL" in os.environ:
         os.environ["AWS_ENDPOINT_URL"] = reachable_endpoint(os.environ["AWS_ENDPOINT_URL"]) or ""
 
     def create_client(session: object, service_name: str, *arguments: object, **named: "Any") -> object:
         if "endpoint_url" in named and service_name != "apigatewaymanagementapi":
             named["endpoint_url"] = reachable_endpoint(named["endpoint_url"])
+        # Zappa creates clients that the application may never use.
+        if not named.get("endpoint_url") and "zappa" not in sys.modules:
+            module.tidegate_services.add(service_name)
         return create(session, service_name, *arguments, **named)
 
     module.Session.create_client = create_client

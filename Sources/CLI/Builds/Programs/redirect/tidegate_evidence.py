@@ -122,6 +122,9 @@ def mistake(error: BaseException) -> str:
     """For an unset variable or name, for incomplete settings of a database, and for a call that does not fit its function."""
     frame, file, node = failed_statement(error)
     scope = {**frame.f_globals, **frame.f_locals}
+    if isinstance(node, ast.ImportFrom) and node.level and "no known parent package" in str(error):
+        absolute = f"from {node.module} import" if node.module else "import"
+        return f"this file is in no package; write `{absolute}` for `from {'.' * node.level}{node.module or ''} import`"
     if isinstance(error, KeyError) and innermost(error).f_globals.get("__name__") == "os":
         # The other variables of this statement and of the file's top level would each fail at a further start.
         certain = [node, *(each for each in statements(file) if isinstance(each, (ast.Assign, ast.AnnAssign)) and not each.col_offset)]

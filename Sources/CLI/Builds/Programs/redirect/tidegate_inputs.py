@@ -305,7 +305,7 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
     if "Error" in result:
         return variable_step([name for name, value in variables.copy().items() if value and value in str(result["Error"])])
     if result.get("Items") == [] or operation == "GetItem" and "Item" not in result:
-        return tagged("no item", "write one first, or load data with --setup", f"the table {request['TableName']} has no matching item")
+        return tagged("no item", project.seed_step(request["TableName"]), f"the table {request['TableName']} has no matching item")
     if operation in ("ListObjects", "ListObjectsV2") and not {"Contents", "CommonPrefixes"} & set(result):
         command = "aws s3 cp FILE " + shlex.quote(f"s3://{request['Bucket']}/{request.get('Prefix', '')}NAME")
         return f"because the bucket has no matching object, upload one with --setup {shlex.quote(command)}"

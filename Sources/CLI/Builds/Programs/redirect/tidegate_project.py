@@ -1,8 +1,12 @@
 """Searches the project for what a function lacks: a file, a module, a handler, a route or a package's release."""
+import _socket
+import contextlib
+import functools
 import linecache
 import os
 import re
 import sys
+import time
 
 from tidegate_own_code import ROOT, contains, installed_names, shown
 
@@ -13,6 +17,8 @@ if TYPE_CHECKING:
 PROJECT: str = os.environ.get("TIDEGATE_PROJECT", ROOT)
 FOLDERS_MAX: int = 500
 MODULES_MAX: int = 200
+# Well within the 10 s that a function has for its start.
+SERVER_DEADLINE: float = time.monotonic() + 7
 
 
 def walk(root: str) -> "Iterator[tuple[str, list[str]]]":
@@ -26,6 +32,22 @@ def walk(root: str) -> "Iterator[tuple[str, list[str]]]":
 def modules() -> "list[dict[str, Any]]":
     loaded = [vars(each) for each in list(sys.modules.values()) if type(each) is type(sys)]
     return [each for each in loaded if contains(str(each.get("__file__")))][:MODULES_MAX]
+
+
+def await_server() -> None:
+    """Starts the local AWS server if loading created a client. During a call, that start would use up the function's timeout."""
+    port = os.environ.get("TIDEGATE_AWS_REDIRECT", "0").split()[0]
+    # Only `dev` has an endpoint for Lambda. `invoke` could end before the server is installed.
+    is_local = os.environ.get("AWS_ENDPOINT_URL") == "http://127.0.0.1:" + port and "AWS_ENDPOINT_URL_LAMBDA" in os.environ
+    services: set[str] = getattr(sys.modules.get("botocore.session"), "tidegate_services", set())
+    if not is_local or services <= {"lambda", "apigatewaymanagementapi"}:
+        return
+    # The hints do not watch this class of socket.
+    with contextlib.suppress(Exception), contextlib.closing(_socket.socket()) as connection:
+        connection.settimeout(max(SERVER_DEADLINE - time.monotonic(), 0.01))
+        connection.connect(("127.0.0.1", int(port)))
+        connection.sendall(b"POST /_tidegate/ready HTTP/1.0\r\nHost: localhost\r\nContent-Length: 2\r\n\r\n{}")
+        connection.recv(4096)
 
 
 def unusable(path: str, is_needed: bool) -> str:
@@ -60,6 +82,23 @@ def uncommitted(path: str) -> str:
         if any(line.strip().split("/")[-1] == wanted for line in linecache.getlines(os.path.join(folder, ".gitignore"))):
             step = f"because .gitignore keeps {wanted} out of the repository, create {path} in the code's folder with your own values"
     return step
+
+
+@functools.lru_cache(1)
+def seed_scripts() -> "dict[str, str]":
+    """The project's scripts that load items, each with its text."""
+    files = [os.path.relpath(f"{folder}/{name}", PROJECT) for folder, names in walk(PROJECT) for name in names if name.endswith(".py")]
+    texts = {file: "".join(linecache.getlines(f"{PROJECT}/{file}")) for file in files if re.search(r"(?i)seed|populate|\bload_", file)}
+    return {file: text for file, text in texts.items() if re.search("put_item|batch_write", text) and "handler(" not in text}
+
+
+def seed_step(table: str) -> str:
+    """For an absent item. A script must mention the table's subject, such as `rules` for shop-rules-dev-eu-west-1."""
+    import shlex
+    words = re.findall("[A-Za-z][a-z]{2,}", re.sub(r"(?i)table|\b(dev|prod|test|local|staging|[a-z]{2}-[a-z]+-\d)\b", " ", table))
+    scripts = sorted(file for file, text in seed_scripts().items() if words and words[-1].lower() in (file + text).lower())
+    commands = " or".join(" " + shlex.quote("python3 " + shlex.quote(file)) for file in scripts[:3])
+    return "write one first, or load data with --setup" + commands
 
 
 def holders(module: str, root: str) -> "list[str]":
@@ -97,6 +136,8 @@ def module_advice(name: str, code: str) -> str:
         outer = os.path.relpath(folder, PROJECT)
         entry = name + ".py" if os.path.isfile(f"{folder}/{name}.py") else name
         return f"{outer}/ has that name but is outside the function's code; copy {outer}/{entry} into that code, or list a package"
+    if "TIDEGATE_LACKS_LAYER" in os.environ:
+        return f"the function runs without a layer that may have {name}; pass the --value in the warning above, or require its package"
     if not any(re.search("requirements|Pipfile|pyproject", each) for _, names in walk(PROJECT) for each in names):
         return f"if {name} comes from a package, create requirements.txt in the function's folder, and list that package"
     return ""

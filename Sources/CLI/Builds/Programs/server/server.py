@@ -76,6 +76,8 @@ async def refuse(send: Send, reason: str) -> None:
 def control(name: str, request: Message) -> tuple[int, object]:
     """The calls of `tidegate` and of the hook in Python functions."""
     try:
+        if name == "ready":
+            return 200, {}
         if name == "certificate":
             return 200, {"pem": certificates.issue(request["host"])[0]}
         import contents

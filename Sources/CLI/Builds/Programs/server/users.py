@@ -7,6 +7,7 @@ import shlex
 from typing import Any
 
 from resources import client
+from settings import SETTINGS
 
 PASSWORD: str = "Tidegate-local-password-1"
 
@@ -22,6 +23,16 @@ def token(request: dict[str, Any]) -> dict[str, str]:
         options = " ".join("--claim " + shlex.quote(f"{name}={value}") for name, value in claims.items())
         step = f"see the trigger's log in `tidegate dev`, or get a test token, which runs no trigger: tidegate token {options}"
         raise RuntimeError(f"{reason}; {step}") from error
+
+
+def with_scopes(access_token: str, scopes: list[str], pool_id: str) -> str:
+    """Cognito grants scopes only on its hosted sign-in page, so the token is signed again with the pool's key."""
+    if SETTINGS["upstream"]:
+        raise RuntimeError("only the built-in AWS server adds scopes to a user's token; leave out --user or --scope")
+    from ministack.services import cognito
+    claims = cognito._token_claims(access_token)
+    claims["scope"] = " ".join(dict.fromkeys(claims.get("scope", "").split() + scopes))
+    return str(cognito._signed_jwt(claims, pool_id, "access"))
 
 
 def sign_in(request: dict[str, Any]) -> dict[str, str]:
@@ -65,4 +76,6 @@ def sign_in(request: dict[str, Any]) -> dict[str, str]:
         raise RuntimeError(f"{error} If the user has another password, pass it with --password.") from error
     if "AuthenticationResult" not in result:
         raise RuntimeError(f"the pool responds with the challenge {result['ChallengeName']}; use a test token, without --user")
+    if request.get("scopes"):
+        return {"token": with_scopes(result["AuthenticationResult"]["AccessToken"], request["scopes"], pool_id)}
     return {"token": result["AuthenticationResult"]["AccessToken" if request["access"] else "IdToken"]}
