@@ -36,7 +36,7 @@ class CarryingSink: ResponseSink {
     return .take
   }
   /// Bytes of a body that are there with its head, as a rule.
-  private static let atOnce = 64 << 10
+  static let atOnce = 64 << 10
   private static let headBytesMax = 64 << 10
 
   override func body(_ bytes: UnsafeRawBufferPointer, _ worker: Worker) {

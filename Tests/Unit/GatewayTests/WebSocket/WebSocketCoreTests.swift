@@ -61,11 +61,11 @@ import Testing
   func onlyAMinorityIsCutOffAndOnlyForAMinute(peers: UInt64, lost: UInt64, isCutOff: Bool) {
     var silent = SilentPeers()
     for peer in 0..<lost { silent.note(peer, now: 0) }
-    let found: [Bool] = [1, 59, 62, 65].map { (seconds: UInt64) in
+    let found: [Bool] = [1, 4, 59, 62, 65].map { (seconds: UInt64) in
       silent.update(readyPeers: Set(lost..<peers), now: seconds * Self.second)
       return silent.isCutOff(now: seconds * Self.second)
     }
-    #expect(found == [isCutOff, isCutOff, isCutOff, false])
+    #expect(found == [lost > 1, isCutOff, isCutOff, isCutOff, false])
   }
 
   @Test(arguments: [(SocketPeerMessage.ProbeResult.current, 0, 1), (.moved, 0, 0), (.restarted, 1, 0)])

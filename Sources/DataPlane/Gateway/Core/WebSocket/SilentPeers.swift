@@ -10,6 +10,8 @@ struct SilentPeers: Sendable {
 
   private var silentAt: [UInt64: UInt64] = [:]
   private var cutOffUntil: UInt64 = 0
+  /// An isolated node suspects its peers one by one, so in a large cluster the first is dead before most are missed.
+  private var isLosingPeers: Bool = false
 
   /// Call it when a peer is suspected, and again when it is declared dead.
   mutating func note(_ peer: UInt64, now: UInt64) { silentAt[peer] = now }
@@ -19,13 +21,15 @@ struct SilentPeers: Sendable {
     silentAt = silentAt.filter { peer, time in
       now < time + (readyPeers.contains(peer) ? SilentPeers.returnNanoseconds : SilentPeers.partitionNanoseconds)
     }
-    let isInMinority: Bool = silentAt.keys.count { !readyPeers.contains($0) } > readyPeers.count + 1
+    let missing: [UInt64] = silentAt.keys.filter { !readyPeers.contains($0) }
+    isLosingPeers = missing.count { isExpectedBack($0, now: now) } > 1
+    let isInMinority: Bool = missing.count > readyPeers.count + 1
     if isInMinority { cutOffUntil = now + SilentPeers.rejoinNanoseconds }
   }
 
   /// Whether commands for the peer's connections should wait for its return.
   func isExpectedBack(_ peer: UInt64, now: UInt64) -> Bool { silentAt[peer].map { now < $0 + SilentPeers.returnNanoseconds } ?? false }
 
-  /// Whether this node has lost most of its cluster, so that the nodes it believes dead probably still serve.
-  func isCutOff(now: UInt64) -> Bool { now < cutOffUntil }
+  /// Whether this node has lost most of its cluster or may be about to. The nodes that it believes dead may then still serve.
+  func isCutOff(now: UInt64) -> Bool { isLosingPeers || now < cutOffUntil }
 }
