@@ -70,6 +70,14 @@ class Installation(BuildCase):
         self.assert_body(dev, "1.0")
         self.assertEqual({path.name for path in self.cache.rglob("*-1.0.dist-info")}, {"top-1.0.dist-info"})
 
+    def test_a_handler_and_its_modules_may_look_like_tests(self) -> None:
+        for name in ("top", "near"):
+            wheel(self.wheels, name, "1.0")
+        dev = self.serve({"template.yaml": template(Hello=python(Handler="smoke_test.handler")), "requirements-dev.txt": "top\nnear",
+                          "src/smoke_test.py": "import unittest, top, ab_test\n" + versions("top", "near"),
+                          "src/ab_test.py": "import near\ndef test_significance(rows): assert rows"})
+        self.assert_body(dev, "1.0 1.0")
+
     def test_declared_bounds_and_package_patterns_get_no_warning(self) -> None:
         wheel(self.wheels, "pandas", "1.5", requires="numpy (<2,>=1)")
         wheel(self.wheels, "numpy", "1.26")

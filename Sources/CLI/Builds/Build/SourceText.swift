@@ -29,11 +29,30 @@ public struct SourceText {
     return text.range(of: framework, options: .regularExpression) != nil || text.contains("def test_") && text.contains(" assert ")
   }
 
-  /// The top-level names of the modules that are imported unconditionally, except by tests.
-  var imports: Set<String> {
-    let lines: [Substring] = files.filter { !SourceText.isTest($0) }.flatMap {
-      (BuildFiles.text($0) ?? "").split(whereSeparator: \.isNewline)
+  /// The tests that neither a handler's name nor other code refers to.
+  private func unusedTests(handlers: [String]) -> Set<String> {
+    func module(_ file: String) -> Substring { BuildFiles.name(file).dropLast(".py".count) }
+    let entries: Set<Substring> = Set(handlers.flatMap { $0.split { "./".contains($0) }.dropLast() })
+    var tests: Set<String> = Set(files.filter { !entries.contains(module($0)) && SourceText.isTest($0) })
+    var pending: [String] = files.filter { !tests.contains($0) }
+    while !tests.isEmpty, let file = pending.popLast() {
+      let text: Data = Data((BuildFiles.text(file) ?? "").utf8)
+      // A plain `test` is too common a word to count outside an import.
+      let used: Set<String> = tests.filter { test in
+        let name: String = String(module(test))
+        let signs: [String] = name.contains("_") ? [name] : ["import \(name)", "\(name) import"]
+        return signs.contains { text.range(of: Data($0.utf8)) != nil }
+      }
+      tests.subtract(used)
+      pending += used
     }
+    return tests
+  }
+
+  /// The top-level names of the modules that are imported unconditionally, except by tests.
+  func imports(handlers: [String]) -> Set<String> {
+    let tests: Set<String> = unusedTests(handlers: handlers)
+    let lines: [Substring] = files.filter { !tests.contains($0) }.flatMap { (BuildFiles.text($0) ?? "").split(whereSeparator: \.isNewline) }
     let names: [Substring] = lines.flatMap { line -> [Substring] in
       line.hasPrefix("import ") ? line.dropFirst(7).split(separator: ",") : line.hasPrefix("from ") ? [line.dropFirst(5)] : []
     }
