@@ -275,7 +275,8 @@ class TerraformProjects(BuildCase):
         with Dev(self.folder, environment=self.environment) as dev:
             for text in ("aws_lambda_function.reader: its code", "`--code Reader=...`", "Call one: tidegate invoke reader",
                          "skipped aws_iam_role, because it is not part of an API here: aws_iam_role.ci", "add an aws_lambda_function_url",
-                         "locally: aws_s3_object.unbuilt\n", "[1] is invalid (it has the same key as aws_dynamodb_table_item.twice[0])"):
+                         "locally: aws_s3_object.unbuilt, aws_s3_object.unread\n",
+                         "[1] is invalid (it has the same key as aws_dynamodb_table_item.twice[0])"):
                 self.assertIn(text, dev.process.output)
         write(self.folder, {
             "services/one/app.py": handler("common.data.read()", "common.data"), "services/two/app.py": handler("'wrong'"),

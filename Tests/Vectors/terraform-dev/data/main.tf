@@ -11,13 +11,22 @@ resource "aws_lambda_function" "reader" {
 resource "aws_iam_role" "ci" { assume_role_policy = jsonencode({ Statement = [] }) }
 resource "aws_s3_bucket" "store" { bucket = "store" }
 resource "aws_s3_object" "all" {
-  for_each       = toset(["a", "b", "c", "d", "e"])
+  for_each       = toset(["a", "b", "c", "d"])
   bucket         = aws_s3_bucket.store.id
   key            = "/${each.key}"
   content_type   = "text/plain"
   source         = each.key == "a" ? "${path.module}/word.txt" : null
   content        = each.key == "b" ? "text" : each.key == "d" ? "" : null
   content_base64 = each.key == "c" ? base64encode("binary") : null
+}
+resource "aws_s3_object" "empty" {
+  bucket = aws_s3_bucket.store.id
+  key    = "e"
+}
+resource "aws_s3_object" "unread" {
+  bucket  = aws_s3_bucket.store.id
+  key     = "rates.json"
+  content = file("dist/rates.json")
 }
 resource "aws_s3_object" "unbuilt" {
   bucket = aws_s3_bucket.store.id

@@ -169,7 +169,10 @@ class Template:
         if "item" in given:
             return None if re.search(r'"BS?"\s*:\s*["\[]', str(given["item"])) else str(given["item"])
         text = json.dumps(given)
-        if "key" in given and "source" not in given and self.inline_bytes + len(text) <= INLINE_BYTES_MAX:
+        # An argument that could not be evaluated is null.
+        bodies = [resource.attributes[name] for name in ("content", "content_base64", "source") if name in resource.attributes]
+        is_known = not bodies or any(body is not None for body in bodies)
+        if "key" in given and "source" not in given and is_known and self.inline_bytes + len(text) <= INLINE_BYTES_MAX:
             self.inline_bytes += len(text)
             return text
         return text if "username" in given else None
