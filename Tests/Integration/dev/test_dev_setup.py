@@ -10,6 +10,18 @@ from support.serverless import command, template
 from test_build import python
 from test_dev_resources import IDS, TABLE, Case, project, resource, sub
 
+SILENT_SERVER = """import os, select, socket, tidegate_project
+def connections():
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        port = str(silent.getsockname()[1])
+        os.environ.update(TIDEGATE_AWS_REDIRECT=port, AWS_ENDPOINT_URL="http://127.0.0.1:" + port)
+        tidegate_project.await_server()
+        return len(select.select([silent], [], [], 0.2)[0])
+def handler(event, context):
+    __import__("boto3").client("s3")
+    tidegate_project.SERVER_DEADLINE = 0
+    return [connections(), connections()]
+"""
 SEED = """import boto3
 [stack] = boto3.client("cloudformation").describe_stacks(StackName="shop")["Stacks"]
 outputs = {each["OutputKey"]: each["OutputValue"] for each in stack["Outputs"]}
@@ -112,8 +124,12 @@ class FirstCalls(Case):
             files = project() | {"src/probe.py": f"import boto3\nboto3.client('{service}')\ndef handler(event, context): return 1"}
             dev = self.serve(files, TIDEGATE_MINISTACK_PYTHON="/bin/false")
             self.probe("")
-            dev.wait_for("POST /probe 200")
+            dev.wait_for("cannot start the local AWS server" if starts else "POST /probe 200")
             self.assertEqual("cannot start the local AWS server" in dev.process.output, starts)
+
+    def test_only_one_start_waits_for_a_silent_server(self):
+        self.serve(project() | {"src/probe.py": SILENT_SERVER})
+        self.assertEqual(self.probe(""), [1, 0])
 
     def test_hints_name_the_script_the_layer_and_the_edit(self):
         steps = {"boto3.client('dynamodb').scan(TableName=os.environ['Items'])['Items'][0]": "--setup 'python3 scripts/seed.py'\n",

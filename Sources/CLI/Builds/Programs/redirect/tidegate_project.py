@@ -40,14 +40,19 @@ def await_server() -> None:
     # Only `dev` has an endpoint for Lambda. `invoke` could end before the server is installed.
     is_local = os.environ.get("AWS_ENDPOINT_URL") == "http://127.0.0.1:" + port and "AWS_ENDPOINT_URL_LAMBDA" in os.environ
     services: set[str] = getattr(sys.modules.get("botocore.session"), "tidegate_services", set())
-    if not is_local or services <= {"lambda", "apigatewaymanagementapi"}:
+    # After one wait in vain, as in an outage of PyPI, no other start in this session waits.
+    marker = os.path.dirname(__file__) + "/server-is-late"
+    if not is_local or services <= {"lambda", "apigatewaymanagementapi"} or os.path.exists(marker):
         return
     # The hints do not watch this class of socket.
     with contextlib.suppress(Exception), contextlib.closing(_socket.socket()) as connection:
         connection.settimeout(max(SERVER_DEADLINE - time.monotonic(), 0.01))
         connection.connect(("127.0.0.1", int(port)))
         connection.sendall(b"POST /_tidegate/ready HTTP/1.0\r\nHost: localhost\r\nContent-Length: 2\r\n\r\n{}")
-        connection.recv(4096)
+        try:
+            connection.recv(4096)
+        except OSError:
+            open(marker, "w").close()
 
 
 def unusable(path: str, is_needed: bool) -> str:
