@@ -85,4 +85,4 @@ class Installation(BuildCase):
             "service": "shop", "provider": {"name": "aws", "runtime": PYTHON, "timeout": 29}, "package": {"exclude": ["venv/**"]},
             "functions": {"hello": {"handler": "index.handler", "events": [{"httpApi": "GET /hello"}]}}}})
         self.assert_body(dev, "1.26")
-        self.assertNotRegex(dev.process.output, "need numpy|apply only")
+        self.assertNotRegex(dev.process.output, "need numpy")

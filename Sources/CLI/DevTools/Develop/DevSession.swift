@@ -166,9 +166,6 @@ final class DevSession: DevelopmentSession {
     let conditions = FalseConditions(options: options.project, existing: Set(reader.stacks.flatMap(\.inventory.resources).map(\.logicalID)))
     return compiled.deployments.typedWarnings.flatMap { warning -> [String] in
       guard case .finding(let finding) = warning else { return ["warning: \(warning)"] }
-      // Python runs from its source here, so the patterns matter only to a deployment.
-      let isAboutPatterns: Bool = finding.message.hasPrefix("the patterns of `package` apply")
-      if isAboutPatterns, reader.stacks.flatMap(\.definition.recipes).allSatisfy({ $0.runtime.hasPrefix("python") }) { return [] }
       return conditions.split(finding).filter { !resources.resolves($0) }.map {
         "warning: \(RefusalAdvice.usingOptions($0.commandLineDescription))" + DevSession.step(after: $0)
       }
