@@ -75,17 +75,14 @@ extension StackDefinition {
   private static func reportUnused(_ stack: Stack) {
     let expansion: Expansion = stack.expansion
     var skipped: OrderedMap<[Resource]> = OrderedMap()
-    func isDisabled(_ resource: Resource) -> Bool {
-      let isRouting: Bool = ["AWS::Serverless::", "AWS::ApiGateway", "AWS::Lambda::Function"].contains(where: resource.type.hasPrefix)
-      return isRouting && resource.existence.isFalse
-    }
     for resource in stack.allResources where !resource.isUsed {
-      let reason: String = isDisabled(resource) ? "its condition is false" : "it is not part of an API here"
+      let condition: String = resource.written["Condition"].text.map { " " + Shown.text($0) } ?? ""
+      let reason: String = resource.existence.isFalse ? "its condition\(condition) is false" : "it is not part of an API here"
       let group: String = "\(Shown.text(resource.type)), because \(reason)"
       skipped.set(group, (skipped[group] ?? []) + [resource])
     }
     for (group, resources) in skipped.entries {
-      let topic: TemplateFinding.Topic = isDisabled(resources[0]) ? .disabledResources : .unusedResources(resources.map(\.id))
+      let topic: TemplateFinding.Topic = resources[0].existence.isFalse ? .disabledResources : .unusedResources(resources.map(\.id))
       let ids: String = resources.map { Shown.text($0.id) }.joined(separator: ", ")
       let step: String = PropertyAudit.intendedType(of: resources[0].type).map { "; did you mean \($0)?" } ?? ""
       expansion.warn(at: resources[0].origin, "skipped \(group): \(ids)\(step)", topic: topic)

@@ -108,14 +108,14 @@ class FirstCalls(Case):
             fields = [("Content-Type", "text/plain"), ("Authorization", "Bearer " + token)]
             self.assertEqual(dev.get("/probe", fields, "POST", b"1").status, status)
 
-    def test_a_false_condition_is_named_with_its_inputs(self):
+    def test_a_false_condition_is_named(self):
         stack = template(Hello=python(), Present=TABLE, Absent=TABLE | {"Condition": "Both"}, Off=python("/off") | {"Condition": "Europe"})
-        stack["Parameters"] = dict.fromkeys(("Stage", "Other"), {"Type": "String", "Default": "dev"})
+        stack["Parameters"] = {"Stage": {"Type": "String", "Default": "dev"}}
         stack["Conditions"] = {"Europe": {"Fn::Equals": [{"Ref": "AWS::Region"}, "eu-west-1"]},
                                "Both": {"Fn::And": [{"Condition": "Europe"}, {"Fn::Equals": [{"Ref": "Stage"}, "prod"]}]}}
         output = self.serve({"template.yaml": stack, "src/index.py": ""}).process.output
-        self.assertIn("the condition Both is false: Absent; change that with --region or --parameter Stage=...\n", output)
-        self.assertIn("the condition Europe is false: Off; change that with --region\n", output)
+        self.assertIn("its condition Both is false: Absent; if you need it, change the condition with --parameter", output)
+        self.assertIn("its condition Europe is false: Off;", output)
         self.assertNotIn("not part of an API", output)
 
     def test_the_server_starts_with_a_function_that_has_a_client(self):

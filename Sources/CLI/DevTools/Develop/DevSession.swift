@@ -163,18 +163,16 @@ final class DevSession: DevelopmentSession {
 
   /// The node does not know that the local server has the resources which it skips, nor who waived a web ACL.
   private func warnings(_ compiled: CompiledConfiguration) -> [String] {
-    let conditions = FalseConditions(options: options.project, existing: Set(reader.stacks.flatMap(\.inventory.resources).map(\.logicalID)))
-    return compiled.deployments.typedWarnings.flatMap { warning -> [String] in
-      guard case .finding(let finding) = warning else { return ["warning: \(warning)"] }
-      return conditions.split(finding).filter { !resources.resolves($0) }.map {
-        "warning: \(RefusalAdvice.usingOptions($0.commandLineDescription))" + DevSession.step(after: $0)
-      }
+    compiled.deployments.typedWarnings.compactMap { warning -> String? in
+      guard case .finding(let finding) = warning else { return "warning: \(warning)" }
+      let text: String = RefusalAdvice.usingOptions(finding.commandLineDescription)
+      return resources.resolves(finding) ? nil : "warning: \(text)" + DevSession.step(after: finding)
     }
   }
 
   /// What to do about a skipped resource, if a request may need it.
   private static func step(after finding: TemplateFinding) -> String {
-    if case .disabledResources = finding.topic { return "; to serve it, change the condition's input with --parameter" }
+    if case .disabledResources = finding.topic { return "; if you need it, change the condition with --parameter or --region" }
     if finding.message.hasPrefix("the service is served in ") { return "; change that with --region" }
     if finding.message.hasPrefix("`stepFunctions` ") { return "; it needs serverless-step-functions under `plugins`" }
     guard case .unusedResources = finding.topic else { return "" }
