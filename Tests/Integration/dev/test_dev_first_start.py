@@ -61,28 +61,11 @@ class Installation(BuildCase):
         with Dev(folder, environment=self.environment) as dev:
             self.assert_body(dev, "2.0 1.0")
 
-    def test_the_imports_of_tests_are_not_installed(self) -> None:
-        for name in ("top", "locust", "faker"):
-            wheel(self.wheels, name, "1.0")
-        dev = self.serve({"template.yaml": template(Hello=python(Handler="test_api.handler")), "requirements-dev.txt": "top\nlocust\nfaker",
-                          "src/test_api.py": "import top\n" + versions("top"), "src/load_test.py": "import locust",
-                          "src/test_names.py": "import faker\ndef test_name(): assert faker"})
-        self.assert_body(dev, "1.0")
-        self.assertEqual({path.name for path in self.cache.rglob("*-1.0.dist-info")}, {"top-1.0.dist-info"})
-
-    def test_a_handler_and_its_modules_may_look_like_tests(self) -> None:
-        for name in ("top", "near"):
-            wheel(self.wheels, name, "1.0")
-        dev = self.serve({"template.yaml": template(Hello=python(Handler="smoke_test.handler")), "requirements-dev.txt": "top\nnear",
-                          "src/smoke_test.py": "import unittest, top, ab_test\n" + versions("top", "near"),
-                          "src/ab_test.py": "import near\ndef test_significance(rows): assert rows"})
-        self.assert_body(dev, "1.0 1.0")
-
-    def test_declared_bounds_and_package_patterns_get_no_warning(self) -> None:
+    def test_declared_bounds_get_no_warning(self) -> None:
         wheel(self.wheels, "pandas", "1.5", requires="numpy (<2,>=1)")
         wheel(self.wheels, "numpy", "1.26")
         dev = self.serve({"index.py": versions("numpy"), "requirements.txt": "pandas==1.5", "serverless.yml": {
-            "service": "shop", "provider": {"name": "aws", "runtime": PYTHON, "timeout": 29}, "package": {"exclude": ["venv/**"]},
+            "service": "shop", "provider": {"name": "aws", "runtime": PYTHON, "timeout": 29},
             "functions": {"hello": {"handler": "index.handler", "events": [{"httpApi": "GET /hello"}]}}}})
         self.assert_body(dev, "1.26")
         self.assertNotRegex(dev.process.output, "need numpy")

@@ -17,8 +17,6 @@ public final class BuildContext {
   /// Lets a production build use other versions than a lock file names.
   var allowsUnlocked: Bool = false
   var remembersFailures: Bool = true
-  /// The handlers of all functions in a pass of `dev` or `invoke`.
-  var handlers: [String] = []
   /// Each repeats an installation on another thread, and returns whether its index works again.
   var retries: [@Sendable () -> Bool] = []
   public private(set) var notices: [String] = []

@@ -159,8 +159,7 @@ struct OtherManifests {
   /// The modules that the code imports and that neither Python nor these folders have.
   func absentImports(of code: String, besides folders: [String], where isWanted: (String) -> Bool) -> [String] {
     let present: Set<String> = OtherManifests.runtimeModules.union(([code] + folders).flatMap { BuildFiles.names(in: $0) })
-    let modules: [String] = SourceText(below: code).imports(handlers: context.handlers)
-      .subtracting(present.union(["aws_cdk", "constructs"]))
+    let modules: [String] = SourceText(below: code).imports.subtracting(present.union(["aws_cdk", "constructs"]))
       .filter { !present.contains($0 + ".py") && isWanted($0) }
     guard !modules.isEmpty, let python = builder.interpreter else { return [] }
     let arguments: [String] = [python.executable, "-I", "-S", "-c", OtherManifests.probe, modules.joined(separator: " "), code] + folders

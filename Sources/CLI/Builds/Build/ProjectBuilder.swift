@@ -34,7 +34,6 @@ public struct ProjectBuilder {
   /// Does only the work that edits have made necessary. A function that cannot be built carries the reason.
   public func build(_ recipes: [BuildRecipe], stack: String) -> Outcome {
     let context: BuildContext = BuildContext(root: ProjectBuilder.root(of: recipes), sessionFolder: sessionFolder, progress: progress)
-    context.handlers = recipes.map(\.handler)
     var manifest: BuildManifest = BuildManifest()
     for recipe in recipes {
       do { manifest.functions[recipe.logicalID] = try FunctionBuilder(recipe, context: context).build() } catch {

@@ -20,39 +20,9 @@ public struct SourceText {
   var isComplete: Bool { (1..<SourceText.filesMax).contains(files.count) }
   var isPython2: Bool { contains(SourceText.python2) }
 
-  /// The name alone does not tell, because a handler may be in `test_api.py`.
-  private static func isTest(_ file: String) -> Bool {
-    guard file.range(of: #"(/test_\w+|[/_]tests?|/conftest|/locustfile)\.py$"#, options: .regularExpression) != nil,
-      let text = BuildFiles.text(file), !text.contains("context):")
-    else { return false }
-    let framework: String = #"(?m)^(import|from) (pytest|unittest|locust|moto)\b"#
-    return text.range(of: framework, options: .regularExpression) != nil || text.contains("def test_") && text.contains(" assert ")
-  }
-
-  /// The tests that neither a handler's name nor other code refers to.
-  private func unusedTests(handlers: [String]) -> Set<String> {
-    func module(_ file: String) -> Substring { BuildFiles.name(file).dropLast(".py".count) }
-    let entries: Set<Substring> = Set(handlers.flatMap { $0.split { "./".contains($0) }.dropLast() })
-    var tests: Set<String> = Set(files.filter { !entries.contains(module($0)) && SourceText.isTest($0) })
-    var pending: [String] = files.filter { !tests.contains($0) }
-    while !tests.isEmpty, let file = pending.popLast() {
-      let text: Data = Data((BuildFiles.text(file) ?? "").utf8)
-      // A plain `test` is too common a word to count outside an import.
-      let used: Set<String> = tests.filter { test in
-        let name: String = String(module(test))
-        let signs: [String] = name.contains("_") ? [name] : ["import \(name)", "\(name) import"]
-        return signs.contains { text.range(of: Data($0.utf8)) != nil }
-      }
-      tests.subtract(used)
-      pending += used
-    }
-    return tests
-  }
-
-  /// The top-level names of the modules that are imported unconditionally, except by tests.
-  func imports(handlers: [String]) -> Set<String> {
-    let tests: Set<String> = unusedTests(handlers: handlers)
-    let lines: [Substring] = files.filter { !tests.contains($0) }.flatMap { (BuildFiles.text($0) ?? "").split(whereSeparator: \.isNewline) }
+  /// The top-level names of the modules that are imported unconditionally.
+  var imports: Set<String> {
+    let lines: [Substring] = files.flatMap { (BuildFiles.text($0) ?? "").split(whereSeparator: \.isNewline) }
     let names: [Substring] = lines.flatMap { line -> [Substring] in
       line.hasPrefix("import ") ? line.dropFirst(7).split(separator: ",") : line.hasPrefix("from ") ? [line.dropFirst(5)] : []
     }
