@@ -57,3 +57,11 @@ public protocol DevelopmentSession: AnyObject {
   func addingSteps(to faults: String) -> String
   func reportRefused(_ faults: [String])
 }
+
+extension DevelopmentSession {
+  /// Prints what is served, and retries what could not be installed.
+  func beginServing(_ compiled: CompiledConfiguration, _ state: ServerState) {
+    reportServing(compiled)
+    for failed in failedInstallations { state.controlPlane.deploymentRetries.withLock { $0 }?.note(failed) }
+  }
+}

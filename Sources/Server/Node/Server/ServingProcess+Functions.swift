@@ -27,12 +27,6 @@ extension ServingProcess {
     }
   }
 
-  /// Under `tidegate dev`, prints what is served and retries what could not be installed.
-  func continueDevelopment(serving compiled: CompiledConfiguration) {
-    dev?.reportServing(compiled)
-    for failed in dev?.failedInstallations ?? [] { state.controlPlane.deploymentRetries.withLock { $0 }?.note(failed) }
-  }
-
   /// The text of the configuration: the file with its secrets, or what `tidegate dev` generates.
   func configurationText() throws(CompileFault) -> [UInt8] {
     if let dev { return try dev.configuration() }

@@ -250,7 +250,7 @@ extension ServingProcess {
       }
     }
     pruneFunctionCode()
-    continueDevelopment(serving: compiled)
+    dev?.beginServing(compiled, state)
     mainCells.add(lifecycle.reloads)
     link.status("serving, revision \(revision)")
     log.info("reloaded", ["revision": JSONValue(revision)])

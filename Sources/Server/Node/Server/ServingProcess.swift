@@ -143,7 +143,7 @@ final class ServingProcess {
     }
     state.controlPlane.events.run(self)
     pruneFunctionCode()
-    continueDevelopment(serving: current)
+    dev?.beginServing(current, state)
     link.status("serving, revision \(revision)")
     log.info(
       "serving",
