@@ -8,6 +8,7 @@ struct NodeInstaller {
   private static let refusals: [String] = ["EUSAGE", "_LOCKFILE", "lockfile needs to be updated", "YN0028", "lockfile is frozen"]
   /// A file in an installation that says why it does not follow the lock file.
   private static let problemFile: String = "/.unlocked"
+  private static let quickRetries: [String] = ["--fetch-retry-mintimeout=100", "--fetch-retry-maxtimeout=1000"]
   /// They may hold the token of a registry.
   static let settingsNames: [String] = [".npmrc", ".yarnrc", ".yarnrc.yml", "bunfig.toml"]
 
@@ -42,7 +43,7 @@ struct NodeInstaller {
       files.contains { BuildFiles.text($0)?.contains("fetch-retr") == true }
       || environment.keys.contains { $0.lowercased().contains("fetch_retr") }
     return ["--no-audit", "--no-fund", "--no-update-notifier", "--loglevel=error"]
-      + (context.isProduction || isConfigured ? [] : ["--fetch-retry-mintimeout=100", "--fetch-retry-maxtimeout=1000"])
+      + (context.isProduction || isConfigured ? [] : quickRetries)
   }
 
   /// - Returns: the folder of the cache that stands for `root`.
@@ -108,6 +109,7 @@ struct NodeInstaller {
       }
       var arguments: [String] = [program] + tool.installOptions(isFrozen: isFrozen, withDevelopment: withDevelopment)
       if tool == .npm { arguments += NodeInstaller.npmOptions(settings: settings, context) + (locals.isEmpty ? [] : ["--install-links"]) }
+      if arguments.contains(NodeInstaller.quickRetries[0]), isCutOff(in: target) { arguments.append("--offline") }
       try context.run(
         ExternalCommand(arguments, in: target, adding: ["NODE_ENV": "", "YARN_NODE_LINKER": "node-modules", "NO_COLOR": "1"])
       ) { line in
@@ -139,6 +141,21 @@ struct NodeInstaller {
     if !locals.isEmpty, let other = lock?.deviation(among: published, in: [target + "/node_modules"]) {
       try depart("lacks \(other), which package.json needs; run `\(program) install`")
     }
+  }
+
+  /// Whether the registry of a version 1 lock file is unreachable. npm would silently try each package in turn, for many minutes.
+  private func isCutOff(in target: String) -> Bool {
+    guard let lock, lock.mentions(#""lockfileVersion":1"#) else { return false }
+    var ping: ExternalCommand = ExternalCommand(["npm", "ping"] + NodeInstaller.npmOptions(settings: settings, context), in: target)
+    ping.timeoutSeconds = 30
+    var registry: String?
+    _ = try? ping.run { line in
+      guard let start = line.range(of: "request to "), let end = line[start.upperBound...].range(of: "/-/ping") else { return }
+      registry = String(line[start.upperBound..<end.lowerBound])
+    }
+    guard let registry else { return false }
+    context.progress("warning: npm cannot reach \(registry); check the network or npm's `registry` setting, and start again")
+    return lock.mentions(registry)
   }
 
   // MARK: Manifests
