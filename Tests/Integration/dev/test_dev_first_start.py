@@ -1,12 +1,12 @@
-"""The first `tidegate dev` of a Python project: sample settings, what is installed, and which warnings apply."""
+"""The first `tidegate dev` of a project: what is found, what is installed, and which warnings apply."""
 import json
 import unittest
 
 import test_dev_clones as clones
-from support.harness import ROOT, full_only
+from support.harness import ROOT, free_port, full_only
 from support.registries import PYTHON, BuildCase, wheel
-from support.serverless import FRAMEWORKS, Dev, command, template, write
-from test_build import python, versions
+from support.serverless import FRAMEWORKS, Dev, command, function, template, write
+from test_build import python, requiring, versions
 from test_generated_projects import FLASK
 
 
@@ -39,6 +39,17 @@ class Samples(BuildCase):
         self.assertEqual(self.serve(files).get("/hello").status, 200)
 
 
+class Search(BuildCase):
+    def test_terraform_is_offered_beside_templates_without_an_api_and_a_file_of_types_is_not(self) -> None:
+        files = {f"{name}/template.yaml": template(**{name: python(Events={})}) for name in ("Start", "Stop")}
+        files |= {"infra/main.tf": 'resource "aws_apigatewayv2_api" "shop" {}',
+                  "types/serverless.ts": "export interface Settings { service: string; provider: object; functions: object }"}
+        result = command("dev", folder=self.project(files), environment=self.environment)
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("tidegate dev infra/main.tf", result.stderr)
+        self.assertNotIn("serverless.ts", result.stderr)
+
+
 class Installation(BuildCase):
     publish, use_uv, commit = clones.Packaging.publish, clones.Packaging.use_uv, clones.Packaging.commit
 
@@ -60,6 +71,18 @@ class Installation(BuildCase):
         self.commit(GIT_COMMITTER_DATE="2021-01-01T12:00:00Z")
         with Dev(folder, environment=self.environment) as dev:
             self.assert_body(dev, "2.0 1.0")
+
+    def test_an_old_npm_lock_file_does_not_wait_for_an_unreachable_registry(self) -> None:
+        self.npm.publish("left", "1.0.0")
+        for registry, status in ((f"http://127.0.0.1:{free_port()}", 500), (self.npm.url, 200)):
+            self.environment["npm_config_registry"] = registry
+            left = {"version": "1.0.0", "resolved": registry + "/left/-/left-1.0.0.tgz"}
+            dev = self.serve({"template.yaml": template(Hello=function()), "src/index.js": requiring("left"),
+                              "src/package.json": {"dependencies": {"left": "1"}},
+                              "src/package-lock.json": {"lockfileVersion": 1, "dependencies": {"left": left}}})
+            self.assertEqual(dev.get("/hello").status, status)
+            for text in (f"npm cannot reach {registry};", "--offline"):
+                self.assertEqual(text in dev.process.output, status == 500, dev.process.output)
 
     def test_declared_bounds_get_no_warning(self) -> None:
         wheel(self.wheels, "pandas", "1.5", requires="numpy (<2,>=1)")

@@ -61,6 +61,8 @@ public struct ServerlessProgram {
   public static func looksLikeConfiguration(_ file: String) -> Bool {
     guard let text = BuildFiles.text(file) else { return false }
     func has(_ pattern: String) -> Bool { text.range(of: pattern, options: .regularExpression) != nil }
+    let exportsOnlyTypes: Bool = has("export (type|interface) ") && !has("export(?! (type|interface) )")
+    if exportsOnlyTypes { return false }
     if BuildFiles.name(file).hasPrefix("serverless-compose.") || has("@serverless/typescript|serverless/aws") { return true }
     return ["service", "provider", "functions", "resources"].count { has(#"\b\#($0)["']?\s*[:,}]"#) } >= 2
   }

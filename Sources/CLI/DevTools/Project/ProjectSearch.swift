@@ -147,7 +147,9 @@ struct ProjectSearch {
     for file in applications.map(\.file) where !groups.joined().contains(file) {
       NodeCommands.complain("warning: \(Shown.text(file)) looks like a variant, backup or test, so it is skipped; name it to serve it")
     }
-    if groups.isEmpty { groups = TerraformModule.roots(among: folders).map { [$0] } }
+    // Templates without an API do not hide a Terraform project, unless 0.3.0 would serve them.
+    let offersTerraform: Bool = groups.isEmpty || rank == 1 && groups.count > 1 && !choosesAll
+    if offersTerraform { groups += TerraformModule.roots(among: folders).map { [$0] } }
     // A template that cannot be read is chosen too, so that its error is shown.
     let unread: [String] = files.filter { file in
       !all.contains { $0.file == file } && ProjectSearch.mentionsFunctions(file) && candidate(file) == nil
