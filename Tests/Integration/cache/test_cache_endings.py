@@ -197,23 +197,6 @@ class ThreeNodes(unittest.TestCase):
             client.flush()
             self.assertTrue(client.finish(stream).body == body)
 
-    def test_a_short_body_goes_on_when_its_owner_dies_during_the_fill(self):
-        self.start()
-        path, owner = self.ranked()
-        is_killed = threading.Event()
-
-        def respond(exchange):
-            exchange.send(b"HTTP/1.1 200 OK\r\nCache-Control: max-age=600\r\nContent-Length: 10\r\n\r\nfirst")
-            is_killed.wait(DEADLINE)
-            exchange.send(b" last")
-        self.nodes.upstream.on(None, respond)
-        with http2.Client(self.nodes["a"].port()) as client:
-            stream = client.start("GET", path)
-            client.until(lambda: client.streams[stream].fields, "the head has come")
-            self.nodes.kill(owner)
-            is_killed.set()
-            self.assertEqual(client.finish(stream).body, b"first last")
-
     def test_who_has_begun_to_take_a_copy_gets_nothing_of_an_owner_that_answers_late(self):
         self.start(HEDGING)
         body = random.Random(1).randbytes(900_000)

@@ -23,10 +23,8 @@ class CarryingSink: ResponseSink {
   /// on with, the client gets as they come.
   func take(_ answer: HeadFields, _ status: Int, hasBody: Bool, isStored: Bool, _ worker: Worker) -> Choice {
     let length = Framing.length(answer, hasBody: hasBody)
-    // While the owner fills its cache, even a short body follows at the origin's pace.
-    let isFilling: Bool = isStored && request.reply.request?.pointee.cacheOutcome == .miss
     guard status == 200 || status == 206, answer.bytes.count < CarryingSink.headBytesMax, !answer.has("trailer"),
-      length.map({ $0 > (isFilling ? 0 : CarryingSink.atOnce) }) ?? isStored
+      length.map({ $0 > CarryingSink.atOnce }) ?? isStored
     else { return .graft(request.reply) }
     let never = CacheTerms(requestTime: 0, responseTime: 0, freshFor: 0)
     let head = Fill.Head(status: status, text: StoredHead.unframed(answer), terms: never, length: length, variance: .none, variant: [])
@@ -36,7 +34,7 @@ class CarryingSink: ResponseSink {
     return .take
   }
   /// Bytes of a body that are there with its head, as a rule.
-  static let atOnce = 64 << 10
+  private static let atOnce = 64 << 10
   private static let headBytesMax = 64 << 10
 
   override func body(_ bytes: UnsafeRawBufferPointer, _ worker: Worker) {

@@ -97,9 +97,7 @@ extension CacheRequest {
     owners = []
     if directives.onlyIfCached { return reply.fail(.upstreamReset) }
     let sink = ResumeSink(self, head, taken: taken, isOfNode: false)
-    // A short body is cheap to compare, which also catches an origin that changed it without changing its tag.
-    let isShort: Bool = head.length.map { $0 <= CarryingSink.atOnce } ?? false
-    let rest = isShort ? [] : ByteRanges.askingForRest(of: HeadFields(head: head.text), behind: taken.count)
+    let rest = ByteRanges.askingForRest(of: HeadFields(head: head.text), behind: taken.count)
     let text = isPart ? FetchHead.whole(fields) : FetchHead.make(fields, validating: nil, also: rest)
     resume(sink, worker.fetch(text, by: forward, like: exchange, origin: question?.origin, sink))
   }
