@@ -1,5 +1,6 @@
 """The first `tidegate dev` of a project: what is found, what is installed, and which warnings apply."""
 import json
+import os
 import unittest
 
 import test_dev_clones as clones
@@ -83,6 +84,16 @@ class Installation(BuildCase):
             self.assertEqual(dev.get("/hello").status, status)
             for text in (f"npm cannot reach {registry};", "--offline"):
                 self.assertEqual(text in dev.process.output, status == 500, dev.process.output)
+
+    def test_a_crash_of_npm_with_exit_code_0_fails_the_build(self) -> None:
+        write(self.wheels, {"npm": "#!/bin/sh\necho 'npm error Exit handler never called!'"})
+        (self.wheels / "npm").chmod(0o755)
+        self.environment["PATH"] = f"{self.wheels}:{os.environ['PATH']}"
+        folder = self.project({"template.yaml": template(Hello=function()), "src/index.js": requiring("left"),
+                               "src/package.json": {"dependencies": {"left": "1"}}})
+        result = command("build", folder=folder, environment=self.environment)
+        self.assertEqual(result.returncode, 1)
+        self.assertIn("npm stopped before it finished", result.stdout + result.stderr)
 
     def test_declared_bounds_get_no_warning(self) -> None:
         wheel(self.wheels, "pandas", "1.5", requires="numpy (<2,>=1)")

@@ -110,12 +110,16 @@ struct NodeInstaller {
       var arguments: [String] = [program] + tool.installOptions(isFrozen: isFrozen, withDevelopment: withDevelopment)
       if tool == .npm { arguments += NodeInstaller.npmOptions(settings: settings, context) + (locals.isEmpty ? [] : ["--install-links"]) }
       if arguments.contains(NodeInstaller.quickRetries[0]), isCutOff(in: target) { arguments.append("--offline") }
+      var hasCrashed: Bool = false
       try context.run(
         ExternalCommand(arguments, in: target, adding: ["NODE_ENV": "", "YARN_NODE_LINKER": "node-modules", "NO_COLOR": "1"])
       ) { line in
         if NodeInstaller.refusals.contains(where: { line.contains($0) }) { isRefused = true }
+        if line.contains("Exit handler never called") { hasCrashed = true }
         return true
       }
+      // npm 10 can end this way, with exit code 0, when its downloads fail.
+      if hasCrashed { throw FunctionError("npm stopped before it finished; check that its registry can be reached, and start again") }
     }
     func depart(_ reason: String) throws {
       let problem: String = BuildFiles.shown(lock?.path ?? root + "/package.json") + " " + reason
