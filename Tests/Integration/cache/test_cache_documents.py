@@ -136,6 +136,15 @@ class Documents(unittest.TestCase):
         with self.assertRaises(Truncated):
             self.nodes[0].get("/dev/hasty/stalls")
 
+    def test_the_integrations_timeout_ends_a_resumed_body_that_stalls(self):
+        gate = Gated(self.upstream, "/stalls-long", LARGE[:100_000], b"b")
+        self.addCleanup(gate.go.set)
+
+        def expect_truncation(node):
+            with self.assertRaises(Truncated):
+                node.get("/dev/hasty/stalls-long")
+        all_of([lambda node=node: expect_truncation(node) for node in self.nodes])
+
     def test_clients_of_all_nodes_follow_one_fetch_and_may_leave_it(self):
         gate = Gated(self.upstream, "/gated", b"a" * 100, b"b" * 100)
         self.addCleanup(gate.go.set)

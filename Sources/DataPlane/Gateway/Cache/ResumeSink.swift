@@ -9,6 +9,8 @@ final class ResumeSink: CarryingSink {
   private let before: HeadFields
   private let hadAlready: BodyPrefix
   private var seen = BodyPrefix()
+  /// How long an integration's body may stall. Nil for a response from another node, which applies the limit to its own fill.
+  private var stallNanosecondsMax: UInt64?
 
   /// - Parameter taken: what the client has.
   init(_ request: CacheRequest, _ head: Fill.Head, taken: BodyPrefix, isOfNode: Bool) {
@@ -25,7 +27,11 @@ final class ResumeSink: CarryingSink {
   override func head(_ head: UnsafeRawBufferPointer, status: Int, hasBody: Bool, _ worker: Worker) -> Choice {
     let fields = HeadFields(head: head)
     guard let carried else { return .drop }
-    if request.plan.operation != nil { worker.endBound(of: fetch) }
+    if request.plan.operation != nil {
+      worker.endBound(of: fetch)
+      if !isOfNode, request.reply.isOpen { stallNanosecondsMax = request.forward.pointee.requestTimeout }
+      restartStallTimer(worker)
+    }
     if isOfNode && (status >= 500 || OwnerSink.isRefusal(head, status)) { return goElsewhere(carried, worker) }
     if status == 206 && carried.status == 200 {
       // RFC 9110 §15.3.7: such a part need not repeat the other fields.
@@ -65,8 +71,20 @@ final class ResumeSink: CarryingSink {
     return .drop
   }
 
+  private func restartStallTimer(_ worker: Worker) {
+    if let stallNanosecondsMax { worker.bound(fetch, to: stallNanosecondsMax) }
+  }
+
+  override func isBlocked(_ worker: Worker) -> Bool {
+    let isBlocked = super.isBlocked(worker)
+    // Time spent waiting for a slow client does not count against the backend.
+    if stallNanosecondsMax != nil { isBlocked ? worker.endBound(of: fetch) : restartStallTimer(worker) }
+    return isBlocked
+  }
+
   override func body(_ bytes: UnsafeRawBufferPointer, _ worker: Worker) {
     if carried == nil { return }
+    restartStallTimer(worker)
     let missing = min(hadAlready.count - seen.count, bytes.count)
     if missing > 0 {
       seen.extend(UnsafeRawBufferPointer(rebasing: bytes[..<missing]))
