@@ -109,6 +109,8 @@ public struct TemplateFinding: Hashable, Sendable, CustomStringConvertible {
     case disabledResources
     /// A function that cannot run and that no API calls.
     case skippedFunction(logicalID: String)
+    /// The function with this logical id runs without a layer that is stored at AWS.
+    case absentLayer(function: String)
     case apiKeyValue
     /// The input already contains the marker of this missing value.
     case reservedMarker(name: String)

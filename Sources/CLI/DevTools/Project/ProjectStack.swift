@@ -53,8 +53,7 @@ struct ProjectStack {
 
   /// Tells the hints in a function that it runs without one of its layers.
   func layerVariables(of logicalID: String) -> [String: String] {
-    let warning: String = "\(Shown.text(logicalID)): it runs without a layer"
-    return definition.findings.contains { $0.message.hasPrefix(warning) } ? ["TIDEGATE_LACKS_LAYER": "1"] : [:]
+    definition.findings.contains { $0.topic == .absentLayer(function: logicalID) } ? ["TIDEGATE_LACKS_LAYER": "1"] : [:]
   }
 
   func isAPIKey(_ name: String) -> Bool {

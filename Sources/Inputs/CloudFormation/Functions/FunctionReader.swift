@@ -9,6 +9,7 @@ struct FunctionReader {
   /// The unresolved names that keep the function from running.
   private(set) var unresolved: [String]
   private(set) var warnings: [(node: Node, message: String)] = []
+  private var absentLayers: [(node: Node, arn: String)] = []
   private(set) var recipe: BuildRecipe
   let built: BuiltFunction?
 
@@ -262,9 +263,17 @@ struct FunctionReader {
           unresolved.append(expansion.missing(arn, example: .path, at: item.origin, "the layer \(Shown.text(path)) does not exist"))
         }
       } else {
-        let line: String = "values: { \(JSONValue.string(arn).text()): PATH }"
-        warnings.append((item, "it runs without a layer that is stored at AWS; to use a local copy, add `\(line)`"))
+        absentLayers.append((item, arn))
       }
+    }
+  }
+
+  func reportWarnings() {
+    for (node, message) in warnings { resource.warn(at: node, message) }
+    for (node, arn) in absentLayers {
+      let line: String = "values: { \(JSONValue.string(arn).text()): PATH }"
+      let message: String = "it runs without a layer that is stored at AWS; to use a local copy, add `\(line)`"
+      resource.warn(at: node, message, topic: .absentLayer(function: resource.id))
     }
   }
 

@@ -44,7 +44,7 @@ enum StackFunctions {
         continue
       }
       expansion.besideRoutes(if: !routed.contains(name)) { expansion.demand(reader.unresolved) }
-      for (node, message) in reader.warnings { resource.warn(at: node, message) }
+      reader.reportWarnings()
       if let other = owners.updateValue(resource.id, forKey: name) {
         if resource.existence.doubts.isEmpty {
           resource.fail("\(Shown.text(other)) has the function name \(Shown.text(name)) too; rename one")
