@@ -145,7 +145,7 @@ public struct TemplateFinding: Hashable, Sendable, CustomStringConvertible {
   public var listsSkippedResources: Bool {
     switch topic {
     case .unusedResources, .disabledResources: true
-    case .skippedFunction, .apiKeyValue, .reservedMarker, nil: false
+    case .skippedFunction, .absentLayer, .apiKeyValue, .reservedMarker, nil: false
     }
   }
 
