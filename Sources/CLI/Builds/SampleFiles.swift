@@ -26,6 +26,14 @@ public enum SampleFiles {
       .map { prefix + $0 }.filter { !BuildFiles.exists($0) }
   }
 
+  /// The settings file of Chalice or Zappa that this file is a sample of.
+  public static func marker(ofSample file: String) -> String? {
+    let path: String = BuildFiles.absolute(file)
+    let copy: String = BuildFiles.parent(path) + target(of: "/" + BuildFiles.name(path))
+    let isMarker: Bool = FrameworkProject.markers.contains { $0.kind != .cdk && copy.hasSuffix("/" + $0.name) }
+    return isMarker && copy != path && BuildFiles.exists(path) ? BuildFiles.shown(copy) : nil
+  }
+
   /// What Windows or macOS would find at an absent path. They ignore case, and Windows accepts backslashes.
   public static func respelled(_ file: String) -> String? {
     guard !BuildFiles.exists(file) else { return nil }

@@ -174,7 +174,7 @@ class Hints(BuildCase):
         dev = self.serve({"src/index.py": CODE, "template.yaml": stack})
         body = dev.get("/Prod/hello").body
         self.assertEqual(body.count(b"Office"), 1)
-        self.assertIn(b"the option that `tidegate dev` prints", body)
+        self.assertIn(b"the step that `tidegate dev` prints", body)
         dev.wait_for("GET /Prod/hello 501")
         self.assertNotRegex(dev.process.output, "--parameter Office=.*--parameter Office=")
 

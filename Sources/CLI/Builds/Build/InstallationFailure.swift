@@ -37,6 +37,7 @@ struct InstallationFailure {
     if text.contains(InstallationFailure.projectIndexNote) {
       return "check that it can be reached, or set PIP_INDEX_URL to another (https://pypi.org/simple only if no package is private)"
     }
+    if cause == nil, isFromNetwork { return "a download failed, so check that its index can be reached, and start again" }
     guard let cause else { return "correct that list, or check that its index can be reached" }
     if cause.range(of: InstallationFailure.absentTool, options: .regularExpression) != nil {
       return "install a compiler, pkg-config and the development files of the system library that it wraps, and start again"

@@ -59,7 +59,7 @@ struct DevProject {
       let isTemplate: Bool = StackDefinition.isTemplate(root)
       try reader.read((isTemplate ? [file] : []) + options.siblings, evaluations: options.project.evaluations)
       let documents: [Served] = isTemplate ? [] : [try document(file, options)]
-      notices += reader.warnings.map { "warning: \($0)" } + reader.builds.flatMap(\.notices)
+      notices += reader.warnings.map { "warning: \($0)" } + reader.builds.flatMap(\.notices).filter { [notices] in !notices.contains($0) }
       let stacks: [Served] = reader.stacks.compactMap {
         stack($0, isMain: $0.settings.template == file && !reader.stacks.contains(where: \.isServed))
       }
@@ -112,6 +112,10 @@ struct DevProject {
     for finding in stack.definition.findings {
       if case .missing(let name, _) = finding.kind, let warning = warning(aboutInvalidResourceOf: name) {
         mistakes[name] = warning
+      } else if case .missing(let name, _) = finding.kind, let bucket = UndeclaredResources.invalidBucket(ofQueue: name, in: stack) {
+        notices.append(
+          "warning: a trigger is not started, because \"\(Shown.text(bucket))\" is not a valid bucket name; "
+            + "change it to one such as my-bucket")
       } else if let notice = DevProject.notice(finding) {
         notices.append(notice + RefusalAdvice.exampleIssuer(for: finding, in: stack))
       }

@@ -85,7 +85,7 @@ struct RefusalAdvice: Sendable {
       if let failure { return String(failure.trimmingPrefix("warning: ")) }
     }
     let rules: [(pattern: String, step: String)] = [
-      (#"(the value "([^"]+)" is missing for [^;]+); supply it with the option that `tidegate dev` prints"#, "$1; pass `--value '$2'=...`"),
+      (#"(the value "([^"]+)" is missing for [^;]+); follow the step that `tidegate dev` prints"#, "$1; pass `--value '$2'=...`"),
       (#"`(value|parameter)s: \{ "?([^"`]+?)"?: (VALUE|PATH|ignore) \}`"#, "`--$1 '$2'=$3`"),
       (#"(`--\w+) '([\w:./-]+)'="#, "$1 $2="), ("add `--", "pass `--"), ("=VALUE`", "=...`"), ("=PATH`", "=FOLDER`"),
       ("is not an IP address or a CIDR range$", "$0; replace it with one, such as 127.0.0.1/32 for this machine"),

@@ -39,6 +39,10 @@ struct ProjectSearch {
       guard BuildFiles.isFolder(folder) else { throw FunctionError("--all searches a folder, and \(Shown.text(folder)) is not one") }
       if !ProjectSearch.templates(below: folder).files.isEmpty { return addingSharedData(to: try choose(in: folder)) }
     }
+    if let named, let marker = SampleFiles.marker(ofSample: named) {
+      let copy: String = BuildFiles.exists(marker) ? "" : "run `\(ExternalCommand(["cp", named, marker]))`, fill in its values, and "
+      throw FunctionError("\(Shown.text(named)) is a sample of the settings; \(copy)name \(ExternalCommand([marker])) instead")
+    }
     var chosen: String? = named ?? ProjectOptions.conventionalFile
     let foundPackage: Bool = named == nil && chosen?.hasPrefix(".serverless/") == true
     if foundPackage, let source = ProjectOptions.serviceFiles.first(where: ProjectOptions.isProjectFile) {

@@ -181,7 +181,10 @@ final class ProjectStacks {
       if stacks[index].settings != stack.settings { try stacks[index].expand() }
       let absent: [String: String] = fillsParameters && aws?.target == .local ? LocalValues.absentSettings(of: index, in: stacks) : [:]
       for (name, value) in stacks[index].adopt(absent) {
-        warnings.append("\(Shown.text(name)) has no value, so it is \"\(value)\"; set it with --value")
+        let file: String = name.hasPrefix("file(") ? String(name.trimmingPrefix("file(").prefix { $0 != ")" }) : "."
+        let path: String = BuildFiles.absolute(file, in: BuildFiles.parent(BuildFiles.absolute(stack.settings.template)))
+        let creation: String = BuildFiles.exists(path) ? "" : ", or create the absent file \(Shown.text(BuildFiles.shown(path)))"
+        warnings.append("\(Shown.text(name)) has no value, so it is \"\(value)\"; set it with --value\(creation)")
       }
       for (name, value) in LocalValues.absentLayers(of: stack) where fillsParameters {
         stacks[index].settings.values[name] = value

@@ -69,6 +69,14 @@ struct UndeclaredResources {
     }
   }
 
+  /// The name of a trigger's bucket, if that name is why `connectBuckets` supplies no queue.
+  static func invalidBucket(ofQueue valueName: String, in stack: ProjectStack) -> String? {
+    guard let name = stack.inventory.outsideNotifications.first(where: { $0.valueName == valueName })?.bucket.stringValue else {
+      return nil
+    }
+    return MissingValue.names(in: name).isEmpty && NamedResource(address: "s3://" + name) == nil ? name : nil
+  }
+
   /// - Returns: its ARN.
   private mutating func createQueue(_ id: String, of stack: ProjectStack) -> String? {
     let entry: StackInventory.Entry = StackInventory.Entry(logicalID: id, type: NamedResource.Kind.queue.rawValue, properties: [:])
@@ -114,7 +122,7 @@ struct UndeclaredResources {
       outcomes.append(outcome)
     } else if resources.lookUp("dynamodb:" + named.name) == nil {
       warnings.append(
-        "no template declares the table \(named.name); if it is in DynamoDB, create it with your key in place of `id`: "
+        "no template creates the table \(named.name); if it is in DynamoDB, create it with your key in place of `id`: "
           + "--setup 'aws dynamodb create-table --table-name \(named.name) --billing-mode PAY_PER_REQUEST "
           + "--key-schema AttributeName=id,KeyType=HASH --attribute-definitions AttributeName=id,AttributeType=S'"
           + "; add a sort key to both lists, with KeyType=RANGE")

@@ -345,10 +345,13 @@ struct LaunchPlanner: Sendable {
   }
 
   private mutating func warnAboutVersion(_ definition: FunctionDefinition, _ language: String, _ interpreter: Interpreter) {
-    warn(
-      definition,
-      "its runtime is \(definition.runtime ?? ""), but it runs on \(language) \(interpreter.version) (\(interpreter.executable)); "
-        + "put the matching version on PATH if the difference matters")
+    let runtime: String = definition.runtime ?? ""
+    let actual: String =
+      "\(language) \(interpreter.version) (\(interpreter.executable)); put the matching version on PATH if the difference matters"
+    // A node's log names each function. Under `dev`, one line stands for all.
+    guard options.showsLambdaPaths else { return warn(definition, "its runtime is \(runtime), but it runs on \(actual)") }
+    let message: String = "functions with the runtime \(runtime) run on \(actual)"
+    if warnings.insert(message).inserted { options.warn(message) }
   }
 
   private mutating func warn(_ definition: FunctionDefinition, _ text: String) {

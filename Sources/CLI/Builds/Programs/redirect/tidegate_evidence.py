@@ -94,6 +94,35 @@ def release_step(error: BaseException) -> str:
     return ""
 
 
+def mismatch_step(error: BaseException, values: "dict[str, Any]") -> str:
+    """For a package that needs an attribute of another package's object, unless the project's code passed that object."""
+    absent = re.match(r"'(\w+)' object has no attribute '(\w+)'", str(error))
+    if not absent or hasattr(builtins, absent[1]) or absent[1] in [type(each).__name__ for each in values.values()]:
+        return ""
+    loaded = [vars(each) for each in list(sys.modules.values()) if type(each) is type(sys)]
+    homes = [each for each in loaded if issubclass(type(each.get(absent[1])), type) and each[absent[1]].__module__ == each["__name__"]]
+    owners = {project.release(each.get("__file__") or "") for each in homes}
+    owner, installed = owners.pop() if len(owners) == 1 else ("", "")
+    user, version = project.release(innermost(error).f_code.co_filename)
+    if owner in ("", user):
+        return ""
+    return f"{user} {version} probably does not fit {owner} {installed}; require {user}>{version}, or pin the {owner} that it was made for"
+
+
+def bytes_step(error: BaseException, values: "dict[str, Any]") -> str:
+    """For a library that calls decode() on a string. The project's code cannot remove that call."""
+    frame, number = list(traceback.walk_tb(error.__traceback__))[-1]
+    line = linecache.getline(frame.f_code.co_filename, number)
+    decoded = [id(value) for name, value in operands(line, frame.f_locals).items() if name + ".decode" in line]
+    entries = {f"{name}[{key!r}]": each for name, value in values.items() if type(value) is dict for key, each in value.items()}
+    given = [name for name, value in {**values, **entries}.items() if id(value) in decoded]
+    fact = f"{frame.f_code.co_name}() of {frame.f_globals.get('__name__')} needs bytes"
+    if given:
+        return f"{fact}; first convert `{given[0]}` with .encode()"
+    user, version = project.release(frame.f_code.co_filename)
+    return f"{fact}; if this line passes the string, convert it with .encode()" + (user and f", or else require {user}>{version}")
+
+
 def signature_step(function: "Any", error: BaseException) -> str:
     code = function.__code__
     if own_code.contains(code.co_filename):
@@ -144,11 +173,17 @@ def mistake(error: BaseException) -> str:
         return near and f"write {near}, or define {name}"
     if "builtin_function_or_method" in str(error) or "<class 'type'>" in str(error):
         return builtin_step(error, file, node, scope)
+    values = operands(source(file, node), scope)
+    if str(error) == "'str' object has no attribute 'decode'" and innermost(error) is not frame:
+        return bytes_step(error, values)
+    body = re.search(r"""\bloads\(((\w+)(?:\[|\.get\()["']body["'][\])])\)""", source(file, node))
+    if body and "not NoneType" in str(error) and values.get(body[1], "") is None and values[body[2]].get("httpMethod") == "GET":
+        return f"because this GET request has no body, write `loads({body[1]} or '{{}}')`, or send a JSON body"
     is_in_backend = "NoneType" in str(error) and re.search(r"/db/backends/\w+/base.py", innermost(error).f_code.co_filename)
     if is_in_backend or re.search(r"settings\.DATABASES|available database backend|attribute 'drivername'", str(error)):
         return trace(file, node, "DATABASES, SQLALCHEMY_DATABASE_URI")
     called = re.match(r"(?:\w+\.)*(\w+)\(\) (missing|takes|got) ", str(error))
-    for value in operands(source(file, node), scope).values() if innermost(error) is frame else []:
+    for value in values.values() if innermost(error) is frame else []:
         function = inspect.getattr_static(value, "__init__") if issubclass(type(value), type) else value
         function = function.__func__ if type(function) in (classmethod, staticmethod) else function
         if called and type(function) is type(mistake) and function.__name__ == called[1] and "'fp'" not in str(error):
@@ -299,7 +334,7 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
     package, version = project.release(innermost(error).f_code.co_filename)
     if package and type(error) in (KeyError, IndexError, AttributeError, TypeError):
         inside = f"this arose in {innermost(error).f_code.co_name}() of {package} {version}"
-        return f"{inside}; compare that version's documentation with {call}", "", cause
+        return mismatch_step(error, values) or f"{inside}; compare that version's documentation with {call}", "", cause
     return inputs.tagged("fallback", "correct " + call), "", cause
 
 

@@ -144,8 +144,18 @@ def module_advice(name: str, code: str) -> str:
     if "TIDEGATE_LACKS_LAYER" in os.environ:
         return f"the function runs without a layer that may have {name}; pass the --value in the warning above, or require its package"
     if not any(re.search("requirements|Pipfile|pyproject", each) for _, names in walk(PROJECT) for each in names):
-        return f"if {name} comes from a package, create requirements.txt in the function's folder, and list that package"
+        step = f"if {name} comes from a package, create requirements.txt in the function's folder, and list that package"
+        others = ", ".join(sorted(absent_imports() - {name})[:12])
+        return step + (others and "; these imports are not installed either: " + others)
     return ""
+
+
+def absent_imports() -> "set[str]":
+    """The modules that the function's files always import, and that neither Python nor the project has."""
+    from importlib.util import find_spec
+    imported = {each.split(".")[-1] for each in definitions(r"(?m)^(?:import|from(?= [\w.]+ import)) (\w+)")}
+    own = {name.split(".")[0] for _, names in walk(PROJECT) for name in names}
+    return {name for name in imported - own if name not in sys.modules and not find_spec(name)}
 
 
 def definitions(pattern: str) -> "list[str]":

@@ -117,6 +117,20 @@ def left_blank(file: str, line: int) -> "list[Any]":
     return [] if has_substitute else [each for block in blocks for each in ast.walk(block) if getattr(each, "lineno", 0) >= failed.lineno]
 
 
+def miscount_step(file: str, node: "Any", received: "dict[tuple[str, Any], str]") -> str:
+    """For `len` of DynamoDB's whole response. That is never 0, so an item would change nothing."""
+    for call in ast.walk(node.test if isinstance(node, ast.If) else ast.Pass() if hasattr(node, "body") else node):
+        if not isinstance(call, ast.Call) or getattr(call.func, "id", "") != "len" or not call.args:
+            continue
+        made = suppliers(file, node, getattr(call.args[0], "id", ""))
+        place, read = (made[0], getattr(made[0][1], "value", None)) if len(made) == 1 else ((file, node), call.args[0])
+        # The wrappers of boto3 have arguments in lower case, and may return a list.
+        is_raw = isinstance(read, ast.Call) and any(each.arg in ("KeyConditionExpression", "FilterExpression") for each in read.keywords)
+        if is_raw and inputs.kind_of(received.get(place)) == "no item":
+            return f'because len() at {own_code.shown(file)}:{call.lineno} counts the fields of the response, apply it to its ["Items"]'
+    return ""
+
+
 def trace(file: str, node: "Any", operand: str = "", suspects: "list[str] | None" = None) -> str:
     """The step for the nearest input at fault behind a statement or its operand. `suspects` limits the variables that it may blame."""
     level = suppliers(file, node, operand) if operand else [(file, node)]
@@ -133,7 +147,8 @@ def trace(file: str, node: "Any", operand: str = "", suspects: "list[str] | None
         read = [name for path, line, name in inputs.reads.copy() if (path, statement(path, line)) in without_default]
         read = [name for name in read if (refusal or suspects is None or name in suspects) and not re.fullmatch(inputs.SWITCH, name)]
         literals = [text for each in level for text in re.findall(r"""["']([\w./-]*\.\w+)["']""", source(*each))]
-        steps = [*(received.get(each, "") for each in level), inputs.variable_step(list(dict.fromkeys(read)))]
+        steps = [miscount_step(*each, received) for each in level]
+        steps += [*(received.get(each, "") for each in level), inputs.variable_step(list(dict.fromkeys(read)))]
         steps += [project.unusable(each, bool(needs_file)) for each in literals]
         steps += [f"because {own_code.shown(path)}:{each.lineno} has only a placeholder, put the real value there"
                   for path, each in level if refusal and re.match(SAMPLE_CREDENTIAL, source(path, each))]

@@ -154,7 +154,7 @@ def create_buckets_at_first_write() -> None:
         # The calls of unknown services arrive here too. Beside declared buckets, an absent one is probably misspelled.
         is_write = method in ("PUT", "POST") and key and "/s3/" in headers.get("authorization", "/s3/")
         if is_write and bucket not in s3._buckets and not SETTINGS.get("declares_buckets") and s3._create_bucket(bucket, b"")[0] == 200:
-            warn(f"no template declares the bucket {bucket}, so it is created")
+            warn(f"no template creates the bucket {bucket}, so it is created")
         return dispatch(method, bucket, key, headers, *others)
 
     s3._dispatch = serve
@@ -244,6 +244,8 @@ def absent_resource(host: str, path: str, request: bytes, response: bytes) -> tu
     elif is_misnamed:
         prefix = f"arn:aws:sns:{SETTINGS['region']}:{SETTINGS['account']}:" if kind == "topic" else ""
         step = f"change that to a valid name such as {prefix}{name}, and {step}"
+    elif kind == "table" and SETTINGS.get("declares_tables") and 0 < len(existing := sorted(tables.existing())) <= 3:
+        step += f"; if it should use {' or '.join(existing)} instead, give the code that name"
     return "misnamed" if is_misnamed else "", f"the code uses the {kind} {address}, which does not exist; {step}"
 
 

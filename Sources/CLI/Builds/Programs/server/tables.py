@@ -56,7 +56,7 @@ def create_as_defined(table: str) -> None:
     with contextlib.suppress(LookupError, *UNREADABLE):
         if dynamodb._create_table({**shape, "TableName": table, "BillingMode": "PAY_PER_REQUEST"})[0] == 200:
             dynamodb._tables[table][INFERRED] = defined_name is None
-            warn(f"no template declares the table {table}, so it is created as in {file}")
+            warn(f"no template creates the table {table}, so it is created as in {file}")
             return
     warn(f"the definition of the table {table} in {file} is invalid; correct it, or declare the table in a template for --resources")
 
@@ -158,14 +158,17 @@ def key_uses(table: str) -> list[KeyUse]:
     return [use for use, found in possible if found == {own} or not lacks_keys]
 
 
+def existing() -> list[str]:
+    return list(dynamodb._tables.keys())
+
+
 def similar(table: str) -> str:
     """The existing table that an absent one probably stands for. Names at AWS often have a stage or a random ending."""
     def folded(name: str) -> str:
         return name.lower().replace("-", "").replace("_", "")
 
-    names: list[str] = [name for name in dynamodb._tables.keys() if folded(name) == folded(table)]
-    names = names or [name for name in dynamodb._tables.keys()
-                      if table.startswith(name + "-") or name.startswith((table + "-", table + "_"))]
+    names: list[str] = [name for name in existing() if folded(name) == folded(table)]
+    names = names or [name for name in existing() if table.startswith(name + "-") or name.startswith((table + "-", table + "_"))]
     return names[0] if len(names) == 1 else ""
 
 
@@ -218,7 +221,7 @@ def create(table: str, item: Request, keys: list[list[str]]) -> None:
         "AttributeDefinitions": [{"AttributeName": name, "AttributeType": min(item[name])} for name in fitting[0]]})
     if response[0] == 200:
         dynamodb._tables[table][INFERRED] = True
-        warn(f"no template declares the table {table}, so it is created with the key in the code ({', '.join(fitting[0])}); "
+        warn(f"no template creates the table {table}, so it is created with the key in the code ({', '.join(fitting[0])}); "
              "for another key or for indexes, declare it in a template for --resources, and pass --reset")
 
 
@@ -256,7 +259,7 @@ def with_inferred_table(action: Callable[[Request], Any], empty: Request | None)
         is_undeclared = ":" not in table and table not in dynamodb._tables and not SETTINGS.get("declares_tables")
         if is_undeclared and (keys := keys_in_code(table)):
             if empty is not None:
-                warn(f"no template declares the table {table}; it is read as empty until the code writes to it")
+                warn(f"no template creates the table {table}; it is read as empty until the code writes to it")
                 return dynamodb.json_response(empty)
             create(table, request.get("Item") or request.get("Key") or {}, keys)
         return action(request)

@@ -50,7 +50,7 @@ extension StageCompiler {
 
   /// Skips a value that the shared settings lack too, because every route already reports it.
   mutating func report(missing names: [String], in user: String, at pointer: DocumentPointer) {
-    let supply: String = environment.isTolerant ? "supply it with the option that `tidegate dev` prints" : "supply it under `values`"
+    let supply: String = environment.isTolerant ? "follow the step that `tidegate dev` prints" : "supply it under `values`"
     for name in names {
       // The template reader gives such names to the values that a mistake leaves undefined.
       let isMistake: Bool = environment.isTolerant && name.hasPrefix("invalid-")

@@ -1,0 +1,100 @@
+"""`tidegate dev` names the cause of a failure where a nearer symptom would mislead."""
+import unittest
+
+from support.registries import PYTHON, BuildCase, wheel
+from support.serverless import command, template, write
+from test_build import python
+
+CODE: str = """import json
+def mismatch(event):
+    import elder
+    elder.send()
+def wrong_object(event):
+    import elder, wire
+    link = wire.Link()
+    elder.close(link)
+def library(event):
+    import elder
+    options = {"boundary": "text"}
+    elder.parse(options)
+def own(event):
+    event["path"].decode()
+def bodiless(event):
+    json.loads(event["body"])
+def table(name):
+    import boto3
+    return boto3.resource("dynamodb").Table(name)
+def whole(event):
+    found = table("users").scan(FilterExpression="attribute_exists(id)")
+    if len(found) > 0:
+        return {"statusCode": 422, "body": "taken"}
+def items(event):
+    found = table("users").scan(FilterExpression="attribute_exists(id)")["Items"]
+    if len(found) == 0:
+        return {"statusCode": 404, "body": "nobody"}
+def misnamed(event):
+    table("Person").scan()
+def handler(event, context):
+    return globals()[event["pathParameters"]["case"]](event)
+"""
+ELDER: str = """import wire
+def send(): wire.Link().proxies
+def close(stream): stream.close()
+def parse(settings): settings["boundary"].decode()
+"""
+STEPS: dict[str, str] = {
+    "mismatch": "elder 1.0 probably does not fit wire 2.0; require elder>1.0",
+    "wrong_object": "this arose in close() of elder",
+    "library": "parse() of elder needs bytes; first convert `options['boundary']`",
+    "own": "remove .decode()",
+    "bodiless": "this GET request has no body",
+    "whole": "taken; because len() at index.py:22 counts the fields",
+    "items": "nobody; because the table users has no matching item",
+    "misnamed": "if it should use users instead",
+}
+USERS: dict[str, object] = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "users"}}
+
+
+class Blame(BuildCase):
+    def test_hints_tell_similar_failures_apart(self) -> None:
+        wheel(self.wheels, "elder", "1.0", code=ELDER)
+        wheel(self.wheels, "wire", "2.0", code="class Link: pass")
+        stack = template(Hello=python("/{case}", kind="Api", Timeout=60, MemorySize=512), Users=USERS)
+        dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/requirements.txt": "elder\nwire"})
+        for case, step in STEPS.items():
+            dev.get("/Prod/" + case)
+            dev.wait_for(step)
+
+    def test_a_project_without_requirements_learns_all_absent_imports(self) -> None:
+        dev = self.serve({"template.yaml": template(Hello=python()), "src/near.py": "",
+                          "src/index.py": "import far\nimport csv\nimport near\nfrom remote.forms import Form"})
+        dev.get("/hello")
+        dev.wait_for("not installed either: remote")
+
+    def test_warnings_at_the_start_name_their_cause_once(self) -> None:
+        upload = {"s3": {"bucket": "<your bucket>", "existing": True}}
+        functions = {name: {"handler": "index.handler", "runtime": "nodejs4.3", "environment": {"USERS_TABLE": "users"},
+                            "events": [{"httpApi": "GET /" + name}]} for name in "ab"}
+        functions["c"] = {"handler": "index.handler", "events": [upload, {"httpApi": "GET /"}], "environment": "${file(env.yml):dev}"}
+        resources = {"Conditions": {"Never": {"Fn::Equals": ["a", "b"]}},
+                     "Resources": {"Users": USERS | {"Type": "AWS::DynamoDB::Table", "Condition": "Never"}}}
+        service = {"service": "shop", "provider": {"name": "aws", "runtime": PYTHON}, "functions": functions, "resources": resources}
+        output = self.serve({"serverless.yml": service, "index.py": CODE, "index.js": ""}).process.output
+        for text in ("the matching version", '"<your bucket>" is not a valid bucket name', "create the absent file env.yml",
+                     "its condition Never is false", "no template creates the table users"):
+            self.assertEqual(output.count(text), 1, f"{text}: {output}")
+        self.assertNotIn("needs a queue", output)
+
+    def test_a_named_sample_leads_to_the_settings_and_does_not_replace_them(self) -> None:
+        samples = {"zappa_settings_example.json": "zappa_settings.json", ".chalice/config.json.template": ".chalice/config.json"}
+        folder = self.project(dict.fromkeys(samples, "{}"))
+        for sample, settings in samples.items():
+            result = command("dev", sample, folder=folder)
+            self.assertEqual(result.returncode, 1)
+            self.assertIn(f"`cp {sample} {settings}`", result.stderr)
+            write(folder, {settings: "{}"})
+            self.assertIn(f"; name {settings} instead", command("dev", sample, folder=folder).stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
