@@ -34,6 +34,10 @@ def items(event):
         return {"statusCode": 404, "body": "nobody"}
 def misnamed(event):
     table("Person").scan()
+def raw(event):
+    "a" + b"b"
+def unused(event):
+    from wire import retired
 def handler(event, context):
     return globals()[event["pathParameters"]["case"]](event)
 """
@@ -50,6 +54,8 @@ STEPS: dict[str, str] = {
     "bodiless": "this GET request has no body",
     "whole": "taken; because len() at index.py:22 counts the fields",
     "items": "nobody; because the table users has no matching item",
+    "raw": "to a string with .decode()",
+    "unused": "has no retired there; remove it from the import",
     "misnamed": "if it should use users instead",
 }
 USERS: dict[str, object] = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "users"}}

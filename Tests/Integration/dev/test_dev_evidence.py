@@ -33,7 +33,7 @@ def second(body):
 def signature(body):
     shelf.Shelf(colour=1)
 def removed(body):
-    from shelf import drawer
+    from shelf import drawer; drawer()
 def outdated(body):
     import elder
 def renamed(body):

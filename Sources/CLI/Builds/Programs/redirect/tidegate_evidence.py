@@ -80,6 +80,9 @@ def release_step(error: BaseException) -> str:
         owner, installed = project.release(path)
         near = similar(name, list(members))
         edit = f"require {user}>{version}" if user else import_step(name, file) or near and "write " + near
+        is_imported = isinstance(node, ast.ImportFrom) and any(each.name == name and not each.asname for each in node.names)
+        if owner and not user and is_imported and not edit and len(project.definitions(rf"\b({name})\b")) == 1:
+            edit = "remove it from the import if nothing uses it"
         if owner and owner != user and ".vendored" not in module:
             return f"{owner} {installed} has no {name} there; {edit and edit + ', or '}{project.other_release(owner, installed)}"
         # In a circular import, the file has the name.
