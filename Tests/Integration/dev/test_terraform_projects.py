@@ -177,7 +177,7 @@ def handler(body: str, imports: str = "os") -> str:
 
 
 @unittest.skipUnless(TOFU.exists(), "OpenTofu is not installed; `make test` installs it if micromamba is there")
-class TerraformProjects(BuildCase):
+class TerraformCase(BuildCase):
     def setUp(self) -> None:
         super().setUp()
         # If a module were downloaded by mistake, this would keep the attempt on this machine.
@@ -186,6 +186,8 @@ class TerraformProjects(BuildCase):
         (self.cache / "bin/terraform").symlink_to(TOFU)
         self.environment["PATH"] = f"{self.cache}/bin:{self.environment.get('PATH', os.environ['PATH'])}"
 
+
+class TerraformProjects(TerraformCase):
     def test_a_module_in_the_json_syntax(self) -> None:
         code = "exports.handler = async () => ({statusCode: 200, body: process.env.TEXT});"
         self.assert_body(self.serve({"main.tf.json": JSON_MODULE, "src/index.js": code}), TEXT + "${kept}-b")

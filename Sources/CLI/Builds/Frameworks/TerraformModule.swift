@@ -6,6 +6,8 @@ public struct TerraformModule {
   private static let modulesMax: Int = 500
   private static let servedSigns: [String] = ["aws_lambda_function", "aws_api_gateway_rest_api", "aws_apigatewayv2_api"]
   private static let dataSigns: [String] = ["aws_dynamodb_table", "aws_s3_bucket", "aws_sqs_queue", "aws_sns_topic"]
+  /// The usual folders of environments other than development, in order of preference.
+  private static let environments: [String] = ["sandbox", "test", "qa", "uat", "stage", "staging", "stg", "prod", "production", "prd"]
 
   /// The absolute paths of this module and of the local modules that it calls, directly or not.
   private var folders: [String]
@@ -65,7 +67,7 @@ public struct TerraformModule {
     }
   }
 
-  /// One file of each root module with functions or APIs. Of several environments, only the one for development is returned.
+  /// One file of each root module with functions or APIs. Of several environments, only the nearest to development is returned.
   /// - Parameter folders: each is empty for the current folder, or ends with a slash.
   /// - Parameter withData: looks for tables, buckets, queues and topics instead.
   public static func roots(among folders: [String], withData: Bool = false) -> [String] {
@@ -79,6 +81,9 @@ public struct TerraformModule {
     let top: String = BuildFiles.absolute((folders.first ?? "") + ".")
     if let first = roots.first, first.module.folders[0] == top { return [first.file] }
     let development = roots.filter { ["dev", "development", "local"].contains(BuildFiles.name($0.module.folders[0])) }
-    return (development.count == 1 ? development : roots).map(\.file)
+    if development.count == 1 { return development.map(\.file) }
+    let ranks: [Int] = roots.compactMap { environments.firstIndex(of: BuildFiles.name($0.module.folders[0])) }
+    let areEnvironments: Bool = ranks.count == roots.count && Set(roots.map { BuildFiles.parent($0.module.folders[0]) }).count == 1
+    return areEnvironments ? zip(roots, ranks).filter { $0.1 == ranks.min() }.map(\.0.file) : roots.map(\.file)
   }
 }

@@ -12,7 +12,7 @@ import standins
 import variables
 from hcl import ProjectError
 from project import Project, shown
-from properties import HARMLESS, MAPPINGS, Resource, is_set
+from properties import MAPPINGS, Resource, ignored_arguments, is_set
 from rewrite import Copy, ModuleWriter
 from sources import Sources
 from template import Template
@@ -44,7 +44,8 @@ def explain(copy: Copy, error: str) -> str:
         return text
     expression = copy.expressions[int(markers[-1])]
     if lookup := re.search(r"\bdata\.(?!aws_(region|caller|partition|iam)|archive)[\w.-]+", expression.code):
-        text += f" To replace a look-up's placeholder, pass `--value terraform:{lookup[0]}=VALUE`."
+        value = "JSON" if "jsondecode" in expression.code else "VALUE"
+        text += f" To replace a look-up's placeholder, pass `--value terraform:{lookup[0]}={value}`."
     return f"{expression.place}: {text}"
 
 
@@ -95,8 +96,7 @@ def omissions(resources: list[Resource], used: set[str], template: str) -> list[
         "warning: these provisioners are not run, so run them yourself if a function needs their output": [
             f"{each.address} ({each.place})" for each in resources if each.has_provisioner and not each.address.endswith(".archive[0]")],
         "warning: these arguments have no effect locally": [
-            f"{each.kind}.{name}" for each in resources if each.kind in MAPPINGS
-            for name in each.arguments.keys() - MAPPINGS[each.kind].names.keys() if not HARMLESS.fullmatch(name)],
+            f"{each.kind}.{name}" for each in resources for name in ignored_arguments(each)],
         "warning: these values are placeholders (set one with --value terraform:NAME=VALUE)":
             re.findall(r"(?<![\w.])((?:data\.|module\.|[a-z]+_)[\w.-]{1,300})\.invalid\b", template)}
     return [f"{title}: {', '.join(sorted(set(names)))}" for title, names in lists.items() if names]

@@ -2,7 +2,7 @@
 import difflib
 import json
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from hcl import ProjectError
@@ -172,6 +172,16 @@ HARMLESS: re.Pattern[str] = re.compile(
 ACCESS_KINDS: re.Pattern[str] = re.compile(r"aws_(api_gateway_(method|authorizer)|apigatewayv2_(route|authorizer)|lambda_function_url)")
 # The optional arguments of other resources that restrict access.
 PROTECTIONS: set[str] = {"policy", "endpoint_configuration", "quota_settings", "throttle_settings", "source_arn", "source_account"}
+OBJECT_BODIES: tuple[str, ...] = ("content", "content_base64", "source")
+# By kind of declared data: the arguments that `write_item` in server/custom_resources.py applies, or that need nothing.
+DATA_ARGUMENTS: dict[str, set[str]] = {
+    **dict.fromkeys(("aws_s3_object", "aws_s3_bucket_object"), {
+        *OBJECT_BODIES, "bucket", "key", "content_type", "content_encoding", "content_disposition", "content_language", "cache_control",
+        "metadata", "etag", "source_hash"}),
+    "aws_cognito_user": {"user_pool_id", "username", "attributes", "password", "temporary_password", "enabled", "message_action"}}
+# The provider's remaining arguments of an object.
+OBJECT_OPTIONS: re.Pattern[str] = re.compile(
+    r"acl|bucket_key_enabled|checksum_algorithm|kms_key_id|object_lock_.*|override_provider|storage_class|tags_all|website_redirect")
 # The keys of these maps are the user's.
 MAPS: set[str] = {"variables", "stage_variables", "parameters", "input_paths"} | {
     f"{side}_{part}" for side in ("request", "response") for part in ("parameters", "templates", "models")}
@@ -184,6 +194,20 @@ def is_needed(kind: str, argument: str | None = None) -> bool:
     if kind in MAPPINGS:
         return argument is None or argument in MAPPINGS[kind].names
     return kind in ("archive_file", "data.archive_file", "data.aws_iam_policy_document", "data.template_file")
+
+
+def ignored_arguments(resource: Resource) -> list[str]:
+    known = MAPPINGS[resource.kind].names if resource.kind in MAPPINGS else DATA_ARGUMENTS.get(resource.kind, resource.arguments)
+    return sorted(name for name in resource.arguments if name not in known and not HARMLESS.fullmatch(name))
+
+
+def check_empty_object(resource: Resource) -> None:
+    """An object may be empty on purpose, but an unknown argument was probably meant as its content."""
+    unevaluated = {name: None for name, value in resource.attributes.items() if value is None}
+    for name in ignored_arguments(replace(resource, arguments=resource.arguments | unevaluated)):
+        if not OBJECT_OPTIONS.fullmatch(name):
+            raise ProjectError(f"{resource.place}: {resource.address} has no argument `{name}`; "
+                               "correct its name (the body is `content`, `content_base64` or `source`)")
 
 
 def check_access(resource: Resource) -> None:

@@ -20,6 +20,10 @@ CLOUD_MODULES: re.Pattern[str] = re.compile(
     r"terraform-aws-modules/((acm|alb|cloudfront|cloudwatch|ecr|rds|rds-aurora|route53|security-group|vpc)/|.*/docker-build)")
 # The attributes that expressions read from a value. The key of a list's elements is empty.
 Shape = dict[str, "Shape"]
+# The key of what is read from a text after `jsondecode`.
+DECODED: str = "()"
+TRANSPARENT_CALL: re.Pattern[str] = re.compile(rf"{START}(jsondecode|nonsensitive|sensitive)\(\s*")
+CALL_END: re.Pattern[str] = re.compile(r"\s*\)")
 
 
 def address(block: Block) -> str:
@@ -85,6 +89,8 @@ class ModuleWriter:
             **dict.fromkeys(("terraform.workspace", "tofu.workspace"), quote(self.project.setting("workspace") or "default"))}
         self.files_read: list[str] = []
         self.shapes: Shape = {name: {} for name in self.resources}
+        for name, expression in module.attributes.items():
+            self.note_shapes(expression, alias=f"local.{name}")
         for expression in module.expressions():
             self.note_shapes(expression)
 
@@ -217,21 +223,38 @@ class ModuleWriter:
                 lists.setdefault(child.kind, []).append(f"[{self.arguments(child, kind, outer or child.kind)}]")
         return members(values | {name: f"concat({', '.join(items)})" for name, items in lists.items()})
 
-    def note_shapes(self, expression: Expression) -> None:
-        for reference in REFERENCE.finditer(expression.code):
-            if not (block := self.resources.get(reference[0])):
+    def note_shapes(self, expression: Expression, alias: str = "") -> None:
+        """If the expression is only a reference, what is read from its `alias` counts as read from that."""
+        code = expression.code
+        calls = {call.end(): call for call in TRANSPARENT_CALL.finditer(code)}
+        for reference in REFERENCE.finditer(code):
+            if reference[0] not in self.shapes:
                 continue
             keys: list[str] = []
-            offset = reference.end()
-            while len(keys) < 6 and (step := STEP.match(expression.text, offset)):
-                keys.append(step[1] or step[2] or "")
-                offset = step.end()
+            start, end = reference.span()
+            while len(keys) < 6:
+                if step := STEP.match(expression.text, end):
+                    keys.append(step[1] or step[2] or "")
+                    end = step.end()
+                elif (call := calls.get(start)) and (closing := CALL_END.match(code, end)):
+                    keys += [DECODED] if call[1] == "jsondecode" else []
+                    start, end = call.start(), closing.end()
+                else:
+                    break
+            block = self.resources.get(reference[0])
+            is_repeated = block and block.attributes.keys() & {"count", "for_each"}
             shape = self.shapes[reference[0]]
-            for key in keys[1:] if block.attributes.keys() & {"count", "for_each"} else keys:
+            for key in keys[1:] if is_repeated else keys:
                 shape = shape.setdefault(key, {})
+            if alias and block and (start, end) == (0, len(code)) and (keys or not is_repeated):
+                self.shapes[alias] = shape
 
     def placeholder(self, name: str, shape: Shape) -> str:
         """For an attribute that only its provider knows. RFC 6761 §6.4: if it is used as a host name, it never resolves."""
+        if DECODED in shape:
+            # Without known members, the plain placeholder makes `jsondecode` fail, and that error names the look-up.
+            is_made_up = shape[DECODED] and "" not in shape[DECODED] and self.project.setting(name) is None
+            return f"jsonencode({self.placeholder(name, shape[DECODED])})" if is_made_up else self.placeholder(name, {})
         if "" in shape:
             return f"[for index in range(3) : {self.placeholder(name, shape[''])}]"
         if shape:

@@ -75,9 +75,13 @@ class Sources:
         has_webpack = is_node and any(file.stem == "webpack.config" and file.parent in path.parents for file in self.project.files)
         if path.exists() or (has_webpack and not self.folders_with(names)):
             return {"Code": str(path)}
+        step = self.build_step(path, is_node)
+        problem = f"{shown(path)} does not exist, and its source is not certain; {step}"
+        bucket, key = function.arguments.get("s3_bucket"), function.arguments.get("s3_key")
+        if key and path == self.project.path(key) and (bucket, key) not in self.objects:
+            problem = f"the project does not upload s3://{bucket}/{key}; download it or {step}, and name it with --code"
+        self.project.notices.append(f"warning: {function.place}: {problem}")
         # Without a path, the builder does not guess a source that `search` has rejected.
-        self.project.notices.append(
-            f"warning: {function.place}: {shown(path)} does not exist, and its source is not certain; {self.build_step(path, is_node)}")
         return {"Code": {"S3Bucket": "absent", "S3Key": "absent"}}
 
     def entry(self, function: Resource, package: Path) -> Path | None:

@@ -96,7 +96,7 @@ COMPUTED: dict[str, dict[str, str]] = {
     "aws_secretsmanager_secret": identified_by_arn("secretsmanager", "secret:${name}"),
     "aws_kms_key": {"key_id": "id", "arn": arn("kms", "key/${id}")},
     "aws_cognito_user_pool": {"arn": arn("cognito-idp", "userpool/${id}"), "endpoint": '"cognito-idp.${region}.amazonaws.com/${id}"'},
-    "aws_cognito_user_pool_client": {"client_secret": '"${id}secret"'},
+    "aws_cognito_user_pool_client": {"client_secret": 'try(given.generate_secret ? "${id}secret" : "", "")'},
     "aws_cognito_resource_server": {"scope_identifiers": '[for s in try(given.scope, []) : "${given.identifier}/${s.scope_name}"]'},
     "aws_wafv2_web_acl": {"arn": arn("wafv2", "regional/webacl/${name}/${id}")},
     "aws_acm_certificate": {"domain_validation_options": """[{domain_name = try(given.domain_name, name), resource_record_name = id,

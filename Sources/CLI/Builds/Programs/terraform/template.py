@@ -5,7 +5,7 @@ from collections import defaultdict
 from typing import Any
 
 from hcl import ProjectError
-from properties import MAPPINGS, Resource, Values, check_access, converted, is_set, pascal, properties
+from properties import MAPPINGS, OBJECT_BODIES, Resource, Values, check_access, check_empty_object, converted, is_set, pascal, properties
 from sources import Sources
 
 PATH_DEPTH_MAX: int = 64
@@ -72,6 +72,31 @@ def implied(resource: Resource) -> dict[str, tuple[str, Values]]:
     return {}
 
 
+def resolve_lookups(resources: list[Resource]) -> set[str]:
+    """Gives the look-ups of the project's own REST APIs and paths the ids of those, in all resources. Returns their addresses."""
+    def key(kind: str, given: Values) -> tuple[str, ...]:
+        names = {"data.aws_api_gateway_rest_api": ["name"], "data.aws_api_gateway_resource": ["rest_api_id", "path"]}
+        return tuple(str(given.get(name)) for name in names.get(kind, []))
+
+    resolved: set[str] = set()
+    apis = [each for each in resources if each.kind == "aws_api_gateway_rest_api"]
+    paths = {api["root_resource_id"]: (api["id"], "/") for api in apis}
+    # A path's parent may be a look-up too, so each round goes one level deeper.
+    for _ in range(PATH_DEPTH_MAX if any(key(each.kind, each.arguments) for each in resources) else 0):
+        for each in resources:
+            if each.kind == "aws_api_gateway_resource" and (parent := paths.get(str(each["parent_id"]))):
+                paths[each["id"]] = (parent[0], f"{parent[1].rstrip('/')}/{each['path_part']}")
+        own: dict[tuple[str, ...], str] = {(str(api["name"]),): api["id"] for api in apis}
+        own.update((path, own_id) for own_id, path in paths.items())
+        found = [each for each in resources if each.address not in resolved and key(each.kind, each.arguments) in own]
+        resolved.update(each.address for each in found)
+        ids = {each["id"]: own[key(each.kind, each.arguments)] for each in found}
+        for each in resources if ids else []:
+            pieces = re.split("(tg[0-9a-f]{8})", json.dumps([each.arguments, each.attributes]))
+            each.arguments, each.attributes = json.loads("".join(ids.get(piece, piece) for piece in pieces))
+    return resolved
+
+
 class Template:
     def __init__(self, resources: list[Resource], sources: Sources) -> None:
         self.sources = sources
@@ -80,7 +105,7 @@ class Template:
         self.by_id: dict[str, Resource] = {}
         self.by_owner: dict[tuple[str, ...], list[Resource]] = defaultdict(list)
         # The addresses of the resources that the template includes.
-        self.used: set[str] = set()
+        self.used: set[str] = resolve_lookups(resources)
         for resource in sorted(resources, key=lambda each: (each.kind != "aws_lambda_function", each.address)):
             if resource.kind in OWNER_ARGUMENTS:
                 self.by_owner[(resource.kind, *(str(resource[name]) for name in OWNER_ARGUMENTS[resource.kind]))].append(resource)
@@ -94,7 +119,7 @@ class Template:
                 self.links[resource[attribute]] = {"Ref": name} if target == "Ref" else {"Fn::GetAtt": [name, target]}
             if resource.kind == "aws_api_gateway_resource":
                 self.links[resource["path"][1:]] = self.path(resource["id"])
-        texts = [re.escape(text) for text in sorted(self.links, key=len, reverse=True)]
+        texts = [re.escape(text) for text in sorted(self.links, key=len, reverse=True) if text]
         self.link_pattern = re.compile("(" + "|".join(text if text.startswith("tg") else text + r"(?![\w.-])" for text in texts) + ")")
 
     def logical_id(self, resource: Resource) -> str:
@@ -170,7 +195,9 @@ class Template:
             return None if re.search(r'"BS?"\s*:\s*["\[]', str(given["item"])) else str(given["item"])
         text = json.dumps(given)
         # An argument that could not be evaluated is null.
-        bodies = [resource.attributes[name] for name in ("content", "content_base64", "source") if name in resource.attributes]
+        bodies = [resource.attributes[name] for name in OBJECT_BODIES if name in resource.attributes]
+        if "key" in given and not bodies:
+            check_empty_object(resource)
         is_known = not bodies or any(body is not None for body in bodies)
         if "key" in given and "source" not in given and is_known and self.inline_bytes + len(text) <= INLINE_BYTES_MAX:
             self.inline_bytes += len(text)
@@ -236,6 +263,10 @@ class Template:
     def method(self, *key: str) -> Values:
         responses = [properties(part) for part in self.parts("aws_api_gateway_integration_response", *key)]
         integration = self.merged("aws_api_gateway_integration", *key)
+        for part in self.parts("aws_api_gateway_integration", *key):
+            if ":lambda:path/" in integration.get("Uri", "") and integration.get("IntegrationHttpMethod", "POST") not in ("POST", "ANY"):
+                self.sources.project.notices.append(
+                    f'warning: {part.place}: {part.address} cannot call its function, here or at AWS; set integration_http_method = "POST"')
         return {"Integration": integration and integration | {"IntegrationResponses": responses},
                 "MethodResponses": [properties(part) for part in self.parts("aws_api_gateway_method_response", *key)]}
 
