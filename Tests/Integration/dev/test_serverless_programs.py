@@ -72,7 +72,7 @@ class Programs(BuildCase):
 
     def test_a_misspelled_alias_is_not_taken_for_a_package(self) -> None:
         settings = {"compilerOptions": {"baseUrl": ".", "paths": {"@own/*": ["src/*"], "*": ["types/*"]}}}
-        for name, step in (("@own/helo", "maps it to src/helo; correct the import"), ("absent", "install the project's packages")):
+        for name, step in (("@own/helo", "maps it to src/helo; create"), ("absent", "add absent to package.json")):
             self.project({"serverless.ts": f"import '{name}';", "tsconfig.json": settings})
             self.assertIn(step, command("dev", "serverless.ts", folder=self.folder, environment=self.environment).stderr)
 
@@ -97,6 +97,67 @@ class Programs(BuildCase):
         self.project({"serverless.ts": source, "package.json": {"devDependencies": {"absent": "1"}}})
         done = command("dev", "serverless.ts", folder=self.folder, environment=self.environment)
         self.assertRegex(done.stderr, "(?s)cannot install.*'absent'; correct the failed installation above and start again\n")
+
+
+class Obstacles(BuildCase):
+    def prepare(self, start: str, files: dict[str, Any]) -> None:
+        self.project({"serverless.ts": f"{start}; export default " + configuration("word"), "app.js": CODE,
+                      "src/lib/myWord.ts": "export const word = 'reached';", **files})
+
+    def output(self, *options: str) -> str:
+        done = command("invoke", "app", *options, folder=self.folder, environment=self.environment)
+        return done.stdout + done.stderr
+
+    def test_an_import_in_another_case_works_with_a_warning_at_each_start(self) -> None:
+        for name in ("./src/Lib/myword.js", "@lib/MyWord"):
+            self.prepare(f"import {{word}} from '{name}'", {"tsconfig.json": {"compilerOptions": {"paths": {"@*": ["./src/*"]}}}})
+            self.assertIn("reached", self.output())
+        with Dev(self.folder, environment=self.environment) as dev:
+            dev.wait_for("is taken from src/lib/myWord.ts")
+
+    def test_the_settings_proposed_for_an_unknown_alias_work_despite_a_failed_installation(self) -> None:
+        for prefix in ("@", "~/", "src/", "@app/"):
+            self.prepare(f"import {{word}} from '{prefix}lib/myWord'", {"package.json": {"devDependencies": {"absent": "1"}}})
+            write(self.folder, {"tsconfig.json": self.output().split("tsconfig.json with ")[1].splitlines()[0]})
+            self.assertIn("reached", self.output())
+
+    def test_a_package_of_the_workspace_needs_no_installation_and_no_build(self) -> None:
+        for settings, file, expected in (({"main": "dist/index.js"}, "src/index.ts", "reached"), ({"exports": "./a.ts"}, "a.ts", "reached"),
+                                         ({"main": "dist/a.js"}, "a.ts", "run the build of the package in")):
+            self.prepare("import {word} from '@shop/own'", {
+                "package.json": {"workspaces": ["own"], "devDependencies": {"absent": "1", "@shop/own": "*"}},
+                "own/package.json": {"name": "@shop/own", **settings}, f"own/{file}": "export const word = 'reached';"})
+            self.assertIn(expected, self.output())
+
+    def test_a_program_may_need_the_stage_as_an_argument(self) -> None:
+        self.prepare("const {word} = {qa: {word: 'reached'}}[process.argv[process.argv.indexOf('--stage') + 1]]", {})
+        self.assertIn("--parameter stage=NAME", self.output())
+        self.assertIn("reached", self.output("--parameter", "stage=qa"))
+
+    def test_each_slip_has_its_step(self) -> None:
+        slips: list[tuple[str, dict[str, Any], str]] = [
+            ("import './src/lib/myWrod'", {}, "that folder has myWord.ts"),
+            ("import './src/lib'", {}, "src/lib/index.ts"),
+            ("import './own'", {"package.json": {"scripts": {"setup": "cp local.ts own.ts"}}}, "`cp local.ts own.ts`"),
+            ("import '@own/a'", {"tsconfig.json": {"extends": "./paths.json"}}, "extends ./paths.json, which does not exist"),
+            ("import '@own/a'", {"tsconfig.json": {"compilerOptions": {"paths": {"@own/*": "src/*"}}}}, "in brackets"),
+            ("require(`./${process.env.NEEDED}.json`)", {".env": "NEEDED=1"}, "seems to be unset.*.env has NEEDED"),
+            ("require('fs').readFileSync('key.txt')", {"key.example.txt": ""}, "`cp key.example.txt key.txt`"),
+            ("await 1", {}, "export the promise"),
+            ("", {"serverless.ts": "export default {service: undefined, provider: {}}"}, "give `service` a value"),
+            ("", {"serverless.ts": "import {app} from './app'; export default {service: 'a', provider: {}, functions: {app}}"},
+             "undefined: app")]
+        for start, files, step in slips:
+            with self.subTest(step):
+                self.prepare(start, files)
+                self.assertRegex(self.output(), step)
+
+    def test_a_service_without_functions_does_not_hide_the_failure_of_another(self) -> None:
+        self.project({"nx.json": {}, "a/serverless.ts": "export default " + configuration("unfinished"),
+                      "b/serverless.ts": "export default {service: 'tables', provider: {name: 'aws'}}"})
+        done = command("dev", folder=self.folder, environment=self.environment)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("tidegate: cannot evaluate a/serverless.ts", done.stderr)
 
 
 class Services(BuildCase):

@@ -14,6 +14,7 @@ public struct ServerlessProgram {
     let variables: [String]
     let unset: [String]
     let absent: [String]
+    let warnings: [String]
     let failure: String?
     let needsPackages: Bool
 
@@ -25,6 +26,16 @@ public struct ServerlessProgram {
     var advice: String? {
       let names: String = unset.prefix(20).map { Shown.text($0) }.joined(separator: ", ")
       return unset.isEmpty ? nil : "reads variables that are not set: \(names); set one with --value env:NAME=VALUE"
+    }
+
+    /// Task runners such as Nx load a `.env` that the program itself does not read.
+    func dotEnvAdvice(above folder: String) -> String? {
+      for file in BuildFiles.ancestors(of: folder).map({ $0 + "/.env" }) where !files.contains(file) {
+        let text: String = "\n" + (BuildFiles.text(file) ?? "").replacing("\r\n", with: "\n")
+        guard let name = unset.last(where: { text.contains("\n\($0)=") }) else { continue }
+        return "\(BuildFiles.shown(file)) has \(name), but the program does not load that file, so export its variables in your shell"
+      }
+      return nil
     }
 
     /// The step for a file that the program looked for, and of which the project has only a sample.
@@ -71,7 +82,12 @@ public struct ServerlessProgram {
   func evaluate() throws(FunctionError) -> String {
     let identity: [String] = [file, ServerlessProgram.loader, JSONValue(texts: variables).text(), request ?? ""] + arguments
     do {
-      return try context.result(of: identity, inputs: [file, folder + "/tsconfig.json", folder + "/package.json"], build: fill)
+      let output: String = try context.result(
+        of: identity, inputs: [file, folder + "/tsconfig.json", folder + "/package.json"], build: fill)
+      for warning in try Report(in: output).warnings {
+        context.noteAtOnce(TerminalText.singleLine("warning: \(BuildFiles.shown(file)): \(warning.prefix(1_000))"))
+      }
+      return output
     } catch { throw FunctionError("cannot evaluate \(BuildFiles.shown(file)): \(error)") }
   }
 
@@ -85,14 +101,16 @@ public struct ServerlessProgram {
     var report: Report = try run(into: output, modules: [])
     if report.needsPackages {
       let modules: [String] = try installPackages()
-      report = try run(into: output, modules: modules, allowsAbsent: modules.isEmpty && !context.isProduction && !context.notices.isEmpty)
+      let allowsAbsent: Bool = modules.isEmpty && !context.isProduction && !context.notices.isEmpty
+      report = try run(into: output, modules: modules, members: workspaceMembers, allowsAbsent: allowsAbsent)
     }
     context.inputs.formUnion(report.files)
     if let failure = report.failure {
       // The fix may be a file that does not exist yet.
       context.inputs.insert(folder)
       if report.needsPackages { context.notices.forEach(context.progress) }
-      let steps: [String?] = report.needsPackages ? [] : [report.advice.map { "it " + $0 }, report.sampleAdvice]
+      let steps: [String?] =
+        report.needsPackages ? [] : [report.advice.map { "it " + $0 }, report.dotEnvAdvice(above: folder), report.sampleAdvice]
       let parts: [String] = [String(failure.prefix(1_000))] + steps.compactMap { $0 }
       throw FunctionError(TerminalText.singleLine(parts.joined(separator: "; ")))
     }
@@ -105,7 +123,15 @@ public struct ServerlessProgram {
     return inputs + [session + "/failures"]
   }
 
-  private func run(into output: String, modules: [String], allowsAbsent: Bool = false) throws -> Report {
+  /// The folders of the packages in the nearest workspace, by name.
+  private var workspaceMembers: [String: String] {
+    for root in BuildFiles.ancestors(of: folder) {
+      if let workspace = try? NodeWorkspace(root: root) { return workspace.folders.mapValues { root + $0 } }
+    }
+    return [:]
+  }
+
+  private func run(into output: String, modules: [String], members: [String: String]? = nil, allowsAbsent: Bool = false) throws -> Report {
     let script: String = output + "/serverless-loader.cjs"
     try BuildFiles.write(ServerlessProgram.loader, to: script)
     var command: ExternalCommand = ExternalCommand(
@@ -113,6 +139,7 @@ public struct ServerlessProgram {
     if !modules.isEmpty { command.environment["NODE_PATH"] = modules.joined(separator: ":") }
     if withholdsCredentials { for name in ["AWS_PROFILE", "AWS_SESSION_TOKEN"] { command.environment[name] = nil } }
     command.environment["TIDEGATE_PACKAGES_FAILED"] = allowsAbsent ? "1" : nil
+    command.environment["TIDEGATE_WORKSPACE"] = members.map { JSONValue(texts: $0).text() }
     command.timeoutSeconds = ServerlessProgram.timeoutSeconds
     try command.run { context.progress("  " + $0) }
     return try Report(in: output)

@@ -11,15 +11,32 @@ const vm = require('vm');
 
 const [entry, output, esbuild] = process.argv.splice(2, 3, 'package');
 const TYPESCRIPT = ['.ts', '.tsx', '.mts', '.cts'];
-const { existsSync, readFileSync } = fs;
+const { existsSync, readFileSync, readdirSync } = fs;
 const environment = process.env;
 const files = new Set();
 const variables = new Set();
 const sources = [];
 const absent = new Set();
+const warnings = new Set();
+// The folders of the workspace's packages, by name. Null before the installation.
+const members = JSON.parse(environment.TIDEGATE_WORKSPACE ?? 'null');
 
 const isOwn = (file) => !file.includes('/node_modules/');
 const lackOfPackage = (message) => Object.assign(new Error(message), { needsPackages: true });
+const shown = (file) => path.relative('.', file);
+const ancestors = (folder) => (folder === '/' ? [folder] : [folder, ...ancestors(path.dirname(folder))]);
+const stem = (name) => name.replace(/\.(json|[cm]?[jt]sx?)$/, '');
+const namesIn = (folder) => attempt(() => readdirSync(folder)) ?? [];
+const manifestIn = (folder) => attempt(() => JSON.parse(readFileSync(`${folder}/package.json`, 'utf8').trim())) ?? {};
+const packageOf = (name) => name.split('/', name.startsWith('@') ? 2 : 1).join('/');
+
+function attempt(action) {
+  try {
+    return action();
+  } catch {
+    return undefined;
+  }
+}
 
 // ---- What the result depends on.
 
@@ -61,69 +78,141 @@ function readAliases(file) {
     const candidates = places.flatMap((place) => [place, `${place}.json`, `${place}/tsconfig.json`]);
     const found = candidates.find((candidate) => candidate.endsWith('.json') && existsSync(candidate));
     if (found) Object.assign(result, readAliases(found));
+    else if (parent.startsWith('.')) result.gap = `${shown(file)} extends ${parent}, which does not exist`;
   }
   const { baseUrl, paths } = settings.compilerOptions ?? {};
   if (baseUrl !== undefined) result.base = path.resolve(folder, baseUrl);
-  return paths ? { ...result, paths, folder } : result;
+  return paths || !result.paths ? { ...result, paths, folder, file } : result;
 }
 
 function nearestAliases(folder) {
-  const file = path.join(folder, 'tsconfig.json');
-  if (existsSync(file)) return readAliases(file);
-  return folder === '/' ? {} : nearestAliases(path.dirname(folder));
+  const file = ancestors(folder).map((each) => path.join(each, 'tsconfig.json')).find(existsSync);
+  return file ? readAliases(file) : { folder };
 }
 
 // The pattern with the longest prefix comes first.
-function aliasTargets(name, { base, paths = {}, folder }) {
-  const patterns = Object.keys(paths).sort((a, b) => b.split('*')[0].length - a.split('*')[0].length);
+function aliasTargets(name, { base, paths, folder }) {
+  const patterns = Object.keys(paths ?? {}).sort((a, b) => b.split('*')[0].length - a.split('*')[0].length);
   const targets = patterns.flatMap((pattern) => {
     const [prefix, suffix] = pattern.split('*');
     if (suffix === undefined) return name === pattern ? paths[pattern] : [];
     if (!name.startsWith(prefix) || !name.endsWith(suffix)) return [];
+    if (!Array.isArray(paths[pattern])) throw new Error(`put the value of "${pattern}" in tsconfig.json's \`paths\` in brackets`);
     return paths[pattern].map((target) => target.split('*').join(name.slice(prefix.length, name.length - suffix.length)));
   });
   return [...targets, ...(base ? [name] : [])].map((target) => path.resolve(base ?? folder, target));
 }
 
-// Projects often keep a module with their settings out of Git. Returns the step that supplies it.
-function recordAbsentFile(name, importer) {
-  const suffix = /\.(json|[cm]?[jt]s)$/.test(name) ? '' : path.extname(importer);
-  const file = path.resolve(path.dirname(importer), name + suffix);
-  files.add(file);
-  const source = existsSync(importer) ? readFileSync(importer, 'utf8') : '';
-  const imports = [...source.matchAll(/\bimport ([\w\s{},$]{1,300}) from ['"]([^'"]{1,300})/g)];
-  const clause = imports.find((match) => match[2] === name)?.[1].replace(/ as \w+/g, '').replace(/\s+/g, ' ');
-  if (!clause || file.endsWith('.json')) return `create ${file}`;
-  return `create ${file} with ${clause.startsWith('{') ? `the exports ${clause}` : `a default export for \`${clause}\``}`;
+// What macOS or Windows would find, because they ignore case.
+function respelled(file) {
+  if (existsSync(file)) return file;
+  const folder = respelled(path.dirname(file));
+  const name = path.basename(file);
+  const wanted = stem(name);
+  const found = new Set(namesIn(folder).map(stem).filter((each) => each.toLowerCase() === wanted.toLowerCase()));
+  return path.join(folder, found.size === 1 ? [...found][0] + name.slice(wanted.length) : name);
+}
+
+const resolve = Module._resolveFilename;
+function firstModule(targets, ...context) {
+  // TypeScript imports `a.ts` as `a.js`.
+  for (const target of targets.flatMap((each) => [each, each.replace(/\.([cm]?)js$/, '.$1ts')])) {
+    try {
+      return resolve.call(Module, target, ...context);
+    } catch (error) {
+      if (error.code !== 'MODULE_NOT_FOUND') throw error;
+    }
+  }
+}
+
+// A package of the workspace needs no installation. As in bundles, its `src` stands for a build that has not run.
+function memberModule(name) {
+  const folder = members?.[packageOf(name)];
+  if (!folder) return undefined;
+  const rest = name.slice(packageOf(name).length);
+  // From inside the package, its name follows its `exports`.
+  return firstModule([name, folder + rest, `${folder}/src${rest}`], { filename: `${folder}/package.json`, paths: [] });
 }
 
 function resolveWith(aliases) {
-  const resolve = Module._resolveFilename;
   Module._resolveFilename = (name, parent, ...rest) => {
     if (!parent?.filename || !isOwn(parent.filename) || Module.isBuiltin(name)) return resolve.call(Module, name, parent, ...rest);
     const isPath = /^[./]/.test(name);
-    const targets = isPath ? [name] : [...aliasTargets(name, aliases), name];
-    // TypeScript imports `a.ts` as `a.js`.
-    for (const target of targets.flatMap((each) => [each, each.replace(/\.([cm]?)js$/, '.$1ts')])) {
-      try {
-        return resolve.call(Module, target, parent, ...rest);
-      } catch (error) {
-        if (error.code !== 'MODULE_NOT_FOUND') throw error;
-      }
+    const targets = isPath ? [path.resolve(path.dirname(parent.filename), name)] : aliasTargets(name, aliases);
+    const found = firstModule(isPath ? [name] : [...targets, name], parent, ...rest) ?? memberModule(name);
+    if (found) return found;
+    // Only the installation shows whether a name is an indirect dependency.
+    const mayBePackage = !isPath && (!members || isListed(name, parent.filename));
+    const other = !mayBePackage && firstModule(targets.map(respelled), parent);
+    if (other) {
+      warnings.add(`'${name}' is taken from ${shown(other)}; correct the case of that import in ${shown(parent.filename)}`);
+      return other;
     }
-    // `baseUrl` and the pattern `*` match the name of every package too.
-    const paths = Object.fromEntries(Object.entries(aliases.paths ?? {}).filter(([pattern]) => pattern !== '*'));
-    const [aliased] = aliasTargets(name, { paths, folder: aliases.base ?? aliases.folder }).filter(isOwn);
-    const installation = environment.TIDEGATE_PACKAGES_FAILED
-      ? 'correct the failed installation above and start again'
-      : "list it in package.json, or install the project's packages";
-    const step = aliased
-      ? `tsconfig.json maps it to ${path.relative('.', aliased)}; correct the import, or create that file`
-      : installation;
-    const error = new Error(`cannot find '${name}'; ${isPath ? recordAbsentFile(name, parent.filename) : step}`);
-    throw Object.assign(error, { code: 'MODULE_NOT_FOUND', needsPackages: !isPath, absentPackage: !isPath && name });
+    const step = isPath ? importStep(targets[0], name, parent.filename) : !mayBePackage && ownCodeStep(name, parent.filename, aliases);
+    const error = new Error(`cannot find '${name}'; ${step || packageStep(name, parent.filename)}`);
+    throw Object.assign(error, { code: 'MODULE_NOT_FOUND', needsPackages: !step, absentPackage: !isPath && name });
   };
 }
+
+// ---- The steps that supply an absent module.
+
+// Projects often keep a file with their settings out of Git.
+function fileStep(file, content = '') {
+  files.add(file);
+  if (/\bundefined\b/.test(shown(file))) return 'a value in that path seems to be unset';
+  const scripts = Object.entries(manifestIn('.').scripts ?? {}).filter(([, text]) => String(text).split(/[\s>]/).includes(shown(file)));
+  const writer = scripts.find(([, text]) => /\b(cp|ln)\b|>/.test(text));
+  if (writer) return `create ${file}${content}; in ${process.cwd()}, \`npm run ${writer[0]}\` may do that: it runs \`${writer[1]}\``;
+  const start = path.basename(file).slice(0, 3).toLowerCase();
+  const similar = namesIn(path.dirname(file)).filter((each) => each.toLowerCase().startsWith(start)).slice(0, 5);
+  return `create ${file}${content}, or correct the path${similar.length ? ` (that folder has ${similar.join(', ')})` : ''}`;
+}
+
+function importStep(target, name, importer) {
+  const file = stem(target) === target ? target + (existsSync(target) ? '/index' : '') + path.extname(importer) : target;
+  const source = existsSync(importer) ? readFileSync(importer, 'utf8') : '';
+  const imports = [...source.matchAll(/\bimport ([\w\s{},$]{1,300}) from ['"]([^'"]{1,300})/g)];
+  const clause = imports.find((match) => match[2] === name)?.[1].replace(/ as \w+/g, '').replace(/\s+/g, ' ');
+  if (!clause || file.endsWith('.json')) return fileStep(file);
+  return fileStep(file, clause.startsWith('{') ? ` with the exports ${clause}` : ` with a default export for \`${clause}\``);
+}
+
+// Whether a package.json expects the name from outside the workspace.
+function isListed(name, importer) {
+  const manifests = [entry, importer].flatMap(ancestors).map(manifestIn);
+  const sections = manifests.flatMap((each) => [each.dependencies, each.devDependencies, each.optionalDependencies]);
+  return !members?.[packageOf(name)] && sections.some((section) => section?.[packageOf(name)] !== undefined);
+}
+
+function packageStep(name, importer) {
+  const failed = environment.TIDEGATE_PACKAGES_FAILED && 'correct the failed installation above and start again';
+  if (isListed(name, importer)) return failed || "correct the import, or install the project's packages";
+  const step = `correct the import, or add ${packageOf(name)} to package.json, or to \`paths\` in tsconfig.json if it is your own code`;
+  return failed ? `${step}; a package also needs you to ${failed}` : step;
+}
+
+// Undefined if nothing in the project matches the name.
+function ownCodeStep(name, importer, { paths, base, folder, file, gap }) {
+  // `baseUrl` and the pattern `*` match the name of every package too.
+  const [aliased] = aliasTargets(name, { paths: { ...paths, '*': [] }, folder: base ?? folder }).filter(isOwn);
+  if (aliased) return `tsconfig.json maps it to ${shown(aliased)}; ${importStep(aliased, name, importer)}`;
+  const member = members[packageOf(name)];
+  if (member) return `run the build of the package in ${member}, or correct the import`;
+  if (gap) return `no package.json lists it, and ${gap}; restore that file with its \`paths\``;
+  // The shortest prefix covers the project's other aliases too.
+  for (const prefix of ['', /^[@~#$]?\/?/.exec(name)[0], name.slice(0, name.indexOf('/') + 1)]) {
+    const roots = [path.dirname(entry), folder].flatMap((each) => [`${each}/src`, each]);
+    const root = roots.find((each) => ![undefined, importer].includes(firstModule([path.join(each, name.slice(prefix.length))], module)));
+    if (!root) continue;
+    const rule = `"${prefix}*": ["./${path.relative(base ?? folder, `${root}/*`)}"]`;
+    const step = file
+      ? `add ${rule} to compilerOptions.paths in ${file}`
+      : `create ${folder}/tsconfig.json with {"compilerOptions": {"paths": {${rule}}}}`;
+    return `no package.json lists it; if it stands for ${shown(path.join(root, name.slice(prefix.length)))}, ${step}`;
+  }
+}
+
+// ---- Running without packages.
 
 // Most configurations import no package but dotenv. Node.js 20.12 has its parser, which saves an installation.
 function loadDotenv({ path: names = '.env', override = false } = {}) {
@@ -168,19 +257,11 @@ Module._load = (name, ...rest) => {
 
 // ---- Compiling modules.
 
-function isCommonJS(source) {
-  try {
-    return Boolean(vm.compileFunction(source));
-  } catch {
-    return false;
-  }
-}
-
 function compile(file) {
   const source = fs.readFileSync(file, 'utf8');
   sources.push(source);
   const isTyped = TYPESCRIPT.includes(path.extname(file));
-  if (!isTyped && isCommonJS(source)) return source;
+  if (!isTyped && attempt(() => vm.compileFunction(source))) return source;
   if (!esbuild) throw lackOfPackage('it needs esbuild; install it with `npm install --save-dev esbuild`');
   const meta = { url: pathToFileURL(file), dirname: path.dirname(file), filename: file };
   const options = [
@@ -193,7 +274,8 @@ function compile(file) {
   const done = spawnSync(esbuild, options, { input: source, encoding: 'utf8', env: environment, maxBuffer: 256 << 20 });
   if (done.status === 0) return done.stdout;
   const [, reason, place] = /\[ERROR\] (.*)\s+(.*:\d+:\d+):/.exec(done.stderr) ?? [];
-  throw Object.assign(new Error(reason ?? `esbuild failed: ${done.error ?? done.stderr}`), { place });
+  const step = reason?.startsWith('Top-level await') ? '; move it into an async function, and export the promise of the configuration' : '';
+  throw Object.assign(new Error(reason ? reason + step : `esbuild failed: ${done.error ?? done.stderr}`), { place });
 }
 
 const loadScript = Module._extensions['.js'];
@@ -227,6 +309,19 @@ async function evaluateVariable(folder, address, options, service) {
   fs.writeFileSync(path.join(output, 'service.json'), JSON.stringify(value));
 }
 
+function checkService(result) {
+  const keys = ['service', 'provider'];
+  if (!keys.some((key) => key in result)) throw new Error('it must assign an object with `service` and `provider` to `module.exports`');
+  for (const key of keys) if (!result[key]) throw new Error(`give \`${key}\` a value in the object that it exports`);
+  // Without a type check, an import that matches no export is undefined, and JSON omits it.
+  const names = Object.keys(result.functions ?? {});
+  const lost = names.filter((name) => result.functions[name] === undefined);
+  if (!lost.length) return;
+  const problem = `these functions are undefined: ${lost.join(', ')}; check that each import matches its export, default or named`;
+  if (lost.length === names.length && !result.resources) throw new Error(problem);
+  warnings.add(problem);
+}
+
 async function evaluate() {
   resolveWith(nearestAliases(path.dirname(entry)));
   const request = path.join(output, 'variable.json');
@@ -234,7 +329,7 @@ async function evaluate() {
   const exported = await require(entry);
   const value = await (exported?.default ?? exported);
   const result = typeof value === 'function' ? await value() : value;
-  if (!(result?.service && result.provider) && !result?.services) throw new Error('it must export an object with `service` and `provider`');
+  if (!result?.services) checkService(Object(result));
   fs.writeFileSync(path.join(output, 'service.json'), JSON.stringify(result));
 }
 
@@ -242,7 +337,11 @@ async function evaluate() {
 function describe(error) {
   const places = [...String(error?.stack).matchAll(/^ +at (?:.*? \()?(\/.*:\d+:\d+)\)?$/gm)].map((match) => match[1]);
   const place = error?.place ?? places.find((each) => isOwn(each) && !each.includes(path.basename(__filename)));
-  return (place ? `${path.relative('.', place)}: ` : '') + (error?.message ?? error);
+  const parts = [(place ? `${shown(place)}: ` : '') + (error?.message ?? error)];
+  if (error?.code === 'ENOENT' && error.syscall === 'open') parts.push(fileStep(path.resolve(String(error.path))));
+  const lacksStage = !process.argv.includes('--stage') && sources.some((text) => text.includes('argv') && text.includes('stage'));
+  if (lacksStage && !error?.absentPackage) parts.push('if it needs a stage on the command line, add --parameter stage=NAME');
+  return parts.join('; ');
 }
 
 // It exits, because the project's modules may have left timers or connections open.
@@ -251,7 +350,9 @@ function finish(failure, needsPackages = false) {
   // A copied sample of `.env` often has empty values.
   const lacksValue = (name) => (failure ? !environment[name] : environment[name] === undefined);
   const unset = [...variables].filter((name) => lacksValue(name) && words.has(name));
-  const report = { files: [...files], variables: [...variables], unset, absent: [...absent], failure, needsPackages };
+  const report = {
+    files: [...files], variables: [...variables], unset, absent: [...absent], warnings: [...warnings], failure, needsPackages,
+  };
   fs.writeFileSync(path.join(output, 'report.json'), JSON.stringify(report));
   process.removeAllListeners('exit');
   process.exit(0);

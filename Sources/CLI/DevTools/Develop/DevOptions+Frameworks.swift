@@ -140,7 +140,11 @@ extension DevOptions {
       }
     }
     guard !failures.isEmpty else { return }
-    guard !usable.allSatisfy(project.resourceFiles.contains) else { throw FunctionError(failures.joined(separator: "\n")) }
+    // A service with only tables or queues would be refused, and that error would hide the cause.
+    let servesNothing: Bool = usable.filter { !project.resourceFiles.contains($0) }.allSatisfy {
+      (try? ProjectStack($0, options: project)).map { $0.definition.apis.isEmpty && $0.definition.functions.isEmpty } ?? false
+    }
+    if servesNothing { throw FunctionError(failures.joined(separator: "\n")) }
     for failure in failures { NodeCommands.complain("warning: one application is not served until you start again: \(failure)") }
     file = usable.first
     siblings = Array(usable.dropFirst())

@@ -52,6 +52,7 @@ struct DevProject {
       paths = [file]
       let files: [String] = [file] + options.siblings
       try options.project.evaluatePrograms(files, in: context)
+      notices += context.notices
       let root: JSONValue = try options.project.document(file).root
       guard root["listeners"] == nil else {
         throw DefinitionFileFault(file: file, position: nil, reason: "is a node's configuration; serve it with `tidegate run --config`")
