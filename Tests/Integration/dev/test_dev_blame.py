@@ -38,6 +38,13 @@ def raw(event):
     "a" + b"b"
 def unused(event):
     from wire import retired
+def unrouted(event):
+    if event["httpMethod"] == "GET" and event["path"] == "/{case}":
+        return {"statusCode": 200}
+    elif event["httpMethod"] == "DELETE":
+        return {"statusCode": 204}
+    else:
+        return {"statusCode": 400, "body": "invalid"}
 def handler(event, context):
     return globals()[event["pathParameters"]["case"]](event)
 """
@@ -56,6 +63,7 @@ STEPS: dict[str, str] = {
     "items": "nobody; because the table users has no matching item",
     "raw": "to a string with .decode()",
     "unused": "has no retired there; remove it from the import",
+    "unrouted": 'no branch accepts GET /unrouted; change the request or the condition so that `if event["httpMethod"] == "GET"',
     "misnamed": "if it should use users instead",
 }
 USERS: dict[str, object] = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "users"}}

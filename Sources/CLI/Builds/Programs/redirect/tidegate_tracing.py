@@ -207,10 +207,29 @@ def field_step(file: str, check: ast.If) -> str:
     return f"because the request is incomplete, send the {' and the '.join(absent)}" if absent and is_request else ""
 
 
+def dispatch_step(file: str, last: ast.If) -> str:
+    """For the `else` of a chain that chooses by method. Its last condition says nothing about a request with another method."""
+    event = inputs.event_fields
+    method = str(event.get("httpMethod") or event.get("routeKey")).split(" ")[0]
+    chain = [last]
+    for each in reversed(statements(file)):
+        if isinstance(each, ast.If) and each.orelse == chain[-1:]:
+            chain.append(each)
+    meant = [each for each in reversed(chain) if method in re.findall(r"""== ?["']([A-Z]+)["' ]""", source(file, each))]
+    if not meant or last in meant:
+        return ""
+    request = inputs.masked(f"{method} {event.get('path') or event.get('rawPath')}")[:120]
+    conditions = " or ".join(quoted(file, each) for each in meant[:3])
+    return inputs.tagged("condition", f"no branch accepts {request}; change the request or the condition so that {conditions} is true")
+
+
 def guard(file: str, node: "Any") -> str:
     """The step that avoids this statement, if it is directly under a condition."""
     for each in statements(file):
         if isinstance(each, ast.If) and node in each.body + each.orelse:
+            unrouted = dispatch_step(file, each) if node in each.orelse else ""
+            if unrouted:
+                return unrouted
             lacking = re.match(r"if (?:not (\w+)|(\w+) is None):", source(file, each)) if node in each.body else None
             made = suppliers(file, each, lacking[1] or lacking[2]) if lacking else []
             cause = len(made) == 1 and lookup_step(source(*made[0]).partition(" = ")[2], {}) or trace(file, each)
