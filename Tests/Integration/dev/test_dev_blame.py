@@ -45,6 +45,15 @@ def unrouted(event):
         return {"statusCode": 204}
     else:
         return {"statusCode": 400, "body": "invalid"}
+def refused(event):
+    if event["httpMethod"] == "GET" and event["path"] == "/health":
+        return {"statusCode": 200}
+    elif event["headers"].get("x-token"):
+        return {"statusCode": 204}
+    else:
+        return {"statusCode": 401, "body": "who"}
+def binary(event):
+    open("/dev/null", "w").write(b"a")
 def handler(event, context):
     return globals()[event["pathParameters"]["case"]](event)
 """
@@ -64,6 +73,8 @@ STEPS: dict[str, str] = {
     "raw": "to a string with .decode()",
     "unused": "has no retired there; remove it from the import",
     "unrouted": 'no branch accepts GET /unrouted; change the request or the condition so that `if event["httpMethod"] == "GET"',
+    "refused": '`elif event["headers"].get("x-token"):`',
+    "binary": 'open it with "wb"',
     "misnamed": "if it should use users instead",
 }
 USERS: dict[str, object] = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "users"}}

@@ -111,7 +111,7 @@ class Obstacles(BuildCase):
     def test_an_import_in_another_case_works_with_a_warning_at_each_start(self) -> None:
         for name in ("./src/Lib/myword.js", "@lib/MyWord"):
             self.prepare(f"import {{word}} from '{name}'", {"tsconfig.json": {"compilerOptions": {"paths": {"@*": ["./src/*"]}}}})
-            self.assertIn("reached", self.output())
+            self.assertRegex(self.output(), "(?s)reached.*is taken from")
         with Dev(self.folder, environment=self.environment) as dev:
             dev.wait_for("is taken from src/lib/myWord.ts")
 
@@ -128,6 +128,18 @@ class Obstacles(BuildCase):
                 "package.json": {"workspaces": ["own"], "devDependencies": {"absent": "1", "@shop/own": "*"}},
                 "own/package.json": {"name": "@shop/own", **settings}, f"own/{file}": "export const word = 'reached';"})
             self.assertIn(expected, self.output())
+
+    def test_a_later_parent_without_paths_keeps_those_of_an_earlier_one(self) -> None:
+        self.prepare("import {word} from '@lib/myWord'", {"tsconfig.json": {"extends": ["./src/paths.json", "./strict.json"]},
+                                                          "src/paths.json": {"compilerOptions": {"paths": {"@*": ["./*"]}}},
+                                                          "strict.json": {"compilerOptions": {"strict": True}}})
+        self.assertIn("reached", self.output())
+
+    def test_a_function_that_is_switched_off_is_only_a_warning(self) -> None:
+        self.project({"serverless.ts": "export default {service: 'a', provider: {name: 'aws'}, functions: {debug: undefined}}"})
+        for name, status in (("dev", 1), ("build", 0)):
+            done = command(name, folder=self.folder, environment=self.environment)
+            self.assertEqual((done.returncode, done.stderr.count("undefined: debug")), (status, 1), done.stderr)
 
     def test_a_program_may_need_the_stage_as_an_argument(self) -> None:
         self.prepare("const {word} = {qa: {word: 'reached'}}[process.argv[process.argv.indexOf('--stage') + 1]]", {})

@@ -82,12 +82,12 @@ function readAliases(file) {
   }
   const { baseUrl, paths } = settings.compilerOptions ?? {};
   if (baseUrl !== undefined) result.base = path.resolve(folder, baseUrl);
-  return paths || !result.paths ? { ...result, paths, folder, file } : result;
+  return paths ? { ...result, paths, folder, file } : result;
 }
 
 function nearestAliases(folder) {
   const file = ancestors(folder).map((each) => path.join(each, 'tsconfig.json')).find(existsSync);
-  return file ? readAliases(file) : { folder };
+  return file ? { folder: path.dirname(file), file, ...readAliases(file) } : { folder };
 }
 
 // The pattern with the longest prefix comes first.
@@ -160,8 +160,8 @@ function resolveWith(aliases) {
 function fileStep(file, content = '') {
   files.add(file);
   if (/\bundefined\b/.test(shown(file))) return 'a value in that path seems to be unset';
-  const scripts = Object.entries(manifestIn('.').scripts ?? {}).filter(([, text]) => String(text).split(/[\s>]/).includes(shown(file)));
-  const writer = scripts.find(([, text]) => /\b(cp|ln)\b|>/.test(text));
+  const writes = (command) => /\b(cp|ln)\b|>/.test(command) && command.trim().split(/[\s>]/).at(-1) === shown(file);
+  const writer = Object.entries(manifestIn('.').scripts ?? {}).find(([, text]) => String(text).split(/[&;|)]/).some(writes));
   if (writer) return `create ${file}${content}; in ${process.cwd()}, \`npm run ${writer[0]}\` may do that: it runs \`${writer[1]}\``;
   const start = path.basename(file).slice(0, 3).toLowerCase();
   const similar = namesIn(path.dirname(file)).filter((each) => each.toLowerCase().startsWith(start)).slice(0, 5);
@@ -311,15 +311,13 @@ async function evaluateVariable(folder, address, options, service) {
 
 function checkService(result) {
   const keys = ['service', 'provider'];
-  if (!keys.some((key) => key in result)) throw new Error('it must assign an object with `service` and `provider` to `module.exports`');
+  if (!keys.some((key) => key in result)) throw new Error('its default export or `module.exports` needs `service` and `provider`');
   for (const key of keys) if (!result[key]) throw new Error(`give \`${key}\` a value in the object that it exports`);
   // Without a type check, an import that matches no export is undefined, and JSON omits it.
   const names = Object.keys(result.functions ?? {});
   const lost = names.filter((name) => result.functions[name] === undefined);
-  if (!lost.length) return;
-  const problem = `these functions are undefined: ${lost.join(', ')}; check that each import matches its export, default or named`;
-  if (lost.length === names.length && !result.resources) throw new Error(problem);
-  warnings.add(problem);
+  const step = 'unless that is intended, check that each import matches its export, default or named';
+  if (lost.length) warnings.add(`these functions are undefined: ${lost.join(', ')}; ${step}`);
 }
 
 async function evaluate() {
@@ -340,8 +338,9 @@ function describe(error) {
   const parts = [(place ? `${shown(place)}: ` : '') + (error?.message ?? error)];
   if (error?.code === 'ENOENT' && error.syscall === 'open') parts.push(fileStep(path.resolve(String(error.path))));
   const lacksStage = !process.argv.includes('--stage') && sources.some((text) => text.includes('argv') && text.includes('stage'));
-  if (lacksStage && !error?.absentPackage) parts.push('if it needs a stage on the command line, add --parameter stage=NAME');
-  return parts.join('; ');
+  const hasOtherCause = error?.absentPackage || error instanceof ReferenceError;
+  if (lacksStage && !hasOtherCause) parts.push('if it needs a stage on the command line, add --parameter stage=NAME');
+  return [...parts, ...warnings].join('; ');
 }
 
 // It exits, because the project's modules may have left timers or connections open.

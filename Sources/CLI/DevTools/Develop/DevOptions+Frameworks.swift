@@ -139,11 +139,14 @@ extension DevOptions {
         failures.append(error.description)
       }
     }
-    guard !failures.isEmpty else { return }
+    if failures.isEmpty && context.notices.isEmpty { return }
     // A service with only tables or queues would be refused, and that error would hide the cause.
     let servesNothing: Bool = usable.filter { !project.resourceFiles.contains($0) }.allSatisfy {
       (try? ProjectStack($0, options: project)).map { $0.definition.apis.isEmpty && $0.definition.functions.isEmpty } ?? false
     }
+    // Otherwise, `dev` prints these with its routes.
+    if project.isInvocation || servesNothing && failures.isEmpty { context.notices.forEach { NodeCommands.complain($0) } }
+    guard !failures.isEmpty else { return }
     if servesNothing { throw FunctionError(failures.joined(separator: "\n")) }
     for failure in failures { NodeCommands.complain("warning: one application is not served until you start again: \(failure)") }
     file = usable.first

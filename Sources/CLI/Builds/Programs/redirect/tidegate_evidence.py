@@ -337,7 +337,10 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
     package, version = project.release(innermost(error).f_code.co_filename)
     if package and type(error) in (KeyError, IndexError, AttributeError, TypeError):
         inside = f"this arose in {innermost(error).f_code.co_name}() of {package} {version}"
-        return mismatch_step(error, values) or f"{inside}; compare that version's documentation with {call}", "", cause
+        mismatch = mismatch_step(error, values)
+        if mismatch:
+            return f"unless your code supplied that object for {call}, {mismatch}", "", cause
+        return f"{inside}; compare that version's documentation with {call}", "", cause
     return inputs.tagged("fallback", "correct " + call), "", cause
 
 

@@ -215,8 +215,9 @@ def dispatch_step(file: str, last: ast.If) -> str:
     for each in reversed(statements(file)):
         if isinstance(each, ast.If) and each.orelse == chain[-1:]:
             chain.append(each)
-    meant = [each for each in reversed(chain) if method in re.findall(r"""== ?["']([A-Z]+)["' ]""", source(file, each))]
-    if not meant or last in meant:
+    accepted = {each: re.findall(r"""== ?["'](GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)["' ]""", source(file, each)) for each in chain}
+    meant = [each for each in reversed(chain) if method in accepted[each]]
+    if not meant or not accepted[last] or last in meant:
         return ""
     request = inputs.masked(f"{method} {event.get('path') or event.get('rawPath')}")[:120]
     conditions = " or ".join(quoted(file, each) for each in meant[:3])
