@@ -22,6 +22,9 @@ DATA_SUFFIXES: set[str] = {".json", ".yaml", ".yml", ".tpl", ".tftpl", ".tmpl", 
 PHRASES: dict[str, str] = {
     "give a function an `Api` event in SAM, or an `httpApi` event in serverless.yml": "add an aws_lambda_function_url or an API",
     "a method or a function's HTTP event": "an aws_api_gateway_method or aws_apigatewayv2_route",
+    "the operation has no x-amazon-apigateway-integration; without one an API cannot be deployed":
+        "the route has no integration; add its `target` (HTTP API), aws_api_gateway_integration (REST API) or "
+        "x-amazon-apigateway-integration (OpenAPI)",
     "the template has no ": "the project has no ", "the template gives ": "the project gives "}
 
 
@@ -32,6 +35,7 @@ def explain(copy: Copy, error: str) -> str:
     text = " ".join([summary + ":", *(line for line in lines if line and not re.match(r" |\d+:", line))])
     text = re.sub(r"local\.([\w-]+--[\w-]+)", lambda match: match[1].replace("--", "."), text)
     text = re.sub(r" \(?at (\.\./module\d+/)?main\.tf:[\d,-]+\)?", "", text)
+    text = re.sub(r"this function works only with files that are distributed.*", "add the file, or correct its path.", text)
     if "terraform_data" in text or '"templatestring"' in text:
         text += " This needs OpenTofu 1.7 or Terraform 1.9."
     if not (place := re.search(r"(?m)^  on (.+?) line (\d+)", error)):
@@ -113,7 +117,10 @@ def wording(template: Template, text: str) -> list[tuple[str, str, str]]:
         if resource := template.by_id.get(name):
             position = rf"terraform\.template\.json:({'|'.join(map(str, range(start, end)))}):\d+:( /paths/\S*:)?"
             rules.append((".json:", position, f"{resource.place}: {name}:"))
-            rules += [(f": {name}: ", rf"(?<= ){old}(?= )", f"`{own}`") for own, old in MAPPINGS[resource.kind].names.items() if old]
+            for own, old in MAPPINGS[resource.kind].names.items():
+                variable = template.sources.project.made_up.get((resource.place, own))
+                origin = f" (a placeholder; pass --parameter {variable}=VALUE)" if variable else ""
+                rules += [(f": {name}: ", rf"(?<= ){old}(?= )", f"`{own}`{origin}")] if old else []
             rules.append((name, rf"the custom resource {name}Items\b", f"the loader of {resource.address}"))
             # Options take the logical id, which may also be a plain word such as `Lambda`.
             rules.append((name, rf"(?<=[:,] ){name}(?=[,;]|$| needs )|(?<= ){name}(?=: | is not created)", resource.address))
@@ -122,7 +129,8 @@ def wording(template: Template, text: str) -> list[tuple[str, str, str]]:
 
 def generate(project: Project) -> dict[str, object]:
     if any(file.name == "terragrunt.hcl" for file in project.files):
-        print("warning: Terragrunt's files are not read; pass their inputs with --parameter, or call the modules from one root module")
+        print("warning: of Terragrunt's files, only one unit's constant inputs are read; pass others with --parameter, "
+              "or call the modules from one root module")
     if project.guest:
         project.references.update(guest.REFERENCE.findall(Path(project.guest).read_text()))
     resources, region = evaluate(project)
@@ -136,7 +144,7 @@ def generate(project: Project) -> dict[str, object]:
     template = Template(resources, sources)
     text = json.dumps(template.document(), indent=1, ensure_ascii=False)
     (project.output / "terraform.template.json").write_text(text, encoding="utf-8")
-    notices = project.notices + omissions(resources, template.used | sources.used, text)
+    notices = project.notices + omissions(resources, template.used | sources.used, " ".join([text, *template.placeholders]))
     return {"templates": ["terraform.template.json"], "region": region, "notices": notices, "inputs": sorted(project.inputs),
             "wording": wording(template, text), "appliedCode": [name for name in template.by_id if "code." + name in project.used_settings]}
 
@@ -148,6 +156,9 @@ def main(output: Path) -> None:
     try:
         (output / "project.json").write_text(json.dumps(generate(project)))
     except (ProjectError, OSError) as error:
+        if not project.guest:
+            # A variable's placeholder may be the cause.
+            sys.stdout.writelines(notice + "\n" for notice in project.notices)
         (output / "failure").write_text(str(error), encoding="utf-8")
 
 

@@ -39,6 +39,10 @@ class Project:
     used_settings: set[str] = field(default_factory=set)
     notices: list[str] = field(default_factory=list)
     inputs: set[str] = field(default_factory=set)
+    # By the place of a block and the name of its argument: the variable whose placeholder that argument gets.
+    made_up: dict[tuple[str, str], str] = field(default_factory=dict)
+    # The texts that were made up for variables.
+    placeholders: set[str] = field(default_factory=set)
     # The template of a Chalice or Zappa application, and its references that no module has declared yet.
     guest: str = ""
     references: set[str] = field(default_factory=set)
@@ -105,7 +109,7 @@ class Project:
                     known[key].attributes |= block.attributes
                     known[key].blocks = kept + block.blocks
                 elif key in known and block.labels and block.kind != "provider":
-                    raise ProjectError(f"{block.place}: `{' '.join(key)}` is already defined at {known[key].place}")
+                    raise ProjectError(f"{block.place}: `{' '.join(key)}` is already defined at {known[key].place}; remove or rename one")
                 else:
                     module.blocks.append(block)
                     known.setdefault(key, block)
@@ -129,7 +133,7 @@ class Project:
         if source.startswith((".", "/")):
             folder = Path(os.path.normpath(caller / source.replace("\\\\", "/")))
             if not folder.is_dir():
-                raise ProjectError(f"{call.place}: the module's folder {shown(folder)} does not exist")
+                raise ProjectError(f"{call.place}: the module's folder {shown(folder)} does not exist; add it, or correct `source`")
             return folder
         version = f"version = {call.attributes['version'].text}" if "version" in call.attributes else ""
         stub = f'module "download" {{\nsource = {quote(source)}\n{version}\n}}\n'

@@ -3,6 +3,7 @@ import json
 import os
 import re
 import zipfile
+from functools import cached_property
 from pathlib import Path
 
 from hcl import ProjectError
@@ -10,6 +11,8 @@ from project import FILE_BYTES_MAX, Project, shown
 from properties import Resource, Values
 
 SUFFIXES: dict[str, tuple[str, ...]] = {"python": (".py",), "nodejs": (".js", ".mjs", ".cjs", ".ts", ".mts")}
+HANDLER: re.Pattern[str] = re.compile(
+    r"(?m)^(?:def |(?:module\.)?exports\.|export (?:const|(?:async )?function) )(\w{0,40}[hH]andler)\b")
 
 
 def words(text: str) -> set[str]:
@@ -28,6 +31,15 @@ def mentions(file: Path, pattern: str) -> bool:
     return file.is_file() and file.stat().st_size <= FILE_BYTES_MAX and bool(re.search(pattern, file.read_text(errors="replace")))
 
 
+def handlers(project: Project) -> dict[str, set[str]]:
+    """By language: what looks like a handler in the repository, as MODULE.NAME."""
+    found: dict[str, set[str]] = {}
+    for language, suffixes in SUFFIXES.items():
+        for file in (each for each in project.files if each.suffix in suffixes and mentions(each, HANDLER.pattern)):
+            found.setdefault(language, set()).update(f"{file.stem}.{name}" for name in HANDLER.findall(file.read_text(errors="replace")))
+    return found
+
+
 class Sources:
     def __init__(self, project: Project, resources: list[Resource]) -> None:
         self.project = project
@@ -38,6 +50,10 @@ class Sources:
         self.functions = [each for each in resources if each.kind == "aws_lambda_function"]
         # The addresses of the resources that only package or upload code.
         self.used: set[str] = {each.address for each in resources if re.search(r"\.archive(_plan|_prepare)?\[0]$", each.address)}
+
+    @cached_property
+    def handlers(self) -> dict[str, set[str]]:
+        return handlers(self.project)
 
     def locate(self, owner: Resource) -> Path:
         """The folder or zip file, which may not exist."""
@@ -77,6 +93,10 @@ class Sources:
             return {"Code": str(path)}
         step = self.build_step(path, is_node)
         problem = f"{shown(path)} does not exist, and its source is not certain; {step}"
+        if not self.folders_with(names):
+            unused = self.handlers.get(function["runtime"][:6], set()) - {each.arguments.get("handler") for each in self.functions}
+            problem = f"{shown(path)} does not exist, and no {names[0]} was found for the handler {function['handler']}; {step}"
+            problem += f", or correct `handler` (perhaps {' or '.join(sorted(unused)[:3])})" if unused else ", or add the source"
         bucket, key = function.arguments.get("s3_bucket"), function.arguments.get("s3_key")
         if key and path == self.project.path(key) and (bucket, key) not in self.objects:
             problem = f"the project does not upload s3://{bucket}/{key}; download it or {step}, and name it with --code"

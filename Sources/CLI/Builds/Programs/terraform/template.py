@@ -102,6 +102,8 @@ class Template:
         self.sources = sources
         self.resources = resources
         self.inline_bytes: int = 0
+        # Those that the template has in another form.
+        self.placeholders: list[str] = []
         self.by_id: dict[str, Resource] = {}
         self.by_owner: dict[tuple[str, ...], list[Resource]] = defaultdict(list)
         # The addresses of the resources that the template includes.
@@ -223,6 +225,11 @@ class Template:
                 return {"Policy": json.loads(policy.replace(resource["execution_arn"] + "/", "execute-api:/"))}
             case "api_gateway_method":
                 return self.method(resource["resource_id"], resource["http_method"])
+            case "api_gateway_authorizer" if isinstance(given.get("provider_arns"), list):
+                prefix = f"arn:aws:cognito-idp:us-east-1:{self.sources.project.account}:userpool/"
+                return {"ProviderARNs": [self.completed(prefix, arn) for arn in given["provider_arns"]]}
+            case "apigatewayv2_authorizer" if "Issuer" in (jwt := properties(resource).get("JwtConfiguration", {})):
+                return {"JwtConfiguration": jwt | {"Issuer": self.completed("https://issuer.invalid/", jwt["Issuer"])}}
             case "api_gateway_stage":
                 return {"MethodSettings": self.method_settings(resource)}
             case "api_gateway_deployment" if "stage_name" in given:
@@ -259,6 +266,14 @@ class Template:
                 return {"Schema": [converted("", each) for each in given.get("schema", [])],
                         "Policies": converted("", {"password_policy": given.get("password_policy")})}
         return {}
+
+    def completed(self, prefix: str, text: str) -> str:
+        """Gives a placeholder the form of an issuer, so that test tokens pass for it."""
+        is_placeholder = text.endswith(".invalid") or text in self.sources.project.placeholders
+        if not is_placeholder or ":" in text:
+            return text
+        self.placeholders.append(text)
+        return prefix + text.replace(".", "-")
 
     def method(self, *key: str) -> Values:
         responses = [properties(part) for part in self.parts("aws_api_gateway_integration_response", *key)]

@@ -3,37 +3,93 @@ import hashlib
 import json
 import os
 import re
+from dataclasses import replace
 from pathlib import Path
 
-from hcl import Block, Expression, Parser, ProjectError, quote
+from hcl import NAME, Block, Expression, Parser, ProjectError, expression_end, quote
 from project import Project, shown
+from sources import handlers
 
 SECRET: re.Pattern[str] = re.compile(r"secret|passw|token|key$")
 DEVELOPMENT_FILES: tuple[str, ...] = (
     "local.tfvars", "dev*.tfvars", "*/dev*.tfvars", "dev/*.tfvars", "*/dev/*.tfvars", "*.tfvars.example", "*.tfvars.sample",
-    "*example.tfvars", "*sample.tfvars", "var*.tfvars")
+    "*example.tfvars", "*sample.tfvars", "var*.tfvars", "*.tfvars.template", "*.tfvars.dist")
+# Placeholders for the arguments that accept only certain values. Those that decide who may call a route are never guessed.
+ARGUMENT_VALUES: dict[str, str] = {
+    "memory_size": "128", "timeout": "30", "timeout_milliseconds": "29000", "protocol_type": "HTTP", "integration_type": "AWS_PROXY",
+    "integration_http_method": "POST", "integration_method": "POST", "http_method": "ANY", "route_key": "$default",
+    "payload_format_version": "2.0"}
+RUNTIMES: dict[str, str] = {"python": "python3.12", "nodejs": "nodejs22.x"}
 
 
 def assignments(project: Project, file: Path) -> dict[str, Expression]:
     return Parser(project.read(file), shown(file)).parse().attributes
 
 
-def placeholder(project: Project, variable: Block) -> tuple[str, str]:
+def terragrunt_inputs(project: Project) -> dict[str, Expression]:
+    """The constant inputs of the module's only unit, or of its only unit for development."""
+    try:
+        units: dict[Path, Block] = {}
+        for file in (each for each in project.files if each.name == "terragrunt.hcl"):
+            unit = Parser(project.read(file), shown(file)).parse()
+            source = next((each.attributes["source"].text for each in unit.children("terraform") if "source" in each.attributes), ".")
+            source = source.strip('"').replace("${get_repo_root()}", str(project.repository)).replace("${get_terragrunt_dir()}", ".")
+            if project.path(str(file.parent / source)) == project.folder:
+                units[file] = unit
+        chosen = [file for file in units if len(units) == 1 or "dev" in file.relative_to(project.repository).parts]
+        if len(chosen) != 1 or not (inputs := units[chosen[0]].required("inputs")).code.startswith("{"):
+            return {}
+        values = Parser(inputs.text[1:-1], "").parse().attributes
+    except ProjectError:
+        # Terragrunt allows more than this reads, and `generate` in main.py warns of that.
+        return {}
+    reference = re.compile(rf"(?<![\w-]){NAME}[.(\[]")
+    return {name: Expression(each.text.rstrip(","), "", inputs.place) for name, each in values.items()
+            if not reference.search(each.code) and expression_end(each.code, 0, ",") >= len(each.code) - 1}
+
+
+def uses(project: Project, module: Block, folder: Path, name: str, depth: int = 2) -> list[tuple[str, str]]:
+    """The resources' places and arguments that get the variable unchanged, also through local modules."""
+    found = []
+    for block in module.children("resource", "module"):
+        for argument in (key for key, value in block.attributes.items() if value.text in (f"var.{name}", f'"${{var.{name}}}"')):
+            if depth and block.kind == "module" and (block.required("source").literal or "").startswith("."):
+                called = project.module_folder(block, folder, "")
+                # Reading a module takes a guest's references, which the copy still needs.
+                found += uses(project, replace(project, references=set()).module(called), called, argument, depth - 1)
+            else:
+                found.append((block.place, argument))
+    return found
+
+
+def suitable(project: Project, argument: str) -> str | None:
+    if argument in ("runtime", "handler") and len(found := handlers(project)) == 1:
+        language, names = found.popitem()
+        return RUNTIMES[language] if argument == "runtime" else names.pop() if len(names) == 1 else None
+    return ARGUMENT_VALUES.get(argument)
+
+
+def placeholder(project: Project, root: Block, variable: Block) -> tuple[str, str]:
     """An expression, and what to call it in the warning."""
     name = variable.labels[0].lower()
     kind = variable.attributes["type"].text.split("(")[0].strip('" ') if "type" in variable.attributes else "string"
     if kind in ("object", "tuple"):
         raise ProjectError(f"{variable.place}: the variable {variable.labels[0]} has no value; set it in terraform.tfvars")
-    if plain := {"number": "128" if "memory" in name else "30", "bool": "false", "list": "[]", "set": "[]", "map": "{}"}.get(kind):
+    arguments = uses(project, root, project.folder, variable.labels[0])
+    project.made_up |= dict.fromkeys(arguments, variable.labels[0])
+    fitting = next(filter(None, (suitable(project, argument) for argument in sorted({each for _, each in arguments}))), None)
+    number = fitting or ("128" if "memory" in name else "30")
+    if plain := {"number": number, "bool": "false", "list": "[]", "set": "[]", "map": "{}"}.get(kind):
         return plain, plain
-    if SECRET.search(name) or "sensitive" in variable.attributes:
+    if not fitting and (SECRET.search(name) or "sensitive" in variable.attributes):
         return quote(hashlib.sha256((project.seed + name).encode()).hexdigest()[:32]), "random"
     for rule in variable.children("validation"):
         if allowed := re.match(r'contains\(\s*\[\s*("[\w.-]*")', rule.required("condition").text):
             return allowed[1], allowed[1]
     usual = {"region": project.setting("region") or "us-east-1", "account": project.account, "url|origin": "http://localhost",
              "email": "dev@example.com", "domain": "example.com", "stage|env": "dev"}
-    text = quote(next((value for sign, value in usual.items() if re.search(sign, name)), name.replace("_", "-")))
+    text = quote(fitting or next((value for sign, value in usual.items() if re.search(sign, name)), name.replace("_", "-")))
+    project.placeholders.add(text[1:-1])
     return text, text
 
 
@@ -55,14 +111,20 @@ def supply(project: Project, root: Block) -> list[str]:
     except ProjectError:
         # A sample is often incomplete on purpose.
         spare = {}
+    inputs = terragrunt_inputs(project)
     for variable in root.children("variable"):
         name = variable.labels[0]
         project.inputs.add(f"env:TF_VAR_{name}")
         if (value := project.setting(f"var.{name}")) is not None:
             options.append(f"-var={name}={value}")
+        elif name in inputs:
+            variable.attributes["default"] = inputs[name]
         elif name not in given and f"TF_VAR_{name}" not in os.environ and "default" not in variable.attributes:
-            text, origin = (spare[name].text, f"taken from {spare[name].place}") if name in spare else placeholder(project, variable)
+            text, origin = (spare[name].text, f"taken from {spare[name].place}") if name in spare else placeholder(project, root, variable)
             variable.attributes["default"] = Expression(text, "", variable.place)
             variable.blocks = []
             project.notices.append(f"warning: the variable {name} has no value, so it is {origin}; set it with --parameter {name}=VALUE")
+    others = [file for file in project.files if file.suffix == ".tfvars" and file not in (*files, spare_file)] if project.made_up else []
+    if others and not project.setting("var-file"):
+        project.notices.append(f"warning: {shown(others[0])} is not read; to use it, pass --value terraform:var-file={shown(others[0])}")
     return options

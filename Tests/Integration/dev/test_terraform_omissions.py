@@ -1,0 +1,100 @@
+"""Terraform projects that lack something either work under `tidegate dev`, or are told what to add."""
+import unittest
+
+from support.serverless import command
+from test_terraform_projects import VECTORS, TerraformCase, handler
+
+MODULE = """
+variable "language" {}
+variable "entry" {}
+variable "size" {}
+variable "seen" { default = "default" }
+resource "aws_lambda_function" "app" {
+  function_name = "app"
+  filename      = "app.zip"
+  runtime       = var.language
+  handler       = var.entry
+  memory_size   = var.size
+  environment { variables = { SEEN = var.seen } }
+}
+resource "aws_apigatewayv2_api" "app" {
+  protocol_type = "HTTP"
+  target        = aws_lambda_function.app.arn
+}
+"""
+FILES = {"app/main.tf": MODULE, "src/app.py": handler("os.environ['SEEN']")}
+CALL = 'variable "a" {}\nvariable "b" {}\nmodule "app" {\nsource = "./app"\nlanguage = var.a\nentry = var.b\nsize = 128\n}'
+UNIT = 'terraform { source = "../..//app" }\ninputs = {\nseen = "%s",\nsize = local.size\n}'
+ROUTE = 'resource "aws_apigatewayv2_route" "a" {\napi_id = aws_apigatewayv2_api.app.id\nroute_key = "GET /a"\n}'
+ISSUERS = """
+variable "issuer" {}
+resource "aws_apigatewayv2_authorizer" "jwt" {
+  api_id           = aws_apigatewayv2_api.app.id
+  name             = "users"
+  authorizer_type  = "JWT"
+  identity_sources = ["$request.header.Authorization"]
+  jwt_configuration {
+    audience = ["app"]
+    issuer   = var.issuer
+  }
+}
+resource "aws_apigatewayv2_integration" "app" {
+  api_id           = aws_apigatewayv2_api.app.id
+  integration_type = "AWS_PROXY"
+  integration_uri  = aws_lambda_function.app.arn
+}
+resource "aws_apigatewayv2_route" "private" {
+  api_id             = aws_apigatewayv2_api.app.id
+  route_key          = "GET /private"
+  target             = "integrations/${aws_apigatewayv2_integration.app.id}"
+  authorization_type = "JWT"
+  authorizer_id      = aws_apigatewayv2_authorizer.jwt.id
+}
+"""
+POOL = """
+data "aws_cognito_user_pools" "all" { name = "users" }
+resource "aws_api_gateway_authorizer" "pool" {
+  rest_api_id   = aws_api_gateway_rest_api.shop.id
+  name          = "users"
+  type          = "COGNITO_USER_POOLS"
+  provider_arns = data.aws_cognito_user_pools.all.arns
+}
+"""
+
+
+class TerraformOmissions(TerraformCase):
+    def test_placeholders_suit_the_arguments_that_get_them(self) -> None:
+        dev = self.serve(FILES | {"main.tf": CALL, "prod.tfvars": ""})
+        self.assert_body(dev, "default")
+        self.assertIn("--value terraform:var-file=prod.tfvars", dev.process.output)
+
+    def test_the_constant_inputs_of_terragrunt_apply(self) -> None:
+        self.assert_body(self.serve(FILES | {f"live/{name}/terragrunt.hcl": UNIT % name for name in ("beta", "dev")}), "dev")
+
+    def test_a_wrong_handler_and_a_route_without_target_are_named(self) -> None:
+        dev = self.serve(FILES | {"app/route.tf": ROUTE}, "--parameter", "entry=main.run")
+        for text in ("correct `handler` (perhaps app.handler)", "add its `target`"):
+            self.assertIn(text, dev.process.output)
+
+    def test_an_unknown_issuer_still_protects_its_route(self) -> None:
+        self.assertEqual(self.serve(FILES | {"app/users.tf": ISSUERS}).get("/private").status, 401)
+
+    def test_a_looked_up_user_pool_is_usable(self) -> None:
+        protection = '"COGNITO_USER_POOLS"\nauthorizer_id = aws_api_gateway_authorizer.pool.id'
+        text = (VECTORS / "lookups/main.tf").read_text().replace('"NONE"', protection)
+        dev = self.serve({"main.tf": text + POOL, "src/app.py": FILES["src/app.py"]})
+        self.assertEqual(dev.get("/v1/hello").status, 401)
+        self.assertIn("data.aws_cognito_user_pools.all.arns", dev.process.output)
+        self.assertNotIn("is not a user pool", dev.process.output)
+
+    def test_a_failure_names_the_variable_without_a_value(self) -> None:
+        for old, new in {'"size" {}': '"size" { type = bool }', "var.size": "file(var.size)"}.items():
+            with self.subTest(new):
+                folder = self.project(FILES | {"app/main.tf": MODULE.replace(old, new)})
+                done = command("dev", folder=folder, environment=self.environment, seconds=60)
+                self.assertEqual(done.returncode, 1)
+                self.assertIn("--parameter size=VALUE", done.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
