@@ -59,6 +59,9 @@ class AdviceRules(unittest.TestCase):
         self.assertEqual([pattern for pattern, step in rules if re.compile(pattern).groups == 0 and "$1" in step], [])
         call = "ClientError: An error occurred ({}) when calling the Example operation: {} | "
         expected = {
+            "Error: Cannot find package '@aws-sdk/lib-dynamodb' imported from a.mjs | ": "could not be installed",
+            "exit code 1: go.mod:3: invalid go version '1.24.0': must match format 1.23": "install Go $1",
+            "exit code 101: package `a v1.0.0` cannot be built because it requires rustc 1.80 or newer": "rustup update",
             "KeyError: 'us-east-1' | names[region]": "--region",
             "KeyError: 'claims' | context['authorizer']['claims']": "authorizer.jwt.claims",
             "KeyError: 'name' | claims['name']": "--claim",

@@ -141,6 +141,13 @@ class Obstacles(BuildCase):
             done = command(name, folder=self.folder, environment=self.environment)
             self.assertEqual((done.returncode, done.stderr.count("undefined: debug")), (status, 1), done.stderr)
 
+    def test_a_schema_without_a_content_type_has_its_step(self) -> None:
+        event = {"http": {"method": "post", "path": "a", "request": {"schemas": {"type": "object"}}}}
+        self.project({"app.js": CODE, "serverless.yml": {"service": "a", "provider": {"name": "aws", "runtime": "nodejs20.x"},
+                                                         "functions": {"app": {"handler": "app.handler", "events": [event]}}}})
+        done = command("dev", folder=self.folder, environment=self.environment)
+        self.assertIn("put it under `application/json`", done.stderr)
+
     def test_a_program_may_need_the_stage_as_an_argument(self) -> None:
         self.prepare("const {word} = {qa: {word: 'reached'}}[process.argv[process.argv.indexOf('--stage') + 1]]", {})
         self.assertIn("--parameter stage=NAME", self.output())

@@ -146,6 +146,9 @@ final class ServerlessREST {
 
   private func addValidation(_ request: Node, to method: inout Node, id: String) -> [String] {
     let schemas: Node = request["schemas"].or(request["schema"])
+    if schemas["type"].knownText == "object", gateway["request"]["schemas"]["object"].isNull {
+      return [service.expansion.mistake(at: schemas.origin, "the request's schema has no content type; put it under `application/json`")]
+    }
     for (type, given) in schemas.members {
       let shared: Node = gateway["request"]["schemas"][given.text ?? ""]
       let model: Node = shared.or(given)
