@@ -1,6 +1,7 @@
 """Terraform projects that lack something either work under `tidegate dev`, or are told what to add."""
 import unittest
 
+from support.registries import wheel
 from support.serverless import command
 from test_terraform_projects import VECTORS, TerraformCase, handler
 
@@ -25,6 +26,24 @@ resource "aws_apigatewayv2_api" "app" {
 FILES = {"app/main.tf": MODULE, "src/app.py": handler("os.environ['SEEN']")}
 CALL = 'variable "a" {}\nvariable "b" {}\nmodule "app" {\nsource = "./app"\nlanguage = var.a\nentry = var.b\nsize = 128\n}'
 UNIT = 'terraform { source = "../..//app" }\ninputs = {\nseen = "%s",\nsize = local.size\n}'
+UNITS = {
+    "function/main.tf": MODULE.split('resource "aws_api')[0] + 'output "arn" { value = aws_lambda_function.app.arn }',
+    "api/main.tf": 'variable "arn" {}\nresource "aws_apigatewayv2_api" "app" {\nprotocol_type = "HTTP"\ntarget = var.arn\n}',
+    "src/app.py": FILES["src/app.py"],
+    "live/env.hcl": 'locals { name = "shop" }',
+    "live/terragrunt.hcl": 'locals { env = read_terragrunt_config(find_in_parent_folders("env.hcl")) }\n'
+                           'inputs = { seen = "local.env ${local.env.locals.name}", entry = "overridden" }',
+    "live/function/terragrunt.hcl": 'include { path = find_in_parent_folders() }\nterraform { source = "../..//function" }\n'
+                                    'inputs = { language = "python3.12", entry = "app.handler", size = 128 }',
+    "live/api/terragrunt.hcl": 'dependency "f" { config_path = "../function" }\nterraform { source = "../..//api" }\n'
+                               "inputs = { arn = dependency.f.outputs.arn }"}
+LAYER = """
+data "external" "shared_build" { program = ["false"] }
+resource "aws_lambda_layer_version" "shared" {
+  layer_name = "shared"
+  filename   = data.external.shared_build.result.file
+}
+"""
 ROUTE = 'resource "aws_apigatewayv2_route" "a" {\napi_id = aws_apigatewayv2_api.app.id\nroute_key = "GET /a"\n}'
 ISSUERS = """
 variable "issuer" {}
@@ -70,6 +89,27 @@ class TerraformOmissions(TerraformCase):
 
     def test_the_constant_inputs_of_terragrunt_apply(self) -> None:
         self.assert_body(self.serve(FILES | {f"live/{name}/terragrunt.hcl": UNIT % name for name in ("beta", "dev")}), "dev")
+
+    def test_an_api_gets_the_functions_of_the_units_that_it_depends_on(self) -> None:
+        self.assert_body(self.serve(UNITS), "local.env shop")
+
+    def test_a_parameter_overrides_the_input_of_another_unit(self) -> None:
+        self.assert_body(self.serve(UNITS, "--parameter", "seen=given"), "given")
+
+    def test_what_keeps_units_apart_is_named(self) -> None:
+        dev = self.serve(UNITS | {"live/env.hcl": 'locals { name = run_cmd("true") }'})
+        self.assertIn("served alone: live/env.hcl:1", dev.process.output)
+
+    def test_generated_files_are_not_a_functions_code(self) -> None:
+        self.assertEqual(self.serve(FILES, "--parameter", "entry=main.run").get("/").status, 501)
+
+    def test_a_layer_from_a_script_gets_its_requirements(self) -> None:
+        wheel(self.wheels, "greeting", "1.0")
+        dev = self.serve({
+            "app/main.tf": MODULE.replace("  memory_size", "layers = [aws_lambda_layer_version.shared.arn]\nmemory_size") + LAYER,
+            "layers/shared/requirements.txt": "greeting==1.0", "layers/other/requirements.txt": "greeting==2.0",
+            "src/app.py": handler("__import__('greet' + 'ing').VERSION")})
+        self.assert_body(dev, "1.0")
 
     def test_a_wrong_handler_and_a_route_without_target_are_named(self) -> None:
         dev = self.serve(FILES | {"app/route.tf": ROUTE}, "--parameter", "entry=main.run")

@@ -52,9 +52,26 @@ struct UnpackagedSource {
     guard layer.path.hasPrefix(context.root + "/"), let source = named.count == 1 ? named.first : above.first else { return BuildProduct() }
     warn(layer, "its functions get the modules of \(Shown.text(BuildFiles.shown(source))) and the nearest requirements")
     let modules: [String] = [source + "/python", source].filter(BuildFiles.isFolder)
+    var packages: [String] = try builder.packages(in: [layer.path] + modules + above) + modules
+    let hasOwnList: Bool = modules.contains { BuildFiles.exists($0 + "/requirements.txt") }
+    if !hasOwnList, let folder = requirementsFolder(of: layer), !above.contains(folder) {
+      warn(layer, "its functions also get \(Shown.text(BuildFiles.shown(folder)))/requirements.txt, which looks like its list")
+      packages += try context.tolerating { try builder.packages(in: [folder]) } ?? []
+    }
     return BuildProduct(
       folder: try context.cache.entry("layers", key: []) { try BuildFiles.makeFolder($0 + "/python") },
-      packages: try builder.packages(in: [layer.path] + modules + above) + modules)
+      packages: packages)
+  }
+
+  /// The only folder such as `layer` or `layers/shared` that has a requirements.txt, and whose words are all in the layer's path.
+  private func requirementsFolder(of layer: BuildRecipe.Source) -> String? {
+    func words(_ text: Substring) -> Set<Substring> { Set(text.lowercased().split { !$0.isLetter && !$0.isNumber }) }
+    let signs: Set<Substring> = ["layer", "layers"]
+    let known: Set<Substring> = words(layer.path.dropFirst(context.root.count)).union(signs).union(["lambda"])
+    let found: [String] = files.filter { $0.hasSuffix("/requirements.txt") }.map(BuildFiles.parent).filter {
+      !words($0.dropFirst(context.root.count)).isDisjoint(with: signs) && words(BuildFiles.name($0)[...]).isSubset(of: known)
+    }
+    return found.count == 1 ? found[0] : nil
   }
 
   /// Only its packages. A bundle gets the layer's code through the `paths` of tsconfig.json.

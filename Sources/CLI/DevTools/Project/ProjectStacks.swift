@@ -150,6 +150,8 @@ final class ProjectStacks {
   private func findRemoteCode() throws(DefinitionFileFault) {
     let origin: String? = options.frameworks.first { $0.kind == .cdk }?.file
     for index in stacks.indices where !stacks[index].inventory.remoteCode.isEmpty {
+      // Its generator has searched the project, and only generated files are beside it.
+      if stacks[index].settings.template.hasSuffix("/terraform.template.json") { continue }
       for (id, folder) in RemoteCodeSearch(stacks[index], origin: origin).sources.sorted(by: <) {
         let state: String = stacks[index].inventory.remoteCode[id]?.isStub == true ? "a placeholder" : "in a bucket"
         stacks[index].settings.values[id + ".Source"] = folder
