@@ -2,7 +2,7 @@
 import json
 import unittest
 
-from support.harness import free_port, full_only
+from support.harness import ROOT, free_port, full_only
 from support.registries import PYTHON, BuildCase, wheel
 from support.serverless import FRAMEWORKS, Dev, command, get, returning, write
 from test_dev_projects import application
@@ -79,6 +79,8 @@ def app(environ, start):
     hosts = [host for host in ("shop.test", "localhost", "other.test") if get_host(host, ["shop.test"]) and not validate_host(host, [])]
     return [" ".join([*hosts, str(SecurityMiddleware().redirect), environ["SCRIPT_NAME"]]).encode()]
 """}
+VARIABLES: dict[str, object] = {"environment_variables": {"FIRST": "written", "SECOND": "kept"}}
+WORDS: str = "import os\nWORDS = os.environ['FIRST'] + '-' + os.environ['SECOND']\n"
 ADAPTER: str = """
 TEXT_MIME_TYPES = []
 def handle_request(app, event, context): return {"statusCode": 200, "body": app({"SCRIPT_NAME": ""}, print)[0].decode()}
@@ -117,6 +119,21 @@ class Clones(BuildCase):
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
         dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "shop.app", "project_name": "shop"}}, **DJANGO})
         self.assertEqual(dev.get("/dev/", host="localhost").body, b"shop.test localhost False /dev")
+
+    def test_the_env_option_overrides_the_settings_of_zappa(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
+        files = {"zappa_settings.json": {"api": {"app_function": "shop.app", "project_name": "shop", **VARIABLES}},
+                 "shop.py": WORDS + "def app(_, start):\n start('200 OK', [('content-type', 'text/plain')])\n return [WORDS.encode()]"}
+        with Dev(self.project(files), "--env", "FIRST=given", environment=self.environment) as dev:
+            self.assert_body(dev, "given-kept", "/api/")
+
+    @full_only
+    def test_the_env_option_overrides_the_settings_while_chalice_imports_the_application(self) -> None:
+        files = {".chalice/config.json": {"version": "2.0", "app_name": "shop", **VARIABLES},
+                 "app.py": WORDS + "import chalice\napp = chalice.Chalice('shop')\n@app.route('/' + WORDS)\ndef show(): return WORDS"}
+        self.environment["VIRTUAL_ENV"] = str(ROOT / "var/test/deployers/venv")
+        with Dev(self.project(files), "--env", "FIRST=given", environment=self.environment) as dev:
+            self.assert_body(dev, "given-kept", "/api/given-kept")
 
     def test_an_application_behind_serverless_wsgi_gets_the_stage_that_its_address_has(self) -> None:
         wheel(self.wheels, "serverless_wsgi", "3.0", code=ADAPTER)

@@ -39,6 +39,8 @@ struct FrameworkTools {
   init(project: FrameworkProject, context: BuildContext, aws: [String: String]) {
     (self.project, self.context) = (project, context)
     environment.merge(project.variables) { $1 }
+    // Chalice and Zappa would replace these with the values in their settings.
+    environment["TIDEGATE_GIVEN_VARIABLES"] = project.variables.keys.sorted().joined(separator: " ")
     environment.merge(aws) { $1 }
     for name in ["AWS_REGION", "AWS_DEFAULT_REGION"] { environment[name] = project.defaultRegion }
     environment["PYTHONDONTWRITEBYTECODE"] = "1"

@@ -1,5 +1,6 @@
 """Runs `chalice package` with the bucket events and function names that only `chalice deploy` has. ChaliceGenerator.swift starts it."""
 import importlib
+import os
 import sys
 
 TYPE_CHECKING = False
@@ -29,10 +30,16 @@ def add_function(generator: object, function: "Any", template: "Any") -> None:
         template["Resources"][package.to_cfn_resource_name(function.resource_name)]["Properties"]["FunctionName"] = function.function_name
 
 
+def without_given(argument: object) -> object:
+    """The loader's only dictionary has the configured variables, which must not replace those of --env."""
+    given = os.environ["TIDEGATE_GIVEN_VARIABLES"].split()
+    return {name: value for name, value in argument.items() if name not in given} if isinstance(argument, dict) else argument
+
+
 def load_explaining(*arguments: object, **named: object) -> object:
     """Chalice would catch the error, and so keep it from the hook that adds a next step."""
     try:
-        return load_application(*arguments, **named)
+        return load_application(*map(without_given, arguments), **named)
     except Exception as error:
         sys.excepthook(type(error), error, error.__traceback__)
         sys.exit(2)

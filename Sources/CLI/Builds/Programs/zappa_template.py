@@ -46,6 +46,12 @@ def _call(self, environ, start_response, call=_Middleware.__call__):
 
 _Middleware.__call__ = _call
 """
+# The handler copies ENVIRONMENT_VARIABLES over the function's own, which would undo --env.
+GIVEN_VARIABLES: str = """
+import os as _os
+for _name in set(%r) & set(_os.environ):
+    ENVIRONMENT_VARIABLES.pop(_name, None)
+"""
 
 file, stage, output, account, packages, major = sys.argv[1:]
 cli = ZappaCLI()
@@ -123,7 +129,7 @@ if cli.stage_config.get("async_response_table"):
         "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}], "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]})
 if getattr(cli, "use_websocket", False):
     cli.zappa.create_stack_template = functools.partial(cli.zappa.create_stack_template, websocket=True)
-module = settings_module()
+module = settings_module() + GIVEN_VARIABLES % os.environ["TIDEGATE_GIVEN_VARIABLES"].split()
 os.makedirs(output + "/settings", exist_ok=True)
 with open(output + "/settings/zappa_settings.py", "w") as stream:
     # With slim_handler, the handler would download the project from S3.
