@@ -220,6 +220,17 @@ def own_client(body):
         headers = {"x-amz-target": "DynamoDB_20120810.DescribeTable"}
         urllib.request.urlopen(urllib.request.Request(aws("dynamodb").meta.endpoint_url, b'{"TableName": "notes"}', headers))
     _make_api_call()
+def defaulted(body, message="Invalid host: localhost is too short"):
+    host = shelf.config("SHELF_HOST", default="localhost")
+    user = shelf.config("SHELF_USER", default="user")
+    shelf.fail(message, host, user)
+def harmless_default(body):
+    defaulted(body, "the user is busy")
+class Model:
+    def save(self):
+        self.__getattribute__("fields")
+def member(body):
+    Model().save()
 def several(body):
     return (os.environ["FIRST"],
             os.environ["SECOND"])
@@ -235,7 +246,8 @@ class Frame(list):
     def __getattr__(self, name): return object.__getattribute__(self, name)
 def first(): pass
 def measure(size): return size["depth"]
-def fail(message): raise RuntimeError(message)
+def config(name, default): return default
+def fail(message, *others): raise RuntimeError(message)
 def serve(view, request):
     try: view(request)
     except KeyError: return {"statusCode": 400}
@@ -289,6 +301,8 @@ STEPS: dict[str, str] = {
     "no_endpoint": "because the WebSocket client has no endpoint",
     "staged": "exist, use the existing table counts",
     "own_client": "because the code uses the table notes",
+    "harmless_default": "the user is busy; correct",
+    "member": "define fields in the class Model (src/index.py)",
     "unawaited": "add `await`",
     "sample_token": "has only a placeholder, put the real value there",
 }
@@ -301,6 +315,7 @@ VARIABLE_STEPS: dict[str, str] = {
     "unset_token": "responded with 501 and nothing sets TOKEN",
     "queue": "incomplete name '' and nothing sets QUEUE",
     "named_bucket": "set the name with --env BUCKET=...",
+    "defaulted": "nothing sets SHELF_HOST, and the error names its default",
     "several": "because nothing sets FIRST, SECOND",
     "empty_json": "because nothing sets LOGIN",
 }

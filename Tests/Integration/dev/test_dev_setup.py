@@ -158,8 +158,25 @@ class Outputs(Case):
         self.assertEqual(self.probe(IDS), ["<a&b>"], self.dev.process.output)
         self.assertIn("does not exist; `dev` serves shop", self.probe("aws('cloudformation').describe_stacks(StackName='shpo')", 500))
 
+    def test_a_secret_is_found_by_the_arn_that_it_has_in_another_account(self):
+        self.serve(project(Table=TABLE))
+        self.probe("[aws('secretsmanager').create_secret(Name=each, SecretString='b')['Name'] for each in ('a', 'a-Qx1Zpw')]")
+        read = "aws('secretsmanager').get_secret_value(SecretId='arn:aws:secretsmanager:eu-west-3:111122223333:secret:%s')['Name']"
+        for given, name in {"a": "a", "a-Qx1Zpw": "a-Qx1Zpw", "a-r7TbKe": "a"}.items():
+            self.assertEqual(self.probe(read % given), name)
+        self.assertIn("ResourceNotFound", self.probe(read % "a-config", 500))
+
 
 class Packages(BuildCase):
+    def test_only_lambda_python_gets_the_packages_of_the_functions(self):
+        wheel(self.wheels, "boto3", "1.99")
+        wheel(self.wheels, "shelf", "3.1")
+        script = "import os, sys, shelf, boto3, index\nprint(sys.argv[1], 'got', shelf.VERSION, os.environ['LAMBDA_TASK_ROOT'][-3:])"
+        files = {"template.yaml": template(Hello=python()), "src/index.py": "", "src/requirements.txt": "shelf", "seed.py": script}
+        dev = self.serve(files, "--setup", "lambda-python seed.py first; python3 seed.py second", "--setup", "python3 seed.py third")
+        self.assertEqual(set(re.findall(r"(\w+) got 3.1 src", dev.process.output)), {"first"})
+        self.assertEqual(dev.process.output.count("write --setup 'lambda-python SCRIPT'"), 1)
+
     def test_python_stands_for_python3(self):
         if shutil.which("python", path="/usr/bin:/bin"):
             self.skipTest("this system has `python`")

@@ -43,6 +43,7 @@ public struct ProjectBuilder {
         manifest.functions[recipe.logicalID, default: BuiltFunction(signature: recipe.signature)].failure = "\(error)" + step
       }
     }
+    try? SetupPython.record(recipes, manifest, session: sessionFolder)
     let folder: String? = try? context.tolerating {
       try BuildFiles.write(manifest.text, to: "\(sessionFolder)/builds/\(stack)/\(BuildManifest.fileName)")
       return "\(sessionFolder)/builds/\(stack)"

@@ -16,19 +16,21 @@ public struct SetupCommand {
   public func run(in context: BuildContext) {
     var command: ExternalCommand = ExternalCommand(["/bin/sh", "-c", text], adding: variables)
     do {
-      if let folder = try pythonAlias(context) { command.environment["PATH"]? += ":" + folder }
+      if let folder = try pythonAliases(context) { command.environment["PATH"]? += ":" + folder }
       command.environment["TIDEGATE_FALLBACK_PATH"] = try absentSDK(context)
     } catch { context.progress("warning: \(error)") }
     context.progress("$ \(command)")
     do throws(FunctionError) { try command.run { context.progress("  " + $0) } } catch {
-      let step: String? = SetupCommand.step(for: "\(error)")
+      let step: String? = self.step(for: "\(error)")
       context.progress("warning: the set-up command failed: \(error)" + (step.map { "; " + $0 } ?? ""))
     }
   }
 
-  private static func step(for error: String) -> String? {
+  private func step(for error: String) -> String? {
     if error.contains("No module named") {
-      return "it does not get the functions' packages, so use a Python that has the module, as in `uv run --with PACKAGE`"
+      let other: String = "use a Python that has the module, as in `uv run --with PACKAGE`"
+      return text.contains(SetupPython.name)
+        ? other : "for the functions' packages, write --setup '\(SetupPython.name) SCRIPT'; or \(other)"
     }
     if error.range(of: "(?i)already ?(exists|owned)|(Username|Resource)Exists", options: .regularExpression) != nil {
       return "local data survives a restart, so leave out this --setup if it has run before"
@@ -36,11 +38,15 @@ public struct SetupCommand {
     return FailureAdvice.text(for: error)
   }
 
-  /// A folder with `python`, for systems that have only `python3`. A link would lose a virtual environment.
-  private func pythonAlias(_ context: BuildContext) throws -> String? {
-    guard let folder = context.sessionFolder.map({ $0 + "/setup" }), ExternalCommand.locate("python").isEmpty else { return nil }
-    try BuildFiles.write("#!/bin/sh\nexec python3 \"$@\"\n", to: folder + "/python")
-    chmod(folder + "/python", 0o700)
+  /// A folder with `lambda-python`, and with `python` for systems that have only `python3`. A link would lose a virtual environment.
+  private func pythonAliases(_ context: BuildContext) throws -> String? {
+    var commands: [String: String] = ExternalCommand.locate("python").isEmpty ? ["python": "exec python3"] : [:]
+    if text.contains(SetupPython.name) { commands[SetupPython.name] = try SetupPython.command(in: context) ?? "exec python3" }
+    guard let folder = context.sessionFolder.map({ $0 + "/setup" }), !commands.isEmpty else { return nil }
+    for (name, command) in commands {
+      try BuildFiles.write("#!/bin/sh\n\(command) \"$@\"\n", to: "\(folder)/\(name)")
+      chmod("\(folder)/\(name)", 0o700)
+    }
     return folder
   }
 

@@ -257,6 +257,31 @@ def rejected_input(error: BaseException, values: "dict[str, Any]", file: str, no
     return part and inputs.tagged("request", f"send one that {quoted(file, node)} accepts", f"the value is {part}")
 
 
+def default_step(error: BaseException, values: "dict[str, Any]", file: str, node: "Any") -> str:
+    """For a package that rejects the default of a variable. Another package may have read that, and such reads are not recorded."""
+    code = " ".join(source(*each) for each in suppliers(file, node, source(file, node)))
+    reads = re.findall(r"""\b(?:getenv|environ\.get|config|env|env\.str)\(["']([A-Z]\w*)["'], ?(?:default ?= ?)?["']([^"']+)["']""", code)
+    texts = [each for each in values.values() if type(each) is str]
+    unset = {name: default for name, default in reads if name not in os.environ and default in texts}
+    # A default such as `user` can be a word of the message by chance, so only addresses count.
+    words = [each.strip(".:") for each in re.split(r"""[\s'",()]""", str(error))]
+    named = [name for name, default in unset.items() if default in words and re.search("HOST|UR[IL]|ENDPOINT|SERVER|ADDR", name)]
+    step = f"give the code your server with {inputs.options(list(unset))}"
+    return f"nothing sets {named[0]}, and the error names its default; {step}, or " if named else ""
+
+
+def member_step(error: BaseException) -> str:
+    """For a method of the project, outside the function's folder, that reads an attribute which its own object lacks."""
+    frame, number = list(traceback.walk_tb(error.__traceback__))[-1]
+    kind = type(frame.f_locals.get("self"))
+    absent = re.fullmatch(rf"'{re.escape(kind.__name__)}' object has no attribute '(\w+)'", str(error))
+    paths = [frame.f_code.co_filename, getattr(sys.modules.get(kind.__module__), "__file__", None) or "/"]
+    reader, home = (os.path.relpath(each, project.PROJECT) for each in paths)
+    if not absent or reader.startswith("..") or home.startswith("..") or project.release(paths[1])[0]:
+        return ""
+    return f"define {absent[1]} in the class {kind.__name__} ({home}), or correct {reader}:{number}, which reads it"
+
+
 def passed_from(error: BaseException, name: str) -> "tuple[Any, str, Any, str]":
     """The frame, the file, the statement and the code of an operand. A parameter is followed to the argument that it got."""
     frame, file, node = failed_statement(error)
@@ -341,7 +366,8 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
         if mismatch:
             return f"unless your code supplied that object for {call}, {mismatch}", "", cause
         return f"{inside}; compare that version's documentation with {call}", "", cause
-    return inputs.tagged("fallback", "correct " + call), "", cause
+    default = package and default_step(error, values, file, node)
+    return member_step(error) or inputs.tagged("fallback", f"{default}correct {call}"), "", cause
 
 
 def server_origin(error: BaseException) -> str:

@@ -28,7 +28,7 @@ import tables  # noqa: E402
 import workflows  # noqa: E402, F401
 from ministack import app  # noqa: E402
 from ministack.core import persistence  # noqa: E402
-from ministack.services import cognito, lambda_svc, s3, ses, sqs  # noqa: E402
+from ministack.services import cognito, lambda_svc, s3, secretsmanager, ses, sqs  # noqa: E402
 
 SAVE_SECONDS: int = 5
 # What a response says if a resource does not exist, the resource's kind, and the request's member that names it.
@@ -138,6 +138,22 @@ def find_queues_in_any_account() -> None:
     sqs._queue_ref_from_urlish = locate
 
 
+def find_secrets_in_any_account() -> None:
+    """Code often has the ARN of its author's secret, which no local secret can get."""
+    resolve = secretsmanager._resolve
+
+    def locate(address: str | None, **options: bool) -> Any:
+        found = resolve(address, **options)
+        arn = re.fullmatch(r"arn:[\w-]+:secretsmanager:[\w-]+:(\d+):secret:([^:]+)", address or "")
+        if found[1] or not arn:
+            return found
+        found = resolve(arn[2])
+        # AWS appends six random characters. A word such as `-config` is more probably the end of another name.
+        return found if found[1] or arn[1] == SETTINGS["account"] else resolve(re.sub(r"-(?!.[a-z]{5})[A-Za-z0-9]{6}$", "", arn[2]))
+
+    secretsmanager._resolve = locate
+
+
 def accept_any_sender() -> None:
     """People verify their address by hand, outside the template."""
     def is_verified(*_: object, **__: object) -> bool:
@@ -186,6 +202,7 @@ def start(loop: asyncio.AbstractEventLoop) -> None:
             setattr(cognito, name, with_triggers(getattr(cognito, name), source))
     pass_trace_ids()
     find_queues_in_any_account()
+    find_secrets_in_any_account()
     accept_any_sender()
     create_buckets_at_first_write()
     tables.infer_from_code()
