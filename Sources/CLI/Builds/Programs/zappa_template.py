@@ -50,7 +50,7 @@ _Middleware.__call__ = _call
 GIVEN_VARIABLES: str = """
 import os as _os
 for _name in set(%r) & set(_os.environ):
-    ENVIRONMENT_VARIABLES.pop(_name, None)
+    ENVIRONMENT_VARIABLES[_name] = _os.environ[_name]
 """
 
 file, stage, output, account, packages, major = sys.argv[1:]
