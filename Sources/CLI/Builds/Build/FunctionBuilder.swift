@@ -117,7 +117,8 @@ struct FunctionBuilder {
   private func replacement(for layer: BuildRecipe.Source) throws -> BuildProduct? {
     guard isUnpackaged(layer), layer.metadata["IsGiven"] != true else { return nil }
     let unpackaged: UnpackagedSource = UnpackagedSource(context: context)
-    return try isPython ? unpackaged.layer(layer, builder: python) : isNode ? unpackaged.layer(layer, builder: node) : nil
+    if isPython { return try unpackaged.layer(layer, isOnly: recipe.layers.count == 1, builder: python) }
+    return try isNode ? unpackaged.layer(layer, builder: node) : nil
   }
 
   /// None for a function with a zip file, which may have any package.

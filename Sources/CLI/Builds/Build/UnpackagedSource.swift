@@ -44,7 +44,8 @@ struct UnpackagedSource {
   }
 
   /// A layer is replaced by the modules and the manifest of the folder that is named like it, or else of the nearest one above it.
-  func layer(_ layer: BuildRecipe.Source, builder: PythonBuilder) throws -> BuildProduct {
+  /// - Parameter isOnly: whether the function has no other layer, whose versions a guessed list could hide.
+  func layer(_ layer: BuildRecipe.Source, isOnly: Bool, builder: PythonBuilder) throws -> BuildProduct {
     let named: Set<String> = Set(
       files.map { BuildFiles.parent($0.components(separatedBy: "/python/")[0] + ($0.contains("/python/") ? "/python" : "")) }
     ).filter { name(of: $0) == name(of: layer.path) }
@@ -54,7 +55,7 @@ struct UnpackagedSource {
     let modules: [String] = [source + "/python", source].filter(BuildFiles.isFolder)
     var packages: [String] = try builder.packages(in: [layer.path] + modules + above) + modules
     let hasOwnList: Bool = modules.contains { BuildFiles.exists($0 + "/requirements.txt") }
-    if !hasOwnList, let folder = requirementsFolder(of: layer), !above.contains(folder) {
+    if isOnly, !hasOwnList, let folder = requirementsFolder(of: layer), !above.contains(folder) {
       warn(layer, "its functions also get \(Shown.text(BuildFiles.shown(folder)))/requirements.txt, which looks like its list")
       packages += try context.tolerating { try builder.packages(in: [folder]) } ?? []
     }
