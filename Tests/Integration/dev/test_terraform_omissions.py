@@ -25,16 +25,10 @@ resource "aws_apigatewayv2_api" "app" {
 """
 FILES = {"app/main.tf": MODULE, "src/app.py": handler("os.environ['SEEN']")}
 CALL = 'variable "a" {}\nvariable "b" {}\nmodule "app" {\nsource = "./app"\nlanguage = var.a\nentry = var.b\nsize = 128\n}'
-UNIT = 'terraform { source = "../..//app" }\ninputs = {\nseen = "%s",\nsize = local.size\n}'
 UNITS = {
     "function/main.tf": MODULE.split('resource "aws_api')[0] + 'output "arn" { value = aws_lambda_function.app.arn }',
     "api/main.tf": 'variable "arn" {}\nresource "aws_apigatewayv2_api" "app" {\nprotocol_type = "HTTP"\ntarget = var.arn\n}',
     "src/app.py": FILES["src/app.py"],
-    "live/env.hcl": 'locals { name = "shop" }',
-    "live/terragrunt.hcl": 'locals { env = read_terragrunt_config(find_in_parent_folders("env.hcl")) }\n'
-                           'inputs = { seen = "local.env ${local.env.locals.name}", entry = "overridden" }',
-    "live/function/terragrunt.hcl": 'include { path = find_in_parent_folders() }\nterraform { source = "../..//function" }\n'
-                                    'inputs = { language = "python3.12", entry = "app.handler", size = 128 }',
     "live/api/terragrunt.hcl": 'dependency "f" { config_path = "../function" }\nterraform { source = "../..//api" }\n'
                                "inputs = { arn = dependency.f.outputs.arn }"}
 LAYER = """
@@ -87,18 +81,11 @@ class TerraformOmissions(TerraformCase):
         self.assert_body(dev, "default")
         self.assertIn("--value terraform:var-file=prod.tfvars", dev.process.output)
 
-    def test_the_constant_inputs_of_terragrunt_apply(self) -> None:
-        self.assert_body(self.serve(FILES | {f"live/{name}/terragrunt.hcl": UNIT % name for name in ("beta", "dev")}), "dev")
-
-    def test_an_api_gets_the_functions_of_the_units_that_it_depends_on(self) -> None:
-        self.assert_body(self.serve(UNITS), "local.env shop")
-
-    def test_a_parameter_overrides_the_input_of_another_unit(self) -> None:
-        self.assert_body(self.serve(UNITS, "--parameter", "seen=given"), "given")
-
-    def test_what_keeps_units_apart_is_named(self) -> None:
-        dev = self.serve(UNITS | {"live/env.hcl": 'locals { name = run_cmd("true") }'})
-        self.assertIn("served alone: live/env.hcl:1", dev.process.output)
+    def test_the_step_for_the_units_of_terragrunt_works(self) -> None:
+        done = command("dev", folder=self.project(UNITS), environment=self.environment)
+        self.assertIn("write a main.tf that calls them as modules", done.stderr)
+        root = CALL.replace("./app", "./function") + '\nmodule "api" {\nsource = "./api"\narn = module.app.arn\n}'
+        self.assertEqual(self.serve(UNITS | {"main.tf": root}).get("/").status, 200)
 
     def test_generated_files_are_not_a_functions_code(self) -> None:
         self.assertEqual(self.serve(FILES, "--parameter", "entry=main.run").get("/").status, 501)

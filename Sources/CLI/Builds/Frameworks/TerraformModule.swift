@@ -4,18 +4,16 @@ import Runtime
 
 public struct TerraformModule {
   private static let modulesMax: Int = 500
-  private static let apiSigns: [String] = ["aws_api_gateway_rest_api", "aws_apigatewayv2_api"]
+  private static let servedSigns: [String] = ["aws_lambda_function", "aws_api_gateway_rest_api", "aws_apigatewayv2_api"]
   private static let dataSigns: [String] = ["aws_dynamodb_table", "aws_s3_bucket", "aws_sqs_queue", "aws_sns_topic"]
   /// The usual folders of environments other than development, in order of preference.
   private static let environments: [String] = ["sandbox", "test", "qa", "uat", "stage", "staging", "stg", "prod", "production", "prd"]
 
   /// The absolute paths of this module and of the local modules that it calls, directly or not.
   private var folders: [String]
-  private var hasAPIs: Bool = false
-  private var hasFunctions: Bool = false
+  private var hasFunctionsOrAPIs: Bool = false
   private var hasData: Bool = false
   private var configuresProvider: Bool = false
-  private var hasFunctionsOrAPIs: Bool { hasFunctions || hasAPIs }
 
   init(folder: String) {
     folders = [BuildFiles.absolute(folder)]
@@ -39,15 +37,13 @@ public struct TerraformModule {
       let item: [String] = Array(words.dropFirst(words.first == "module" ? 2 : 0))
       guard item.count > 1 else { continue }
       switch item[0] {
-      case "resource" where TerraformModule.apiSigns.contains(item[1]): hasAPIs = true
-      case "resource" where item[1] == "aws_lambda_function": hasFunctions = true
+      case "resource" where TerraformModule.servedSigns.contains(item[1]): hasFunctionsOrAPIs = true
       case "resource" where TerraformModule.dataSigns.contains(item[1]): hasData = true
       case "provider" where item[1] == "aws" && folder == folders[0]: configuresProvider = true
       case "source" where item[1].hasPrefix("."):
         let called: String = BuildFiles.absolute(item[1], in: folder)
         if !folders.contains(called), BuildFiles.isFolder(called) { folders.append(called) }
-      case "source" where item[1].contains("lambda"): hasFunctions = true
-      case "source" where item[1].contains("api"): hasAPIs = true
+      case "source" where item[1].contains("lambda") || item[1].contains("api"): hasFunctionsOrAPIs = true
       case _: break
       }
     }
@@ -71,6 +67,12 @@ public struct TerraformModule {
     }
   }
 
+  /// A remark for the list of applications. Empty unless one of the folders is a unit of Terragrunt.
+  public static func terragruntAdvice(among folders: [String]) -> String {
+    guard folders.contains(where: { BuildFiles.exists($0 + "terragrunt.hcl") }) else { return "" }
+    return " (Terragrunt's files are not read; if its units need each other, write a main.tf that calls them as modules with their inputs)"
+  }
+
   /// One file of each root module with functions or APIs. Of several environments, only the nearest to development is returned.
   /// - Parameter folders: each is empty for the current folder, or ends with a slash.
   /// - Parameter withData: looks for tables, buckets, queues and topics instead.
@@ -86,11 +88,6 @@ public struct TerraformModule {
     if let first = roots.first, first.module.folders[0] == top { return [first.file] }
     let development = roots.filter { ["dev", "development", "local"].contains(BuildFiles.name($0.module.folders[0])) }
     if development.count == 1 { return development.map(\.file) }
-    // The Terragrunt unit of an API brings along the units with its functions.
-    let hasLinkedUnits: Bool = !withData && folders.contains { BuildFiles.text($0 + "terragrunt.hcl")?.contains("dependency \"") == true }
-    if hasLinkedUnits, case let apis = roots.filter(\.module.hasAPIs), apis.count == 1, !apis[0].module.hasFunctions {
-      return [apis[0].file]
-    }
     let ranks: [Int] = roots.compactMap { environments.firstIndex(of: BuildFiles.name($0.module.folders[0])) }
     let areEnvironments: Bool = ranks.count == roots.count && Set(roots.map { BuildFiles.parent($0.module.folders[0]) }).count == 1
     return areEnvironments ? zip(roots, ranks).filter { $0.1 == ranks.min() }.map(\.0.file) : roots.map(\.file)

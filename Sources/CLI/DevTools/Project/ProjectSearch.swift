@@ -181,7 +181,9 @@ struct ProjectSearch {
     let names: [String] = groups.map { ExternalCommand([$0[0]]).description }
     let obstacle: String? = isComplete ? obstacle(toServing: groups, among: all) : "the search is incomplete"
     let together: [String]? = obstacle == nil && servesSeveral ? groups.flatMap { $0 } : nil
-    let listing: String = "found these applications\(limit); name one:" + names.map { "\n  \(command) \($0)" }.joined()
+    let listing: String =
+      "found these applications\(limit)\(TerraformModule.terragruntAdvice(among: folders)); name one:"
+      + names.map { "\n  \(command) \($0)" }.joined()
     if choosesAll {
       if let together { return together }
       throw FunctionError("--all: \(obstacle ?? "only `dev` takes it"); \(listing)")

@@ -10,7 +10,7 @@ from pathlib import Path
 import guest
 import standins
 import variables
-from hcl import Block, ProjectError
+from hcl import ProjectError
 from project import Project, shown
 from properties import MAPPINGS, Resource, ignored_arguments, is_set
 from rewrite import Copy, ModuleWriter
@@ -61,8 +61,9 @@ def run(copy: Copy, arguments: list[str]) -> None:
         raise ProjectError("\n".join(errors) or f"{copy.project.program} failed: {done.stderr.strip()}")
 
 
-def evaluate(project: Project, root: Block) -> tuple[list[Resource], str]:
+def evaluate(project: Project) -> tuple[list[Resource], str]:
     """The resources and the region."""
+    root = project.module(project.folder)
     options = variables.supply(project, root)
     copy = Copy(project)
     copy.write("root", ModuleWriter(copy, project.folder, root, []).text())
@@ -84,24 +85,6 @@ def evaluate(project: Project, root: Block) -> tuple[list[Resource], str]:
         arguments = {name: attributes[name] for name in about.pop("arguments") if is_set(attributes[name])}
         resources.append(Resource(**about, arguments=arguments, attributes=attributes))
     return resources, records[0]["region"]
-
-
-def evaluate_units(project: Project) -> tuple[list[Resource], str]:
-    """Evaluates the module together with the Terragrunt units that have its functions, or else alone."""
-    if any(file.name == "terragrunt.hcl" for file in project.files):
-        units = variables.Units(project)
-        try:
-            if not project.guest and "var-file" not in project.settings and (root := units.joined()):
-                result = evaluate(project, root)
-                project.notices.append("warning: of Terragrunt's files, only the sources and inputs of these units are read: "
-                                       + ", ".join(shown(unit.parent) for unit in units.calls))
-                return result
-        except (ProjectError, RecursionError) as error:
-            shutil.rmtree(project.output / "work", ignore_errors=True)
-            project.notices.append(f"warning: Terragrunt's units cannot be joined, so {shown(project.folder)} is served alone: {error}")
-        print("warning: of Terragrunt's files, only one unit's constant inputs are read; pass others with --parameter, "
-              "or call the modules from one root module")
-    return evaluate(project, project.module(project.folder))
 
 
 def omissions(resources: list[Resource], used: set[str], template: str) -> list[str]:
@@ -145,9 +128,11 @@ def wording(template: Template, text: str) -> list[tuple[str, str, str]]:
 
 
 def generate(project: Project) -> dict[str, object]:
+    if any(file.name == "terragrunt.hcl" for file in project.files):
+        print("warning: Terragrunt's files are not read; pass their inputs with --parameter, or call the modules from one root module")
     if project.guest:
         project.references.update(guest.REFERENCE.findall(Path(project.guest).read_text()))
-    resources, region = evaluate_units(project)
+    resources, region = evaluate(project)
     if project.guest:
         notices = project.notices + omissions([], set(), guest.join(Path(project.guest), project, resources))
         return {"templates": [], "notices": notices, "inputs": sorted(project.inputs)}

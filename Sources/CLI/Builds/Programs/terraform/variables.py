@@ -6,7 +6,7 @@ import re
 from dataclasses import replace
 from pathlib import Path
 
-from hcl import NAME, Block, Expression, Parser, ProjectError, expression_end, quote
+from hcl import Block, Expression, Parser, ProjectError, quote
 from project import Project, shown
 from sources import handlers
 
@@ -20,138 +20,10 @@ ARGUMENT_VALUES: dict[str, str] = {
     "integration_http_method": "POST", "integration_method": "POST", "http_method": "ANY", "route_key": "$default",
     "payload_format_version": "2.0"}
 RUNTIMES: dict[str, str] = {"python": "python3.12", "nodejs": "nodejs22.x"}
-TFVARS: re.Pattern[str] = re.compile(r"(^terraform|\.auto)\.tfvars(\.json)?$")
-PARENT_FILE: str = r'find_in_parent_folders\((?:"([^"]*)")?\)'
-UNIT_REFERENCE: re.Pattern[str] = re.compile(
-    rf'(?<![\w.-])(?:local\.(?P<local>{NAME})|(?:dependency|include)\.{NAME}|read_terragrunt_config\((?P<file>{PARENT_FILE}|"[^"]*")\))')
 
 
 def assignments(project: Project, file: Path) -> dict[str, Expression]:
     return Parser(project.read(file), shown(file)).parse().attributes
-
-
-class Units:
-    """Turns a Terragrunt unit and its dependencies into one root module. Their `locals` and `inputs` become its local values."""
-
-    def __init__(self, project: Project) -> None:
-        self.project = project
-        self.root = Block("module", [], shown(project.folder))
-        self.calls: dict[Path, str] = {}
-        self.names: dict[tuple[Path, Path, str], str] = {}
-
-    def parse(self, file: Path) -> Block:
-        return Parser(self.project.read(file), shown(file)).parse()
-
-    def path(self, text: str, unit: Path) -> Path:
-        if search := re.fullmatch(PARENT_FILE, text):
-            files = [folder / (search[1] or unit.name) for folder in unit.parents[1:]]
-            return next(filter(Path.exists, files), unit.parent / text)
-        text = text.strip('"').replace("${get_repo_root()}", str(self.project.repository)).replace("${get_terragrunt_dir()}", ".")
-        return self.project.path(str(unit.parent / text))
-
-    def source(self, unit: Path) -> Path:
-        blocks = self.parse(unit).children("terraform")
-        return self.path(next((each.attributes["source"].text for each in blocks if "source" in each.attributes), "."), unit)
-
-    def chosen(self) -> Path | None:
-        """The module's only unit, or its only unit for development."""
-        units = [file for file in self.project.files if file.name == "terragrunt.hcl" and self.source(file) == self.project.folder]
-        units = [file for file in units if len(units) == 1 or "dev" in file.relative_to(self.project.repository).parts]
-        return units[0] if len(units) == 1 else None
-
-    def joined(self) -> Block | None:
-        """None unless the module depends on other units and has no function of its own."""
-        unit = self.chosen()
-        if not unit or not self.parse(unit).children("dependency") or self.has_function(self.project.folder):
-            return None
-        self.call(unit)
-        # Every module needs the region, so it cannot come from inputs that need a module.
-        inputs = f"merge({', '.join(self.inputs(each) for each in self.calls if not self.parse(each).children('dependency'))})"
-        region = expression(f"try({inputs}.aws_region, {inputs}.region)", shown(unit))
-        self.root.blocks.append(Block("provider", ["aws"], shown(unit), {"region": region}))
-        return self.root if any(self.has_function(self.source(each)) for each in self.calls) else None
-
-    def has_function(self, folder: Path, depth: int = 3) -> bool:
-        module = self.project.module(folder)
-        sources = [each.required("source").literal or "" for each in module.children("module")] if depth else []
-        return any(each.labels[0] == "aws_lambda_function" for each in module.children("resource")) or any(
-            self.has_function(folder / each, depth - 1) if each.startswith(".") else "lambda" in each for each in sources)
-
-    def call(self, unit: Path) -> str:
-        if unit not in self.calls:
-            name = re.sub(r"\W|^(?=\d)", "_", unit.parent.name)
-            self.calls[unit] = name + str(len(self.calls)) if name in self.calls.values() else name
-            if not (source := self.source(unit)).is_dir():
-                raise ProjectError(f"{shown(unit)}: `source` is not the plain path of a local folder")
-            if any(TFVARS.search(file.name) for folder in (source, unit.parent) for file in folder.iterdir()):
-                raise ProjectError(f"{shown(unit)}: the unit has variable files besides its inputs")
-            inputs = self.inputs(unit)
-            values = {"source": quote(str(source))}
-            for variable in self.project.module(source).children("variable"):
-                name, default = variable.labels[0], variable.attributes.get("default")
-                values[name] = f"try({inputs}.{name}, {default.text}\n)" if default else f"{inputs}.{name}"
-                self.project.inputs.add(f"env:TF_VAR_{name}")
-                if f"var.{name}" in self.project.settings or f"TF_VAR_{name}" in os.environ:
-                    values[name] = f"var.{name}"
-                    if all(each.labels != [name] for each in self.root.children("variable")):
-                        self.root.blocks.append(variable)
-            arguments = {name: expression(text, shown(unit)) for name, text in values.items()}
-            self.root.blocks.append(Block("module", [self.calls[unit]], shown(unit), arguments))
-        return "module." + self.calls[unit]
-
-    def inputs(self, unit: Path) -> str:
-        includes = self.parse(unit).children("include")
-        if any(each.attributes["merge_strategy"].literal != "shallow" for each in includes if "merge_strategy" in each.attributes):
-            raise ProjectError(f"{shown(unit)}: `merge_strategy` is not supported")
-        files = [self.path(each.required("path").text, unit) for each in includes] + [unit]
-        return f"merge({', '.join(self.value(file, unit) for file in files)})"
-
-    def locals(self, file: Path) -> dict[str, Expression]:
-        return {name: value for block in self.parse(file).children("locals") for name, value in block.attributes.items()}
-
-    def value(self, file: Path, unit: Path, local: str = "") -> str:
-        """A reference to the file's inputs or to one of its locals, as the unit sees them."""
-        content = self.parse(file)
-        if not (given := self.locals(file).get(local) if local else content.attributes.get("inputs")):
-            return f"local.{local}" if local else "{}"
-        blocks = {".".join([each.kind, *each.labels]): each for each in content.blocks}
-
-        def translated(match: re.Match[str]) -> str:
-            block = blocks.get(match[0])
-            if given.code[match.start()] != match[0][0] or not (block or match["local"] or match["file"]):
-                return match[0]
-            if match["local"]:
-                return self.value(file, unit, match["local"])
-            if block and block.kind == "dependency":
-                return f"({{outputs = {self.call(self.path(block.required('config_path').text, unit) / unit.name)}}})"
-            other = self.path(block.required("path").text if block else match["file"], unit)
-            viewer = unit if block else other
-            members = ", ".join(f"{name} = {self.value(other, viewer, name)}" for name in self.locals(other))
-            return f"({{locals = {{{members}}}, inputs = {self.value(other, viewer)}}})"
-
-        if (key := (file, unit, local)) not in self.names:
-            self.names[key] = f"terragrunt{len(self.names)}"
-            self.root.attributes[self.names[key]] = expression(UNIT_REFERENCE.sub(translated, given.text), given.place)
-        return "local." + self.names[key]
-
-
-def expression(text: str, place: str) -> Expression:
-    return Expression(text, Parser(text, place).code[:-1], place)
-
-
-def terragrunt_inputs(project: Project) -> dict[str, Expression]:
-    """The constant inputs of the module's unit."""
-    try:
-        units = Units(project)
-        if not (unit := units.chosen()) or not (inputs := units.parse(unit).required("inputs")).code.startswith("{"):
-            return {}
-        values = Parser(inputs.text[1:-1], "").parse().attributes
-    except ProjectError:
-        # Terragrunt allows more than this reads, and `evaluate_units` in main.py warns of that.
-        return {}
-    reference = re.compile(rf"(?<![\w-]){NAME}[.(\[]")
-    return {name: Expression(each.text.rstrip(","), "", inputs.place) for name, each in values.items()
-            if not reference.search(each.code) and expression_end(each.code, 0, ",") >= len(each.code) - 1}
 
 
 def uses(project: Project, module: Block, folder: Path, name: str, depth: int = 2) -> list[tuple[str, str]]:
@@ -217,14 +89,11 @@ def supply(project: Project, root: Block) -> list[str]:
     except ProjectError:
         # A sample is often incomplete on purpose.
         spare = {}
-    inputs = terragrunt_inputs(project)
     for variable in root.children("variable"):
         name = variable.labels[0]
         project.inputs.add(f"env:TF_VAR_{name}")
         if (value := project.setting(f"var.{name}")) is not None:
             options.append(f"-var={name}={value}")
-        elif name in inputs:
-            variable.attributes["default"] = inputs[name]
         elif name not in given and f"TF_VAR_{name}" not in os.environ and "default" not in variable.attributes:
             text, origin = (spare[name].text, f"taken from {spare[name].place}") if name in spare else placeholder(project, root, variable)
             variable.attributes["default"] = Expression(text, "", variable.place)
