@@ -56,6 +56,14 @@ struct ProjectStack {
     definition.findings.contains { $0.topic == .absentLayer(function: logicalID) } ? ["TIDEGATE_LACKS_LAYER": "1"] : [:]
   }
 
+  /// The end of the warning about a value such as `file(env.yml):dev`. Empty unless that file is absent.
+  func fileAdvice(for name: String) -> String {
+    guard name.hasPrefix("file(") else { return "" }
+    let file: String = String(name.trimmingPrefix("file(").prefix { $0 != ")" })
+    let path: String = BuildFiles.absolute(file, in: BuildFiles.parent(BuildFiles.absolute(settings.template)))
+    return BuildFiles.exists(path) ? "" : ", or create the absent file \(Shown.text(BuildFiles.shown(path)))"
+  }
+
   func isAPIKey(_ name: String) -> Bool {
     guard let entry = inventory.resources.first(where: { $0.logicalID + ".Value" == name }) else {
       return name.hasSuffix("ApiKey.Value")

@@ -150,8 +150,6 @@ final class ProjectStacks {
   private func findRemoteCode() throws(DefinitionFileFault) {
     let origin: String? = options.frameworks.first { $0.kind == .cdk }?.file
     for index in stacks.indices where !stacks[index].inventory.remoteCode.isEmpty {
-      // Its generator has searched the project, and only generated files are beside it.
-      if stacks[index].settings.template.hasSuffix("/terraform.template.json") { continue }
       for (id, folder) in RemoteCodeSearch(stacks[index], origin: origin).sources.sorted(by: <) {
         let state: String = stacks[index].inventory.remoteCode[id]?.isStub == true ? "a placeholder" : "in a bucket"
         stacks[index].settings.values[id + ".Source"] = folder
@@ -183,10 +181,7 @@ final class ProjectStacks {
       if stacks[index].settings != stack.settings { try stacks[index].expand() }
       let absent: [String: String] = fillsParameters && aws?.target == .local ? LocalValues.absentSettings(of: index, in: stacks) : [:]
       for (name, value) in stacks[index].adopt(absent) {
-        let file: String = name.hasPrefix("file(") ? String(name.trimmingPrefix("file(").prefix { $0 != ")" }) : "."
-        let path: String = BuildFiles.absolute(file, in: BuildFiles.parent(BuildFiles.absolute(stack.settings.template)))
-        let creation: String = BuildFiles.exists(path) ? "" : ", or create the absent file \(Shown.text(BuildFiles.shown(path)))"
-        warnings.append("\(Shown.text(name)) has no value, so it is \"\(value)\"; set it with --value\(creation)")
+        warnings.append("\(Shown.text(name)) has no value, so it is \"\(value)\"; set it with --value\(stack.fileAdvice(for: name))")
       }
       for (name, value) in LocalValues.absentLayers(of: stack) where fillsParameters {
         stacks[index].settings.values[name] = value

@@ -17,7 +17,8 @@ struct RemoteCodeSearch {
 
   /// - Parameter origin: the project's file that the template was generated from.
   init(_ stack: ProjectStack, origin: String?) {
-    remoteCode = stack.inventory.remoteCode
+    // Terraform's generator has searched the project, and only generated files are beside its template.
+    remoteCode = stack.settings.template.hasSuffix("/terraform.template.json") ? [:] : stack.inventory.remoteCode
     addresses = stack.inventory.remoteDocuments
     taken = Set(stack.definition.recipes.compactMap { each in each.code.map { BuildFiles.absolute($0.path) + each.handler } })
     template = BuildFiles.absolute(origin ?? stack.settings.template)
