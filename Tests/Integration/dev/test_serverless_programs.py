@@ -102,7 +102,7 @@ class Programs(BuildCase):
 class Obstacles(BuildCase):
     def prepare(self, start: str, files: dict[str, Any]) -> None:
         self.project({"serverless.ts": f"{start}; export default " + configuration("word"), "app.js": CODE,
-                      "src/lib/myWord.ts": "export const word = 'reached';", **files})
+                      "src/lib/myWord.ts": "export const word = 'apricot';", **files})
 
     def output(self, *options: str) -> str:
         done = command("invoke", "app", *options, folder=self.folder, environment=self.environment)
@@ -111,7 +111,7 @@ class Obstacles(BuildCase):
     def test_an_import_in_another_case_works_with_a_warning_at_each_start(self) -> None:
         for name in ("./src/Lib/myword.js", "@lib/MyWord"):
             self.prepare(f"import {{word}} from '{name}'", {"tsconfig.json": {"compilerOptions": {"paths": {"@*": ["./src/*"]}}}})
-            self.assertRegex(self.output(), "(?s)reached.*is taken from")
+            self.assertRegex(self.output(), "(?s)apricot.*is taken from")
         with Dev(self.folder, environment=self.environment) as dev:
             dev.wait_for("is taken from src/lib/myWord.ts")
 
@@ -119,21 +119,21 @@ class Obstacles(BuildCase):
         for prefix in ("@", "~/", "src/", "@app/"):
             self.prepare(f"import {{word}} from '{prefix}lib/myWord'", {"package.json": {"devDependencies": {"absent": "1"}}})
             write(self.folder, {"tsconfig.json": self.output().split("tsconfig.json with ")[1].splitlines()[0]})
-            self.assertIn("reached", self.output())
+            self.assertIn("apricot", self.output())
 
     def test_a_package_of_the_workspace_needs_no_installation_and_no_build(self) -> None:
-        for settings, file, expected in (({"main": "dist/index.js"}, "src/index.ts", "reached"), ({"exports": "./a.ts"}, "a.ts", "reached"),
+        for settings, file, expected in (({"main": "dist/index.js"}, "src/index.ts", "apricot"), ({"exports": "./a.ts"}, "a.ts", "apricot"),
                                          ({"main": "dist/a.js"}, "a.ts", "run the build of the package in")):
             self.prepare("import {word} from '@shop/own'", {
                 "package.json": {"workspaces": ["own"], "devDependencies": {"absent": "1", "@shop/own": "*"}},
-                "own/package.json": {"name": "@shop/own", **settings}, f"own/{file}": "export const word = 'reached';"})
+                "own/package.json": {"name": "@shop/own", **settings}, f"own/{file}": "export const word = 'apricot';"})
             self.assertIn(expected, self.output())
 
     def test_a_later_parent_without_paths_keeps_those_of_an_earlier_one(self) -> None:
         self.prepare("import {word} from '@lib/myWord'", {"tsconfig.json": {"extends": ["./src/paths.json", "./strict.json"]},
                                                           "src/paths.json": {"compilerOptions": {"paths": {"@*": ["./*"]}}},
                                                           "strict.json": {"compilerOptions": {"strict": True}}})
-        self.assertIn("reached", self.output())
+        self.assertIn("apricot", self.output())
 
     def test_a_function_that_is_switched_off_is_only_a_warning(self) -> None:
         self.project({"serverless.ts": "export default {service: 'a', provider: {name: 'aws'}, functions: {debug: undefined}}"})
@@ -149,9 +149,9 @@ class Obstacles(BuildCase):
         self.assertIn("put it under `application/json`", done.stderr)
 
     def test_a_program_may_need_the_stage_as_an_argument(self) -> None:
-        self.prepare("const {word} = {qa: {word: 'reached'}}[process.argv[process.argv.indexOf('--stage') + 1]]", {})
+        self.prepare("const {word} = {qa: {word: 'apricot'}}[process.argv[process.argv.indexOf('--stage') + 1]]", {})
         self.assertIn("--parameter stage=NAME", self.output())
-        self.assertIn("reached", self.output("--parameter", "stage=qa"))
+        self.assertIn("apricot", self.output("--parameter", "stage=qa"))
 
     def test_each_slip_has_its_step(self) -> None:
         slips: list[tuple[str, dict[str, Any], str]] = [
