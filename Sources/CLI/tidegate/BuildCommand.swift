@@ -4,7 +4,7 @@ import Builds
 
 struct Build: ParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
-    abstract: "Install the dependencies of a template's functions and compile them, for production.",
+    commandName: "build", abstract: "Install the dependencies of a template's functions and compile them, for production.",
     discussion: """
       A node never builds. Run this on a machine with the nodes' architecture and interpreters, and name the output folder in the \
       stack's `build` key. Exit code 1: something could not be installed or compiled, and the earlier build is unchanged.

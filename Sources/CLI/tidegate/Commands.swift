@@ -6,6 +6,7 @@ import Node
 import OriginService
 import Runtime
 
+/// Give each command a `commandName`. Otherwise ArgumentParser derives it by reflection, which delays every start.
 struct Tidegate: ParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "tidegate",
@@ -26,7 +27,7 @@ struct ConfigurationOption: ParsableArguments {
 
 struct Run: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Run a node.",
+    commandName: "run", abstract: "Run a node.",
     discussion: """
       A small master process opens the sockets and supervises one serving process. If that process crashes, the master restarts it on the \
       same sockets within a second and writes a crash report to the node's data folder.
@@ -39,7 +40,8 @@ struct Run: ParsableCommand {
 }
 
 struct Serve: ParsableCommand {
-  static let configuration = CommandConfiguration(abstract: "The serving process; started by `run`.", shouldDisplay: false)
+  static let configuration = CommandConfiguration(
+    commandName: "serve", abstract: "The serving process; started by `run`.", shouldDisplay: false)
   @OptionGroup var options: ConfigurationOption
 
   @Flag(help: .hidden) var development: Bool = false
@@ -49,7 +51,7 @@ struct Serve: ParsableCommand {
 
 struct Validate: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Check a configuration file with the same checks as `run` and `reload`.",
+    commandName: "validate", abstract: "Check a configuration file with the same checks as `run` and `reload`.",
     discussion: """
       Prints every error with its file, line and key path. Exit code 0: the configuration is valid.
 
@@ -64,7 +66,7 @@ struct Validate: ParsableCommand {
 
 struct Reload: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Reload a running node's configuration and deploy changed OpenAPI documents to all nodes.",
+    commandName: "reload", abstract: "Reload a running node's configuration and deploy changed OpenAPI documents to all nodes.",
     discussion: """
       Connects to the admin address in the configuration file. An invalid file changes nothing: its errors are printed and the exit code \
       is 1. The exit code is also 1 if another node deployed the same API at the same time. A document that has not changed since its \
@@ -96,7 +98,7 @@ struct DeploymentsCommand: ParsableCommand {
 
 struct Healthcheck: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Check whether a running node is ready (exit code 0 or 1), for container health checks.",
+    commandName: "healthcheck", abstract: "Check whether a running node is ready (exit code 0 or 1), for container health checks.",
     discussion: "Example: tidegate healthcheck --config tidegate.yaml")
   @OptionGroup var options: ConfigurationOption
 
@@ -105,7 +107,7 @@ struct Healthcheck: ParsableCommand {
 
 struct Members: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "List the nodes of the cluster as a running node sees them.",
+    commandName: "members", abstract: "List the nodes of the cluster as a running node sees them.",
     discussion: """
       Connects to the admin address in the configuration file. States: alive, suspect, dead, left.
 
@@ -120,7 +122,7 @@ struct Members: ParsableCommand {
 
 struct Leave: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Make a running node leave its cluster.",
+    commandName: "leave", abstract: "Make a running node leave its cluster.",
     discussion: """
       The node keeps serving on its own until it is restarted. To stop a node, send it TERM: it drains, then leaves.
 
@@ -133,7 +135,7 @@ struct Leave: ParsableCommand {
 
 struct Purge: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Purge the response cache on all nodes.",
+    commandName: "purge", abstract: "Purge the response cache on all nodes.",
     discussion: """
       Connects to the admin address in the configuration file. Prints the nodes that have applied the purge and those that are pending. \
       Pending nodes are alive but slow, and still receive the purge. A node that is down applies it before it serves from its cache \
@@ -189,7 +191,7 @@ struct InspectCache: ParsableCommand {
 
 struct Keys: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Generate a key, or list the ids of the keys in use.",
+    commandName: "keys", abstract: "Generate a key, or list the ids of the keys in use.",
     discussion: """
       To rotate cluster keys without downtime, edit every node's file three times: add the new key after the old one, move it first, \
       then remove the old key. Run `tidegate reload` after each step.
@@ -251,7 +253,7 @@ struct VersionCommand: ParsableCommand {
 
 struct Completions: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Print a completion script for your shell.",
+    commandName: "completions", abstract: "Print a completion script for your shell.",
     discussion: "Example: tidegate completions bash > /etc/bash_completion.d/tidegate")
   @Argument(help: "bash, zsh or fish.")
   var shell: String

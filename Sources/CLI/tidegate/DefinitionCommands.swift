@@ -6,7 +6,7 @@ import Node
 
 struct Explain: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Show how a node would handle a request, without sending it.",
+    commandName: "explain", abstract: "Show how a node would handle a request, without sending it.",
     discussion: """
       Prints the matching API, stage and route, the request that the backend would receive, and the cache key. If nothing matches, prints \
       the reason and exits with code 1.
@@ -38,7 +38,7 @@ struct Explain: ParsableCommand {
 
 struct Test: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Run test cases against an OpenAPI document, without a gateway, a backend or a socket.",
+    commandName: "test", abstract: "Run test cases against an OpenAPI document, without a gateway, a backend or a socket.",
     discussion: """
       A test file specifies a document, a stage and cases. A case has a request, the backend's response, and expectations for the \
       client's response and the backend's request. See docs/guides/openapi.md and examples/petstore/petstore.test.yaml. Exit code 1: a \

@@ -76,7 +76,7 @@ struct DebugPortArgument: ParsableArguments {
 
 struct Dev: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Serve a serverless project or an OpenAPI document for local development.",
+    commandName: "dev", abstract: "Serve a serverless project or an OpenAPI document for local development.",
     discussion: """
       Reads SAM, CloudFormation, Serverless Framework, CDK, Chalice, Zappa, Terraform and OpenTofu projects. \
       Needs no configuration file, Docker or AWS account. The first API answers at ADDRESS/STAGE/, further APIs on the next ports. \
@@ -134,7 +134,7 @@ struct Dev: ParsableCommand {
 
 struct Invoke: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Call a function with an event and print its result.",
+    commandName: "invoke", abstract: "Call a function with an event and print its result.",
     discussion: """
       Needs no running node: a local function runs once, as a plain process of your user. The result goes to standard output and the \
       function's log to standard error. Exit code 1: the function failed or could not be called. If `tidegate dev` runs \

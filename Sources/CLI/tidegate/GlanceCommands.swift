@@ -4,7 +4,7 @@ import Commands
 
 struct Status: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Print the cluster's status: nodes, endpoints, and the busiest routes of the last five minutes.",
+    commandName: "status", abstract: "Print the cluster's status: nodes, endpoints, and the busiest routes of the last five minutes.",
     discussion: """
       Connects to the admin address in the configuration file. Exit code 0: all nodes and endpoints are healthy.
 
@@ -21,7 +21,7 @@ struct Status: ParsableCommand {
 
 struct Top: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Show the output of `status`, refreshed every second, until Ctrl-C.",
+    commandName: "top", abstract: "Show the output of `status`, refreshed every second, until Ctrl-C.",
     discussion: """
       Uses color only on a terminal, and only if NO_COLOR is not set.
 
@@ -41,7 +41,7 @@ struct Top: ParsableCommand {
 
 struct Stats: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Print the statistics of a running node, or of all nodes.",
+    commandName: "stats", abstract: "Print the statistics of a running node, or of all nodes.",
     discussion: """
       Connects to the admin address in the configuration file.
 

@@ -19,7 +19,7 @@ struct NamedValue: ExpressibleByArgument {
 
 struct Import: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Report what an OpenAPI document, a SAM or CloudFormation template or a Kubernetes manifest needs.",
+    commandName: "import", abstract: "Report what an OpenAPI document, a SAM or CloudFormation template or a Kubernetes manifest needs.",
     discussion: """
       Lists the routes, the values and files that you must supply, and the features that this build cannot serve. It needs no \
       configuration, no function code and no network. Exit code 1: the file has errors, or the configuration could not be written.

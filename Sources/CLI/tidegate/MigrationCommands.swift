@@ -4,7 +4,7 @@ import Migration
 
 struct Pull: ParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
-    abstract: "Read APIs from an AWS account, and write a project that serves them.",
+    commandName: "pull", abstract: "Read APIs from an AWS account, and write a project that serves them.",
     discussion: """
       It changes nothing at AWS, and finds credentials and endpoints as the AWS CLI does. Without --api, --stack or --all, it repeats \
       the folder's last pull. In tidegate.yaml and secrets.env it owns only the lines between its two comments. Exit code 1: the \
@@ -48,7 +48,7 @@ struct Pull: ParsableCommand {
 
 struct Compare: ParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
-    abstract: "Send the same requests to two addresses, and report the differences.",
+    commandName: "compare", abstract: "Send the same requests to two addresses, and report the differences.",
     discussion: """
       Identical requests are sent once. If the responses differ, the old side gets the request again, and whatever changes there is \
       ignored. So are request ids and the headers of connections, caches and rate limits. Exit code 1: a response differs or is \

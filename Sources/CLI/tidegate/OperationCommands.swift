@@ -5,7 +5,7 @@ import DevTools
 
 struct Upgrade: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Switch a running node to a newly installed binary, without closing its sockets.",
+    commandName: "upgrade", abstract: "Switch a running node to a newly installed binary, without closing its sockets.",
     discussion: """
       Install the new binary at the path from which the node was started, then run this command or send the node USR2. The new binary \
       first checks the configuration and the data folder. If it then fails to become ready, the previous one is started again. \
@@ -20,7 +20,8 @@ struct Upgrade: ParsableCommand {
 
 /// Earlier releases run this command of their successor, so its name and options must not change.
 struct CheckUpgrade: ParsableCommand {
-  static let configuration = CommandConfiguration(abstract: "Check that this binary can take over a node.", shouldDisplay: false)
+  static let configuration = CommandConfiguration(
+    commandName: "check-upgrade", abstract: "Check that this binary can take over a node.", shouldDisplay: false)
   @OptionGroup var options: ConfigurationOption
 
   func run() throws { throw ExitCode(UpgradeCommand.check(configuration: options.file)) }
@@ -28,7 +29,7 @@ struct CheckUpgrade: ParsableCommand {
 
 struct Backup: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Write an archive of the cluster's deployments, function code, keys, quota usage and certificates.",
+    commandName: "backup", abstract: "Write an archive of the cluster's deployments, function code, keys, quota usage and certificates.",
     discussion: """
       Run it on the machine of any one node; it reads that node's data folder and does not disturb the node. The archive holds secrets. \
       The configuration file, the cache, the metrics history and waiting asynchronous events are not in it. The command prints how \
@@ -45,7 +46,7 @@ struct Backup: ParsableCommand {
 
 struct Restore: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Restore a backup into the data folder of a stopped node.",
+    commandName: "restore", abstract: "Restore a backup into the data folder of a stopped node.",
     discussion: """
       Restore on one node and start it, then start the others with empty data folders. A damaged archive is refused before anything \
       changes.
@@ -68,7 +69,7 @@ struct Restore: ParsableCommand {
 
 struct Resume: ParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
-    abstract: "Resume the triggers and schedules that a restore has paused, on all nodes.",
+    commandName: "resume", abstract: "Resume the triggers and schedules that a restore has paused, on all nodes.",
     discussion: "Example: tidegate resume --config tidegate.yaml")
   @OptionGroup var options: ConfigurationOption
 
@@ -87,7 +88,7 @@ struct ForgetMember: ParsableCommand {
 
 struct Recover: ParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
-    abstract: "Make a cluster take changes again after most of its voters are lost for good.",
+    commandName: "recover", abstract: "Make a cluster take changes again after most of its voters are lost for good.",
     discussion: """
       Run it on one surviving node while all survivors run. Changes that had not reached them are lost; the command prints the time of \
       the last one that is kept. It refuses if the cluster has a leader. Do not use it if the other nodes are only cut off.
@@ -101,7 +102,7 @@ struct Recover: ParsableCommand {
 
 struct Demo: ParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Run a cluster of three nodes and two backends on this machine, until Ctrl-C.",
+    commandName: "demo", abstract: "Run a cluster of three nodes and two backends on this machine, until Ctrl-C.",
     discussion: """
       Everything listens on 127.0.0.1, and all files are in a temporary folder. If a port is taken, another one is used.
 

@@ -4,7 +4,7 @@ import Commands
 
 struct Tail: ParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
-    abstract: "Print the requests of all nodes as they end, until Ctrl-C.",
+    commandName: "tail", abstract: "Print the requests of all nodes as they end, until Ctrl-C.",
     discussion: """
       Under `tidegate dev` every request is recorded. Elsewhere this starts a capture, which is audited, masks credentials, and ends with \
       the command. It follows a running capture that records what you ask for; otherwise it needs --replace.

@@ -4,7 +4,7 @@ import DevTools
 
 struct Token: ParsableCommand {
   static let configuration: CommandConfiguration = CommandConfiguration(
-    abstract: "Print a test token for a JWT or Cognito authorizer of a running `tidegate dev`.",
+    commandName: "token", abstract: "Print a test token for a JWT or Cognito authorizer of a running `tidegate dev`.",
     discussion: """
       The token has the issuer, audience and claims that the authorizer requires. Only that `tidegate dev` process accepts it. \
       For Cognito it is an ID token, or with --scope an access token. With --user, the template's user pool issues the token, \

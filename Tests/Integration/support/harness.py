@@ -35,6 +35,8 @@ FIRST_PORT, LAST_PORT = map(int, os.environ.get("TIDEGATE_PORTS", "15000-31999")
 for _name in [name for name in os.environ if name.startswith("AWS_")]:
     del os.environ[_name]
 os.environ.update(AWS_EC2_METADATA_DISABLED="true", AWS_SHARED_CREDENTIALS_FILE=os.devnull, AWS_CONFIG_FILE=os.devnull)
+# Extra certificates make Node.js start several times more slowly, and the tests' npm registries are local.
+os.environ.pop("NODE_EXTRA_CA_CERTS", None)
 # `tidegate dev` stores nothing in the developer's home folder, and uses the MiniStack that ops/setup has installed.
 os.environ.update(XDG_STATE_HOME=tempfile.mkdtemp(prefix="state-"), TIDEGATE_MINISTACK_PYTHON=str(ROOT / "var/ministack/venv/bin/python3"))
 atexit.register(shutil.rmtree, os.environ["XDG_STATE_HOME"], ignore_errors=True)

@@ -8,6 +8,14 @@ import Testing
 struct PropertyTableTests {
   @Test func everyPublishedPropertyHasARole() { #expect(PropertyTable.shared.unclassified == []) }
 
+  @Test func textIsSplitByBytes() {
+    let cases = [
+      ("", ",", [""]), ("a", "", ["a"]), ("a:", "::", ["a:"]), (",a,", ",", ["", "a", ""]), (":::", "::", ["", ":"]),
+      ("a\0b,é", ",", ["a\0b", "é"]), ("a,\u{301}", ",", ["a", "\u{301}"]),
+    ]
+    for (text, separator, parts) in cases { #expect(text.parts(separatedBy: separator) == parts) }
+  }
+
   @Test func aNewPropertyIsFoundUnlessItsParentIsIgnored() {
     let table = PropertyTable(
       published: "A::B Auth:o Tags:o New:t ; A::B.Auth Old:t New:t ; A::B.Tags Key:t ; A::C Name:t",

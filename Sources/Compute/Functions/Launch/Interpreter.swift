@@ -39,7 +39,8 @@ struct Interpreter: Sendable {
   /// Runs `program` to ask where it is installed. Nil if it does not work, as with the shim of a version that is not selected.
   init?(probing program: String, _ language: Language) {
     var environment: [String: String] = ChildProcess.inheritedEnvironment
-    for name in ["NODE_OPTIONS", "PYTHONHOME", "PYTHONPATH"] { environment[name] = nil }
+    // Extra certificates make Node.js start several times more slowly.
+    for name in ["NODE_OPTIONS", "NODE_EXTRA_CA_CERTS", "PYTHONHOME", "PYTHONPATH"] { environment[name] = nil }
     let arguments: [String] = language == .node ? ["-e", Interpreter.nodeProbe] : ["-c", Interpreter.pythonProbe]
     // Version managers choose by the working folder.
     let inFolder: [String] = ["/bin/sh", "-c", #"cd "$0"; exec "$@""#, FileManager.default.currentDirectoryPath]

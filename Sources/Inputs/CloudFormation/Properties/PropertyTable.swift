@@ -91,7 +91,7 @@ struct PropertyTable: Sendable {
   }
 
   private static func rows(_ text: String) -> [[String]] {
-    text.parts(separatedBy: ";").map { row in row.utf8.split { $0 <= 0x20 }.map { String(decoding: $0, as: UTF8.self) } }
+    text.replacingAll("\n", with: " ").parts(separatedBy: ";").map { row in row.parts(separatedBy: " ").filter { !$0.isEmpty } }
   }
 
   private static func property(_ token: String) -> (String, Property) {

@@ -33,22 +33,34 @@ extension String {
 
   /// The parts between the occurrences of `separator`, including empty ones.
   func parts(separatedBy separator: String) -> [String] {
-    let bytes: [UInt8] = Array(utf8)
-    let needle: [UInt8] = Array(separator.utf8)
-    guard let first = needle.first else { return [self] }
+    let count: Int = utf8.count
+    let length: Int = separator.utf8.count
+    guard length > 0, length <= count else { return [self] }
+    // Pointers are many times faster than arrays in a build that does not optimize this module.
+    return String.parts(of: self, count, separatedBy: separator, length) ?? [self]
+  }
+
+  /// Nil if the separator does not occur.
+  private static func parts(
+    of bytes: UnsafePointer<UInt8>, _ count: Int, separatedBy needle: UnsafePointer<UInt8>, _ length: Int
+  ) -> [String]? {
     var parts: [String] = []
     var start: Int = 0
     var cursor: Int = 0
-    while cursor < bytes.count {
-      guard bytes[cursor] == first, bytes[cursor...].starts(with: needle) else {
+    while cursor + length <= count {
+      var matched: Int = 0
+      while matched < length, bytes[cursor + matched] == needle[matched] { matched += 1 }
+      guard matched == length else {
         cursor += 1
         continue
       }
-      parts.append(String(decoding: bytes[start..<cursor], as: UTF8.self))
-      cursor += needle.count
+      parts.append(String(decoding: UnsafeRawBufferPointer(start: bytes + start, count: cursor - start), as: UTF8.self))
+      cursor += length
       start = cursor
     }
-    return parts + [String(decoding: bytes[start...], as: UTF8.self)]
+    guard start > 0 else { return nil }
+    parts.append(String(decoding: UnsafeRawBufferPointer(start: bytes + start, count: count - start), as: UTF8.self))
+    return parts
   }
 
   func includes(_ part: String) -> Bool { parts(separatedBy: part).count > 1 }
