@@ -128,15 +128,17 @@ class NodeClones(BuildCase):
         self.assertIn("words has no dist/index.js; run that package's build", done.stderr)
 
     def test_a_failed_import_gets_the_step_for_its_cause(self) -> None:
-        steps = {"listed": "package.json lists it", "tool": "move tool from devDependencies"}
+        steps = {"listed": "package.json lists it", "tool": "move tool from devDependencies", "sdk": "could not be installed"}
         dev = self.serve({
             "template.yaml": template(**{name: function("/" + name, Handler=name + ".handler") for name in steps}),
-            "package.json": {"dependencies": {"words": "file:words"}, "devDependencies": {"tool": "file:words"}},
-            "src/listed.mjs": "import 'words';", "src/tool.js": "require('tool/part');"})
+            "package.json": {"dependencies": {"words": "file:words"}, "devDependencies": {"tool": "file:words", "aws-sdk": "file:words"}},
+            "src/listed.mjs": "import 'words';", "src/tool.js": "require('tool/part');", "src/sdk.js": "require('aws' + '-sdk');"})
         dev.wait_for("its local package words does not exist")
         for name, step in steps.items():
             dev.get("/" + name)
             dev.wait_for(step)
+        dev.wait_for("hint: sdk.js")
+        self.assertNotIn("move aws-sdk", dev.process.output)
 
     def test_hints_name_the_variables_with_an_invalid_url_or_a_blank_to_fill_in(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=function(Environment={"Variables": {"STORE": "local", "ZONE": "<ZONE>"}})),

@@ -75,6 +75,8 @@ function importStep(text, file) {
   if (!manifest || folders.some((each) => fs.existsSync(`${each}/${name}`))) return undefined;
   const { dependencies, devDependencies } = require(manifest);
   if (dependencies?.[name]) return `${shortPath(manifest)} lists it, so correct the failed installation above and start again`;
+  // Lambda has the SDK, so that belongs in devDependencies.
+  if (/^@?aws-sdk(\/|$)/.test(name)) return undefined;
   return devDependencies?.[name] && `move ${name} from devDependencies to dependencies in ${shortPath(manifest)}`;
 }
 
