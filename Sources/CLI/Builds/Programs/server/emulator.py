@@ -136,6 +136,9 @@ def find_queues_in_any_account() -> None:
         return account if sqs._queue_name_to_url.get_scoped(account, SETTINGS["region"], name) else None, name
 
     sqs._queue_ref_from_urlish = locate
+    # An integration may leave out the account: `sqs:path/NAME`.
+    from_path = sqs._url_from_path
+    sqs._url_from_path = lambda path: from_path(path) or path.strip("/")
 
 
 def find_secrets_in_any_account() -> None:
