@@ -8,6 +8,27 @@ LOOKUPS = (VECTORS / "lookups/main.tf").read_text()
 SECRET = "data.aws_secretsmanager_secret_version.db.secret_string"
 FILES = {"main.tf": LOOKUPS, "src/app.py": handler("os.environ['SEEN']")}
 OBJECT = 'resource "aws_s3_object" "a" {\nbucket = "store"\nkey = "a"\n%s\n}\nresource "aws_s3_bucket" "a" { bucket = "store" }'
+MISTAKES = """
+resource "aws_api_gateway_method" "root" {
+  rest_api_id   = aws_api_gateway_rest_api.shop.id
+  resource_id   = aws_api_gateway_rest_api.shop.root_resource_id
+  http_method   = "GET"
+  authorization = "NONE"
+}
+resource "aws_api_gateway_integration" "root" {
+  resource_id             = aws_api_gateway_method.root.resource_id
+  http_method             = "GET"
+  type                    = "AWS_PROXY"
+  integration_http_method = "POST"
+  uri                     = aws_lambda_function.hello.arn
+}
+resource "aws_api_gateway_stage" "idle" {
+  rest_api_id = aws_api_gateway_rest_api.shop.id
+  stage_name  = "idle"
+}
+resource "aws_apigatewayv2_api" "idle" { protocol_type = "HTTP" }
+resource "aws_apigatewayv2_stage" "idle" { api_id = aws_apigatewayv2_api.idle.id }
+"""
 DENY = """
 resource "aws_api_gateway_rest_api_policy" "shop" {
   rest_api_id = data.aws_api_gateway_rest_api.shop.id
@@ -29,8 +50,9 @@ class TerraformLookups(TerraformCase):
         self.assertRegex(dev.get("/hello").body, b"^a,b,")
 
     def test_warnings_name_what_to_correct(self) -> None:
-        dev = self.serve({"main.tf": LOOKUPS.replace('"POST"', '"GET"'), "object.tf": OBJECT % 'acl = "private"'})
-        for text in ('set integration_http_method = "POST"', "does not upload s3://releases/hello.zip", "locally: aws_s3_object.acl"):
+        dev = self.serve({"main.tf": LOOKUPS.replace('"POST"', '"GET"'), "object.tf": OBJECT % 'acl = "private"', "wrong.tf": MISTAKES})
+        for text in ('set integration_http_method = "POST"', "does not upload s3://releases/hello.zip", "locally: aws_s3_object.acl",
+                     "use `invoke_arn`", "aws_api_gateway_stage.idle has no deployment", "set `auto_deploy = true`"):
             self.assertIn(text, dev.process.output)
 
     def test_a_misspelled_body_does_not_give_an_empty_object(self) -> None:

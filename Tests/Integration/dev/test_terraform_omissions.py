@@ -1,6 +1,11 @@
 """Terraform projects that lack something either work under `tidegate dev`, or are told what to add."""
+import runpy
+import sys
 import unittest
+from pathlib import Path
+from unittest import mock
 
+from support.harness import ROOT
 from support.registries import wheel
 from support.serverless import command
 from test_terraform_projects import VECTORS, TerraformCase, handler
@@ -39,6 +44,28 @@ resource "aws_lambda_layer_version" "shared" {
 }
 """
 ROUTE = 'resource "aws_apigatewayv2_route" "a" {\napi_id = aws_apigatewayv2_api.app.id\nroute_key = "GET /a"\n}'
+OPEN_ROUTE = 'variable "NAME" {}\n' + ROUTE.replace('"a"', '"NAME"').replace('"GET /a"', "var.NAME") + "\n"
+LAYERED = """
+resource "aws_lambda_layer_version" "own" { filename = "../own" }
+resource "aws_lambda_function" "layered" {
+  function_name = "layered"
+  filename      = "app.zip"
+  runtime       = var.language
+  handler       = var.entry
+  timeout       = 30
+  layers        = [aws_lambda_layer_version.own.arn, aws_lambda_layer_version.shared.arn]
+}
+resource "aws_apigatewayv2_integration" "layered" {
+  api_id           = aws_apigatewayv2_api.app.id
+  integration_type = "AWS_PROXY"
+  integration_uri  = aws_lambda_function.layered.arn
+}
+resource "aws_apigatewayv2_route" "layered" {
+  api_id    = aws_apigatewayv2_api.app.id
+  route_key = "GET /layered"
+  target    = "integrations/${aws_apigatewayv2_integration.layered.id}"
+}
+"""
 ISSUERS = """
 variable "issuer" {}
 resource "aws_apigatewayv2_authorizer" "jwt" {
@@ -90,17 +117,22 @@ class TerraformOmissions(TerraformCase):
     def test_generated_files_are_not_a_functions_code(self) -> None:
         self.assertEqual(self.serve(FILES, "--parameter", "entry=main.run").get("/").status, 501)
 
-    def test_a_layer_from_a_script_gets_its_requirements(self) -> None:
+    def test_a_layer_from_a_script_gets_its_requirements_if_it_is_the_only_layer(self) -> None:
         wheel(self.wheels, "greeting", "1.0")
         dev = self.serve({
             "app/main.tf": MODULE.replace("  memory_size", "layers = [aws_lambda_layer_version.shared.arn]\nmemory_size") + LAYER,
             "layers/shared/requirements.txt": "greeting==1.0", "layers/other/requirements.txt": "greeting==2.0",
+            "app/layered.tf": LAYERED, "own/python/other.py": "",
             "src/app.py": handler("__import__('greet' + 'ing').VERSION")})
         self.assert_body(dev, "1.0")
+        self.assertEqual(dev.get("/layered").status, 500)
+        dev.wait_for("No module named 'greeting'")
 
     def test_a_wrong_handler_and_a_route_without_target_are_named(self) -> None:
-        dev = self.serve(FILES | {"app/route.tf": ROUTE}, "--parameter", "entry=main.run")
-        for text in ("correct `handler` (perhaps app.handler)", "add its `target`"):
+        routes = ROUTE.replace("GET", "${var.method}") + "\n" + OPEN_ROUTE.replace("NAME", "first") + OPEN_ROUTE.replace("NAME", "second")
+        module = MODULE.replace("  target ", 'route_key = "GET /"\ntarget') + 'variable "method" {}\n' + routes
+        dev = self.serve(FILES | {"app/main.tf": module}, "--parameter", "entry=main.run")
+        for text in ("correct `handler` (perhaps app.handler)", "add its `target`", "ANY /second"):
             self.assertIn(text, dev.process.output)
 
     def test_an_unknown_issuer_still_protects_its_route(self) -> None:
@@ -115,12 +147,29 @@ class TerraformOmissions(TerraformCase):
         self.assertNotIn("is not a user pool", dev.process.output)
 
     def test_a_failure_names_the_variable_without_a_value(self) -> None:
-        for old, new in {'"size" {}': '"size" { type = bool }', "var.size": "file(var.size)"}.items():
+        route = 'variable "size" { default = 128 }\n' + OPEN_ROUTE.replace("NAME", "verb")
+        cases = [('"size" {}', '"size" { type = bool }', "size"), ("var.size", "file(var.size)", "size"),
+                 ('variable "size" {}', route.replace("var.verb", '"${var.verb} /a"'), "verb"), ('variable "size" {}', route, "verb")]
+        for old, new, name in cases:
             with self.subTest(new):
                 folder = self.project(FILES | {"app/main.tf": MODULE.replace(old, new)})
                 done = command("dev", folder=folder, environment=self.environment, seconds=60)
                 self.assertEqual(done.returncode, 1)
-                self.assertIn("--parameter size=VALUE", done.stderr)
+                self.assertIn(f"--parameter {name}=VALUE", done.stderr)
+
+
+class TerraformSources(unittest.TestCase):
+    def test_an_absent_package_of_java_or_dotnet_comes_from_the_only_project_with_its_handler(self) -> None:
+        folder = ROOT / "Sources/CLI/Builds/Programs/terraform"
+        with mock.patch.multiple(sys, path=[str(folder), *sys.path], dont_write_bytecode=True):
+            sources = runpy.run_path(str(folder / "sources.py"))["Sources"]
+        files = ["/a/Shop.Api.csproj", "/b/Other.csproj", "/c/src/main/java/shop/App.java", "/d/Twice.csproj", "/e/Twice.csproj"]
+        cases = [("dotnet8", "Shop.Api::A::Run", "/absent.zip", Path("/a")), ("java21", "shop.App::run", "/absent.jar", Path("/c")),
+                 ("dotnet8", "Twice::A::Run", "/absent.zip", None), ("java21", "shop.App", __file__, None),
+                 ("java21", "shop.App", "/c/target/app.jar", None)]
+        finder = sources(mock.Mock(files=list(map(Path, files))), [])
+        for runtime, name, package, expected in cases:
+            self.assertEqual(finder.search(mock.Mock(arguments={"runtime": runtime, "handler": name}), Path(package)), expected)
 
 
 if __name__ == "__main__":

@@ -124,6 +124,10 @@ def handler(event, context):
         return print("received from", record.get("eventSource") or record["EventSource"])
     from boto3 import client
     client("sqs").send_message(QueueUrl=environ["QUEUE"], MessageBody="a")
+    from urllib.request import Request, urlopen
+    without_account = environ["AWS_ENDPOINT_URL"] + "/" + environ["QUEUE"].split("/")[-1]
+    signature = {"Authorization": "AWS4-HMAC-SHA256 Credential=test/20260101/us-east-1/sqs/aws4_request"}
+    urlopen(Request(without_account, b"Action=SendMessage&MessageBody=b", signature))
     client("sns").publish(TopicArn=environ["TOPIC"], Message="a")
     client("s3").put_object(Bucket=environ["BUCKET"], Key="a", ObjectLockLegalHoldStatus="ON")
     return {"statusCode": 200, "body": "sent"}
@@ -245,6 +249,8 @@ class TerraformProjects(TerraformCase):
         seen = 'file s3cret shell unset word Z1\n"null_resource.build # ${path.module} 20 1\neu-west-2'
         for path, body in {"/hello": seen, "/joined": "joined", "/unbuilt": "source", "/packaged": "zip"}.items():
             self.assert_body(dev, body, path)
+        self.assert_body(dev, "joined ap-south-1", "/rendered")
+        self.assertNotIn("has no deployment", dev.process.output)
         for named in ("--parameter unset=", "aws_cloudfront_distribution.site", "module.network", "null_resource.build (dev/main.tf:23)"):
             self.assertIn(named, dev.process.output)
         self.assertNotIn("s3cret", dev.process.output)
@@ -307,7 +313,7 @@ class TerraformProjects(TerraformCase):
             (route % 'authorisation_type = "AWS_IAM"', [], "api.tf:5: aws_apigatewayv2_route.all has no argument `authorisation_type`"),
             (route % 'authorization_type = "JWT"', [], "api.tf:5: aws_apigatewayv2_route.all needs `authorizer_id`"),
             ('resource "aws_api_gateway_rest_api" "api" { polcy = "{}" }', [], "did you mean `policy`?"),
-            (api % "var.absent", [], "api.tf:3: Reference to undeclared input variable"),
+            (api % "lower(\nvar.absent)", [], "api.tf:4: Reference to undeclared input variable"),
             (FUNCTION_URL.replace("  handler ", "  handlr "), [], "api.tf:10: aws_lambda_function.hello needs `handler`"),
             (FUNCTION_URL.replace("  handler ", "  memory_size = 1\n  handler "), [],
              "api.tf:10: aws_lambda_function.hello: `memory_size`"),
@@ -315,7 +321,7 @@ class TerraformProjects(TerraformCase):
              ": aws_apigatewayv2_integration.notes: payloadFormatVersion is"),
             (FUNCTION_URL, ["--code", "Typo=inner"], "--code and --command take `Hello`"),
             (api % '"open', [], "api.tf:3: this string is not closed; end it with a quote"),
-            (api % "file(terraform.workspace)", ["--value", "terraform:workspace=blue"], '/blue"'),
+            (api % "local.name" + "locals { name = file(terraform.workspace) }", ["--value", "terraform:workspace=blue"], '/blue"'),
             (api % '"a"', ["--value", "terraform:var-file=absent.tfvars"], "absent.tfvars must be a file"),
             (api % '"a"', ["--parameter", "typo=1"], "does not use var.typo"),
             (api % '"a"', ["--value", "terraform:program=absent"], "needs `absent` on PATH"),

@@ -35,6 +35,7 @@ locals {
     joined   = { source_path = ["../joined/app.py", { path = "../shared", prefix_in_zip = "shared" }] }
     unbuilt  = { zip = "../dist/unbuilt.zip" }
     packaged = { zip = "${path.module}/packaged.zip" }
+    rendered = { zip = data.archive_file.rendered.output_path }
   }
 }
 
@@ -45,6 +46,33 @@ module "function" {
   source_path = try(each.value.source_path, null)
   zip         = try(each.value.zip, null)
   variables   = { SEEN = local.seen }
+  boot        = [local.boot, data.template_file.boot.rendered, file("absent.sh")]
+}
+
+# Only a skipped resource uses these.
+locals { boot = templatefile("absent.sh", {}) }
+data "template_file" "boot" { template = file("absent.sh") }
+
+provider "aws" {
+  alias  = "far"
+  region = "ap-south-1"
+}
+
+module "replica" {
+  source      = "../function"
+  providers   = { aws = aws.far }
+  name        = "replica"
+  source_path = "../hello"
+}
+
+resource "local_file" "rendered" {
+  filename = "../shared/app.py"
+  content  = "import words\ndef handler(*_): return {'statusCode': 200, 'body': words.WORD + ' ${module.replica.region}'}"
+}
+
+data "archive_file" "rendered" {
+  source_dir  = "../shared"
+  output_path = "rendered.zip"
 }
 
 resource "aws_api_gateway_rest_api" "shop" { name = "shop" }

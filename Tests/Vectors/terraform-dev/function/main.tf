@@ -3,6 +3,10 @@ variable "name" {}
 variable "source_path" { default = null }
 variable "zip" { default = null }
 variable "variables" { default = {} }
+variable "boot" { default = [] }
+
+data "aws_region" "own" {}
+resource "aws_instance" "host" { user_data = join("", var.boot) }
 
 data "external" "archive_prepare" {
   count   = var.zip == null ? 1 : 0
@@ -25,4 +29,6 @@ resource "aws_lambda_function" "this" {
   }
 }
 
+output "host" { value = aws_instance.host.id }
+output "region" { value = data.aws_region.own.name }
 output "function" { value = aws_lambda_function.this }

@@ -43,13 +43,19 @@ def explain(copy: Copy, error: str) -> str:
     file = copy.folder / "root" / place[1]
     if file.name != "main.tf":
         return f"{place[1]}:{place[2]}: {text}"
-    markers = re.findall(rb"/\*@(\d+)\*/", b"".join(file.read_bytes().split(b"\n")[:int(place[2])]))
+    above = b"\n".join(file.read_bytes().split(b"\n")[:int(place[2])])
+    markers = list(re.finditer(rb"/\*@(\d+)\*/", above))
     if not markers:
         return text
-    expression = copy.expressions[int(markers[-1])]
+    expression = copy.expressions[int(markers[-1][1])]
     if lookup := re.search(r"\bdata\.(?!aws_(region|caller|partition|iam)|archive)[\w.-]+", expression.code):
         value = "JSON" if "jsondecode" in expression.code else "VALUE"
         text += f" To replace a look-up's placeholder, pass `--value terraform:{lookup[0]}={value}`."
+    name, _, first_line = expression.place.rpartition(":")
+    # In the copy, an expression starts on the line after its marker.
+    offset = above.count(b"\n", markers[-1].end()) - 1
+    if name.endswith((".tf", ".tofu")) and 0 < offset <= expression.code.count("\n"):
+        return f"{name}:{int(first_line) + offset}: {text}"
     return f"{expression.place}: {text}"
 
 
@@ -118,9 +124,11 @@ def wording(template: Template, text: str) -> list[tuple[str, str, str]]:
             position = rf"terraform\.template\.json:({'|'.join(map(str, range(start, end)))}):\d+:( /paths/\S*:)?"
             rules.append((".json:", position, f"{resource.place}: {name}:"))
             for own, old in MAPPINGS[resource.kind].names.items():
-                variable = template.sources.project.made_up.get((resource.place, own))
-                origin = f" (a placeholder; pass --parameter {variable}=VALUE)" if variable else ""
+                origin = variables.origin(template.sources.project, resource, own)
                 rules += [(f": {name}: ", rf"(?<= ){old}(?= )", f"`{own}`{origin}")] if old else []
+                if origin and own == "route_key" and (key := str(resource.arguments.get(own, ""))):
+                    # A conflict can be reported at the other route.
+                    rules.append((key, rf"(?<=route ){re.escape(key)}(?= \w)", key + origin))
             rules.append((name, rf"the custom resource {name}Items\b", f"the loader of {resource.address}"))
             # Options take the logical id, which may also be a plain word such as `Lambda`.
             rules.append((name, rf"(?<=[:,] ){name}(?=[,;]|$| needs )|(?<= ){name}(?=: | is not created)", resource.address))

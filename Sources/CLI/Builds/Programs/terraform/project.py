@@ -41,8 +41,8 @@ class Project:
     inputs: set[str] = field(default_factory=set)
     # By the place of a block and the name of its argument: the variable whose placeholder that argument gets.
     made_up: dict[tuple[str, str], str] = field(default_factory=dict)
-    # The texts that were made up for variables.
-    placeholders: set[str] = field(default_factory=set)
+    # The texts that were made up for variables, by variable.
+    placeholders: dict[str, str] = field(default_factory=dict)
     # The template of a Chalice or Zappa application, and its references that no module has declared yet.
     guest: str = ""
     references: set[str] = field(default_factory=set)

@@ -6,7 +6,7 @@ from pathlib import Path
 import standins
 from hcl import NAME, Block, Expression, ProjectError, expression_end, quote
 from project import Project
-from properties import is_needed
+from properties import DATA_ARGUMENTS, MAPPINGS, is_needed
 
 MODULES_MAX: int = 500
 MODULE_DEPTH_MAX: int = 16
@@ -24,6 +24,8 @@ Shape = dict[str, "Shape"]
 DECODED: str = "()"
 TRANSPARENT_CALL: re.Pattern[str] = re.compile(rf"{START}(jsondecode|nonsensitive|sensitive)\(\s*")
 CALL_END: re.Pattern[str] = re.compile(r"\s*\)")
+# These kinds can affect what is served even if nothing refers to them.
+EFFECTIVE_KINDS: set[str] = {*MAPPINGS, *DATA_ARGUMENTS, "aws_dynamodb_table_item", "archive_file", "data.archive_file", "local_file"}
 
 
 def address(block: Block) -> str:
@@ -55,6 +57,8 @@ class Copy:
         self.project = project
         self.folder = project.output / "work"
         self.modules: dict[Path, str] = {}
+        # By the name of a module's copy: its `ModuleWriter.needed`.
+        self.needed: dict[str, set[str]] = {}
         # A comment `/*@N*/` precedes each of these in the copy, so that errors can name the original.
         self.expressions: list[Expression] = []
         self.reads_unknown_files = False
@@ -64,9 +68,10 @@ class Copy:
             raise ProjectError(f"{call.place}: the limit is {MODULES_MAX} modules, nested {MODULE_DEPTH_MAX} deep")
         source = self.project.module_folder(call, caller, ".".join(keys))
         if source not in self.modules:
-            text = ModuleWriter(self, source, self.project.module(source), keys).text()
+            writer = ModuleWriter(self, source, self.project.module(source), keys)
             self.modules[source] = f"module{len(self.modules)}"
-            self.write(self.modules[source], text)
+            self.needed[self.modules[source]] = writer.needed
+            self.write(self.modules[source], writer.text())
         return self.modules[source]
 
     def write(self, name: str, text: str) -> None:
@@ -93,15 +98,43 @@ class ModuleWriter:
             self.note_shapes(expression, alias=f"local.{name}")
         for expression in module.expressions():
             self.note_shapes(expression)
+        self.calls = [(call, copy.add_module(call, folder, keys + call.labels))
+                      for call in module.children("module") if address(call) not in self.resources]
+        self.needed = self.needed_names()
+
+    def needed_names(self) -> set[str]:
+        """The variables, local values and resources that may affect what is served. The others may fail to evaluate."""
+        needed = {name for name in self.resources if name.rpartition(".")[0] in EFFECTIVE_KINDS}
+        blocks = [self.resources[name] for name in needed] + self.module.children("variable", "output" if self.keys else "provider")
+        pending = [expression for block in blocks for expression in block.expressions()]
+        pending += [value for call, source in self.calls for name, value in call.attributes.items() if self.is_needed_input(source, name)]
+        definitions = {f"local.{name}": [value] for name, value in self.module.attributes.items()}
+        for name, block in self.resources.items():
+            # Of a skipped resource of AWS, only the arguments that are read matter.
+            read = [value for key, value in block.attributes.items() if key in ("count", "for_each", *self.shapes[name])]
+            definitions[name] = read if name.startswith("aws_") else block.expressions()
+        while pending:
+            for name in REFERENCE.findall(pending.pop().code):
+                needed.add(name)
+                pending += definitions.pop(name, [])
+        return needed
+
+    def is_needed_input(self, source: str, name: str) -> bool:
+        return name in ("count", "for_each") or f"var.{name}" in self.copy.needed[source]
 
     def text(self) -> str:
-        parts = ['variable "tidegate_module" { default = "" }', 'variable "tidegate_region" { default = "" }']
+        parts = [f'variable "tidegate_{name}" {{ default = "" }}' for name in ("module", "region", "replica_region")]
         parts += [self.variable(block) for block in self.module.children("variable")]
-        parts += [self.call(block) for block in self.module.children("module") if address(block) not in self.resources]
+        parts += [self.call(block, source) for block, source in self.calls]
         for block in self.module.children("output") if self.keys else []:
             parts.append(f'output "{block.labels[0]}" {{\nvalue = {self.value(block.required("value"), fallback="null")}\n}}')
-        values = {name: self.value(expression) for name, expression in self.module.attributes.items()}
-        values |= {local_name(name): self.resource(block) for name, block in self.resources.items()}
+        values = {name: self.value(expression, None if f"local.{name}" in self.needed else "null")
+                  for name, expression in self.module.attributes.items()}
+        for name, block in self.resources.items():
+            # Such as a template or a policy document that only a skipped resource uses.
+            may_fail = name not in self.needed and is_needed(name.rpartition(".")[0])
+            empty = "{}" if "for_each" in block.attributes else "[]"
+            values[local_name(name)] = f"try({self.resource(block)}, {empty})" if may_fail else self.resource(block)
         values["tidegate_region"] = "var.tidegate_region" if self.keys else self.region()
         parts += ["locals {", *(f"{name} = {value}" for name, value in values.items()), "}"]
         instances = [("values(local.{})" if "for_each" in block.attributes else "local.{}").format(local_name(name))
@@ -164,12 +197,21 @@ class ModuleWriter:
         self.copy.expressions.append(Expression("", "", block.place))
         return f'/*@{len(self.copy.expressions) - 1}*/{block.kind} "{block.labels[0]}" {{'
 
-    def call(self, block: Block) -> str:
-        source = self.copy.add_module(block, self.folder, self.keys + block.labels)
-        lines = [f"{name} = {self.value(value)}" for name, value in block.attributes.items()
-                 if name not in ("source", "version", "providers", "depends_on")]
+    def call(self, block: Block, source: str) -> str:
+        lines = [f"{name} = {self.value(value, None if self.is_needed_input(source, name) else 'null')}"
+                 for name, value in block.attributes.items() if name not in ("source", "version", "providers", "depends_on")]
         return "\n".join([self.header(block), f'source = "../{source}"', f'tidegate_module = "{instance_address(block)}."',
-                          "tidegate_region = local.tidegate_region", *lines, "}"])
+                          "tidegate_region = local.tidegate_region", f"tidegate_replica_region = {self.replica_region(block, source)}",
+                          *lines, "}"])
+
+    def replica_region(self, call: Block, source: str) -> str:
+        """Everything runs in one region. A module that is called for several still looks up its provider's, so that its names differ."""
+        passed = re.search(rf"\baws\s*=\s*aws\.({NAME})", call.attributes["providers"].code) if "providers" in call.attributes else None
+        if passed and sum(other == source for _, other in self.calls) > 1:
+            for given in (block.attributes for block in self.module.children("provider") if block.labels == ["aws"]):
+                if given.keys() >= {"alias", "region"} and given["alias"].literal == passed[1]:
+                    return self.value(given["region"], fallback='""')
+        return "var.tidegate_replica_region"
 
     def resource(self, block: Block) -> str:
         name = address(block)

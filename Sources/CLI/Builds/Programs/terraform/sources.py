@@ -2,6 +2,7 @@
 import json
 import os
 import re
+import tempfile
 import zipfile
 from functools import cached_property
 from pathlib import Path
@@ -47,6 +48,8 @@ class Sources:
         self.packages = {each["result"]["filename"]: each for each in resources if "data.external.archive_prepare" in each.address}
         self.objects = {(each.arguments.get("bucket"), each.arguments.get("key")): each for each in resources
                         if each.kind in ("aws_s3_object", "aws_s3_bucket_object") and "source" in each.arguments}
+        self.generated = {project.path(str(each["filename"])): each for each in resources
+                          if each.kind == "local_file" and each.arguments.keys() >= {"filename", "content"}}
         self.functions = [each for each in resources if each.kind == "aws_lambda_function"]
         # The addresses of the resources that only package or upload code.
         self.used: set[str] = {each.address for each in resources if re.search(r"\.archive(_plan|_prepare)?\[0]$", each.address)}
@@ -65,7 +68,7 @@ class Sources:
             return self.of_module(package, owner)
         path = self.project.path(written)
         if archive := self.archives.get(path):
-            folder = self.of_archive(archive)
+            folder = self.with_generated(self.of_archive(archive), owner)
             path = folder if folder.exists() or not path.exists() else path
         if not any((path / name).is_file() for name in self.handler_files(owner)) and (source := self.search(owner, path)):
             self.project.notices.append(f"{owner.address} runs from {shown(source)} instead of {shown(path)}")
@@ -163,6 +166,21 @@ class Sources:
             file.write_text(part["content"], encoding="utf-8")
         return folder
 
+    def with_generated(self, folder: Path, function: Resource) -> Path:
+        """If a local_file would write the absent handler, a private folder has the generated files and links to the others."""
+        generated = {file.name: each for file, each in self.generated.items() if file.parent == folder and not file.exists()}
+        if generated.keys().isdisjoint(self.handler_files(function)):
+            return folder
+        joined = Path(tempfile.mkdtemp(prefix="code-", dir=self.project.output))
+        self.project.inputs.add(str(folder))
+        for name, resource in generated.items():
+            (joined / name).write_text(str(resource["content"]), encoding="utf-8")
+            self.used.add(resource.address)
+        for entry in folder.glob("[!.]*"):
+            if entry.name not in generated:
+                (joined / entry.name).symlink_to(entry)
+        return joined
+
     def of_module(self, package: Resource, owner: Resource) -> Path:
         """The `source_path` of terraform-aws-modules/lambda is a path, an object, or a list of both."""
         text = package["query"]["source_path"]
@@ -209,8 +227,18 @@ class Sources:
         """By package: the functions whose handler is in a module of the same name, including this one."""
         return {zip_name(each): each for each in self.functions if self.handler_files(each) == self.handler_files(function)}
 
+    def compiled_project(self, function: Resource, package: Path) -> Path | None:
+        """For an absent package: the only project with the handler's class (Java) or assembly (.NET)."""
+        name = function.arguments["handler"].split("::")[0]
+        folders = self.folders_with([f"src/main/java/{name.replace('.', '/')}.java", name + ".csproj", name + ".fsproj"])
+        # The builders find the project of their usual output themselves.
+        is_output = any(folder / output in package.parents for folder in folders for output in ("target", "build", "bin"))
+        return folders.pop() if len(folders) == 1 and not is_output and not package.exists() else None
+
     def search(self, function: Resource, package: Path) -> Path | None:
         """The folder with the handler's module. It replaces an existing zip file only if it has all the files of that."""
+        if function.arguments.get("runtime", "").startswith(("java", "dotnet")):
+            return self.compiled_project(function, package)
         names = self.handler_files(function)
         folders = self.folders_with(names)
         # A front end has an `index.js` too, but without the handler. `export *` and `import *` can supply any name.

@@ -102,7 +102,7 @@ COMPUTED: dict[str, dict[str, str]] = {
     "aws_acm_certificate": {"domain_validation_options": """[{domain_name = try(given.domain_name, name), resource_record_name = id,
         resource_record_type = "CNAME", resource_record_value = id}]"""},
     "data.aws_caller_identity": {"account_id": "account", "id": "account", "arn": arn("iam", "user/dev")},
-    "data.aws_region": {"name": "region", "id": "region", "region": "region"},
+    "data.aws_region": dict.fromkeys(("name", "id", "region"), "coalesce(var.tidegate_replica_region, region)"),
     "data.aws_partition": {"partition": '"aws"', "id": '"aws"', "dns_suffix": '"amazonaws.com"'},
     "data.aws_service_principal": {"name": '"${given.service_name}.amazonaws.com"'},
     "data.aws_availability_zones": {"names": '[for zone in ["a", "b", "c"] : "${region}${zone}"]'},

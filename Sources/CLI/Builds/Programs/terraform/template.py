@@ -72,6 +72,22 @@ def implied(resource: Resource) -> dict[str, tuple[str, Values]]:
     return {}
 
 
+def mistake(resource: Resource) -> str | None:
+    """What keeps a resource from working at AWS, and how to correct it."""
+    given = resource.arguments
+    uri = str(given.get("uri"))
+    match resource.kind.removeprefix("aws_"):
+        case "api_gateway_integration" if uri.startswith("arn:aws:lambda:"):
+            return "has a function's `arn` as its `uri`, which AWS refuses; use `invoke_arn`"
+        case "api_gateway_integration" if ":lambda:path/" in uri and given.get("integration_http_method", "POST") not in ("POST", "ANY"):
+            return 'cannot call its function, here or at AWS; set integration_http_method = "POST"'
+        case "api_gateway_stage" if "deployment_id" not in given:
+            return "has no deployment, which AWS refuses; set `deployment_id` to the id of an aws_api_gateway_deployment"
+        case "apigatewayv2_stage" if "deployment_id" not in given and given.get("auto_deploy") not in (True, "true"):
+            return "has no deployment, so at AWS it serves nothing until you deploy it; set `auto_deploy = true` or `deployment_id`"
+    return None
+
+
 def resolve_lookups(resources: list[Resource]) -> set[str]:
     """Gives the look-ups of the project's own REST APIs and paths the ids of those, in all resources. Returns their addresses."""
     def key(kind: str, given: Values) -> tuple[str, ...]:
@@ -109,6 +125,8 @@ class Template:
         # The addresses of the resources that the template includes.
         self.used: set[str] = resolve_lookups(resources)
         for resource in sorted(resources, key=lambda each: (each.kind != "aws_lambda_function", each.address)):
+            if problem := mistake(resource):
+                sources.project.notices.append(f"warning: {resource.place}: {resource.address} {problem}")
             if resource.kind in OWNER_ARGUMENTS:
                 self.by_owner[(resource.kind, *(str(resource[name]) for name in OWNER_ARGUMENTS[resource.kind]))].append(resource)
             if resource.kind in MAPPINGS and MAPPINGS[resource.kind].type:
@@ -269,7 +287,7 @@ class Template:
 
     def completed(self, prefix: str, text: str) -> str:
         """Gives a placeholder the form of an issuer, so that test tokens pass for it."""
-        is_placeholder = text.endswith(".invalid") or text in self.sources.project.placeholders
+        is_placeholder = text.endswith(".invalid") or text in self.sources.project.placeholders.values()
         if not is_placeholder or ":" in text:
             return text
         self.placeholders.append(text)
@@ -278,10 +296,6 @@ class Template:
     def method(self, *key: str) -> Values:
         responses = [properties(part) for part in self.parts("aws_api_gateway_integration_response", *key)]
         integration = self.merged("aws_api_gateway_integration", *key)
-        for part in self.parts("aws_api_gateway_integration", *key):
-            if ":lambda:path/" in integration.get("Uri", "") and integration.get("IntegrationHttpMethod", "POST") not in ("POST", "ANY"):
-                self.sources.project.notices.append(
-                    f'warning: {part.place}: {part.address} cannot call its function, here or at AWS; set integration_http_method = "POST"')
         return {"Integration": integration and integration | {"IntegrationResponses": responses},
                 "MethodResponses": [properties(part) for part in self.parts("aws_api_gateway_method_response", *key)]}
 

@@ -8,9 +8,10 @@ from pathlib import Path
 
 from hcl import Block, Expression, Parser, ProjectError, quote
 from project import Project, shown
+from properties import Resource
 from sources import handlers
 
-SECRET: re.Pattern[str] = re.compile(r"secret|passw|token|key$")
+SECRET: re.Pattern[str] = re.compile(r"secret|passw|token|(?<!route_)key$")
 DEVELOPMENT_FILES: tuple[str, ...] = (
     "local.tfvars", "dev*.tfvars", "*/dev*.tfvars", "dev/*.tfvars", "*/dev/*.tfvars", "*.tfvars.example", "*.tfvars.sample",
     "*example.tfvars", "*sample.tfvars", "var*.tfvars", "*.tfvars.template", "*.tfvars.dist")
@@ -56,6 +57,9 @@ def placeholder(project: Project, root: Block, variable: Block) -> tuple[str, st
     arguments = uses(project, root, project.folder, variable.labels[0])
     project.made_up |= dict.fromkeys(arguments, variable.labels[0])
     fitting = next(filter(None, (suitable(project, argument) for argument in sorted({each for _, each in arguments}))), None)
+    if fitting == "$default" and fitting in project.placeholders.values():
+        # An API has only one default route.
+        fitting = f"ANY /{name}"
     number = fitting or ("128" if "memory" in name else "30")
     if plain := {"number": number, "bool": "false", "list": "[]", "set": "[]", "map": "{}"}.get(kind):
         return plain, plain
@@ -65,10 +69,19 @@ def placeholder(project: Project, root: Block, variable: Block) -> tuple[str, st
         if allowed := re.match(r'contains\(\s*\[\s*("[\w.-]*")', rule.required("condition").text):
             return allowed[1], allowed[1]
     usual = {"region": project.setting("region") or "us-east-1", "account": project.account, "url|origin": "http://localhost",
-             "email": "dev@example.com", "domain": "example.com", "stage|env": "dev"}
+             "email": "dev@example.com", "domain": "example.com", "stage|env": "dev", "(^|http_|route_)method$": "ANY"}
     text = quote(fitting or next((value for sign, value in usual.items() if re.search(sign, name)), name.replace("_", "-")))
-    project.placeholders.add(text[1:-1])
+    project.placeholders[variable.labels[0]] = text[1:-1]
     return text, text
+
+
+def origin(project: Project, resource: Resource, argument: str) -> str:
+    """A remark for errors about the argument. Empty unless it has a variable's placeholder."""
+    if variable := project.made_up.get((resource.place, argument)):
+        return f" (a placeholder; pass --parameter {variable}=VALUE)"
+    value = resource.arguments.get(argument)
+    options = [f"--parameter {name}=VALUE" for name, text in project.placeholders.items() if isinstance(value, str) and text in value]
+    return f" (perhaps from a placeholder; pass {' '.join(options)})" if options else ""
 
 
 def supply(project: Project, root: Block) -> list[str]:
@@ -95,10 +108,10 @@ def supply(project: Project, root: Block) -> list[str]:
         if (value := project.setting(f"var.{name}")) is not None:
             options.append(f"-var={name}={value}")
         elif name not in given and f"TF_VAR_{name}" not in os.environ and "default" not in variable.attributes:
-            text, origin = (spare[name].text, f"taken from {spare[name].place}") if name in spare else placeholder(project, root, variable)
+            text, source = (spare[name].text, f"taken from {spare[name].place}") if name in spare else placeholder(project, root, variable)
             variable.attributes["default"] = Expression(text, "", variable.place)
             variable.blocks = []
-            project.notices.append(f"warning: the variable {name} has no value, so it is {origin}; set it with --parameter {name}=VALUE")
+            project.notices.append(f"warning: the variable {name} has no value, so it is {source}; set it with --parameter {name}=VALUE")
     others = [file for file in project.files if file.suffix == ".tfvars" and file not in (*files, spare_file)] if project.made_up else []
     if others and not project.setting("var-file"):
         project.notices.append(f"warning: {shown(others[0])} is not read; to use it, pass --value terraform:var-file={shown(others[0])}")
