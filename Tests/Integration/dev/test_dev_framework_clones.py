@@ -123,9 +123,13 @@ class Clones(BuildCase):
     def test_the_env_option_overrides_the_settings_of_zappa(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
         files = {"zappa_settings.json": {"api": {"app_function": "shop.app", "project_name": "shop", **VARIABLES}},
-                 "shop.py": WORDS + "def app(_, start):\n start('200 OK', [('content-type', 'text/plain')])\n return [WORDS.encode()]"}
-        with Dev(self.project(files), "--env", "FIRST=given", environment=self.environment) as dev:
-            self.assert_body(dev, "given-kept", "/api/")
+                 "shop.py": WORDS + "def app(_, start):\n start('200 OK', [('content-type', 'text/plain')])\n"
+                                    " return [(WORDS + '-' + os.environ['STAGE']).encode()]"}
+        # Zappa's handler sets STAGE by itself.
+        options = ["--env", "FIRST=given", "--env", "STAGE=own", "--setup", "lambda-python -c 'import shop; print(shop.WORDS)'"]
+        with Dev(self.project(files), *options, environment=self.environment) as dev:
+            dev.wait_for("given-kept")
+            self.assert_body(dev, "given-kept-own", "/api/")
 
     @full_only
     def test_the_env_option_overrides_the_settings_while_chalice_imports_the_application(self) -> None:

@@ -37,8 +37,11 @@ struct SetupPython: Codable {
     if !folders.contains(where: { BuildFiles.isFolder($0 + "/boto3") }) {
       do { folders.append(try builder.install(["boto3"])) } catch { context.progress("warning: \(error)") }
     }
+    // zappa_template.py writes it.
+    let exports: String? = function.folders.map { $0 + "/.handler-variables" }.first { BuildFiles.exists($0) }
     // Settings often choose their database by LAMBDA_TASK_ROOT.
     return """
+      \(exports.map { ". " + ExternalCommand.quoted($0) } ?? "")
       export LAMBDA_TASK_ROOT=\(ExternalCommand.quoted(function.code))
       export PYTHONPATH="$PYTHONPATH":\(ExternalCommand.quoted(folders.joined(separator: ":")))
       exec \(ExternalCommand.quoted(try builder.installer().python.executable)) -B -s

@@ -5,6 +5,7 @@ import io
 import json
 import os
 import re
+import shlex
 import shutil
 import sys
 import sysconfig
@@ -129,11 +130,19 @@ if cli.stage_config.get("async_response_table"):
         "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}], "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]})
 if getattr(cli, "use_websocket", False):
     cli.zappa.create_stack_template = functools.partial(cli.zappa.create_stack_template, websocket=True)
-module = settings_module() + GIVEN_VARIABLES % os.environ["TIDEGATE_GIVEN_VARIABLES"].split()
+given = os.environ["TIDEGATE_GIVEN_VARIABLES"].split()
+module = settings_module() + GIVEN_VARIABLES % given
 os.makedirs(output + "/settings", exist_ok=True)
 with open(output + "/settings/zappa_settings.py", "w") as stream:
     # With slim_handler, the handler would download the project from S3.
     stream.write(module + "\nARCHIVE_PATH = None\nSLIM_HANDLER = False\n" + LOCAL_REDIRECTS)
+# The handler sets these, so a script would lack them. SetupPython.swift reads this file.
+variables = {"SERVERTYPE": "AWS Lambda", "FRAMEWORK": "Zappa", "PROJECT": cli.project_name, "STAGE": stage,
+             "DJANGO_SETTINGS_MODULE": cli.django_settings, **dict(cli.environment_variables)}
+with open(output + "/settings/.handler-variables", "w", encoding="utf-8") as stream:
+    for name, value in variables.items():
+        if value is not None and re.fullmatch(r"[A-Za-z_]\w*", str(name), re.ASCII) and name not in given:
+            stream.write("export %s=%s\n" % (name, shlex.quote(str(value))))
 if not hasattr(cli, "apigateway_policy"):
     # In Zappa 0.48, `template` passes on a setting that does not exist.
     cli.apigateway_policy = None
