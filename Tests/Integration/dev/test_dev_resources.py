@@ -4,6 +4,7 @@ import os
 import pathlib
 import re
 import signal
+import socket
 import subprocess
 import unittest
 import urllib.parse
@@ -104,6 +105,9 @@ class Resources(Case):
         self.assertTrue(self.probe("aws('ssm').get_parameter(Name=env['Setting'])['Parameter']['Value'] == env['Bucket']"))
         url = urllib.parse.urlsplit(self.probe("aws('s3', config=Config(signature_version='s3v4'))"
                                                ".generate_presigned_url('put_object', {'Bucket': env['Bucket'], 'Key': 'a b'})"))
+        with socket.create_connection(("127.0.0.1", url.port)) as impatient:
+            # The flag holds the request back until the socket is closed.
+            impatient.send(b"GET / HTTP/1.0\r\nHost: localhost\r\n\r\n", socket.MSG_MORE)
         for host, origin, status in ((url.netloc, "https://other.test", 403), ("other.test", "http://localhost", 403),
                                      (url.netloc, "http://localhost:5173", 200)):
             self.assertEqual(get(url.port, f"{url.path}?{url.query}", [("Origin", origin)], "PUT", b"picture", host=host).status, status)
@@ -112,9 +116,11 @@ class Resources(Case):
         output = wait_until(lambda: self.probe(f"aws('stepfunctions').describe_execution(executionArn='{run}')").get("output"),
                             "an end", 60)
         self.assertEqual(json.loads(output), {"got": {"n": 1}})
+        self.assertNotIn("accepts only the user", dev.process.output)
         for address in (url.netloc, f"127.0.0.1:{dev.port}/.tidegate/lambda/2015-03-31/functions"):
             other = subprocess.run(["curl", "-si", "--noproxy", "*", address], user=65534, capture_output=True, text=True, timeout=30)
             self.assertIn("HTTP/1.1 403", other.stdout)
+        dev.wait_for("accepts only the user")
 
     def test_data_survives_a_kill_and_a_refused_edit_until_a_reset(self):
         self.folder = self.enterContext(Project(project(Table=TABLE)))

@@ -27,15 +27,20 @@ if not SETTINGS["upstream"]:
     import emulator
 
 
-def is_trusted_user(scope: Message) -> bool:
-    """The server checks no signatures, so it serves only this user and root."""
+def client_user(scope: Message) -> int | None:
+    """The owner of the client's socket. It has none once the client has closed it."""
     ends = tuple(f":{scope[end][1]:04X}" for end in ("client", "server"))
     for table in filter(os.path.exists, ("/proc/net/tcp", "/proc/net/tcp6")):
         with open(table) as lines:
             for fields in (line.split() for line in lines if ends[0] in line):
                 if (fields[1][-5:], fields[2][-5:]) == ends and fields[1][:-5].endswith("0100007F") and fields[9] != "0":
-                    return scope["client"][0] == "127.0.0.1" and int(fields[7]) in (0, os.geteuid())
-    return False
+                    return int(fields[7])
+    return None
+
+
+def is_trusted_user(scope: Message) -> bool:
+    """The server checks no signatures, so it serves only this user and root."""
+    return scope["client"][0] == "127.0.0.1" and client_user(scope) in (0, os.geteuid())
 
 
 def refusal(scope: Message, host: str, origin: str | None) -> str | None:
@@ -68,8 +73,9 @@ async def respond_json(send: Send, status: int, value: object) -> None:
     await respond(send, status, json.dumps(value).encode(), [("content-type", "application/json")])
 
 
-async def refuse(send: Send, reason: str) -> None:
-    warn(reason)
+async def refuse(send: Send, reason: str, warns: bool = True) -> None:
+    if warns:
+        warn(reason)
     await respond_json(send, 403, {"__type": "AccessDeniedException", "message": reason})
 
 
@@ -105,7 +111,9 @@ async def application(scope: Message, receive: Receive, send: Send) -> None:
     headers = {name.decode(): value.decode("latin-1") for name, value in scope["headers"]}
     host = headers.get("host", "").lower().split(":")[0].rstrip(".")
     if reason := refusal(scope, host, headers.get("origin")):
-        return await refuse(send, reason)
+        # A function may have stopped waiting while this server started.
+        has_left = scope["client"][0] == "127.0.0.1" and all(client_user(scope) is None for _ in range(3))
+        return await refuse(send, reason, warns=not has_left)
     if host == "checkip.amazonaws.com":  # The sample of `sam init` calls it.
         warn(f"`dev` answers for {host} with 127.0.0.1; for your public address, pass --aws")
         return await respond(send, 200, b"127.0.0.1\n", [("content-type", "text/plain")])
