@@ -55,6 +55,11 @@ class InferredKeys(Case):
         self.probe("[table('orders').put_item(Item={'user': 'a', 'time': time}) for time in (1, 2)]")
         self.assertEqual(self.probe("table('orders').scan()['Count']"), 2)
         dev.wait_for("the key in the code (user, time)")
+        query = "table('orders').query(IndexName='by-time', KeyConditionExpression=%s)['Count']"
+        key = "__import__('boto3').dynamodb.conditions.Key"
+        self.assertEqual(self.probe(query % f"{key}('time').eq(2)"), 1)
+        self.assertEqual(self.probe(query % f"{key}('time').eq(2) & {key}('user').begins_with('b')"), 0)
+        dev.wait_for("gets its key from the query (time, user)")
         self.assertIn("ResourceNotFound", self.probe("table('notes').put_item(Item={'user': 'a', 'time': 1})", 500))
         # The only spare key could be that of `notes`.
         visit = "table('visits').put_item(Item={'day': 1, 'page': 'a'})"

@@ -135,6 +135,12 @@ def checked(response: tuple[int, object, bytes]) -> bytes:
     return response[2]
 
 
+@replaces(dynamodb, "_key_condition_operand_error")
+def check_key_operands(check: Function, condition: str, values: Document) -> Any:
+    """boto3 puts both clauses into parentheses. MiniStack would then take a numeric partition key for an operand of begins_with."""
+    return check(re.sub("[()]", " ", condition), values)
+
+
 def create_topic(logical_id: str, properties: Document, stack: str) -> Any:
     arn, attributes = provisioners._sns_create(logical_id, properties, stack)
     for name in properties.keys() & {"FifoTopic", "ContentBasedDeduplication"}:

@@ -239,6 +239,36 @@ def with_replacement_warning(put_item: Callable[[Request], Any]) -> Callable[[Re
     return serve
 
 
+def queried_key(request: Request) -> dict[str, str]:
+    """The name and the type of each attribute in a query's condition. One that is compared for equality comes first."""
+    terms = re.findall(r"(?i)(?<![\w#:])(#?\w+)\s*(=|[<>]=?|,|\bbetween)\s*(:\w+)", str(request.get("KeyConditionExpression")))
+    names = request.get("ExpressionAttributeNames") or {}
+    values = request.get("ExpressionAttributeValues") or {}
+    return {names.get(name, name): min(values.get(value) or "S") for name, _, value in sorted(terms, key=lambda each: each[1] != "=")}
+
+
+def with_inferred_index(query: Callable[[Request], Any]) -> Callable[[Request], Any]:
+    """An inferred table lacks its indexes. Each exists only during a query, because another query may show more of its key."""
+    def serve(request: Request) -> Any:
+        name = str(request.get("TableName"))
+        index = request.get("IndexName")
+        table = dynamodb._tables.get(name) or {}
+        known = [each["IndexName"] for scope in ("Global", "Local") for each in table.get(scope + "SecondaryIndexes", [])]
+        if not table.get(INFERRED) or not index or index in known or not (key := queried_key(request)):
+            return query(request)
+        schema = [{"AttributeName": each, "KeyType": role} for each, role in zip(key, ("HASH", "RANGE"), strict=False)]
+        creation = {"Create": {"IndexName": index, "KeySchema": schema, "Projection": {"ProjectionType": "ALL"}}}
+        types = [{"AttributeName": each, "AttributeType": kind} for each, kind in key.items()]
+        dynamodb._update_table({"TableName": name, "AttributeDefinitions": types, "GlobalSecondaryIndexUpdates": [creation]})
+        warn(f"the index {index} of the table {name} gets its key from the query ({', '.join(key)}), so its items and their order "
+             "may differ from AWS; to correct that, declare the table in a template for --resources, and pass --reset")
+        try:
+            return query(request)
+        finally:
+            dynamodb._update_table({"TableName": name, "GlobalSecondaryIndexUpdates": [{"Delete": {"IndexName": index}}]})
+    return serve
+
+
 def remember_key(table: str, key: object) -> None:
     if isinstance(key, dict) and len(key) in (1, 2):
         types = {name: kind for name, value in key.items() for kind in "SNB" if isinstance(value, dict) and kind in value}
@@ -268,6 +298,7 @@ def with_inferred_table(action: Callable[[Request], Any], empty: Request | None)
 
 def infer_from_code() -> None:
     dynamodb._put_item = with_replacement_warning(dynamodb._put_item)
+    dynamodb._query = with_inferred_index(dynamodb._query)
     no_items: Request = {"Items": [], "Count": 0, "ScannedCount": 0}
     results = {"_put_item": None, "_update_item": None, "_delete_item": None, "_get_item": {}, "_scan": no_items, "_query": no_items}
     for name, empty in (results | {"_batch_write_item": None, "_batch_get_item": None}).items():
