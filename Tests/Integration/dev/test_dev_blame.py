@@ -54,6 +54,62 @@ def refused(event):
         return {"statusCode": 401, "body": "who"}
 def binary(event):
     open("/dev/null", "w").write(b"a")
+def policy(effect):
+    return {"policyDocument": {"Statement": [{"Effect": effect}]}}
+def listed(event):
+    users = __import__("boto3").client("iam").list_users()["Users"]
+    effect = "Allow" if users else "Deny"
+    return policy(effect)
+def denied(event):
+    result = {"isAuthorized": False}
+    if event["headers"].get("authorization") == "hunter2":
+        result["isAuthorized"] = True
+    return result
+def status(event):
+    if not event:
+        code = 409
+        return {"statusCode": code}
+    if event["path"]:
+        code = 409
+    return {"statusCode": code, "body": "chosen"}
+def count():
+    return table("users").scan(Select="COUNT")["Count"]
+def layered(event):
+    import middle
+    if not middle.total():
+        with open("/dev/null"):
+            return {"statusCode": 404, "body": "layered"}
+def intended(event):
+    try:
+        chr(-len(event))
+    except ValueError:
+        return {"statusCode": 400}
+def unintended(event):
+    try:
+        1 / 0
+    except Exception:
+        return {"statusCode": 400}
+def reject():
+    raise ValueError("rejected")
+def helper(event):
+    if len(event) > 1:
+        reject()
+def asserted(event):
+    assert not event
+def unbound(event):
+    for row in table("users").scan()["Items"]:
+        last = row
+    return last
+def null(event):
+    table("users").put_item(Item={"id": None})
+def split(event):
+    event["pathParameters"]["case"].split(" ")[1]
+def assigned(event, text="{}"):
+    text["id"] = 1
+def sample(event):
+    open(".env.dev")
+def token(event):
+    raise ValueError("Not enough segments")
 def handler(event, context):
     return globals()[event["pathParameters"]["case"]](event)
 """
@@ -76,6 +132,20 @@ STEPS: dict[str, str] = {
     "refused": '`elif event["headers"].get("x-token"):`',
     "binary": 'open it with "wb"',
     "misnamed": "if it should use users instead",
+    "listed": "ListUsers found nothing locally, create what the code looks for with --setup 'aws iam create-user --user-name VALUE'",
+    "denied": 'denied the request; change the request or the data that `if event["headers"].get("authorization") == ...:`',
+    "status": 'chosen; change the request or the data that `if event["path"]:`',
+    "layered": "layered; because the table users has no matching item",
+    "intended": "send a request that `chr(",
+    "unintended": "correct `1 / 0`",
+    "helper": "rejected; change the request or the data so that `if len(event) > 1:`",
+    "asserted": "the data that `assert not event`",
+    "unbound": "--setup; the code checks that in `for row",
+    "null": "because the key id is None",
+    "split": "the value is the request's path parameter case",
+    "assigned": "parse it with json.loads(text)",
+    "sample": "copy env-sample to .env.dev",
+    "token": "the project creates tokens at sign.py:1",
 }
 USERS: dict[str, object] = {"Type": "AWS::Serverless::SimpleTable", "Properties": {"TableName": "users"}}
 
@@ -85,10 +155,16 @@ class Blame(BuildCase):
         wheel(self.wheels, "elder", "1.0", code=ELDER)
         wheel(self.wheels, "wire", "2.0", code="class Link: pass")
         stack = template(Hello=python("/{case}", kind="Api", Timeout=60, MemorySize=512), Users=USERS)
-        dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/requirements.txt": "elder\nwire"})
+        stack["Globals"] = {"Api": {"Auth": {"Authorizers": {"Staff": {"UserPoolArn": "arn:aws:1"}}}}}
+        closed = {"Path": "/closed", "Method": "get", "Auth": {"Authorizer": "Staff"}}
+        stack["Resources"]["Hello"]["Properties"]["Events"]["Closed"] = {"Type": "Api", "Properties": closed}
+        dev = self.serve({"template.yaml": stack, "src/index.py": CODE, "src/requirements.txt": "elder\nwire", "sign.py": "jwt.encode({})",
+                          "src/middle.py": "import index\ndef total():\n return index.count()", "env-sample": ""})
+        (self.folder / ".gitignore").write_text("*.log", encoding="utf-16")
         for case, step in STEPS.items():
             dev.get("/Prod/" + case)
             dev.wait_for(step)
+        self.assertIn("Staff has no valid user pool", command("token", "--authorizer", "Staff", folder=self.folder).stderr)
 
     def test_a_project_without_requirements_learns_all_absent_imports(self) -> None:
         dev = self.serve({"template.yaml": template(Hello=python()), "src/near.py": "",

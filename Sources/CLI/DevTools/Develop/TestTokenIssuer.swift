@@ -58,7 +58,7 @@ final class TestTokenIssuer: Sendable {
     var (token, wanted): (TestToken, JSONValue) = (TestToken(), .null)
     token.authorizer = body["authorizer"]?.stringValue
     do throws(TestToken.Failure) { wanted = try token.claims(for: current.stages, now: SystemTime().wall()) } catch {
-      if token.authorizer != nil { return .message(400, error.message) }
+      if token.authorizer != nil { return refusal(of: token, error) }
     }
     let implied: String? = current.pools.values.first { current.pools.count == 1 || wanted["iss"]?.stringValue?.hasSuffix($0) == true }
     guard let pool = (body["pool"]?.stringValue).map({ current.pools[$0] }) ?? implied else {
@@ -79,7 +79,17 @@ final class TestTokenIssuer: Sendable {
       let claims: JSONValue = try token.claims(for: state.withLock { $0.stages }, now: SystemTime().wall())
       guard let text = signer?.token(claims: claims) else { return .message(500, "OpenSSL cannot sign the token.") }
       return AdminViews.response(["token": .string(text)])
-    } catch { return .message(400, error.message) }
+    } catch { return refusal(of: token, error) }
+  }
+
+  /// A served authorizer lacks claims only if it has no issuer.
+  private func refusal(of token: TestToken, _ failure: TestToken.Failure) -> LocalResponse {
+    let names: [String] = TestToken.authorizers(in: state.withLock { $0.stages })
+    guard let name = token.authorizer ?? (names.count == 1 ? names.first : nil), names.contains(name) else {
+      return .message(400, failure.message)
+    }
+    let example: String = "arn:aws:cognito-idp:us-east-1:000000000000:userpool/us-east-1_example"
+    return .message(400, "the authorizer \(name) has no valid user pool, so it accepts no token; give it an ARN such as \(example)")
   }
 
   private var signer: TokenSigner? {

@@ -123,13 +123,14 @@ def next_step(text: str, code: str) -> str:
         if step:
             return str(step)
     with contextlib.suppress(Exception):
-        step, assignment, cause = evidence.explain(exceptions[text])
+        step, assignment, cause = evidence.explain(exceptions[text], inputs.blames_request and text not in swallowed)
     subject = code + " " + assignment if "None" in text or "parse_qs" in assignment else code
     # A package may wrap the error that says what is wrong.
     inner = getattr(exceptions.get(text), "__context__" if text.startswith("ImportError") else "__cause__", None)
     rule = advice(text, subject, rules("Guesses")) or cause or advice(f"{type(inner).__name__}: {inner}"[:400], "", rules("Guesses"))
     with contextlib.suppress(Exception):
         rule = rule + evidence.server_origin(exceptions[text]) if kind_of(rule) == "network" else rule
+        rule = rule + project.token_sources() if kind_of(rule) == "token" else rule
     guess = advice(text, subject, rules("Kinds"))
     is_refuted = kind_of(guess) == "body" and inputs.has_json_body()
     is_refuted |= (kind_of(guess), kind_of(step)) in (("variable", "lookup"), ("fields", "condition"))
@@ -153,7 +154,7 @@ def advice(text: str, code: str = "", among: "list[tuple[str, str, str]] | None"
     module = re.search(r"No module named '([\w.]+)'", text)
     step = project.module_advice(module[1], code) if module else ""
     field = re.fullmatch(r"KeyError: '(\w+)'", text)
-    step = inputs.event_step(field[1], code) if field else step
+    step = project.event_step(field[1], code, event_fields) if field else step
     subject = f"{text} | {code}" + ("" if "TIDEGATE_AWS_REDIRECT" in os.environ else " | at AWS")
     for pattern, template, kind in [] if step else among or rules():
         match = re.search(pattern, subject)
@@ -234,7 +235,7 @@ def explain_status(status: str, body: str) -> None:
     """For an error response without an exception: finds the line that ran and has its message or its status."""
     derive_steps()
     signs = [*map(re.escape, re.findall(r'[^"{}<>:]{9,}', body)[:3]), rf"(?<!\d){status}(?!\d)"]
-    where, condition = tracing().exit_taken([*signs, "^raise"])
+    where, condition = tracing().exit_taken([*signs, "^raise"], "" if errors or status == "200" else signs[-1])
     if own_code.escaped and not condition:
         record_error(error=own_code.escaped[0])
         if errors:
@@ -266,6 +267,7 @@ def explain_status(status: str, body: str) -> None:
 def report_result(result: object) -> None:
     response = result if isinstance(result, dict) else {}
     status = str(response.get("statusCode"))[:3]
+    inputs.blames_request = status.startswith("4")
     content = response.get("body", result if errors else "")
     body = str(content)[:400]
     if response.get("isBase64Encoded"):
@@ -298,7 +300,7 @@ def report_result(result: object) -> None:
     is_malformed = own_code.exits and isinstance(response.get("body"), (dict, list)) or isinstance(result, (str, list, tuple, type(None)))
     malformed = tracing().malformed_result(result) if is_proxied and is_malformed else ""
     if is_denied and not errors:
-        where, condition = tracing().exit_taken([r"(?i)deny|false|routes=\[\]", ""])
+        where, condition = tracing().exit_taken([r"(?i)deny|false|routes=\[\]", ""], r"(?i)deny|(auth|allow)\w{0,20}\W{1,5}false")
         hint(f"{where or 'the authorizer'} denied the request; {condition or 'send the credentials that it checks before that'}")
     report(status.startswith("5") or (is_doubtful or is_denied) and (has_errors or bool(errors)), is_refused)
     if malformed:
@@ -391,10 +393,7 @@ def load_handler(load: "Callable[..., Any]", *arguments: object) -> "Callable[..
     caught_at_start = inputs.caught.copy()
 
     def call(event: object, context: "Any") -> object:
-        inputs.caught = caught_at_start.copy()
-        event_fields.clear()
-        inputs.responses.update({place: "" for place, step in inputs.responses.copy().items() if kind_of(step) == "no item"})
-        event_fields.update(event if isinstance(event, dict) else {})
+        inputs.begin_call(event, caught_at_start)
         return observe(min(context.get_remaining_time_in_millis() * 0.0008, CALL_SECONDS), handler, event, context)
 
     return call

@@ -14,7 +14,7 @@ from typing import Any
 import tidegate_inputs as inputs
 import tidegate_own_code as own_code
 import tidegate_project as project
-from tidegate_tracing import bindings, guard, lookup_step, quoted, source, statement, statements, suppliers, trace
+from tidegate_tracing import bindings, lookup_step, quoted, raise_step, source, statement, statements, suppliers, trace, unbound_step
 
 UNKNOWN: object = object()
 RAISED_STEP: str = "the code raises this itself; meet the condition that it checks before that line"
@@ -45,6 +45,12 @@ def failed_statement(error: BaseException) -> "tuple[Any, str, Any]":
     """The innermost frame of the project's code, with its file and its statement."""
     frame, number = [each for each in traceback.walk_tb(error.__traceback__) if own_code.contains(each[0].f_code.co_filename)][-1]
     return frame, frame.f_code.co_filename, statement(frame.f_code.co_filename, number)
+
+
+def own_calls(error: BaseException) -> "list[tuple[str, Any]]":
+    """The file and the statement of the project's three innermost frames, with the failed one last."""
+    lines = [(frame.f_code.co_filename, number) for frame, number in traceback.walk_tb(error.__traceback__)]
+    return [(path, statement(path, number)) for path, number in lines if own_code.contains(path)][-3:]
 
 
 def innermost(error: BaseException) -> "Any":
@@ -163,6 +169,8 @@ def mistake(error: BaseException) -> str:
         names = re.findall(r"""environ\[["'](\w+)["']\](?! ?=[^=]| if )""", " ".join(source(file, each) for each in certain))
         names = [name for name in dict.fromkeys([error.args[0], *names]) if name not in os.environ][:12]
         return f"because nothing sets {', '.join(names)}, pass {inputs.options(names)}{inputs.renaming(names)}"
+    if type(error) is UnboundLocalError and innermost(error) is frame:
+        return unbound_step(file, node, str(error).split("'")[1])
     if type(error) is NameError and innermost(error) is frame:
         name = str(error).split("'")[1]
         assignments = [each for bound, each, _ in bindings(file) if bound == name and re.match(name + "[^.]", source(file, each))]
@@ -190,7 +198,8 @@ def mistake(error: BaseException) -> str:
         function = inspect.getattr_static(value, "__init__") if issubclass(type(value), type) else value
         function = function.__func__ if type(function) in (classmethod, staticmethod) else function
         if called and type(function) is type(mistake) and function.__name__ == called[1] and "'fp'" not in str(error):
-            return signature_step(function, error)
+            spread = [inputs.request_part(each, name) for name, each in values.items() if f"(**{name})" in source(file, node)]
+            return signature_step(function, error) + "".join(f"; they are the fields of {part}" for part in spread if part)
     return release_step(error)
 
 
@@ -200,7 +209,8 @@ def access_step(error: BaseException, name: str, value: object, code: str) -> st
     absent = re.match(rf"'{kind}' object has no attribute '(\w+)'", str(error))
     attribute = absent[1] if absent and f"{name}.{absent[1]}" in code else ""
     is_indexed = name + "[" in code and re.match(rf"{kind}\w* indices must be int(?!.*(float|Decimal))", str(error))
-    if is_indexed or attribute in ("get", "items", "keys") and kind in ("str", "list"):
+    is_assigned = kind == "str" and code.startswith((name + '["', name + "['")) and "support item assignment" in str(error)
+    if is_indexed or is_assigned or attribute in ("get", "items", "keys") and kind in ("str", "list"):
         is_json = isinstance(value, str) and value.lstrip().startswith(("{", "["))
         step = f"parse it with json.loads({name})" if is_json else "take one of its items" if kind == "list" else "use it as it is"
         return f"`{name}` is a {kind}, but is read by key; {step}, or supply a dict"
@@ -240,14 +250,13 @@ def rejected_input(error: BaseException, values: "dict[str, Any]", file: str, no
     words = [each for each in re.findall(r"""(?<!\w)['"]([^'"]+)['"]""", str(error)) if each not in code]
     words = [] if isinstance(error, (TypeError, AttributeError, NameError, ImportError)) else words
     texts = [value for value in values.values() if type(value) in (str, bytes)]
-    parsed = [error.doc] if hasattr(error, "doc") else texts if isinstance(error, ValueError) and len(texts) == 1 else []
+    is_parsing = isinstance(error, ValueError) or isinstance(error, IndexError) and ".split(" in code
+    parsed = [error.doc] if hasattr(error, "doc") else texts if is_parsing and len(texts) == 1 else []
     sent = [value for _, _, value in inputs.request_parts()]
     names = [name for name, value in inputs.variables.copy().items() if len(value) > 2 and value in words + parsed and value not in sent]
     if names:
         return inputs.variable_step(names) or f"because that value is a variable's, correct the one that it uses: {inputs.options(names)}"
-    lines = [(frame.f_code.co_filename, number) for frame, number in traceback.walk_tb(error.__traceback__)]
-    calls = [(path, statement(path, number)) for path, number in lines if own_code.contains(path)][-3:]
-    context = " ".join(source(*each) for call in calls for each in [call, *suppliers(*call, source(*call))])
+    context = " ".join(source(*each) for call in own_calls(error) for each in [call, *suppliers(*call, source(*call))])
     parts = [inputs.request_part(each, context) for each in words + parsed if each in texts or isinstance(error, ValueError)]
     if re.search("(?i)pars|decod", innermost(error).f_code.co_filename) and not isinstance(error, (TypeError, AttributeError)):
         parts += [part for part in (inputs.request_part(each, context) for each in texts) if part.endswith(" body")]
@@ -268,18 +277,6 @@ def default_step(error: BaseException, values: "dict[str, Any]", file: str, node
     named = [name for name, default in unset.items() if default in words and re.search("HOST|UR[IL]|ENDPOINT|SERVER|ADDR", name)]
     step = f"give the code your server with {inputs.options(list(unset))}"
     return f"nothing sets {named[0]}, and the error names its default; {step}, or " if named else ""
-
-
-def member_step(error: BaseException) -> str:
-    """For a method of the project, outside the function's folder, that reads an attribute which its own object lacks."""
-    frame, number = list(traceback.walk_tb(error.__traceback__))[-1]
-    kind = type(frame.f_locals.get("self"))
-    absent = re.fullmatch(rf"'{re.escape(kind.__name__)}' object has no attribute '(\w+)'", str(error))
-    paths = [frame.f_code.co_filename, getattr(sys.modules.get(kind.__module__), "__file__", None) or "/"]
-    reader, home = (os.path.relpath(each, project.PROJECT) for each in paths)
-    if not absent or reader.startswith("..") or home.startswith("..") or project.release(paths[1])[0]:
-        return ""
-    return f"define {absent[1]} in the class {kind.__name__} ({home}), or correct {reader}:{number}, which reads it"
 
 
 def passed_from(error: BaseException, name: str) -> "tuple[Any, str, Any, str]":
@@ -309,12 +306,14 @@ def passed_from(error: BaseException, name: str) -> "tuple[Any, str, Any, str]":
     return frame, file, node, name
 
 
-def explain(error: BaseException) -> "tuple[str, str, str]":
-    """The step, the statement that assigned the value at fault, and the step for the input that it comes from."""
+def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, str]":
+    """The step, the statement that assigned the value at fault, and the step for the input that it comes from.
+
+    `is_refusal` says that the code expected this error and blamed the request."""
     frame, file, node = failed_statement(error)
     code = source(file, node)
     if isinstance(node, (ast.Raise, ast.Assert)) or re.match(r"(return )?(\w+\.)?abort\(", code):
-        step = trace(file, node) if isinstance(node, ast.Assert) else guard(file, node)
+        step = raise_step(own_calls(error))
         cause = step if step.startswith("because ") else ""
         return step or inputs.tagged("fallback", RAISED_STEP), "", cause
     values = operands(code, {**frame.f_globals, **frame.f_locals})
@@ -367,7 +366,8 @@ def explain(error: BaseException) -> "tuple[str, str, str]":
             return f"unless your code supplied that object for {call}, {mismatch}", "", cause
         return f"{inside}; compare that version's documentation with {call}", "", cause
     default = package and default_step(error, values, file, node)
-    return member_step(error) or inputs.tagged("fallback", f"{default}correct {call}"), "", cause
+    step = f"send a request that {quoted(file, node)} accepts" if is_refusal else f"correct {call}"
+    return project.member_step(error) or inputs.tagged("fallback", default + step), "", cause
 
 
 def server_origin(error: BaseException) -> str:

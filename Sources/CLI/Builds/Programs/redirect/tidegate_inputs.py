@@ -45,6 +45,8 @@ unreachable: "dict[str, tuple[str, str]]" = {}
 hosts: "dict[str, str]" = {}
 # The id of the exception that was being handled when the first of these connections began, for example to report it.
 handled: "list[int]" = []
+# Whether the current call has ended with a status of 4xx.
+blames_request: bool = False
 
 
 class Step(str):
@@ -68,6 +70,15 @@ def store(table: "dict[Any, Any]", key: object, value: object) -> None:
     if len(table) >= ENTRIES_MAX and key not in table:
         table.clear()
     table[key] = value
+
+
+def begin_call(event: object, caught_at_start: "dict[tuple[str, int], str]") -> None:
+    global blames_request, caught
+    blames_request = False
+    caught = caught_at_start.copy()
+    responses.update({place: "" for place, step in responses.copy().items() if kind_of(step) == "no item"})
+    event_fields.clear()
+    event_fields.update(event if isinstance(event, dict) else {})
 
 
 def own_frame(frame: "FrameType | None") -> "FrameType | None":
@@ -139,7 +150,7 @@ def masked(text: str) -> str:
     for name, value in settings().items():
         if re.search(CREDENTIAL, name) and re.match(r"(?=.*\d).{6}|.{32}", value) and not re.search(f"-(name|id) {re.escape(value)}", text):
             text = text.replace(value, "***")
-    text = re.sub(r"""(?i)((?:secret|password|token|key)["'\])]{0,2} ?[!=]?= ?)("[^"]+"|'[^']+')""", r"\1...", text)
+    text = re.sub(r"""(?i)((?:secret|password|token|key|authorization)["'\])]{0,2} ?[!=]?= ?)("[^"]+"|'[^']+')""", r"\1...", text)
     return re.sub(r"""(://)[^/\s]*(@)|([?&][\w-]+=)[\w%.+*/=-]{8,}""", r"\1\3***\2", text)
 
 
@@ -181,26 +192,6 @@ def request_part(value: object, code: str) -> str:
     named = [(kind, name) for kind, name in equal if re.search(rf"(?i)\b{re.escape(name)}\b", code)]
     found = named or (equal if equal and len(str(value)) > 4 else [])
     return "the request's " + " or ".join("".join(each)[:80] for each in found) if 0 < len(found) < 3 else ""
-
-
-def event_step(key: str, code: str) -> str:
-    """For a key that no request can supply, because this kind of event lacks it."""
-    context = event_fields.get("requestContext")
-    if context and "authorizer" in code and not context.get("authorizer"):
-        return "give the route the authorizer whose result the code reads"
-    if key in event_fields or not re.search(rf"\bevent(\[.{key}.\]|, context)", code):
-        return ""
-    if context:
-        is_late = context.get("eventType") in ("MESSAGE", "DISCONNECT") and key in ("headers", "queryStringParameters")
-        return f"read {key} in the route $connect, and store what later routes need under the connectionId" if is_late else ""
-    step = f"this call's event has only {', '.join(list(event_fields)[:12])}" if event_fields else "this call's event is empty"
-    for name, part in event_fields.items():
-        if name in ("body", "query", "path") and isinstance(part, dict) and key in part:
-            return f"the route's mapping puts it into {name}; read event['{name}']['{key}']"
-    if not re.search("body|headers|Parameters|^(path|resource|httpMethod|requestContext|isBase64Encoded)$", key):
-        return f"{step}; change what its caller sends, or add {key} to its route's mapping template"
-    kind = "the authorizer the type REQUEST" if event_fields.get("type") == "TOKEN" else "its route a proxy integration"
-    return f"{step}; change what its caller sends, or give {kind}"
 
 
 def has_json_body() -> bool:
@@ -270,17 +261,6 @@ def absence(error: BaseException) -> str:
     return project.absent_file(own_code.shown(path)) if own_code.contains(path) else ""
 
 
-def key_step(table: "dict[str, Any]") -> str:
-    types = {each["AttributeName"]: {"S": "string", "N": "number"}.get(each["AttributeType"]) for each in table["AttributeDefinitions"]}
-
-    def key(index: "dict[str, Any]") -> str:
-        return " + ".join(f"{each['AttributeName']} ({types.get(each['AttributeName']) or 'binary'})" for each in index["KeySchema"])
-
-    indexes = table.get("GlobalSecondaryIndexes", []) + table.get("LocalSecondaryIndexes", [])
-    others = " and ".join(f"the index {each['IndexName']} on {key(each)}" for each in indexes) or "no index"
-    return f"because the table {table['TableName']} has the key {key(table)} and {others}, use exactly that, or change its definition"
-
-
 def obstacle_step(field: str) -> str:
     """For the header in which the local server repeats its warning, after the kind of obstacle."""
     kind, _, text = field.partition(":")
@@ -301,10 +281,16 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
     if obstacle:
         return obstacle
     if "TableName" in request and re.search("schema|the key|for (Index )?[Kk]ey|specified index", str(result.get("Error"))):
-        return key_step(client.describe_table(TableName=request["TableName"])["Table"]) if operation != "DescribeTable" else ""
+        if operation == "DescribeTable":
+            return ""
+        null = re.search(r"[Kk]ey (\S+) [Ee]xpected: \w [Aa]ctual: NULL", str(result["Error"]))
+        if null:
+            return f"because the key {null[1]} is None, send its value in the request, or set it in the code"
+        return project.key_step(client.describe_table(TableName=request["TableName"])["Table"])
     if "Error" in result:
         return variable_step([name for name, value in variables.copy().items() if value and value in str(result["Error"])])
-    if result.get("Items") == [] or operation == "GetItem" and "Item" not in result:
+    wants_item = operation == "GetItem" or operation == "DeleteItem" and request.get("ReturnValues") == "ALL_OLD"
+    if "TableName" in request and (result.get("Count") == 0 or wants_item and not {"Item", "Attributes"} & set(result)):
         return tagged("no item", project.seed_step(request["TableName"]), f"the table {request['TableName']} has no matching item")
     if operation in ("ListObjects", "ListObjectsV2") and not {"Contents", "CommonPrefixes"} & set(result):
         command = "aws s3 cp FILE " + shlex.quote(f"s3://{request['Bucket']}/{request.get('Prefix', '')}NAME")
@@ -315,6 +301,10 @@ def aws_step(client: "Any", operation: str, request: "dict[str, Any]", result: "
     if operation == "GetSecretValue":
         command = f"aws secretsmanager put-secret-value --secret-id {shlex.quote(result['Name'])} --secret-string VALUE"
         return f"because the value comes from a local secret, store the real one with --setup {shlex.quote(command)}"
+    lists = [each for each in result.values() if isinstance(each, list)]
+    if operation.startswith("List") and lists and not any(lists):
+        step = project.creation_step(client.meta.service_model, operation, request)
+        return tagged("no item", step, f"{operation} found nothing locally")
     return ""
 
 

@@ -1,4 +1,4 @@
-"""Searches the project for what a function lacks: a file, a module, a handler, a route or a package's release."""
+"""Searches the project for what a function lacks: a file, data, a module, a handler, a route or a package's release."""
 import _socket
 import contextlib
 import functools
@@ -7,6 +7,7 @@ import os
 import re
 import sys
 import time
+import traceback
 
 from tidegate_own_code import ROOT, contains, installed_names, shown
 
@@ -27,6 +28,14 @@ def walk(root: str) -> "Iterator[tuple[str, list[str]]]":
         skipped = installed_names(folder) | {"node_modules", "tests"}
         folders[:] = sorted(each for each in folders if "." not in each and each.lower() not in skipped)
         yield folder, folders + files
+
+
+def lines_of(file: str) -> "list[str]":
+    """Empty for a file in another encoding, such as the UTF-16 of `pip freeze` on Windows. Older Pythons raise an error for that."""
+    try:
+        return linecache.getlines(file)
+    except (SyntaxError, ValueError):
+        return []
 
 
 def modules() -> "list[dict[str, Any]]":
@@ -61,7 +70,7 @@ def unusable(path: str, is_needed: bool) -> str:
         name = os.path.basename(path)
         is_absent = (is_needed or name.endswith((".env", ".ini", ".cfg", ".conf"))) and not any(name in names for _, names in walk(ROOT))
         return absent_file(path) or f"because the function finds no {path}, create or build that file" if is_absent else ""
-    is_pointer = os.path.getsize(path) < 1024 and linecache.getline(path, 1).startswith("version https://git-lfs")
+    is_pointer = os.path.getsize(path) < 1024 and "".join(lines_of(path)).startswith("version https://git-lfs")
     return f"because {path} is only a pointer to Git LFS, run `git lfs pull`" if is_pointer else ""
 
 
@@ -80,11 +89,13 @@ def uncommitted(path: str) -> str:
     wanted = os.path.basename(path)
     step = ""
     for folder, names in [] if os.path.exists(ROOT + path) else walk(PROJECT):
-        for name in set(names) - {wanted}:
-            if re.sub(r"(?i)[._-](example|sample|template|dist|default)|^(example|sample|template)[._-]", "", name) == wanted:
+        for name in sorted(set(names) - {wanted}, key=lambda each: wanted not in each):
+            plain = re.sub(r"(?i)[._-](example|sample|template|dist|default)|^(example|sample|template)[._-]", "", name)
+            # One sample of variables serves all stages.
+            if plain == wanted or plain != name and plain in ("env", ".env") and wanted.startswith(".env"):
                 sample = os.path.relpath(os.path.join(folder, name), PROJECT)
                 return f"because the project has only a sample, copy {sample} to {path} in the code's folder, and fill it in"
-        if any(line.strip().split("/")[-1] == wanted for line in linecache.getlines(os.path.join(folder, ".gitignore"))):
+        if any(line.strip().split("/")[-1] == wanted for line in lines_of(os.path.join(folder, ".gitignore"))):
             step = f"because .gitignore keeps {wanted} out of the repository, create {path} in the code's folder with your own values"
     return step
 
@@ -93,7 +104,7 @@ def uncommitted(path: str) -> str:
 def seed_scripts() -> "dict[str, str]":
     """The project's scripts that load items, each with its text."""
     files = [os.path.relpath(f"{folder}/{name}", PROJECT) for folder, names in walk(PROJECT) for name in names if name.endswith(".py")]
-    texts = {file: "".join(linecache.getlines(f"{PROJECT}/{file}")) for file in files if re.search(r"(?i)seed|populate|\bload_", file)}
+    texts = {file: "".join(lines_of(f"{PROJECT}/{file}")) for file in files if re.search(r"(?i)seed|populate|\bload_", file)}
     return {file: text for file, text in texts.items() if re.search("put_item|batch_write", text) and "handler(" not in text}
 
 
@@ -104,6 +115,38 @@ def seed_step(table: str) -> str:
     scripts = sorted(file for file, text in seed_scripts().items() if words and words[-1].lower() in (file + text).lower())
     commands = " or".join(" " + shlex.quote("python3 " + shlex.quote(file)) for file in scripts[:3])
     return "write one first, or load data with --setup" + commands
+
+
+def creation_step(service: "Any", listing: str, request: "dict[str, Any]") -> str:
+    """For an empty list. botocore's model of the service has the command that fills it, such as create-user for ListUsers."""
+    spell = sys.modules["botocore"].xform_name
+    subject = re.sub("^List|s$", "", re.sub("ies$", "y", listing))
+    command = "..."
+    for name in [verb + subject for verb in ("Create", "AdminCreate", "Put") if verb + subject in service.operation_names][:1]:
+        shape = service.operation_model(name).input_shape
+        required = [each for each in shape.members if each in shape.required_members or each in request]
+        command = spell(name, "-") + "".join(f" --{spell(each, '-')} VALUE" for each in required)
+    group = "s3api" if service.service_name == "s3" else service.service_name
+    return f"create what the code looks for with --setup 'aws {group} {command}'"
+
+
+def key_step(table: "dict[str, Any]") -> str:
+    types = {each["AttributeName"]: {"S": "string", "N": "number"}.get(each["AttributeType"]) for each in table["AttributeDefinitions"]}
+
+    def key(index: "dict[str, Any]") -> str:
+        return " + ".join(f"{each['AttributeName']} ({types.get(each['AttributeName']) or 'binary'})" for each in index["KeySchema"])
+
+    indexes = table.get("GlobalSecondaryIndexes", []) + table.get("LocalSecondaryIndexes", [])
+    others = " and ".join(f"the index {each['IndexName']} on {key(each)}" for each in indexes) or "no index"
+    return f"because the table {table['TableName']} has the key {key(table)} and {others}, use exactly that, or change its definition"
+
+
+def token_sources() -> str:
+    """The end of a step for code that checks tokens itself. A project without a sign-in often has a script."""
+    files = [f"{folder}/{name}" for folder, names in walk(PROJECT) for name in names if name.endswith(".py")][:FOLDERS_MAX]
+    places = [f"{os.path.relpath(file, PROJECT)}:{number}" for file in files for number, line in enumerate(lines_of(file), 1)
+              if re.search(r"\b(jwt\.encode|create_access_token)\(", line.split("#")[0])]
+    return "; the project creates tokens at " + ", ".join(places[:3]) if places else ""
 
 
 def holders(module: str, root: str) -> "list[str]":
@@ -123,7 +166,7 @@ def module_advice(name: str, code: str) -> str:
     step = uncommitted(name.replace(".", "/") + ".py")
     if step or "." in name:
         return step
-    lines = linecache.getlines(ROOT + "requirements.txt")
+    lines = lines_of(ROOT + "requirements.txt")
     listed = re.findall(r"(?m)^(\w[\w-]*) *(?:[=<>~\[][^;\n]*)?$", "".join(lines).lower())
     if name.lower() in [each.replace("-", "_") for each in listed]:
         # The shell's own pip would install for another version of Python.
@@ -162,7 +205,7 @@ def definitions(pattern: str) -> "list[str]":
     """The names that the pattern finds in the function's files, each after its module's name."""
     files = [os.path.join(folder, name) for folder, names in walk(ROOT) for name in names if name.endswith(".py")]
     return [shown(file)[:-3].replace("/", ".") + "." + name for file in files[:FOLDERS_MAX]
-            for name in re.findall(pattern, "".join(linecache.getlines(file)))]
+            for name in re.findall(pattern, "".join(lines_of(file)))]
 
 
 def absent_application(text: str, adapter: str) -> str:
@@ -193,9 +236,29 @@ def absent_handler(wanted: str) -> str:
     if len(homes) == 1 and not moved and not os.path.isfile(ROOT + module.replace(".", "/") + ".py"):
         home = os.path.relpath(homes[0], PROJECT)
         step = f"{home}/ has that module; make it the function's folder in the template, or copy its files into the function's folder"
-    elif not homes and module.startswith("wsgi") and "serverless-wsgi" in "".join(linecache.getlines(ROOT + "serverless.yml")):
+    elif not homes and module.startswith("wsgi") and "serverless-wsgi" in "".join(lines_of(ROOT + "serverless.yml")):
         step = "for serverless-wsgi, set the handler to wsgi_handler.handler"
     return f"the function's code has no {wanted}; {step}"
+
+
+def event_step(key: str, code: str, event_fields: "dict[str, Any]") -> str:
+    """For a key that no request can supply, because this kind of event lacks it."""
+    context = event_fields.get("requestContext")
+    if context and "authorizer" in code and not context.get("authorizer"):
+        return "give the route the authorizer whose result the code reads"
+    if key in event_fields or not re.search(rf"\bevent(\[.{key}.\]|, context)", code):
+        return ""
+    if context:
+        is_late = context.get("eventType") in ("MESSAGE", "DISCONNECT") and key in ("headers", "queryStringParameters")
+        return f"read {key} in the route $connect, and store what later routes need under the connectionId" if is_late else ""
+    step = f"this call's event has only {', '.join(list(event_fields)[:12])}" if event_fields else "this call's event is empty"
+    for name, part in event_fields.items():
+        if name in ("body", "query", "path") and isinstance(part, dict) and key in part:
+            return f"the route's mapping puts it into {name}; read event['{name}']['{key}']"
+    if not re.search("body|headers|Parameters|^(path|resource|httpMethod|requestContext|isBase64Encoded)$", key):
+        return f"{step}; change what its caller sends, or add {key} to its route's mapping template"
+    kind = "the authorizer the type REQUEST" if event_fields.get("type") == "TOKEN" else "its route a proxy integration"
+    return f"{step}; change what its caller sends, or give {kind}"
 
 
 def django_paths(resolver: "Any") -> "list[str]":
@@ -231,11 +294,23 @@ def absent_route(route: str) -> str:
     return f"the application has no route for this method and path; {step}" + (paths and ": " + paths)
 
 
+def member_step(error: BaseException) -> str:
+    """For a method of the project, outside the function's folder, that reads an attribute which its own object lacks."""
+    frame, number = list(traceback.walk_tb(error.__traceback__))[-1]
+    kind = type(frame.f_locals.get("self"))
+    absent = re.fullmatch(rf"'{re.escape(kind.__name__)}' object has no attribute '(\w+)'", str(error))
+    paths = [frame.f_code.co_filename, getattr(sys.modules.get(kind.__module__), "__file__", None) or "/"]
+    reader, home = (os.path.relpath(each, PROJECT) for each in paths)
+    if not absent or reader.startswith("..") or home.startswith("..") or release(paths[1])[0]:
+        return ""
+    return f"define {absent[1]} in the class {kind.__name__} ({home}), or correct {reader}:{number}, which reads it"
+
+
 def release(file: str) -> "tuple[str, str]":
     """The name and the version of the installed package that has this file. Both are empty if there is none."""
     for folder in [each for each in sys.path if os.path.isdir(each) and file.startswith(each + "/")]:
         for name in [each for each in os.listdir(folder) if each.endswith(".dist-info")]:
-            if any(line.startswith(file[len(folder) + 1:] + ",") for line in linecache.getlines(f"{folder}/{name}/RECORD")):
+            if any(line.startswith(file[len(folder) + 1:] + ",") for line in lines_of(f"{folder}/{name}/RECORD")):
                 return name.split("-")[0], name[:-len(".dist-info")].split("-")[-1]
     return "", ""
 

@@ -30,7 +30,7 @@ def statement(file: str, number: int) -> "Any":
 
 
 def source(file: str, node: "Any") -> str:
-    head = ast.walk(getattr(node, "test", ast.Pass(lineno=node.lineno)) if hasattr(node, "body") else node)
+    head = ast.walk(getattr(node, "test", ast.Pass(lineno=node.lineno)) if hasattr(node, "body") else getattr(node, "subject", node))
     last = max(getattr(each, "end_lineno", 0) or getattr(each, "lineno", 0) for each in head)
     return " ".join("".join(linecache.getlines(file)[node.lineno - 1:last]).split())
 
@@ -71,7 +71,7 @@ def suppliers(file: str, node: "Any", code: str) -> "list[tuple[str, Any]]":
         if name in names and function and each.lineno < node.lineno and node in ast.walk(function):
             found.append((file, each))
             names.remove(name)
-    for other in dict.fromkeys([file, *(str(each[0]) for each in [*inputs.reads, *inputs.responses, *inputs.caught])]):
+    for other in dict.fromkeys([file, *(str(each[0]) for each in [*inputs.reads, *inputs.responses, *inputs.caught, *exits])]):
         visible = [(name, each) for name, each, function in bindings(other) if name in names and not function and each is not node]
         classes = [each for each in statements(other) if "self." in code and isinstance(each, ast.ClassDef) and node in ast.walk(each)]
         members = [(name, each) for name, each in visible if classes and "self." + name in code and each in ast.walk(classes[-1])]
@@ -225,7 +225,7 @@ def dispatch_step(file: str, last: ast.If) -> str:
 
 
 def guard(file: str, node: "Any") -> str:
-    """The step that avoids this statement, if it is directly under a condition."""
+    """The step that avoids this statement, if it is directly under a condition. `with` and `try` are no conditions."""
     for each in statements(file):
         if isinstance(each, ast.If) and node in each.body + each.orelse:
             unrouted = dispatch_step(file, each) if node in each.orelse else ""
@@ -251,16 +251,88 @@ def guard(file: str, node: "Any") -> str:
     before = blocks[0][blocks[0].index(node) - 1] if blocks else None
     branches = [each for each in ast.walk(before or ast.Pass()) if isinstance(each, ast.If)]
     returning = [each for each in branches if any(isinstance(inner, ast.Return) for inner in ast.walk(each))][:3]
+    if isinstance(before, ast.For) and any(isinstance(each, ast.Return) for each in before.body):
+        return trace(file, before)
     if not returning:
-        return ""
+        outer = [each for each in statements(file) if isinstance(each, (ast.With, ast.Try)) and node in each.body]
+        matches = [each for each in statements(file) for case in getattr(each, "cases", ()) if node in case.body]
+        return guard(file, outer[0]) if outer else choice_step(file, matches)
     conditions = ", ".join(quoted(file, each) for each in returning)
     return trace(file, returning[0]) or f"no earlier branch returned; change the request or the data to take one, such as {conditions}"
 
 
-def exit_taken(signs: "list[str]") -> "tuple[str, str]":
-    """The place and the guard of this call's last `return` or `raise` that has one of these patterns. A helper stands for its caller."""
+def choice_step(file: str, checks: "list[Any]") -> str:
+    """For statements that choose a result, if it is not known which way they went."""
+    for check in checks[:3]:
+        cause = trace(file, check)
+        if cause:
+            return f"{'possibly ' if len(checks) > 1 else ''}{cause}; the code checks that in {quoted(file, check)}"
+    conditions = " or ".join(quoted(file, each) for each in checks[:3])
+    return conditions and inputs.tagged("condition", f"change the request or the data that {conditions} checks")
+
+
+def preceding(file: str, node: "Any") -> "list[Any]":
+    """The statements of this one's function, up to itself."""
+    functions = [each for each in statements(file) if isinstance(each, (ast.FunctionDef, ast.AsyncFunctionDef)) and node in ast.walk(each)]
+    return [each for each in statements(file) if functions and functions[-1].lineno <= each.lineno <= node.lineno]
+
+
+def branches_around(earlier: "list[Any]", parts: "list[Any]") -> "list[Any]":
+    """The conditions and loops directly around these parts. A block that would have left the function has not run."""
+    blocks = [(each, block) for each in earlier if isinstance(each, (ast.If, ast.For)) for block in (each.body, each.orelse)]
+    left = [each for each in earlier[:-1] if isinstance(each, (ast.Return, ast.Raise))]
+    return list(dict.fromkeys(each for each, block in blocks if set(parts) & set(block) and block[-1] not in left))
+
+
+def decision(file: str, node: "Any", sign: str) -> str:
+    """For a `return` that serves both success and refusal. The pattern finds the refusal in it, or in what sets one of its names."""
+    earlier = preceding(file, node)
+    changes = [node]
+    checks = []
+    # The loop also visits what it appends.
+    for change in changes:
+        for name in dict.fromkeys(each.id for each in ast.walk(change) if isinstance(each, ast.Name)):
+            setters = [each for each in earlier if re.match(rf"{name} ?[=.\[]", source(file, each)) and each not in changes]
+            refusals = [each for each in setters if re.search(sign, source(file, each))]
+            changes += setters[:max(TRACE_WIDTH - len(changes), 0)]
+            # If the refusal is the default, the branches that replace it decide.
+            checks += branches_around(earlier, refusals) or branches_around(earlier, setters if refusals[:1] == setters[:1] else [])
+        chooses = any(isinstance(each, ast.IfExp) and re.search(sign, ast.dump(each)) for each in ast.walk(change))
+        if chooses or not checks and re.search(r"isAuthorized.: ?(?!False)\w", source(file, change)):
+            checks.append(change)
+    return choice_step(file, list(dict.fromkeys(checks)))
+
+
+def unbound_step(file: str, node: "Any", name: str) -> str:
+    """For a variable that only branches or loops assign. After a `try`, a caught error is the likelier cause."""
+    earlier = preceding(file, node)
+    setters = [each for bound, each, _ in bindings(file) if bound == name and each in earlier and each is not node]
+    step = "" if any(isinstance(each, ast.Try) for each in earlier) else choice_step(file, branches_around(earlier, setters))
+    return step and f"{step}; or else give {name} a value before that"
+
+
+def raise_step(calls: "list[tuple[str, Any]]") -> str:
+    """For the `raise` or `assert` at the end of these calls. A helper that always raises stands for its caller."""
+    file, node = calls[-1]
+    if isinstance(node, ast.Assert):
+        return trace(file, node) or choice_step(file, [node])
+    always_raises = not any(isinstance(each, (ast.Return, ast.Try)) for each in preceding(file, node))
+    return guard(file, node) or (raise_step(calls[:-1]) if always_raises and calls[:-1] else "")
+
+
+def exit_taken(signs: "list[str]", refusal: str = "") -> "tuple[str, str]":
+    """The place and the guard of this call's last `return` or `raise` that has one of these patterns. A helper stands for its caller.
+
+    `refusal` is the pattern for `decision`."""
     taken = [(file, statement(file, number)) for file, number in reversed(own_code.exits.copy())]
     found = [index for sign in signs for index, each in enumerate(taken) if re.search(sign, source(*each))]
+    # Helpers that build the response return after the function that chose it.
+    for file, node in (taken[found[0]:] if found else taken)[:4] if refusal else []:
+        step = decision(file, node, refusal)
+        if step:
+            return f"{own_code.shown(file)}:{node.lineno}", step
+        if re.search(refusal, source(file, node)):
+            break
     if not found:
         return "", ""
     file, node = taken[found[0]]
