@@ -126,9 +126,11 @@ class Clones(BuildCase):
                  "shop.py": WORDS + "def app(_, start):\n start('200 OK', [('content-type', 'text/plain')])\n"
                                     " return [(WORDS + '-' + os.environ['STAGE']).encode()]"}
         # Zappa's handler sets STAGE by itself.
-        options = ["--env", "FIRST=given", "--env", "STAGE=own", "--setup", "lambda-python -c 'import shop; print(shop.WORDS)'"]
+        options = ["--env", "FIRST=given", "--env", "STAGE=own", "--setup", "lambda-python -c 'import shop; print(shop.WORDS)'",
+                   "--setup", "SECOND=inline lambda-python -c 'import shop; print(shop.WORDS)'"]
         with Dev(self.project(files), *options, environment=self.environment) as dev:
             dev.wait_for("given-kept")
+            dev.wait_for("given-inline")
             self.assert_body(dev, "given-kept-own", "/api/")
 
     @full_only

@@ -16,6 +16,8 @@ public struct SetupCommand {
   public func run(in context: BuildContext) {
     var command: ExternalCommand = ExternalCommand(["/bin/sh", "-c", text], adding: variables)
     do {
+      // The shell gets these, so that the command can override them: `DATABASE=local lambda-python migrate.py`.
+      if text.contains(SetupPython.name) { command.environment.merge(try SetupPython.handlerVariables(in: context)) { $1 } }
       if let folder = try pythonAliases(context) { command.environment["PATH"]? += ":" + folder }
       command.environment["TIDEGATE_FALLBACK_PATH"] = try absentSDK(context)
     } catch { context.progress("warning: \(error)") }

@@ -28,20 +28,28 @@ struct SetupPython: Codable {
     try BuildFiles.write(String(decoding: JSONEncoder().encode(first), as: UTF8.self), to: session + fileName)
   }
 
+  private static func recorded(in context: BuildContext) throws -> SetupPython? {
+    guard let session = context.sessionFolder, let text = BuildFiles.text(session + fileName) else { return nil }
+    return try JSONDecoder().decode(SetupPython.self, from: Data(text.utf8))
+  }
+
+  /// The variables that Zappa's handler sets by itself. zappa_template.py writes the file.
+  static func handlerVariables(in context: BuildContext) throws -> [String: String] {
+    let folders: [String] = try recorded(in: context)?.folders ?? []
+    guard let text = folders.compactMap({ BuildFiles.text($0 + "/.handler-variables") }).first else { return [:] }
+    return try JSONDecoder().decode([String: String].self, from: Data(text.utf8))
+  }
+
   /// The program's shell command. Nil if no Python function has been built.
   static func command(in context: BuildContext) throws -> String? {
-    guard let session = context.sessionFolder, let text = BuildFiles.text(session + fileName) else { return nil }
-    let function: SetupPython = try JSONDecoder().decode(SetupPython.self, from: Data(text.utf8))
+    guard let function = try recorded(in: context) else { return nil }
     let builder: PythonBuilder = PythonBuilder(runtime: function.runtime, context: context)
     var folders: [String] = [function.code] + function.folders
     if !folders.contains(where: { BuildFiles.isFolder($0 + "/boto3") }) {
       do { folders.append(try builder.install(["boto3"])) } catch { context.progress("warning: \(error)") }
     }
-    // zappa_template.py writes it.
-    let exports: String? = function.folders.map { $0 + "/.handler-variables" }.first { BuildFiles.exists($0) }
     // Settings often choose their database by LAMBDA_TASK_ROOT.
     return """
-      \(exports.map { ". " + ExternalCommand.quoted($0) } ?? "")
       export LAMBDA_TASK_ROOT=\(ExternalCommand.quoted(function.code))
       export PYTHONPATH="$PYTHONPATH":\(ExternalCommand.quoted(folders.joined(separator: ":")))
       exec \(ExternalCommand.quoted(try builder.installer().python.executable)) -B -s

@@ -5,7 +5,6 @@ import io
 import json
 import os
 import re
-import shlex
 import shutil
 import sys
 import sysconfig
@@ -140,9 +139,9 @@ with open(output + "/settings/zappa_settings.py", "w") as stream:
 variables = {"SERVERTYPE": "AWS Lambda", "FRAMEWORK": "Zappa", "PROJECT": cli.project_name, "STAGE": stage,
              "DJANGO_SETTINGS_MODULE": cli.django_settings, **dict(cli.environment_variables)}
 with open(output + "/settings/.handler-variables", "w", encoding="utf-8") as stream:
-    for name, value in variables.items():
-        if value is not None and re.fullmatch(r"[A-Za-z_]\w*", str(name), re.ASCII) and name not in given:
-            stream.write("export %s=%s\n" % (name, shlex.quote(str(value))))
+    # The handler sets them too late to affect how Python starts.
+    names = [name for name in variables if re.fullmatch(r"(?!PATH$|PYTHON|LD_)[A-Za-z_]\w*", str(name), re.ASCII) and name not in given]
+    json.dump({name: str(variables[name]) for name in names if variables[name] is not None}, stream)
 if not hasattr(cli, "apigateway_policy"):
     # In Zappa 0.48, `template` passes on a setting that does not exist.
     cli.apigateway_policy = None
