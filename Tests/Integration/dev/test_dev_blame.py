@@ -72,6 +72,13 @@ def status(event):
     if event["path"]:
         code = 409
     return {"statusCode": code, "body": "chosen"}
+def respond(error):
+    return {"statusCode": 400 if error else 200}
+def delegated(event):
+    if len(event) > 2:
+        return respond(True)
+def literals(event, token=""):
+    return {"statusCode": 200 if event.get("auth", "") == "hunter2" or token in ("hunter3", "hunter4") else 401}
 def count():
     return table("users").scan(Select="COUNT")["Count"]
 def layered(event):
@@ -135,6 +142,8 @@ STEPS: dict[str, str] = {
     "listed": "ListUsers found nothing locally, create what the code looks for with --setup 'aws iam create-user --user-name VALUE'",
     "denied": 'denied the request; change the request or the data that `if event["headers"].get("authorization") == ...:`',
     "status": 'chosen; change the request or the data that `if event["path"]:`',
+    "delegated": "so that `if len(event) > 2:`",
+    "literals": '"") == ... or token in (...) else',
     "layered": "layered; because the table users has no matching item",
     "intended": "send a request that `chr(",
     "unintended": "correct `1 / 0`",

@@ -150,7 +150,9 @@ def masked(text: str) -> str:
     for name, value in settings().items():
         if re.search(CREDENTIAL, name) and re.match(r"(?=.*\d).{6}|.{32}", value) and not re.search(f"-(name|id) {re.escape(value)}", text):
             text = text.replace(value, "***")
-    text = re.sub(r"""(?i)((?:secret|password|token|key|authorization)["'\])]{0,2} ?[!=]?= ?)("[^"]+"|'[^']+')""", r"\1...", text)
+    holder = r"""(?:secret|password|token|key|auth(?:orization)?(?:_header)?)(?:["'], ?(?:""|''|None))?["'\])]{0,2}"""
+    text = re.sub(rf"""(?i)({holder} ?[!=]?= ?)("[^"]+"|'[^']+')""", r"\1...", text)
+    text = re.sub(rf"""(?i)((?!\bkey ){holder} (?:not )?in [(\[{{] ?)(?:(?:"[^"]+"|'[^']+'),? ?)+""", r"\1...", text)
     return re.sub(r"""(://)[^/\s]*(@)|([?&][\w-]+=)[\w%.+*/=-]{8,}""", r"\1\3***\2", text)
 
 

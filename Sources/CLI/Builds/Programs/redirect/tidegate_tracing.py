@@ -284,23 +284,37 @@ def branches_around(earlier: "list[Any]", parts: "list[Any]") -> "list[Any]":
     return list(dict.fromkeys(each for each, block in blocks if set(parts) & set(block) and block[-1] not in left))
 
 
+def only_tests(node: "Any", names: "list[str]") -> bool:
+    """Whether each condition of this statement is one of these names, or its negation."""
+    tests = [node.test] if isinstance(node, ast.If) else [each.test for each in ast.walk(node) if isinstance(each, ast.IfExp)]
+    return bool(tests) and all(getattr(getattr(each, "operand", each), "id", "") in names for each in tests)
+
+
 def decision(file: str, node: "Any", sign: str) -> str:
     """For a `return` that serves both success and refusal. The pattern finds the refusal in it, or in what sets one of its names."""
     earlier = preceding(file, node)
+    # Hints count towards the function's timeout, so each statement is read only once.
+    by_name: dict[str, list[Any]] = {}
+    for each in earlier:
+        for name in re.findall(r"^(\w+) ?[=.\[]", source(file, each)):
+            by_name.setdefault(name, []).append(each)
     changes = [node]
     checks = []
     # The loop also visits what it appends.
     for change in changes:
         for name in dict.fromkeys(each.id for each in ast.walk(change) if isinstance(each, ast.Name)):
-            setters = [each for each in earlier if re.match(rf"{name} ?[=.\[]", source(file, each)) and each not in changes]
+            setters = [each for each in by_name.get(name, []) if each not in changes]
             refusals = [each for each in setters if re.search(sign, source(file, each))]
             changes += setters[:max(TRACE_WIDTH - len(changes), 0)]
-            # If the refusal is the default, the branches that replace it decide.
-            checks += branches_around(earlier, refusals) or branches_around(earlier, setters if refusals[:1] == setters[:1] else [])
+            if refusals:
+                # If the refusal is the default, the branches that replace it decide.
+                checks += branches_around(earlier, refusals) or branches_around(earlier, setters if refusals[0] is setters[0] else [])
         chooses = any(isinstance(each, ast.IfExp) and re.search(sign, ast.dump(each)) for each in ast.walk(change))
         if chooses or not checks and re.search(r"isAuthorized.: ?(?!False)\w", source(file, change)):
             checks.append(change)
-    return choice_step(file, list(dict.fromkeys(checks)))
+    # The caller decides for a helper such as `respond(error)` or `policy(is_allowed)`.
+    parameters = [each.arg for function in earlier[:1] for each in function.args.args if each.arg not in by_name]
+    return choice_step(file, [each for each in dict.fromkeys(checks) if not only_tests(each, parameters)])
 
 
 def unbound_step(file: str, node: "Any", name: str) -> str:
