@@ -59,6 +59,7 @@ class InferredKeys(Case):
         key = "__import__('boto3').dynamodb.conditions.Key"
         self.assertEqual(self.probe(query % f"{key}('time').eq(2)"), 1)
         self.assertEqual(self.probe(query % f"{key}('time').eq(2) & {key}('user').begins_with('b')"), 0)
+        self.assertEqual(self.probe(query % f"{key}('user').eq('a'), ConsistentRead=True"), 2)
         dev.wait_for("gets its key from the query (time, user)")
         self.assertIn("ResourceNotFound", self.probe("table('notes').put_item(Item={'user': 'a', 'time': 1})", 500))
         # The only spare key could be that of `notes`.

@@ -262,8 +262,10 @@ def with_inferred_index(query: Callable[[Request], Any]) -> Callable[[Request], 
         dynamodb._update_table({"TableName": name, "AttributeDefinitions": types, "GlobalSecondaryIndexUpdates": [creation]})
         warn(f"the index {index} of the table {name} gets its key from the query ({', '.join(key)}), so its items and their order "
              "may differ from AWS; to correct that, declare the table in a template for --resources, and pass --reset")
+        # An index with the table's partition key may be a local one, which allows consistent reads.
+        may_be_local = schema[0] in table["KeySchema"]
         try:
-            return query(request)
+            return query(request | {"ConsistentRead": False} if may_be_local else request)
         finally:
             dynamodb._update_table({"TableName": name, "GlobalSecondaryIndexUpdates": [{"Delete": {"IndexName": index}}]})
     return serve
