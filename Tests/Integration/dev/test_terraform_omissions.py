@@ -66,6 +66,17 @@ resource "aws_apigatewayv2_route" "layered" {
   target    = "integrations/${aws_apigatewayv2_integration.layered.id}"
 }
 """
+REPLICAS = """
+provider "aws" {
+  alias  = "far"
+  region = "ap-south-1"
+}
+module "near" { source = "./replica" }
+module "far" {
+  source    = "./replica"
+  providers = { aws = aws.far }
+}
+"""
 ISSUERS = """
 variable "issuer" {}
 resource "aws_apigatewayv2_authorizer" "jwt" {
@@ -134,6 +145,13 @@ class TerraformOmissions(TerraformCase):
         dev = self.serve(FILES | {"app/main.tf": module}, "--parameter", "entry=main.run")
         for text in ("correct `handler` (perhaps app.handler)", "add its `target`", "ANY /second"):
             self.assertIn(text, dev.process.output)
+
+    def test_replicas_get_their_own_region_if_their_names_would_collide(self) -> None:
+        module = MODULE.replace("  memory_size", "environment { variables = { FAR = module.far.name } }\nmemory_size") + REPLICAS
+        replica = ('data "aws_region" "own" {}\nresource "aws_sqs_queue" "a" { name = data.aws_region.own.name }\n'
+                   'output "name" { value = data.aws_region.own.name }')
+        dev = self.serve({"app/main.tf": module, "app/replica/main.tf": replica, "src/app.py": handler("os.environ['FAR']")})
+        self.assert_body(dev, "ap-south-1")
 
     def test_an_unknown_issuer_still_protects_its_route(self) -> None:
         self.assertEqual(self.serve(FILES | {"app/users.tf": ISSUERS}).get("/private").status, 401)

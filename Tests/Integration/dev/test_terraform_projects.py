@@ -239,7 +239,7 @@ class TerraformProjects(TerraformCase):
             **MODULES, "prod/main.tf": MODULES["dev/main.tf"], "dev/terraform.tfstate": "not a state", "dev/word.txt": "word",
             "dev/a.auto.tfvars": 'from_file = "file"\r\nfrom_option = "loses"', "unbuilt/app.py": handler("'source'"),
             "hello/app.py": handler("os.environ['SEEN'] + os.environ['AWS_REGION']"), "dev/packaged.zip": "",
-            "joined/app.py": handler("shared.words.WORD", "shared.words"), "shared/words.py": "WORD = 'joined'"}
+            "joined/app.py": handler("shared.words.WORD", "shared.words"), "shared/words.py": "WORD = 'joined'", "shared/.env": "hidden"}
         with zipfile.ZipFile(self.project(files) / "dev/packaged.zip", "w") as archive:
             archive.writestr("app.py", handler("only_here.WORD", "only_here"))
             archive.writestr("only_here.py", "WORD = 'zip'")
@@ -249,7 +249,7 @@ class TerraformProjects(TerraformCase):
         seen = 'file s3cret shell unset word Z1\n"null_resource.build # ${path.module} 20 1\neu-west-2'
         for path, body in {"/hello": seen, "/joined": "joined", "/unbuilt": "source", "/packaged": "zip"}.items():
             self.assert_body(dev, body, path)
-        self.assert_body(dev, "joined ap-south-1", "/rendered")
+        self.assert_body(dev, "joined eu-west-2 hidden", "/rendered")
         self.assertNotIn("has no deployment", dev.process.output)
         for named in ("--parameter unset=", "aws_cloudfront_distribution.site", "module.network", "null_resource.build (dev/main.tf:23)"):
             self.assertIn(named, dev.process.output)

@@ -67,7 +67,7 @@ module "replica" {
 
 resource "local_file" "rendered" {
   filename = "../shared/app.py"
-  content  = "import words\ndef handler(*_): return {'statusCode': 200, 'body': words.WORD + ' ${module.replica.region}'}"
+  content  = "import words\ndef handler(*_): return {'statusCode': 200, 'body': words.WORD + ' ${module.replica.region} ' + open('.env').read()}"
 }
 
 data "archive_file" "rendered" {

@@ -17,6 +17,10 @@ from rewrite import Copy, ModuleWriter
 from sources import Sources
 from template import Template
 
+# By kind: the argument that must be unique in a region.
+UNIQUE_NAMES: dict[str, str] = {"aws_lambda_function": "function_name", "aws_s3_bucket": "bucket"} | dict.fromkeys((
+    "aws_dynamodb_table", "aws_sqs_queue", "aws_sns_topic", "aws_kinesis_stream", "aws_ssm_parameter", "aws_secretsmanager_secret",
+    "aws_sfn_state_machine", "aws_cloudwatch_event_bus", "aws_cloudwatch_event_rule"), "name")
 ERRORS_MAX: int = 5
 DATA_SUFFIXES: set[str] = {".json", ".yaml", ".yml", ".tpl", ".tftpl", ".tmpl", ".vtl"}
 PHRASES: dict[str, str] = {
@@ -67,6 +71,11 @@ def run(copy: Copy, arguments: list[str]) -> None:
         raise ProjectError("\n".join(errors) or f"{copy.project.program} failed: {done.stderr.strip()}")
 
 
+def has_duplicate_names(resources: list[Resource]) -> bool:
+    names = [(each.kind, str(name)) for each in resources if (name := each.arguments.get(UNIQUE_NAMES.get(each.kind, "")))]
+    return len(set(names)) < len(names)
+
+
 def evaluate(project: Project) -> tuple[list[Resource], str]:
     """The resources and the region."""
     root = project.module(project.folder)
@@ -76,6 +85,17 @@ def evaluate(project: Project) -> tuple[list[Resource], str]:
     for name in sorted(each for each in project.settings.keys() - project.used_settings if not each.startswith("code.")):
         raise ProjectError(f"{shown(project.folder)} does not use {name}; check the names given with --parameter and --value")
     print("Applying a private copy without providers, provisioners or the backend; nothing outside is changed", flush=True)
+    resources, region = apply(copy, options)
+    # Other regions are a last resort, because an issuer or ARN that is built from one does not match the local resource.
+    if copy.has_replicas and not project.guest and has_duplicate_names(resources):
+        copy = Copy(project, separates_regions=True)
+        copy.write("root", ModuleWriter(copy, project.folder, root, []).text())
+        return apply(copy, options)
+    return resources, region
+
+
+def apply(copy: Copy, options: list[str]) -> tuple[list[Resource], str]:
+    project = copy.project
     if copy.modules:
         run(copy, ["get"])
     run(copy, ["apply", "-auto-approve", *options])

@@ -53,8 +53,11 @@ def instance_address(block: Block) -> str:
 class Copy:
     """The private working folder."""
 
-    def __init__(self, project: Project) -> None:
+    def __init__(self, project: Project, separates_regions: bool = False) -> None:
         self.project = project
+        self.separates_regions = separates_regions
+        # Whether a module is called several times, and at least once with another provider's region.
+        self.has_replicas = False
         self.folder = project.output / "work"
         self.modules: dict[Path, str] = {}
         # By the name of a module's copy: its `ModuleWriter.needed`.
@@ -205,12 +208,13 @@ class ModuleWriter:
                           *lines, "}"])
 
     def replica_region(self, call: Block, source: str) -> str:
-        """Everything runs in one region. A module that is called for several still looks up its provider's, so that its names differ."""
+        """Everything runs in one region. A module that is called for several may look up its provider's, so that its names differ."""
         passed = re.search(rf"\baws\s*=\s*aws\.({NAME})", call.attributes["providers"].code) if "providers" in call.attributes else None
         if passed and sum(other == source for _, other in self.calls) > 1:
             for given in (block.attributes for block in self.module.children("provider") if block.labels == ["aws"]):
                 if given.keys() >= {"alias", "region"} and given["alias"].literal == passed[1]:
-                    return self.value(given["region"], fallback='""')
+                    self.copy.has_replicas = True
+                    return self.value(given["region"], fallback='""') if self.copy.separates_regions else '""'
         return "var.tidegate_replica_region"
 
     def resource(self, block: Block) -> str:

@@ -176,8 +176,8 @@ class Sources:
         for name, resource in generated.items():
             (joined / name).write_text(str(resource["content"]), encoding="utf-8")
             self.used.add(resource.address)
-        for entry in folder.glob("[!.]*"):
-            if entry.name not in generated:
+        for entry in folder.glob("*"):
+            if entry.name not in (*generated, ".git", ".terraform"):
                 (joined / entry.name).symlink_to(entry)
         return joined
 
