@@ -56,6 +56,8 @@ def binary(event):
     open("/dev/null", "w").write(b"a")
 def policy(effect):
     return {"policyDocument": {"Statement": [{"Effect": effect}]}}
+def queried(event):
+    __import__("boto3").client("logs").start_query(logGroupName="/shop/audit", startTime=1, endTime=2, queryString="limit 1")
 def listed(event):
     users = __import__("boto3").client("iam").list_users()["Users"]
     effect = "Allow" if users else "Deny"
@@ -72,6 +74,12 @@ def status(event):
     if event["path"]:
         code = 409
     return {"statusCode": code, "body": "chosen"}
+def limited(event):
+    body = {}
+    if event["path"]:
+        body["limit"] = 400
+    if len(event) > 3:
+        return respond(body)
 def respond(error):
     return {"statusCode": 400 if error else 200}
 def delegated(event):
@@ -143,6 +151,8 @@ STEPS: dict[str, str] = {
     "denied": 'denied the request; change the request or the data that `if event["headers"].get("authorization") == ...:`',
     "status": 'chosen; change the request or the data that `if event["path"]:`',
     "delegated": "so that `if len(event) > 2:`",
+    "queried": "--setup 'aws logs create-log-group --log-group-name /shop/audit'",
+    "limited": "so that `if len(event) > 3:`",
     "literals": '"") == ... or token in (...) else',
     "layered": "layered; because the table users has no matching item",
     "intended": "send a request that `chr(",

@@ -120,6 +120,12 @@ class Clones(BuildCase):
         dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "shop.app", "project_name": "shop"}}, **DJANGO})
         self.assertEqual(dev.get("/dev/", host="localhost").body, b"shop.test localhost False /dev")
 
+    @full_only
+    def test_a_zappa_stage_without_an_application_is_named(self) -> None:
+        self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
+        dev = self.serve({"zappa_settings.json": {"dev": {"app_function": "", "project_name": "shop"}}})
+        self.assertIn("the stage dev has no application for requests", dev.process.output)
+
     def test_the_env_option_overrides_the_settings_of_zappa(self) -> None:
         self.environment["VIRTUAL_ENV"] = str(FRAMEWORKS)
         files = {"zappa_settings.json": {"api": {"app_function": "shop.app", "project_name": "shop", **VARIABLES}},

@@ -115,8 +115,9 @@ resource "aws_api_gateway_authorizer" "pool" {
 
 class TerraformOmissions(TerraformCase):
     def test_placeholders_suit_the_arguments_that_get_them(self) -> None:
-        dev = self.serve(FILES | {"main.tf": CALL, "prod.tfvars": ""})
+        dev = self.serve(FILES | {"main.tf": CALL, "prod.tfvars": "", "app/main.tf": MODULE.replace('"app.zip"', "null")})
         self.assert_body(dev, "default")
+        self.assertIn("has no value for `filename` or `s3_key`", dev.process.output)
         self.assertIn("--value terraform:var-file=prod.tfvars", dev.process.output)
 
     def test_the_step_for_the_units_of_terragrunt_works(self) -> None:

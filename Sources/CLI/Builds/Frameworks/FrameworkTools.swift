@@ -195,7 +195,11 @@ struct FrameworkTools {
         // Chalice needs PyYAML, which had no wheels until 2021.
         let wantsWheel: Bool = project.kind == .chalice && list.date.map { $0.day < "2021-02" } == true && !list.names.contains("pyyaml")
         let options: [String] = wantsWheel ? [PythonInstaller.exemption + "=pyyaml=2021-02-01"] : []
-        try list.withArguments { try dated.makeEnvironment(target, installing: $0 + options + extra, from: BuildFiles.parent(list.file)) }
+        let folder: String = BuildFiles.parent(list.file)
+        try list.withArguments {
+          let exemptions: [String] = dated.exemptions(for: list, arguments: $0 + options, target: target, from: folder)
+          try dated.makeEnvironment(target, installing: $0 + options + exemptions + extra, from: folder)
+        }
       }
     }
     guard let list else {

@@ -76,6 +76,8 @@ except Exception as error:
     if not type(error).__module__.startswith(("zappa", "click", "botocore")):
         raise
     sys.exit("%s; correct the settings of the stage %s" % (error, stage))
+if getattr(cli, "use_apigateway", True) and not (cli.app_function or cli.django_settings or cli.stage_config.get("lambda_handler")):
+    notices.append("warning: the stage %s has no application for requests; set app_function (MODULE.NAME) or django_settings" % stage)
 
 
 def settings_module() -> str:

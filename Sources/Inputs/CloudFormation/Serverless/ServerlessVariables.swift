@@ -168,7 +168,8 @@ final class ServerlessVariables {
     let absence: String = hasFile ? "names a key that the file lacks" : "names a file that does not exist; create it, or give the value"
     let reasons: [String: String] = [
       "self": "is not in the file, or depends on itself", "env": "is not set",
-      "file": hasFile && isProgram(source.argument) ? "needs the result of a program, which only `dev` runs" : absence,
+      "file": hasFile && isProgram(source.argument)
+        ? "needs the result of a program, which failed or has not run (only `dev` runs it)" : absence,
     ]
     return expansion.value(name, at: origin, "${\(Shown.text(name))} \(reasons[source.name] ?? "is not looked up")")
   }

@@ -12,6 +12,8 @@ import tidegate_project as project
 # How many assignments a value is followed through, and how many statements are examined for each.
 TRACE_DEPTH: int = 7
 TRACE_WIDTH: int = 20
+# An assignment such as `body["limit"] = 400`, whose number is no status.
+DATA_FIELD: str = r"(?i)\w+[.\[](?![^=]*(status|code))[^=]*= ?\d"
 BLANK: str = r"""None|False|\[\]|{}|""|''"""
 SAMPLE_CREDENTIAL: str = r"""(?i)[\w.]*(key|token|secret|password) ?= ?["'](["']$|<|your|xxx)"""
 
@@ -304,7 +306,7 @@ def decision(file: str, node: "Any", sign: str) -> str:
     for change in changes:
         for name in dict.fromkeys(each.id for each in ast.walk(change) if isinstance(each, ast.Name)):
             setters = [each for each in by_name.get(name, []) if each not in changes]
-            refusals = [each for each in setters if re.search(sign, source(file, each))]
+            refusals = [each for each in setters if re.search(sign, source(file, each)) and not re.match(DATA_FIELD, source(file, each))]
             changes += setters[:max(TRACE_WIDTH - len(changes), 0)]
             if refusals:
                 # If the refusal is the default, the branches that replace it decide.

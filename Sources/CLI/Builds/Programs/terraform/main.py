@@ -40,6 +40,10 @@ def explain(copy: Copy, error: str) -> str:
     text = re.sub(r"local\.([\w-]+--[\w-]+)", lambda match: match[1].replace("--", "."), text)
     text = re.sub(r" \(?at (\.\./module\d+/)?main\.tf:[\d,-]+\)?", "", text)
     text = re.sub(r"this function works only with files that are distributed.*", "add the file, or correct its path.", text)
+    if summary.startswith("Reference to undeclared"):
+        samples = [file for ending in ("example", "sample", "template", "dist") for file in copy.project.folder.glob("*.tf." + ending)]
+        for file in sorted(file for file in samples if not file.with_suffix("").exists()):
+            text += f" If {shown(file)} declares it, copy that file to {shown(file.with_suffix(''))}."
     if "terraform_data" in text or '"templatestring"' in text:
         text += " This needs OpenTofu 1.7 or Terraform 1.9."
     if not (place := re.search(r"(?m)^  on (.+?) line (\d+)", error)):

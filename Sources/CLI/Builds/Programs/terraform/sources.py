@@ -60,7 +60,10 @@ class Sources:
 
     def locate(self, owner: Resource) -> Path:
         """The folder or zip file, which may not exist."""
-        written = owner.arguments.get("filename") or owner["s3_key"]
+        if not (written := owner.arguments.get("filename") or owner.arguments.get("s3_key")):
+            # A pipeline often passes the package in a variable whose default is null.
+            self.project.notices.append(f"warning: {owner.place}: {owner.address} has no value for `filename` or `s3_key`; AWS needs one")
+            written = owner.address + ".zip"
         if upload := self.objects.get((owner.arguments.get("s3_bucket"), written)):
             self.used.add(upload.address)
             written = upload["source"]
