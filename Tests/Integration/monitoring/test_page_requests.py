@@ -159,6 +159,12 @@ class Development(PageTestCase):
 
     def test_the_cause_of_a_template_error(self):
         self.try_route("GET /status")
+        # The first look-up finds nothing, as when it overtakes the request's record.
+        self.browser.value("""{
+          const real = fetch;
+          let count = 0;
+          window.fetch = (url, options) => url.includes('/requests?id=') && !count++ ? Response.json({requests: []}) : real(url, options);
+        }""")
         self.send(500)
         self.assertRegex(self.text("#steps tr:has(.bad)"), r"map request.*template of the request.*\b2\b.*substring")
 

@@ -138,12 +138,19 @@ async function bodyOf(source) {
   if (placeholder && source.closest('.operation')) throw new Error(`Replace ${placeholder[0]} in the URL with a value.`);
   return JSON.stringify(body);
 }
-async function describe(result) {
+// A request's record is completed after its response is sent. Without a capture, there may never be one.
+async function linkRecord(line, id) {
+  for (const pause of [0, 200, 1000, 5000]) {
+    await new Promise(done => setTimeout(done, pause));
+    const [found] = (await (await call('/requests?id=' + encodeURIComponent(id))).json()).requests;
+    if (found) return line.append(Object.assign(element('a', 'Show its steps and logs'), { href: '/ui?view=requests&id=' + found.id }));
+  }
+}
+function describe(result) {
   if (!result.body) return [result.unreached?.length ? element('p', 'Not reached: ' + result.unreached.join(', '), 'warn') : 'Done.'];
   const title = `${result.status ?? (result.failed ? 'Failed' : 'Succeeded')} in ${result.duration_ms} ms `;
   const line = element('p', title, result.failed || result.status >= 400 ? 'bad' : 'good');
-  const found = result.request_id && (await (await call('/requests?id=' + encodeURIComponent(result.request_id))).json()).requests[0];
-  if (found) line.append(Object.assign(element('a', 'Show its steps and logs'), { href: '/ui?view=requests&id=' + found.id }));
+  if (result.request_id) linkRecord(line, result.request_id).catch(error => line.append(`(no steps: ${error.message})`));
   const texts = [result.headers?.map(pair => pair.join(': ')).join('\n'), result.body.text ?? `(${result.body.bytes} bytes, binary)`];
   return [line, ...texts.filter(Boolean).map(text => Object.assign(element('pre', text), { tabIndex: 0 }))];
 }
@@ -151,7 +158,7 @@ async function submit(source) {
   const result = source.querySelector('.result');
   result.textContent = 'Waiting…';
   try {
-    result.replaceChildren(...await describe(await (await call(source.dataset.post, await bodyOf(source))).json()));
+    result.replaceChildren(...describe(await (await call(source.dataset.post, await bodyOf(source))).json()));
     refresh();
   } catch (error) {
     result.replaceChildren(element('p', error.message, 'bad'));
