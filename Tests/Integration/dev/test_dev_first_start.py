@@ -2,6 +2,7 @@
 import json
 import os
 import unittest
+import zipfile
 
 import test_dev_clones as clones
 from support.harness import ROOT, free_port, full_only
@@ -54,6 +55,24 @@ class Search(BuildCase):
 class Installation(BuildCase):
     publish, use_uv, commit = clones.Packaging.publish, clones.Packaging.use_uv, clones.Packaging.commit
 
+    def publish_sources(self, name: str, platform: str, working: str = "") -> None:
+        """Releases 1.0 and 2.0 have their source and a wheel for this platform. Only the version `working` can be built."""
+        files = []
+        for version in ("1.0", "2.0"):
+            stem = f"{name}-{version}"
+            wheel(self.wheels, name, version)
+            built = (self.wheels / f"{stem}-py3-none-any.whl").rename(self.wheels / f"{stem}-py3-none-{platform}.whl")
+            backend = f"""import shutil
+def build_wheel(folder, *others):
+    assert {version == working}
+    return shutil.copy("{built}", folder + "/{stem}-py3-none-any.whl").split("/")[-1]"""
+            with zipfile.ZipFile(self.wheels / f"{stem}.zip", "w") as archive:
+                archive.writestr(stem + "/pyproject.toml", '[build-system]\nrequires = []\nbuild-backend = "own"\nbackend-path = ["."]')
+                archive.writestr(stem + "/own.py", backend)
+            files += [built, self.wheels / f"{stem}.zip"]
+        entries = [{"filename": each.name, "url": each.as_uri(), "hashes": {}, "upload-time": "2020-01-01T00:00:00Z"} for each in files]
+        self.npm.documents[f"/{name}/"] = json.dumps({"name": name, "files": entries}).encode()
+
     @unittest.skipUnless(clones.UV.exists(), "needs uv; run `ops/setup test`")
     def test_two_lists_may_name_the_same_index(self) -> None:
         self.use_uv()
@@ -62,7 +81,7 @@ class Installation(BuildCase):
         self.assert_body(self.serve({"template.yaml": template(Hello=python()), "src/index.py": versions("top")} | lists), "1.0")
 
     @unittest.skipUnless(clones.UV.exists(), "needs uv; run `ops/setup test`")
-    def test_only_a_package_with_invalid_wheels_gets_a_later_release(self) -> None:
+    def test_only_packages_with_invalid_or_foreign_wheels_are_upgraded_or_left_out(self) -> None:
         self.use_uv()
         for name in ("top", "near"):
             self.publish(name, ("1.0", 2020, ""), ("2.0", 2022, ""))
@@ -72,6 +91,14 @@ class Installation(BuildCase):
         self.commit(GIT_COMMITTER_DATE="2021-01-01T12:00:00Z")
         with Dev(folder, environment=self.environment) as dev:
             self.assert_body(dev, "2.0 1.0")
+            self.assertIn("the wheels of top from that date are invalid", dev.process.output)
+            self.publish_sources("dock", "macosx_10_9_x86_64")
+            self.publish_sources("menus", "macosx_10_9_universal2")
+            self.publish_sources("driver", "win_amd64", working="2.0")
+            write(folder, {"src/requirements.txt": "dock==1.0\nmenus\ndriver<2", "src/index.py": versions("driver")})
+            self.assert_body(dev, "2.0")
+            self.assertNotIn("another version of dock", dev.process.output)
+            dev.wait_for("seem to be for macOS, so they are left out: dock, menus;")
 
     def test_an_old_npm_lock_file_does_not_wait_for_an_unreachable_registry(self) -> None:
         self.npm.publish("left", "1.0.0")

@@ -25,6 +25,8 @@ struct InstallationFailure {
   /// Nil if the network is at fault, or no package is named.
   var cause: String? { text.range(of: InstallationFailure.causeLabel, options: .backwards).map { String(text[$0.upperBound...]) } }
 
+  var lacksTool: Bool { cause?.range(of: InstallationFailure.absentTool, options: .regularExpression) != nil }
+
   var isFromNetwork: Bool { InstallationFailure.networkErrors.contains { text.contains($0) } }
 
   /// pip reports an index that responds with 503 as an empty one.
@@ -39,7 +41,7 @@ struct InstallationFailure {
     }
     if cause == nil, isFromNetwork { return "a download failed, so check that its index can be reached, and start again" }
     guard let cause else { return "correct that list, or check that its index can be reached" }
-    if cause.range(of: InstallationFailure.absentTool, options: .regularExpression) != nil {
+    if lacksTool {
       return "install a compiler, pkg-config and the development files of the system library that it wraps, and start again"
     }
     if cause.hasPrefix(InstallationFailure.invalidLabel) { return "write it as NAME or NAME==VERSION" }

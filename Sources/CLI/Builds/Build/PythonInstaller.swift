@@ -68,6 +68,21 @@ struct PythonInstaller {
     return rejected.sorted().map { "\(PythonInstaller.exemption)=\($0)=2999-01-01" }
   }
 
+  /// Throws unless each package has a wheel, of any date. Nothing is built or installed.
+  /// - Parameter platform: uv's name for another system, or nil for this one.
+  func resolveWheels(_ arguments: [String], platform: String?, from folder: String) throws(FunctionError) {
+    guard let uv = try uv() else { throw FunctionError("cannot look for wheels without uv") }
+    guard let target = TemporaryFolder(prefix: "tidegate-trial") else { throw FunctionError("cannot create a temporary folder") }
+    defer { withExtendedLifetime(target) {} }
+    let options: [String] = ["--dry-run", "--no-deps", "--only-binary=:all:"] + (platform.map { ["--python-platform", $0] } ?? [])
+    let command: [String] = [uv, "pip", "install", "--python", python.executable, "--target", target.path] + options + arguments
+    var trial: ExternalCommand = ExternalCommand(command, in: folder, adding: ["NO_COLOR": "1", "UV_NO_WRAP": "1", "UV_HTTP_RETRIES": "0"])
+    trial.timeoutSeconds = 60
+    var output: [String] = []
+    guard (try? trial.run { if output.count < PythonInstaller.outputLinesMax { output.append($0) } }) == nil else { return }
+    throw FunctionError(output.joined(separator: "\n"))
+  }
+
   /// Lists that are installed together often name the same index, which uv accepts only once in a file.
   static func requirementsFile(_ lines: [String]) -> String {
     var seen: Set<String> = []

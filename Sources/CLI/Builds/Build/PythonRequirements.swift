@@ -32,7 +32,7 @@ struct PythonRequirements {
   private var manifests: [PythonManifest] = []
   /// How a requirements file differs from the lock file that it overrides.
   private(set) var lockDifference: String?
-  private let builder: PythonBuilder
+  let builder: PythonBuilder
 
   var localFolders: [String] { locals.map(\.folder) }
   /// Where the modules of the local packages are.

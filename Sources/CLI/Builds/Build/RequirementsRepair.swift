@@ -36,7 +36,7 @@ struct RequirementsRepair {
     }
     list.lines += bounds
     var withdrawn: Set<String> = []
-    return try relaxing(list) { list in
+    return try relaxing(list, date: dates[0]) { list in
       let (folder, date) = try choose(among: dates, for: list, withdrawn: &withdrawn, attempt: attempt)
       if case let needed = RequirementsRepair.undeclared(bounds, in: folder + packagesPath), !needed.isEmpty {
         context.note("warning: the versions in \(file) need \(needed.joined(separator: " ")); add that before you deploy")
@@ -85,7 +85,7 @@ struct RequirementsRepair {
     return installed
   }
 
-  private func relaxing(_ given: PythonRequirements, attempt: (PythonRequirements) throws -> String) throws -> String {
+  private func relaxing(_ given: PythonRequirements, date: ManifestDate?, attempt: (PythonRequirements) throws -> String) throws -> String {
     var list: PythonRequirements = given
     var firstError: (any Error)?
     var failures: [String: InstallationFailure] = [:]
@@ -105,6 +105,11 @@ struct RequirementsRepair {
           list.lines.removeAll(where: sources.contains)
           change = "without its entries from URLs and paths"
           warnings[""] = "\(change): \(name) cannot be fetched or built; if the code needs them, make it reachable or correct its entry"
+        } else if let name = failure.culprit(among: list.names).map({ list.names[$0] }), failures[name] == nil,
+          case let foreign = ForeignRequirements(list: list, date: date).names(after: name), !foreign.isEmpty
+        {
+          list.lines.removeAll { foreign.contains(PythonRequirements.name(in: $0)) }
+          change = "without the packages for another system: " + foreign.map { Shown.text($0) }.joined(separator: ", ")
         } else if let index = failure.culprit(among: list.names), !PythonRequirements.namesSource(list.lines[index]) {
           let name: String = list.names[index]
           let relaxed: String? = failure.lacksPackage(name) ? nil : RequirementsRepair.relaxed(list.lines[index])
@@ -126,7 +131,7 @@ struct RequirementsRepair {
   }
 
   /// `a==1.2` becomes `a==1.*`, which its dependents are most likely to accept, then `a`, and then nothing.
-  private static func relaxed(_ line: String) -> String? {
+  static func relaxed(_ line: String) -> String? {
     guard line.prefix(while: { $0 != ";" }).contains(where: { "=<>".contains($0) }) else { return nil }
     let name: String = String(line.prefix { !"=<>~!(".contains($0) })
     let major: Substring = line.dropFirst(name.count).trimmingPrefix("==").prefix(while: \.isNumber)
