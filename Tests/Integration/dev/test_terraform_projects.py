@@ -349,6 +349,10 @@ class TerraformProjects(TerraformCase):
                 self.assertIn(message, done.stderr)
         done = command("invoke", "hello", "--template", "b/main.tf", folder=folder, environment=self.environment)
         self.assertIn("inline", done.stdout, done.stderr)
+        (folder / "a/main.tf").write_text('resource "aws_lambda_function" "worker" {}')
+        done = command("invoke", "hello", folder=folder, environment=self.environment)
+        self.assertIn("inline", done.stdout, done.stderr)
+        self.assertRegex(done.stderr, "without an API is skipped.*a/main.tf")
 
 
 class TerraformSyntax(unittest.TestCase):

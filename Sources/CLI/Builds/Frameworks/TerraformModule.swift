@@ -5,6 +5,7 @@ import Runtime
 public struct TerraformModule {
   private static let modulesMax: Int = 500
   private static let servedSigns: [String] = ["aws_lambda_function", "aws_api_gateway_rest_api", "aws_apigatewayv2_api"]
+  private static let apiPrefixes: [String] = ["aws_api_gateway_", "aws_apigatewayv2_", "aws_lambda_function_url"]
   private static let dataSigns: [String] = ["aws_dynamodb_table", "aws_s3_bucket", "aws_sqs_queue", "aws_sns_topic"]
   /// The usual folders of environments other than development, in order of preference.
   private static let environments: [String] = ["sandbox", "test", "qa", "uat", "stage", "staging", "stg", "prod", "production", "prd"]
@@ -12,6 +13,8 @@ public struct TerraformModule {
   /// The absolute paths of this module and of the local modules that it calls, directly or not.
   private var folders: [String]
   private var hasFunctionsOrAPIs: Bool = false
+  private var hasAPI: Bool = false
+  private var callsRemoteModule: Bool = false
   private var hasData: Bool = false
   private var configuresProvider: Bool = false
 
@@ -36,6 +39,7 @@ public struct TerraformModule {
       // A module call can be written on one line.
       let item: [String] = Array(words.dropFirst(words.first == "module" ? 2 : 0))
       guard item.count > 1 else { continue }
+      if item[0] == "resource", TerraformModule.apiPrefixes.contains(where: item[1].hasPrefix) { hasAPI = true }
       switch item[0] {
       case "resource" where TerraformModule.servedSigns.contains(item[1]): hasFunctionsOrAPIs = true
       case "resource" where TerraformModule.dataSigns.contains(item[1]): hasData = true
@@ -43,7 +47,9 @@ public struct TerraformModule {
       case "source" where item[1].hasPrefix("."):
         let called: String = BuildFiles.absolute(item[1], in: folder)
         if !folders.contains(called), BuildFiles.isFolder(called) { folders.append(called) }
-      case "source" where item[1].contains("lambda") || item[1].contains("api"): hasFunctionsOrAPIs = true
+      case "source" where item[1].contains("lambda") || item[1].contains("api"):
+        hasFunctionsOrAPIs = true
+        callsRemoteModule = true
       case _: break
       }
     }
@@ -71,6 +77,13 @@ public struct TerraformModule {
   public static func terragruntAdvice(among folders: [String]) -> String {
     guard folders.contains(where: { BuildFiles.exists($0 + "terragrunt.hcl") }) else { return "" }
     return " (Terragrunt's files are not read; if its units need each other, write a main.tf that calls them as modules with their inputs)"
+  }
+
+  /// The result of `roots` that has an API, if no other can have one. What a remote module declares is not known.
+  public static func onlyAPI(among files: [String]) -> String? {
+    let modules: [TerraformModule] = files.map { TerraformModule(folder: BuildFiles.parent(BuildFiles.absolute($0))) }
+    let possible = zip(files, modules).filter { $0.1.hasAPI || $0.1.callsRemoteModule }
+    return possible.count == 1 && possible[0].1.hasAPI ? possible[0].0 : nil
   }
 
   /// One file of each root module with functions or APIs. Of several environments, only the nearest to development is returned.

@@ -153,7 +153,14 @@ struct ProjectSearch {
     }
     // Templates without an API do not hide a Terraform project, unless 0.3.0 would serve them.
     let offersTerraform: Bool = groups.isEmpty || rank == 1 && groups.count > 1 && !choosesAll
-    if offersTerraform { groups += TerraformModule.roots(among: folders).map { [$0] } }
+    var roots: [String] = offersTerraform ? TerraformModule.roots(among: folders) : []
+    if roots.count > 1, !choosesAll, let api = TerraformModule.onlyAPI(among: roots) {
+      for file in roots where file != api {
+        NodeCommands.complain("warning: a root module without an API is skipped; `\(command) \(ExternalCommand([file]))` uses it")
+      }
+      roots = [api]
+    }
+    groups += roots.map { [$0] }
     // A template that cannot be read is chosen too, so that its error is shown.
     let unread: [String] = files.filter { file in
       !all.contains { $0.file == file } && ProjectSearch.mentionsFunctions(file) && candidate(file) == nil
