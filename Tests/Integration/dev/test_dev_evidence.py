@@ -231,6 +231,12 @@ class Model:
         self.__getattribute__("fields")
 def member(body):
     Model().save()
+def register(kind):
+    kind.shared = kind()
+def unregistered(body):
+    Model.shared.save()
+def undefined(body):
+    Model().erase()
 def several(body):
     return (os.environ["FIRST"],
             os.environ["SECOND"])
@@ -303,6 +309,8 @@ STEPS: dict[str, str] = {
     "own_client": "because the code uses the table notes",
     "harmless_default": "the user is busy; correct",
     "member": "define fields in the class Model (src/index.py)",
+    "unregistered": "sets `kind.shared`; if that is meant for Model, run that code first",
+    "undefined": "or define erase in the class Model (index.py)",
     "unawaited": "add `await`",
     "sample_token": "has only a placeholder, put the real value there",
 }

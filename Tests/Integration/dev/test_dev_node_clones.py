@@ -138,6 +138,8 @@ class NodeClones(BuildCase):
             dev.get("/" + name)
             dev.wait_for(step)
         dev.wait_for("hint: sdk.js")
+        dev.wait_for("GET /tool 5")
+        self.assertRegex(dev.process.output, "GET /tool 5.*; see the hint above")
         self.assertNotIn("move aws-sdk", dev.process.output)
 
     def test_hints_name_the_variables_with_an_invalid_url_or_a_blank_to_fill_in(self) -> None:

@@ -55,6 +55,8 @@ class InferredKeys(Case):
         self.probe("[table('orders').put_item(Item={'user': 'a', 'time': time}) for time in (1, 2)]")
         self.assertEqual(self.probe("table('orders').scan()['Count']"), 2)
         dev.wait_for("the key in the code (user, time)")
+        self.probe("table('orders').get_item(Key={'user': 'a'})", 500)
+        dev.wait_for("the table orders omits the sort key time")
         query = "table('orders').query(IndexName='by-time', KeyConditionExpression=%s)['Count']"
         key = "__import__('boto3').dynamodb.conditions.Key"
         self.assertEqual(self.probe(query % f"{key}('time').eq(2)"), 1)
@@ -94,6 +96,14 @@ class Advice(Case):
         (self.folder / "models.py").write_text(MODELS.replace("sales", "refunds").replace("PK", "edited"))
         self.probe("table('refunds').load()", 500)
         dev.wait_for("--key-schema AttributeName=edited,")
+        for name in ("models.py", "calls.py"):
+            (self.folder / name).unlink()
+        query = "table('pets').query(IndexName='ages', KeyConditionExpression='age = :a', ExpressionAttributeValues={':a': 3})['Count']"
+        self.probe(query, 500)
+        dev.wait_for("IndexName=ages")
+        (self.folder / "README.md").write_text(re.findall("table pets,.* --setup '([^']*)", dev.process.output)[0].replace("KEY", "id"))
+        self.probe("table('pets').put_item(Item={'id': 'a', 'age': 3})")
+        self.assertEqual(self.probe(query), 1)
 
     def test_the_local_reply_for_the_public_address_has_a_warning(self):
         dev = self.serve(project())

@@ -162,6 +162,8 @@ class Obstacles(BuildCase):
             ("import '@own/a'", {"tsconfig.json": {"compilerOptions": {"paths": {"@own/*": "src/*"}}}}, "in brackets"),
             ("require(`./${process.env.NEEDED}.json`)", {".env": "NEEDED=1"}, "seems to be unset.*.env has NEEDED"),
             ("require('fs').readFileSync('key.txt')", {"key.example.txt": ""}, "`cp key.example.txt key.txt`"),
+            ("import './a.yml'", {"a.yml": "Type: AWS::S3::Bucket"}, r"serverless.ts:1.*write '\$\{file\(./a.yml\)\}'"),
+            ("import './a.json'", {"a.json": "{a: 1,}"}, "a.json: .*make that file valid JSON"),
             ("await 1", {}, "export the promise"),
             ("", {"serverless.ts": "export default {service: undefined, provider: {}}"}, "give `service` a value"),
             ("", {"serverless.ts": "import {app} from './app'; export default {service: 'a', provider: {}, functions: {app}}"},

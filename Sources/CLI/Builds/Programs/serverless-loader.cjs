@@ -278,10 +278,21 @@ function compile(file) {
   throw Object.assign(new Error(reason ? reason + step : `esbuild failed: ${done.error ?? done.stderr}`), { place });
 }
 
+// Node.js runs a file with an unknown suffix as JavaScript.
+function loadOwn(module, file) {
+  try {
+    return module._compile(compile(file), file);
+  } catch (error) {
+    if (!/\.ya?ml$/.test(file)) throw error;
+    const variable = `'\${file(./${path.relative(path.dirname(entry), file)})}'`;
+    throw new Error(`Node.js cannot import YAML; remove that import and write ${variable} for its value, or parse the file with js-yaml`);
+  }
+}
+
 const loadScript = Module._extensions['.js'];
 for (const suffix of ['.js', ...TYPESCRIPT, '.mjs', '.cjs']) {
   Module._extensions[suffix] = (module, file) =>
-    isOwn(file) || TYPESCRIPT.includes(suffix) ? module._compile(compile(file), file) : loadScript(module, file);
+    isOwn(file) || TYPESCRIPT.includes(suffix) ? loadOwn(module, file) : loadScript(module, file);
 }
 
 // ---- The result.
@@ -337,8 +348,10 @@ function describe(error) {
   const place = error?.place ?? places.find((each) => isOwn(each) && !each.includes(path.basename(__filename)));
   const parts = [(place ? `${shown(place)}: ` : '') + (error?.message ?? error)];
   if (error?.code === 'ENOENT' && error.syscall === 'open') parts.push(fileStep(path.resolve(String(error.path))));
+  const isInvalidJSON = error instanceof SyntaxError && /^\/.*\.json: /.test(error.message);
+  if (isInvalidJSON) parts.push('make that file valid JSON, with double quotes and without comments or trailing commas');
   const lacksStage = !process.argv.includes('--stage') && sources.some((text) => text.includes('argv') && text.includes('stage'));
-  const hasOtherCause = error?.absentPackage || error instanceof ReferenceError;
+  const hasOtherCause = error?.absentPackage || error instanceof ReferenceError || isInvalidJSON;
   if (lacksStage && !hasOtherCause) parts.push('if it needs a stage on the command line, add --parameter stage=NAME');
   return [...parts, ...warnings].join('; ');
 }

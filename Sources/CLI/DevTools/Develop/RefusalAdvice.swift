@@ -116,7 +116,7 @@ struct RefusalAdvice: Sendable {
   /// - Parameter hints: those that were just printed. Their steps are not repeated.
   /// - Parameter recentHints: they count if they are about the same error.
   func text(for exchange: ExchangeRef, route: String, hints given: String, recentHints: [String]) -> String? {
-    let message: String = exchange.failureSummary.components(separatedBy: ": ").last ?? ""
+    let message: String = RefusalAdvice.message(in: exchange.failureSummary)
     let hints: String = given.isEmpty && !message.isEmpty ? recentHints.last { $0.contains(message + "; ") } ?? "" : given
     let first: String = String(exchange.path.text.dropFirst().prefix { $0 != "/" })
     let usual: String? = cause(of: exchange, firstSegment: first, route: route, hints: hints)
@@ -124,6 +124,12 @@ struct RefusalAdvice: Sendable {
       return usual
     }
     return (usual.map { $0 + "; " } ?? "") + "if the code expects its domain's base path, call /\(base)/ in place of /\(first)/"
+  }
+
+  /// The end of an error as a hint quotes it: without the files that Node.js lists after a failed `require`.
+  private static func message(in cause: String) -> String {
+    let error: String = cause.components(separatedBy: "Require stack:")[0].trimmingCharacters(in: .whitespacesAndNewlines)
+    return error.components(separatedBy: ": ").last ?? ""
   }
 
   /// For a request without a route, if a greedy route begins just below its path.
@@ -139,7 +145,7 @@ struct RefusalAdvice: Sendable {
       let step: String =
         FailureAdvice.text(for: cause) ?? RefusalAdvice.step(after: exchange.gatewayError?.error.type ?? .integrationFailure)
       // A hint about the same error knows its line of code, and so has the better step.
-      let message: String = cause.components(separatedBy: ": ").last ?? ""
+      let message: String = RefusalAdvice.message(in: cause)
       let isExplained: Bool = [step, message + "; ", "hint: cannot reach ", "; because "].contains { hints.contains($0) }
       return TerminalText.singleLine(cause) + "; "
         + (isExplained || !hints.isEmpty && FailureAdvice.text(for: cause) == nil ? "see the hint above" : step)

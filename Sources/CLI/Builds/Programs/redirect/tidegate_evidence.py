@@ -366,7 +366,7 @@ def explain(error: BaseException, is_refusal: bool = False) -> "tuple[str, str, 
             return f"unless your code supplied that object for {call}, {mismatch}", "", cause
         return f"{inside}; compare that version's documentation with {call}", "", cause
     default = package and default_step(error, values, file, node)
-    step = f"send a request that {quoted(file, node)} accepts" if is_refusal else f"correct {call}"
+    step = f"send a request that {quoted(file, node)} accepts" if is_refusal else project.attribute_step(error) or f"correct {call}"
     return project.member_step(error) or inputs.tagged("fallback", default + step), "", cause
 
 

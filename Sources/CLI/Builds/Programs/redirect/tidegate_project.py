@@ -306,6 +306,26 @@ def member_step(error: BaseException) -> str:
     return f"define {absent[1]} in the class {kind.__name__} ({home}), or correct {reader}:{number}, which reads it"
 
 
+def attribute_step(error: BaseException) -> str:
+    """For a class or an object that lacks an attribute. Assignments are found by name, so they may concern another object."""
+    absent = re.fullmatch(r"(type object )?'(\w+)' (?:object )?has no attribute '(\w+)'", str(error))
+    if not absent or not isinstance(error, AttributeError):
+        return ""
+    is_class, kind, name = absent.groups()
+    homes = [each["__file__"] for each in modules() if issubclass(type(each.get(kind)), type) and each[kind].__module__ == each["__name__"]]
+    if len(homes) != 1:
+        return f"use an attribute that {kind} has, or supply an object that has {name}"
+    step = f"define {name} in the class {kind} ({shown(homes[0])})"
+    assignment = re.compile(rf"\s*([\w.]+)\.{name} ?(?::[^=]+)?=[^=]")
+    for file in [*homes, *(each["__file__"] for each in modules())]:
+        for number, line in enumerate(lines_of(file), 1):
+            found = assignment.match(line)
+            if found and (found[1] != "self" or file in homes):
+                action = "use an instance in place of the class" if is_class and found[1] == "self" else "run that code first"
+                return f"{shown(file)}:{number} sets `{found[1]}.{name}`; if that is meant for {kind}, {action}, or else {step}"
+    return f"correct that name, or {step}"
+
+
 def release(file: str) -> "tuple[str, str]":
     """The name and the version of the installed package that has this file. Both are empty if there is none."""
     for folder in [each for each in sys.path if os.path.isdir(each) and file.startswith(each + "/")]:

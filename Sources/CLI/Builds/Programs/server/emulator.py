@@ -41,7 +41,6 @@ CREATIONS: dict[str, str] = {
     "parameter": "ssm put-parameter --name {} --type String --value VALUE",
     "secret": "secretsmanager create-secret --name {} --secret-string VALUE",
     "table": "dynamodb create-table --table-name {} --billing-mode PAY_PER_REQUEST {}"}
-UNKNOWN_KEY: str = "--key-schema AttributeName=KEY,KeyType=HASH --attribute-definitions AttributeName=KEY,AttributeType=S"
 UNKNOWN_OPERATION: bytes = (
     rb"InvalidAction|UnknownOperation|Unsupported service|not implemented|No route for |Un(known|supported) [\w -]{0,20}(path|route): ")
 # MiniStack accepts calls of these services, but has no models, machines or databases behind them here.
@@ -240,7 +239,7 @@ def absent_resource(host: str, path: str, request: bytes, response: bytes) -> tu
     if invalid := re.search(rb'"InvalidParameters": ?\["([\w./-]+)', response):
         found = "parameter", invalid[1].decode()
     if not found:
-        return "", ""
+        return "", tables.omitted_key(request) if b"does not match the schema" in response else ""
     kind, address = found
     name = re.split(":" if kind in ("parameter", "secret") else "[:/]", address)[-1]
     if not name or re.search(r"(\b|_)(None|undefined)(\b|_)", name):
@@ -248,13 +247,14 @@ def absent_resource(host: str, path: str, request: bytes, response: bytes) -> tu
     is_valid = re.fullmatch(r"[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]" if kind == "bucket" else r"[\w./+=@!-]+", name)
     name = name if is_valid else "my-" + kind
     key = tables.key_options(name) if kind == "table" else ""
-    command = "aws " + CREATIONS[kind].format(shlex.quote(name), key or UNKNOWN_KEY)
+    command = "aws " + CREATIONS[kind].format(shlex.quote(name), key or tables.called_options(name, {"KEY": "S"}))
     if kind in ("queue", "topic") and name.endswith(".fifo"):
         command += f" --attributes Fifo{kind.title()}=true"
     step = f"create it with --setup {shlex.quote(command)}"
     if kind == "table" and not key:
         step += ("; that key is incomplete: replace KEY, write N for a number's type, and for a sort key add "
                  "AttributeName=SORT,KeyType=RANGE to the schema and AttributeName=SORT,AttributeType=S to the definitions")
+        step += "; define each attribute only once" if tables.called_indexes.get(name) else ""
         queried = {use.names[0] for use in tables.key_uses(name) if use.is_ordered and re.fullmatch(r"[\w.#-]+", use.names[0], re.ASCII)}
         step += f"; the code queries a table by {min(queried)}" if len(queried) == 1 else ""
     near = tables.similar(name) if kind == "table" else ""

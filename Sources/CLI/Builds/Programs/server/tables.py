@@ -5,6 +5,7 @@ import contextlib
 import functools
 import hashlib
 import itertools
+import json
 import os
 import pathlib
 import re
@@ -17,6 +18,7 @@ from table_definitions import FILES_MAX, UNREADABLE, Request, find, sources
 
 # Marks a table's record in the server's state, so that it survives a restart.
 INFERRED: str = "_has_inferred_key"
+INDEXES_MAX: int = 20
 ENVIRONMENT_READ: re.Pattern[str] = re.compile(r"(?:os\.)?(?:environ\[|environ\.get\(|getenv\()'(\w+)'(?:, '([^']*)')?[\])]")
 
 
@@ -34,6 +36,8 @@ Keys = tuple[list[ast.ClassDef], list[KeyUse]]
 
 # By absent table: the name and the type of each attribute in the `Key` of its latest call. Helpers often hide that key in the code.
 called_keys: dict[str, dict[str, str]] = {}
+# By absent table and then by index: the key that a query has used.
+called_indexes: dict[str, dict[str, dict[str, str]]] = {}
 
 
 def create_as_defined(table: str) -> None:
@@ -172,26 +176,44 @@ def similar(table: str) -> str:
     return names[0] if len(names) == 1 else ""
 
 
+def schema_words(key: dict[str, str]) -> list[str]:
+    return [f"AttributeName={name},KeyType={role}" for name, role in zip(key, ("HASH", "RANGE"), strict=False)]
+
+
+def index_word(name: str, key: dict[str, str]) -> str:
+    return f'"IndexName={name},KeySchema=[{{{"},{".join(schema_words(key))}}}],Projection={{ProjectionType=ALL}}"'
+
+
 def key_options(table: str) -> str:
     """The options of `create-table` for the one model that names this table, or for a call's only key attribute, or else nothing."""
-    def schema(key: dict[str, str]) -> list[str]:
-        return [f"AttributeName={name},KeyType={role}" for name, role in zip(key, ("HASH", "RANGE"), strict=False)]
-
     classes = [node for nodes, _ in modules_with_keys() for node in nodes]
     models = [node for node in classes if f" table_name = {table!r}\n" in ast.unparse(node) + "\n"]
     has_model = len(models) == 1
     types = model_key(models[0]) if has_model else called_keys.get(table, {})
-    if not has_model and len(types) != 1:
-        return ""
-    options = {"key-schema": schema(types)}
-    for field, maker in re.findall(r"(?m)^    (\w+)(?:: \w+)? = (?:\w+\.)*(\w+)\(\)", ast.unparse(models[0]) if has_model else ""):
+    if not has_model:
+        return called_options(table, types) if len(types) == 1 else ""
+    options = {"key-schema": schema_words(types)}
+    for field, maker in re.findall(r"(?m)^    (\w+)(?:: \w+)? = (?:\w+\.)*(\w+)\(\)", ast.unparse(models[0])):
         # Of several classes with that name, the last one before the model is meant.
         for index in [node for node in classes + classes[:classes.index(models[0])] if node.name == maker][-1:]:
             types |= model_key(index)
             name = [*re.findall(r" index_name = '([\w.-]+)'", ast.unparse(index)), field][0]
             scope = "local" if "LocalSecondaryIndex" in ast.unparse(index) else "global"
-            definition = f'"IndexName={name},KeySchema=[{{{"},{".join(schema(model_key(index)))}}}],Projection={{ProjectionType=ALL}}"'
-            options.setdefault(scope + "-secondary-indexes", []).append(definition)
+            options.setdefault(scope + "-secondary-indexes", []).append(index_word(name, model_key(index)))
+    return joined_options(options, types)
+
+
+def called_options(table: str, key: dict[str, str]) -> str:
+    """The options of `create-table` for this key and for the indexes that the code has queried."""
+    options = {"key-schema": schema_words(key)}
+    types = dict(key)
+    for name, index in called_indexes.get(table, {}).items():
+        options.setdefault("global-secondary-indexes", []).append(index_word(name, index))
+        types |= index
+    return joined_options(options, types)
+
+
+def joined_options(options: dict[str, list[str]], types: dict[str, str]) -> str:
     options["attribute-definitions"] = [f"AttributeName={name},AttributeType={kind}" for name, kind in types.items()]
     is_plain = all(re.fullmatch(r"(?!None$)[\w.#-]+", name) for name in types)
     return " ".join(f"--{option} {' '.join(words)}" for option, words in options.items()) if is_plain else ""
@@ -278,12 +300,36 @@ def remember_key(table: str, key: object) -> None:
             called_keys[table] = types
 
 
+def remember_index(table: str, request: Request) -> None:
+    with contextlib.suppress(LookupError, TypeError, AttributeError):
+        name = request["IndexName"]
+        key = queried_key(request)
+        known = called_indexes.setdefault(table, {})
+        is_plain = all(re.fullmatch(r"(?!None$)[\w.#-]+", each) for each in [name, *key, *key.values()])
+        if is_plain and len(known) < INDEXES_MAX and len(known.get(name, {})) < len(key) <= 2:
+            known[name] = key
+
+
+def omitted_key(body: bytes) -> str:
+    """The obstacle for a call whose `Key` has only a part of its table's key."""
+    with contextlib.suppress(LookupError, TypeError, ValueError):
+        request = json.loads(body)
+        roles = {each["KeyType"]: each["AttributeName"] for each in dynamodb._tables[request["TableName"]]["KeySchema"]}
+        start = f"a call of the table {request['TableName']} omits the"
+        if list(request["Key"]) == [roles["HASH"]]:
+            return f"{start} sort key {roles['RANGE']}; add it to the call's key, or find the items with a query by {roles['HASH']}"
+        if list(request["Key"]) == [roles["RANGE"]]:
+            return f"{start} partition key {roles['HASH']}; add it to the call's key"
+    return ""
+
+
 def with_inferred_table(action: Callable[[Request], Any], empty: Request | None) -> Callable[[Request], Any]:
     """`empty` is the result of a read before the first write."""
     def serve(request: Request) -> Any:
         table = str(request.get("TableName", ":"))
         if table not in dynamodb._tables:
             remember_key(table, request.get("Key"))
+            remember_index(table, request)
         for name in request.get("RequestItems") or [table]:
             if ":" not in name and name not in dynamodb._tables:
                 create_as_defined(name)
